@@ -1,135 +1,102 @@
 #!/usr/bin/env node
-import { type ChildProcess, spawn, spawnSync } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { spawnSync } from "node:child_process";
 import { join } from "node:path";
-import { setTimeout as pause } from "node:timers/promises";
-import { createLab, labProgram, number, runProgram } from "@corosync/lab";
-import { formatTable } from "../sample-table.ts";
-import { EtcdStore } from "./etcd-store.ts";
-import { NatsStore } from "./nats-store.ts";
-import { measureAll, type SharedStore, type WriteRate } from "./write-load.ts";
+import { createLab, type Host, type Lab, type LabProcess, labProgram, number, runProgram, whole } from "@corosync/lab";
+import { formatTable, type Sample, sampleCells } from "../sample-table.ts";
+import type { WriteRate } from "./write-load.ts";
 
 const WRITERS = [1, 64, 512];
 const NODES = [1, 2, 3];
-const PORT = 24_100;
-/** For three servers to find each other. */
-const START_MS = 20_000;
-const ANSWER_MS = 1000;
+const LIMIT = { timeoutMs: 60_000 };
 const BENCH = join(import.meta.dirname, "../../dist/replica/replica-bench.js");
 
-/** @param folder for the disks of the members; null: all is in memory */
-async function ours(seconds: number, folder: string | null): Promise<WriteRate[]> {
-  const lab = await createLab(undefined, { hostCount: NODES.length });
-  try {
-    // Not at real-time priority: three daemons on one machine would leave the programs no time.
-    lab.writeConfig();
-    for (const host of lab.hosts) host.start("ts");
-    for (const host of lab.hosts) await host.node.waitForMembers(NODES);
-    const [writer, ...others] = lab.hosts;
-    const member = (number: number) => {
-      return [process.execPath, BENCH, ...(folder === null ? [] : ["--storage", join(folder, `${number}`)])];
-    };
-    for (const [i, host] of others.entries()) {
-      const replica = host.spawn([...member(i), "0"]);
-      // On disk the first start needs all of them.
-      if (folder === null) await replica.log.waitFor(/^ready/m);
-    }
-    const words = [...member(others.length), `${seconds}`, ...WRITERS.map(String)];
-    const output = await writer!.run(words, { timeoutMs: 60_000 });
-    return [...output.matchAll(/^rate (.*)$/gm)].map(([, json]) => JSON.parse(json!) as WriteRate);
-  } finally {
-    await lab.teardown();
-  }
-}
-
-/** Three servers of another make on this machine, for as long as they are measured. */
-async function theirs(
-  command: (node: number, folder: string) => readonly string[],
-  open: () => Promise<SharedStore>,
-  seconds: number,
-): Promise<WriteRate[]> {
-  const folder = mkdtempSync(join(tmpdir(), "bench-replica-"));
-  const servers: ChildProcess[] = NODES.map((node) => {
-    const [file, ...args] = command(node, join(folder, `${node}`));
-    return spawn(file!, args, { stdio: "ignore" });
+async function startWriter(host: Host, ...words: string[]): Promise<LabProcess> {
+  const writer = host.spawn([process.execPath, BENCH, ...words], words[0]);
+  await writer.waitForLog(/^ready/, LIMIT).catch((cause) => {
+    throw new Error(writer.errors.tail(), { cause });
   });
-  try {
-    const store = await firstStore(open);
-    const rates = await measureAll(store, WRITERS, seconds);
-    await store.close();
-    return rates;
-  } finally {
-    for (const server of servers) server.kill("SIGKILL");
-    await pause(200);
-    rmSync(folder, { recursive: true, force: true });
-  }
+  return writer;
 }
 
-async function firstStore(open: () => Promise<SharedStore>): Promise<SharedStore> {
-  const endMs = performance.now() + START_MS;
-  for (;;) {
-    try {
-      const store = await Promise.race([open(), late()]);
-      // While the servers look for each other, some questions have no answer.
-      await Promise.race([store.set("key 0", "first"), late()]);
-      return store;
-    } catch (error) {
-      if (performance.now() > endMs) throw error;
-      await pause(300);
-    }
-  }
+async function measure(writer: LabProcess, writers: number, seconds: number): Promise<WriteRate> {
+  const from = writer.log.lines.length;
+  writer.write(`${writers} ${seconds}`);
+  return JSON.parse((await writer.waitForLog(/^rate /, { from, ...LIMIT })).slice("rate ".length));
 }
 
-async function late(): Promise<never> {
-  await pause(ANSWER_MS);
-  throw new Error("there is no answer");
+async function startNats({ hosts }: Lab): Promise<LabProcess[]> {
+  const route = ({ address }: Host) => `nats://${address}:6222`;
+  const servers = hosts.map((host) =>
+    host.spawn([
+      ...["nats-server", "-n", `n${host.number}`, "-js", "-sd", join(host.directory, "nats")],
+      ...["--cluster_name", "bench", "--cluster", route(host), "--routes", hosts.map(route).join(",")],
+    ]),
+  );
+  for (const { errors } of servers) await errors.waitFor(/new .*metadata leader/, LIMIT);
+  // The first writer makes the bucket.
+  const writers: LabProcess[] = [];
+  for (const host of hosts) writers.push(await startWriter(host, "nats"));
+  return writers;
 }
 
-function natsServer(node: number, folder: string): readonly string[] {
-  const routes = NODES.map((other) => `nats://127.0.0.1:${PORT + 10 + other}`);
-  const cluster = `--cluster_name bench --cluster ${routes[node - 1]} --routes ${routes.join(",")}`;
-  return `nats-server -a 127.0.0.1 -p ${PORT + node} -n n${node} -js -sd ${folder} ${cluster}`.split(" ");
-}
-
-function etcdServer(node: number, folder: string): readonly string[] {
-  const peers = NODES.map((other) => `http://127.0.0.1:${PORT + 30 + other}`);
-  const peer = peers[node - 1];
-  const client = `http://127.0.0.1:${PORT + 20 + node}`;
-  return [
-    `etcd --name e${node} --data-dir ${folder}`,
-    `--listen-peer-urls ${peer} --initial-advertise-peer-urls ${peer}`,
-    `--listen-client-urls ${client} --advertise-client-urls ${client}`,
-    `--initial-cluster ${NODES.map((other) => `e${other}=${peers[other - 1]}`).join(",")}`,
-  ].flatMap((words) => words.split(" "));
+async function startEtcd({ hosts }: Lab): Promise<LabProcess[]> {
+  const peer = ({ address }: Host) => `http://${address}:2380`;
+  const servers = hosts.map((host) =>
+    host.spawn([
+      ...["etcd", "--name", `e${host.number}`, "--data-dir", join(host.directory, "etcd")],
+      ...["--listen-peer-urls", peer(host), "--initial-advertise-peer-urls", peer(host)],
+      ...["--initial-cluster", hosts.map((other) => `e${other.number}=${peer(other)}`).join(",")],
+    ]),
+  );
+  for (const { errors } of servers) await errors.waitFor(/ready to serve client requests/, LIMIT);
+  return Promise.all(hosts.map((host) => startWriter(host, "etcd")));
 }
 
 function isInstalled(program: string): boolean {
-  return spawnSync(program, ["--version"]).error === undefined;
+  const found = spawnSync(program, ["--version"]).error === undefined;
+  if (!found) console.error(`${program} is not installed, and takes no part.`);
+  return found;
+}
+
+/** Starts all stores on the same hosts. @returns by the name of each store, its writer on every host */
+async function startStores(lab: Lab, storage: boolean): Promise<Map<string, LabProcess[]>> {
+  lab.writeConfig();
+  for (const host of lab.hosts) host.start("ts");
+  for (const host of lab.hosts) await host.node.waitForMembers(NODES);
+  const stores = new Map([["map", await Promise.all(lab.hosts.map((host) => startWriter(host, "map")))]]);
+  const onDisk = (host: Host) => startWriter(host, "map", join(host.directory, "map"));
+  if (storage) stores.set("map on disk", await Promise.all(lab.hosts.map(onDisk)));
+  if (isInstalled("etcd")) stores.set("etcd", await startEtcd(lab));
+  if (isInstalled("nats-server")) stores.set("NATS", await startNats(lab));
+  return stores;
+}
+
+/** Measures each store from each host, because it matters whether a writer is beside the leader. */
+async function measureRound(stores: ReadonlyMap<string, LabProcess[]>, seconds: number): Promise<Sample[]> {
+  const samples: Sample[] = [];
+  for (const count of WRITERS)
+    for (const node of NODES)
+      for (const [column, writers] of stores) {
+        const { writesPerSecond, medianMs } = await measure(writers[node - 1]!, count, seconds);
+        samples.push({ row: `${count} at once, writes a second`, column, value: writesPerSecond });
+        samples.push({ row: `${count} at once, median ms`, column, value: medianMs });
+      }
+  return samples;
 }
 
 const program = labProgram("npm run bench:replica --")
-  .description(
-    "Writes of 64 bytes to a replicated map on three daemons, and, where nats-server and etcd are installed, to theirs",
-  )
-  .option("--seconds <count>", "length of one measurement", number(0.1, 1000), 2)
-  .option("--storage", "also with a map that is kept on disk")
-  .action(async ({ seconds, storage }) => {
-    const rows = [["writers at once", ...WRITERS.map(String)]];
-    const show = (name: string, rates: readonly WriteRate[]) => {
-      rows.push([`${name}, writes/s`, ...rates.map(({ writesPerSecond }) => writesPerSecond.toFixed(0))]);
-      rows.push([`${name}, median ms`, ...rates.map(({ medianMs }) => medianMs.toFixed(2))]);
-    };
-    show("replicated map", await ours(seconds, null));
-    if (storage) {
-      const folder = mkdtempSync(join(tmpdir(), "bench-replica-"));
-      show("replicated map on disk", await ours(seconds, folder));
-      rmSync(folder, { recursive: true });
-    }
-    if (isInstalled("nats-server"))
-      show("NATS KV, memory", await theirs(natsServer, () => NatsStore.open(PORT + 1), seconds));
-    if (isInstalled("etcd"))
-      show("etcd", await theirs(etcdServer, async () => new EtcdStore(PORT + 21), seconds));
-    console.log(formatTable(rows));
+  .description("Writes of 64 bytes to a replicated map on three daemons, beside NATS KV and etcd on the same hosts")
+  .option("--seconds <count>", "length of one measurement", number(0.1, 50), 1)
+  .option("--rounds <count>", "measurements from each host", whole(1, 100), 2)
+  .option("--storage", "also with a map that is kept on disk", false)
+  .option("--markdown", "print a table for a document", false)
+  .action(async ({ seconds, rounds, storage, markdown }) => {
+    await using lab = await createLab(undefined, { hostCount: NODES.length });
+    const stores = await startStores(lab, storage);
+    // The first round does not count: V8 compiles the daemons and all clients during it.
+    await measureRound(stores, seconds);
+    const samples: Sample[] = [];
+    for (let round = 0; round < rounds; round++) samples.push(...(await measureRound(stores, seconds)));
+    console.log(formatTable(sampleCells("writers", samples), markdown));
   });
 await runProgram(program);

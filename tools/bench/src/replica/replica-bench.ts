@@ -1,24 +1,28 @@
 /**
- * replica-bench [--storage DIRECTORY] SECONDS [WRITERS]...
+ * replica-bench map [DIRECTORY] | nats | etcd
  *
- * Shares a map, in memory or on disk, prints "ready", and for each number of writers a line "rate" with what they came
- * to as JSON. Without writers it only has its copy, until it is ended.
+ * Opens a store and prints "ready". For each line "WRITERS SECONDS" of its input it writes for so long, and prints
+ * "rate" with the result as JSON.
  */
-import { parseArgs } from "node:util";
+import { createInterface } from "node:readline";
 import { connect } from "@corosync/client";
 import { replicatedMap } from "@corosync/replica";
-import { measureAll } from "./write-load.ts";
+import { EtcdStore } from "./etcd-store.ts";
+import { openNatsStore } from "./nats-store.ts";
+import { measureWrites, type SharedStore } from "./write-load.ts";
 
-const { values, positionals } = parseArgs({
-  allowPositionals: true,
-  options: { storage: { type: "string" } },
-});
-const [seconds, ...writers] = positionals.map(Number);
-const cluster = await connect();
-const map = await replicatedMap<string>(cluster, "bench", values);
+const [kind, storage] = process.argv.slice(2);
+
+async function open(): Promise<SharedStore> {
+  if (kind === "nats") return openNatsStore();
+  if (kind === "etcd") return new EtcdStore();
+  const cluster = await connect();
+  return storage === undefined ? replicatedMap(cluster, "memory") : replicatedMap(cluster, "disk", { storage });
+}
+
+const store = await open();
 console.log("ready");
-if (writers.length > 0) {
-  for (const rate of await measureAll(map, writers, seconds ?? 1))
-    console.log(`rate ${JSON.stringify(rate)}`);
-  process.exit(0);
+for await (const line of createInterface({ input: process.stdin })) {
+  const [writers, seconds] = line.split(" ").map(Number);
+  console.log(`rate ${JSON.stringify(await measureWrites(store, writers!, seconds!))}`);
 }
