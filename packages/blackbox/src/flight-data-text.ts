@@ -7,9 +7,9 @@ const MONTHS = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "
 const CONTROL = /[\p{Cc}\u2028\u2029]/gu;
 
 /**
- * The lines that `qb-blackbox` prints for a file: where the ring stands, then the messages, oldest first.
- * Control characters in messages are shown as `\xNN`.
- * @throws FlightDataError when it is no flight recorder's file; from the iteration, when an entry is damaged
+ * The lines that `qb-blackbox` prints for a file: the state of the ring, then the messages, oldest first. Control
+ * characters in messages are shown as `\xNN`.
+ * @throws FlightDataError when the file is not flight data, or when the iteration reaches a damaged entry
  */
 export function* flightDataText(file: Uint8Array): Generator<string> {
   const { summary, entries } = readFlightData(file);
@@ -25,11 +25,11 @@ export function* flightDataText(file: Uint8Array): Generator<string> {
 }
 
 function usedBytes({ writeWord, readWord, sizeWords }: FlightDataSummary): number {
-  // libqb counts a word too few once the ring has gone round.
+  // libqb counts one word too few once the ring has wrapped around.
   return (writeWord >= readWord ? writeWord - readWord : writeWord - readWord + sizeWords - 1) * 4;
 }
 
-/** The word for the level of a message: "notice". */
+/** Returns the name of a log level, such as "notice". */
 export function levelName(level: number): string {
   return LEVELS[level] ?? "unknown";
 }

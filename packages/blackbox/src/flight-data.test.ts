@@ -63,7 +63,7 @@ describe("a recorder's file", () => {
         const kept = recorded(entries, 1024);
         expect(kept.length).toBeGreaterThan(0);
         expect(kept).toEqual(entries.slice(-kept.length));
-        // 4 KiB hold at least six of the longest.
+        // 4 KiB hold at least six entries of maximum length.
         expect(kept.length).toBeGreaterThanOrEqual(Math.min(entries.length, 6));
       }),
       { numRuns: 300 },
@@ -95,7 +95,7 @@ describe("reading", () => {
     const recorder = new FlightRecorder(1024);
     recorder.record(entry("one", { timeMs: 5_000 }));
     const file = encodeFlightData(recorder).slice(20);
-    // Without the nanoseconds the message's length stands eight bytes earlier.
+    // Without the nanoseconds the message's length is eight bytes earlier.
     const view = new DataView(file.buffer);
     const at = 20 + 8 + 13 + 5 + 8;
     file.copyWithin(at, at + 8);

@@ -6,10 +6,10 @@ import { freeWords, type RingState, ringChunks } from "./word-ring.ts";
 const MARK = [0, 0xccbb_ccbb, 0xbbcc_bbcc, 2, 0] as const;
 const HEADER_BYTES = 20;
 const RING_VERSION = 1;
-/** Numbers and lengths of an entry before its function's name. */
+/** The size of the fields that precede the function name in an entry. */
 const FIXED_BYTES = 13;
 
-/** A file that is no flight recorder's, or a damaged one. */
+/** Thrown when a file is not flight data or is damaged. */
 export class FlightDataError extends Error {
   override readonly name = "FlightDataError";
 }
@@ -19,7 +19,7 @@ export interface FlightDataSummary extends RingState {
   readonly freeBytes: number;
 }
 
-/** The content of a file as libqb writes it, of what a recorder holds now. */
+/** Encodes the current content of a recorder in libqb's file format. */
 export function encodeFlightData(recorder: FlightRecorder): Uint8Array {
   const { writeWord, readWord, sizeWords } = recorder.state;
   const file = new Uint8Array(2 * HEADER_BYTES + sizeWords * 4);
@@ -34,9 +34,9 @@ export function encodeFlightData(recorder: FlightRecorder): Uint8Array {
 }
 
 /**
- * Reads a file of ours or of C Corosync on a little-endian machine of 64 bits.
- * @returns the entries, oldest first, made as they are asked for; an entry that cannot be read throws
- * @throws FlightDataError when it is no such file
+ * Reads a file written by this project, or by C Corosync on a 64-bit little-endian machine.
+ * @returns the entries, oldest first, decoded on demand; an entry that cannot be read throws
+ * @throws FlightDataError when the file is not flight data
  */
 export function readFlightData(file: Uint8Array): {
   readonly summary: FlightDataSummary;

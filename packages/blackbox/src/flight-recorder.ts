@@ -1,14 +1,14 @@
 import { type RingState, WordRing } from "./word-ring.ts";
 
-/** C Corosync's recorder: 8 MiB and a page (spec config 9.7). */
+/** The size of C Corosync's recorder, which is 8 MiB plus one page (spec config 9.7). */
 const DEFAULT_SIZE_WORDS = 2_098_176;
-/** Longest message that libqb reads, with the bytes that stand around the text. */
+/** The longest message that libqb reads, including the format and the terminating NULs. */
 const MAX_MESSAGE_BYTES = 512;
 const MAX_FUNCTION_BYTES = 64;
-/** Numbers and lengths of an entry, without its texts. */
+/** The size of an entry without its strings. */
 const FIXED_BYTES = 4 + 4 + 1 + 4 + 16 + 4;
 const SCRATCH_BYTES = Math.ceil((FIXED_BYTES + MAX_FUNCTION_BYTES + MAX_MESSAGE_BYTES) / 4) * 4;
-/** Each record is a printf format with its arguments; ours has one. */
+/** Each record is a printf format with its arguments. Ours always have a single string argument. */
 const FORMAT = new TextEncoder().encode("%s\0");
 
 /** One message as it is recorded. */
@@ -19,7 +19,7 @@ export interface FlightEntry {
   readonly level: number;
   /** Number of the subsystem. */
   readonly tag: number;
-  /** The function that wrote it, or another name for where it comes from. */
+  /** The function that logged the message, or another name for its origin. */
   readonly function: string;
   readonly line: number;
   readonly text: string;
@@ -52,7 +52,7 @@ export class FlightRecorder {
     return this.#ring.words;
   }
 
-  /** Writes an entry over the oldest ones. */
+  /** Appends an entry, and overwrites the oldest ones if the ring is full. */
   record({ timeMs, level, tag, function: name, line, text }: FlightEntry): void {
     const view = this.#view;
     view.setUint32(0, line, true);

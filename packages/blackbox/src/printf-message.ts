@@ -1,7 +1,7 @@
 /** Conversions of printf: flags, width, precision, length, letter. */
 const CONVERSION = /%([#\- +'I0]*)(\*|\d*)(?:\.(\*|\d*))?(hh|h|ll|l|z|t|j|L|q)?([diouxXeEfFgGaAcsp%])/g;
 const LONG = new Set(["l", "ll", "z", "t", "j", "q"]);
-/** Widths and precisions beyond are cut: no message is longer. */
+/** Widths and precisions are limited to this value, because no message is longer. */
 const MAX_WIDTH = 512;
 
 /**
@@ -117,7 +117,7 @@ class Arguments {
     return at < 0 ? null : this.#view.getFloat64(at, true);
   }
 
-  /** libqb keeps a byte for `%%` as well, which its own reader forgets. */
+  /** libqb also stores a byte for `%%`, which its own reader fails to skip. */
   percent(): string {
     if (this.#bytes[this.#at] === 0x25) this.#at++;
     return "%";

@@ -1,4 +1,4 @@
-/** A chunk begins with its length in bytes and this word; what was overwritten has the other one. */
+/** A chunk begins with its length in bytes and `MAGIC`. A dropped chunk is marked with `MAGIC_DEAD`. */
 const MAGIC = 0xa1a1_a1a1;
 const MAGIC_DEAD = 0xd0d0_d0d0;
 const HEADER_WORDS = 2;
@@ -22,7 +22,7 @@ export class WordRing {
 
   /** @param sizeWords more than the longest chunk needs */
   constructor(sizeWords: number) {
-    // Touched now: memory that comes page by page looks like a leak, and a page might be missing later.
+    // Touch all pages now. Memory that grows page by page looks like a leak, and might be unavailable later.
     this.words = new Uint32Array(sizeWords).fill(0);
   }
 
@@ -31,8 +31,8 @@ export class WordRing {
   }
 
   /**
-   * Appends a chunk, at the cost of the oldest ones.
-   * @param chunk words that hold it, zero behind its last byte
+   * Appends a chunk, and drops the oldest ones if it needs their room.
+   * @param chunk the words of the chunk, padded with zeros
    * @param lengthBytes its length
    */
   append(chunk: Uint32Array, lengthBytes: number): void {
@@ -64,15 +64,15 @@ export class WordRing {
   }
 }
 
-/** Words between the newest chunk and the oldest; equal positions are an empty ring. */
+/** Returns the number of free words. Equal positions mean that the ring is empty. */
 export function freeWords(writeWord: number, readWord: number, sizeWords: number): number {
   if (writeWord === readWord) return sizeWords;
   return ((readWord - writeWord + sizeWords) % sizeWords) - 1;
 }
 
 /**
- * The chunks of a ring, oldest first, up to the first place that is none. Nothing of it is believed: the
- * lengths of all chunks together cannot pass the ring's size.
+ * Yields the chunks of a ring, oldest first, and stops at the first invalid one. The data is not trusted: the total
+ * length of the chunks is limited to the size of the ring.
  * @param bytes the words of the ring
  */
 export function* ringChunks(bytes: Uint8Array, { writeWord, readWord, sizeWords }: RingState) {
@@ -90,7 +90,7 @@ export function* ringChunks(bytes: Uint8Array, { writeWord, readWord, sizeWords 
   }
 }
 
-/** A copy of a piece that may go on at the ring's beginning. */
+/** Copies a range that may wrap around the end of the ring. */
 function cut(bytes: Uint8Array, start: number, length: number, size: number): Uint8Array {
   const piece = new Uint8Array(length);
   const untilEnd = Math.min(length, size - start);

@@ -28,7 +28,7 @@ export class BackOff {
       throw new RangeError(`reconnect pauses of ${this.#nextMs} to ${this.maxMs} ms`);
   }
 
-  /** The next pause, in ms: between half of its length and all of it. */
+  /** Returns the next pause in ms, chosen at random between half and all of its nominal length. */
   next(): number {
     const pauseMs = this.#nextMs * (0.5 + this.random() / 2);
     this.#nextMs = Math.min(this.#nextMs * 2, this.maxMs);

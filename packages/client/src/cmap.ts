@@ -7,7 +7,7 @@ export class Cmap extends CmapClient {
   /** The map of statistics, which can only be read, tracked and cleared. */
   readonly statistics: CmapClient;
 
-  /** Made by `connect` alone. */
+  /** Only `connect` creates instances. */
   constructor(link: ServiceLink) {
     super(link);
     this.statistics = new CmapClient(link, "stats");
@@ -18,15 +18,15 @@ export class Cmap extends CmapClient {
 export class Pload {
   readonly #map: Cmap;
 
-  /** Made by `connect` alone. */
+  /** Only `connect` creates instances. */
   constructor(map: Cmap) {
     this.#map = map;
   }
 
   /**
-   * Loads the ring with as many messages as it takes. For tests only: at the end the C nodes of the ring and
-   * the engine of this node end with status 99. The others log how long the messages took and go on. Resolves
-   * when the load has been asked for.
+   * Loads the ring with as many messages as it can carry, and resolves once the load has been requested. Use it only
+   * for tests: at the end, this node's engine and all C nodes of the ring exit with status 99. The other nodes log how
+   * long the messages took and keep running.
    * @throws CsError; the signal's reason when it aborts
    */
   start(options?: LoadOptions): Promise<void> {

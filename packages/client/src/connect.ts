@@ -29,8 +29,8 @@ export interface ConnectOptions {
   /** Whether `connect` waits while the executive runs but has no ring yet. Default true. */
   readonly waitUntilReady?: boolean;
   /**
-   * Whether to connect again when the executive is lost. Groups are then joined and tracking resumed by
-   * themselves. Default false: groups and subscriptions end with CS_ERR_LIBRARY.
+   * Whether to reconnect when the executive is lost. Groups are then rejoined and tracking resumes automatically. The
+   * default is false, in which case groups and subscriptions end with CS_ERR_LIBRARY.
    */
   readonly reconnect?: boolean | ReconnectOptions;
   /** Opens the connections in another way, for example to an executive in the same process. */
@@ -52,7 +52,7 @@ export interface Cluster extends AsyncDisposable {
   readonly quorum: Quorum;
   /** Shows and changes votes and expected votes, and registers a quorum device. */
   readonly votequorum: Votequorum;
-  /** The load test of the ring. For tests only: it ends daemons. */
+  /** The load test of the ring. Use it only for tests, because it makes daemons exit. */
   readonly pload: Pload;
   /**
    * Tracks quorum, votequorum and groups together. Their events come in one order, which is the same on every
@@ -61,20 +61,20 @@ export interface Cluster extends AsyncDisposable {
    */
   membership(options?: MembershipOptions): Promise<Membership>;
   /**
-   * Returns the latest changes of members with their reasons, the oldest first. Null when the daemon keeps no
-   * history, as that of C.
+   * Returns the latest membership changes with their reasons, oldest first. Returns null if the daemon keeps no
+   * history, as is the case with C Corosync.
    * @throws CsError; the signal's reason when it aborts
    */
   membershipHistory(signal?: AbortSignal): Promise<readonly MembershipRecord[] | null>;
-  /** False after `close`, and from the loss of a connection until it stands again. */
+  /** False after `close`, and from the loss of a connection until it is restored. */
   readonly connected: boolean;
   /** Longest pause between two attempts to reach a lost executive, in ms; 0 without the option `reconnect`. */
   readonly longestPauseMs: number;
-  /** Returns the client of a service that another package brings. It closes with the cluster. */
+  /** Returns the client of a service that another package provides. It closes with the cluster. */
   service<Client>(service: ServiceClient<Client>): Client;
   /**
-   * Calls `listener` when the executive is lost (`disconnected`) and, with the option `reconnect`, when all
-   * connections stand again (`reconnected`). Returns a function that removes the listener.
+   * Calls `listener` when the executive is lost (`disconnected`) and, with the option `reconnect`, when all connections
+   * are restored (`reconnected`). Returns a function that removes the listener.
    */
   on<T extends EventType<ClusterEvent>>(
     type: T,
@@ -88,8 +88,8 @@ export interface Cluster extends AsyncDisposable {
 /**
  * Connects to the executive of this node, which is the daemon unless `options` name another one.
  * @throws CsError CS_ERR_LIBRARY when none runs (CS_ERR_NOT_EXIST when its socket directory has no socket),
- *   CS_ERR_ACCESS when this user may not, CS_ERR_TRY_AGAIN when it is not ready and `waitUntilReady` is
- *   false; the signal's reason when it aborts
+ *   CS_ERR_ACCESS when this user may not connect, CS_ERR_TRY_AGAIN when it is not ready and `waitUntilReady` is false;
+ *   the signal's reason when it aborts
  */
 export async function connect(options: ConnectOptions = {}): Promise<Cluster> {
   const { reconnect = false } = options;

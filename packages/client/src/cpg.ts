@@ -12,18 +12,16 @@ import type { ServiceLink } from "@corosync/service";
 
 /** Options of `join`. */
 export interface CpgJoinOptions extends CpgGroupOptions {
-  /**
-   * Process id to join with. Default: that of this process. On one node a process id can be in a group once.
-   */
+  /** Process id to join with. Default: that of this process. On one node a process id can join a group only once. */
   readonly pid?: number;
   readonly signal?: AbortSignal;
 }
 
 /** Options of `groups`. */
 export interface GroupListOptions {
-  /** Only this group's processes. */
+  /** Lists only the processes of this group. */
   readonly group?: GroupName;
-  /** Each group once, with node id and pid 0. */
+  /** Lists each group once, with 0 as node id and pid. */
   readonly namesOnly?: boolean;
   readonly signal?: AbortSignal;
 }

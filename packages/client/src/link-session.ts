@@ -6,19 +6,19 @@ import { BackOff, type ReconnectOptions } from "./back-off.ts";
 export interface SessionEnvironment {
   readonly reconnect: ReconnectOptions | null;
   open(service: string, signal: AbortSignal): Promise<ClientConnection>;
-  /** The first connection of a session: as `open`, but an executive that is away is waited for. */
+  /** Opens the first connection of a session. Unlike `open`, it waits for a lost executive to return. */
   openFirst(service: string, signal: AbortSignal): Promise<ClientConnection>;
   /** Waits that many ms, or until any connection to the executive opens. @throws the signal's reason */
   reachedOr(ms: number, signal: AbortSignal): Promise<void>;
-  /** The session's connection was lost. */
+  /** Called when the session's connection is lost. */
   lost(session: LinkSession, error: CsError): void;
-  /** It stands again. */
+  /** Called when the session's connection is restored. */
   back(session: LinkSession): void;
-  /** Its end was told. */
+  /** Called when the session has ended and its handler has been notified. */
   over(session: LinkSession): void;
 }
 
-/** Errors that another attempt does not mend. */
+/** Errors that a retry cannot fix. */
 const FINAL: ReadonlySet<CsErrorName> = new Set<CsErrorName>([
   "CS_ERR_ACCESS",
   "CS_ERR_SECURITY",
@@ -28,19 +28,19 @@ const FINAL: ReadonlySet<CsErrorName> = new Set<CsErrorName>([
   "CS_ERR_NOT_SUPPORTED",
 ]);
 
-/** Whether another attempt may end better. */
+/** Whether the error is temporary, so that a retry may succeed. */
 export function isPassing(error: unknown): boolean {
   return error instanceof CsError && !FINAL.has(error.code);
 }
 
-/** One connection to a service, made again with back-off when it breaks. */
+/** One connection to a service, which is reopened with back-off when it breaks. */
 export class LinkSession implements Session {
   readonly #service: string;
   readonly #handler: SessionHandler;
   readonly #environment: SessionEnvironment;
   readonly #life = new AbortController();
   #connection: ClientConnection | null = null;
-  /** Resolves at the end. */
+  /** Resolves when the session has ended. */
   readonly #over: Promise<void>;
   #isOver = false;
   #resolveOver!: () => void;
@@ -54,7 +54,7 @@ export class LinkSession implements Session {
     });
   }
 
-  /** The first connection. @throws CsError, the signal's reason; the session has then ended */
+  /** Opens the first connection. @throws CsError or the signal's reason; the session has then ended */
   async start(signal: AbortSignal | undefined): Promise<void> {
     const life = this.#life.signal;
     try {

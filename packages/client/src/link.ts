@@ -22,14 +22,14 @@ export type ClusterEvent = Disconnected | Reconnected;
 
 export interface LinkOptions {
   readonly open: OpenConnection;
-  /** Whether to try again while the executive lets nobody in yet. */
+  /** Whether to retry while the executive is not accepting clients yet. */
   readonly waitUntilReady: boolean;
   readonly reconnect: ReconnectOptions | null;
 }
 
 const RETRY_MS = 50;
 
-/** The connections of one cluster object: one a service for questions, and one for each session. */
+/** The connections of one cluster object: one per service for requests, and one per session. */
 export class Link implements SessionEnvironment {
   readonly reconnect: ReconnectOptions | null;
   readonly longestPauseMs: number;
@@ -38,9 +38,9 @@ export class Link implements SessionEnvironment {
   readonly #life = new AbortController();
   readonly #sessions = new Set<LinkSession>();
   readonly #shared = new Map<string, SharedConnection>();
-  /** Sessions whose connection is sought. */
+  /** The sessions that are trying to reconnect. */
   readonly #away = new Set<LinkSession>();
-  /** Called when the executive lets somebody in. */
+  /** Callbacks that run when the executive accepts a connection again. */
   readonly #whenReached = new Set<() => void>();
   /** False from the loss of a connection until the next one opens, to whichever service. */
   #reached = true;
@@ -49,7 +49,7 @@ export class Link implements SessionEnvironment {
   constructor(options: LinkOptions) {
     this.#options = options;
     this.reconnect = options.reconnect;
-    // Wrong pauses are told now, not when they are first needed.
+    // Creating a `BackOff` here reports invalid pauses at once, rather than when they are first needed.
     this.longestPauseMs = this.reconnect === null ? 0 : new BackOff(this.reconnect).maxMs;
   }
 
@@ -66,7 +66,7 @@ export class Link implements SessionEnvironment {
     };
   }
 
-  /** Not async: each question comes through here, and each such function on its way takes three more turns. */
+  /** This is not async, because every request passes through here and each async function adds three microtasks. */
   #sharedConnection(service: string, signal: AbortSignal | undefined): Promise<ClientConnection> {
     if (this.#life.signal.aborted) return Promise.reject(closedError(service));
     let shared = this.#shared.get(service);
@@ -85,7 +85,7 @@ export class Link implements SessionEnvironment {
     return session;
   }
 
-  /** A connection to the service, waiting for one that lets nobody in yet if that is wanted. */
+  /** Opens a connection to the service. With `waitUntilReady`, it retries until the service accepts clients. */
   async open(service: string, signal: AbortSignal): Promise<ClientConnection> {
     const either = AbortSignal.any([this.#life.signal, signal]);
     for (;;) {

@@ -42,7 +42,7 @@ class DaemonNode extends TestNode {
     }
   }
 
-  /** As SIGKILL does. */
+  /** Stops the daemon as SIGKILL would. */
   async die(): Promise<void> {
     const carriers = [...this.#carriers.values()];
     this.#carriers.clear();

@@ -8,8 +8,8 @@ import {
 } from "@corosync/ipc";
 
 /**
- * An executive that dies and comes back at the test's word. Each request is answered with the executive's
- * life (1 for the first, 2 after a restart, ...) where local_get has the node id; `tell` sends an event.
+ * An executive that dies and restarts on command. It answers each request with its run number (1 at first, 2 after a
+ * restart, ...) in the field where local_get has the node id. `tell` sends an event.
  */
 export class FakeExecutive implements ConnectionHandler {
   /** Attempts to connect while it was away. */
@@ -47,7 +47,7 @@ export class FakeExecutive implements ConnectionHandler {
     await carrier?.server.close();
   }
 
-  /** Resolves when so many attempts found it away. */
+  /** Resolves after `count` more connection attempts have failed. */
   async attempts(count: number): Promise<void> {
     const target = this.refused + count;
     while (this.refused < target)
@@ -56,7 +56,7 @@ export class FakeExecutive implements ConnectionHandler {
       });
   }
 
-  /** Disconnects every client but goes on. */
+  /** Disconnects every client but keeps running. */
   drop(): void {
     for (const connection of [...this.#connections]) connection.close("the test wants it");
   }

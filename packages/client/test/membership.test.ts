@@ -22,7 +22,7 @@ async function connected(options: ConnectOptions): Promise<Cluster> {
 
 const nameOf = (group: CpgGroup) => new TextDecoder().decode(group.name);
 
-/** An event in short words: who says what of which ring or nodes. */
+/** Summarizes an event: its source, its type, and the ring or nodes that it concerns. */
 function words(event: MembershipEvent): string {
   if (event.type === "disconnected" || event.type === "reconnected") return event.type;
   const who = event.type === "cpg" ? nameOf(event.group) : event.type;
@@ -166,7 +166,7 @@ describe("the events of one membership", () => {
     await using membership = await cluster.membership({ groups: [await cluster.cpg.join("g", { pid: 1 })] });
     await take(membership, 6);
     await ring.kill(2);
-    // The services after cpg do not come to an end.
+    // The services after cpg never finish synchronizing.
     for (const { service } of ring.change(1)) if (service === "corosync_quorum") break;
     await ring.kill(1);
     expect(await take(membership, 2)).toEqual(["g 2 nodeDown", "g configuration 8 [1]"]);

@@ -18,7 +18,7 @@ interface Number {
   readonly value: number;
 }
 
-/** Numbers that the executive tells. */
+/** A subscription to the numbers that the executive sends. */
 const numbers: ServiceClient<ReturnType<typeof subscribe<Number>>> = {
   ipcName: "numbers",
   createClient: (link) =>
@@ -41,7 +41,7 @@ async function connected(executive: FakeExecutive, reconnect: boolean): Promise<
   return cluster;
 }
 
-/** Resolves when the cluster tells an event of that type. */
+/** Resolves when the cluster emits an event of that type. */
 function told(cluster: Cluster, type: "disconnected" | "reconnected"): Promise<void> {
   return new Promise((resolve) => {
     const off = cluster.on(type, () => {
@@ -207,7 +207,7 @@ describe("a cluster that reconnects", () => {
     const before = executive.opened;
     executive.drop();
     await new Promise((resolve) => setTimeout(resolve, 500));
-    // Two seek it, 50 to 100 ms apart each.
+    // Two sessions are reconnecting, each every 50 to 100 ms.
     expect(executive.opened - before).toBeLessThan(25);
     for (const subscription of subscriptions) await subscription.close();
   });

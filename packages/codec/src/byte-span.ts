@@ -1,7 +1,7 @@
 /**
- * A piece of a longer buffer, with the view to read it. Spans are lent: the owner may point one elsewhere as soon as
- * the call returns, so a receiver copies what it keeps. This lets a message travel from socket to client without an
- * object of its own.
+ * A range of a larger buffer, with a view to read it. Spans are lent: the owner may point one elsewhere as soon as the
+ * call returns, so a receiver must copy any bytes that it wants to keep. This lets a message travel from socket to
+ * client without allocating an object.
  */
 export class ByteSpan {
   bytes: Uint8Array;
@@ -30,39 +30,39 @@ export class ByteSpan {
     return this;
   }
 
-  /** The unsigned 32-bit number at a place in the span. */
+  /** The unsigned 32-bit number at an offset in the span. */
   u32(at: number): number {
     return this.view.getUint32(this.offset + at, true);
   }
 
-  /** The signed 32-bit number at a place in the span. */
+  /** The signed 32-bit number at an offset in the span. */
   i32(at: number): number {
     return this.view.getInt32(this.offset + at, true);
   }
 
-  /** Writes an unsigned 32-bit number at a place in the span. */
+  /** Writes an unsigned 32-bit number at an offset in the span. */
   setU32(at: number, value: number): void {
     this.view.setUint32(this.offset + at, value, true);
   }
 
-  /** Writes a signed 32-bit number at a place in the span. */
+  /** Writes a signed 32-bit number at an offset in the span. */
   setI32(at: number, value: number): void {
     this.view.setInt32(this.offset + at, value, true);
   }
 
-  /** The span's bytes as a view on the same memory, valid only as long as the loan. */
+  /** Returns a view of the span's bytes, which is valid only as long as the span is. */
   subarray(from = 0, to = this.length): Uint8Array {
     return this.bytes.subarray(this.offset + from, this.offset + to);
   }
 
-  /** The span's bytes in memory of their own. */
+  /** Returns a copy of the span's bytes. */
   copy(from = 0, to = this.length): Uint8Array {
     return this.bytes.slice(this.offset + from, this.offset + to);
   }
 
   /**
-   * Copies the first `length` bytes to `target`, in words: for short spans, such as a token, half the time
-   * of `Uint8Array.set`, and no view on the source is made.
+   * Copies the first `length` bytes to `target`, word by word. For short spans, such as a token, this takes half the
+   * time of `Uint8Array.set` and creates no view of the source.
    */
   copyTo(target: DataView, length = this.length): void {
     const { view, offset } = this;

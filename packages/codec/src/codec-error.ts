@@ -1,6 +1,6 @@
 /**
- * Bytes that are not what their layout says. Thrown by decoders of cold paths; hot paths use the
- * bounds checks of their own module and count the packet instead.
+ * Thrown when data does not match its layout. Only cold paths throw it; hot paths do their own bounds checks and count
+ * the bad packet instead.
  */
 export class CodecError extends Error {
   override readonly name = "CodecError";

@@ -9,9 +9,9 @@ export type Reader = (view: DataView, at: number) => unknown;
 export type Writer = (view: DataView, at: number, value: Readonly<Record<string, unknown>>) => void;
 
 /**
- * A reader with the fields written out, `{ "pid": field0.read(view, at + 8), … }`: most structures are read
- * a few times an hour, when a ring changes, and then by code that no compiler has seen yet. There a loop over
- * the fields takes several times as long (docs/performance.md, "Structures").
+ * Generates a reader with the fields unrolled: `{ "pid": field0.read(view, at + 8), … }`. Most structures are read only
+ * a few times an hour, when a ring changes, so the code runs unoptimized. In such code a loop over the fields takes
+ * several times as long (docs/performance.md, "Structures").
  */
 export function readerOf(fields: PlacedFields): Reader {
   const entries = fields.map(
@@ -20,7 +20,7 @@ export function readerOf(fields: PlacedFields): Reader {
   return compiled(fields, `(view, at) => ({ ${entries.join(", ")} })`) ?? readInLoop(fields);
 }
 
-/** The same for writing. */
+/** Generates a writer with the fields unrolled, like `readerOf`. */
 export function writerOf(fields: PlacedFields): Writer {
   const writes = fields.map(
     ([name, offset], i) => `f${i}.write(view, at + ${offset}, value[${JSON.stringify(name)}]);`,
@@ -28,7 +28,7 @@ export function writerOf(fields: PlacedFields): Writer {
   return compiled(fields, `(view, at, value) => { ${writes.join(" ")} }`) ?? writeInLoop(fields);
 }
 
-/** Null in a process that forbids code made of text (`--disallow-code-generation-from-strings`). */
+/** Returns null if the process forbids code generation (`--disallow-code-generation-from-strings`). */
 function compiled<F>(fields: PlacedFields, source: string): F | null {
   const parameters = fields.map((_, i) => `f${i}`);
   try {

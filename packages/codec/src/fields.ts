@@ -6,7 +6,7 @@ export interface Field<T> {
   readonly size: number;
   /** The value that starts at `at`. */
   read(view: DataView, at: number): T;
-  /** Writes a value at `at`, where all bytes are zero. @throws CodecError when it does not fit the type */
+  /** Writes a value at `at`, where all bytes must be zero. @throws CodecError when it does not fit the type */
   write(view: DataView, at: number, value: T): void;
 }
 
@@ -30,7 +30,7 @@ function integer(
   };
 }
 
-/** Eight bits, unsigned. */
+/** An unsigned 8-bit integer. */
 export const u8 = integer(
   "u8",
   1,
@@ -39,7 +39,7 @@ export const u8 = integer(
   (v, at) => v.getUint8(at),
   (v, at, x) => v.setUint8(at, x),
 );
-/** Eight bits, signed. */
+/** A signed 8-bit integer. */
 export const i8 = integer(
   "i8",
   1,
@@ -48,7 +48,7 @@ export const i8 = integer(
   (v, at) => v.getInt8(at),
   (v, at, x) => v.setInt8(at, x),
 );
-/** 16 bits, unsigned, little-endian as all that follow. */
+/** An unsigned 16-bit integer. Like all wider integers here, it is little-endian. */
 export const u16 = integer(
   "u16",
   2,
@@ -57,7 +57,7 @@ export const u16 = integer(
   (v, at) => v.getUint16(at, true),
   (v, at, x) => v.setUint16(at, x, true),
 );
-/** 16 bits, signed. */
+/** A signed 16-bit integer. */
 export const i16 = integer(
   "i16",
   2,
@@ -66,7 +66,7 @@ export const i16 = integer(
   (v, at) => v.getInt16(at, true),
   (v, at, x) => v.setInt16(at, x, true),
 );
-/** 32 bits, unsigned. */
+/** An unsigned 32-bit integer. */
 export const u32 = integer(
   "u32",
   4,
@@ -75,7 +75,7 @@ export const u32 = integer(
   (v, at) => v.getUint32(at, true),
   (v, at, x) => v.setUint32(at, x, true),
 );
-/** 32 bits, signed. */
+/** A signed 32-bit integer. */
 export const i32 = integer(
   "i32",
   4,
@@ -137,7 +137,10 @@ export function array<T>(field: Field<T>, count: number): Field<T[]> {
   };
 }
 
-/** The first `count` values of a list whose length stands elsewhere. @throws CodecError when the bytes end before */
+/**
+ * Reads the first `count` values of a list whose length is stored elsewhere.
+ * @throws CodecError when there are too few bytes
+ */
 export function list<T>(field: Field<T>, bytes: Uint8Array, offset: number, count: number): T[] {
   const room = Math.floor((bytes.length - offset) / field.size);
   if (!(count >= 0 && count <= room))

@@ -7,18 +7,18 @@ type Layout = Readonly<Record<string, readonly [offset: number, field: Field<unk
 type Values<L extends Layout> = { -readonly [K in keyof L]: L[K][1] extends Field<infer T> ? T : never };
 
 /**
- * A structure of fixed size whose fields stand at fixed offsets. It is itself a field, so structures
- * nest. Bytes that no field covers are padding: written as zero, never read.
+ * A structure of fixed size whose fields are at fixed offsets. It is itself a field, so structures nest. Bytes that no
+ * field covers are padding: written as zero, never read.
  */
 export interface Struct<T> extends Field<T> {
   readonly name: string;
-  /** Reads the structure at `offset`. @throws CodecError when the bytes end before it does */
+  /** Reads the structure at `offset`. @throws CodecError when there are too few bytes */
   decode(bytes: Uint8Array, offset?: number): T;
   /** Reads the structure at the span's start, with the view that the span has. @throws CodecError as `decode` */
   decodeSpan(span: ByteSpan): T;
   /** Writes the structure at `offset`, padding zeroed. @throws CodecError when it does not fit */
   encodeInto(value: T, bytes: Uint8Array, offset?: number): void;
-  /** Writes the structure into bytes of its own, followed by `tailBytes` zero bytes. */
+  /** Writes the structure into a new array, followed by `tailBytes` zero bytes. */
   encode(value: T, tailBytes?: number): Uint8Array;
 }
 
@@ -32,14 +32,14 @@ export function struct<const L extends Layout>(name: string, size: number, layou
     if (offset < 0 || offset + type.size > size)
       throw new CodecError(name, field, `reaches beyond ${size} bytes`);
   }
-  // Made when they are first needed: a program uses some of the structures that it loads.
+  // These are generated on first use, because a program uses only some of the structures that it loads.
   let reader: Reader | null = null;
   let writer: Writer | null = null;
   const read = (view: DataView, at: number): Values<L> => {
     reader ??= readerOf(fields);
     return reader(view, at) as Values<L>;
   };
-  /** Into bytes that are zero. */
+  /** Writes the fields into bytes that are already zeroed. */
   const fill = (view: DataView, at: number, value: Values<L>): void => {
     writer ??= writerOf(fields);
     try {
@@ -83,7 +83,7 @@ export function struct<const L extends Layout>(name: string, size: number, layou
   };
 }
 
-/** The error of the first field that its value does not fit, with the names of structure and field. */
+/** Finds the first field whose value does not fit, and returns an error that names the structure and the field. */
 function misfit(
   name: string,
   fields: PlacedFields,

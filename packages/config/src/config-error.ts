@@ -1,4 +1,4 @@
-/** The step of starting up that a configuration failed in (spec config 3.1). */
+/** The startup step in which a configuration failed (spec config 3.1). */
 export type ConfigStep = "file" | "logging" | "state-directory" | "totem" | "validation" | "system";
 
 /** Exit codes of the daemon for a configuration that it cannot run with (spec config 10.4). */
@@ -33,7 +33,7 @@ export class ConfigError extends Error {
     message: string,
     /** The line that is at fault; null when no single line is. */
     readonly position: FilePosition | null = null,
-    /** More than the C daemon says; or null. */
+    /** An explanation that goes beyond the C daemon's message, or null. */
     readonly detail: string | null = null,
   ) {
     super(message);
@@ -42,15 +42,15 @@ export class ConfigError extends Error {
 }
 
 /**
- * An error in the line being read, as the file readers throw it: text whose characters are the bytes of the file. The
- * grammar adds file and line.
+ * An error in the current line, thrown by the file readers. Its text has one character per byte of the file. The
+ * grammar adds the file name and line number.
  */
 export class LineError extends Error {
   override readonly name = "LineError";
 
   constructor(
     message: string,
-    /** More than the C daemon says; or null. */
+    /** An explanation that goes beyond the C daemon's message, or null. */
     readonly detail: string | null = null,
   ) {
     super(message);

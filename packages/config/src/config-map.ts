@@ -16,19 +16,19 @@ export type CmapValue =
 
 /** Longest key name that can be stored from a file; cmap's own limit is one more. */
 export const MAX_KEY_CHARACTERS = 254;
-/** Holds the authkey itself. */
+/** The configuration key whose value is the authkey itself. */
 const SECRET_KEY = "totem.key";
 const VALID_KEY = /^[a-zA-Z0-9._/:-]{3,255}$/;
 
-/** The part of `ConfigMap` that only reads. */
+/** The read-only part of `ConfigMap`. */
 export type ReadonlyConfigMap = Omit<
   ConfigMap,
   "set" | "delete" | "setNumber" | "setString" | "store" | "addService"
 >;
 
 /**
- * The configuration as cmap keys with types. Keys come in the order of their bytes, which is the
- * order that every rule about "the first node" means (spec config 1.5).
+ * The configuration as typed cmap keys. Keys are sorted by their bytes, and every rule about "the first node" refers to
+ * this order (spec config 1.5).
  */
 export class ConfigMap implements Iterable<[key: string, value: CmapValue]> {
   readonly #values = new Map<string, CmapValue>();
@@ -47,12 +47,12 @@ export class ConfigMap implements Iterable<[key: string, value: CmapValue]> {
     return this.#values.size;
   }
 
-  /** The sections that name packages of services, as they come in the file; cmap has the keys of the last. */
+  /** The sections that name service packages, in file order. cmap has the keys of the last one. */
   get services(): readonly ServiceSection[] {
     return this.#services;
   }
 
-  /** Takes in one more package of a service. */
+  /** Adds a section that names a service package. */
   addService(section: ServiceSection): void {
     this.#services.push(section);
   }
@@ -62,7 +62,7 @@ export class ConfigMap implements Iterable<[key: string, value: CmapValue]> {
     return this.#values.get(key);
   }
 
-  /** The text under a key, one character a byte; undefined when it is absent or no string. */
+  /** Returns the text of a key, one character per byte, or undefined if it is absent or not a string. */
   text(key: string): string | undefined {
     const found = this.#values.get(key);
     return found?.type === "str" ? found.value : undefined;
@@ -91,7 +91,7 @@ export class ConfigMap implements Iterable<[key: string, value: CmapValue]> {
     else this.#positions.set(key, position);
   }
 
-  /** A map of its own with the same keys. */
+  /** Returns an independent copy of the map. */
   copy(): ConfigMap {
     const map = new ConfigMap();
     for (const [key, value] of this.#values) map.set(key, value, this.#positions.get(key));
@@ -99,7 +99,7 @@ export class ConfigMap implements Iterable<[key: string, value: CmapValue]> {
     return map;
   }
 
-  /** Removes a key; one that is absent stays so. */
+  /** Removes a key if it exists. */
   delete(key: string): void {
     if (this.#values.delete(key)) this.#sorted = null;
     this.#positions.delete(key);
@@ -115,7 +115,7 @@ export class ConfigMap implements Iterable<[key: string, value: CmapValue]> {
     this.set(key, { type, value });
   }
 
-  /** Stores a text, one character a byte. */
+  /** Stores a text, one character per byte. */
   setString(key: string, value: string): void {
     this.set(key, { type: "str", value });
   }

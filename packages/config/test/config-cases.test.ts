@@ -23,7 +23,7 @@ function keysOf(map: ConfigMap | null): string[] {
 const entries = configCases.map((configCase): [string, ConfigCase] => [configCase.id, configCase]);
 const started = entries.filter(([, { start }]) => start?.cmap);
 
-/** Whether what a case comes to is what the C daemon said, keys of cmap included. */
+/** Whether the outcome of a case, including its cmap keys, matches that of the C daemon. */
 function isAsInC(configCase: ConfigCase): boolean {
   const { exit, stderr } = outcomeOf(configCase);
   const recorded = configCase.test;

@@ -20,7 +20,7 @@ function findingsIn(text: string): readonly Finding[] {
   return findingsOf(configCases[0]!, new TextEncoder().encode(text));
 }
 
-/** Place, text and what may be meant. */
+/** Summarizes each finding by its position, text and suggestion. */
 function short(findings: readonly Finding[]): string[] {
   return findings.map(({ severity, line, column, length, text, suggestion }) => {
     const place = line === null ? "" : ` ${line}:${column}+${length}`;
@@ -35,7 +35,7 @@ describe("the findings of the recorded configurations", () => {
     const { exit, stderr } = outcomeOf(configCase);
     const errors = findingsOf(configCase).filter(({ severity }) => severity === "error");
     if (exit === 0) {
-      // What only a start looks at is found too.
+      // Errors that only a real start detects are found too.
       expect(errors.map(({ text }) => text).filter((text) => !text.startsWith("Priority value"))).toEqual([]);
       return;
     }
@@ -295,7 +295,7 @@ sytem {
   });
 });
 
-/** The text of the first error that a start comes upon, or null. */
+/** Returns the text of the first error at startup, or null. */
 function firstError(files: ReturnType<typeof caseFiles>): string | null {
   const bare = (text: string) => text.replace(/^(parser error: \S+:\d+|parse error in config): /, "");
   try {

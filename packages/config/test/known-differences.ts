@@ -1,8 +1,8 @@
-/** Where we differ from the C daemon on purpose: what ours does instead. */
+/** A deliberate difference from the C daemon, with our behaviour. */
 export interface KnownDifference {
-  /** The line of docs/compatibility.md that tells it: what C does, in its first column. */
+  /** The first column of its row in docs/compatibility.md, which describes C's behaviour. */
   readonly documented: string;
-  /** What is printed and returned by `-t`; left out where that is the same. */
+  /** The output and exit code of `-t`, if they differ from C's. */
   readonly outcome?: { readonly exit: number; readonly stderr: string };
   /** Keys that we have and C has not, or the reverse, as `corosync-cmapctl -b` prints them. */
   readonly cmap?: { readonly added: readonly string[]; readonly missing: readonly string[] };
@@ -12,7 +12,7 @@ const ACCEPTED = { exit: 0, stderr: "notice  [MAIN  ] Corosync Cluster Engine ex
 
 const WITHOUT_NODELIST = "The file has no nodelist and is read as Corosync 2 reads it.";
 
-/** What comes of reading such a file without `secauth`, which then asks for encryption. */
+/** The outcome for such a file without `secauth`, which then defaults to encryption. */
 const NO_KEY = {
   exit: 8,
   stderr: `error   [MAIN  ] Could not open /etc/corosync/authkey: No such file or directory

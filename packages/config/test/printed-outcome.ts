@@ -10,7 +10,7 @@ import {
 import { caseEnvironment } from "./case-environment.ts";
 import { type ConfigCase, caseAccounts, caseFiles } from "./config-cases.ts";
 
-/** What a daemon prints and ends with for a configuration, C source positions left out. */
+/** The daemon's output and exit code for a configuration, without C source positions. */
 export interface Outcome {
   readonly exit: number;
   readonly stderr: string;

@@ -1,6 +1,6 @@
 /**
- * Microseconds to seal and to open one packet, for both implementations and for one node:crypto
- * object a packet, by size. Run with `npm run bench` in this package.
+ * Measures the microseconds needed to seal and to open a packet of each size. It compares both implementations with
+ * creating node:crypto objects for every packet. Run it with `npm run bench` in this package.
  */
 import { createCipheriv, createDecipheriv, createHmac, createSecretKey, timingSafeEqual } from "node:crypto";
 import {

@@ -1,6 +1,6 @@
 /** Shortest key that Corosync accepts (spec config-and-tools 11). */
 export const MIN_AUTHKEY_BYTES = 128;
-/** Longest key; of a longer file only these first bytes are read. */
+/** The length of the longest key. Any further bytes in a key file are ignored. */
 export const MAX_AUTHKEY_BYTES = 4096;
 /** Size of the keys that corosync-keygen writes when not told otherwise. */
 export const DEFAULT_AUTHKEY_BYTES = 256;
@@ -8,14 +8,14 @@ export const DEFAULT_AUTHKEY_BYTES = 256;
 /** Fills the whole array with unpredictable bytes. */
 export type FillRandom = (bytes: Uint8Array) => void;
 
-/** A key that cannot be had or cannot be used; the message is the text that the C daemon logs. */
+/** Thrown when a key is unavailable or unusable. The message is the text that the C daemon logs. */
 export class AuthkeyError extends Error {
   override readonly name = "AuthkeyError";
 }
 
 /**
- * The shared secret of a cluster. Its bytes are lent, never shown: printing, inspecting or
- * serialising the object gives its length only.
+ * The shared secret of a cluster. Its bytes are accessible only through `lend`. Printing, inspecting or serialising the
+ * object shows only its length.
  */
 export class Authkey {
   readonly #bytes: Uint8Array;
@@ -53,12 +53,12 @@ export class Authkey {
     this.#wiped = true;
   }
 
-  /** Without the bytes: keys do not get into logs. */
+  /** Describes the key without its bytes, so that they cannot end up in a log. */
   toString(): string {
     return `[Authkey ${this.#bytes.length} bytes${this.#wiped ? ", wiped" : ""}]`;
   }
 
-  /** Without the bytes: keys do not get into logs. */
+  /** Describes the key without its bytes, so that they cannot end up in a log. */
   toJSON(): string {
     return this.toString();
   }
@@ -69,8 +69,8 @@ export class Authkey {
 }
 
 /**
- * The key in the content of a key file (spec config-and-tools 11).
- * @param bytes what the file holds; bytes after the first 4096 are not looked at
+ * Creates a key from the content of a key file (spec config-and-tools 11).
+ * @param bytes the content of the file; bytes after the first 4096 are ignored
  * @param source the file's name, for the error
  * @throws AuthkeyError when there are fewer than 128 bytes
  */

@@ -1,36 +1,36 @@
 const DEFAULT_INTERVAL_MS = 1000;
 const DEFAULT_MAX_PEERS = 1024;
 const DEFAULT_MAX_LINES_PER_INTERVAL = 64;
-/** Reasons counted by name, in all and of one peer; those beyond are counted together. */
+/** How many reasons are counted separately, in total and per peer. Further reasons share one counter. */
 const MAX_REASONS = 64;
 const MAX_REASONS_OF_PEER = 8;
 const OTHER_REASONS = "other reasons";
 
 /** How often complaints may be repeated. */
 export interface PeerComplaintsOptions {
-  /** Least time between two lines about one peer, in ms (1000). */
+  /** The minimum time between two lines about one peer, in ms. Default 1000. */
   readonly intervalMs?: number;
-  /** Peers remembered; beyond, the one longest without a line is forgotten (1024). */
+  /** How many peers are remembered. The one that was logged least recently is forgotten first. Default 1024. */
   readonly maxPeers?: number;
-  /** Most lines in one interval about all peers, so that invented addresses cannot flood a log (64). */
+  /** The limit on lines per interval for all peers, so that forged addresses cannot flood the log. Default 64. */
   readonly maxLinesPerInterval?: number;
 }
 
 interface PeerRecord {
   lastLineMs: number;
-  /** Complaints without a line, by reason. */
+  /** The number of complaints that were not logged, by reason. */
   readonly suppressed: Map<string, number>;
 }
 
 /**
- * Turns a flood of complaints about peers into a few lines of log: at most one a second for each peer
- * that sends what it should not. Every complaint is counted, whether it gives a line or not.
+ * Limits the rate of log lines about peers that send invalid packets, by default to one per second for each peer. Every
+ * complaint is counted, whether or not it is logged.
  */
 export class PeerComplaints {
   readonly #intervalMs: number;
   readonly #maxPeers: number;
   readonly #maxLines: number;
-  /** Oldest first, by the last line about each (or the first complaint, of one without a line yet). */
+  /** The peers, oldest first by their last log line, or by their first complaint if none has been logged. */
   readonly #peers = new Map<string, PeerRecord>();
   readonly #totals = new Map<string, number>();
   #intervalStartMs = Number.NEGATIVE_INFINITY;
@@ -43,8 +43,8 @@ export class PeerComplaints {
   }
 
   /**
-   * Counts a complaint and returns the line to log, or null while this peer had its line.
-   * @param peer who is at fault, as it shall stand in the line ("10.0.0.2:5405")
+   * Counts a complaint and returns the line to log, or null if the rate limit suppresses it.
+   * @param peer the peer at fault, as it should appear in the line ("10.0.0.2:5405")
    * @param reason what is wrong; one of a small set of texts
    * @param nowMs monotonic time in ms
    */
@@ -62,12 +62,12 @@ export class PeerComplaints {
     return `${reason} (from ${peer})${suppressedText(reason, record?.suppressed)}`;
   }
 
-  /** Complaints ever made for each reason. */
+  /** The total number of complaints for each reason. */
   get totals(): ReadonlyMap<string, number> {
     return this.#totals;
   }
 
-  /** Peers remembered now. */
+  /** The number of peers currently remembered. */
   get peerCount(): number {
     return this.#peers.size;
   }

@@ -4,10 +4,13 @@ import type { Cluster } from "@corosync/client";
 import { CsError, connectPort } from "@corosync/ipc";
 import { connectNode } from "./connect-node.ts";
 
-/** What runs in the thread. This path holds from the sources and from their build. */
+/** The entry module of the thread. The path is valid both from the sources and from the build. */
 const THREAD = new URL("../dist/thread-main.js", import.meta.url);
 
-/** Runs a node in a thread of its own, and connects to it. @param module its default export are the node's options */
+/**
+ * Runs a node in a thread of its own, and connects to it.
+ * @param module a module whose default export is the node's options
+ */
 export async function connectThread(module: URL): Promise<Cluster> {
   // The module may look at the program's arguments.
   const worker = new Worker(THREAD, { workerData: module.href, argv: process.argv.slice(2) });
@@ -22,7 +25,7 @@ export async function connectThread(module: URL): Promise<Cluster> {
     new CsError("CS_ERR_LIBRARY", operation, { advice: "The thread of this node has ended." });
   // Rejects with what the thread threw.
   await Promise.race([once(worker, "message"), exited.then(() => Promise.reject(ended("openCluster")))]);
-  // Later errors end the thread; the program hears of that as of a daemon that dies.
+  // Later errors end the thread. To the program, that looks like a daemon that has died.
   worker.on("error", (error) =>
     process.emitWarning(`The thread of this node has failed: ${error.message}`, "ClusterWarning"),
   );

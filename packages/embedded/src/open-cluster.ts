@@ -6,19 +6,20 @@ import { connectThread } from "./node-thread.ts";
 import { type NodeOptions, startNode } from "./start-node.ts";
 import { watchLoop } from "./watch-loop.ts";
 
-/** What a node of a cluster without daemons needs to know, and how long it is waited for. */
+/** The options of an embedded node, and a signal that aborts the wait for it. */
 export interface OpenClusterOptions extends NodeOptions {
   readonly signal?: AbortSignal;
 }
 
 /**
- * Makes this program a node of a cluster, without a daemon: ring and services run in it, and it gets the same object
- * as from `connect`. Resolves when it is in a ring, perhaps alone. `close` leaves the cluster.
+ * Makes this program a node of a cluster, without a daemon. The ring and the services run inside the program, which
+ * gets the same object as from `connect`. Resolves when the node is in a ring, perhaps alone. `close` leaves the
+ * cluster.
  *
- * With options, ring and program share a thread: a program that computes for longer than the token timeout (3 s by
- * default) is taken for dead by the others, and is told so in a warning of the process. With the address of a module
- * whose default export are the options, they run in a thread of their own.
- * @throws RingIdFileError; the transport's error when it can not be opened; the signal's reason; what the module throws
+ * If you pass options, the node shares the program's thread. When the program blocks it for longer than the token
+ * timeout (3 s by default), the other nodes consider it dead, and a process warning is emitted. If you pass the URL of
+ * a module whose default export is the options, the node runs in its own thread.
+ * @throws RingIdFileError; the transport's error when it cannot be opened; the signal's reason; the module's error
  */
 export async function openCluster(options: OpenClusterOptions | URL): Promise<Cluster> {
   if (options instanceof URL) return await connectThread(options);

@@ -16,21 +16,21 @@ import {
 } from "@corosync/totem";
 import { createVotequorumEngine } from "@corosync/votequorum";
 
-/** What a node of a cluster without daemons needs to know. */
+/** The options of a node that runs inside a program. */
 export interface NodeOptions {
-  /** This node: 1 to 2^32 - 1, unique. */
+  /** The id of this node, from 1 to 2^32 - 1. It must be unique in the cluster. */
   readonly nodeId: number;
   /** All nodes of the cluster, this one included. Each has one vote. */
   readonly members: readonly Member[];
-  /** What the nodes talk over, such as `udpu({ port: 5405 })` of `@corosync/totem`. */
+  /** The transport between the nodes, such as `udpu({ port: 5405 })` of `@corosync/totem`. */
   readonly transport: OpenTransport;
-  /** Timeouts and so on; Corosync's defaults for the rest. */
+  /** Timeouts and other ring settings. Omitted ones have Corosync's defaults. */
   readonly settings?: TotemSettings;
-  /** Folder that keeps the number of the last ring, so that none is used twice: it must outlive the program. */
+  /** The directory that stores the last ring number, so that none is reused. It must persist across restarts. */
   readonly ringIdDirectory: string;
-  /** More services, such as that of `@corosync/lock`; the same on all nodes. */
+  /** Additional services, such as that of `@corosync/lock`. They must be the same on all nodes. */
   readonly services?: readonly ServiceEngine[];
-  /** Takes what happens, in Corosync's words. */
+  /** Receives log messages, which are worded as in Corosync. */
   readonly log?: (subsystem: string, level: LogLevel, text: string) => void;
 }
 
@@ -38,10 +38,10 @@ export interface NodeOptions {
 const LEAVE_MS = 2000;
 
 /**
- * Runs ring and services in this thread.
- * @param serve opens the way for the clients of a service
- * @returns leaves the ring
- * @throws RingIdFileError; the transport's error when it can not be opened
+ * Runs the ring and the services in this thread.
+ * @param serve creates the server that the clients of a service connect to
+ * @returns a function that leaves the ring
+ * @throws RingIdFileError; the transport's error when it cannot be opened
  */
 export async function startNode(
   options: NodeOptions,
@@ -91,7 +91,7 @@ export async function startNode(
   }
 }
 
-/** What services read of the configuration. */
+/** Builds the configuration keys that the services read. */
 function configurationMap(nodeId: number, members: readonly Member[]): Icmap {
   const map = new Icmap();
   for (const [position, member] of members.entries()) {

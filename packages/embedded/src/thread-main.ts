@@ -1,4 +1,4 @@
-/** Runs a node in this thread, with the options that a module gives; the program's ports are its clients. */
+/** Runs a node in this thread with the options that a module exports. The program connects through message ports. */
 import { type MessagePort, parentPort, workerData } from "node:worker_threads";
 import { type PortServer, servePorts } from "@corosync/ipc";
 import { type NodeOptions, startNode } from "./start-node.ts";

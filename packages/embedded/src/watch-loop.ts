@@ -1,9 +1,9 @@
-/** Times within a token timeout at which the event loop is looked at. */
+/** How many times the event loop is checked per token timeout. */
 const LOOKS = 5;
 
 /**
- * Warns the process when its event loop stood still for longer than the other nodes wait.
- * @returns ends that
+ * Emits a process warning when the event loop was blocked for longer than the token timeout.
+ * @returns a function that stops the checks
  */
 export function watchLoop(tokenTimeoutMs: number): () => void {
   const everyMs = tokenTimeoutMs / LOOKS;

@@ -1,4 +1,4 @@
-// The options of a node that gets a thread of its own. The address of this module says which.
+// The options of a node in its own thread. The query in this module's URL selects them.
 import { udpu } from "@corosync/totem";
 
 const words = new URL(import.meta.url).searchParams;

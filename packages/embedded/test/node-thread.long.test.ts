@@ -17,7 +17,7 @@ async function freeUdpPort(): Promise<number> {
   return port;
 }
 
-/** What a program prints that plays the scenario, and ends by itself. */
+/** Runs the scenario in a program that must exit by itself, and returns its output. */
 async function play(scenario: string): Promise<unknown> {
   const directory = mkdtempSync(join(tmpdir(), "embedded-"));
   try {

@@ -53,7 +53,7 @@ it("warns a program that lets its node answer nobody", async () => {
   const warning = new Promise<Error>((resolve) => {
     process.once("warning", resolve);
   });
-  // A turn of the loop in which the watch begins.
+  // Let the event loop run, so that the watch starts.
   await new Promise((resolve) => setTimeout(resolve, 150));
   const endMs = performance.now() + 1200;
   while (performance.now() < endMs);

@@ -24,7 +24,7 @@ function words(error) {
   return { name, code, message };
 }
 
-/** The program does nothing else for thrice the token timeout. */
+/** The program blocks its thread for three times the token timeout. */
 async function computes() {
   const [one, two] = await Promise.all([open(1), open(2)]);
   const group = await one.cpg.join("greetings");
@@ -43,7 +43,7 @@ async function computes() {
   return seen;
 }
 
-/** Modules that are none, and a network that can not be opened. */
+/** Tries invalid modules, and a network that cannot be opened. */
 async function refused() {
   const modules = ["./nobody.mjs", "data:text/javascript,", "data:text/javascript,process.exit()"].map(
     (name) => new URL(name, import.meta.url),

@@ -1,4 +1,4 @@
-/** The words of C's strerror on Linux, for what files, processes and sockets can answer. */
+/** The messages of C's strerror on Linux, for the errors of files, processes and sockets. */
 const WORDS: Readonly<Record<string, string>> = {
   E2BIG: "Argument list too long",
   EACCES: "Permission denied",
@@ -61,7 +61,7 @@ export function strerror(error: unknown): string {
   return WORDS[errorCode(error)] ?? error.message;
 }
 
-/** Words and number, as C Corosync prints them at many places: `Address already in use (98)`. */
+/** Returns the message and the number, as C Corosync often prints them: `Address already in use (98)`. */
 export function strerrorWithNumber(error: unknown): string {
   const number = errorNumber(error);
   return number === 0 ? strerror(error) : `${strerror(error)} (${number})`;

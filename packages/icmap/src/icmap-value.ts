@@ -1,4 +1,4 @@
-/** Why the map refuses a change, by the names that Corosync gives. */
+/** Thrown when the map refuses a change. `code` is Corosync's name for the error. */
 export class IcmapError extends Error {
   override readonly name = "IcmapError";
 
@@ -26,7 +26,7 @@ export interface IcmapValue {
   readonly bytes: Uint8Array;
 }
 
-/** Longest value, in bytes; a string's NUL comes on top (spec services-quorum-cmap-cfg 4.1). */
+/** The maximum length of a value in bytes, not counting a string's NUL (spec services-quorum-cmap-cfg 4.1). */
 export const MAX_VALUE_BYTES = 16384;
 
 const SIZES: Readonly<Record<IcmapNumberType | IcmapBigType, number>> = {
@@ -47,7 +47,7 @@ export function sizeOfType(type: IcmapType): number | undefined {
   return type === "str" || type === "bin" ? undefined : SIZES[type];
 }
 
-/** A number as a value. It wraps, or is rounded, as the type's typed array does it. */
+/** Creates a value from a number, which wraps or is rounded as in a typed array of that type. */
 export function numberValue(type: IcmapNumberType, number: number): IcmapValue {
   const bytes = new Uint8Array(SIZES[type]);
   const view = new DataView(bytes.buffer);
@@ -59,14 +59,14 @@ export function numberValue(type: IcmapNumberType, number: number): IcmapValue {
   return { type, bytes };
 }
 
-/** A number of 64 bits as a value; it wraps. */
+/** Creates a 64-bit value. A number that is out of range wraps around. */
 export function bigValue(type: IcmapBigType, number: bigint): IcmapValue {
   const bytes = new Uint8Array(8);
   new DataView(bytes.buffer).setBigUint64(0, BigInt.asUintN(64, number), true);
   return { type, bytes };
 }
 
-/** A text as a value, one byte a character. @throws IcmapError when it holds a NUL or a wider character */
+/** Creates a string value, one byte per character. @throws IcmapError for a NUL or a character above 0xFF */
 export function stringValue(text: string): IcmapValue {
   const bytes = new Uint8Array(text.length + 1);
   for (let i = 0; i < text.length; i++) {
@@ -111,7 +111,7 @@ export function bigOf({ type, bytes }: IcmapValue): bigint {
   throw new TypeError(`a value of type ${type} has not 64 bits`);
 }
 
-/** The text of a string value, one character a byte, without its NUL. */
+/** The text of a string value, one character per byte, without its NUL. */
 export function textOf({ bytes }: IcmapValue): string {
   let text = "";
   for (let i = 0; i < bytes.length && bytes[i] !== 0; i++) text += String.fromCharCode(bytes[i]!);
@@ -119,7 +119,7 @@ export function textOf({ bytes }: IcmapValue): string {
 }
 
 /**
- * The value as the map keeps it, with bytes of its own: a string ends at its first NUL and has one.
+ * Validates a value and returns a copy for the map to store. A string gets exactly one terminating NUL.
  * @throws IcmapError CS_ERR_INVALID_PARAM when the length does not fit the type
  */
 export function checkedValue({ type, bytes }: IcmapValue): IcmapValue {
@@ -140,7 +140,7 @@ export function checkedValue({ type, bytes }: IcmapValue): IcmapValue {
   return { type, bytes: own };
 }
 
-/** Whether two values have one type and the same bytes. */
+/** Whether two values have the same type and the same bytes. */
 export function equalValues(a: IcmapValue, b: IcmapValue): boolean {
   if (a.type !== b.type || a.bytes.length !== b.bytes.length) return false;
   for (let i = 0; i < a.bytes.length; i++) if (a.bytes[i] !== b.bytes[i]) return false;

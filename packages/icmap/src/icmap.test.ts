@@ -149,7 +149,7 @@ describe("keys (spec services-quorum-cmap-cfg 4.1, 4.2)", () => {
     map.setNumber("key.b", "u8", 1);
     map.adjust("key.b", 1);
     expect(map.byteLength).toBe(5 + 12 + (5 + 1) + (5 + 8));
-    // The listener's value is there when the key goes.
+    // The value that the listener sets is the one that gets deleted.
     map.track("key.a", { delete: true }, () => map.setString("key.a", "x"));
     for (const key of ["key.a", "key.b", "key.c", "key.d"]) map.delete(key);
     expect(map.byteLength).toBe(0);
@@ -289,13 +289,13 @@ describe("counters", () => {
       const ofCounter = map.track("runtime.a", { modify: true }, () => undefined);
       const start = process.cpuUsage();
       for (let i = 0; i < 10_000; i++) counter.increment();
-      // Unlike the time by the clock it does not grow when the machine is busy.
+      // Unlike wall-clock time, CPU time does not grow when the machine is busy.
       const ms = process.cpuUsage(start).user / 1000;
       ofCounter();
       return ms;
     };
     counting(0);
-    // With a look at each it takes hundreds of times as long.
+    // Checking every tracker would take hundreds of times as long.
     expect(counting(20_000)).toBeLessThan(20 * counting(0) + 20);
   });
 });

@@ -17,7 +17,7 @@ import { type ChangeListener, type TrackedEvents, Trackers } from "./trackers.ts
 
 const VALID_KEY = /^[a-zA-Z0-9._/:-]{3,255}$/;
 
-/** A counter of the daemon's own, under a key of type u64: cheap to count, rendered when it is read. */
+/** An internal counter under a key of type u64. Counting is cheap, because it is encoded only when read. */
 export class IcmapCounter {
   value = 0;
   readonly #key: string;
@@ -25,7 +25,7 @@ export class IcmapCounter {
   #generation = -1;
   #tracked = false;
 
-  /** Made by `Icmap.counter` alone. */
+  /** Only `Icmap.counter` creates instances. */
   constructor(key: string, trackers: Trackers) {
     this.#key = key;
     this.#trackers = trackers;
@@ -49,8 +49,8 @@ export class IcmapCounter {
 }
 
 /**
- * The map of one node (spec services-quorum-cmap-cfg 4.1 to 4.4). Everything happens within the call:
- * listeners are told before it returns, and may change the map themselves.
+ * The map of one node (spec services-quorum-cmap-cfg 4.1 to 4.4). All operations are synchronous. Listeners are called
+ * before a change returns, and may change the map themselves.
  */
 export class Icmap {
   readonly #values = new SortedMap<IcmapValue | IcmapCounter>();
@@ -74,7 +74,7 @@ export class Icmap {
     return this.#values.get(key) !== undefined;
   }
 
-  /** The value under a key. Its bytes are the map's own: not to be changed. */
+  /** Returns the value of a key. The bytes belong to the map and must not be modified. */
   get(key: string): IcmapValue | undefined {
     const found = this.#values.get(key);
     return found instanceof IcmapCounter ? found.read() : found;
@@ -92,16 +92,16 @@ export class Icmap {
     return found?.type === "u64" ? bigOf(found) : undefined;
   }
 
-  /** The text under a key, one character a byte; undefined when it is absent or no string. */
+  /** Returns the text of a key, one character per byte, or undefined if it is absent or not a string. */
   string(key: string): string | undefined {
     const found = this.get(key);
     return found?.type === "str" ? textOf(found) : undefined;
   }
 
   /**
-   * Stores a value. Setting what is there already is no change: nobody is told.
-   * @throws IcmapError CS_ERR_NAME_TOO_LONG for a new key of a name that is not allowed,
-   *   CS_ERR_INVALID_PARAM for a value that does not fit its type
+   * Stores a value. If the key already has this value, no tracker is notified.
+   * @throws IcmapError CS_ERR_NAME_TOO_LONG for a new key with an invalid name, CS_ERR_INVALID_PARAM for a value that
+   *   does not fit its type
    */
   set(key: string, value: IcmapValue): void {
     this.#store(key, checkedValue(value));
@@ -117,7 +117,7 @@ export class Icmap {
     this.#store(key, bigValue("u64", number));
   }
 
-  /** Stores a text, one byte a character. @throws IcmapError as `set` */
+  /** Stores a text, one byte per character. @throws IcmapError as `set` */
   setString(key: string, text: string): void {
     this.set(key, stringValue(text));
   }
@@ -137,7 +137,7 @@ export class Icmap {
 
   /**
    * Adds a step to an integer, which wraps.
-   * @throws IcmapError CS_ERR_NOT_EXIST when the key is absent, CS_ERR_INVALID_PARAM when it is no integer
+   * @throws IcmapError CS_ERR_NOT_EXIST when the key is absent, CS_ERR_INVALID_PARAM when it is not an integer
    */
   adjust(key: string, step: number): void {
     const old = this.get(key);
@@ -146,7 +146,7 @@ export class Icmap {
   }
 
   /**
-   * The counter under a key, made when it is not there.
+   * Returns the counter under a key, and creates it if necessary.
    * @throws IcmapError CS_ERR_NAME_TOO_LONG for a name that is not allowed
    */
   counter(key: string): IcmapCounter {
@@ -157,12 +157,12 @@ export class Icmap {
     return counter;
   }
 
-  /** The first key with that prefix after another one: a cursor that sees what changes meanwhile. */
+  /** Returns the first key with this prefix after `after`. It can serve as a cursor while the map changes. */
   nextKey(prefix: string, after: string | null): string | undefined {
     return this.#values.next(prefix, after);
   }
 
-  /** The keys with that prefix, in the order of their bytes; what changes meanwhile is seen. */
+  /** Yields the keys with this prefix in byte order. The iteration sees changes that are made during it. */
   *keys(prefix = ""): Generator<string, void, undefined> {
     let key = this.nextKey(prefix, null);
     while (key !== undefined) {
@@ -171,12 +171,12 @@ export class Icmap {
     }
   }
 
-  /** Calls `listener` within each change of a key, or of all keys with a prefix. Returns what ends it. */
+  /** Calls `listener` during each change of a key, or of any key with a prefix. Returns a function to stop it. */
   track(key: string, events: TrackedEvents, listener: ChangeListener): () => void {
     return this.#trackers.add(key, events, listener);
   }
 
-  /** Marks a key, or all with a prefix, as not to be changed by clients; the map itself does not refuse. */
+  /** Marks a key, or all keys with a prefix, as read-only for clients. The map itself does not enforce this. */
   setReadOnly(key: string, prefix: boolean): void {
     if (prefix) this.#readOnlyPrefixes.push(key);
     else this.#readOnlyKeys.add(key);

@@ -1,7 +1,7 @@
 /** Values by key, in the order of the keys' bytes; keys are ASCII, so that is the order of JavaScript's strings. */
 export class SortedMap<Value> {
   readonly #keys: string[] = [];
-  /** Each stands where its key does. */
+  /** Each value has the same index as its key. */
   readonly #values: Value[] = [];
 
   /** The number of keys. */
@@ -15,7 +15,7 @@ export class SortedMap<Value> {
     return this.#keys[position] === key ? this.#values[position] : undefined;
   }
 
-  /** Puts a value under a key, in the place of the one that was there. */
+  /** Stores a value under a key, replacing any previous value. */
   set(key: string, value: Value): void {
     const position = this.#position(key);
     if (this.#keys[position] === key) this.#values[position] = value;
@@ -25,7 +25,7 @@ export class SortedMap<Value> {
     }
   }
 
-  /** Takes out a key with its value, if it is there. */
+  /** Removes a key and its value, if the key exists. */
   delete(key: string): void {
     const position = this.#position(key);
     if (this.#keys[position] !== key) return;

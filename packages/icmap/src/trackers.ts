@@ -13,11 +13,11 @@ export interface TrackedEvents {
   readonly add?: boolean;
   readonly modify?: boolean;
   readonly delete?: boolean;
-  /** The key is the beginning of all keys that are tracked; the empty one stands for every key. */
+  /** Tracks all keys that begin with the given key. The empty prefix matches every key. */
   readonly prefix?: boolean;
 }
 
-/** Called within the change. */
+/** Called synchronously during a change. */
 export type ChangeListener = (change: IcmapChange) => void;
 
 interface Tracker {
@@ -29,24 +29,24 @@ interface Tracker {
 type ChangeEvent = IcmapChange["event"];
 
 /**
- * Trackers by key. They are told in the order of spec services-quorum-cmap-cfg 4.3: first the trackers of the key and
- * then those of ever shorter prefixes. Of the same text, those of the key come first, newest first, then those of the
- * prefix, oldest first. Trackers of every key come last, newest first.
+ * Trackers by key. They are notified in the order of spec services-quorum-cmap-cfg 4.3. Trackers of the exact key come
+ * first, newest first. Trackers of prefixes follow, from the longest prefix to the shortest, and oldest first for each.
+ * Trackers of every key come last, newest first.
  */
 export class Trackers {
-  /** Apart, so that who waits for new keys costs the daemon's counters nothing. */
+  /** Kept separate by event, so that tracking new keys does not slow down the daemon's counters. */
   readonly #byEvent: Readonly<Record<ChangeEvent, EventTrackers>> = {
     add: new EventTrackers(),
     modify: new EventTrackers(),
     delete: new EventTrackers(),
   };
 
-  /** Grows with each tracker of that event that comes or goes. */
+  /** A number that increases whenever a tracker of this event is added or removed. */
   generation(event: ChangeEvent): number {
     return this.#byEvent[event].generation;
   }
 
-  /** Returns the function that ends it. */
+  /** Adds a tracker, and returns a function that removes it. */
   add(key: string, events: TrackedEvents, listener: ChangeListener): () => void {
     const tracker: Tracker = { events, listener, active: true };
     const of = (["add", "modify", "delete"] as const).filter((event) => events[event] === true);
@@ -58,14 +58,14 @@ export class Trackers {
     };
   }
 
-  /** Whether anybody is told of such an event of that key; holds until the generation grows. */
+  /** Whether any tracker matches this event and key. The answer is valid until the generation changes. */
   match(event: ChangeEvent, key: string): boolean {
     return this.#byEvent[event].matching(key).length > 0;
   }
 
-  /** Tells all who track the key. */
+  /** Notifies all trackers that match the change. */
   tell(change: IcmapChange): void {
-    // A listener may end trackers, itself included, and add some: those are not told of this change.
+    // A listener may add or remove trackers, including its own. Those trackers are not notified of this change.
     for (const tracker of this.#byEvent[change.event].matching(change.key))
       if (tracker.active) tracker.listener(change);
   }
@@ -73,7 +73,7 @@ export class Trackers {
 
 /** The trackers that are told of one kind of change. */
 class EventTrackers {
-  /** By the text that they track, as a key or as a prefix; oldest first. */
+  /** The trackers of each key or prefix, oldest first. */
   readonly #tracked = new Map<string, Set<Tracker>>();
   /** How many trackers of prefixes there are, by the length of the prefix. */
   readonly #prefixCounts = new Map<number, number>();
@@ -106,7 +106,7 @@ class EventTrackers {
     return matching;
   }
 
-  /** Adds who tracks that text, as a prefix or as a key. */
+  /** Appends the trackers of `text`, taken either as a prefix or as an exact key. */
   #collect(matching: Tracker[], text: string, prefix: boolean): void {
     const tracked = this.#tracked.get(text);
     if (tracked === undefined) return;
@@ -116,7 +116,7 @@ class EventTrackers {
     for (const tracker of found) matching.push(tracker);
   }
 
-  /** Clients may have thousands of prefixes, but those have few lengths. */
+  /** Prefixes are counted by length, because clients may track thousands of them but with few distinct lengths. */
   #countPrefix(length: number, step: 1 | -1): void {
     const before = this.#prefixCounts.get(length) ?? 0;
     const count = before + step;

@@ -12,7 +12,7 @@
 export const FrameType = { Data: 0x00, Ping: 0x81, Pong: 0x82, Probe: 0x83, ProbeAnswer: 0x84 } as const;
 
 export const VERSION = 1;
-/** The shortest frame that says something. */
+/** The length of the shortest valid frame. */
 export const FRAME_BYTES_MIN = 7;
 export const DATA_HEADER_BYTES = 14;
 export const PING_BYTES = 26;
@@ -20,9 +20,9 @@ export const PROBE_HEADER_BYTES = 9;
 /** The length of the longest header, which every MTU leaves free (spec knet 2.2). */
 export const HEADER_BYTES_MAX = 26;
 
-/** Longest message, and as much can come out of a compressed one. */
+/** The maximum length of a message, also after decompression. */
 export const MESSAGE_BYTES_MAX = 65_536;
-/** Newer releases of libknet take no message of 255 fragments. */
+/** Newer releases of libknet reject a message of 255 fragments. */
 export const FRAGMENTS_MAX = 254;
 /** The channel of cluster messages; another one carries frames of Ethernet. */
 export const MESSAGE_CHANNEL = 0;
@@ -40,7 +40,7 @@ const PING_SEQUENCE_AT = 23;
 const TIMED_AT = 25;
 const SIZE_AT = 7;
 
-/** The frame that was opened last, read in place. Ask only for fields that its type has. */
+/** The most recently opened frame, read in place. Read only the fields that its type has. */
 export class ReceivedFrame {
   readonly bytes: Uint8Array;
   readonly view: DataView;
@@ -70,7 +70,7 @@ export class ReceivedFrame {
   get fragments(): number {
     return this.bytes[FRAGMENTS_AT]!;
   }
-  /** Counted from 1; 0 of a message that is whole. */
+  /** The number of the fragment, counted from 1. It is 0 if the message is not fragmented. */
   get fragment(): number {
     return this.bytes[FRAGMENT_AT]!;
   }
@@ -89,11 +89,11 @@ export class ReceivedFrame {
   get pingSequence(): number {
     return this.view.getUint16(PING_SEQUENCE_AT);
   }
-  /** The compression of the ping's author, in a byte where C has 0. */
+  /** The compression format that the sender of the ping uses. C leaves this byte 0. */
   get pingCompression(): number {
     return this.bytes[PING_COMPRESSION_AT]!;
   }
-  /** Whether a ping is one of the periodic. */
+  /** Whether this is a periodic ping. */
   get timed(): boolean {
     return this.bytes[TIMED_AT] === 1;
   }
@@ -159,7 +159,7 @@ export function pingFrame(
   return frame;
 }
 
-/** @param length of the frame, which is filled up with zeros */
+/** @param length the length of the frame, which is padded with zeros */
 export function probeFrame(hostId: number, link: number, size: number, length: number): Uint8Array {
   const frame = new Uint8Array(length);
   writeHeader(frame, FrameType.Probe, hostId);

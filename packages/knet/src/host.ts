@@ -1,25 +1,25 @@
 import type { Link } from "./link.ts";
 import { ReceiveWindow } from "./receive-window.ts";
 
-/** Links of one host to another. */
+/** The maximum number of links between two hosts. */
 export const LINKS_MAX = 8;
 
-/** A ping that others overtook is later than they by less, and who starts anew is silent for longer. */
+/** A ping that messages have overtaken arrives within this time. A host that restarts is silent for longer. */
 const OVERTAKEN_MS = 50;
 
 /** Which links carry messages: the best one, all of them, or one after the other (spec knet 5.6). */
 export type LinkPolicy = "passive" | "active" | "rr";
 
-/** Another host: the ways to it, and what has come from it. */
+/** A remote host, with the links to it and a record of the messages received from it. */
 export class Host {
-  /** By number, with gaps. */
+  /** The links, indexed by link number. Unused numbers are gaps. */
   readonly links: (Link | undefined)[] = [];
-  /** Those that carry messages now; none while the host can not be reached. */
+  /** The links that currently carry messages. The list is empty while the host is unreachable. */
   active: readonly Link[] = [];
   readonly window = new ReceiveWindow();
-  /** Number of the kind of compression that it was seen to use; 0 for none. */
+  /** The number of the compression format that the host was seen to use, or 0 for none. */
   compression = 0;
-  /** Where the policy "rr" goes on. */
+  /** The counter with which the policy "rr" picks the next link. */
   turn = 0;
   #timedSequence = 0;
   #untimedSequence = 0;
@@ -33,7 +33,7 @@ export class Host {
     return this.active.length > 0;
   }
 
-  /** Chooses the active links anew. Says whether they are others now. */
+  /** Selects the active links again, and returns whether they have changed. */
   choose(policy: LinkPolicy): boolean {
     const connected = this.links.filter((link) => link?.connected) as Link[];
     const best = connected.reduce<Link | null>(
@@ -53,16 +53,16 @@ export class Host {
     return undefined;
   }
 
-  /** A message, or part of one, has come. */
+  /** Records that a message or a fragment has arrived. */
   heard(nowMs: number): void {
     this.#heard = true;
     this.#heardMs = nowMs;
   }
 
   /**
-   * A ping tells how far the host has counted its messages (spec knet 6.3). 0 says that it has sent none since it
-   * started, unless its first message has just overtaken the ping. A ping that is not timed comes on every link and
-   * counts once. It keeps the window in step while no messages come.
+   * Handles the sequence number in a ping (spec knet 6.3). The number 0 means that the host has sent no message since
+   * it started, unless its first message has just overtaken the ping. An untimed ping arrives on every link but counts
+   * only once. It keeps the window in step while no messages arrive.
    */
   pinged(sequence: number, timed: boolean, nowMs: number): void {
     if (timed) {

@@ -24,39 +24,39 @@ import { PathMtu } from "./path-mtu.ts";
 
 /** At each multiple of this message number all hosts are pinged, so that idle ones keep up (spec knet 5.1). */
 const FORCED_PING_SEQUENCES = 8191;
-/** Longest datagram of UDP. */
+/** The maximum length of a UDP datagram. */
 const DATAGRAM_BYTES_MAX = 65_507;
-/** Headers of IP and UDP, and the length that passes every network, both with IP's header. */
+/** For each IP version, the size of the IP and UDP headers, and the minimum MTU including those headers. */
 const HEADERS = { 4: { bytes: 28, leastMtuBytes: 576 }, 6: { bytes: 48, leastMtuBytes: 1280 } } as const;
 
-/** A node that messages go to, or this one. */
+/** A node of the network, remote or local. */
 export interface KnetHost {
-  /** 1 to 65535. */
+  /** The id of the host, from 1 to 65535. */
   readonly hostId: number;
-  /** Numeric addresses by link, as the system writes them; null where the host is not on a link. */
+  /** The numeric address on each link, in canonical form, or null where the host is not on the link. */
   readonly addresses: readonly (string | null)[];
 }
 
-/** One network that hosts are on. */
+/** The settings of one link, which is a network that connects the hosts. */
 export interface LinkSettings extends LinkTimes {
-  /** The MTU of this node's interface, IP's header included. */
+  /** The MTU of this node's interface, including the IP header. */
   readonly interfaceMtuBytes: number;
 }
 
 /** The hosts, and the links to each. */
 export interface KnetTopology {
-  /** This node. */
+  /** The id of the local host. */
   readonly hostId: number;
   readonly hosts: readonly KnetHost[];
-  /** By number, at most 8; null where a number is not used. */
+  /** Up to 8 links, indexed by link number. An unused number has null. */
   readonly links: readonly (LinkSettings | null)[];
   readonly policy: LinkPolicy;
-  /** Uses this MTU, IP's header included, and searches for none; 0: searches. */
+  /** A fixed MTU, including the IP header, or 0 to discover the MTU. */
   readonly mtuBytes: number;
   readonly mtuSearchIntervalMs: number;
 }
 
-/** Datagrams that lie in one buffer. */
+/** Datagrams that share one buffer. */
 export interface Datagrams {
   bytes: Uint8Array;
   readonly offsets: Uint32Array;
@@ -67,29 +67,29 @@ export interface Datagrams {
 /** Level of a log line, the most urgent first. */
 export type LogLevel = "error" | "warning" | "notice" | "info" | "debug";
 
-/** The outside world of the core. A call may send, but not hand in what was received. */
+/** The core's interface to the outside world. Its methods may send messages, but must not call `receive`. */
 export interface KnetEnvironment {
   /** Monotonic time in ms, with fractions. */
   now(): number;
   /**
-   * Sends every datagram to each of these hosts on a link. What can not be sent is lost. Answers whether the bytes
-   * are still read after the call. `hostIds` is the same array until other hosts are meant.
+   * Sends every datagram to each of these hosts on a link, and drops those that cannot be sent. Returns whether the
+   * buffer is still in use after the call. `hostIds` remains the same array until the set of hosts changes.
    */
   send(link: number, hostIds: readonly number[], datagrams: Datagrams): boolean;
-  /** A message came, lent for the call. */
+  /** Called with each received message. The message is valid only during the call. */
   deliver(message: ByteSpan, hostId: number): void;
-  /** A host can be reached now, or no longer. */
+  /** Called when a host becomes reachable or unreachable. */
   reachable(hostId: number, reachable: boolean): void;
-  /** A host is heard on a link and does not hear this one there, or hears it again. */
+  /** Called when a host that we hear on a link does not hear us there, and when it hears us again. */
   deaf(hostId: number, link: number, deaf: boolean): void;
-  /** Takes log lines, in the words of libknet where it has any. */
+  /** Receives log lines. Lines that libknet also logs have the same wording. */
   log(level: LogLevel, text: string): void;
 }
 
 /**
- * Messages of up to 64 KiB between known hosts over up to eight links each, as libknet 1.25 sends them (spec knet).
- * It has no socket and no clock: datagrams and time go in, datagrams, messages and log lines come out. Messages may
- * be lost but do not come twice; users that need more, as the ring does, ask for them again.
+ * Carries messages of up to 64 KiB between known hosts, over up to eight links each, as libknet 1.25 does (spec knet).
+ * It has no socket and no clock: it takes datagrams and the time, and produces datagrams, messages and log lines.
+ * Messages may be lost but are never duplicated. A user that needs reliability, such as the ring, has to retransmit.
  */
 export class KnetCore {
   readonly counters = new KnetCounters();
@@ -109,7 +109,7 @@ export class KnetCore {
   #compression: MessageCompression;
   #hosts: ReadonlyMap<number, Host> = new Map();
   #addresses: ReadonlySet<string> = new Set();
-  /** The hosts that a message to all reaches, by link. */
+  /** The hosts that a multicast reaches, grouped by link. */
   #routes: readonly Route[] = [];
   #reached: ReadonlySet<number> = new Set();
   #sequence = 0;
@@ -118,7 +118,7 @@ export class KnetCore {
   #toldMtuBytes = 0;
   #tickedMs: number;
 
-  /** @param envelope of the format "knet"; a `ChangingEnvelope` may change while messages travel */
+  /** @param envelope an envelope in the format "knet"; a `ChangingEnvelope` may be changed while in use */
   constructor(
     topology: KnetTopology,
     envelope: PacketEnvelope,
@@ -139,24 +139,24 @@ export class KnetCore {
     return this.#hosts;
   }
 
-  /** Whether a host is heard now, and hears this one on none of its links. */
+  /** Whether we currently hear a host that does not hear us on any link. */
   isDeaf(hostId: number): boolean {
     const host = this.#hosts.get(hostId);
     const nowMs = this.#environment.now();
     return host?.reachable === false && host.links.some((link) => link?.isDeaf(nowMs));
   }
 
-  /** Bytes of a message that a datagram carries now. */
+  /** The number of message bytes that currently fit in one datagram. */
   get dataMtuBytes(): number {
     return this.#envelope.plainLimit(this.#datagramBytes) - HEADER_BYTES_MAX;
   }
 
-  /** Bytes of a message that a datagram can carry on one link. */
+  /** The number of message bytes that fit in one datagram on this link. */
   linkMtuBytes(link: Link): number {
     return this.#envelope.plainLimit(link.mtu.passingBytes) - HEADER_BYTES_MAX;
   }
 
-  /** Replaces hosts, links and times. Links that did not change go on undisturbed. */
+  /** Replaces the hosts, links and timing settings. Unchanged links are not interrupted. */
   setTopology(topology: KnetTopology): void {
     this.#topology = topology;
     const hosts = new Map<number, Host>();
@@ -220,7 +220,7 @@ export class KnetCore {
     } else for (const route of this.#routes) this.#send(route);
   }
 
-  /** Sends a message to one host. Says whether it can be reached. @throws RangeError as `multicast` */
+  /** Sends a message to one host, and returns whether the host is reachable. @throws RangeError as `multicast` does */
   send(hostId: number, message: Uint8Array, offset = 0, length = message.length - offset): boolean {
     checkLength(length);
     const host = this.#hosts.get(hostId);
@@ -236,7 +236,7 @@ export class KnetCore {
     else for (const link of active) this.#send(link.route);
   }
 
-  /** Sends what `#seal` made. */
+  /** Sends the datagrams that `#seal` prepared. */
   #send({ link, links, hostIds }: Route): void {
     const datagrams = this.#datagrams;
     let bytes = 0;
@@ -296,7 +296,7 @@ export class KnetCore {
     return sealedLength;
   }
 
-  /** The message in fewer bytes, or null when it goes as it is. */
+  /** Returns the compressed message, or null if it is to be sent uncompressed. */
   #compress(message: Uint8Array, offset: number, length: number): Uint8Array | null {
     const { kind, thresholdBytes } = this.#compression;
     if (kind === 0) return null;
@@ -321,7 +321,7 @@ export class KnetCore {
     return true;
   }
 
-  /** Numbers of messages go from 1 to 65535 and round. */
+  /** Sequence numbers run from 1 to 65535 and then wrap around. */
   #nextSequence(): number {
     this.#sequence = (this.#sequence % 0xffff) + 1;
     if (this.#sequence % FORCED_PING_SEQUENCES === 0) this.#eachLink((link) => this.#ping(link, false));
@@ -330,7 +330,7 @@ export class KnetCore {
 
   // ---- receiving
 
-  /** A datagram came from a numeric address, in `length` bytes from `offset` on, which are lent for the call. */
+  /** Handles a datagram from the numeric address `from`. The bytes need to stay valid only during the call. */
   receive(bytes: Uint8Array, offset: number, length: number, from: string): void {
     if (!this.#addresses.has(from)) {
       this.#refuse(from, "Packet rejected: no host has this address");
@@ -420,7 +420,7 @@ export class KnetCore {
     this.#environment.deliver(new ByteSpan(message), hostId);
   }
 
-  /** Pings and probes are answered at once: others measure by them how good the link is. */
+  /** Pings and probes are answered at once, because other hosts use them to measure the link. */
   #takeControl(host: Host, link: Link): void {
     const frame = this.#received;
     const { rx } = link.counters;
@@ -456,15 +456,15 @@ export class KnetCore {
 
   // ---- links
 
-  /** Pings hosts, and notices who no longer answers. To be called each `TICK_MS`. */
+  /** Pings the hosts and detects links that no longer answer. Call it every `TICK_MS`. */
   tick(): void {
     const nowMs = this.#environment.now();
     const pauseMs = nowMs - this.#tickedMs - TICK_MS;
     this.#tickedMs = nowMs;
-    // A change of cipher or hash leaves more or less room.
+    // A change of cipher or hash changes the room that is left for data.
     this.#tellMtu();
     this.#eachLink((link) => {
-      // Answers that came meanwhile still wait to be read.
+      // Answers that arrived while the process was paused have not been read yet.
       if (pauseMs > TICK_MS) link.excuse(pauseMs);
       if (link.isLost(nowMs)) this.#linkDown(link);
       this.#changeMtu(link, () => link.mtu.judgeProbe());
@@ -487,7 +487,7 @@ export class KnetCore {
     this.#sendFrame(link, "ping", frame);
   }
 
-  /** Sends the next probe, if one is due, and the ping that belongs behind it. */
+  /** Sends the next probe, followed by a ping, if a probe is due. Returns whether it sent one. */
   #probe(link: Link, nowMs: number): boolean {
     const bytes = link.mtu.nextProbe(nowMs);
     if (bytes === 0) return false;
@@ -497,7 +497,7 @@ export class KnetCore {
     return true;
   }
 
-  /** @param kind what it is counted as; answers to probes are not counted, as in C */
+  /** @param kind the counter for this frame; answers to probes are not counted, as in C */
   #sendFrame(link: Link, kind: "ping" | "pong" | "pmtu" | null, frame: Uint8Array): void {
     const bytes = new Uint8Array(this.#envelope.sealedLength(frame.length));
     this.#envelope.seal(frame, 0, frame.length, bytes, 0);
@@ -543,7 +543,7 @@ export class KnetCore {
     else this.#environment.log("info", `host: host: ${id} has ${host.active.length} active links`);
   }
 
-  /** Puts together who is reached on the same link, and how long their datagrams may be. */
+  /** Groups the reachable hosts by link, and determines the maximum length of a datagram. */
   #findRoutes(): void {
     const active = [...this.#hosts.values()].flatMap((host) => host.active);
     const numbers = [...new Set(active.map(({ number }) => number))];

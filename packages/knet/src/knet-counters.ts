@@ -1,13 +1,13 @@
 import type { Traffic } from "./link.ts";
 
-/** How long a kind of work takes, in ns. */
+/** Timing statistics of one kind of operation, in ns. */
 export class WorkTimes {
   minNs = Number.POSITIVE_INFINITY;
   maxNs = 0;
   meanNs = 0;
   #count = 0;
 
-  /** Takes in one more piece of work, in ms. */
+  /** Records the duration of one operation, given in ms. */
   add(durationMs: number): void {
     const ns = Math.round(durationMs * 1e6);
     this.#count++;
@@ -16,7 +16,7 @@ export class WorkTimes {
     this.meanNs += (ns - this.meanNs) / this.#count;
   }
 
-  /** Forgets all work; the least and the most begin at 0 then, as in C. */
+  /** Resets the statistics. The minimum and the maximum both restart at 0, as in C. */
   clear(): void {
     this.minNs = 0;
     this.maxNs = 0;
@@ -25,7 +25,7 @@ export class WorkTimes {
   }
 }
 
-/** Messages that were shortened, or made whole again. */
+/** Counts compressed or decompressed messages. */
 class CompressionCounters {
   packets = 0;
   originalBytes = 0;
@@ -40,7 +40,7 @@ class CompressionCounters {
   }
 }
 
-/** Frames that were sealed, or opened. */
+/** Counts sealed or opened frames. */
 class CryptCounters {
   packets = 0;
   readonly times = new WorkTimes();
@@ -53,9 +53,9 @@ class CryptCounters {
 
 /** Counters of a node for all its links together (spec knet 14.3). */
 export class KnetCounters {
-  /** Messages to all, which are for the sender, too, although no link carries them there. */
+  /** Multicast messages. They count as sent to the sender too, although no link carries them there. */
   readonly toSelf: Traffic = { packets: 0, bytes: 0 };
-  /** Messages that stayed as they were although a compression is configured. */
+  /** Messages that were sent uncompressed although compression is configured. */
   txUncompressedPackets = 0;
   readonly txCompressed = new CompressionCounters();
   readonly rxCompressed = new CompressionCounters();

@@ -5,18 +5,18 @@ import { isIPv6 } from "node:net";
 import { networkInterfaces } from "node:os";
 import type { Datagrams } from "./knet-core.ts";
 
-/** Asked of the kernel, which grants at most net.core.rmem_max and wmem_max. */
+/** The requested size of the socket buffers. The kernel grants at most net.core.rmem_max and wmem_max. */
 const BUFFER_BYTES = 8 * 1024 * 1024;
-/** Beyond, datagrams that the system does not take are lost, as they would be in its own queue. */
+/** The limit of the send queue. Further datagrams are dropped, as they would be in the kernel's own queue. */
 const WAITING_BYTES_MAX = 32 * 1024 * 1024;
 const USUAL_MTU_BYTES = 1500;
 
-/** Takes a datagram, lent for the call, and its sender's numeric address. */
+/** Receives a datagram and its sender's numeric address. The bytes are valid only during the call. */
 export type DatagramTaker = (bytes: Uint8Array, offset: number, length: number, from: string) => void;
 
 /** The socket of one link, which reaches all hosts there. */
 export interface LinkSocket {
-  /** Whether datagrams wait until the system has room for them. */
+  /** Whether datagrams are queued because the kernel has no room for them. */
   readonly congested: boolean;
   /** Replaces the hosts and their addresses. */
   setAddresses(addresses: ReadonlyMap<number, string>): void;
@@ -25,7 +25,7 @@ export interface LinkSocket {
   close(): Promise<void>;
 }
 
-/** A UDP socket that takes and gives many datagrams in one call of the system. */
+/** A UDP socket that sends and receives many datagrams in one system call. */
 export interface BatchSocket {
   readonly congested: boolean;
   /** Replaces the addresses that `multicast` sends to; all have one port. */
@@ -37,8 +37,8 @@ export interface BatchSocket {
 }
 
 /**
- * Opens such a socket: `openDatagramSocket` of `@corosync/native`.
- * @throws the system's error when the address or port can not be had
+ * Opens a `BatchSocket`. `openDatagramSocket` of `@corosync/native` implements this type.
+ * @throws the system's error when the address or port is unavailable
  */
 export type OpenBatchSocket = (options: {
   readonly address: string;
@@ -49,7 +49,7 @@ export type OpenBatchSocket = (options: {
   readonly uncut: (reason: string) => void;
 }) => BatchSocket;
 
-/** Where a link begins on this node. */
+/** The local end of a link. */
 export interface LinkEnd {
   readonly address: string;
   readonly port: number;
@@ -58,14 +58,14 @@ export interface LinkEnd {
   readonly openBatchSocket: OpenBatchSocket | null;
 }
 
-/** @throws the system's error when the address or port can not be had */
+/** @throws the system's error when the address or port is unavailable */
 export async function openLinkSocket(end: LinkEnd): Promise<LinkSocket> {
   const zone = hasLinkScope(end.address) ? `%${interfaceOf(end.address)}` : "";
   if (end.openBatchSocket === null) return NodeLinkSocket.open(end, zone);
   return new BatchLinkSocket(end, zone, end.openBatchSocket);
 }
 
-/** Longest datagram that the interface with this address lets out, IP's header included. */
+/** Returns the MTU of the interface that has this address, including the IP header. */
 export function interfaceMtuBytes(address: string): number {
   try {
     const [name] = interfaceOf(address).split(":");
@@ -79,16 +79,16 @@ function interfaceOf(address: string): string {
   const owner = Object.entries(networkInterfaces()).find(([, own]) =>
     own?.some((candidate) => candidate.address === address),
   );
-  // All of 127.0.0.0/8 is on the loopback interface, which shows one address of it.
+  // All of 127.0.0.0/8 belongs to the loopback interface, although it lists only one address.
   return owner?.[0] ?? (address.startsWith("127.") ? "lo" : "");
 }
 
-/** fe80::/10: such addresses are on every interface, so they are said with theirs. */
+/** Link-local addresses (fe80::/10) exist on every interface, so they need the interface name as a zone. */
 function hasLinkScope(address: string): boolean {
   return /^fe[89ab][0-9a-f]:/i.test(address);
 }
 
-/** Node's own socket: one call of the system for each datagram. */
+/** Uses Node's own socket, which makes one system call for each datagram. */
 class NodeLinkSocket implements LinkSocket {
   #addresses: ReadonlyMap<number, string> = new Map();
 
@@ -100,7 +100,7 @@ class NodeLinkSocket implements LinkSocket {
 
   static async open({ address, port, received, log }: LinkEnd, zone: string): Promise<NodeLinkSocket> {
     const type = isIPv6(address) ? "udp6" : "udp4";
-    // With addresses in numbers, and a look-up that answers at once, a datagram leaves within the call.
+    // With numeric addresses and a synchronous lookup, a datagram is sent before `send` returns.
     const socket = createSocket({
       type,
       ipv6Only: type === "udp6",
@@ -149,11 +149,11 @@ function withoutZone(address: string): string {
   return end < 0 ? address : address.slice(0, end);
 }
 
-/** One call of the system for as many datagrams as it takes. */
+/** Uses a batch socket, which sends many datagrams in one system call. */
 class BatchLinkSocket implements LinkSocket {
   readonly #socket: BatchSocket;
   #addresses: ReadonlyMap<number, string> = new Map();
-  /** Those that messages to all reach come first among the destinations. */
+  /** The hosts that a multicast reaches. They come first among the destinations. */
   #group: readonly number[] = [];
   #order: readonly number[] = [];
 

@@ -1,25 +1,25 @@
 import type { PathMtu } from "./path-mtu.ts";
 
-/** `KnetCore.tick` is to be called so often: then links are looked at. */
+/** The interval at which `KnetCore.tick` must be called to check the links. */
 export const TICK_MS = 200;
 
-/** Pings without an answer that mean that the host hears nothing, if it pings itself; more than losses explain. */
+/** A host that pings us but ignores this many of our pings is deaf. Packet loss would not explain so many. */
 const DEAF_PINGS = 8;
 
-/** How a link is watched, and how much it is liked; the same for all hosts (spec knet 4.2). */
+/** The priority of a link and the settings for monitoring it. They are the same for all hosts (spec knet 4.2). */
 export interface LinkTimes {
   /** The policy "passive" uses the link with the highest priority, 0 to 255. */
   readonly priority: number;
   readonly pingIntervalMs: number;
-  /** The link is down when no answer has come for this time and twice the usual latency; two ticks at least. */
+  /** The link goes down after this time (at least two ticks) plus twice the mean latency without an answer. */
   readonly pongTimeoutMs: number;
-  /** Answers before the one that brings the link up. */
+  /** The link comes up when more than this number of answers have arrived. */
   readonly pongCount: number;
-  /** Answers that the mean of the latency goes back to, more or less. */
+  /** The approximate number of recent answers over which the latency is averaged. */
   readonly latencySamples: number;
 }
 
-/** Datagrams of one kind. */
+/** The packet and byte counts for one kind of datagram. */
 export interface Traffic {
   packets: number;
   bytes: number;
@@ -28,7 +28,8 @@ export interface Traffic {
 type Direction = Readonly<Record<"data" | "ping" | "pong" | "pmtu", Traffic>>;
 
 /**
- * Counts the traffic of a link since it was made, or since `clear`. Bytes are sealed when sent, opened when received.
+ * Counts the traffic of a link since its creation or the last `clear`. Sent bytes are counted after sealing, and
+ * received bytes after opening.
  */
 export class LinkCounters {
   readonly tx: Direction = direction();
@@ -69,24 +70,24 @@ export interface Route {
 }
 
 /**
- * One way to one host (spec knet 5). Pings go out at an interval. Some answers in a row bring the link up, and it is
- * down when none has come for the time-out. C multiplies the time-out by ten in the first seconds of a link, and a
- * link that dies then takes a token with it; here it is the same from the start.
+ * One path to one host (spec knet 5). Pings are sent at an interval. Several answers in a row bring the link up, and it
+ * goes down when none arrives within the timeout. The timeout is the same from the start. C multiplies it by ten in the
+ * first seconds of a link, so a link that fails during that time causes a token loss.
  */
 export class Link {
   readonly counters = new LinkCounters();
-  /** The way to this host alone. */
+  /** The route that reaches only this host. */
   readonly route: Route;
   connected = false;
-  /** Mean time that a ping and its answer take. */
+  /** The mean round-trip time of a ping. */
   latencyUs = 0;
   samples = 0;
   #pingedMs = Number.NEGATIVE_INFINITY;
   #unanswered = false;
-  /** When the last answer came; -1 without one since the link was lost. */
+  /** The time of the last answer, or -1 if there has been none since the link went down. */
   #answeredMs = -1;
   #answers = 0;
-  /** Pings since the host was heard to ping while it did not answer; -1 while it answers. */
+  /** The number of our pings that the host has ignored while pinging us, or -1 while it answers. */
   #ignoredPings = -1;
   #deaf = false;
   #heardMs = Number.NEGATIVE_INFINITY;
@@ -102,12 +103,12 @@ export class Link {
     this.route = { link: number, links: [this], hostIds: [hostId] };
   }
 
-  /** Whether the host has answered lately: only then a path can be probed. */
+  /** Whether the host has answered recently. The path can be probed only if it has. */
   get answers(): boolean {
     return this.#answeredMs >= 0;
   }
 
-  /** Whether the host has pinged lately and does not hear this one. */
+  /** Whether the host has pinged us recently but does not hear us. */
   isDeaf(nowMs: number): boolean {
     return this.#deaf && this.#isHeard(nowMs);
   }
@@ -116,7 +117,10 @@ export class Link {
     return nowMs - this.#heardMs < 3 * this.times.pingIntervalMs + TICK_MS;
   }
 
-  /** A ping of the host came, so it should hear ours, too. Says whether this shows that it does not, for the first time. */
+  /**
+   * Records a ping from the host, which should therefore hear our pings too. Returns true at the moment when the host
+   * turns out to be deaf.
+   */
   heard(nowMs: number): boolean {
     // A host that was silent itself may not have been there to answer.
     if (this.#ignoredPings < 0 || !this.#isHeard(nowMs)) this.#ignoredPings = 0;
@@ -126,7 +130,7 @@ export class Link {
     return true;
   }
 
-  /** The host has answered. Says whether that is news, as it was deaf. */
+  /** Records that the host has answered, and returns whether it counted as deaf until now. */
   hears(): boolean {
     const wasDeaf = this.#deaf;
     this.#deaf = false;
@@ -135,9 +139,9 @@ export class Link {
   }
 
   /**
-   * Whether to ping in this tick: the interval would be over before the next. A ping without an answer is followed by
-   * another at once, or a single packet that is lost would take the link down, as it does in C. A link that was never
-   * up is asked all the time once somebody answers, so that a cluster that starts has its links soon.
+   * Whether to ping in this tick, because the interval would end before the next one. An unanswered ping is repeated at
+   * once; otherwise a single lost packet would take the link down, as it does in C. A link that has never been up is
+   * pinged on every tick once the host answers, so that a starting cluster gets its links quickly.
    */
   isPingDue(nowMs: number): boolean {
     if (!this.connected && this.#answers > 0 && this.counters.ups === 0) return true;
@@ -146,17 +150,17 @@ export class Link {
     return waitedMs + TICK_MS > this.times.pingIntervalMs;
   }
 
-  /** A ping was sent now. */
+  /** Records that a ping was sent. */
   pinged(nowMs: number): void {
     this.#pingedMs = nowMs;
     this.#unanswered = true;
     if (this.#ignoredPings >= 0) this.#ignoredPings++;
   }
 
-  /** A ping that left at `sentMs` was answered. Says whether that brings the link up. */
+  /** Records the answer to a ping sent at `sentMs`, and returns whether it brings the link up. */
   answered(sentMs: number, nowMs: number): boolean {
     const latencyMs = nowMs - sentMs;
-    // A time that is not ours is one of another process that had this address, or of somebody who guesses.
+    // An impossible timestamp comes from an earlier process at this address, or is forged.
     if (!(latencyMs >= 0 && Number.isFinite(latencyMs))) return false;
     this.#answeredMs = nowMs;
     this.#unanswered = false;
@@ -182,18 +186,18 @@ export class Link {
     return this.#answeredMs >= 0 && nowMs - this.#answeredMs >= timeoutMs;
   }
 
-  /** This process stood still for `pauseMs`, and could not hear answers. */
+  /** Extends the timeout by `pauseMs`, during which this process was paused and could not receive answers. */
   excuse(pauseMs: number): void {
     if (this.#answeredMs >= 0) this.#answeredMs += pauseMs;
   }
 
-  /** The link is up from now on. */
+  /** Marks the link as up. */
   up(): void {
     this.connected = true;
     this.counters.ups++;
   }
 
-  /** Starts anew with the counting of answers. Says whether the link was up. */
+  /** Marks the link as down and resets the count of answers. Returns whether the link was up. */
   down(): boolean {
     const wasUp = this.connected;
     this.connected = false;

@@ -1,23 +1,23 @@
 import * as zlib from "node:zlib";
 import { MESSAGE_BYTES_MAX } from "./frame.ts";
 
-/** Kinds of compression as configurations call them, at the number that a frame has for each (spec knet 9). */
+/** The names of the compression formats, indexed by the number that identifies each in a frame (spec knet 9). */
 export const COMPRESSION_NAMES = ["none", "zlib", "lz4", "lz4hc", "lzo2", "lzma", "bzip2", "zstd"] as const;
 
 /** The number of zstd, which is sent only to hosts that use it themselves (spec knet 9). */
 export const ZSTD = COMPRESSION_NAMES.indexOf("zstd");
 
-/** Names of compressions, as the configuration has them. */
+/** The name of a compression format in the configuration. */
 export type CompressionName = (typeof COMPRESSION_NAMES)[number];
 
 /** Compresses and decompresses in one format. Use each result before you call the same function again. */
 export interface Codec {
   /**
-   * Returns the message in its compressed form.
-   * @param level as configured; 0 is the usual one
+   * Returns the compressed message.
+   * @param level the configured level; 0 selects the default
    */
   compress(message: Uint8Array, level: number): Uint8Array;
-  /** @throws when the bytes are none of this kind, or hold more than `maxBytes` */
+  /** @throws when the bytes are not in this format, or expand to more than `maxBytes` */
   decompress(payload: Uint8Array, maxBytes: number): Uint8Array;
 }
 
@@ -27,27 +27,27 @@ export interface Codec {
  */
 export type FindCodec = (name: Exclude<CompressionName, "none" | "zlib">) => Codec | null;
 
-/** How messages are shortened. */
+/** How messages are compressed. */
 export interface CompressionSettings {
   readonly model: CompressionName;
-  /** 0: the usual one of the kind. */
+  /** The compression level. 0 selects the default of the format. */
   readonly level: number;
-  /** Only longer messages are compressed; 0: 100 bytes. */
+  /** Only messages longer than this are compressed. 0 selects the default of 100 bytes. */
   readonly thresholdBytes: number;
 }
 
 /** Compresses messages in one format, and decompresses all formats that it knows. */
 export interface MessageCompression {
-  /** Number of the kind that `compress` makes; 0 for none. */
+  /** The number of the format that `compress` produces, or 0 for none. */
   readonly kind: number;
   readonly thresholdBytes: number;
   /** Returns the message in its compressed form, or null when it is sent as it is. */
   compress(message: Uint8Array): Uint8Array | null;
-  /** Null for what is of no kind that is known, or no message. */
+  /** Returns the decompressed message, or null if the format is unknown or the payload is invalid. */
   decompress(kind: number, payload: Uint8Array): Uint8Array | null;
 }
 
-/** A kind of compression that can not be had here. */
+/** Thrown when a compression format is not available on this machine. */
 export class CompressionError extends Error {
   override readonly name = "CompressionError";
 }
@@ -55,8 +55,8 @@ export class CompressionError extends Error {
 const DEFAULT_THRESHOLD_BYTES = 100;
 
 /**
- * @param find looks for the kinds that Node has not; Node has zlib, and from 22.15 on zstd
- * @throws CompressionError when nothing here knows the configured kind
+ * @param find looks for the formats that Node lacks; Node has zlib, and zstd since 22.15
+ * @throws CompressionError when the configured format is not available
  */
 export function createCompression(
   { model, level, thresholdBytes }: CompressionSettings,

@@ -13,45 +13,46 @@ import { type LinkTimes, TICK_MS } from "./link.ts";
 import { interfaceMtuBytes, type LinkSocket, type OpenBatchSocket, openLinkSocket } from "./link-socket.ts";
 import { type CompressionSettings, createCompression, type FindCodec } from "./message-compression.ts";
 
-/** How often an address is looked for that this machine does not have. */
+/** The interval between attempts to bind an address that this machine does not have yet. */
 const ADDRESS_RETRY_MS = 1000;
 
-/** One network that hosts are on; the same at all of them. */
+/** One network that connects the hosts. All hosts use the same settings for it. */
 export interface KnetLink extends Partial<LinkTimes> {
   readonly port: number;
 }
 
-/** The hosts, and the links to each; may be changed while messages travel. */
+/** The hosts and the links to each. They can be changed at run time. */
 export interface KnetNetwork {
   /** All hosts, this one included. */
   readonly hosts: readonly KnetHost[];
-  /** By number, at most 8; null where a number is not used. */
+  /** Up to 8 links, indexed by link number. An unused number has null. */
   readonly links: readonly (KnetLink | null)[];
   /** Which links carry messages: "passive", the default, uses the best to each host. */
   readonly policy?: LinkPolicy;
-  /** The MTU of all links, IP's header included. Without it, it is searched. */
+  /** The MTU of all links, including the IP header. By default it is discovered. */
   readonly mtuBytes?: number;
-  /** Time between two searches for a longer MTU: 30 s. */
+  /** The time between two searches for a larger MTU. The default is 30 s. */
   readonly mtuSearchIntervalMs?: number;
 }
 
 /** A host and its network. */
 export interface KnetOptions extends KnetNetwork {
-  /** This host. */
+  /** The id of the local host. */
   readonly hostId: number;
   /**
-   * Encrypts and authenticates every datagram: from `createEnvelope` of `@corosync/crypto` with the format "knet",
-   * the same at all hosts. Without it messages travel bare. In a `ChangingEnvelope` it can be changed.
+   * Encrypts and authenticates every datagram. Create it with `createEnvelope` of `@corosync/crypto` in the format
+   * "knet", with the same settings on all hosts. Without it, messages are unprotected. To be able to change it later,
+   * use a `ChangingEnvelope`.
    */
   readonly envelope?: PacketEnvelope | null;
   readonly compression?: CompressionSettings;
-  /** Finds kinds of compression that Node has not: `compressionCodec` of `@corosync/native`. */
+  /** Finds the compression formats that Node lacks. Pass `compressionCodec` of `@corosync/native`. */
   readonly findCodec?: FindCodec;
-  /** Takes messages, which are lent for the call. */
+  /** Called with each received message. The message is valid only during the call. */
   readonly received?: (message: ByteSpan, from: number) => void;
-  /** A host can be reached now, or no longer. */
+  /** Called when a host becomes reachable or unreachable. */
   readonly reachable?: (hostId: number, reachable: boolean) => void;
-  /** A host is heard on a link and does not hear this one there, as behind a closed port; or it hears it again. */
+  /** Called when a host that we hear on a link does not hear us (its port may be closed), and when that ends. */
   readonly deaf?: (hostId: number, link: number, deaf: boolean) => void;
   /** Takes log lines; without it there is no log. */
   readonly log?: (level: LogLevel, text: string) => void;
@@ -69,10 +70,10 @@ const DEFAULT_TIMES: LinkTimes = {
 const NO_COMPRESSION: CompressionSettings = { model: "none", level: 0, thresholdBytes: 0 };
 
 /**
- * Opens the sockets of a host. A link whose address this machine does not have is waited for.
- * @throws RangeError for hosts, links or addresses that can not be
- * @throws CompressionError for a kind that can not be had here
- * @throws the system's error when a port is taken
+ * Opens the sockets of a host. If this machine lacks the address of a link, the link opens when the address appears.
+ * @throws RangeError for invalid hosts, links or addresses
+ * @throws CompressionError when the compression format is not available
+ * @throws the system's error when a port is in use
  */
 export async function openKnet(options: KnetOptions): Promise<Knet> {
   const knet = new Knet(options);
@@ -95,7 +96,7 @@ interface LocalLink {
 
 /** This host's end of all links: the core, with sockets and a clock. */
 export class Knet implements AsyncDisposable {
-  /** Has the counters, and the state of hosts and links. */
+  /** The protocol core, which holds the counters and the state of hosts and links. */
   readonly core: KnetCore;
   readonly #options: KnetOptions;
   readonly #log: KnetEnvironment["log"];
@@ -126,35 +127,35 @@ export class Knet implements AsyncDisposable {
     this.#ticks = setInterval(() => this.core.tick(), TICK_MS);
   }
 
-  /** Whether datagrams wait until the system has room for them. */
+  /** Whether datagrams are queued because the kernel has no room for them. */
   get congested(): boolean {
     return this.#links.some((link) => link?.socket?.congested);
   }
 
   /**
-   * Sends 1 to 65536 bytes of a buffer to every host that can be reached. They may change after the call.
-   * @throws RangeError for another length
+   * Sends 1 to 65536 bytes of a buffer to every reachable host. The buffer may be reused after the call.
+   * @throws RangeError for any other length
    */
   multicast(message: Uint8Array, offset = 0, length = message.length - offset): void {
     if (!this.#closed) this.core.multicast(message, offset, length);
   }
 
-  /** Sends 1 to 65536 bytes to one host. Says whether it can be reached. */
+  /** Sends 1 to 65536 bytes to one host, and returns whether the host is reachable. */
   send(hostId: number, message: Uint8Array): boolean {
     return !this.#closed && this.core.send(hostId, message);
   }
 
-  /** Drops what goes to these hosts and comes from them, until called again with others: for tests. */
+  /** For tests: drops all traffic to and from these hosts. Each call replaces the previous list. */
   block(hostIds: readonly number[]): void {
     this.#blocked = new Set(hostIds);
   }
 
-  /** The same for whole links, by number. */
+  /** Like `block`, but for whole links, given by number. */
   blockLinks(numbers: readonly number[]): void {
     this.#blockedLinks = new Set(numbers);
   }
 
-  /** Those that are not blocked; the same array when nobody is. */
+  /** Returns the hosts that are not blocked. If none is blocked, it returns the same array. */
   #unblocked(link: number, hostIds: readonly number[]): readonly number[] {
     if (this.#blockedLinks.has(link)) return [];
     return this.#blocked.size === 0 ? hostIds : hostIds.filter((hostId) => !this.#blocked.has(hostId));
@@ -170,8 +171,8 @@ export class Knet implements AsyncDisposable {
   }
 
   /**
-   * Gets another compression ready, and returns what shortens messages with it from then on.
-   * @throws CompressionError when it can not be had here
+   * Prepares new compression settings, and returns a function that puts them into effect.
+   * @throws CompressionError when the format is not available
    */
   prepareCompression(settings: CompressionSettings): () => void {
     const compression = createCompression(settings, this.#options.findCodec);
@@ -193,8 +194,8 @@ export class Knet implements AsyncDisposable {
   }
 
   /**
-   * Replaces hosts and links. What stays as it was goes on undisturbed.
-   * @throws as `openKnet`
+   * Replaces the hosts and links. Unchanged links are not interrupted.
+   * @throws as `openKnet` does
    */
   async setNetwork(network: KnetNetwork): Promise<void> {
     const { hostId } = this.#options;
@@ -225,7 +226,7 @@ export class Knet implements AsyncDisposable {
     }
   }
 
-  /** False while the machine has not got the address. */
+  /** Binds the link's socket. Returns false if this machine does not have the address. */
   async #bind(number: number, link: LocalLink): Promise<boolean> {
     try {
       const socket = await openLinkSocket({
@@ -261,7 +262,7 @@ export class Knet implements AsyncDisposable {
     }, ADDRESS_RETRY_MS);
   }
 
-  /** Tells the core and the sockets of the network as it is now. */
+  /** Passes the current network to the core and the sockets. */
   #apply(): void {
     if (this.#closed) return;
     this.core.setTopology(this.#topology());
@@ -290,7 +291,7 @@ export class Knet implements AsyncDisposable {
     };
   }
 
-  /** Closes the sockets. What the system has not taken yet is sent; what comes is lost. */
+  /** Closes the sockets. Incoming datagrams are dropped, and queued outgoing ones may be lost. */
   async close(): Promise<void> {
     if (this.#closed) return;
     this.#closed = true;
@@ -309,7 +310,7 @@ async function closeLink(link: LocalLink | undefined): Promise<void> {
   await link?.socket?.close();
 }
 
-/** The hosts with their addresses as the system writes them. */
+/** Validates the hosts, and returns them with their addresses in canonical form. */
 function checkedHosts({ hosts, links }: KnetNetwork, hostId: number): readonly KnetHost[] {
   if (links.length > 8) throw new RangeError(`knet has at most 8 links, not ${links.length}`);
   if (!hosts.some((host) => host.hostId === hostId))

@@ -1,18 +1,15 @@
-/**
- * So many probes of one size must get lost before that size counts as too long. Any network loses single
- * ones.
- */
+/** A size counts as too long after this many lost probes, because any network loses single packets. */
 const LOSSES_MAX = 3;
 /** A search ends when the result is exact to this many bytes. */
 const PRECISION_BYTES = 16;
 /** While long datagrams are sent, a probe of their size is sent at least this often. */
 const PROOF_INTERVAL_MS = 500;
 
-/** Lengths of datagrams, headers of IP and UDP apart. */
+/** The limits of the search. Lengths exclude the IP and UDP headers. */
 export interface PathMtuLimits {
   /** The size that passes on every path. */
   readonly leastBytes: number;
-  /** The size that the interface lets out; the same as `leastBytes` where nothing is to be searched. */
+  /** The largest size that the interface can send. It equals `leastBytes` if the MTU is fixed. */
   readonly mostBytes: number;
   /** Time from the end of one search to the beginning of the next. */
   readonly searchIntervalMs: number;
@@ -40,11 +37,11 @@ export class PathMtu {
   #failingBytes = 0;
   #nextSearchMs = Number.NEGATIVE_INFINITY;
   #provenMs = 0;
-  /** Length that was probed last, and whether its answer is waited for. */
+  /** The length of the last probe, and whether its answer is still outstanding. */
   #probedBytes = 0;
   #waiting = false;
   #probedMs = 0;
-  /** A ping that was sent after the probe was answered. */
+  /** Whether a ping sent after the probe has been answered. */
   #overtaken = false;
   #losses = 0;
 
@@ -80,12 +77,12 @@ export class PathMtu {
     return 0;
   }
 
-  /** A datagram was sent that is no probe. */
+  /** Records that a datagram other than a probe was sent. */
   sent(bytes: number): void {
     if (bytes > this.#limits.leastBytes) this.#used = true;
   }
 
-  /** Whether these are the limits that hold. */
+  /** Whether these limits equal the current ones. */
   isWithin({ leastBytes, mostBytes, searchIntervalMs }: PathMtuLimits): boolean {
     const limits = this.#limits;
     return (
@@ -104,12 +101,12 @@ export class PathMtu {
     this.passingBytes = Math.max(this.passingBytes, bytes);
   }
 
-  /** A ping was answered that left at that time. */
+  /** Records the answer to a ping sent at `sentMs`. */
   pingAnswered(sentMs: number): void {
     if (sentMs >= this.#probedMs) this.#overtaken = true;
   }
 
-  /** To be called some time after the answers came, since one may overtake the other on its way. */
+  /** Decides whether the probe was lost. Call it a while after the answers arrive, since they may be reordered. */
   judgeProbe(): void {
     if (!this.#waiting || !this.#overtaken) return;
     this.#waiting = false;
@@ -123,7 +120,7 @@ export class PathMtu {
     this.#used = false;
   }
 
-  /** The link was lost: the next path may be another one. */
+  /** Starts over after the link was lost, because the path may have changed. */
   restart(): void {
     this.passingBytes = this.#limits.leastBytes;
     this.#searching = false;

@@ -46,7 +46,7 @@ describe("reassembly (spec knet 6.5)", () => {
     expect(add(3, 3, 101)).toBeNull();
     expect(add(3, 2, 100)).toBeNull();
     expect(add(3, 3, 1)).toHaveLength(201);
-    // 254 of 1000 bytes would be more than a message has.
+    // 254 fragments of 1000 bytes would exceed the maximum length of a message.
     for (let fragment = 1; fragment <= 254; fragment++)
       expect(reassembly.add(2, 254, fragment, pattern(1000))).toBeNull();
   });

@@ -1,8 +1,8 @@
 import { FRAGMENTS_MAX, MESSAGE_BYTES_MAX } from "./frame.ts";
 
-/** Messages of one sender that are put together at the same time. */
+/** The maximum number of messages from one sender that are reassembled at the same time. */
 const MESSAGES_MAX = 32;
-/** A message whose number is so far behind the newest is given up. */
+/** A message is discarded when its number is more than this far behind the newest. */
 const AGE_MAX = 32;
 
 /**
@@ -31,7 +31,7 @@ export class Reassembly {
     return message.bytes.subarray(0, message.length);
   }
 
-  /** Gives up what is too far behind the newest message, or ahead of it. */
+  /** Discards the messages that are too far behind the newest one, or ahead of it. */
   expire(newest: number): void {
     for (const message of this.#messages) {
       const behind = newest - message.sequence;
@@ -43,7 +43,7 @@ export class Reassembly {
     for (const message of this.#messages) message.sequence = FREE;
   }
 
-  /** Takes a free place, or that of the message that has waited longest for its next fragment. */
+  /** Takes a free slot, or else the slot of the message that has waited longest for its next fragment. */
   #begin(sequence: number): PartialMessage {
     let place = this.#messages.find((message) => message.sequence === FREE);
     if (place === undefined && this.#messages.length < MESSAGES_MAX) {
@@ -58,7 +58,7 @@ export class Reassembly {
 
 const FREE = -1;
 
-/** One message; its memory grows with need and is used again. */
+/** A message that is being reassembled. Its buffer grows as needed and is reused. */
 class PartialMessage {
   sequence = FREE;
   lastAddition = 0;
@@ -68,9 +68,9 @@ class PartialMessage {
   readonly #has = new Uint8Array(FRAGMENTS_MAX + 1);
   #fragments = 0;
   #missing = 0;
-  /** Length of all but the last; 0 until one of them came. */
+  /** The length of every fragment but the last, or 0 until one of them has arrived. */
   #fragmentBytes = 0;
-  /** The last one, if it came first: its place is not known yet. */
+  /** Holds the last fragment if it arrived first, because its offset is not known yet. */
   #early: Uint8Array | null = null;
 
   begin(sequence: number): void {
@@ -81,7 +81,7 @@ class PartialMessage {
     this.#early = null;
   }
 
-  /** Whether the message is whole now. */
+  /** Adds a fragment, and returns whether the message is now complete. */
   add(fragments: number, fragment: number, payload: Uint8Array): boolean {
     if (this.#fragments === 0) {
       this.#fragments = fragments;
@@ -107,7 +107,7 @@ class PartialMessage {
     return true;
   }
 
-  /** Any fragment but the last tells how long they are, and so where the last one belongs. */
+  /** Records the length of the fragments, which also gives the offset of the last one. */
   #measure(fragmentBytes: number): boolean {
     const lastAt = (this.#fragments - 1) * fragmentBytes;
     const early = this.#early;

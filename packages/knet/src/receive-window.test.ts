@@ -4,7 +4,7 @@ import { ReceiveWindow } from "./receive-window.ts";
 
 interface Run {
   name: string;
-  /** Sequence and whether libknet passed the message on; of fragments also their number and which it is. */
+  /** The sequence number and whether libknet delivered the message; for a fragment, also the count and its index. */
   steps: [number, 0 | 1, number?, number?][];
 }
 

@@ -1,6 +1,6 @@
 import { Reassembly } from "./reassembly.ts";
 
-/** Messages of one sender that are remembered. */
+/** The number of messages remembered for each sender. */
 const WINDOW = 4096;
 
 /**
@@ -12,10 +12,10 @@ const WINDOW = 4096;
 export class ReceiveWindow {
   /** 1 for each message that was passed on, at its number modulo 4096. */
   readonly #passed = new Uint8Array(WINDOW);
-  /** 1 for each message that began to be put together. */
+  /** 1 for each message whose reassembly has begun. */
   readonly #begun = new Uint8Array(WINDOW);
   readonly #reassembly = new Reassembly();
-  /** 0 before the first message. */
+  /** The newest sequence number, or 0 before the first message. */
   #newest = 0;
 
   /**
@@ -49,7 +49,7 @@ export class ReceiveWindow {
     return message;
   }
 
-  /** Moves the window to the number that a ping tells; with `forget` as if nothing had come before. */
+  /** Moves the window to the sequence number from a ping. With `forget`, all earlier messages are forgotten. */
   moveTo(sequence: number, forget: boolean): void {
     if (forget) {
       this.#forgetMessages();
@@ -59,7 +59,7 @@ export class ReceiveWindow {
     this.#isNew(sequence, this.#passed);
   }
 
-  /** The sender is gone. */
+  /** Resets the window when the sender is gone. */
   clear(): void {
     this.#forgetMessages();
     this.#reassembly.clear();
@@ -70,7 +70,7 @@ export class ReceiveWindow {
     if (this.#newest === 0) this.#newest = sequence;
     const newest = this.#newest;
     this.#reassembly.expire(newest);
-    // How far the message is behind; what is ahead is far behind, modulo 65536.
+    // The distance behind the newest message. It is taken modulo 65536, so a message that is ahead seems far behind.
     const behind = sequence < newest ? newest - sequence - 1 : (newest - sequence) & 0xffff;
     if (behind < WINDOW) return messages[sequence % WINDOW] === 0;
     if (behind <= 0xffff - WINDOW) this.#forgetMessages();
@@ -84,7 +84,7 @@ export class ReceiveWindow {
     this.#begun.fill(0);
   }
 
-  /** The places from one to another, which are those of messages that are 4096 older. */
+  /** Clears the slots from `first` to `last`, which still describe messages that are 4096 older. */
   #forgetBetween(first: number, last: number): void {
     for (const messages of [this.#passed, this.#begun]) {
       if (first <= last) messages.fill(0, first, last + 1);

@@ -23,7 +23,7 @@ function optionsOf(suite: (typeof suites)[number]): EnvelopeOptions {
   return { ...suite, key: new Authkey(keyBytes.slice()), fillRandom: fillSystemRandom, openssl };
 }
 
-/** What one seals, as the other opens it. */
+/** Seals with one envelope and opens with the other. */
 function passed(plain: Uint8Array, seals: PacketEnvelope, opens: PacketEnvelope): Uint8Array | number {
   const packet = new Uint8Array(seals.sealedLength(plain.length));
   seals.seal(plain, 0, plain.length, packet, 0);

@@ -1,7 +1,7 @@
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 
-/** The first half of addresses that no other program uses, as in "127.33", and free ports there. */
+/** Returns an address prefix that no other program uses, such as "127.33", and free ports on it. */
 export async function freePorts(count: number): Promise<{ network: string; ports: readonly number[] }> {
   const network = `127.${20 + Math.floor(Math.random() * 200)}`;
   const ports = Array.from({ length: count }, async () => {

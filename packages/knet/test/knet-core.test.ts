@@ -31,7 +31,7 @@ function connected(...args: ConstructorParameters<typeof VirtualLinks>): Virtual
   return network;
 }
 
-/** Sends a message every 50 ms and answers the longest time in which host 2 got none. */
+/** Sends a message every 50 ms and returns the longest time in which host 2 got none. */
 function longestSilence(network: VirtualLinks, bytes: number, durationMs: number): number {
   const { received } = network.host(2);
   let [longest, silentMs] = [0, 0];
@@ -217,7 +217,7 @@ describe("links", () => {
     network.links[0]!.deaf.add(2);
     network.until(() => core.isDeaf(2), 8000);
     expect(told()).toEqual(["2 is deaf on 0"]);
-    // Who hears nothing does not know whom it could call deaf.
+    // A host that hears nothing cannot detect that others are deaf.
     network.run(30_000);
     expect(network.host(2).log.filter((line) => line.includes("deaf"))).toEqual([]);
     network.links[0]!.deaf.clear();
@@ -271,7 +271,7 @@ describe("links", () => {
   });
 
   it("stay up when a host is so busy that it answers late", () => {
-    // Those of a token time-out of one second.
+    // These are the times for a token timeout of one second.
     const times = { pingIntervalMs: 250, pongTimeoutMs: 500 };
     const links = new VirtualLinks(2, 1).topology.links.map((link) => ({ ...link!, ...times }));
     const network = connected(2, 1, { links });
@@ -496,7 +496,7 @@ describe("frames", () => {
 });
 
 describe("compression", () => {
-  /** Says what it did, and shortens to the first bytes. */
+  /** A fake compression that replaces a message with its length in two bytes. */
   const compressionOf = (kind: number): MessageCompression => ({
     kind,
     thresholdBytes: 100,

@@ -80,7 +80,7 @@ describe.each(Object.entries(SOCKETS))("hosts on loopback, with %s", (_name, ope
     const COUNT = 200;
     for (let i = 0; i < COUNT; i++) {
       one.knet.multicast(pattern(10_000, i));
-      // The kernel keeps the fragments of some ten messages; on a busy machine one may be lost all the same.
+      // The kernel buffers the fragments of about ten messages. On a busy machine one may still be lost.
       const endMs = performance.now() + 100;
       while ((two.received.length < i - 8 || one.knet.congested) && performance.now() < endMs)
         await nextTurn();

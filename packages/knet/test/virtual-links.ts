@@ -5,17 +5,17 @@ import { createCompression } from "../src/message-compression.ts";
 
 const PLAIN = createCompression({ model: "none", level: 0, thresholdBytes: 0 });
 
-/** What one link does to datagrams. */
+/** The faults and the delay of one link. */
 export interface VirtualLink {
   cut: boolean;
-  /** Longer datagrams vanish without a word. */
+  /** Longer datagrams are silently dropped. */
   passesBytes: number;
   delayMs: number;
-  /** Whether to lose this one. */
+  /** Decides whether to drop the next datagram. */
   loses: () => boolean;
-  /** How often each arrives. */
+  /** How many times each datagram arrives. */
   copies: number;
-  /** Hosts that nothing arrives at, as behind a closed port. */
+  /** Hosts that receive nothing, as if their port were closed. */
   readonly deaf: Set<number>;
 }
 
@@ -24,7 +24,7 @@ export interface VirtualHost {
   readonly received: { readonly from: number; readonly message: Uint8Array }[];
   readonly log: string[];
   readonly reachable: Set<number>;
-  /** Stands still: neither ticks nor reads, until it goes on. */
+  /** A paused host neither ticks nor reads. */
   paused: boolean;
 }
 
@@ -38,7 +38,7 @@ export function envelope(byte = 1): PacketEnvelope {
   return createEnvelope({ cipher: "aes256", hash: "sha256", key: keyOf(byte), fillRandom, format: "knet" })!;
 }
 
-/** Hosts 1 to `count` on links with faults, in a time of their own. */
+/** Hosts 1 to `count` on faulty links, in virtual time. */
 export class VirtualLinks {
   nowMs = 1000;
   readonly links: VirtualLink[];
@@ -86,7 +86,7 @@ export class VirtualLinks {
     return this.hosts.get(hostId)!;
   }
 
-  /** Starts a host, or one anew that forgot everything. */
+  /** Starts a host, or restarts one with empty state. */
   start(hostId: number, sealedBy: PacketEnvelope = BARE_ENVELOPE, compression = PLAIN): VirtualHost {
     const received: VirtualHost["received"] = [];
     const log: string[] = [];
@@ -145,7 +145,7 @@ export class VirtualLinks {
     this.nowMs = endMs;
   }
 
-  /** Lets time pass until something holds; answers after how long. */
+  /** Advances time until the condition holds, and returns the time that took. */
   until(holds: () => boolean, limitMs = 60_000): number {
     const startMs = this.nowMs;
     while (!holds()) {
@@ -156,7 +156,7 @@ export class VirtualLinks {
   }
 }
 
-/** Bytes that differ from place to place. */
+/** Returns bytes that vary with their position. */
 export function pattern(length: number, seed = 0): Uint8Array {
   return Uint8Array.from({ length }, (_, i) => (i * 31 + (i >> 8) + seed) & 0xff);
 }

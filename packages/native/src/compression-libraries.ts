@@ -1,28 +1,28 @@
 import koffi from "koffi";
 
-/** Kinds of compression whose libraries are looked for; all of them are on most systems. */
+/** The compression formats that are loaded from system libraries. Most systems have all of them. */
 export type CompressionLibrary = "lz4" | "lz4hc" | "lzo2" | "lzma" | "bzip2" | "zstd";
 
-/** One kind. What the calls answer is lent until the next call of the same function. */
+/** The codec of one format. Each result is valid until the next call of the same function. */
 export interface CompressionCodec {
   /**
-   * Returns the message in its compressed form.
-   * @param level as the library counts; 0 is the usual one
+   * Returns the compressed message.
+   * @param level the level on the library's scale; 0 selects the default
    */
   compress(message: Uint8Array, level: number): Uint8Array;
-  /** @throws when the bytes are none of this kind, or hold more than `maxBytes` */
+  /** @throws when the bytes are not in this format, or expand to more than `maxBytes` */
   decompress(payload: Uint8Array, maxBytes: number): Uint8Array;
 }
 
-/** Calls of a library: both write to `out` and answer how many bytes, or less than 1 when they fail. */
+/** A library's functions. They write to `out` and return the number of bytes, or less than 1 on failure. */
 interface Calls {
-  /** Room that a message needs at worst. */
+  /** Returns the worst-case size of a compressed message. */
   bound(length: number): number;
   compress(message: Uint8Array, out: Uint8Array, level: number): number;
   decompress(payload: Uint8Array, out: Uint8Array): number;
 }
 
-/** Finds the library of a kind; null where it is not installed. */
+/** Loads the codec of a format. Returns null if its library is not installed. */
 export function compressionCodec(name: CompressionLibrary): CompressionCodec | null {
   let calls: Calls;
   try {
@@ -74,7 +74,7 @@ function lz4(compressor: string, usualLevel: number): Calls {
   };
 }
 
-/** Memory for the function that needs the most. */
+/** The size of the working memory, which is enough for every LZO compressor used here. */
 const LZO_MEMORY_BYTES = 14 * 16_384 * 2;
 
 function lzo2(): Calls {
@@ -159,7 +159,7 @@ function zstd(): Calls {
   const library = koffi.load("libzstd.so.1");
   const compress = library.func("ZSTD_compress", SIZE, [BYTES, SIZE, BYTES, SIZE, "int"]);
   const decompress = library.func("ZSTD_decompress", SIZE, [BYTES, SIZE, BYTES, SIZE]);
-  // An error is a number near 2^64, which is more than any room.
+  // An error is returned as a number near 2^64, which exceeds the size of any buffer.
   return {
     bound: library.func("ZSTD_compressBound", SIZE, [SIZE]),
     compress: (message, out, level) =>

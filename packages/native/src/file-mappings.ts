@@ -7,8 +7,8 @@ export interface Mapping {
 const LINE = /^([0-9a-f]+)-([0-9a-f]+) (\S+) [0-9a-f]+ \S+ (\d+)/;
 
 /**
- * The readable mappings of files in the text of `/proc/PID/maps`; those without an inode are heap, stack
- * and what the kernel maps of its own.
+ * Returns the readable file mappings in the text of `/proc/PID/maps`. Mappings without an inode are skipped: they are
+ * the heap, the stack and the kernel's own.
  */
 export function fileMappings(maps: string): Mapping[] {
   const mappings: Mapping[] = [];

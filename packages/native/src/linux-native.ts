@@ -20,7 +20,7 @@ const MLOCK_ONFAULT = 1;
 const F_SETLK = 6;
 const F_WRLCK = 1;
 const SOL_SOCKET = 1;
-/** Powerpc numbers its options of sockets otherwise. */
+/** PowerPC numbers its socket options differently. */
 const SO_PEERCRED = process.arch === "ppc64" ? 21 : 17;
 const PEER_BYTES = 12;
 const EINVAL = 22;
@@ -62,7 +62,7 @@ export function linuxNative(): Native {
   ]);
   const datagrams = endianness() === "LE" ? datagramCalls(library) : null;
 
-  /** @throws the system's error when a call answers -1 */
+  /** @throws the system's error when a call returns -1 */
   const check = (call: string, answer: number) => {
     if (answer === -1) throw systemError(call, koffi.errno());
   };
@@ -118,14 +118,14 @@ export function linuxNative(): Native {
       const found = { pid: 0, uid: 0, gid: 0 };
       const lengthBytes = [PEER_BYTES];
       check("getsockopt", socketOption(descriptor, SOL_SOCKET, SO_PEERCRED, found, lengthBytes));
-      // For a descriptor that is no unix socket the answer may be other or missing: that must not pass for root.
+      // A descriptor that is not a unix socket may leave the result unfilled. Its zeros must not be taken for root.
       if (lengthBytes[0] !== PEER_BYTES) throw systemError("getsockopt", EINVAL);
       return found;
     },
   };
 }
 
-/** Whether the C library is glibc: no other one tells its version. */
+/** Whether the C library is glibc, the only one that has `gnu_get_libc_version`. */
 function isGlibc(library: ReturnType<typeof koffi.load>): boolean {
   try {
     library.func("gnu_get_libc_version", "str", []);

@@ -4,8 +4,8 @@ import type { Native } from "./native.ts";
 const ARCHITECTURES: ReadonlySet<string> = new Set(["x64", "arm64", "loong64", "ppc64", "riscv64", "s390x"]);
 
 /**
- * Loads koffi, if it is there, and finds the calls in the C library that Node itself uses.
- * @param failed told why there is nothing, in words for an administrator
+ * Loads koffi, if it is installed, and looks up the functions in the C library that Node itself uses.
+ * @param failed called with an explanation for the administrator when the result is null
  */
 export async function loadNative(failed: (reason: string) => void = () => undefined): Promise<Native | null> {
   if (process.platform !== "linux" || !ARCHITECTURES.has(process.arch)) {

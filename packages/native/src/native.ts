@@ -12,26 +12,26 @@ export interface SocketPeer {
 }
 
 /**
- * The 32-bit words of a file, as all processes see them that have mapped it. Only the kernel touches them, except
- * through `memory`: when another process cuts the file off, a call here fails, and no signal ends this process.
+ * The 32-bit words of a file, shared by all processes that have mapped it. Except through `memory`, only the kernel
+ * accesses them. If another process truncates the file, a call therefore fails instead of raising a fatal signal.
  */
 export interface SharedWords {
   /**
-   * Adds to a word in one step for all processes, and wakes as many as `amount` that wait for it with futex(2).
-   * Amounts above 2047 or below -2048 take several steps, each in the same direction.
-   * @param at where the word is, in bytes from the file's start; a multiple of 4
+   * Adds to a word atomically, and wakes up to `amount` of its futex(2) waiters. Amounts above 2047 or below -2048 take
+   * several steps, each in the same direction.
+   * @param at the offset of the word in the file, in bytes; a multiple of 4
    */
   add(at: number, amount: number): void;
-  /** Sets a word to 0, in one step for all processes. */
+  /** Sets a word to 0 atomically. */
   clear(at: number): void;
-  /** Wakes up to `count` of those that wait for a word with futex(2). */
+  /** Wakes up to `count` of a word's futex(2) waiters. */
   wake(at: number, count: number): void;
   /**
-   * The mapped memory, to be read and written directly: a hundred times as fast as a system call. A signal ends the
-   * process when it touches a part that another process has cut off, or touches any of it after `unmap`.
+   * Returns the mapped memory for direct access, which is a hundred times as fast as a system call. A signal kills the
+   * process if it accesses a part that another process has truncated, or any part after `unmap`.
    */
   memory(): ArrayBuffer;
-  /** Gives the mapping back; the other calls throw from then on. */
+  /** Releases the mapping. The other methods throw afterwards. */
   unmap(): void;
 }
 
@@ -39,7 +39,7 @@ export interface SharedWords {
 export interface SharedMemory {
   /** Length of a page of memory. */
   readonly pageBytes: number;
-  /** Whether the C library, glibc, has the waiters of a semaphore in the word behind its value. */
+  /** Whether the C library keeps a semaphore's waiter count in the word after its value, as glibc does. */
   readonly touchable: boolean;
   /** The value that the C library writes into a semaphore which several processes use. */
   readonly semaphoreShared: number;
@@ -67,10 +67,9 @@ export interface Native {
   liftMemoryLockLimit(): void;
 
   /**
-   * Keeps in memory what is mapped from files, Node itself, its libraries, the C library: each page from
-   * its first use, because half of Node, such as tables of all the world's languages, is never used.
-   * JavaScript's heap is left out: V8 returns pages with madvise(MADV_DONTNEED), which locked pages refuse,
-   * and V8 ends the process when that fails.
+   * Locks all file mappings in memory: Node itself, its libraries and the C library. Each page is locked on first use,
+   * because half of Node, such as its locale tables, is never used. The JavaScript heap is left out: V8 releases pages
+   * with madvise(MADV_DONTNEED), which fails on locked pages, and V8 then aborts the process.
    * @returns how many bytes are locked, or will be when they are used
    */
   lockProgramMemory(): number;
@@ -84,30 +83,29 @@ export interface Native {
   lockRecord(descriptor: number): boolean;
 
   /**
-   * The process that opened the other end of a unix stream socket, with the effective user and group that it had
-   * then.
-   * @param descriptor the socket's
+   * The process that opened the other end of a unix stream socket, with the effective user and group that it had then.
+   * @param descriptor the file descriptor of the socket
    */
   socketPeer(descriptor: number): SocketPeer;
 
-  /** The library of a kind of compression; null where it is not installed. */
+  /** Loads the codec of a compression format. Returns null if its library is not installed. */
   compressionCodec(name: CompressionLibrary): CompressionCodec | null;
 
-  /** Null where Node does not show its OpenSSL. */
+  /** Direct access to Node's OpenSSL, or null if Node does not export it. */
   readonly openssl: Openssl | null;
 
-  /** Null on processors that it was not made for. */
+  /** Returns the functions for shared memory, or null on an unsupported processor. */
   shareMemory(): SharedMemory | null;
 
   /**
-   * Opens a UDP socket that takes and gives many datagrams in one call. Null where the system's structures
-   * look different. It throws the system's error when the address or port can not be had.
+   * Opens a UDP socket that sends and receives many datagrams in one system call. It throws the system's error when the
+   * address or port is unavailable. The field is null on systems whose structures have a different layout.
    */
   readonly openDatagramSocket: ((options: DatagramSocketOptions) => DatagramSocket) | null;
 
   /**
-   * Listens to what this machine receives and sends of UDP and ICMP, without a part in it. Null where the system's structures look
-   * different. It throws the system's error, EPERM for whoever may not.
+   * Passively captures the UDP and ICMP packets that this machine sends and receives. It throws the system's error,
+   * which is EPERM without permission. The field is null on systems whose structures have a different layout.
    */
   readonly openPacketTap: (() => PacketTap) | null;
 }

@@ -1,14 +1,14 @@
 import koffi from "koffi";
 
-/** A cipher in CBC mode, one direction, on memory that stays where it is. */
+/** One direction of a cipher in CBC mode, working on a buffer at a fixed address. */
 export interface ChainedCipher {
-  /** En- or decrypts whole blocks in place. The last block of a call is the IV of the next. */
+  /** Encrypts or decrypts whole blocks in place. The last block of a call is the IV of the next. */
   update(at: number, length: number): void;
   /** Overwrites the key. Later calls throw. */
   free(): void;
 }
 
-/** An HMAC with one key over memory that stays where it is. */
+/** A keyed HMAC that works on a buffer at a fixed address. */
 export interface KeyedDigest {
   /** Writes the HMAC of `length` bytes to the start of `digest`. */
   digest(at: number, length: number, digest: Uint8Array): void;
@@ -17,8 +17,8 @@ export interface KeyedDigest {
 }
 
 /**
- * The OpenSSL that Node itself uses, called on one piece of memory. node:crypto does the same, but makes objects and
- * copies for each call, which cost more than the work on a packet.
+ * Direct calls to Node's own OpenSSL on a single buffer. node:crypto offers the same operations, but creates objects
+ * and copies for each call, which cost more than processing a packet.
  */
 export interface Openssl {
   /**
@@ -36,7 +36,7 @@ const POINTER = "uintptr_t";
 const BYTES = "void *";
 const LENGTH = "size_t";
 
-/** Null where Node does not show its OpenSSL, or this is another library. */
+/** Returns null if Node does not export its OpenSSL, or uses a different library. */
 export function nodeOpenssl(library: ReturnType<typeof koffi.load>): Openssl | null {
   try {
     return opensslOf(library);
@@ -97,7 +97,7 @@ function opensslOf(library: ReturnType<typeof koffi.load>): Openssl {
       return {
         digest(at, length, digest) {
           const address = context.addressOf(at, length);
-          // Without a key it goes back to where the key was set.
+          // Without a key, HMAC_Init_ex resets the context and keeps the existing key.
           const done =
             keyHmac(context.address, null, 0, 0, 0) === 1 &&
             addToHmac(context.address, address, length) === 1 &&
@@ -130,7 +130,7 @@ class Context {
     return this.#address;
   }
 
-  /** @throws RangeError for what lies outside of the memory */
+  /** @throws RangeError when the range is outside the memory */
   addressOf(at: number, length: number): number {
     if (!(at >= 0 && length >= 0 && at + length <= this.#memory.length))
       throw new RangeError(`${length} bytes at ${at} exceed ${this.#memory.length}`);

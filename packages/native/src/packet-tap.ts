@@ -1,22 +1,22 @@
 import koffi from "koffi";
 import { systemError } from "./system-error.ts";
 
-/** A packet as it came to, or left, an interface of this machine. */
+/** A packet that an interface of this machine received or sent. */
 export interface TappedPacket {
   readonly outgoing: boolean;
   /** Address of the interface that sent it, six bytes in hexadecimal with colons; "" where there is none. */
   readonly sender: string;
-  /** From the IP header on; lent until the next packet. Cut off where it exceeds the room of the tap. */
+  /** The packet from its IP header on, truncated to the tap's buffer. It is valid until the next packet is read. */
   readonly bytes: Uint8Array;
   /** The length of the whole packet. */
   readonly lengthBytes: number;
 }
 
-/** Shows packets of UDP and ICMP on all interfaces: those that come before the firewall, those that go behind it. */
+/** Captures UDP and ICMP packets on all interfaces: incoming ones before the firewall, outgoing ones after it. */
 export interface PacketTap {
-  /** The next packet that waits; null when none does. */
+  /** Returns the next captured packet, or null if none is waiting. */
   read(): TappedPacket | null;
-  /** Ends the listening. */
+  /** Stops the capture. */
   close(): void;
 }
 
@@ -28,7 +28,7 @@ const SOL_SOCKET = 1;
 const SO_RCVBUF = 8;
 const SO_ATTACH_FILTER = 26;
 const ETH_P_ALL = 3;
-/** The real length is answered, also of a packet that is cut off. */
+/** Makes the call return the real length even of a truncated packet. */
 const MSG_TRUNC = 0x20;
 const MSG_DONTWAIT = 0x40;
 const PACKET_OUTGOING = 4;
@@ -55,7 +55,7 @@ const UDP_AND_ICMP: readonly (readonly [number, number, number, number])[] = [
   [0x06, 0, 0, 0xffff],
 ];
 
-/** @throws the system's error: EPERM for who may not (CAP_NET_RAW) */
+/** @throws the system's error, which is EPERM without CAP_NET_RAW */
 export function openPacketTap(library: ReturnType<typeof koffi.load>): PacketTap {
   const socket = library.func("socket", "int", ["int", "int", "int"]);
   const setOption = library.func("setsockopt", "int", ["int", "int", "int", "void *", "uint32_t"]);
@@ -69,7 +69,7 @@ export function openPacketTap(library: ReturnType<typeof koffi.load>): PacketTap
   ]);
   const close = library.func("close", "int", ["int"]);
 
-  // Without a protocol nothing comes before the filter is in place.
+  // With protocol 0, no packet arrives before the filter is attached.
   const descriptor = socket(AF_PACKET, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
   if (descriptor === -1) throw systemError("socket", koffi.errno());
   const check = (call: string, answer: number) => {

@@ -3,7 +3,7 @@ import koffi from "koffi";
 import type { SharedMemory } from "./native.ts";
 import { systemError } from "./system-error.ts";
 
-/** Number of futex(2), which the C library has no function for. */
+/** The system call number of futex(2), for which the C library has no wrapper. */
 const SYS_FUTEX: Partial<Record<NodeJS.Architecture, number>> = {
   x64: 202,
   arm64: 98,
@@ -21,16 +21,16 @@ const OP_ADD = 1;
 /** The operand is the exponent of a power of two. */
 const OP_SHIFTED = 8;
 /**
- * The call could also wake those that wait for its second word, if that word's value was below the least operand:
- * never.
+ * FUTEX_WAKE_OP also wakes the waiters of a second word if a condition holds. This one is meant never to hold: the old
+ * value is below the smallest operand.
  */
 const OLD_VALUE_BELOW_LEAST = (2 << 24) | 0x800;
 const LEAST_OPERAND = -2048;
 const GREATEST_OPERAND = 2047;
 
 /**
- * @param isGlibc else it is musl, whose semaphores have another sign
- * @returns null on processors whose number of futex(2) is not known here
+ * @param isGlibc false for musl, which marks shared semaphores differently
+ * @returns null on processors whose system call number for futex(2) is not known here
  */
 export function linuxSharedMemory(
   library: ReturnType<typeof koffi.load>,
@@ -44,7 +44,7 @@ export function linuxSharedMemory(
   const futexArguments = ["long", "uintptr_t", "int", "int", "size_t", "uintptr_t", "uint32_t"];
   const systemCall = library.func("syscall", "long", futexArguments);
 
-  /** Changes a word, and wakes up to `waking` of those that wait for it, in one step. */
+  /** Changes a word and wakes up to `waking` of its waiters, atomically. */
   const change = (address: number, waking: number, operation: number, operand: number) => {
     const encoded = ((operation << 28) | OLD_VALUE_BELOW_LEAST | ((operand & 0xfff) << 12)) >>> 0;
     if (systemCall(number, address, FUTEX_WAKE_OP, waking, 0, address, encoded) === -1)

@@ -16,7 +16,7 @@ interface Received {
   readonly bytes: Buffer;
 }
 
-/** A free port on an address, as the system has it. */
+/** Asks the system for a free port on an address. */
 async function freePort(address: string): Promise<number> {
   const socket = createSocket(address.includes(":") ? "udp6" : "udp4");
   socket.bind(0, address);
@@ -46,7 +46,7 @@ function member(address: string, port: number, take?: (received: Received) => vo
   return { socket, received, uncut, failed };
 }
 
-/** Packets of these lengths in slots of 2000 bytes, each filled with its number. */
+/** Packets of these lengths in slots of 66,000 bytes, each filled with its number. */
 function packets(...lengths: number[]): PacketSlices {
   const bytes = new Uint8Array(lengths.length * 66_000);
   const offsets = lengths.map((_, i) => i * 66_000);
@@ -116,7 +116,7 @@ describe.runIf(open !== null)("a datagram socket", () => {
     it(`sends runs of packets to all destinations, ${family}`, async () => {
       const port = await freePort(addresses[0]!);
       const [sender, ...receivers] = addresses.map((address, i) =>
-        // One address of IPv6 serves for all, with a socket that gets everything.
+        // With IPv6, all destinations share one address, and one socket receives everything.
         family === "IPv6" && i > 0 ? null : member(address, port),
       );
       const heard = family === "IPv6" ? [sender!] : receivers.map((receiver) => receiver!);

@@ -1,7 +1,7 @@
 import type koffi from "koffi";
 import { afterAll, expect, it, vi } from "vitest";
 
-/** libuv's side: what is watched for, and the way it calls back. */
+/** A fake of libuv's polling, with the events that were requested and the callback. */
 const poll = { starts: [] as unknown[], call: (_status: number): void => undefined };
 vi.resetModules();
 vi.doMock("koffi", () => ({

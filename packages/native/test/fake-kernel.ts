@@ -1,17 +1,17 @@
 import type { DatagramCalls } from "../src/datagrams/linux-datagram-socket.ts";
 import { systemError } from "../src/system-error.ts";
 
-/** A datagram as it leaves: to which port of 192.0.2.x, and what; cut if the kernel was asked to. */
+/** A sent datagram, with its destination in 192.0.2.x, its content and any requested segmentation. */
 export interface SentDatagram {
   readonly to: number;
   readonly text: string;
   readonly segmentBytes: number;
 }
 
-/** The system's part of a datagram socket, which reads the memory that it is pointed at. */
+/** A fake of the kernel's side of a datagram socket. It reads the memory that the headers point to. */
 export class FakeKernel implements DatagramCalls {
   readonly sent: SentDatagram[] = [];
-  /** What the system says to a datagram: 0 takes it. */
+  /** Returns the errno for a datagram, or 0 to accept it. */
   judge: (datagram: SentDatagram) => number = () => 0;
   wantsWritable = false;
   closed = false;

@@ -4,11 +4,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 
-/** Without privileges, whoever runs the tests. */
+/** A command prefix that drops privileges when the tests run as root. */
 const UNPRIVILEGED = process.getuid?.() === 0 ? ["setpriv", "--bounding-set=-all", "--inh-caps=-all"] : [];
 const ENTRY = new URL("../dist/index.js", import.meta.url).href;
 
-/** What a process of its own prints that runs these statements, which see `native`; it dies with its changes. */
+/** Runs statements that use `native` in a child process, to contain their effects, and returns its output. */
 function run(statements: string, wrapper: readonly string[] = []): string {
   const program = `import { closeSync, openSync, readdirSync, readFileSync } from "node:fs";
     import { spawnSync } from "node:child_process";
@@ -124,7 +124,7 @@ describe("lockRecord", () => {
 });
 
 describe("shareMemory", () => {
-  /** A file of 16 bytes as `words`, and what one of its words is now. */
+  /** Maps a file of 16 bytes as `words`, with a helper that reads one word. */
   const shared = `
     const { ftruncateSync, mkdtempSync, readSync, rmSync } = await import("node:fs");
     const folder = mkdtempSync("/tmp/corosync-native-");

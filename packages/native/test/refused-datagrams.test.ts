@@ -65,7 +65,7 @@ it("what the system has no room for waits in order, and so does what follows", (
 it("an interface that cannot cut gets each packet by itself from then on, which is told once", () => {
   kernel.judge = ({ segmentBytes }) => (segmentBytes > 0 ? EIO : 0);
   socket.multicast(packets("aa", "bb"));
-  // The first packet tries whether it is the run or the destination.
+  // The first packet tests whether the run or the destination caused the error.
   expect(sent()).toEqual(["2 aa", "2 aa", "3 aa", "2 bb", "3 bb"]);
   expect(uncut).toEqual(["EIO: sendmmsg answered 5"]);
   kernel.judge = ({ segmentBytes }) => {

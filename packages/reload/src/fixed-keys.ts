@@ -1,6 +1,6 @@
 import type { CmapValue, Configuration, ReadonlyConfigMap } from "@corosync/config";
 
-/** Keys that hold as long as a daemon runs, in the order in which C tells of them (spec config 8, step 6). */
+/** Keys that cannot change while the daemon runs, in the order in which C reports them (spec config 8, step 6). */
 const FIXED_KEYS: readonly string[] = [
   "totem.version",
   "totem.threads",
@@ -30,7 +30,7 @@ const CRYPTO_KEYS: readonly string[] = [
 const INTERFACE_NAMES: readonly string[] = ["bindnetaddr", "broadcast", "mcastaddr", "mcastport", "ttl"];
 const INTERFACE_KEY = /^totem\.interface\.([0-9]+)\.(.+)$/;
 
-/** The keys that hold as long as a daemon runs, as they were in the file that it started with. */
+/** The keys that cannot change while the daemon runs, with their values from the file that it started with. */
 export class FixedKeys {
   readonly #started = new Map<string, CmapValue>();
   readonly #links: Set<number>;
@@ -43,14 +43,14 @@ export class FixedKeys {
     for (const [key, value] of cmap) if (cmap.position(key) !== undefined) this.#started.set(key, value);
   }
 
-  /** The value that the daemon runs with; undefined is the default. */
+  /** Returns the value that the daemon runs with, or undefined if it uses the default. */
   started(key: string): CmapValue | undefined {
     return this.#started.get(key);
   }
 
   /**
-   * A file was applied: what it says of encryption, if that changed with it, and of links that are new is
-   * what they go on with.
+   * Updates the fixed values after a file was applied. It adopts the settings of new links and, if `crypto` is true,
+   * the encryption settings.
    */
   adopt(files: ReadonlyConfigMap, { links }: Configuration, crypto: boolean): void {
     const take = (key: string): void => {
@@ -69,9 +69,9 @@ export class FixedKeys {
   }
 
   /**
-   * The keys that may not differ from the start in a new file, in the order in which they are told of.
-   * @param own whether ours are among them, besides C's
-   * @param crypto whether those of encryption are
+   * Returns the keys that a new file may not change, in the order in which they are reported.
+   * @param own whether to include our own keys as well as C's
+   * @param crypto whether to include the encryption settings
    */
   names(next: ReadonlyConfigMap, own: boolean, crypto: boolean): readonly string[] {
     const names = [...FIXED_KEYS, ...(crypto ? CRYPTO_KEYS : [])];
@@ -81,7 +81,7 @@ export class FixedKeys {
     return [...names, ...this.#interfaceKeys(next)];
   }
 
-  /** Sockets of a link are not bound anew; those of a new link are. */
+  /** The socket settings of existing links are fixed, because only the sockets of new links are bound. */
   #interfaceKeys(next: ReadonlyConfigMap): readonly string[] {
     const keys = new Set([...this.#started.keys(), ...next.keysUnder("totem.interface.")]);
     return [...keys].sort().filter((key) => {

@@ -1,7 +1,7 @@
 import type { CmapValue, ReadonlyConfigMap } from "@corosync/config";
 import { bigValue, type Icmap, type IcmapValue, numberValue, stringValue } from "@corosync/icmap";
 
-/** A value of a configuration as the map of a node keeps it. */
+/** Converts a configuration value to the form that a node's map stores. */
 export function icmapValue(value: CmapValue): IcmapValue {
   if (value.type === "str") return stringValue(value.value);
   return value.type === "u64" ? bigValue("u64", value.value) : numberValue(value.type, value.value);

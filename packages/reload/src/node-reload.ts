@@ -14,12 +14,12 @@ const FAILURES: Readonly<Record<ReloadStage, string>> = {
   validation: "Configuration is not valid",
 };
 
-/** A change that is ready: nothing of it can fail any more. */
+/** A change that has been prepared and can no longer be refused. */
 export interface PreparedChange {
   /**
-   * Makes it. @returns what could not be, in words
-   *
-   * @param failed to be told what turns out later
+   * Applies the change.
+   * @param failed called with failures that become known later
+   * @returns descriptions of the parts that could not be applied
    */
   apply(failed: (text: string) => void): readonly string[];
 }
@@ -35,7 +35,7 @@ export interface ReloadTarget {
   log(subsystem: "CFG" | "TOTEM", level: "error" | "warning" | "notice" | "info", text: string): void;
 }
 
-/** Why a configuration can not be prepared, in one sentence. */
+/** Thrown when a configuration cannot be prepared. The message gives the reason in one sentence. */
 export class ReloadRefusal extends Error {
   override readonly name = "ReloadRefusal";
 
@@ -50,15 +50,14 @@ export class ReloadRefusal extends Error {
 /** The result of a reload. */
 export interface ReloadReport {
   readonly ok: boolean;
-  /** Settings of the file that could not be applied, in words; the log has named them. */
+  /** Descriptions of the settings that could not be applied. They have already been logged. */
   readonly unapplied: readonly string[];
 }
 
 /**
- * Reloads of one node, in stages (spec config 8): the file is read; it is compared with the running configuration;
- * the result is checked and prepared; then the map changes, key by key, and the node with it; then everybody is told.
- * Between the second stage and the last nothing else can happen on the node, and up to the fourth nothing has been
- * touched.
+ * Reloads the configuration of one node in five stages (spec config 8). It reads the file, compares it with the running
+ * configuration, checks and prepares the result, changes the map key by key and the node with it, and announces the
+ * outcome. Nothing else runs on the node from the second stage to the last, and nothing is modified before the fourth.
  */
 export class NodeReload {
   readonly #map: Icmap;
@@ -69,7 +68,7 @@ export class NodeReload {
   /** The texts under `ERROR_KEY` for the program that asked for the last reload. */
   #reported: string[] = [];
 
-  /** @param started what the node runs with; the map has its keys */
+  /** @param started the configuration that the node started with; the map already contains its keys */
   constructor(
     map: Icmap,
     started: Configuration,
@@ -88,14 +87,14 @@ export class NodeReload {
     return this.#running;
   }
 
-  /** A reload begins: the file is about to be read. Ends with `unreadable` or `reload`. */
+  /** Begins a reload, before the file is read. Finish it with `unreadable` or `reload`. */
   begin(): void {
     if (this.#behaviour.reportsUnapplied) this.#map.delete(ERROR_KEY);
     this.#reported = [];
     this.#map.setNumber("config.totemconfig_reload_in_progress", "u8", 1);
   }
 
-  /** The files could not be read, or not be understood. */
+  /** Ends a reload whose files could not be read or parsed. */
   unreadable(reason: string): ReloadReport {
     const text = `Unable to reload config file: ${reason}`;
     this.#target.log("CFG", "error", text);
@@ -107,7 +106,7 @@ export class NodeReload {
     return { ok: false, unapplied: [] };
   }
 
-  /** Does the rest, in one go. */
+  /** Carries out the remaining stages synchronously. */
   reload(files: ConfigMap, environment: ConfigEnvironment): ReloadReport {
     this.#map.setNumber("config.reload_in_progress", "u8", 1);
     const plan = planReload({
@@ -126,7 +125,7 @@ export class NodeReload {
     return report;
   }
 
-  /** @returns null when the node can not go on with the file; the log and who asked have been told why */
+  /** @returns null when the node cannot use the file; the reason has been logged and reported to the client */
   #prepare({ outcome, fixed }: ReloadPlan): PreparedChange | null {
     this.#tellFixed(fixed);
     if (outcome.configuration === null) {
@@ -180,8 +179,7 @@ export class NodeReload {
     }
     const reported = this.#reported;
     const late = (text: string) => {
-      // What becomes known after the next reload has begun is no longer reported: its client did not ask for this
-      // one.
+      // Once the next reload has begun, late failures are dropped, because its client did not request this reload.
       if (reported === this.#reported) this.#report([text]);
     };
     unapplied.push(...prepared.apply(late));
@@ -189,16 +187,16 @@ export class NodeReload {
     return { ok: true, unapplied };
   }
 
-  /** Tells the program that has asked, besides what it was told before. */
+  /** Adds texts to the report for the program that requested the reload. */
   #report(texts: readonly string[]): void {
     if (!this.#behaviour.reportsUnapplied || texts.length === 0) return;
     this.#reported.push(...texts);
-    // Not what stands there: any client may write that key.
+    // The text is not appended to the key's current value, because any client may write that key.
     this.#map.setString(ERROR_KEY, asciiText(this.#reported.join("; ")).slice(0, MAX_VALUE_BYTES));
   }
 }
 
-/** Texts that quote the file may hold anything; the map's hold one byte a character. */
+/** Text quoted from the file may contain any character, but strings in the map have one byte per character. */
 function asciiText(text: string): string {
   return text.replace(/[^ -~]/g, "?");
 }

@@ -1,23 +1,23 @@
-/** Where a reload of the C daemon has a flaw, and whether ours has it (spec config 8, "Known defects"). */
+/** Selects which defects of the C daemon's reload are corrected (spec config 8, "Known defects"). */
 export interface ReloadBehaviour {
-  /** Nothing is touched before all is known to be right. C deletes keys and then finds the fault. */
+  /** Nothing is changed until everything has been validated. C deletes keys before it finds the error. */
   readonly atomic: boolean;
-  /** A file that can not be read ends the reload like any fault. C leaves its flag of a reload standing. */
+  /** An unreadable file ends the reload like any other error. C leaves its reload-in-progress flag set. */
   readonly endsUnreadable: boolean;
-  /** Ping times follow from the token timeout of the new file. C takes the one before. */
+  /** Ping times are derived from the token timeout of the new file. C uses the previous timeout. */
   readonly pingTimesFromNewToken: boolean;
-  /** The keys that a start adds to `totem.interface` stay. C loses them with the first reload. */
+  /** The keys that are added to `totem.interface` at startup are kept. C loses them in the first reload. */
   readonly keepsInterfaceKeys: boolean;
-  /** Keys of every section go when they leave the file. C keeps those of sections such as `resources`. */
+  /** Keys that were removed from the file are deleted in every section. C keeps some, such as those in `resources`. */
   readonly removesFromAllSections: boolean;
   /**
    * Every setting that could not be changed is named in the log and under `config.reload_error_message`. C does not
-   * mention keys that left the file or those of an interface, and tells the asking program nothing.
+   * mention removed keys or interface keys, and reports nothing to the requesting program.
    */
   readonly reportsUnapplied: boolean;
 }
 
-/** Ours. */
+/** The default behaviour, with all defects corrected. */
 export const RELOAD_BEHAVIOUR: ReloadBehaviour = {
   atomic: true,
   endsUnreadable: true,
@@ -27,7 +27,7 @@ export const RELOAD_BEHAVIOUR: ReloadBehaviour = {
   reportsUnapplied: true,
 };
 
-/** The choices of C Corosync 3.1.7. */
+/** The behaviour of C Corosync 3.1.7. */
 export const C_RELOAD_BEHAVIOUR: ReloadBehaviour = {
   atomic: false,
   endsUnreadable: false,

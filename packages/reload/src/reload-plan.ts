@@ -10,7 +10,7 @@ import { type FixedKeys, sameValue } from "./fixed-keys.ts";
 import { icmapValue } from "./icmap-values.ts";
 import type { ReloadBehaviour } from "./reload-behaviour.ts";
 
-/** Keys under these go when they leave the file, in this order (spec config 8, step 5). */
+/** Keys with these prefixes are deleted, in this order, if the file no longer has them (spec config 8, step 5). */
 const SECTION_PREFIXES: readonly string[] = [
   "logging.",
   "totem.",
@@ -27,7 +27,7 @@ export interface ReloadPlan {
   readonly deletions: readonly string[];
   /** Keys of the file whose change has to wait for a restart. */
   readonly fixed: readonly string[];
-  /** Whether those of encryption are among the keys that may not change. */
+  /** Whether the encryption settings are among the keys that may not change. */
   readonly cryptoFixed: boolean;
   /** Keys to set, in order; many of them have their value already. */
   readonly values: readonly (readonly [key: string, value: IcmapValue])[];
@@ -35,14 +35,14 @@ export interface ReloadPlan {
   readonly outcome: Planned | Refused;
 }
 
-/** A configuration that the node can go on with. */
+/** A configuration that the node can switch to. */
 export interface Planned {
   readonly configuration: Configuration;
-  /** Why the log settings stay as they were; null when they do not. */
+  /** The reason why the previous log settings are kept, or null if the new ones apply. */
   readonly loggingError: string | null;
 }
 
-/** Why the node can not go on with the file. */
+/** The reason why the node cannot use the file. */
 export interface Refused {
   readonly configuration: null;
   readonly stage: ReloadStage;
@@ -63,11 +63,11 @@ export interface ReloadInput {
   readonly behaviour: ReloadBehaviour;
 }
 
-/** Compares the files with what a node runs with. Changes nothing. */
+/** Compares the files with the running configuration, without changing anything. */
 export function planReload(input: ReloadInput): ReloadPlan {
   const plan = planWith(input, false);
   const { configuration } = plan.outcome;
-  // A ring that is not encrypted cannot become so, nor stop, without a time when it hears both.
+  // Turning encryption on or off requires a period in which the ring accepts both kinds of packets.
   const switches = configuration !== null && encrypted(configuration) !== encrypted(input.running);
   return switches && configuration.transport !== "knet" ? planWith(input, true) : plan;
 }
@@ -122,7 +122,7 @@ function outcomeOf(running: Configuration, evaluation: ReturnType<typeof evaluat
   return { configuration, loggingError: loggingError?.message ?? null };
 }
 
-/** Finds a change of the node's identity, which a ring can not take from one of its members. */
+/** Detects a change of the node's identity, which a running ring cannot handle. */
 function identityChange(running: Configuration, next: Configuration): string | null {
   if (next.membersListed !== running.membersListed) {
     return "A nodelist can not be added or removed at run-time";
@@ -135,7 +135,7 @@ function deletions(live: Icmap, kept: (key: string) => boolean): string[] {
   return SECTION_PREFIXES.flatMap((prefix) => [...live.keys(prefix)].filter((key) => !kept(key)));
 }
 
-/** Keys that came from the last file, of sections that C does not look at. */
+/** Returns the keys that were removed from the file in sections that C does not check. */
 function deletionsElsewhere({ files, running, behaviour, live }: ReloadInput): string[] {
   if (!behaviour.removesFromAllSections) return [];
   const { cmap } = running;
@@ -145,7 +145,7 @@ function deletionsElsewhere({ files, running, behaviour, live }: ReloadInput): s
   });
 }
 
-/** Ping times come first, as C sets them apart; then everything in the order of the keys. */
+/** Ping times come first, because C sets them separately. All values then follow in key order. */
 function values(
   evaluated: ConfigMap,
   fixed: ReadonlySet<string>,
@@ -160,14 +160,14 @@ function values(
   return found;
 }
 
-/** For each link the time-out before the interval. */
+/** Sorts by link, and keeps each link's timeout before its interval. */
 function byLink(keys: readonly string[]): readonly string[] {
   const link = (key: string) => Number(key.slice(PING_PREFIX.length).split(".")[0]);
   return keys.toSorted((a, b) => link(a) - link(b));
 }
 
 /**
- * Nodes that keep their id, and have another address on a link that stays; in the words of the C daemon
+ * Describes changes to the knet transport or to a node's address on an existing link, in the wording of the C daemon
  * (spec config 8, step 8).
  */
 function addressChanges(running: Configuration, next: Configuration): readonly string[] {

@@ -13,7 +13,7 @@ const lines = (...parts: fc.Arbitrary<Lines>[]): fc.Arbitrary<Lines> =>
 
 const YES_NO = ["yes", "no"];
 
-/** What may not differ between two files of one running node. */
+/** The settings that must be the same in all files of one running node. */
 const fixed = fc.record({
   transport: fc.constantFrom("udpu", "udp", "knet"),
   totem: lines(
@@ -83,7 +83,7 @@ const uidgid = fc
   .uniqueArray(fc.constantFrom("uid: 4242", "uid: 7", "gid: 50", "gid: 4242"))
   .map((accounts) => accounts.flatMap((account) => section("uidgid", [account])));
 
-/** What is said of one resource of the machine, or no section. */
+/** The section for one resource of the machine, or no section. */
 const resource = (name: string, limits: readonly (string | number)[]) =>
   fc
     .option(
@@ -111,7 +111,7 @@ const others = lines(
     .map((word) => (word === null ? [] : section("something", [`of_ours: ${word}`]))),
 );
 
-/** The nodes beside this one, in any order; where this one stands among them. */
+/** The other nodes in any order, and this node's position among them. */
 const nodes = fc
   .record({
     ids: fc.shuffledSubarray([2, 3, 4, 5], { minLength: 0 }),

@@ -9,7 +9,7 @@ function printed(value: IcmapValue): string {
   return `(${value.type}) = ${numberOf(value)}`;
 }
 
-/** A change as `corosync-cmapctl` prints it to who tracks. */
+/** A change as `corosync-cmapctl` prints it when tracking. */
 export function printedChange({ event, key, new: now, old }: IcmapChange): string {
   return `${VERBS[event]}> ${key} ${printed((now ?? old)!)}`;
 }

@@ -53,7 +53,7 @@ function parsed(text: string | Uint8Array): ConfigMap {
   return parseConfiguration(files, { userId: () => null, groupId: () => null });
 }
 
-/** What a node starts with. @throws ConfigError */
+/** The configuration that a node starts with. @throws ConfigError */
 export function started(text: string | Uint8Array, environment: ConfigEnvironment): Configuration {
   const { configuration, error } = evaluate(parsed(text), environment);
   if (error !== null) throw error;
@@ -66,11 +66,11 @@ export class ReloadHarness implements ReloadTarget {
   readonly logLines: string[] = [];
   /** Configurations that were applied, in order. */
   readonly applied: Configuration[] = [];
-  /** What `apply` is to find wrong. */
+  /** The unapplied settings that `apply` will report. */
   unapplied: readonly string[] = [];
-  /** Tells what turns out after the last reload. */
+  /** Reports a late failure of the last reload. */
   failed: (text: string) => void = () => undefined;
-  /** What `prepare` is to throw. */
+  /** The error that `prepare` will throw. */
   refusal: Error | null = null;
   readonly node: NodeReload;
 

@@ -17,7 +17,7 @@ const file = ({ totem = "", nodes = NODE(1) + NODE(2), more = "" }: Parts = {}) 
 
 const ERROR_KEY = "config.reload_error_message";
 
-/** What happens to keys from here on. */
+/** Records all key changes from now on. */
 function events(harness: ReloadHarness): string[] {
   const found: string[] = [];
   const all = { add: true, modify: true, delete: true, prefix: true };

@@ -8,7 +8,7 @@ import { environmentOf, ReloadHarness, started } from "./reload-harness.ts";
 
 const environment = environmentOf("g1", ["10.66.0.1"]);
 
-/** Keys and values, but for those in which a reload tells of itself. */
+/** Returns the keys and values, except those that hold the status of a reload. */
 function contents(map: Icmap): Record<string, string> {
   const keys = [...map.keys()].filter((key) => !key.startsWith("config."));
   return Object.fromEntries(
@@ -19,7 +19,7 @@ function contents(map: Icmap): Record<string, string> {
   );
 }
 
-/** What a node that starts with a file has, or the error that keeps it from starting. */
+/** Returns the state of a node started with this file, or the error that keeps it from starting. */
 function restarted(file: string): { configuration: Configuration; map: Icmap } | ConfigError {
   try {
     const configuration = started(file, environment);
@@ -32,7 +32,7 @@ function restarted(file: string): { configuration: Configuration; map: Icmap } |
   }
 }
 
-/** What a ring, its log and its clients take from a configuration. */
+/** The parts of a configuration that affect the ring, its log and its clients. */
 function effects({ totem, members, links, logging, crypto, port, multicast, nodeId, quorum }: Configuration) {
   return { totem, members, links, logging, crypto, port, multicast, nodeId, quorum: [...quorum] };
 }
@@ -64,7 +64,7 @@ describe("a reload", () => {
       }),
       { numRuns: 300, seed: 20 },
     );
-    // Both have to be tried, and often.
+    // Both outcomes must occur often.
     expect(reloads).toBeGreaterThan(100);
     expect(refusals).toBeGreaterThan(100);
   });

@@ -9,7 +9,7 @@ function vector(name: string) {
   return JSON.parse(readFileSync(new URL(`vectors/${name}`, import.meta.url), "utf8"));
 }
 
-/** What trackers of these prefixes are told, from here on. */
+/** Records the changes under these prefixes from now on. */
 function tracked(harness: ReloadHarness, prefixes: readonly string[]): IcmapChange[] {
   const changes: IcmapChange[] = [];
   const events = { add: true, modify: true, delete: true, prefix: true };

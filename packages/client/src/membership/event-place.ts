@@ -31,7 +31,7 @@ export const STEP = {
   decision: 4,
   /** Votequorum: the same, and the state of every node. */
   votes: 5,
-  /** Everything that is no part of a change: messages, and what else happens in the ring. */
+  /** Everything that is not part of a change: messages and other events in the ring. */
   after: 6,
 } as const;
 
@@ -41,7 +41,7 @@ export interface Place {
   readonly step: number;
 }
 
-/** An event with its place; null for the loss of a connection and its return. */
+/** An event with its place. The place is null for `disconnected` and `reconnected`. */
 export interface Placed {
   readonly place: Place | null;
   readonly event: MembershipEvent;

@@ -26,7 +26,7 @@ export async function readMembershipHistory(
   return records.length === 0 ? null : records;
 }
 
-/** Null for what a daemon of another version may write. */
+/** Returns null for a record that cannot be read, such as one from a daemon of another version. */
 function readRecord(text: string): MembershipRecord | null {
   let value: Partial<Record<string, unknown>>;
   try {

@@ -34,15 +34,15 @@ export interface MembershipServices {
  * `docs/membership-order.md`.
  */
 export class Membership implements Events<MembershipEvent>, AsyncDisposable {
-  /** Resolves at the end: null after `close`, else the error. */
+  /** Resolves when the tracking ends, with null after `close` and otherwise with the error. */
   readonly closed: Promise<Error | null>;
   readonly #stream = new EventStream<MembershipEvent>();
   readonly #subscriptions: readonly AsyncDisposable[];
-  /** Aborts when nothing is to be taken from the groups any more. */
+  /** Aborted to stop reading events from the groups. */
   readonly #life: AbortController;
   #resolveClosed!: (error: Error | null) => void;
   #isClosed = false;
-  /** While too many events wait, nothing more is taken from the connections, which then wait themselves. */
+  /** Set while too many events are queued. The connections are not read meanwhile, so they pause in turn. */
   #paused: Promise<void> | null = null;
   #resume: () => void = () => undefined;
 
@@ -85,19 +85,19 @@ export class Membership implements Events<MembershipEvent>, AsyncDisposable {
     }
     const life = new AbortController();
     const groupInputs = groups.map((group) => groupInput(group, life.signal));
-    // Another provider than votequorum may decide before the members are told, late or not at all.
+    // A provider other than votequorum may decide before the members are announced, late, or not at all.
     const inputs = [...groupInputs, quorumInput(quorum, votes !== null)];
     if (votes !== null) inputs.push(voteInput(votes));
     return new Membership(inputs, votes === null ? [quorum] : [quorum, votes], life);
   }
 
-  /** As for every kind of events. */
+  /** Adds a listener for one type of event, and returns a function that removes it. */
   on: Events<MembershipEvent>["on"] = (type, listener, options) => this.#stream.on(type, listener, options);
 
-  /** As for every kind of events. */
+  /** Iterates over the events in order. */
   events: Events<MembershipEvent>["events"] = (options) => this.#stream.events(options);
 
-  /** As for every kind of events. */
+  /** Iterates over arrays of the events that have arrived. */
   batches: Events<MembershipEvent>["batches"] = (options) => this.#stream.batches(options);
 
   /** The same as `events()`. */
@@ -105,7 +105,7 @@ export class Membership implements Events<MembershipEvent>, AsyncDisposable {
     return this.#stream.events();
   }
 
-  /** Ends the tracking. The groups stay joined, but nobody takes their events any more. */
+  /** Ends the tracking. The groups stay joined, but their events are no longer read. */
   async close(): Promise<void> {
     await this.#end(null);
   }
@@ -152,7 +152,7 @@ function voteInput(events: AsyncIterable<SubscriptionEvent<VotequorumEvent>>): M
   return { events: placedVoteEvents(events), steps: [STEP.voters, STEP.votes] };
 }
 
-/** Null when another provider than votequorum decides. */
+/** Tracks votequorum. Returns null if the quorum provider is not votequorum. */
 async function voteEvents(
   votequorum: Votequorum,
   tracking: { readonly signal?: AbortSignal },

@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { type MembershipEvent, type Placed, STEP } from "./event-place.ts";
 import { type MergeInput, mergeInOrder } from "./ordered-merge.ts";
 
-/** An event as the test tells it apart: which service said it, and what. */
+/** A fake event, identified by its service and a text. */
 const said = (service: "quorum" | "votequorum" | "cpg", text: string): MembershipEvent =>
   ({ type: service, event: { text } }) as unknown as MembershipEvent;
 const textOf = (event: MembershipEvent): string =>
@@ -49,7 +49,7 @@ const STEPS: readonly (readonly number[])[] = [
 const SERVICE_OF_STEP = [0, 0, 1, 2, 1, 2] as const;
 const NAMES = ["cpg", "quorum", "votequorum"] as const;
 
-/** A merge of three connections, and what it has given on. */
+/** A merge of three connections, and the events that it has passed on. */
 function merging() {
   const connections = [new Arrivals(), new Arrivals(), new Arrivals()] as const;
   const inputs: MergeInput[] = connections.map((events, i) => ({ events, steps: STEPS[i]! }));
@@ -124,7 +124,7 @@ describe("the order of a change of membership", () => {
   it("is kept for any history and any way the connections are read", async () => {
     const history = fc.array(
       fc.record({
-        /** So many steps were taken before the next change came. */
+        /** The number of steps completed before the next change. */
         taken: fc.integer({ min: 1, max: 6 }),
         after: fc.array(fc.integer({ min: 0, max: 2 }), { maxLength: 4 }),
       }),

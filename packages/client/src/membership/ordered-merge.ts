@@ -4,17 +4,17 @@ import { comparePlaces, type MembershipEvent, type Place, type Placed } from "./
 /** Events of one connection, in its own order. */
 export interface MergeInput {
   readonly events: AsyncIterator<Placed>;
-  /** The steps of a change that it always takes, ascending. */
+  /** The steps that this connection reports in every change, in ascending order. */
   readonly steps: readonly number[];
 }
 
-/** `away`: the connection is lost. `back`: it is there again, and others are not yet. */
+/** `away` means that the connection is lost. `back` means that it is restored while others are still lost. */
 type State = "there" | "away" | "back" | "over";
 
 class Input {
   readonly #input: MergeInput;
   state: State = "there";
-  /** Taken from the connection, not given on yet: at most one. */
+  /** The event that has been read from the connection but not yet passed on. */
   head: Placed | null = null;
   /** The place of the last event that was passed on. */
   #last: Place | null = null;
@@ -25,7 +25,7 @@ class Input {
     this.#input = input;
   }
 
-  /** Resolves when there is a head, or the end; null when nothing is awaited. */
+  /** Resolves when the next event arrives or the input ends. Returns null if there is nothing to wait for. */
   pull(): Promise<void> | null {
     if (this.head !== null || this.state === "over") return null;
     this.#pending ??= this.#next();
@@ -39,7 +39,7 @@ class Input {
     return event;
   }
 
-  /** Whether nothing that belongs before `place` can come from here any more. */
+  /** Whether this input can no longer produce an event that belongs before `place`. */
   hasPassed(place: Place): boolean {
     if (this.state === "away" || this.state === "over") return true;
     if (this.head !== null) return this.head.place === null || comparePlaces(this.head.place, place) >= 0;
@@ -65,9 +65,9 @@ class Input {
 }
 
 /**
- * Merges connections into one order: by ring, then by the steps of a change. An event waits until what
- * belongs before it has come, or cannot come any more; of each connection at most one event waits here.
- * @throws what an input throws, when what has come from all was given on
+ * Merges connections into one order: by ring, then by the steps of a change. An event waits until all earlier events
+ * have arrived or can no longer arrive. At most one event per connection waits here.
+ * @throws the error of an input, after all events that have already arrived have been passed on
  */
 export async function* mergeInOrder(
   inputs: readonly MergeInput[],
@@ -82,7 +82,7 @@ export async function* mergeInOrder(
 
 class Merge {
   readonly #inputs: readonly Input[];
-  /** The loss of a connection was told. */
+  /** Whether the loss of a connection has been reported. */
   #lost = false;
 
   constructor(inputs: readonly Input[]) {
@@ -116,14 +116,14 @@ class Merge {
       if (failed !== undefined) throw failed.error;
       return false;
     }
-    // Events of the others from before the failure come within a turn, or are not waited for.
+    // After a failure, the other inputs get one turn of the event loop to deliver their earlier events.
     const isQuiet = failed === undefined ? [] : [nextTurn(true)];
     if ((await Promise.race([...awaited, ...isQuiet])) === true)
       for (const input of this.#inputs) if (input.head === null) input.state = "over";
     return true;
   }
 
-  /** The first loss is told, and the return of the last. */
+  /** Reports only the first connection that is lost and the last one that is restored. */
   #connectionChanged(input: Input): MembershipEvent | null {
     const event = input.give();
     if (event.type === "disconnected") {

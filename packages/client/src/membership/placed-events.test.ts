@@ -10,7 +10,7 @@ const LOST = { type: "disconnected", error: new CsError("CS_ERR_LIBRARY", "test"
 const BACK = { type: "reconnected" } as const;
 const ringId = (sequence: number) => ({ representative: 1, sequence });
 
-/** A group's events by what the rows call them. */
+/** Shorthands for the group events in the table rows. */
 const configuration = (ring: number): CpgEvent => ({
   type: "configuration",
   ringId: ringId(ring),

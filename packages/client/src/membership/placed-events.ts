@@ -4,13 +4,13 @@ import type { SubscriptionEvent } from "@corosync/service";
 import type { VotequorumEvent } from "@corosync/votequorum";
 import { type Place, type Placed, type Said, STEP } from "./event-place.ts";
 
-/** Events of a group that wait for the configuration they belong to. */
+/** The maximum number of a group's events that may wait for their configuration. */
 const MAX_HELD = 1024;
 
 /**
- * A group's events. The ring is known from each configuration on; processes that leave and join with
- * their nodes are told just before it and belong to it, or end the ring before when it does not come any more.
- * @throws Error when the group tells no configuration
+ * Assigns places to a group's events. Each configuration identifies the ring. Processes that leave or join with their
+ * nodes are reported just before it and belong to it; if it never arrives, they go at the end of the previous ring.
+ * @throws Error when the group reports no configuration
  */
 export async function* placedGroupEvents(
   group: CpgGroup,

@@ -1,12 +1,12 @@
 import type { CmapNumberType } from "../config-map.ts";
 
-/** The types that a key can have; `str` is every text. */
+/** The types that a key can have; `str` is any text. */
 export type KeyType = CmapNumberType | "u64" | "str";
 
 /**
- * The effect of a key in this version: it is `used`; it is our `own` and C stores it without a meaning; it is
- * accepted and stored for what is not there yet (`later`); corosync 3.1.7 itself only stores it (`stored`); or it
- * belongs to 2.x and has no meaning any more (`legacy`).
+ * The effect of a key in this version. A `used` key takes effect. An `own` key is our extension, which C only stores. A
+ * `later` key is accepted for a feature that is not implemented yet. A `stored` key is only stored, even by corosync
+ * 3.1.7. A `legacy` key belongs to 2.x and no longer has a meaning.
  */
 export type KeyUse = "used" | "own" | "later" | "stored" | "legacy";
 
@@ -15,12 +15,12 @@ export interface CatalogueKey {
   /** Section and name as the file has them, such as `totem.interface.mcastport`. */
   readonly path: string;
   readonly type: KeyType;
-  /** The default, or how it comes about; null when there is none. */
+  /** The default, or a description of how it is derived. Null if there is none. */
   readonly fallback: string | null;
   readonly meaning: string;
-  /** All words that the key takes; left out where it takes more than words. */
+  /** The allowed values, if the key accepts only a fixed set of words. */
   readonly words?: readonly string[];
-  /** Greatest number, where it is less than what the type holds. */
+  /** The maximum value, if it is lower than the maximum of the type. */
   readonly maximum?: number;
   readonly use: KeyUse;
 }

@@ -8,7 +8,7 @@ export const KEY_CATALOGUE: readonly CatalogueKey[] = [...TOTEM_CATALOGUE, ...OT
 const BY_PATH: ReadonlyMap<string, CatalogueKey> = new Map(KEY_CATALOGUE.map((key) => [key.path, key]));
 
 const RING_ADDRESS = /^nodelist\.node\.ring[0-9]+_addr$/;
-/** How keys of cmap are called in the file. */
+/** Rules that translate cmap keys to their paths in the file. */
 const FILE_NAMES: readonly (readonly [RegExp, string])[] = [
   [/^nodelist\.node\.[0-9]+\./, "nodelist.node."],
   [/^totem\.interface\.[0-9]+\.member\.[0-9]+$/, "totem.interface.member.memberaddr"],
@@ -33,7 +33,7 @@ export function filePath(key: string): string {
   return rule === undefined ? key : key.replace(rule[0], rule[1]);
 }
 
-/** The meaning in 1.x or 2.x of a key that no section of today has; null for another key. */
+/** Returns the meaning that an obsolete section or top-level key had in 1.x or 2.x, or null for other keys. */
 export function legacyMeaning(path: string): string | null {
   return LEGACY_NAMES.get(path.split(".")[0]!) ?? null;
 }
@@ -46,24 +46,24 @@ export function catalogueKey(path: string): CatalogueKey | undefined {
   return BY_PATH.get(RING_ADDRESS.test(path) ? "nodelist.node.ringX_addr" : path);
 }
 
-/** Sections whose keys are free: other programs read them, or they name things of their own. */
+/** Sections that may contain any key, because other programs read them or the user chooses the names. */
 const FREE_SECTIONS = /^(quorum\.device\.[^.]+|resources\.(system|process)\..+|pacemaker|sbd)\./;
-/** By which pcs tells clusters of one name apart. */
+/** pcs uses this key to distinguish clusters with the same name. */
 const KEY_OF_PCS = "totem.cluster_uuid";
 
-/** Whether a key is for other programs, or stands in a section that anybody may put keys into. */
+/** Whether a key belongs to another program, or is in a section that may contain any key. */
 export function isFreeKey(path: string): boolean {
   return path === KEY_OF_PCS || FREE_SECTIONS.test(path);
 }
 
-/** Whether a key is none of ours in a section that is: nodes alone have keys of other programs as well. */
+/** Whether this is an unknown key in a known section. Nodes are exempt, because other programs add keys to them. */
 export function isUnknownKey(path: string): boolean {
   if (catalogueKey(path) !== undefined || isFreeKey(path) || legacyMeaning(path) !== null) return false;
   const section = path.slice(0, Math.max(path.lastIndexOf("."), 0));
   return section !== "nodelist.node" && CATALOGUE_SECTIONS.has(section);
 }
 
-/** The paths of all sections that have keys in the catalogue, and of those around them. */
+/** The paths of all sections that have keys in the catalogue, and of their parent sections. */
 export const CATALOGUE_SECTIONS: ReadonlySet<string> = new Set(
   KEY_CATALOGUE.flatMap(({ path }) => {
     const names = path.split(".").slice(0, -1);

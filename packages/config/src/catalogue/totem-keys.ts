@@ -1,6 +1,6 @@
 import { type CatalogueKey, section, YES_NO } from "./catalogue-key.ts";
 
-/** The largest value that fits C's int; C ignores larger ones in silence (spec config 1.7). */
+/** The largest value that fits C's int; C silently ignores larger ones (spec config 1.7). */
 const MAX_I32 = 0x7fff_ffff;
 
 const CLUSTER = section("totem", [

@@ -3,15 +3,15 @@ import type { FilePosition } from "../config-error.ts";
 import type { ReadonlyConfigMap } from "../config-map.ts";
 import { catalogueKey, filePath, isUnknownKey, legacyMeaning } from "./key-catalogue.ts";
 
-/** Keys that one warning names. */
+/** The maximum number of keys that one warning lists. */
 const NAMED_MAX = 8;
 
 /** A key of the file that has no effect. */
 export interface UnusedKey {
-  /** As in cmap. */
+  /** The name of the key in cmap. */
   readonly key: string;
   readonly position: FilePosition;
-  /** `never`: a key of the past; `notYet`: one that this version does not use; `unknown`: one of nobody. */
+  /** `never` is an obsolete key, `notYet` is one that this version does not use, and `unknown` is unrecognized. */
   readonly kind: "never" | "notYet" | "unknown";
   readonly meaning: string;
 }
@@ -44,7 +44,7 @@ function isOfService(map: ReadonlyConfigMap, key: string, { line }: FilePosition
   );
 }
 
-/** The texts that a start logs about them, at level warning. */
+/** Returns the warnings about unused keys that are logged at startup. */
 export function unusedKeyWarnings(unused: readonly UnusedKey[]): readonly string[] {
   const named = ({ key, position }: UnusedKey) => `${displayText(key)} (${position.file}:${position.line})`;
   const past = unused.filter(({ kind }) => kind === "never");

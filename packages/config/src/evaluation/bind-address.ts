@@ -20,7 +20,7 @@ export function findBindAddress(
   return loopback && isIpv4Loopback(wanted) && !isNetwork(wanted, netmask) ? wanted : address;
 }
 
-/** Whether no bit beyond the netmask is set: the address of the network, which no host has. */
+/** Whether this is a network address rather than a host address: no bit outside the netmask is set. */
 function isNetwork({ bytes }: IpAddress, netmask: IpAddress): boolean {
   return bytes.every((byte, index) => (byte & ~netmask.bytes[index]!) === 0);
 }

@@ -13,7 +13,7 @@ export interface Member {
   readonly nodeId: number;
   /** The node's `name`, or null. */
   readonly name: string | null;
-  /** In numbers. */
+  /** The numeric address. */
   readonly address: string;
   readonly family: IpFamily;
 }
@@ -21,10 +21,10 @@ export interface Member {
 /** One link: the only one of udp and udpu, one of up to eight of knet. */
 export interface LinkSettings {
   readonly linkNumber: number;
-  /** The address of this node on the link, in numbers; null when it has none. */
+  /** The numeric address of this node on the link, or null if it has none. */
   readonly localAddress: string | null;
   readonly port: number;
-  /** In the order of cmap (spec config 1.5). */
+  /** The nodes on the link, in cmap order (spec config 1.5). */
   readonly members: readonly Member[];
   readonly knet: {
     readonly transport: "udp" | "sctp";
@@ -36,7 +36,7 @@ export interface LinkSettings {
   };
 }
 
-/** Where udp sends what is for everybody. */
+/** The destination of multicasts with the udp transport. */
 export interface MulticastSettings {
   readonly address: string;
   readonly ttl: number;
@@ -48,10 +48,10 @@ export interface Configuration {
   readonly transport: Transport;
   readonly totem: TotemConfig;
   readonly clusterName: string | null;
-  /** 0 is none. */
+  /** The value of `totem.config_version`, or 0 if it is not set. */
   readonly configVersion: bigint;
   readonly nodeId: number;
-  /** Null in a file without nodelist. */
+  /** This node's entry in the nodelist, or null if the file has no nodelist. */
   readonly localNode: {
     /** The node's number in the nodelist. */
     readonly position: number;
@@ -60,18 +60,18 @@ export interface Configuration {
   /** The nodes on the first link, this one included, in the order of cmap. */
   readonly members: readonly Member[];
   /**
-   * Whether the nodelist has all members. Without one, others may be in the ring too, and those in
-   * `members` may have other ids: they are known when they are heard.
+   * Whether a nodelist names all members. Without one, the ring may contain other nodes, and the ids in `members` are
+   * provisional until those nodes are heard.
    */
   readonly membersListed: boolean;
   /**
-   * The local address that udp and udpu bind, in numbers (spec config 3.7); null while no interface
-   * suits, and the daemon looks again with `findBindAddress`.
+   * The numeric local address that udp and udpu bind (spec config 3.7). It is null while no interface matches, and the
+   * daemon then retries with `findBindAddress`.
    */
   readonly bindAddress: string | null;
   /**
-   * The address for which `bindAddress` was looked up: an address of this machine, or of one of its networks; null
-   * when the configuration gives this node none, which C finds out at a start only.
+   * The host or network address from which `bindAddress` was looked up. It is null if the configuration gives this node
+   * no address, which C detects only at startup.
    */
   readonly wantedBindAddress: string | null;
   /** The port of the first link. */
@@ -79,7 +79,7 @@ export interface Configuration {
   readonly ipVersion: IpVersion;
   readonly linkMode: "passive" | "active" | "rr";
   readonly links: readonly LinkSettings[];
-  /** Null but for udp. */
+  /** The multicast settings, or null unless the transport is udp. */
   readonly multicast: MulticastSettings | null;
   readonly crypto: CryptoSettings;
   readonly logging: LogSettings;
@@ -88,10 +88,10 @@ export interface Configuration {
   readonly quorum: ReadonlyMap<string, CmapValue>;
   /** The packages of services to load, in this order. */
   readonly services: readonly ServiceSection[];
-  /** Everything as cmap keys: from the files, and what evaluation adds. */
+  /** The whole configuration as cmap keys, including those that evaluation adds. */
   readonly cmap: ReadonlyConfigMap;
-  /** Texts of our own that a start logs at level warning by MAIN: keys and values that have no effect. */
+  /** Our own warnings about keys and values that have no effect. MAIN logs them at startup. */
   readonly unusedKeyWarnings: readonly string[];
-  /** Texts to log at level warning by MAIN, in this order. */
+  /** Warnings for MAIN to log, in this order. */
   readonly warnings: readonly string[];
 }

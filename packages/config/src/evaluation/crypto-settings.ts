@@ -3,15 +3,15 @@ import type { ConfigMap, ReadonlyConfigMap } from "../config-map.ts";
 import type { ConfigEnvironment } from "./environment.ts";
 import { type TotemDraft, totemError } from "./totem-draft.ts";
 
-/** `totem.crypto_cipher` as configurations have it. */
+/** The values of `totem.crypto_cipher`. */
 export type CipherWord = "none" | "aes128" | "aes192" | "aes256" | "3des";
-/** `totem.crypto_hash` as configurations have it. */
+/** The values of `totem.crypto_hash`. */
 export type HashWord = "none" | "md5" | "sha1" | "sha256" | "sha384" | "sha512";
 
-/** Where the key bytes are: they are left there until they are needed. */
+/** Where the key is stored. Its bytes are fetched only when they are needed. */
 export type KeySource =
   | { readonly from: "none" }
-  /** A relative path is meant from the state directory. */
+  /** A relative path is resolved against the state directory. */
   | { readonly from: "file"; readonly path: string }
   /** The value of `totem.key`, which stays in the map only (`inlineKey` fetches it). */
   | { readonly from: "configuration" };
@@ -30,8 +30,8 @@ const MIN_KEY_BYTES = 128;
 const MAX_KEY_BYTES = 4096;
 
 /**
- * Cipher, hash and the source of the key (spec config 3.2 and 11). The key is looked for, so that a
- * missing one is found now, but not kept.
+ * Reads the cipher, the hash and the source of the key (spec config 3.2 and 11). The key is checked, so that a missing
+ * one is reported now, but it is not kept.
  * @throws ConfigError of step "totem"
  */
 export function readCrypto(

@@ -10,37 +10,37 @@ export interface InterfaceAddress {
   readonly hostName: string | null;
 }
 
-/** The result of reading a key file: its length, or C's words for the failure. */
+/** The result of reading a key file: its length, or C's message for the failure. */
 export type KeyFileFinding =
   | { readonly lengthBytes: number }
   | { readonly failed: "open" | "read"; readonly reason: string };
 
-/** A log file that cannot be opened: C's words, and the error number. */
+/** Why a log file cannot be opened: C's message and the error number. */
 export interface LogFileFailure {
   readonly reason: string;
   readonly errno: number;
 }
 
-/** Everything of the world that a configuration depends on. */
+/** Everything outside the files that a configuration depends on. */
 export interface ConfigEnvironment {
   /** The kernel's node name. */
   readonly hostName: string;
-  /** In the order of the kernel. */
+  /** The addresses of this machine's interfaces, in the kernel's order. */
   readonly interfaces: readonly InterfaceAddress[];
   /** Used when the configuration names no key and no key file. */
   readonly defaultKeyFile: string;
-  /** Used when the configuration names none. */
+  /** Used when the configuration names no state directory. */
   readonly defaultStateDirectory: string;
   /** The answers of the system's resolver for a name, in its order; none when there is no such name. */
   resolve(name: string): readonly IpAddress[];
   /**
-   * Reads a key file: its length, or what kept it from being read.
-   * @param path as configured; a relative one is meant from the state directory
+   * Reads a key file, and returns its length or the reason why it cannot be read.
+   * @param path the configured path; a relative one is resolved against the state directory
    */
   readKeyFile(path: string, stateDirectory: string): KeyFileFinding;
-  /** Opens a log file for appending, and closes it; null when that is possible. */
+  /** Checks that a log file can be opened for appending. Returns null on success. */
   openLogFile(path: string): LogFileFailure | null;
-  /** Whether a directory can be the working directory: null, or C's words for why not. */
+  /** Checks that a directory can be the working directory. Returns null on success, or else C's error message. */
   enterDirectory(path: string): string | null;
 }
 

@@ -16,21 +16,21 @@ export type ReloadStage = "interfaces" | "crypto" | "validation";
 export type ReloadEvaluation =
   | {
       readonly configuration: Configuration;
-      /** Why the log settings stay as they were; null when they are those of the map. */
+      /** The reason why the previous log settings are kept, or null if the new ones apply. */
       readonly loggingError: ConfigError | null;
     }
   | { readonly configuration: null; readonly stage: ReloadStage; readonly error: ConfigError };
 
 /** Options of an evaluation for a running daemon. */
 export interface ReloadEvaluationOptions {
-  /** The token timeout that knet's ping times follow from; that of the map when left out. */
+  /** The token timeout from which knet's ping times are derived. The default is the one in the map. */
   readonly pingTokenTimeoutMs?: number;
 }
 
 /**
- * Evaluates a map for a daemon that runs, in the order of the C daemon's reload (spec config 8, steps 7 to
- * 11). What a daemon does only when it starts, it does not do again: the system section stays as it was.
- * @param map is completed with the keys that evaluation finds out; what can not change has to be as it was
+ * Evaluates a map for a running daemon, in the order of the C daemon's reload (spec config 8, steps 7 to 11). Startup
+ * steps are not repeated, so the system section stays as it was.
+ * @param map receives the keys that evaluation derives; keys that cannot change must have their previous values
  */
 export function evaluateReload(
   map: ConfigMap,

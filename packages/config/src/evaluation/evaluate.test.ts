@@ -189,7 +189,7 @@ describe("evaluate", () => {
     const local = { hostName: "10.0.0.0" };
     expect(evaluated(ring(many), local).error?.message).toBe("more than 384 nodes on link 0");
     expect(evaluated(ring(many.slice(1)), { hostName: "10.0.0.1" }).error).toBeNull();
-    // The tenth node comes before the second in the order of cmap, where C stops to compare.
+    // The tenth node comes before the second in the order of cmap, where C stops comparing.
     const twelve = many
       .slice(0, 12)
       .map((node, n) => (n === 10 ? node.replace("nodeid: 11", "nodeid: 5") : node));

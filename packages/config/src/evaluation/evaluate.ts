@@ -20,7 +20,7 @@ import { validateTotem } from "./totem-validation.ts";
 
 /** Options of an evaluation. */
 export interface EvaluationOptions {
-  /** As `corosync -t`: what only a start looks at is not checked. */
+  /** Skips the checks that are made only at startup, as `corosync -t` does. */
   readonly testOnly?: boolean;
 }
 
@@ -32,14 +32,14 @@ export type Evaluation =
       readonly error: ConfigError;
       /** How to log the error; null when logging itself is at fault. */
       readonly logging: LogSettings | null;
-      /** Texts to log at level warning by MAIN before the error. */
+      /** Warnings for MAIN to log before the error. */
       readonly warnings: readonly string[];
     };
 
 /**
- * Turns the keys of the files into a configuration, step by step as the C daemon does
- * (spec config 3.1), and stops at the first error.
- * @param map is completed with the keys that evaluation finds out
+ * Turns the keys of the files into a configuration, step by step as the C daemon does (spec config 3.1), and stops at
+ * the first error.
+ * @param map receives the keys that evaluation derives
  */
 export function evaluate(
   map: ConfigMap,
@@ -72,7 +72,7 @@ export function configuration(
 ): Configuration {
   const { map, environment, transport, configuredLinks } = draft;
   const links = configuredLinks.map((link) => linkSettings(draft.map, link));
-  // Validation has made sure of a local node, where there is a list, and of a link.
+  // Validation guarantees at least one link and, if there is a nodelist, a local node.
   const position = map.number("nodelist.local_node_pos", "u32");
   const first = configuredLinks[0]!;
   const own = configuredLinks.find(({ bindAddress, localAddress }) => bindAddress ?? localAddress);

@@ -9,9 +9,9 @@ import { isWithoutNodelist } from "./without-nodelist.ts";
 
 const SUBSYSTEM = /^logging\.logger_subsys\.([^.]+)\.subsys$/;
 
-/** A known key with a value that means nothing beside the others of the file. */
+/** A known key whose value has no effect, given the rest of the file. */
 export interface IneffectiveSetting {
-  /** As in cmap. */
+  /** The name of the key in cmap. */
   readonly key: string;
   readonly position: FilePosition;
   readonly at: "key" | "value";
@@ -22,7 +22,7 @@ export interface IneffectiveSetting {
 
 type Says = Pick<IneffectiveSetting, "at" | "says" | "reason">;
 
-/** Settings of the file that are passed over because of the transport, other keys, or what this version has. */
+/** Returns the settings that are ignored because of the transport, other keys, or the limits of this version. */
 export function ineffectiveSettings(map: ReadonlyConfigMap): readonly IneffectiveSetting[] {
   const transport = map.string("totem.transport") ?? (isWithoutNodelist(map) ? "udp" : "knet");
   const repeated = repeatedAddresses(map);
@@ -41,7 +41,7 @@ export function ineffectiveSettings(map: ReadonlyConfigMap): readonly Ineffectiv
   return settings;
 }
 
-/** The texts that a start logs about them, at level warning. */
+/** Returns the warnings about ineffective settings that are logged at startup. */
 export function ineffectiveSettingWarnings(map: ReadonlyConfigMap): readonly string[] {
   return ineffectiveSettings(map).map(
     ({ key, position, says }) => `${displayText(key)} (${position.file}:${position.line}) ${says}`,
@@ -85,7 +85,7 @@ function ofWord(map: ReadonlyConfigMap, key: string): Says | null {
   return { at: "value", says, reason: `The subsystems are ${OWN_SUBSYSTEMS.join(", ")}.` };
 }
 
-/** Settings of quorum that go with another one: by the key that has to be there, or must not be. */
+/** Checks the quorum settings that depend on the presence or absence of another key. */
 function ofQuorum(map: ReadonlyConfigMap, key: string): Says | null {
   if (!key.startsWith("quorum.") || key === "quorum.provider") return null;
   const without = (name: string, reason: string): Says => {

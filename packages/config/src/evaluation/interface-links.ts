@@ -25,7 +25,7 @@ export function readInterfaceLinks(draft: TotemDraft): void {
     const [, number = "", name = ""] = LINK_KEY.exec(key) ?? [];
     if (name === "" || (draft.transport === "udp" && name !== "bindnetaddr")) continue;
     const link = draft.link(linkNumber(number));
-    // Any key of the link brings all of them; the others find it done.
+    // The first key of a link causes the whole link to be read.
     if (!link.configured) readLink(draft, link);
   }
   if (draft.broadcast) {
@@ -34,7 +34,7 @@ export function readInterfaceLinks(draft: TotemDraft): void {
   if (draft.transport === "udp") publishMulticast(draft);
 }
 
-/** As C's atoi: what is not a number is link 0, and a negative one is far too big. */
+/** Parses like C's atoi: text that is not a number gives link 0, and a negative number becomes far too large. */
 function linkNumber(text: string): number {
   return (Number.parseInt(text, 10) || 0) >>> 0;
 }
@@ -93,7 +93,7 @@ function readMembers(draft: TotemDraft, link: Link, prefix: string): void {
   });
 }
 
-/** Shows addresses and ports that nobody configured, for udp only (spec config 3.6). */
+/** Writes default multicast addresses and ports into the map, for udp only (spec config 3.6). */
 function publishMulticast({ map, configuredLinks }: TotemDraft): void {
   for (const { linkNumber, multicastAddress, port } of configuredLinks) {
     const prefix = `totem.interface.${linkNumber}.`;
@@ -108,7 +108,7 @@ function publishMulticast({ map, configuredLinks }: TotemDraft): void {
 
 /**
  * The multicast address of a cluster that configures none (spec config 3.6).
- * @param clusterName one character a byte; C adds them up as signed chars
+ * @param clusterName one character per byte; C adds them up as signed chars
  */
 function automaticMulticastAddress(clusterName: string, linkNumber: number, family: IpFamily): IpAddress {
   let sum = 0;
@@ -116,7 +116,7 @@ function automaticMulticastAddress(clusterName: string, linkNumber: number, fami
     sum = ((sum << 1) + ((clusterName.charCodeAt(at) << 24) >> 24)) | 0;
   }
   const id = ((sum & 0xffff) + linkNumber) & 0xffff;
-  // C's "% 0xFF": 255 never comes out.
+  // C uses "% 0xFF", so the last byte is never 255.
   if (family === "ipv4") return ipAddress(Uint8Array.of(239, 192, id >> 8, id % 0xff));
   const bytes = new Uint8Array(16);
   bytes.set([0xff, 0x15]);
@@ -124,7 +124,7 @@ function automaticMulticastAddress(clusterName: string, linkNumber: number, fami
   return ipAddress(bytes);
 }
 
-/** Whether an address is one for groups; of IPv6 C asks nothing. */
+/** Whether this is a multicast address. As in C, any IPv6 address is accepted. */
 export function isMulticastAddress(address: IpAddress): boolean {
   return address.family === "ipv6" || (address.bytes[0]! & 0xf0) === 0xe0;
 }

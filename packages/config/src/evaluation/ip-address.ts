@@ -12,8 +12,8 @@ export interface IpAddress {
 }
 
 /**
- * Reads an address in numbers: four decimal octets, or IPv6 without a zone. Other forms that the
- * system's resolver takes ("10.1", "fe80::1%eth0") are left to it.
+ * Reads a numeric address: four decimal octets, or IPv6 without a zone. Other forms that the system's resolver takes
+ * ("10.1", "fe80::1%eth0") are left to it.
  */
 export function parseIpAddress(text: string): IpAddress | null {
   if (isIPv4(text)) return ipAddress(Uint8Array.from(text.split("."), Number));
@@ -30,7 +30,7 @@ export function sameAddress(a: IpAddress, b: IpAddress): boolean {
   return a.family === b.family && a.bytes.every((byte, index) => byte === b.bytes[index]);
 }
 
-/** The IPv4 address in an IPv4-mapped one of IPv6 (`::ffff:192.0.2.1`), or null. */
+/** Extracts the IPv4 address from an IPv4-mapped IPv6 address (`::ffff:192.0.2.1`), or returns null. */
 export function mappedIpv4({ family, bytes }: IpAddress): IpAddress | null {
   const mapped =
     family === "ipv6" && bytes.subarray(0, 12).every((byte, at) => byte === (at < 10 ? 0 : 0xff));
@@ -43,7 +43,7 @@ export function sameNetwork(a: IpAddress, b: IpAddress, mask: IpAddress): boolea
   return mask.bytes.every((bits, index) => ((a.bytes[index]! ^ b.bytes[index]!) & bits) === 0);
 }
 
-/** 127.0.0.0/8. */
+/** Whether the address is in 127.0.0.0/8. */
 export function isIpv4Loopback(address: IpAddress): boolean {
   return address.family === "ipv4" && address.bytes[0] === 127;
 }
@@ -63,7 +63,7 @@ function ipv6Text(bytes: Uint8Array): string {
   return /^::ffff:[^:]+:[^:]+$/.test(text) ? `::ffff:${bytes.subarray(12).join(".")}` : text;
 }
 
-/** In hexadecimal groups, the longest run of zeros left out (RFC 5952): URLs are written so. */
+/** Uses the URL parser to get the canonical form: hexadecimal groups without the longest run of zeros (RFC 5952). */
 function shortened(ipv6: string): string {
   return new URL(`http://[${ipv6}]`).hostname.slice(1, -1);
 }

@@ -1,11 +1,11 @@
 import type { IpAddress } from "./ip-address.ts";
 
-/** `totem.transport` as configurations have it. */
+/** The values of `totem.transport`. */
 export type Transport = "udpu" | "udp" | "knet";
 
-/** Links that a cluster can have (INTERFACE_MAX). */
+/** The maximum number of links in a cluster (INTERFACE_MAX). */
 export const MAX_LINKS = 8;
-/** Nodes that a cluster can have (PROCESSOR_COUNT_MAX). */
+/** The maximum number of nodes in a cluster (PROCESSOR_COUNT_MAX). */
 export const MAX_MEMBERS = 384;
 export const DEFAULT_PORT = 5405;
 export const DEFAULT_PING_PRECISION = 2048;
@@ -37,7 +37,7 @@ export class Link {
 
   constructor(readonly linkNumber: number) {}
 
-  /** Values that were not given, or given as 0, of a link on which this node has an address. */
+  /** Replaces missing or zero values with defaults. It is called for links on which this node has an address. */
   fillDefaults(): void {
     this.priority ||= 1;
     this.pingPrecision ||= DEFAULT_PING_PRECISION;

@@ -11,8 +11,8 @@ interface Candidate {
 }
 
 /**
- * The position of this machine in the nodelist: the first match of several ways to compare names and
- * `ring0_addr` of the nodes with host name and interfaces (spec config 3.4); null when none matches.
+ * Returns the position of this machine in the nodelist, or null. The names and `ring0_addr` of the nodes are compared
+ * with the host name and the interfaces in several ways, and the first match wins (spec config 3.4).
  */
 export function findLocalNode(map: ReadonlyConfigMap, environment: ConfigEnvironment): number | null {
   const candidates = localNodeCandidates(map);
@@ -37,7 +37,7 @@ function positionOf(candidates: readonly Candidate[], name: string): number | nu
   return candidates.find(({ text }) => text === name)?.position ?? null;
 }
 
-/** The host name, then the same without its last label, and so on; then first labels alone. */
+/** Tries the host name, dropping one label at a time from its end, and finally compares only first labels. */
 function byHostName(candidates: readonly Candidate[], hostName: string): number | null {
   let name = hostName;
   for (;;) {

@@ -29,7 +29,7 @@ export interface LogSettings {
   readonly fileLine: boolean;
   readonly functionName: boolean;
   readonly blackbox: boolean;
-  /** One JSON object a line instead of the C daemon's text (`logging.json`, not a key of the C daemon). */
+  /** One JSON object per line instead of the C daemon's text (`logging.json`, not a key of the C daemon). */
   readonly json: boolean;
   readonly toStderr: boolean;
   readonly toSyslog: boolean;

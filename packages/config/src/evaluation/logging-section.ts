@@ -18,8 +18,8 @@ export interface SectionLogSettings {
 }
 
 /**
- * Reads one section in the order of the C daemon (spec config 9.6). The keys that 3.x calls obsolete
- * are overridden by what replaced them; at the top level even where that is not given.
+ * Reads one section in the order of the C daemon (spec config 9.6). Keys that are obsolete in 3.x are overridden by
+ * their replacements, and have no effect at the top level.
  * @param section the section's path in the map
  * @throws ConfigError of step "logging"
  */
@@ -55,7 +55,7 @@ export function loggingError(reason: string): ConfigError {
   return new ConfigError("logging", `parse error in config: ${reason}.`);
 }
 
-/** A yes or no of the logging section, for which "on" and "off" do too. */
+/** Parses "yes" or "no" in the logging section, where "on" and "off" are also accepted. */
 export function destination(name: string, word: string | undefined): boolean | undefined {
   if (word === undefined) return undefined;
   if (word === "yes" || word === "on") return true;

@@ -7,7 +7,7 @@ import { type IpVersion, namesToResolve, resolveAddress } from "./name-resolutio
 
 const address = (text: string) => parseIpAddress(text)!;
 
-/** What the resolver of the tests knows, in its order. */
+/** The names that the test resolver knows, with their addresses in order. */
 const NAMES: Readonly<Record<string, readonly string[]>> = {
   four: ["192.0.2.4"],
   six: ["2001:db8::6"],

@@ -7,20 +7,20 @@ import { nodeKeys } from "./node-keys.ts";
 /** Which families a name is resolved to, and which comes first (`totem.ip_version`). */
 export type IpVersion = "ipv4" | "ipv6" | "ipv4-6" | "ipv6-4";
 
-/** The addresses of a name or number of the configuration, in the resolver's order. */
+/** Returns the addresses for a configured name or numeric address, in the resolver's order. */
 export function allAddresses(text: string, environment: ConfigEnvironment): readonly IpAddress[] {
   const numeric = parseIpAddress(text);
   return numeric === null ? environment.resolve(displayText(text)) : [numeric];
 }
 
-/** The address that totem takes for a name or number (spec config 3.3); null when there is none. */
+/** Returns the address that totem uses for a name or numeric address (spec config 3.3), or null. */
 export function resolveAddress(
   text: string,
   version: IpVersion,
   environment: ConfigEnvironment,
 ): IpAddress | null {
   const answers = allAddresses(text, environment);
-  // Asked for IPv4 alone, the resolver takes an IPv4 address in the clothes of IPv6 for what it is.
+  // When asked only for IPv4, the resolver treats an IPv4-mapped IPv6 address as IPv4.
   if (version === "ipv4" && answers[0] !== undefined) {
     const inner = mappedIpv4(answers[0]);
     if (inner !== null) return inner;
@@ -41,7 +41,7 @@ export function namesToResolve(map: ReadonlyConfigMap): Set<string> {
   };
   for (const { key, position, name } of nodeKeys(map)) {
     if (/^ring[0-9]+_addr$/.test(name)) add(key);
-    // A node's name stands for the address that it lacks.
+    // The name of a node is resolved if the node has no address.
     if (name === "name" && map.text(`nodelist.node.${position}.ring0_addr`) === undefined) add(key);
   }
   for (const key of map.keysUnder("totem.interface.")) {

@@ -4,7 +4,7 @@ import type { ReadonlyConfigMap } from "../config-map.ts";
 export interface NodeKey {
   readonly key: string;
   readonly position: number;
-  /** The part behind the node's number, such as `ring0_addr`. */
+  /** The part after the node's number, such as `ring0_addr`. */
   readonly name: string;
 }
 

@@ -25,7 +25,7 @@ function readLocalNodeId(draft: TotemDraft, position: number): void {
   draft.nodeId = map.number(`nodelist.node.${position}.nodeid`, "u32") ?? 0;
   if (draft.nodeId !== 0) return;
   if (transport === "knet") throw totemError("Knet requires an explicit nodeid for the local node");
-  // Where there is an address to bind, C takes the name of a node without one for its address.
+  // If bindnetaddr is set and the node has no address, C uses the node's name as its address.
   const standIn = map.text("totem.interface.0.bindnetaddr") === undefined ? "ring0_addr" : "name";
   const address =
     map.text(`nodelist.node.${position}.ring0_addr`) ?? map.text(`nodelist.node.${position}.${standIn}`);

@@ -29,7 +29,7 @@ export function readLogging(map: ReadonlyConfigMap, environment: LogFiles): LogS
     json: destination("json", map.text("logging.json")) ?? false,
     toStderr: top.toStderr ?? true,
     toSyslog: top.toSyslog ?? true,
-    // One setting for all: a section that names one sets it for everybody (spec config 9.5).
+    // The facility is global: a section that names one sets it for all subsystems (spec config 9.5).
     syslogFacility:
       [...sections.values()].findLast(({ facility }) => facility)?.facility ?? top.facility ?? "daemon",
     topLevel: resolve(top, {}),
@@ -37,7 +37,7 @@ export function readLogging(map: ReadonlyConfigMap, environment: LogFiles): LogS
   };
 }
 
-/** A subsystem's own settings over those of the top level. */
+/** Applies a subsystem's own settings on top of the top-level ones. */
 function resolve(own: SectionLogSettings, top: SectionLogSettings): SubsystemLogSettings {
   const logFile = own.logFile ?? top.logFile ?? null;
   const debugLevel = own.debug === "trace" ? "trace" : own.debug === "on" ? "debug" : null;

@@ -19,8 +19,8 @@ export interface TotemReading {
 }
 
 /**
- * Reads everything that concerns totem, in the order of the C daemon (spec config 3.2 to 3.6), and
- * writes what it finds out into the map.
+ * Reads everything that concerns totem, in the order of the C daemon (spec config 3.2 to 3.6), and writes the derived
+ * values into the map.
  * @throws ConfigError of step "totem"
  */
 export function readTotem(
@@ -43,9 +43,9 @@ export function readTotem(
 export type TotemPart = "interfaces" | "timers" | "crypto";
 
 /**
- * Reads it again, in the order of the C daemon's reload (spec config 8, steps 7 to 10).
- * @param begin is told each part before it is read
- * @param pingTokenTimeoutMs the token timeout that knet's ping times follow from; the new one when left out
+ * Reads totem's configuration again, in the order of the C daemon's reload (spec config 8, steps 7 to 10).
+ * @param begin called with each part before it is read
+ * @param pingTokenTimeoutMs the token timeout from which knet's ping times are derived; by default the new one
  * @throws ConfigError of step "totem"
  */
 export function rereadTotem(
@@ -100,9 +100,9 @@ function readTransport(map: ConfigMap, withoutNodelist: boolean): Transport {
 }
 
 /**
- * Finds this node and shows where it is. Where it is not in the list C goes on with the last node, so
- * that faults of that one are reported before validation misses this node; so do we.
- * @param wanted the C daemon does not look when only an interface section says what to bind
+ * Finds this node and writes its position into the map. If it is not listed, we continue with the last node, as C does,
+ * so errors in that node are reported before validation notices that this one is missing.
+ * @param wanted false when only an interface section says what to bind, in which case C does not search
  */
 function publishLocalNode({ map, environment }: TotemDraft, wanted: boolean): number | null {
   if (!wanted) return null;

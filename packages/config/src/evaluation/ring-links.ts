@@ -3,7 +3,7 @@ import type { Configuration, LinkSettings } from "./configuration.ts";
 /** A node of the ring, as `Member` of `@corosync/totem` describes it. */
 export interface RingMember {
   readonly nodeId: number;
-  /** In numbers, by the number of the link; null where it has none. udp and udpu have link 0 alone. */
+  /** The numeric address on each link, or null where the node has none. udp and udpu have only link 0. */
   readonly addresses: readonly (string | null)[];
 }
 

@@ -13,7 +13,7 @@ export interface SystemSettings {
   readonly ipcSocketDirectory: string | null;
   readonly ipcType: "native" | "shm" | "socket";
   readonly realtimeScheduling: boolean;
-  /** Nice value for the process group, or the ends of its range; null is 0, unset. */
+  /** The nice value of the process group, or one end of its range. Null means that it is not set. */
   readonly priority: number | "max" | "min" | null;
   readonly moveToRootCgroup: "yes" | "no" | "auto";
   readonly allowKnetHandleFallback: boolean;

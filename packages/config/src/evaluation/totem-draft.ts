@@ -6,20 +6,20 @@ import type { IpAddress } from "./ip-address.ts";
 import { type Link, MAX_LINKS, newLinks, type Transport } from "./link.ts";
 import { type IpVersion, resolveAddress } from "./name-resolution.ts";
 
-/** Totem's configuration while it is read: what is settled, and what later steps fill in. */
+/** Totem's configuration while it is being read. Each step fills in more of it. */
 export class TotemDraft {
   readonly links: readonly Link[] = newLinks();
   readonly ipVersion: IpVersion;
   nodeId = 0;
   broadcast = false;
-  /** Kinds of warnings found, said once each when reading is done. */
+  /** The kinds of warnings found. Each is reported once when reading is done. */
   readonly warnings = new Set<TotemWarning>();
 
   constructor(
     readonly map: ConfigMap,
     readonly environment: ConfigEnvironment,
     readonly transport: Transport,
-    /** A file of 2.x whose members find each other. */
+    /** Whether this is a 2.x file without a nodelist, whose members discover each other. */
     readonly withoutNodelist: boolean,
   ) {
     this.ipVersion = ipVersion(map, transport);

@@ -98,7 +98,7 @@ function yesNo(map: ConfigMap, name: string, fallback: boolean): boolean {
   return value;
 }
 
-/** C's conversion of a double to int and to unsigned: what an int cannot hold becomes 2^31. */
+/** Converts a double to int and then to unsigned, as C does. A value outside the range of int becomes 2^31. */
 function unsignedOfDouble(value: number): number {
   const whole = Math.trunc(value);
   return whole > 0x7fff_ffff || whole < -0x8000_0000 ? 0x8000_0000 : whole >>> 0;

@@ -57,7 +57,7 @@ function linkFault({ transport, nodeId, broadcast }: TotemDraft, link: Link): st
   return isMulticastAddress(multicastAddress) ? null : "mcastaddr is not a correct multicast address";
 }
 
-/** Limits of the values that may also change at run time (spec config 4.2). Null when all keep them. */
+/** Checks the limits of the values that may change at run time (spec config 4.2). Returns null if all are valid. */
 export function timerFault(map: ConfigMap, totem: TotemConfig): string | null {
   const tooShort = (name: string, valueMs: number, leastMs = MIN_TIMEOUT_MS): string | null =>
     valueMs < leastMs ? `The ${name} parameter (${valueMs} ms) may not be less than (${leastMs} ms).` : null;

@@ -7,15 +7,15 @@ const SECTION = "totem.";
 /** The settings of a ring after a key of `totem` has changed while it runs. */
 export interface VolatileTotem {
   readonly totem: TotemConfig;
-  /** The keys under `runtime.config.totem.` that show it. */
+  /** The effective values as keys under `runtime.config.totem.`. */
   readonly published: ReadonlyConfigMap;
   /** The fault in the settings, in the words of the C daemon, or null. */
   readonly fault: string | null;
 }
 
 /**
- * Computes the values that may change at run time anew (spec config 7.2). Ping times of knet stay as they are.
- * @param map the keys of `totem` as they are now; others do not count
+ * Recomputes the values that may change at run time (spec config 7.2). Ping times of knet stay as they are.
+ * @param map the keys of `totem` as they are now; others are ignored
  * @param memberCount nodes that have an address on link 0
  */
 export function volatileTotem(map: ReadonlyConfigMap, memberCount: number, knet: boolean): VolatileTotem {

@@ -5,7 +5,7 @@ import type { Link, LinkMember } from "./link.ts";
 import { nodeIdOfAddress } from "./name-resolution.ts";
 import { type TotemDraft, totemError } from "./totem-draft.ts";
 
-/** No host has an address from here on, which stands for an id until the member tells its own. */
+/** A member has a provisional id until it announces its own. No host has an IPv4 address in this range. */
 const FIRST_PROVISIONAL_NODE_ID = 0xffff_0000;
 
 /**
@@ -46,7 +46,7 @@ function nodeId({ map }: TotemDraft, bound: IpAddress): number {
   return automatic;
 }
 
-/** This node first; the others with the ids that they have unless they were given others. */
+/** Lists this node first, and then the others with their automatic ids, which may differ from their real ones. */
 function members({ map, nodeId }: TotemDraft, link: Link, bound: IpAddress): LinkMember[] {
   const others = link.members.filter(({ address }) => !sameAddress(address, bound));
   return [
@@ -59,7 +59,7 @@ function members({ map, nodeId }: TotemDraft, link: Link, bound: IpAddress): Lin
   ];
 }
 
-/** Redundant rings of 2.x: one ring is kept, as far as the file allows several at all. */
+/** Keeps only the first of the redundant rings of 2.x. Several rings are an error unless `rrp_mode` allows them. */
 function dropOtherRings(draft: TotemDraft): void {
   const others = draft.configuredLinks.filter(({ linkNumber }) => linkNumber > 0);
   if (others.length === 0) return;

@@ -2,13 +2,13 @@ import { LineError } from "../config-error.ts";
 
 /** Looks up local users and groups; null when there is no such name. */
 export interface AccountLookup {
-  /** The number of a user; null when there is none of that name. */
+  /** Returns the id of a user, or null if the name is unknown. */
   userId(name: string): number | null;
-  /** The number of a group; null when there is none of that name. */
+  /** Returns the id of a group, or null if the name is unknown. */
   groupId(name: string): number | null;
 }
 
-/** 2^32 - 1 is nobody's: it stands for "no user" in the system's calls. */
+/** The id 2^32 - 1 is reserved: it means "no user" in system calls. */
 const MAX_ID = 0xffff_fffe;
 const NUMBER = /^[ \t\n\v\f\r]*[+-]?[0-9]{1,18}$/;
 

@@ -1,22 +1,22 @@
 import { ConfigError } from "../config-error.ts";
 import { readSections, type SectionReader } from "./grammar.ts";
 
-/** A file and what it holds. */
+/** A file and its content. */
 export interface FileContent {
-  /** Its name as errors give it. */
+  /** The path as it appears in error messages. */
   readonly path: string;
   readonly content: Uint8Array;
 }
 
 /** Facts about the whole file that decide how its lines are read. */
 export interface FileOutline {
-  /** The transport is one with the packets of 2.x, and so with its ciphers. */
+  /** Whether the transport uses the packet format of 2.x, and therefore its ciphers. */
   readonly legacyCiphers: boolean;
-  /** As 2.x, which had no nodelist at first: then `ringnumber` tells the interface sections apart. */
+  /** Whether `ringnumber` identifies the interface sections, as in a 2.x file without a nodelist. */
   readonly ringNumbers: boolean;
 }
 
-/** Looks through a file for its outline; faults are found later. */
+/** Scans a file for its outline. Errors are ignored here and reported later. */
 export function fileOutline({ path, content }: FileContent): FileOutline {
   let transport: string | null = null;
   let nodelist = false;
@@ -37,7 +37,7 @@ export function fileOutline({ path, content }: FileContent): FileOutline {
     if (!(error instanceof ConfigError)) throw error;
   }
   const udp = transport === "udp" || transport === "udpu";
-  // Without nodelist the transport is udp unless it is said.
+  // Without a nodelist, the default transport is udp.
   const ringNumbers = !nodelist && (udp || transport === null);
   return { legacyCiphers: udp || ringNumbers, ringNumbers };
 }

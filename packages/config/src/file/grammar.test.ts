@@ -4,7 +4,7 @@ import { storedText } from "../byte-text.ts";
 import { ConfigError, LineError } from "../config-error.ts";
 import { readSections, type SectionReader } from "./grammar.ts";
 
-/** What a text holds, as lines; the state of a section is its depth. */
+/** Parses a text and returns one line per event. The state of a section is its depth. */
 function read(text: string, refuse?: string): string[] {
   const events: string[] = [];
   const reader: SectionReader<number> = {

@@ -7,8 +7,8 @@ import { cutLines, lineText } from "./lines.ts";
 const MAX_ERROR_BYTES = 383;
 
 /**
- * Receives what a file holds. `S` is the state that decides which keys are special; a section hands it on to the
- * sections within it. Every method may throw LineError.
+ * Receives the sections and keys of a file. `S` is the state that decides which keys are special; a section hands it on
+ * to the sections within it. Every method may throw LineError.
  */
 export interface SectionReader<S> {
   readonly topLevel: S;
@@ -32,8 +32,8 @@ interface OpenSection<S> {
 
 /**
  * Reads a file of sections and keys (spec config 1.2 to 1.4).
- * @param file the name that errors give
- * @param tolerate takes each error, and reading goes on after its line; without it the first is thrown
+ * @param file the file name for error messages
+ * @param tolerate receives each error, and reading continues on the next line; without it, the first error is thrown
  * @throws ConfigError of step "file" with file and line
  */
 export function readSections<S>(
@@ -61,7 +61,7 @@ export function readSections<S>(
   attempt(() => sections.end());
 }
 
-/** The sections that are open at a line. What is in one that could not be opened is passed over. */
+/** The sections that are open at the current line. The content of a section that failed to open is skipped. */
 class OpenSections<S> {
   private readonly open: OpenSection<S>[];
 
@@ -94,7 +94,7 @@ class OpenSections<S> {
   }
 
   private enter(outer: OpenSection<S>, left: string, right: string, line: number): void {
-    // A section that is closed in its own line is not open for what follows.
+    // A section that is closed on the same line does not contain the lines that follow.
     const closed = right.includes("}");
     if (!closed) this.open.push({ ...outer, line, skipped: true });
     const path = sectionPath(outer.path, left, right);

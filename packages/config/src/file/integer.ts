@@ -18,9 +18,9 @@ const RANGES: Readonly<Record<CmapNumberType, readonly [minimum: number, maximum
 
 /**
  * Reads an integer as C's strtoll does with base 10 (spec config 1.7).
- * @param key the name that the error gives
- * @param maximum where it is less than what the type holds
- * @throws LineError for another syntax and for a value out of range
+ * @param key the name for the error message
+ * @param maximum the upper limit, if it is lower than that of the type
+ * @throws LineError for invalid syntax and for a value out of range
  */
 export function parseInteger(key: string, text: string, type: CmapNumberType, maximum?: number): number {
   const [least, most] = RANGES[type];

@@ -45,7 +45,7 @@ export class InterfaceSection {
     this.members.push({ address, position });
   }
 
-  /** Stores what was taken. Members are numbered from the last one, as C does. */
+  /** Stores the collected keys. Members are numbered from the last one, as C does. */
   store(map: ConfigMap): void {
     const link = `${SECTION}${this.linkNumber ?? this.ringNumber}.`;
     for (const [name, { value, position }] of this.values) map.set(link + name, value, position);

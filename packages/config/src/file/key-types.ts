@@ -13,7 +13,7 @@ const interfaceKeys = KEY_CATALOGUE.filter(({ path }) => path.startsWith(INTERFA
   return { ...key, name: key.path.slice(INTERFACE.length) };
 });
 
-/** Numbers of an interface section and, where the type holds more, their limits (spec config 2.2). */
+/** The numeric keys of an interface section, with any limits below those of their types (spec config 2.2). */
 export const INTERFACE_NUMBERS: ReadonlyMap<
   string,
   { readonly type: CmapNumberType; readonly maximum: number | undefined }
@@ -23,7 +23,7 @@ export const INTERFACE_NUMBERS: ReadonlyMap<
   ),
 );
 
-/** Texts of an interface section that move to the key of their link. */
+/** The string keys of an interface section that are stored under the number of their link. */
 export const INTERFACE_TEXTS: ReadonlySet<string> = new Set([
   "bindnetaddr",
   "mcastaddr",
@@ -32,8 +32,8 @@ export const INTERFACE_TEXTS: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * The value of a key as it is stored.
- * @throws LineError when the text is no such number
+ * Converts the text of a key to its stored value.
+ * @throws LineError when it is not a valid number of the type
  */
 export function typedValue(key: string, text: string, type: KeyType): CmapValue {
   if (type === "str") return { type: "str", value: text };

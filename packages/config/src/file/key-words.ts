@@ -2,7 +2,7 @@ import { LineError } from "../config-error.ts";
 
 interface Words {
   readonly allowed: readonly string[];
-  /** The whole text of the error; or what comes before the list of words. */
+  /** The error message. With `listed`, the allowed words are appended to it. */
   readonly error: string;
   readonly listed?: true;
 }
@@ -46,14 +46,14 @@ const KEY_WORDS: ReadonlyMap<string, Words> = new Map<string, Words>([
 ]);
 
 /**
- * Checks a key that takes one of some words.
- * @param legacyCiphers whether the transport is one with the packets of 2.x
- * @throws LineError with the words of the C daemon
+ * Checks a key that accepts only a fixed set of words.
+ * @param legacyCiphers whether the transport uses the packet format of 2.x
+ * @throws LineError with the C daemon's message
  */
 export function checkWord(key: string, value: string, legacyCiphers: boolean): void {
   const words = KEY_WORDS.get(key);
   if (words === undefined || words.allowed.includes(value)) return;
-  // The packets of 2.x, which udp and udpu send when they encrypt, can have it (spec totem 16).
+  // 3des is valid in the packet format of 2.x, which udp and udpu use when they encrypt (spec totem 16).
   if (legacyCiphers && key === "totem.crypto_cipher" && value === "3des") return;
   // C refuses the word that its manual gives as the default (spec config 17).
   if (key === "totem.knet_compression_model" && value === "none") return;

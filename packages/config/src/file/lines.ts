@@ -6,7 +6,7 @@ const MAX_LINE_BYTES = 510;
 const NEWLINE = 0x0a;
 const CARRIAGE_RETURN = 0x0d;
 
-/** Cuts a file into lines, without their ends. */
+/** Splits a file into lines, without their newlines. */
 export function* cutLines(content: Uint8Array): Generator<Uint8Array> {
   for (let start = 0; start < content.length; ) {
     const newline = content.indexOf(NEWLINE, start);

@@ -14,8 +14,8 @@ interface StoredSection {
 }
 
 /**
- * One `logger_subsys { }` or `logging_daemon { }`: its keys move to a name that the section itself
- * gives, in any place, and of a key that comes twice the first wins (spec config 2.4).
+ * One `logger_subsys { }` or `logging_daemon { }`. Its keys are stored under a name that may appear anywhere in the
+ * section. If a key appears twice, the first value wins (spec config 2.4).
  */
 export class LoggerSection {
   private readonly keys: LoggerKey[] = [];
@@ -35,7 +35,7 @@ export class LoggerSection {
   /** @throws LineError when the section does not name itself, or a key cannot be stored */
   store(map: ConfigMap): void {
     const { prefix, names } = this.kind === "logger_subsys" ? this.subsystemKeys() : this.daemonKeys();
-    // From the last to the first, which so wins: the order decides too which fault is found first.
+    // Keys are stored in reverse, so the first one wins. The order also decides which error is found first.
     for (const { name, value, position } of [...this.keys.reverse(), ...names]) {
       const key = `${prefix}.${name}`.slice(0, MAX_KEY_CHARACTERS);
       map.store(key, { type: "str", value }, position);

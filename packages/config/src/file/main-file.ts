@@ -10,7 +10,7 @@ import { checkWord } from "./key-words.ts";
 import { LoggerSection } from "./logger-section.ts";
 import { ServiceSectionReader } from "./service-section.ts";
 
-/** The sections within which some keys are special; what is nested in one inherits (spec config 1.6). */
+/** The sections in which some keys are special. Nested sections inherit this state (spec config 1.6). */
 const SPECIAL_SECTIONS = [
   "totem",
   "totem.interface",
@@ -134,7 +134,7 @@ export class MainFileReader implements SectionReader<FileState> {
   }
 }
 
-/** Keys are special only where the section that holds is their own, directly or by inheritance. */
+/** A key has a special type only while the state of its own section applies, directly or by inheritance. */
 function keyType(path: string, state: FileState): KeyType {
   switch (state) {
     case "totem":

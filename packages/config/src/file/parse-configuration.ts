@@ -5,7 +5,7 @@ import { type FileContent, fileOutline } from "./file-outline.ts";
 import { readSections, type SectionReader } from "./grammar.ts";
 import { MainFileReader } from "./main-file.ts";
 
-/** An entry of `uidgid.d` that is no file or cannot be read, and why. */
+/** An entry of `uidgid.d` that is not a file or cannot be read, and why. */
 export interface PassedOver {
   readonly path: string;
   readonly reason: string;
@@ -16,13 +16,13 @@ export interface ConfigurationFiles {
   readonly main: FileContent;
   /** The files of `uidgid.d` beside the main file, in the order of the directory. */
   readonly uidgid: readonly FileContent[];
-  /** Entries of `uidgid.d` that cannot be read, which the daemon passes over in silence. */
+  /** Entries of `uidgid.d` that cannot be read, which the daemon silently skips. */
   readonly passedOver?: readonly PassedOver[];
 }
 
 /**
  * Reads corosync.conf and the files of uidgid.d into cmap keys with types (spec config 1 and 2).
- * @param tolerate takes each error, and what is on its line is left out; without it the first is thrown
+ * @param tolerate receives each error, whose line is then skipped; without it, the first error is thrown
  * @throws ConfigError of step "file": the first error, with its file and line
  */
 export function parseConfiguration(

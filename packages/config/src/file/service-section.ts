@@ -29,8 +29,8 @@ export class ServiceSectionReader {
   }
 
   /**
-   * The section, or null when it names none or is one of corosync 1.x (spec config 6.1), which 2.x and 3.x
-   * pass over: it has the key `ver`, or the name of a service of that time.
+   * Returns the section, or null if it has no name or is meant for corosync 1.x (spec config 6.1). A 1.x section has
+   * the key `ver` or names a service of that time; 2.x and 3.x ignore it.
    */
   section(): ServiceSection | null {
     const name = this.#name;

@@ -1,6 +1,6 @@
 /**
- * Numbers that a start takes, where they are fewer than the file may say: the least and the greatest, with
- * the defaults of other keys. A token of 126 ms is the shortest that leaves 30 ms between retransmits.
+ * The ranges accepted at startup, where they are narrower than those of the parser. They assume that other keys have
+ * their defaults. A token of 126 ms is the shortest that leaves 30 ms between retransmits.
  */
 export const ACCEPTED_RANGES: Readonly<Record<string, readonly [least: bigint, most?: bigint]>> = {
   "totem.token": [126n],

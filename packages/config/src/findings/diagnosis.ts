@@ -4,11 +4,11 @@ import type { ConfigEnvironment } from "../evaluation/environment.ts";
 /** The facts that a diagnosis can use. */
 export interface DiagnosisContext {
   readonly map: ReadonlyConfigMap;
-  /** Null while the file is read. */
+  /** The environment, or null while the file is being parsed. */
   readonly environment: ConfigEnvironment | null;
   /** The line at fault as it is, or "". */
   readonly source: string;
-  /** Parts of the message that the pattern has caught. */
+  /** Returns a group that the pattern captured from the message. */
   readonly part: (index: number) => string;
   /** The first key at fault, and its value as text. */
   readonly key: string | null;
@@ -20,11 +20,11 @@ export interface Diagnosis {
   /** Matches the message without `parser error: FILE:LINE: ` and `parse error in config: `. */
   readonly pattern: RegExp;
   readonly mark?: Mark;
-  /** The keys at fault, as cmap has them; the first is shown, and all are left out to find more. */
+  /** The cmap keys at fault. The first is shown, and all are removed so that further errors can be found. */
   readonly keys?: (context: DiagnosisContext) => readonly string[];
-  /** Keys whose first is shown where leaving out keys would not help to find more. */
+  /** Like `keys`, but only for display, when removing the keys would not help to find further errors. */
   readonly shown?: (context: DiagnosisContext) => readonly string[];
-  /** Matches the missing line among `unreadLines`: it may be there, in a line that could not be read. */
+  /** Matches an entry of `unreadLines` that may contain the setting which this error reports as missing. */
   readonly misses?: RegExp;
   readonly reason: string | ((context: DiagnosisContext) => string);
   readonly suggestion?: (context: DiagnosisContext) => string | null;
@@ -33,16 +33,16 @@ export interface Diagnosis {
 /** The part of a line that a finding is about. */
 export type Mark = "line" | "key" | "value" | "afterBrace" | "end";
 
-/** The first character that is meant, counting from 1, and how many there are: at least one. */
+/** The first marked column, counted from 1, and the number of marked characters, which is at least one. */
 export interface MarkedPart {
   readonly column: number;
   readonly length: number;
 }
 
-/** Finds the part of a line; what is not there is the whole text of the line. */
+/** Locates a part of a line. If the line has no such part, its whole text is marked. */
 export function markedPart(line: string, mark: Mark): MarkedPart {
   const [start, end] = bounds(line, mark);
-  // Only space and tab are blanks of the file: what else looks like one may be what is at fault.
+  // Only space and tab count as blanks. Another character that looks blank may be the cause of the error.
   const part = line.slice(start, end);
   const first = start + (part.length - part.replace(/^[ \t]+/, "").length);
   const last = start + part.replace(/[ \t\r]+$/, "").length;

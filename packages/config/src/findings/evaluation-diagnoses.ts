@@ -13,13 +13,13 @@ function textOf(map: ReadonlyConfigMap, key: string): string {
   return found === undefined ? "" : found.type === "str" ? displayText(found.value) : String(found.value);
 }
 
-/** These keys, whatever is in them. */
+/** Selects these keys, regardless of their values. */
 const named =
   (...keys: string[]): Keys =>
   () =>
     keys;
 
-/** Keys whose name ends so and whose value is what the message quotes. */
+/** Selects the keys whose name matches and whose value is quoted in the message. */
 function quoting(name: RegExp, part: number): Keys {
   return ({ map, part: quoted }) =>
     map
@@ -29,7 +29,7 @@ function quoting(name: RegExp, part: number): Keys {
       );
 }
 
-/** Keys of logging sections of this name whose word is not one of the catalogue's. */
+/** Selects the logging keys with this name whose value the catalogue does not allow. */
 function wrongWords(name: (context: DiagnosisContext) => string): Keys {
   return (context) =>
     context.map.keysUnder("logging.").filter((key) => {
@@ -335,14 +335,14 @@ const TOTEM: readonly Diagnosis[] = [
   },
 ];
 
-/** The errors that come of what the keys mean together (spec config 3). */
+/** The errors that are found when the keys are evaluated together (spec config 3). */
 export const EVALUATION_DIAGNOSES: readonly Diagnosis[] = [...LOGGING, ...STARTING, ...NODES, ...TOTEM];
 
 function addresses(environment: DiagnosisContext["environment"]): string {
   return environment?.interfaces.map(({ address }) => address.text).join(", ") || "none";
 }
 
-/** The least node id that no node of the list has. */
+/** Returns the lowest node id that is not in the nodelist. */
 export function freeNodeId(map: ReadonlyConfigMap): number {
   const taken = new Set(map.keysUnder("nodelist.node.").map((key) => map.number(key, "u32")));
   for (let nodeId = 1; ; nodeId++) if (!taken.has(nodeId)) return nodeId;

@@ -10,7 +10,7 @@ function meaning(path: string): string {
   return ` ${path}: ${entry.meaning}.${fallback}`;
 }
 
-/** The number nearest to what stands there that the daemon takes; letters may look like digits. */
+/** Suggests the valid number nearest to the given text. Letters that look like digits are read as digits. */
 function nearestNumber({ part }: DiagnosisContext): string | null {
   const alike = part(4).replaceAll(/[oO]/g, "0").replaceAll(/[lI]/g, "1");
   const digits = /^[0-9]+$/.test(alike) ? alike : /[+-]?[0-9]+/.exec(part(4))?.[0];
@@ -21,7 +21,7 @@ function nearestNumber({ part }: DiagnosisContext): string | null {
   return String(value < least ? least : value > most ? most : value);
 }
 
-/** A word that the message itself lists, or that the catalogue has. */
+/** Suggests the nearest of the words that the catalogue allows for the key. */
 function nearestWord(path: string): NonNullable<Diagnosis["suggestion"]> {
   return ({ source }) => {
     const value = source.slice(source.indexOf(":") + 1).trim();

@@ -12,17 +12,17 @@ import { beforeHash, HASH_IS_VALUE, unseenCause } from "./hidden-causes.ts";
 import { remarksOnKeys } from "./lint-keys.ts";
 import { SourceLines, unreadLines } from "./source-lines.ts";
 
-/** The most errors that are reported of one file; more are of no help. */
+/** The maximum number of findings for one file. More would not help. */
 const FINDINGS_MAX = 100;
 const PARSER_PREFIX = /^parser error: .*?:\d+: /s;
 const CONFIG_PREFIX = /^parse error in config: /;
 
 /**
- * All that can be said about a configuration: the errors of the file, those of what it means, each found
- * by leaving out what the one before was about, and remarks on keys.
- * @param map what was read, the lines with errors left out; it is not changed
- * @param errors what was wrong with these lines
- * @param startFaults what else a daemon says that starts
+ * Returns all findings about a configuration: parser errors, evaluation errors and remarks on keys. After each
+ * evaluation error, the keys at fault are removed to find the next one.
+ * @param map the parsed keys, without the lines that had errors; it is not modified
+ * @param errors the errors in those lines
+ * @param startFaults additional messages that the daemon gives at startup
  */
 export function findAll(
   files: ConfigurationFiles,
@@ -42,7 +42,7 @@ export function findAll(
     const position = map.position(key);
     const about = { ...said, key: displayText(key) };
     const remark = { ...about, ...place(source, position, mark, files.main.path) };
-    // An error has said more of it.
+    // An error on this line already explains the `#`.
     return remark.reason === HASH_IS_VALUE && faulty.has(remark.line) ? [] : [remark];
   });
   const passedOver = (files.passedOver ?? []).map(ofPassedOver);
@@ -85,7 +85,7 @@ function ofFile(error: ConfigError, map: ConfigMap, source: SourceLines): Findin
   return { ...finding, reason };
 }
 
-/** The words of the C daemon quote lines; what is hidden of these is hidden there, too. */
+/** The C daemon's messages quote lines, so secrets must be hidden in the messages too. */
 function withoutSecrets(finding: Finding, source: SourceLines): Finding {
   const { file, line, key, text, reason, suggestion } = finding;
   const position = line === null ? null : { file, line };
@@ -121,9 +121,9 @@ function ofEvaluation(
       { map: remaining, environment, source: "" },
       (mark, key) => place(source, key === null ? undefined : map.position(key), mark, file),
     );
-    // It may be there when the errors before are mended.
+    // The missing setting may turn up once the earlier errors are fixed.
     if (unread.some((line) => found.misses?.test(line))) return findings;
-    // Without the keys at fault there may be more to find; when nothing can be left out there is not.
+    // Removing the keys at fault may reveal more errors. If none can be removed, the search ends.
     if (findings.some((one) => one.text === found.finding.text) || !leaveOut(remaining, found.keys)) {
       return [...findings, found.finding];
     }
@@ -142,7 +142,7 @@ function outcome(map: ConfigMap, environment: ConfigEnvironment) {
 function leaveOut(map: ConfigMap, keys: readonly string[]): boolean {
   const before = map.size;
   for (const key of keys) {
-    // Without an id a node would be at fault for that.
+    // A node id is replaced instead of removed, because a missing id would be a new error.
     if (key.endsWith(".nodeid")) map.setNumber(key, "u32", freeNodeId(map));
     else map.delete(key);
   }

@@ -1,35 +1,35 @@
 import type { FilePosition } from "../config-error.ts";
 
-/** How bad a finding is: an `error` keeps the daemon from starting, a `warning` means less than it seems. */
+/** How serious a finding is. An `error` prevents startup; a `warning` marks a setting that may not work as meant. */
 export type Severity = "error" | "warning" | "note";
 
-/** One thing to say about a configuration. */
+/** An error, warning or note about a configuration. */
 export interface Finding {
   readonly severity: Severity;
   readonly file: string;
-  /** Counting from 1; null when no single line is at fault. */
+  /** The line number, counted from 1, or null if no single line is at fault. */
   readonly line: number | null;
   /** First character at fault, counting from 1; null without a line. */
   readonly column: number | null;
-  /** Characters at fault; 0 without a line. */
+  /** The number of characters at fault, or 0 without a line. */
   readonly length: number;
   /** The line itself, or null. */
   readonly source: string | null;
   /** The key at fault as cmap has it, or null. */
   readonly key: string | null;
-  /** The C daemon's message, or our own words for what it passes over. */
+  /** The C daemon's message, or our own for a problem that C ignores. */
   readonly text: string;
-  /** Why it is a fault, and of what. */
+  /** An explanation of the problem. */
   readonly reason: string;
-  /** A likely correction, to be put in place of the marked text or told in words; null when nothing is near. */
+  /** A likely correction, either a replacement for the marked text or an instruction. Null if there is none. */
   readonly suggestion: string | null;
 }
 
-/** A message of a daemon at its start about a configuration that is right in itself. */
+/** A problem that the daemon reports at startup about an otherwise valid configuration. */
 export interface StartFault {
-  /** An `error` when it does not start. */
+  /** The severity, which is `error` if the daemon does not start. */
   readonly severity: Severity;
-  /** As in cmap, or null. */
+  /** The name of the key in cmap, or null. */
   readonly key: string | null;
   /** Undefined when no line is at fault. */
   readonly position: FilePosition | undefined;

@@ -1,4 +1,4 @@
-/** Characters that look like a blank, or like nothing, and are neither of the two blanks of the file. */
+/** Characters that are invisible or look blank, other than space and tab. */
 const UNSEEN = /[^\P{Z} ]|\p{Cf}/u;
 const NAMES: ReadonlyMap<number, string> = new Map([
   [0xa0, "a no-break space"],
@@ -16,9 +16,7 @@ export function beforeHash(line: string): string | null {
 export const HASH_IS_VALUE =
   "A # begins a comment only at the start of a line: what follows it here belongs to the value.";
 
-/**
- * Describes the invisible characters because of which the daemon does not understand a line; "" when there are none.
- */
+/** Describes an invisible character that keeps the daemon from understanding a line, or returns "". */
 export function unseenCause(line: string): string {
   const character = UNSEEN.exec(line)?.[0];
   if (character === undefined) return "";

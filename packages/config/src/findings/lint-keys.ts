@@ -15,7 +15,7 @@ import type { Mark } from "./diagnosis.ts";
 import { beforeHash, HASH_IS_VALUE } from "./hidden-causes.ts";
 import { nearest } from "./nearest.ts";
 
-/** A remark about a key that the C daemon passes over in silence. */
+/** A remark about a key that the C daemon silently ignores. */
 export interface KeyRemark {
   readonly severity: "warning" | "note";
   readonly key: string;
@@ -25,13 +25,13 @@ export interface KeyRemark {
   readonly suggestion: string | null;
 }
 
-/** Keys of words that nothing checks. */
+/** Keys that take a fixed set of words, which neither the parser nor evaluation checks. */
 const UNCHECKED_WORDS =
   /^totem\.(secauth|clear_node_high_bit|block_unlisted_ips|cancel_token_hold_on_retransmit|interface\.broadcast)$/;
 
-/** Keys that nobody knows, that have no effect, and whose words count for something else. */
+/** Returns remarks on keys that are unknown, have no effect, or have a value that is not read as it seems. */
 export function remarksOnKeys(map: ReadonlyConfigMap): readonly KeyRemark[] {
-  // Unknown keys come with what may be meant.
+  // Unknown keys are handled below, where they get a suggestion.
   const unused = unusedKeys(map).filter(({ kind }) => kind !== "unknown");
   const remarks = [...unused.map(unusedKey), ...ineffectiveSettings(map).map(ineffectiveSetting)];
   for (const key of map.keys()) {
@@ -72,7 +72,7 @@ function unknownKey(key: string, path: string): KeyRemark | null {
     : nearest(section, CATALOGUE_SECTIONS);
   const stored = "Corosync keeps it for other programs and does nothing with it.";
   return {
-    // Nodes have keys of other programs; a word that is nearly one of ours is more likely a slip.
+    // An unknown key may belong to another program, but one that resembles ours is more likely a typo.
     severity: meant === null ? "note" : "warning",
     key,
     mark: "key",
@@ -82,7 +82,7 @@ function unknownKey(key: string, path: string): KeyRemark | null {
   };
 }
 
-/** A word that is none of the key's, where C takes the default without a word. */
+/** Reports an invalid word for which C silently uses the default. */
 function ineffectiveWord(
   map: ReadonlyConfigMap,
   key: string,

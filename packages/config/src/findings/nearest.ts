@@ -1,12 +1,12 @@
-/** The distance that a common beginning makes up for: more than one edit, less than two. */
+/** The distance assigned to an abbreviation: more than one edit, but less than two. */
 const BEGINNING = 1.4;
-/** Shorter words are the beginning of too many. */
+/** The minimum length of an abbreviation. Shorter words would match too many candidates. */
 const ABBREVIATION_CHARACTERS = 4;
 
 /**
- * The candidate that differs least from a word: letters left out, added, changed, or swapped with the
- * next; letter case counts for less. A word may also be the beginning of one.
- * @returns null when none is near
+ * Returns the candidate with the smallest edit distance from a word. An edit removes, adds or changes a letter, or
+ * swaps two neighbours; a difference in case counts for less. The word may also abbreviate a candidate.
+ * @returns null when no candidate is close
  */
 export function nearest(word: string, candidates: Iterable<string>): string | null {
   const limit = Math.max(1, Math.floor(word.length / 3));
@@ -35,13 +35,13 @@ function onlyEnding(word: string, candidates: Iterable<string>): string | null {
   return word.length > 1 && found.length === 1 ? found[0]! : null;
 }
 
-/** Whether a word abbreviates another, with at most one slip. */
+/** Whether a word abbreviates another, with at most one typo. */
 function isBeginning(word: string, whole: string): boolean {
   if (word.length < ABBREVIATION_CHARACTERS || whole.length <= word.length) return false;
   return editDistance(word.toLowerCase(), whole.slice(0, word.length).toLowerCase()) <= 1;
 }
 
-/** Edits from one word to another (optimal string alignment). */
+/** Returns the number of edits between two words (optimal string alignment). */
 export function editDistance(a: string, b: string): number {
   let before: number[] = [];
   let row = Array.from({ length: b.length + 1 }, (_, index) => index);

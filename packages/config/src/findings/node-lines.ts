@@ -2,7 +2,7 @@ import type { ReadonlyConfigMap } from "../config-map.ts";
 import { allAddresses } from "../evaluation/name-resolution.ts";
 import type { DiagnosisContext } from "./diagnosis.ts";
 
-/** Keys of the nodelist that a reason names. */
+/** The maximum number of nodelist keys that an explanation lists. */
 const TOLD_KEYS_MAX = 16;
 
 /** The keys by which a host finds itself, in the order of the file. */
@@ -27,7 +27,7 @@ function inFileOrder(map: ReadonlyConfigMap, pattern: RegExp): readonly string[]
   return keys.sort((a, b) => line(a) - line(b));
 }
 
-/** Names, values and lines of keys; of a long list its beginning. */
+/** Lists the names, values and line numbers of keys. A long list is truncated. */
 export function withLines(map: ReadonlyConfigMap, keys: readonly string[]): string {
   const told = keys.slice(0, TOLD_KEYS_MAX).map((key) => {
     return `${key.slice(key.lastIndexOf(".") + 1)} ${map.string(key) ?? ""} (line ${map.position(key)?.line})`;
@@ -36,7 +36,7 @@ export function withLines(map: ReadonlyConfigMap, keys: readonly string[]): stri
   return [...told, ...more].join(", ") || "none";
 }
 
-/** Whether a name or number of the file stands for an address. */
+/** Whether a name or numeric address in the file resolves to `address`. */
 export function means(text: string, address: string, environment: DiagnosisContext["environment"]): boolean {
   return environment !== null && allAddresses(text, environment).some((one) => one.text === address);
 }

@@ -1,16 +1,16 @@
 import { KEY_CATALOGUE } from "../catalogue/key-catalogue.ts";
 import { editDistance } from "./nearest.ts";
 
-/** Stands in the place of a key of encryption. */
+/** The text that is shown instead of an encryption key. */
 export const HIDDEN = "(hidden)";
 
-/** A word that a line, or what follows a brace in it, begins with; and what may part it from a value. */
+/** Matches the first word of a line or after a brace, and any separators between it and a value. */
 const FIRST_WORD = /(?:^|[{}])\s*["']?([A-Za-z][\w.-]*)["']?[\s:=,"']*/g;
-/** The word that the key of encryption is pasted to, the colon forgotten. */
+/** Matches the word `key` followed directly by the secret, when the colon was forgotten. */
 const PASTED = /^(\s*key)[^\s:]{4,}\s*$/i;
-/** A part of a key alone on its line, where the value was broken. */
+/** Matches part of a secret on a line of its own, as when the value was wrapped. */
 const LONE_KEY_PART = /^\s*[\w+/=-]{32,}\s*$/;
-/** Shorter pieces of a key tell nothing, and stand in other words by chance. */
+/** Shorter pieces of a secret reveal nothing, and may occur in other words by chance. */
 const PIECE_CHARACTERS = 4;
 
 const KNOWN_NAMES: ReadonlySet<string> = new Set(
@@ -33,7 +33,7 @@ function secretStart(line: string): number | null {
   return pasted !== null && !isNearlyKnown(line.trim()) ? pasted[1]!.length : null;
 }
 
-/** The same line without what must not be shown. */
+/** Returns the line with any secret hidden. */
 export function withoutSecret(line: string): string {
   const start = secretStart(line);
   return start === null ? line : `${line.slice(0, start)}${HIDDEN}`;

@@ -8,10 +8,10 @@ import { HIDDEN, secretPieces, withoutSecret } from "./secret-lines.ts";
 /** Longest part of a line that is shown. */
 const SHOWN_BYTES = 510;
 
-/** Shorter values of a key may be words of other lines by chance. */
+/** Shorter secrets may match words in other lines by chance. */
 const LONG_PIECE_CHARACTERS = 8;
 
-/** The lines of the files as they are, to be shown, but for keys of encryption. */
+/** The original lines of the files for display, with encryption keys hidden. */
 export class SourceLines {
   private readonly files: readonly FileContent[];
   private readonly lines = new Map<string, readonly Uint8Array[]>();
@@ -61,8 +61,8 @@ export class SourceLines {
 }
 
 /**
- * Lines that could not be read, each behind the names of the sections it stands in: `nodelist.node.id 1`.
- * What is missed later may have been in one of them.
+ * Returns the lines that could not be parsed, each prefixed with its section path: `nodelist.node.id 1`. A setting that
+ * is later reported as missing may be in one of them.
  */
 export function unreadLines(errors: readonly ConfigError[], source: SourceLines): string[] {
   return errors.flatMap(({ position }) => {

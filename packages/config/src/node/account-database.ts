@@ -3,8 +3,8 @@ import { storedText } from "../byte-text.ts";
 import type { AccountLookup } from "../file/accounts.ts";
 
 /**
- * Users and groups of the local files (Node has no getpwnam; other name services are not asked). The
- * files are read when a name is first asked for; one that cannot be read names nobody.
+ * Users and groups of the local files (Node has no getpwnam; other name services are not asked). The files are read
+ * when a name is first asked for; one that cannot be read counts as empty.
  */
 export function localAccounts(passwdFile = "/etc/passwd", groupFile = "/etc/group"): AccountLookup {
   const users = lazily(() => readNames(passwdFile));
@@ -23,7 +23,7 @@ function lazily<T>(make: () => T): () => T {
   };
 }
 
-/** Both files are lines of `NAME:PASSWORD:ID:…`; of a name that comes twice the first counts. */
+/** Both files are lines of `NAME:PASSWORD:ID:…`; if a name appears twice, the first entry wins. */
 function readNames(file: string): ReadonlyMap<string, number> {
   const names = new Map<string, number>();
   let text: string;

@@ -4,7 +4,7 @@ import { strerror } from "@corosync/errno";
 
 const GROUP_OR_WORLD_READABLE = 0o044;
 
-/** A key that was read, and what is doubtful about its file. */
+/** A key that was read, and any warning about the permissions of its file. */
 export interface AuthkeyFile {
   readonly key: Authkey;
   /**
@@ -15,7 +15,7 @@ export interface AuthkeyFile {
 }
 
 /**
- * Reads a key file: its first 4096 bytes, of which there must be 128.
+ * Reads a key file: its first 4096 bytes, of which at least 128 must exist.
  * @throws AuthkeyError with the text of the C daemon: `Could not open F: …`, `Could not read F: …`,
  *   `Could only read N bits of minimum 1024 bits from F.`
  */

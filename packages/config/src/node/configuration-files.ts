@@ -5,7 +5,7 @@ import { ConfigError } from "../config-error.ts";
 import type { FileContent } from "../file/file-outline.ts";
 import type { ConfigurationFiles, PassedOver } from "../file/parse-configuration.ts";
 
-/** Far more than any configuration; keeps a device or a pipe without end from filling the memory. */
+/** This is far larger than any configuration. It keeps an endless device or pipe from filling the memory. */
 const MAX_FILE_BYTES = 64 * 1024 * 1024;
 const CHUNK_BYTES = 64 * 1024;
 
@@ -34,7 +34,7 @@ function readUidgidDirectory(directory: string): Required<Pick<ConfigurationFile
       if (statSync(path).isFile()) uidgid.push({ path, content: readBounded(path) });
       else passedOver.push({ path, reason: "Not a file" });
     } catch (error) {
-      // Unreadable: the C daemon passes over it too.
+      // The C daemon skips unreadable files too.
       passedOver.push({ path, reason: error instanceof RangeError ? error.message : strerror(error) });
     }
   }
@@ -51,7 +51,7 @@ function namesIn(directory: string, passedOver: PassedOver[]): string[] {
   }
 }
 
-/** A pipe that nobody writes to is empty: a daemon that runs can not wait for it. */
+/** A pipe without a writer is read as empty, because a running daemon cannot wait for it. */
 function readBounded(path: string): Uint8Array {
   const file = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
   try {

@@ -10,7 +10,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(folder, { recursive: true }));
 
-/** What is said about a text, and the command lines that were asked about. */
+/** Returns the findings for a text, and the command lines that were checked. */
 async function check(text: string) {
   const path = join(folder, "corosync");
   writeFileSync(path, text);

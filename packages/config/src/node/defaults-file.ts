@@ -5,7 +5,7 @@ import { parse } from "ini";
 import type { Finding } from "../findings/finding.ts";
 import { nearest } from "../findings/nearest.ts";
 
-/** Where Debian and Red Hat keep what a service manager passes to the daemon (spec config 10.8). */
+/** Where Debian and Red Hat keep the options that a service manager passes to the daemon (spec config 10.8). */
 const DEFAULTS_FILES: readonly string[] = ["/etc/default/corosync", "/etc/sysconfig/corosync"];
 
 /** Variables with a meaning for the daemon, or for a script that starts it. */
@@ -21,8 +21,8 @@ const VARIABLES: readonly string[] = [
 const OF_THE_RUNTIME = /^(NODE|UV|OPENSSL|SSL|LC|TZ|LANG)(_|$)/;
 
 /**
- * Looks through the defaults files; one that is not there says nothing.
- * @param optionFault what is wrong with a command line for a service, or null
+ * Checks the defaults files, and skips any that do not exist.
+ * @param optionFault returns the problem with a command line for the service, or null
  */
 export async function checkDefaultsFiles(
   optionFault: (words: readonly string[]) => string | null,
@@ -83,7 +83,7 @@ function variableFault(
   };
 }
 
-/** @param name the variable whose last line, which counts, is shown; null for none */
+/** @param name the variable whose last assignment, the effective one, is shown; null for none */
 function remark(path: string, content: string, name: string | null, fault: Fault): Finding {
   const lines = content.split(/\r?\n/);
   const index = name === null ? -1 : lines.findLastIndex((line) => line.split("=")[0]!.trim() === name);

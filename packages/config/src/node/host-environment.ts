@@ -10,16 +10,16 @@ import { type NameService, resolveNames, systemNameService } from "./name-servic
 
 /** Properties of a machine. Those left out are read from the machine this runs on. */
 export interface HostOptions {
-  /** `/etc/corosync/authkey` unless given. */
+  /** The default is `/etc/corosync/authkey`. */
   readonly defaultKeyFile?: string;
-  /** `/var/lib/corosync` unless given. */
+  /** The default is `/var/lib/corosync`. */
   readonly defaultStateDirectory?: string;
   readonly hostName?: string;
   readonly interfaces?: readonly InterfaceAddress[];
   readonly nameService?: NameService;
 }
 
-/** This machine as a configuration sees it, with answers to all that the configuration will ask. */
+/** Returns the environment of this machine, with all names that the configuration needs already resolved. */
 export async function hostEnvironment(
   map: ReadonlyConfigMap,
   options: HostOptions,
@@ -29,7 +29,7 @@ export async function hostEnvironment(
   return resolveNames(map, complete, options.nameService ?? systemNameService);
 }
 
-/** The same when there is nothing to be asked and waited for; else null. */
+/** Like `hostEnvironment`, but synchronous. Returns null if a lookup would be needed. */
 export function hostEnvironmentNow(map: ReadonlyConfigMap, options: HostOptions): ConfigEnvironment | null {
   const host = environmentAtHand(options);
   return namesToResolve(map).size === 0 && findLocalNode(map, host) !== null ? host : null;
@@ -46,7 +46,7 @@ function environmentAtHand(options: HostOptions): ConfigEnvironment {
   };
 }
 
-/** A node whose interface is down has to find itself all the same. */
+/** A node must find itself in the nodelist even when its interface is down. */
 async function withAllInterfaces(
   map: ReadonlyConfigMap,
   host: ConfigEnvironment,

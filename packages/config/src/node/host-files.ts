@@ -6,7 +6,7 @@ import type { ConfigEnvironment, KeyFileFinding, LogFileFailure } from "../evalu
 /** The length of the longest key; the rest of a longer file is not looked at. */
 const MAX_KEY_BYTES = 4096;
 
-/** The part of the environment that is files. */
+/** The part of the environment that accesses files. */
 export const hostFiles: Pick<ConfigEnvironment, "readKeyFile" | "openLogFile" | "enterDirectory"> = {
   readKeyFile(path, stateDirectory): KeyFileFinding {
     let descriptor: number;
@@ -44,7 +44,7 @@ export const hostFiles: Pick<ConfigEnvironment, "readKeyFile" | "openLogFile" | 
   },
 };
 
-/** The key is only measured; its users read it again. */
+/** Only the length of the key is needed here. Code that uses the key reads the file again. */
 function countBytes(descriptor: number): number {
   const content = new Uint8Array(MAX_KEY_BYTES);
   let lengthBytes = 0;

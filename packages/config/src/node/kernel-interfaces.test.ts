@@ -52,7 +52,7 @@ describe("kernelInterfaces", () => {
   it("lists at least what Node shows", async () => {
     const texts = (list: readonly InterfaceAddress[]) => list.map(({ address }) => address.text);
     const shown = texts(localInterfaces());
-    // Where the program is missing, what Node shows is all there is.
+    // If `ip` is missing, only the interfaces that Node shows are available.
     expect(texts((await kernelInterfaces()) ?? localInterfaces())).toEqual(expect.arrayContaining(shown));
   });
 });

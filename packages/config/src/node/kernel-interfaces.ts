@@ -6,8 +6,8 @@ import { ipAddress, parseIpAddress } from "../evaluation/ip-address.ts";
 const LIMIT_MS = 2_000;
 
 /**
- * The addresses of all interfaces, those that are down included, as `ip` lists them: in the kernel's order,
- * IPv4 first. Node itself shows only what is up.
+ * The addresses of all interfaces, those that are down included, as `ip` lists them: in the kernel's order, IPv4 first.
+ * Node itself shows only interfaces that are up.
  * @returns null where there is no such program
  */
 export async function kernelInterfaces(program = "ip"): Promise<readonly InterfaceAddress[] | null> {
@@ -15,12 +15,12 @@ export async function kernelInterfaces(program = "ip"): Promise<readonly Interfa
     const { stdout } = await promisify(execFile)(program, ["-j", "addr"], { timeout: LIMIT_MS });
     return parseInterfaces(JSON.parse(stdout));
   } catch {
-    // Not there, too old for JSON, or not permitted: what is up has to do.
+    // `ip` is missing, too old for JSON, or not permitted. The caller falls back to the interfaces that are up.
     return null;
   }
 }
 
-/** Reads what `ip -j addr` prints; what is not understood is left out. */
+/** Parses the output of `ip -j addr`, and skips entries that it does not understand. */
 export function parseInterfaces(listing: unknown): readonly InterfaceAddress[] {
   const found = list(listing).flatMap((link) => {
     const interfaceName = String(link["ifname"] ?? "");

@@ -14,9 +14,9 @@ import { readConfigurationFiles } from "./configuration-files.ts";
 import { type HostOptions, hostEnvironment, hostEnvironmentNow } from "./host-environment.ts";
 import { hostFiles } from "./host-files.ts";
 
-/** The sources of `loadConfig`, where they differ from the machine it runs on. */
+/** Options of `loadConfig`. Properties that are left out are taken from this machine. */
 export interface LoadConfigOptions extends HostOptions {
-  /** As `corosync -t`: what only a start looks at is not checked. */
+  /** Skips the checks that are made only at startup, as `corosync -t` does. */
   readonly testOnly?: boolean;
   readonly accounts?: AccountLookup;
 }
@@ -38,15 +38,15 @@ export async function loadConfig(path: string, options: LoadConfigOptions = {}):
   }
 }
 
-/** A configuration as it stands in its files, and this machine as it sees it. */
+/** The parsed configuration files, and the environment in which to evaluate them. */
 export interface ConfigurationReading {
   readonly files: ConfigMap;
-  /** A promise when names have to be resolved. */
+  /** The environment, which is a promise if names have to be resolved. */
   readonly environment: ConfigEnvironment | Promise<ConfigEnvironment>;
 }
 
 /**
- * Reads the files of a daemon that runs, within the call; what they say is to be evaluated by the caller.
+ * Reads the files synchronously for a running daemon. The caller evaluates the result.
  * @throws ConfigError of step "file"
  */
 export function readConfiguration(path: string, options: LoadConfigOptions = {}): ConfigurationReading {
@@ -54,11 +54,11 @@ export function readConfiguration(path: string, options: LoadConfigOptions = {})
   return { files, environment: hostEnvironmentNow(files, options) ?? hostEnvironment(files, options) };
 }
 
-/** The sources of `checkFile`. */
+/** Options of `checkFile`. */
 export interface CheckFileOptions extends LoadConfigOptions {
   /**
-   * What the daemon that asks says at its start of a configuration that is right in itself.
-   * @param configuration what the map comes to; null when it is wrong
+   * Returns the problems that the calling daemon would report at startup about an otherwise valid configuration.
+   * @param configuration the result of evaluating the map, or null if it has errors
    */
   readonly startFaults?: (
     map: ReadonlyConfigMap,
@@ -67,8 +67,8 @@ export interface CheckFileOptions extends LoadConfigOptions {
 }
 
 /**
- * Everything that can be said about a configuration file on this machine. As with `loadConfig`, log files
- * are opened and names are resolved.
+ * Returns all findings about a configuration file on this machine. As with `loadConfig`, log files are opened and names
+ * are resolved.
  */
 export async function checkFile(path: string, options: CheckFileOptions = {}): Promise<readonly Finding[]> {
   try {

@@ -7,9 +7,9 @@ import { type IpAddress, parseIpAddress } from "../evaluation/ip-address.ts";
 import { findLocalNode, localNodeCandidates } from "../evaluation/local-node.ts";
 import { namesToResolve } from "../evaluation/name-resolution.ts";
 
-/** Asks for names of addresses and addresses of names. Neither throws: no answer is an answer. */
+/** Forward and reverse name lookups. Neither throws; a failed lookup gives an empty result. */
 export interface NameService {
-  /** In the order of the system's resolver. */
+  /** Returns the addresses of a name, in the order of the system's resolver. */
   addresses(name: string): Promise<readonly IpAddress[]>;
   /** The name of an address; null when it has none. */
   hostName(address: IpAddress): Promise<string | null>;
@@ -37,8 +37,8 @@ export const systemNameService: NameService = {
 };
 
 /**
- * An IPv6 address with a zone, as the system's resolver takes it: the name of an interface with
- * addresses of link scope, a number with all. The zone itself is not kept, as in C.
+ * Parses an IPv6 address with a zone as the system's resolver does. An interface name is a valid zone only for
+ * link-scope addresses, and a number is valid for all. As in C, the zone is then dropped.
  */
 function zoneAddress(text: string): { readonly address: string }[] {
   const [address = "", zone = "", ...more] = text.split("%");
@@ -48,9 +48,8 @@ function zoneAddress(text: string): { readonly address: string }[] {
 }
 
 /**
- * Asks for everything that evaluation will want to know, so that evaluation itself need not wait
- * (spec config 3.4). Names that could tell which node this is are looked up only when nothing
- * simpler tells it.
+ * Resolves in advance all names that evaluation needs, so that evaluation can be synchronous (spec config 3.4). Names
+ * that could identify this node are looked up only if the simpler methods fail.
  * @returns the environment, completed with the answers
  */
 export async function resolveNames(

@@ -1,7 +1,7 @@
 import { MAX_PACKET_BYTES } from "./cipher-suite.ts";
 import { OpenFailure, type PacketEnvelope } from "./packet-envelope.ts";
 
-/** Packets as they are, for where an envelope is wanted and there is no cipher and no hash. It opens everything. */
+/** An envelope without cipher or hash. It leaves packets unchanged and accepts any content. */
 export const BARE_ENVELOPE: PacketEnvelope = {
   overheadBytes: 0,
   sealedLength: (plainLength) => plainLength,

@@ -16,9 +16,9 @@ import {
 const FORMAT_MARK = 0xfe;
 
 /**
- * Encrypt, then authenticate, over whichever implementation of HMAC and CBC it is given:
- * `salt | ciphertext | HMAC of all before`. So knet seals its frames (spec knet 3); packets of corosync 2.3.5
- * have `FE FE 00 00` before that (spec totem 16).
+ * Encrypts and then authenticates, using the given implementations of HMAC and CBC. The layout is
+ * `salt | ciphertext | HMAC of all before`. This is how knet seals its frames (spec knet 3). Packets of corosync 2.3.5
+ * have the additional prefix `FE FE 00 00` (spec totem 16).
  */
 export class CbcEnvelope implements PacketEnvelope {
   readonly overheadBytes: number;
@@ -27,18 +27,18 @@ export class CbcEnvelope implements PacketEnvelope {
   readonly #cipher: PacketCipher | null;
   readonly #ivPool: IvPool;
   readonly #digest: Uint8Array;
-  /** Where packets start in the scratch. */
+  /** The offset of a packet in the scratch buffer. */
   readonly #packetAt: number;
-  /** 0 for knet. */
+  /** The length of the header, which is 0 for knet. */
   readonly #headerBytes: number;
   /** Offset of the data in a packet. */
   readonly #dataOffset: number;
   readonly #digestBytes: number;
-  /** 0 without cipher. */
+  /** The block size of the cipher, or 0 without a cipher. */
   readonly #blockBytes: number;
   #wiped = false;
 
-  /** @param scratch the one that authenticator and cipher work on */
+  /** @param scratch the buffer that the authenticator and the cipher work on */
   constructor(
     scratch: PacketScratch,
     authenticator: PacketAuthenticator,
@@ -104,8 +104,7 @@ export class CbcEnvelope implements PacketEnvelope {
   }
 
   open(packet: Uint8Array, offset: number, length: number, out: Uint8Array, outOffset: number): number {
-    // The marks come before the exact length, as in C: a short packet of another format is reported
-    // as what it is.
+    // As in C, the marks are checked before the exact length, so a short packet of another format is reported as such.
     const marked = this.#headerBytes !== 0;
     if (length <= this.#headerBytes || offset < 0 || offset + length > packet.length)
       return OpenFailure.TooShort;
@@ -143,7 +142,7 @@ export class CbcEnvelope implements PacketEnvelope {
     this.#wiped = true;
     this.#authenticator.wipe();
     this.#cipher?.wipe();
-    // Beside the last packet it holds a key block.
+    // The scratch buffer holds a key block as well as the last packet.
     this.#scratch.fill(0);
     this.#digest.fill(0);
   }
@@ -153,14 +152,14 @@ export class CbcEnvelope implements PacketEnvelope {
     return blockBytes === 0 ? plainLength : plainLength - (plainLength % blockBytes) + blockBytes;
   }
 
-  /** Takes the same time wherever the first difference is, so that nobody can search a digest. */
+  /** Compares in constant time, so that an attacker cannot find a digest byte by byte. */
   #digestStandsAt(packet: Uint8Array, at: number): boolean {
     let difference = 0;
     for (let i = 0; i < this.#digestBytes; i++) difference |= packet[at + i]! ^ this.#digest[i]!;
     return difference === 0;
   }
 
-  /** Length of the PKCS#7 padding in the scratch, or -1 if it is not one. */
+  /** Returns the length of the PKCS#7 padding in the scratch buffer, or -1 if the padding is invalid. */
   #paddingOf(dataLength: number): number {
     const end = DATA_AT + dataLength;
     const padding = this.#scratch[end - 1]!;

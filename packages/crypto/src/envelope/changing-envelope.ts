@@ -2,28 +2,28 @@ import { BARE_ENVELOPE } from "./bare-envelope.ts";
 import type { PacketEnvelope } from "./packet-envelope.ts";
 
 /**
- * An envelope whose key, cipher or hash can be replaced while packets travel, in the phases of a cluster's
- * change: first packets of both kinds open (`accept`); when all members are that far the new kind is
- * sealed (`activate`); when all seal it the old kind is forgotten (`forget`). Without a change under way it
- * costs a call more than the envelope in it. Either kind may be `BARE_ENVELOPE`: encryption comes and goes so.
+ * An envelope whose key, cipher or hash can be replaced while it is in use. A cluster changes in three phases. First,
+ * each member opens both old and new packets (`accept`). Once all do, each seals with the new envelope (`activate`).
+ * Once all do that, each drops the old one (`forget`). Between changes, the only overhead is one extra call. Either
+ * envelope may be `BARE_ENVELOPE`, which is how encryption is turned on and off.
  */
 export class ChangingEnvelope implements PacketEnvelope {
   #sealing: PacketEnvelope;
-  /** Opens packets, too: what comes, or what was before. */
+  /** The next or the previous envelope, which is used only to open packets. */
   #other: PacketEnvelope | null = null;
 
-  /** @param first what packets are sealed with until the first change; wiped with this one */
+  /** @param first the envelope that seals packets until the first change; it is wiped together with this one */
   constructor(first: PacketEnvelope) {
     this.#sealing = first;
   }
 
-  /** Opens packets of the next kind, too; what was accepted before and is not in use is wiped. */
+  /** Starts to accept packets of the next envelope too. Any other envelope that is not sealing is wiped. */
   accept(next: PacketEnvelope): void {
     this.#other?.wipe();
     this.#other = next;
   }
 
-  /** Seals the next kind from now on; the former one still opens. Without a next kind nothing happens. */
+  /** Starts to seal with the next envelope, if there is one. Packets of the previous envelope still open. */
   activate(): void {
     if (this.#other === null) return;
     const former = this.#sealing;
@@ -31,7 +31,7 @@ export class ChangingEnvelope implements PacketEnvelope {
     this.#other = former;
   }
 
-  /** Wipes the kind that is not sealed: the former one, or a next one that is not wanted any more. */
+  /** Wipes the envelope that is not sealing: the previous one, or a next one that is no longer wanted. */
   forget(): void {
     this.#other?.wipe();
     this.#other = null;

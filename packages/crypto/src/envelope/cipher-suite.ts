@@ -3,19 +3,19 @@ export const CIPHER_NAMES = ["none", "aes256", "aes192", "aes128", "3des"] as co
 /** Values of `totem.crypto_hash`. */
 export const HASH_NAMES = ["none", "md5", "sha1", "sha256", "sha384", "sha512"] as const;
 
-/** A cipher by the name that configurations have for it. */
+/** The name of a cipher in the configuration. */
 export type CipherName = (typeof CIPHER_NAMES)[number];
-/** A hash by the name that configurations have for it. */
+/** The name of a hash in the configuration. */
 export type HashName = (typeof HASH_NAMES)[number];
 export type RealCipherName = Exclude<CipherName, "none">;
 export type RealHashName = Exclude<HashName, "none">;
 
-/** A cipher and hash that cannot be had, or not together. */
+/** Thrown when a cipher or hash is unavailable, or the two cannot be combined. */
 export class CipherSuiteError extends Error {
   override readonly name = "CipherSuiteError";
 }
 
-/** Bytes of the authkey that the HMAC uses: all that a 2.x key has. */
+/** The number of authkey bytes that the HMAC uses, which is the full length of a 2.x key. */
 export const HMAC_KEY_BYTES = 128;
 
 export const CIPHER_KEY_BYTES: Readonly<Record<RealCipherName, number>> = {
@@ -53,12 +53,12 @@ export const HASH_BLOCK_BYTES: Readonly<Record<RealHashName, number>> = {
 export const HEADER_BYTES = 4;
 /** Random bytes after the header of an encrypted packet; the IV is their first block. */
 export const SALT_BYTES = 16;
-/** Longest packet: what the length field of UDP can say. */
+/** The maximum length of a packet, limited by the UDP length field. */
 export const MAX_PACKET_BYTES = 65_535;
 
 /**
- * Most bytes that the envelope adds to a packet, "sec" of the MTU formula (spec totem 16); 0 for
- * none/none, where there is no envelope.
+ * Returns the maximum number of bytes that the envelope adds to a packet, called "sec" in the MTU formula
+ * (spec totem 16). It is 0 for none/none, which has no envelope.
  */
 export function envelopeOverheadBytes(cipher: CipherName, hash: HashName): number {
   if (cipher === "none" && hash === "none") return 0;

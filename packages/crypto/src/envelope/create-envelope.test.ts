@@ -203,7 +203,7 @@ describe("refusals", () => {
     );
   });
 
-  /** The packet changed, with the digest that belongs to it. */
+  /** Returns the modified packet with a valid digest. */
   function resealed(packet: Uint8Array, change: (bytes: Uint8Array) => void): Uint8Array {
     const bytes = packet.slice(0, packet.length - 32);
     change(bytes);

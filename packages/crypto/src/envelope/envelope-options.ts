@@ -22,11 +22,11 @@ export interface EnvelopeOptions {
   readonly cipher: CipherName;
   readonly hash: HashName;
   readonly key: Authkey;
-  /** Source of the salts, asked for 4096 bytes once in 256 packets. */
+  /** The source of the salts. It is asked for 4096 bytes every 256 packets. */
   readonly fillRandom: FillRandom;
-  /** Default: "corosync2". */
+  /** The layout of the packets. The default is "corosync2". */
   readonly format?: PacketFormat;
-  /** Seals and opens the same packets in half of the time. Default: node:crypto. */
+  /** Direct calls to OpenSSL, which seal and open in half the time. By default node:crypto is used. */
   readonly openssl?: OpensslCalls | null;
 }
 
@@ -51,7 +51,7 @@ export function suiteOf({ cipher, hash, format = "corosync2" }: EnvelopeOptions)
   return { format, cipher: cipher === "none" ? null : cipher, hash };
 }
 
-/** The part of the authkey that the HMAC uses: all of it with knet, and with corosync 2 as much as its keys had. */
+/** Returns the part of the authkey that the HMAC uses: all of it for knet, the first 128 bytes for corosync 2. */
 export function hmacKeyOf(key: Uint8Array, format: PacketFormat): Uint8Array {
   return format === "knet" ? key : key.subarray(0, HMAC_KEY_BYTES);
 }

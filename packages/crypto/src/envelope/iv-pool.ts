@@ -3,7 +3,7 @@ import { SALT_BYTES } from "./cipher-suite.ts";
 
 const POOLED_SALTS = 256;
 
-/** Random salts, drawn from the source many at a time: one draw a packet costs more than the cipher. */
+/** Random salts, generated in bulk because generating one per packet costs more than the encryption. */
 export class IvPool {
   readonly #pool = new Uint8Array(POOLED_SALTS * SALT_BYTES);
   readonly #fillRandom: FillRandom;

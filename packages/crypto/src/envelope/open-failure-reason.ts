@@ -1,9 +1,9 @@
 import { OpenFailure } from "./packet-envelope.ts";
 
 /**
- * Says for the log why a packet did not open, in the words of Corosync 2.x where it has any.
- * @param code what `PacketEnvelope.open` returned
- * @param packet the buffer given to `open`, with the same offset and length: its first two bytes tell which program
+ * Explains for the log why a packet could not be opened, in the wording of Corosync 2.x where possible.
+ * @param code the result of `PacketEnvelope.open`
+ * @param packet the buffer given to `open`, with the same offset and length; its first two bytes show which program
  *   probably sent it
  */
 export function openFailureReason(code: number, packet: Uint8Array, offset: number, length: number): string {

@@ -1,20 +1,20 @@
-/** A cipher with its key, on memory that stays where it is. */
+/** A keyed cipher that works on a buffer at a fixed address. */
 export interface OpensslCipher {
-  /** Encrypts or decrypts a part of the memory in place. The length is a multiple of the block's. */
+  /** Encrypts or decrypts part of the buffer in place. The length must be a multiple of the block size. */
   update(at: number, length: number): void;
-  /** Gives back what OpenSSL holds for it. */
+  /** Frees the OpenSSL context. */
   free(): void;
 }
 
-/** An HMAC with its key, on memory that stays where it is. */
+/** A keyed HMAC that works on a buffer at a fixed address. */
 export interface OpensslHmac {
   /** Writes the HMAC of a part of the memory to `digest`. */
   digest(at: number, length: number, digest: Uint8Array): void;
-  /** Gives back what OpenSSL holds for it. */
+  /** Frees the OpenSSL context. */
   free(): void;
 }
 
-/** OpenSSL called on memory that stays where it is: `openssl` of `@corosync/native`. */
+/** Direct calls to OpenSSL on a buffer at a fixed address. `openssl` of `@corosync/native` implements them. */
 export interface OpensslCalls {
   /** CBC without padding; the last block of a call is the IV of the next. */
   cbc(cipher: string, key: Uint8Array, encrypts: boolean, memory: Uint8Array): OpensslCipher;

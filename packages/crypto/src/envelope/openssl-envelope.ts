@@ -32,7 +32,7 @@ const OPENSSL_CIPHERS: Readonly<Record<RealCipherName, string>> = {
 };
 
 /**
- * The envelope on the OpenSSL inside Node. Returns null for none/none.
+ * Creates an envelope that uses the OpenSSL inside Node. Returns null for none/none.
  * @throws CipherSuiteError when a cipher comes without a hash, or this OpenSSL lacks one of the two
  * @throws AuthkeyError when the key has been wiped
  */
@@ -75,9 +75,9 @@ function offered<T>(what: string, create: () => T): T {
 }
 
 /**
- * HMAC from two one-shot digests (RFC 2104): twice as fast for packets as a Hmac object for each,
- * although the key blocks are digested anew. Digests come as latin1 ("binary") strings, which cost half of a
- * Buffer. The inner key block stands for good in the scratch, right before the packet.
+ * Computes the HMAC from two one-shot digests (RFC 2104). This is twice as fast as one Hmac object per packet, although
+ * the key blocks are hashed each time. Digests are returned as latin1 ("binary") strings, which cost half as much as a
+ * Buffer. The inner key block stays in the scratch buffer, right before the packet.
  */
 class OpensslHmac implements PacketAuthenticator {
   readonly digestBytes: number;
@@ -85,7 +85,7 @@ class OpensslHmac implements PacketAuthenticator {
   readonly #scratch: PacketScratch;
   readonly #packetAt: number;
   readonly #innerAt: number;
-  /** Outer key block, and behind it the inner digest. */
+  /** The outer key block, followed by the inner digest. */
   readonly #outer: Uint8Array;
   readonly #outerBlockBytes: number;
 
@@ -126,11 +126,10 @@ class OpensslHmac implements PacketAuthenticator {
 }
 
 /**
- * CBC with one cipher object for all packets, as making one costs three times the encryption of a
- * packet. CBC chains: whatever block was encrypted last is the IV of what follows. So each packet is
- * preceded by one block of random bytes, and the encrypted random block, which is as random as they
- * are and unknown before, is the IV that is sent. Decrypting, the IV is fed as a block of ciphertext
- * whose plaintext is thrown away.
+ * CBC with one cipher object for all packets, because creating one costs three times as much as encrypting a packet. In
+ * CBC, the block encrypted last is the IV of the next. Each packet is therefore preceded by a random block, whose
+ * ciphertext is equally random and unpredictable and is sent as the IV. For decryption, the IV is fed in as a block of
+ * ciphertext, and its plaintext is discarded.
  */
 class OpensslCbc implements PacketCipher {
   readonly blockBytes: number;
@@ -170,7 +169,7 @@ class OpensslCbc implements PacketCipher {
   }
 
   wipe(): void {
-    // OpenSSL clears its own copy when an object ends; these two take the place of the ones to end.
+    // OpenSSL clears its copy of the key when a cipher object is freed, so both objects are replaced.
     const nothing = new Uint8Array(this.#keyBytes);
     const start = new Uint8Array(this.blockBytes);
     this.#cipher = createCipheriv(this.#name, nothing, start).setAutoPadding(false);
@@ -178,7 +177,7 @@ class OpensslCbc implements PacketCipher {
   }
 }
 
-/** HMAC right in the scratch. */
+/** Computes the HMAC directly on the scratch buffer. */
 class CalledHmac implements PacketAuthenticator {
   readonly digestBytes: number;
   readonly #hmac: ReturnType<OpensslCalls["hmac"]>;
@@ -206,8 +205,8 @@ class CalledHmac implements PacketAuthenticator {
 }
 
 /**
- * CBC of AES right in the scratch. The salt, a block of random bytes, is encrypted with the data and so becomes an
- * IV that nobody knew before; decrypted it is thrown away.
+ * Runs AES-CBC directly on the scratch buffer. The salt, a block of random bytes, is encrypted with the data and so
+ * becomes an unpredictable IV. After decryption it is discarded.
  */
 class CalledCbc implements PacketCipher {
   readonly blockBytes = SALT_BYTES;

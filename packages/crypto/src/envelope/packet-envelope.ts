@@ -1,9 +1,9 @@
 /**
- * The shell around one packet: `seal` before it is sent, `open` after it came in. Both work
- * on ranges of longer buffers. A call is complete when it returns: nothing of the arguments is kept.
+ * Protects packets: call `seal` before sending one and `open` after receiving one. Both work on ranges of larger
+ * buffers. They are synchronous and keep no reference to their arguments.
  */
 export interface PacketEnvelope {
-  /** Most bytes that sealing adds, as the MTU formula counts them: "sec" (spec totem 16). */
+  /** The maximum number of bytes that sealing adds, called "sec" in the MTU formula (spec totem 16). */
   readonly overheadBytes: number;
 
   /** Bytes of the sealed packet for a plaintext of `plainLength` bytes. */
@@ -28,7 +28,7 @@ export interface PacketEnvelope {
   open(packet: Uint8Array, offset: number, length: number, out: Uint8Array, outOffset: number): number;
 
   /**
-   * Overwrites what it keeps of the key, when it is replaced or no longer needed. From then on no packet
+   * Overwrites the envelope's key material. Call it when the key is replaced or no longer needed. Afterwards no packet
    * opens, and `seal` throws an `AuthkeyError`.
    */
   wipe(): void;
@@ -36,19 +36,19 @@ export interface PacketEnvelope {
 
 /** Why a packet was not opened, in the order of the checks (spec totem 16). */
 export const OpenFailure = {
-  /** Fewer bytes than header, salt, one block and digest need. */
+  /** The packet is too short to hold the header, the salt, one block and the digest. */
   TooShort: -1,
   /** Byte 0 is not 0xFE: another version or format. */
   CipherType: -2,
   /** Byte 1 is not 0xFE. */
   HashType: -3,
-  /** Longer than a datagram, or its plaintext exceeds the room in `out`. */
+  /** The packet is longer than a datagram, or its plaintext does not fit in `out`. */
   TooLong: -4,
-  /** Another key, another cipher or hash, or altered bytes. */
+  /** The sender uses a different key, cipher or hash, or the packet was altered. */
   InvalidDigest: -5,
-  /** Authentic, but the reserved bytes ask for features that we do not have. */
+  /** The packet is authentic, but its reserved bytes ask for unsupported features. */
   ReservedBits: -6,
-  /** The ciphertext is no whole number of blocks, or authentic with wrong padding. */
+  /** The ciphertext is not a whole number of blocks, or it is authentic but wrongly padded. */
   Padding: -7,
 } as const;
 

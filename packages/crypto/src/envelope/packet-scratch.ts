@@ -2,8 +2,8 @@ import { HASH_BLOCK_BYTES, HEADER_BYTES, MAX_PACKET_BYTES, SALT_BYTES } from "./
 import type { PacketFormat } from "./envelope-options.ts";
 
 /**
- * Where a packet is put together and taken apart: one buffer an envelope, so that no packet needs one
- * of its own, and every part stands at a known and aligned place.
+ * The buffer in which packets are built and parsed. Each envelope has one, so that no packet needs one of its own, and
+ * every part is at a known, aligned offset.
  *
  * ```
  * authenticator's room (128) | header (4) | salt (16) | data … | digest   (without cipher the data stands at SALT_AT)
@@ -27,24 +27,24 @@ export function packetStart(format: PacketFormat): number {
   return format === "knet" ? SALT_AT : PACKET_AT;
 }
 
-/** HMAC of what stands in the scratch. */
+/** Computes the HMAC of the packet in the scratch buffer. */
 export interface PacketAuthenticator {
   readonly digestBytes: number;
-  /** Writes the digest of the `length` bytes from the packet's start on to the start of `digest`. */
+  /** Writes the digest of the first `length` bytes of the packet to the start of `digest`. */
   digest(length: number, digest: Uint8Array): void;
-  /** Overwrites what it keeps of the key outside of the scratch; digests are worthless afterwards. */
+  /** Overwrites the key material outside the scratch buffer. Digests are invalid afterwards. */
   wipe(): void;
 }
 
-/** CBC encryption of what stands in the scratch. */
+/** Encrypts and decrypts the packet in the scratch buffer with CBC. */
 export interface PacketCipher {
   readonly blockBytes: number;
   /**
-   * Encrypts the `length` bytes at `DATA_AT`, whole blocks, in place. At `SALT_AT` stand 16 random
-   * bytes; on return the salt to send stands there, equally random but not necessarily the same.
+   * Encrypts the `length` bytes at `DATA_AT` in place; they must be whole blocks. The caller puts 16 random bytes at
+   * `SALT_AT`. On return, that range holds the salt to send, which is equally random but may be different.
    */
   encrypt(length: number): void;
-  /** Decrypts the `length` bytes at `DATA_AT`, whole blocks, in place; the salt stands at `SALT_AT`. */
+  /** Decrypts the `length` bytes at `DATA_AT` in place; they must be whole blocks. The salt is at `SALT_AT`. */
   decrypt(length: number): void;
   /** Overwrites the key. */
   wipe(): void;

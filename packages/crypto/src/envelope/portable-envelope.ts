@@ -27,9 +27,9 @@ import {
 const HASHES = { md5, sha1, sha256, sha384, sha512 } as const;
 
 /**
- * The envelope in JavaScript alone, for where OpenSSL is missing, and to test the other against.
- * Returns null for none/none.
- * @throws CipherSuiteError when a cipher comes without a hash, and for 3des, which it has not
+ * Creates an envelope in pure JavaScript, as a fallback for OpenSSL and as a reference in tests. Returns null for
+ * none/none.
+ * @throws CipherSuiteError when a cipher is given without a hash, and for 3des, which is not supported
  * @throws AuthkeyError when the key has been wiped
  */
 export function createPortableEnvelope(options: EnvelopeOptions): PacketEnvelope | null {
@@ -48,7 +48,7 @@ export function createPortableEnvelope(options: EnvelopeOptions): PacketEnvelope
   });
 }
 
-/** The state of some hash; which one makes no difference to what is used of it. */
+/** The state of an HMAC. The type names SHA-256, but the methods used here are the same for every hash. */
 type KeyedHmac = _HMAC<_SHA256>;
 
 class PortableHmac implements PacketAuthenticator {

@@ -4,8 +4,8 @@ import type { EnvelopeOptions } from "./envelope-options.ts";
 const PURPOSE = "corosync suite fingerprint 1\0";
 
 /**
- * 32 bits that tell key, cipher and hash from others, so that members can compare theirs without showing
- * them. A one-way function of at least 1024 bits of key.
+ * Returns a 32-bit fingerprint of key, cipher and hash, so that members can compare them without revealing them. It is
+ * a one-way function of at least 1024 bits of key.
  * @throws AuthkeyError when the key has been wiped
  */
 export function suiteFingerprint({ cipher, hash, key }: Omit<EnvelopeOptions, "fillRandom">): number {

@@ -9,7 +9,7 @@ const SOCK_CLOEXEC = 0o2000000;
 const SOL_SOCKET = 1;
 const SO_SNDBUF = 7;
 const SO_RCVBUF = 8;
-/** The same beyond the system's limits, for who may administer networks. */
+/** These two options may exceed the system's limits, but require CAP_NET_ADMIN. */
 const SO_SNDBUFFORCE = 32;
 const SO_RCVBUFFORCE = 33;
 const SOL_UDP = 17;
@@ -48,7 +48,7 @@ export function datagramCalls(library: ReturnType<typeof koffi.load>): DatagramC
           set(SOL_SOCKET, usual, bufferBytes);
       }
       if (family === AF_INET6) set(SOL_IPV6, IPV6_V6ONLY, 1);
-      // Linux before 5.0 has it not, and hands over each datagram by itself.
+      // Linux before 5.0 lacks this option and delivers each datagram separately.
       setOption(descriptor, SOL_UDP, UDP_GRO, Int32Array.of(1), 4);
       check("bind", bind(descriptor, address, addressBytes));
       return descriptor;
@@ -80,9 +80,9 @@ export function datagramCalls(library: ReturnType<typeof koffi.load>): DatagramC
 
 function watch(descriptor: number, ready: () => void): ReturnType<DatagramCalls["watch"]> {
   let writable = false;
-  // libuv calls without Node around it: promises would wait for the next callback, and an error be lost.
+  // libuv calls this outside Node's callback scope: promises would wait for the next callback, and errors be lost.
   const callback = (status: unknown): void => {
-    // It has stopped watching because of an error of the socket, which reading takes away.
+    // libuv has stopped polling because of a socket error. The next read clears the error.
     if (typeof status === "number" && status < 0) start();
     try {
       ready();
@@ -104,5 +104,5 @@ function watch(descriptor: number, ready: () => void): ReturnType<DatagramCalls[
   };
 }
 
-/** Node runs what promises wait for after each of its own callbacks. */
+/** An empty callback is enough, because Node runs pending microtasks after each of its own callbacks. */
 function runPromises(): void {}

@@ -1,4 +1,4 @@
-/** Packets that lie in one buffer. */
+/** Packets that share one buffer. */
 export interface PacketSlices {
   readonly bytes: Uint8Array;
   readonly offsets: ArrayLike<number>;
@@ -7,37 +7,37 @@ export interface PacketSlices {
 }
 
 /**
- * Takes a datagram, which lies in a buffer that is the same each time and is lent for the call. `from` is the
- * sender's numeric address without a zone.
+ * Receives a datagram. The buffer is reused, so the bytes are valid only during the call. `from` is the sender's
+ * numeric address without a zone.
  */
 export type DatagramReceiver = (bytes: Uint8Array, offset: number, length: number, from: string) => void;
 
-/** Where a socket is and who takes what comes. */
+/** The address of a socket and its callbacks. */
 export interface DatagramSocketOptions {
-  /** Numeric address to bind, of IPv6 with a zone where its scope needs one. */
+  /** The numeric address to bind. An IPv6 address includes a zone if its scope needs one. */
   readonly address: string;
   readonly port: number;
-  /** Memory asked of the kernel for each direction. */
+  /** The buffer size requested from the kernel for each direction. */
   readonly bufferBytes: number;
   readonly received: DatagramReceiver;
-  /** The socket has an error that no call has caused; it goes on. */
+  /** Called for an asynchronous socket error. The socket keeps working. */
   readonly failed: (reason: string) => void;
-  /** The system refuses to cut datagrams; from now on each is sent by itself. */
+  /** Called when the kernel refuses UDP segmentation. From then on, each datagram is sent separately. */
   readonly uncut: (reason: string) => void;
 }
 
-/** A UDP socket that takes and gives many datagrams in one call of the system. */
+/** A UDP socket that sends and receives many datagrams in one system call. */
 export interface DatagramSocket {
-  /** Whether datagrams wait until the system has room for them. */
+  /** Whether datagrams are queued because the kernel has no room for them. */
   readonly congested: boolean;
   /** Replaces the destinations of `multicast`; numeric addresses as in the options, all with one port. */
   setDestinations(addresses: readonly string[], port: number): void;
   /**
-   * Sends all packets to all destinations, or only to `count` of them from `first` on. What the system refuses is
-   * lost.
+   * Sends all packets to all destinations, or to `count` of them starting at `first`. Packets that the kernel refuses
+   * are lost.
    */
   multicast(packets: PacketSlices, first?: number, count?: number): void;
-  /** Sends one packet to one destination, by its index. Answers the system's error, or null. */
+  /** Sends one packet to the destination with this index. Returns the system's error, or null. */
   send(destination: number, packet: Uint8Array): Error | null;
   /** Frees the port at once; nothing is received or reported any more. */
   close(): void;

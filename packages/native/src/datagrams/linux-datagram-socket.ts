@@ -7,18 +7,18 @@ import { type Errno, WaitingDatagrams } from "./waiting-datagrams.ts";
 const MSG_DONTWAIT = 0x40;
 const EINTR = 4;
 const EAGAIN = 11;
-/** EIO, EINVAL, EMSGSIZE, EOPNOTSUPP: what the kernel says to a run that it cannot cut for this interface. */
+/** EIO, EINVAL, EMSGSIZE and EOPNOTSUPP: the errors for a run that the kernel cannot segment on this interface. */
 const CUT_REFUSALS: ReadonlySet<number> = new Set([5, 22, 90, 95]);
 
-/** Datagrams of one call, or runs of them: the kernel hands over as one what was sent as one (UDP_GRO). */
+/** The maximum number of datagrams or runs per call. With UDP_GRO, a run that was sent as one arrives as one. */
 const RECEIVED_MAX = 32;
 /** `struct cmsghdr` and the length of a run's datagrams, with padding. */
 const RUN_CONTROL_BYTES = 24;
 const SEGMENT_BYTES_AT = 16;
-/** The longest datagram; not a power of two, or all slots would fall on the same lines of the cache. */
+/** Room for the longest datagram. A power of two would make all slots compete for the same cache lines. */
 const SLOT_BYTES = 65_536 + 17 * 64;
 
-/** The calls of the C library, and what goes with them. */
+/** The C library functions that the socket needs, and their helpers. */
 export interface DatagramCalls extends AddressCalls {
   addressOf: AddressOf;
   /** @returns the descriptor of a bound socket that does not block; throws the system's error */
@@ -26,14 +26,14 @@ export interface DatagramCalls extends AddressCalls {
   close(descriptor: number): void;
   sendMessages(descriptor: number, headers: ArrayBuffer | Uint8Array, count: number, flags: number): number;
   receiveMessages(descriptor: number, headers: ArrayBuffer, count: number, flags: number): number;
-  /** The number of the last call's error. */
+  /** Returns the errno of the last call. */
   errno(): number;
   systemError(call: string, errno: Errno): Error;
   /** Calls back when the socket can be read, or written if that is asked for. */
   watch(descriptor: number, ready: () => void): { writable(wanted: boolean): void; close(): void };
 }
 
-/** UDP by `sendmmsg`, with runs of packets that the kernel cuts (UDP_SEGMENT), and `recvmmsg`. */
+/** A UDP socket that uses `sendmmsg` and `recvmmsg`. The kernel segments runs of packets (UDP_SEGMENT). */
 export class LinuxDatagramSocket implements DatagramSocket {
   readonly #calls: DatagramCalls;
   readonly #options: DatagramSocketOptions;
@@ -47,12 +47,12 @@ export class LinuxDatagramSocket implements DatagramSocket {
   readonly #controls = new DataView(fixedMemory(RECEIVED_MAX * RUN_CONTROL_BYTES));
   readonly #controlsAddress: number;
   readonly #slots = new Uint8Array(fixedMemory(RECEIVED_MAX * SLOT_BYTES));
-  /** The kernel reads it during calls. */
+  /** Kept in a field because the kernel reads this memory during calls. */
   readonly #slotVectors = new Vectors(RECEIVED_MAX);
   #destinations = new DataView(fixedMemory(0));
   #destinationBytes = 0;
   #outgoing = new MessageHeaders(0);
-  /** Destinations of the present call: those before this one. */
+  /** The index after the last destination of the current call. */
   #end = 0;
   #cuts = true;
   #closed = false;
@@ -109,7 +109,7 @@ export class LinuxDatagramSocket implements DatagramSocket {
     }
   }
 
-  /** Sends what the run holds to the destinations of this call from one on. */
+  /** Sends the current run to the destinations of this call, starting at index `from`. */
   #sendRun(packets: PacketSlices, first: number, count: number, from: number): void {
     let next = from;
     this.#run.address(this.#outgoing);
@@ -128,7 +128,7 @@ export class LinuxDatagramSocket implements DatagramSocket {
     }
   }
 
-  /** One call, to the destinations from one on. Answers how many took it, or the error of the first, negative. */
+  /** Sends to the destinations starting at `next`. Returns how many succeeded, or the negated errno of the first. */
   #send(next: number): number {
     const headers = next === 0 ? this.#outgoing.memory : this.#outgoing.from(next);
     for (;;) {
@@ -139,13 +139,13 @@ export class LinuxDatagramSocket implements DatagramSocket {
     }
   }
 
-  /** Whether a destination that refuses a run takes a packet: then it is the run that cannot leave here. */
+  /** Whether a single packet can be sent where a run failed. If so, segmentation is the problem. */
   #takesUncut({ bytes, offsets, lengths }: PacketSlices, index: number, destination: number): boolean {
     const packet = bytes.slice(offsets[index], offsets[index]! + lengths[index]!);
     return this.#waiting.sendNow(packet, this.#destination(destination), this.#destinationBytes) === 0;
   }
 
-  /** Each packet by itself. The first reaches one destination twice, which the ring passes over. */
+  /** Sends each packet separately. One destination gets the first packet twice; the ring ignores duplicates. */
   #sendUncut(packets: PacketSlices, first: number, count: number, from: number): void {
     for (let i = first; i < first + count; i++) {
       this.#run.take(packets, i, false);
@@ -198,7 +198,7 @@ export class LinuxDatagramSocket implements DatagramSocket {
     for (let i = 0; i < count; i++) this.#take(i);
   }
 
-  /** Hands over a datagram, or each of a run: all are equally long but the last. */
+  /** Delivers a datagram, or each datagram of a run. In a run, all but the last have the same length. */
   #take(index: number): void {
     const from = this.#texts.text(this.#senders, index * ADDRESS_BYTES);
     const start = index * SLOT_BYTES;
@@ -216,7 +216,7 @@ export class LinuxDatagramSocket implements DatagramSocket {
     } while (at < end);
   }
 
-  /** Each call overwrites how much room there is. */
+  /** Resets the length of the control buffer, which every `recvmmsg` overwrites. */
   #expectRun(index: number): void {
     this.#incoming.setControl(index, this.#controlsAddress + index * RUN_CONTROL_BYTES, RUN_CONTROL_BYTES);
   }
@@ -227,7 +227,7 @@ export class LinuxDatagramSocket implements DatagramSocket {
   }
 }
 
-/** @throws the system's error, with address and port as Node's own sockets have them */
+/** @throws the system's error, with `address` and `port` set as in the errors of Node's own sockets */
 function opened(calls: DatagramCalls, { address, port, bufferBytes }: DatagramSocketOptions): number {
   const own = new DataView(fixedMemory(ADDRESS_BYTES));
   const ownBytes = writeAddress(own, address, port, calls);

@@ -1,4 +1,7 @@
-/** `struct mmsghdr` of 64-bit Linux in words of 64 bits: name, its length, iovec, their number, control, its length, flags, bytes. */
+/**
+ * `struct mmsghdr` of 64-bit Linux has these 64-bit words: name, name length, iovec array, iovec count, control data,
+ * control length, flags and message length.
+ */
 const HEADER_WORDS = 8;
 const NAME = 0;
 const NAME_BYTES = 1;
@@ -8,12 +11,12 @@ const CONTROL = 4;
 const CONTROL_BYTES = 5;
 const MESSAGE_BYTES = 7;
 
-/** Where the memory of a typed array is. */
+/** Returns the address of a typed array's memory. */
 export type AddressOf = (memory: ArrayBufferView) => bigint;
 
 /**
- * Memory that stays where it is: V8 moves short arrays, whose bytes it keeps among its objects, unless they
- * were made of a buffer.
+ * Allocates memory whose address does not change. V8 keeps short typed arrays on its heap and may move them, unless
+ * they were created from an ArrayBuffer.
  */
 export function fixedMemory(lengthBytes: number): ArrayBuffer {
   return new ArrayBuffer(lengthBytes);
@@ -29,7 +32,7 @@ export class MessageHeaders {
     this.#words = new Uint32Array(this.memory);
   }
 
-  /** The headers from one on, for a call that begins there. */
+  /** Returns the headers starting at `index`, for a call that begins there. */
   from(index: number): Uint8Array {
     return new Uint8Array(this.memory, index * HEADER_WORDS * 8);
   }
@@ -55,7 +58,7 @@ export class MessageHeaders {
     return this.#words[(index * HEADER_WORDS + MESSAGE_BYTES) * 2]!;
   }
 
-  /** How much a call wrote where the control data goes. */
+  /** The length of the control data that the call wrote. */
   controlBytes(index: number): number {
     return this.#words[(index * HEADER_WORDS + CONTROL_BYTES) * 2]!;
   }

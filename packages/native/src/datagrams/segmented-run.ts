@@ -3,17 +3,17 @@ import { type AddressOf, fixedMemory, type MessageHeaders, Vectors } from "./mes
 
 const SOL_UDP = 17;
 const UDP_SEGMENT = 103;
-/** `struct cmsghdr` and 16 bits, and the same with its padding. */
+/** The size of `struct cmsghdr` plus a 16-bit value, without and with padding. */
 const CONTROL_USED_BYTES = 18;
 const CONTROL_BYTES = 24;
 
-/** The most datagrams that Linux takes in one call (UDP_MAX_SEGMENTS), and the longest datagram, headers apart. */
+/** The limits of one run: the number of segments (UDP_MAX_SEGMENTS) and the total length without headers. */
 const SEGMENTS_MAX = 64;
 const RUN_BYTES_MAX = 65_000;
 
 /**
- * Packets that leave as one datagram, which the kernel, or the network card, cuts into the packets again:
- * all are as long as the first, and only the last may be shorter.
+ * Packets that are sent as one datagram, which the kernel or the network card splits up again. All have the same
+ * length, except that the last may be shorter.
  */
 export class SegmentedRun {
   readonly #addressOf: AddressOf;
@@ -24,7 +24,7 @@ export class SegmentedRun {
   #count = 0;
   /** The number of packets that the headers were made for. */
   #addressedCount = 0;
-  /** The memory that packets came from last, and where it is; it is not to go while the kernel reads. */
+  /** The most recent packet buffer and its address. The reference keeps it alive while the kernel reads it. */
   #bytes: Uint8Array | null = null;
   #bytesAddress = 0;
 
@@ -37,7 +37,7 @@ export class SegmentedRun {
     this.#control.setInt32(12, UDP_SEGMENT, true);
   }
 
-  /** Takes as many packets from `first` on as can leave together, one if `cut` is false. Answers how many. */
+  /** Takes as many packets from `first` on as can be sent together, or one if `cut` is false. Returns the count. */
   take({ bytes, offsets, lengths, count }: PacketSlices, first: number, cut: boolean): number {
     if (bytes !== this.#bytes) {
       this.#bytes = bytes;
@@ -70,7 +70,7 @@ export class SegmentedRun {
     }
   }
 
-  /** The headers are new ones. */
+  /** Must be called when the headers have been replaced. */
   reset(): void {
     this.#addressedCount = 0;
   }

@@ -2,15 +2,15 @@ import { fixedMemory } from "./message-headers.ts";
 
 const AF_INET = 2;
 const AF_INET6 = 10;
-/** `struct sockaddr_in6`, the longer one. */
+/** The size of `struct sockaddr_in6`, the larger of the two address structures. */
 export const ADDRESS_BYTES = 28;
 const IN4_BYTES = 16;
-/** Senders whose addresses are kept as text. */
+/** The maximum number of sender addresses that are cached as text. */
 const TEXTS_MAX = 1024;
 
 /** The functions of the C library that turn addresses into bytes and back. */
 export interface AddressCalls {
-  /** `inet_pton`: 1 when the text was one. */
+  /** `inet_pton`: returns 1 if the text is a valid address. */
   parse(family: number, text: string, bytes: Uint8Array): number;
   /** `inet_ntop` */
   format(family: number, bytes: Uint8Array): string;
@@ -18,7 +18,7 @@ export interface AddressCalls {
   interfaceIndex(name: string): number;
 }
 
-/** Writes a `struct sockaddr` and answers its length. @throws RangeError when the address is not numeric */
+/** Writes a `struct sockaddr` and returns its length. @throws RangeError when the address is not numeric */
 export function writeAddress(view: DataView, address: string, port: number, calls: AddressCalls): number {
   const isSix = address.includes(":");
   const [host = "", zone] = address.split("%");
@@ -32,17 +32,17 @@ export function writeAddress(view: DataView, address: string, port: number, call
   return ADDRESS_BYTES;
 }
 
-/** The senders' addresses as text, made once for each. */
+/** Converts the addresses of senders to text, and caches the results. */
 export class AddressTexts {
   readonly #calls: AddressCalls;
-  /** By the last 32 bits, which differ within a cluster. */
+  /** Keyed by the last 32 bits of the address, which differ within a cluster. */
   #texts = new Map<number, { readonly bytes: Uint8Array; readonly text: string }>();
 
   constructor(calls: AddressCalls) {
     this.#calls = calls;
   }
 
-  /** @param at of a `struct sockaddr` */
+  /** @param at the offset of a `struct sockaddr` */
   text(view: DataView, at: number): string {
     const isSix = view.getUint16(at, true) === AF_INET6;
     const from = at + (isSix ? 8 : 4);

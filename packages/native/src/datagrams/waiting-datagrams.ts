@@ -4,10 +4,10 @@ import { ADDRESS_BYTES } from "./socket-addresses.ts";
 const MSG_DONTWAIT = 0x40;
 const EAGAIN = 11;
 const EINTR = 4;
-/** A visit's packets to all members of a large cluster; the ring sends no more before they are gone. */
+/** Enough for the packets of one token visit to a large cluster. The ring sends no more until they are gone. */
 const WAITING_MAX = 100_000;
 
-/** Number of a system's error; 0 for none. */
+/** An errno value, or 0 for success. */
 export type Errno = number;
 
 interface Waiting {
@@ -44,7 +44,7 @@ export class WaitingDatagrams {
     return this.#queue.length - this.#next;
   }
 
-  /** Keeps a datagram whose packet does not change any more; without room it is lost. */
+  /** Queues a datagram, or drops it if the queue is full. The packet must not be modified afterwards. */
   add(packet: Uint8Array, address: Uint8Array, addressBytes: number): void {
     if (this.length < WAITING_MAX) this.#queue.push({ packet, address, addressBytes });
   }
@@ -54,7 +54,7 @@ export class WaitingDatagrams {
     this.#next = 0;
   }
 
-  /** Sends until the system has no room again. */
+  /** Sends queued datagrams until the kernel's buffer is full again. */
   flush(): void {
     for (; this.#next < this.#queue.length; this.#next++) {
       const { packet, address, addressBytes } = this.#queue[this.#next]!;
@@ -66,14 +66,14 @@ export class WaitingDatagrams {
     this.clear();
   }
 
-  /** Not before they are half of all: each is moved once, on average. */
+  /** Removes sent datagrams only when they fill half of the queue, so that an entry is moved once on average. */
   #forgetSent(): void {
     if (2 * this.#next < this.#queue.length) return;
     this.#queue = this.#queue.slice(this.#next);
     this.#next = 0;
   }
 
-  /** Sends one datagram at once, past all that wait. */
+  /** Sends one datagram at once, bypassing the queue. */
   sendNow(packet: Uint8Array, address: Uint8Array, addressBytes: number): Errno {
     this.#name.set(address);
     this.#header.setName(0, this.#nameAddress, addressBytes);
