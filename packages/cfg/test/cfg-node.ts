@@ -2,7 +2,7 @@ import { encodeBareRequest, encodeRequest } from "@corosync/service";
 import { TestClient, TestNode } from "@corosync/service/testing";
 import { type CfgEnvironment, createCfgEngine, protocol, type ReloadOutcome } from "../src/index.ts";
 
-/** A client with words for the requests of cfg. Each returns what `request` does. */
+/** A client with a method for each cfg request. Each returns the result of `request`. */
 export class CfgTestClient extends TestClient {
   bare(id: number) {
     return this.request(encodeBareRequest(id));
@@ -44,12 +44,12 @@ export class CfgTestClient extends TestClient {
   }
 }
 
-/** A node with the engine of cfg, and the machine in the hands of the test. */
+/** A node with the cfg engine and an environment that the test controls. */
 export class CfgNode extends TestNode {
-  /** What the machine was told to do. */
+  /** The calls that the engine has made to its environment. */
   readonly done: string[] = [];
   readonly reloads: ((outcome: ReloadOutcome) => void)[] = [];
-  /** Answers reloads within the call; null leaves them to the test. */
+  /** The outcome with which reloads finish at once. If it is null, the test finishes them. */
   reloadOutcome: ReloadOutcome | null = { error: null, pendingSuite: null };
   readonly engine;
 
@@ -77,7 +77,7 @@ export class CfgNode extends TestNode {
     return new CfgTestClient(this.engine);
   }
 
-  /** The ring has these members, and services have synchronized. */
+  /** Installs a ring with these members and completes its synchronization. */
   members(...members: number[]): void {
     const ringId = { representative: members[0]!, sequence: 4 };
     this.engine.configurationChanged!({ kind: "regular", members, left: [], joined: [], ringId });

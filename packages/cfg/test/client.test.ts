@@ -4,7 +4,7 @@ import { describe, expect, it } from "vitest";
 import { CfgClient, type CfgEnvironment } from "../src/index.ts";
 import { CfgNode } from "./cfg-node.ts";
 
-/** An engine, and a client of it; what the engine multicasts comes back at once. */
+/** Creates an engine and a client. The engine's multicasts are delivered at once. */
 function connected(environment: Partial<CfgEnvironment> = {}): { node: CfgNode; client: CfgClient } {
   const node = new CfgNode(environment);
   return { node, client: new CfgClient(new TestLink(node.engine, () => node.flush())) };

@@ -5,7 +5,7 @@ export interface RecordedMessage {
   readonly dir?: "request" | "response" | "event";
   readonly message: string;
   readonly hex: string;
-  /** The same with every byte zero that no field covers. */
+  /** The same bytes with all padding set to zero. */
   readonly canonical_hex?: string;
   readonly decoded: Record<string, unknown> & { readonly error?: number };
   /** The set it was recorded in. */

@@ -8,7 +8,7 @@ const BUSY = 10;
 const ACCESS = 11;
 const EXIST = 14;
 
-/** Whether the ring was told that this node goes; tells it what came. */
+/** Delivers the pending messages and returns whether the node has shut down. */
 function goes(node: CfgNode): boolean {
   node.flush();
   return node.done.includes("shutdown");

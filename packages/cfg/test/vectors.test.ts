@@ -12,7 +12,7 @@ import { bytesOf, hexOf, ipcMessages, type RecordedMessage, ringMessages } from 
 const { RING_FN } = protocol;
 const text = (value: string) => new TextEncoder().encode(value);
 
-/** Name of a recorded request, and how its fields are encoded again from what was decoded. */
+/** For each recorded request, a function that decodes it and encodes it again. */
 const REQUESTS: Record<string, (bytes: Uint8Array) => Uint8Array> = {
   ringstatusget: () => encodeBareRequest(protocol.REQUEST_ID.ringStatus),
   local_get: () => encodeBareRequest(protocol.REQUEST_ID.localGet),
@@ -120,7 +120,7 @@ describe("responses of the C daemon", () => {
   });
 });
 
-/** Decodes a response and encodes what came out; the header is still to be written. */
+/** Decodes a response and encodes it again, without the header. */
 function writeAgain(message: string, raw: Uint8Array, encoded: Uint8Array): void {
   encoded.fill(0, 0, 24);
   if (message === "ringstatusget") protocol.writeRingStatus(encoded, protocol.decodeRingStatus(raw));

@@ -3,9 +3,9 @@ import type { IcmapValue } from "@corosync/icmap";
 import { decodeResponse, encodeRequest, responseError } from "@corosync/service";
 import { TestClient, TestNode } from "@corosync/service/testing";
 
-/** A client with words for the requests of cmap. */
+/** A client with a method for each cmap request. */
 export class CmapTestClient extends TestClient {
-  /** Sends a request. @returns the bytes of the response, which every request of cmap has at once */
+  /** Sends a request. @returns the bytes of the response, which cmap always sends at once */
   respondTo(bytes: Uint8Array): Uint8Array {
     const response = this.ask(bytes);
     if (!(response instanceof Uint8Array)) throw new Error(`${response} instead of a response`);

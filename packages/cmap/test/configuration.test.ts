@@ -26,7 +26,7 @@ describe("the map of the configuration", () => {
     expect([set("key.a", 20), set("key.c", 25), set("key.d", 1)]).toEqual([null, null, FULL]);
     clients.delete("key.c");
     expect(set("key.d", 25)).toBeNull();
-    // A reload changes the map itself. What is too much then can shrink, not grow.
+    // A reload bypasses the limits. While the map is over them, values can shrink but not grow.
     map.setString("own.key", "x".repeat(50));
     expect([set("key.b", 41), set("key.b", 39)]).toEqual([FULL, null]);
     map.delete("own.key");

@@ -28,14 +28,14 @@ function keysUnder(client: CmapTestClient, prefix: string | null): string[] {
   return keys;
 }
 
-/** Processor time in ms, which does not grow when the machine is busy. */
+/** Measures CPU time in ms, which does not grow when the machine is busy. */
 function cpuMs(work: () => void): number {
   const start = process.cpuUsage();
   work();
   return process.cpuUsage(start).user / 1000;
 }
 
-/** To end the trackers of one client takes 25 ms; 3 s if each of them looked at all others. */
+/** Removing one client's trackers takes 25 ms. A quadratic algorithm would take 3 s. */
 const MAX_CLOSE_MS = 1250;
 
 describe("iterations (spec quorum 4.2)", () => {
@@ -68,7 +68,7 @@ describe("iterations (spec quorum 4.2)", () => {
             present.add(key);
           } else {
             client.told();
-            // At once, and not when the iterator moves on.
+            // The key is deleted at once, not when the iterator moves on.
             expect(client.delete(key)).toBe(present.has(key) ? OK : NOT_EXIST);
             expect(client.told()).toEqual(present.delete(key) ? [`1 ${key}`] : []);
             expect(client.get(key)).toBe(NOT_EXIST);
@@ -261,7 +261,7 @@ describe("the maps of a connection (spec quorum 4.5)", () => {
     node.expireTimers();
     node.expireTimers();
     expect(client.told()).toEqual(["2 stats.srp.x"]);
-    // Whoever asked for the end of that key alone is told of nothing else; C tells all who track a key.
+    // A client that tracks only the key's deletion gets no other events. C notifies every tracker of the key.
     const other = node.client();
     other.setMap(1);
     expect(other.track("stats.srp.x", 1)).toBe(OK);

@@ -19,7 +19,7 @@ const sessions = new Map<string, Recorded[]>(
   ),
 );
 
-/** As much of the recorded cluster's map as the sessions look at. */
+/** Creates a node with those keys of the recorded cluster that the sessions use. */
 function recordedNode(statistics = new StatisticsMap()): CmapNode {
   const node = new CmapNode({ statistics });
   node.map.setNumber("totem.version", "u32", 2);
@@ -29,7 +29,7 @@ function recordedNode(statistics = new StatisticsMap()): CmapNode {
   return node;
 }
 
-/** Plays a session against the engine: each response and event is that of C, but for the handles. */
+/** Replays a session against the engine. Each response and event must match C's, except for the handles. */
 class Replay {
   readonly handles = new Map<string, bigint>();
   readonly differences: string[] = [];
@@ -55,7 +55,7 @@ class Replay {
       expect(responseError(response)).toBe(1);
       return;
     }
-    // Of an error only the header says something.
+    // In an error response only the header is meaningful.
     const same =
       error === 1
         ? hex(response) === wanted(message)

@@ -4,7 +4,7 @@ import { Locks } from "./locks.ts";
 
 export type { Lock, Locks } from "./locks.ts";
 
-/** Distributed locks: what the daemon loads, and what `cluster.service` of `@corosync/client` takes. */
+/** The distributed lock service. The daemon loads it; programs pass it to `cluster.service` of `@corosync/client`. */
 export const service: ServicePackage & ServiceClient<Locks> = {
   ipcName: "lock",
   createEngine: () => new LockEngine(),

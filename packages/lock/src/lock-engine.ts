@@ -4,7 +4,7 @@ import { answering, hearing, Outbox, sendEvent } from "@corosync/service";
 import { type Claim, LockTable } from "./lock-table.ts";
 import { decode, EVENT, encode, type LockMessage, MESSAGE } from "./protocol.ts";
 
-/** Locks that the clients of one node may hold or wait for. */
+/** The maximum number of locks that the clients of one node may hold or wait for. */
 const WISHES_MAX = 16_384;
 
 /** The lock service of one node. */
@@ -82,7 +82,7 @@ export class LockEngine implements ServiceEngine {
     sendEvent(wish.connection, EVENT[event], encode({ number, token }));
   }
 
-  /** The members decide when all have said it. */
+  /** Announces a change of this node's quorum. Locks are granted only when all members have announced quorum. */
   #sayQuorum(): void {
     if (this.host.synchronizing || this.#table.saidQuorate === this.host.quorum.quorate) return;
     this.#outbox.post(MESSAGE.state, () => this.#table.state());

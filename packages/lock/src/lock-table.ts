@@ -3,25 +3,25 @@ import type { ServiceHost, SyncCallbacks, SyncStart } from "@corosync/service";
 import { multicastAll, type OutgoingMessage } from "@corosync/service";
 import { type EVENT, encode, type LockMessage, MESSAGE } from "./protocol.ts";
 
-/** A request for a lock that was delivered. */
+/** A lock request that the ring has delivered. */
 export type Claim = LockMessage & { readonly nodeId: number };
 
-/** More than the clients of a ring have in earnest: one more is lost at once. */
+/** The limit on claims in a ring, far above normal use. A claim beyond it is lost at once. */
 const CLAIMS_MAX = 100_000;
-/** Both halves of a two_node cluster grant: tokens tell by their first member which side they are of. */
+/** Both halves of a two_node cluster grant locks, so a token's low bits are taken from its ring's first member. */
 const SIDES = 64n;
 const keyOf = (nodeId: number, { client, number }: LockMessage) => `${nodeId}/${client}/${number}`;
 const max = (a: bigint, b: bigint) => (a > b ? a : b);
 
 /**
- * The holder of each lock and the clients that wait for it: the same on all members of a ring. When the ring changes,
- * the table is made anew of what each member knows of its own clients.
+ * The holder of each lock and the clients that wait for it. All members of a ring have the same table. When the ring
+ * changes, the table is rebuilt from each member's report of its own clients.
  */
 export class LockTable implements SyncCallbacks {
   /** Whether this node last told the others that it is quorate. */
   saidQuorate = false;
   readonly #claims = new Map<string, Claim>();
-  /** The claims of each lock in their order; only the first can hold. */
+  /** The queue of claims for each lock. Only the first claim can hold the lock. */
   readonly #queues = new Map<string, Set<Claim>>();
   /** The last ticket or token. */
   #counter = 0n;
@@ -35,7 +35,7 @@ export class LockTable implements SyncCallbacks {
   readonly #heard = new Map<string, Claim>();
   #unsent: OutgoingMessage[] = [];
 
-  /** @param changed told of a claim that gets its lock, or has lost it and is no claim any more */
+  /** @param changed called when a claim gets its lock, or is lost and removed from the table */
   constructor(
     readonly engine: { readonly host: ServiceHost },
     readonly changed: (claim: Claim, event: keyof typeof EVENT) => void,
@@ -45,7 +45,7 @@ export class LockTable implements SyncCallbacks {
     return this.#queues.get(name) ?? new Set();
   }
 
-  /** Puts a claim at the end of its queue; the lock may be free for it. */
+  /** Puts a claim at the end of its queue, and grants the lock if it is free. */
   acquired(nodeId: number, message: LockMessage): void {
     const key = keyOf(nodeId, message);
     if (message.name === "" || this.#claims.has(key))
@@ -58,7 +58,7 @@ export class LockTable implements SyncCallbacks {
     this.changed(claim, "lost");
   }
 
-  /** Takes a claim away, if there is one, which may free the lock for the next. */
+  /** Removes a claim, if it exists, which may pass the lock to the next in the queue. */
   released(nodeId: number, message: LockMessage): void {
     const key = keyOf(nodeId, message);
     const claim = this.#claims.get(key);
@@ -103,7 +103,7 @@ export class LockTable implements SyncCallbacks {
     this.#members = members;
     this.#states.clear();
     this.#heard.clear();
-    // Sequences of rings grow by four, and are on every member's disk before a ring is.
+    // Ring sequences grow in steps of four, and every member writes them to disk before the ring forms.
     this.#counter = max(this.#counter, (ring / 4n) << 32n);
     const own = [...this.#claims.values()].filter(({ nodeId }) => nodeId === this.engine.host.nodeId);
     this.#unsent = own.map((claim) => ({ fn: MESSAGE.claim, message: () => encode({ ...claim, ring }) }));
@@ -114,7 +114,7 @@ export class LockTable implements SyncCallbacks {
     return multicastAll(this.engine.host, this.#unsent);
   }
 
-  /** Holders whose nodes were not in the last ring that granted locks lose theirs: others may have got them. */
+  /** Holders whose nodes missed the last ring that granted locks lose them, since others may hold them now. */
   activate(): void {
     const last = [...this.#states.values()].map(({ ticket }) => ticket).reduce(max, 0n);
     this.#rebuild([...this.#heard.values()], ({ nodeId }) => this.#states.get(nodeId)?.ticket === last);
@@ -122,7 +122,7 @@ export class LockTable implements SyncCallbacks {
 
   abort(): void {}
 
-  /** Begins anew with these, the holders as far as they are `valid`; the highest token has the lock. */
+  /** Rebuilds the table from these claims. Of a lock's `valid` holders, only the one with the highest token stays. */
   #rebuild(claims: Claim[], valid: (holder: Claim) => boolean): void {
     const before = [...this.#claims];
     this.#claims.clear();

@@ -1,24 +1,24 @@
 import { abortable, ask, CsError, type ServiceLink, SharedConnection, whenAborted } from "@corosync/service";
 import { decode, EVENT, encode, REQUEST } from "./protocol.ts";
 
-/** Node's timers know no more, and expire at once: 24 days. */
+/** The longest delay of a Node timer, about 24 days. A timer with a longer one expires at once. */
 const TIMER_MAX_MS = 2 ** 31 - 1;
 
 /** A lock that this program holds. */
 export interface Lock extends AsyncDisposable {
   readonly name: string;
   /**
-   * A fencing token: greater than that of every lock granted before. Pass it along, so that others can refuse
-   * what comes from a former holder.
+   * A fencing token, greater than that of every lock granted before. Pass it to the resources that the lock protects,
+   * so that they can refuse requests from a former holder.
    */
   readonly token: bigint;
   /** Aborts with a CsError when the lock is lost. Another program may hold it by then. */
   readonly signal: AbortSignal;
-  /** Gives the lock back. Resolves when the service has it, also when the lock was lost before. */
+  /** Releases the lock. Resolves when the service has the request, and also if the lock was already lost. */
   release(): Promise<void>;
 }
 
-/** A request until it is released or lost. */
+/** A request that has not been released or lost yet. */
 type Pending = { readonly granted: (token: bigint) => void; readonly loss: AbortController };
 
 /**
@@ -43,9 +43,9 @@ export class Locks {
 
   /**
    * Waits for a lock. Locks are granted in the order of the requests.
-   * @throws CsError CS_ERR_TIMEOUT after `timeoutMs`, CS_ERR_INVALID_PARAM for a name of no or more than 255 bytes,
-   *   CS_ERR_NO_RESOURCES for one lock too many of the node and CS_ERR_BUSY of the ring, CS_ERR_INTERRUPT when it is
-   *   lost as soon as it is granted; the signal's reason when it aborts
+   * @throws CsError CS_ERR_TIMEOUT after `timeoutMs`, CS_ERR_INVALID_PARAM if the name is empty or over 255 bytes,
+   *   CS_ERR_NO_RESOURCES if the node has too many requests, CS_ERR_BUSY if the ring has too many, CS_ERR_INTERRUPT if
+   *   the lock is lost as soon as it is granted; the signal's reason when it aborts
    */
   acquire(name: string, options: { timeoutMs?: number; signal?: AbortSignal } = {}): Promise<Lock> {
     return this.#request(name, 1, options.signal, options.timeoutMs);
@@ -69,7 +69,7 @@ export class Locks {
 
   async #request(name: string, flag: 0 | 1, signal?: AbortSignal, timeoutMs = Infinity): Promise<Lock> {
     signal?.throwIfAborted();
-    // Aborted by all that ends the wait, and by the loss of the lock from then on.
+    // This aborts when the wait fails for any reason or, after the grant, when the lock is lost.
     const loss = new AbortController();
     const expire = () => loss.abort(new CsError("CS_ERR_TIMEOUT", `lock ${name}`));
     const timer = timeoutMs > TIMER_MAX_MS ? undefined : setTimeout(expire, timeoutMs);

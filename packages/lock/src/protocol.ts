@@ -1,33 +1,33 @@
 import { CodecError, i32, struct, u32, u64Bits } from "@corosync/codec";
 
-/** Requests. `acquire`: `flag` 1 is to wait. The answer to `status` has `flag` 1 when the lock is held. */
+/** Request ids. In `acquire`, `flag` 1 means wait. In the answer to `status`, `flag` 1 means the lock is held. */
 export const REQUEST = { acquire: 0, release: 1, status: 2 } as const;
 /** Events about a request. A request that does not wait and gets no lock is lost at once. */
 export const EVENT = { granted: 0, lost: 1 } as const;
-/** On the ring. In a `state`, `flag` 1 is to be quorate, `ticket` the lineage and `token` the highest. */
+/** Ring message ids. In `state`, `flag` 1 means quorate, `ticket` is the lineage and `token` the highest token. */
 export const MESSAGE = { acquire: 0, release: 1, claim: 2, state: 3 } as const;
 
-/** Every request, answer, event and message; behind it a lock's name, 255 bytes of UTF-8 at most. */
+/** The layout of every request, answer, event and message. The lock's name follows in up to 255 bytes of UTF-8. */
 const layout = struct("lock message", 56, {
   id: [0, i32],
   size: [8, i32],
-  /** The connection of a request; on the ring only, as answers and events have their header here. */
+  /** The connection that made the request. Only ring messages use it; answers and events have their header here. */
   client: [16, u32],
   /**
-   * The number of a request. A client uses each once, or might be told about an earlier request. In some answers: a
-   * node id.
+   * The request number, or a node id in some answers. A client must not reuse a number, or it might receive events for
+   * an earlier request.
    */
   number: [24, u32],
   flag: [28, u32],
   /** The sequence of the ring that a claim or state is meant for. */
   ring: [32, u64Bits],
-  /** The place of a request in its queue; how many wait. */
+  /** The position of a request in its queue or, in the answer to `status`, the number of waiting requests. */
   ticket: [40, u64Bits],
-  /** 0 while a request waits. */
+  /** The fencing token, or 0 while the request waits. */
   token: [48, u64Bits],
 });
 
-/** @throws CodecError when it is too short, its name too long, or its token none that could grow */
+/** @throws CodecError if the message is too short, its name is too long, or its token is 2^63 or more */
 export function decode(bytes: Uint8Array) {
   const name = bytes.subarray(layout.size);
   if (name.length > 255) throw new CodecError("lock message", "name", `${name.length} bytes`);

@@ -2,10 +2,10 @@ import { service } from "@corosync/lock";
 import { type RingMessage, TestClient, TestNode, TotalOrder } from "@corosync/service/testing";
 import { decode, EVENT, encode, REQUEST } from "../src/protocol.ts";
 
-/** With it a member says that it has sent all of its state. */
+/** The message with which a member announces that it has sent all of its state. */
 const BARRIER: RingMessage = { fn: -1, bytes: new Uint8Array(0) };
 
-/** A request of a client, and what it was told of it. */
+/** A client's request and its outcome so far. */
 export interface Wanted {
   readonly name: string;
   readonly number: number;
@@ -82,15 +82,15 @@ export class LockClient extends TestClient {
 /** One life of a node. */
 export class LockNode extends TestNode {
   readonly clients: LockClient[] = [];
-  /** What is sent in a synchronization, and is not on the ring yet; with the ring it is meant for. */
+  /** The synchronization messages that are not on the ring yet, each with the ring that it is meant for. */
   readonly #syncQueue: { readonly message: RingMessage; readonly ring: LockNode["ring"] }[] = [];
   override synchronizing = true;
-  /** Members whose barrier has come; null between two rings, when those of the old one count no more. */
+  /** The number of barriers received. It is null between rings, when the old ring's barriers no longer count. */
   #barriers: number | null = null;
   #processed = false;
   readonly engine;
 
-  /** @param clusterSize more than half of so many nodes are quorate */
+  /** @param clusterSize quorum takes more than half of this number of nodes */
   constructor(
     nodeId: number,
     readonly clusterSize: number,
@@ -106,7 +106,7 @@ export class LockNode extends TestNode {
     return client;
   }
 
-  /** What this node says of a lock. */
+  /** Returns the status of a lock as this node reports it. */
   status(name: string) {
     const client = new LockClient(this);
     const response = client.ask(encode({ id: REQUEST.status, name }));
@@ -114,7 +114,7 @@ export class LockNode extends TestNode {
     return decode(response as Uint8Array);
   }
 
-  /** Puts what is queued on the ring: messages of the synchronization, or else of applications. */
+  /** Puts the queued messages on the ring. Application messages wait until the synchronization ends. */
   send(): boolean {
     if (this.ring === null) return false;
     const { log } = this.ring;
@@ -167,7 +167,7 @@ export class LockNode extends TestNode {
     this.take();
   }
 
-  /** What the node thinks of quorum in its ring. */
+  /** Reports whether the node is quorate in its ring. */
   reportQuorum(quorate: boolean): void {
     const { members, id } = this.ring!;
     this.quorum.report(members, quorate, id);
@@ -179,7 +179,7 @@ export class LockNode extends TestNode {
   }
 }
 
-/** Nodes and the rings that they form, in the hands of a test. */
+/** A cluster whose rings the test controls. */
 export class LockCluster extends TotalOrder<RingMessage, LockNode> {
   constructor(readonly size: number) {
     super();
@@ -190,25 +190,25 @@ export class LockCluster extends TotalOrder<RingMessage, LockNode> {
     return this.nodes.get(id)!;
   }
 
-  /** The node dies and begins another life, with what its disk keeps. */
+  /** Restarts a node, which keeps only the state on its disk. */
   restart(id: number): void {
     for (const { wanted } of this.node(id).clients)
       for (const one of wanted) if (one.state === "held") one.state = "lost";
     this.add(new LockNode(id, this.size));
   }
 
-  /** Forms rings of these nodes; what was sent in the old ones, only those get who come along with the sender. */
+  /** Forms rings of these nodes. Messages of an old ring reach only the nodes that stay with their sender. */
   form(...groups: readonly (readonly number[])[]): void {
     for (const ids of groups) this.install(ids, 0);
   }
 
-  /** A node goes on with the synchronization, sends, or gets the next message. False: nothing to do. */
+  /** Lets a node synchronize, send or receive one message. Returns false if it has nothing to do. */
   step(node: LockNode): boolean {
     node.synchronize();
     return node.send() || this.catchUp(node, 1);
   }
 
-  /** Until nothing is under way. */
+  /** Runs the nodes until no message is under way. */
   settle(): void {
     for (let busy = true; busy; ) {
       busy = false;

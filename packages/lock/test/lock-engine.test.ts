@@ -10,7 +10,7 @@ beforeEach(() => {
   cluster.settle();
 });
 
-/** What node `id` says of a lock. */
+/** Returns the status of a lock as node `id` reports it. */
 function status(id: number, name: string) {
   const { flag, number, token, ticket } = cluster.node(id).status(name);
   return { held: flag, nodeId: number, token, waiting: Number(ticket) };
@@ -143,7 +143,7 @@ describe("the lock engine", () => {
     cluster.settle();
     expect([held.state, other.state]).toEqual(["held", "held"]);
     expect(other.token > held.token).toBe(true);
-    // Node 3 goes from the ring of all three to that of all three.
+    // Node 3 goes directly from one ring of all three nodes to the next.
     cluster.form([1, 2, 3]);
     cluster.settle();
     expect([held.state, idle.state, other.state]).toEqual(["lost", "lost", "held"]);
@@ -249,7 +249,7 @@ describe("the lock engine", () => {
     node.reportQuorum(false);
     node.reportQuorum(true);
     node.reportQuorum(false);
-    // Queued, and overtaken by a change of the ring in which the node is quorate.
+    // The report is still queued when a new ring forms in which the node is quorate.
     cluster.form([1, 2, 3]);
     cluster.settle();
     const held = cluster.node(1).connect().acquire("a");

@@ -53,7 +53,7 @@ class Watch {
       this.#act(one);
       this.#look();
     }
-    // In the end all come together, everybody lets go, and everybody has had his turn.
+    // Finally all nodes merge and the holders keep releasing, until every request has had its turn.
     this.cluster.form([1, 2, 3, 4, 5]);
     this.cluster.settle();
     this.#look();
@@ -103,7 +103,7 @@ class Watch {
     }
   }
 
-  /** A node that begins a life is in a ring of its own; those it was with go on without it. */
+  /** Puts a restarted node in a ring of its own. Its former ring continues without it. */
   #reform(id: number): void {
     const rings = new Set([...this.cluster.nodes.values()].map(({ ring }) => ring));
     for (const ring of rings) {
@@ -141,13 +141,13 @@ class Watch {
     expect(this.#tokens.has(one.token), `token ${one.token} again`).toBe(false);
     this.#tokens.add(one.token);
     const grants = this.#grants.get(one.name) ?? [];
-    // A node that lags behind tells of old grants late; they are of older rings.
+    // A node that lags behind reports grants late, but those belong to older rings.
     for (const other of grants) if (other.ring <= ring) expect(one.token > other.token).toBe(true);
     grants.push({ token: one.token, ring });
     this.#grants.set(one.name, grants);
   }
 
-  /** All nodes say the same of each lock, and that is what its holder knows. */
+  /** Checks that all nodes report the same status for each lock, and that its holder agrees. */
   #checkStatus(): void {
     for (const name of NAMES) {
       const held = [...this.#wanted()].filter(({ one }) => one.name === name && one.state === "held");

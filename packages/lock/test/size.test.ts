@@ -9,7 +9,7 @@ it(`is a distributed lock service, engine and client, in at most ${LINES_MAX} li
   const files = all.filter((file) => file.endsWith(".ts"));
   const lines = files
     .flatMap((file) => readFileSync(new URL(file, folder), "utf8").split("\n"))
-    // Neither empty ones nor comments.
+    // Empty lines and comments do not count.
     .filter((line) => !/^\s*(\/\*\*|\*|\/\/|$)/.test(line));
   expect(files).toContain("lock-engine.ts");
   expect(lines.length).toBeLessThanOrEqual(LINES_MAX);

@@ -7,11 +7,11 @@ export interface MemoryUse {
   readonly free: number;
 }
 
-/** The machine as the engine uses it. */
+/** The measurements that the engine needs from the machine. */
 export interface MonEnvironment {
-  /** Null when the machine does not tell. */
+  /** Returns the memory use, or null if it is not available. */
   memory(): MemoryUse | null;
-  /** The load average of 15 minutes; null when the machine does not tell. */
+  /** Returns the 15-minute load average, or null if it is not available. */
   load15(): number | null;
   /** CLOCK_MONOTONIC in nanoseconds, which other programs read in the map. */
   monotonicNs(): bigint;
@@ -46,7 +46,7 @@ class MonEngine implements ServiceEngine {
     this.#resources = measures.map(
       (measure) => new Resource(host, measure, () => this.environment.monotonicNs()),
     );
-    // A key that has left the file has left the map too.
+    // A reload deletes keys that are not in the file, so the default period has to be put back.
     this.#endTracking = host.map.track(RELOADING, { modify: true }, () => {
       if (host.map.number(RELOADING, "u8") === 0)
         for (const resource of this.#resources) resource.showPeriod();
@@ -59,7 +59,7 @@ class MonEngine implements ServiceEngine {
   }
 }
 
-/** Percent of memory and swap together. */
+/** Measures the percentage in use of memory and swap together. */
 function memoryUsed(environment: MonEnvironment): Measure {
   return {
     name: "memory_used",

@@ -8,7 +8,7 @@ const MAX_PERIOD_MS = 120_000;
 /** One thing that is measured. */
 export interface Measure {
   readonly name: string;
-  /** Reads a limit as the configuration has it; null for no such number. */
+  /** Parses a limit from the configuration. Returns null if the text is not a valid number. */
   limit(text: string): number | null;
   /** The present value; null when it is not known. */
   sample(): number | null;
@@ -20,8 +20,8 @@ export interface Measure {
 type State = "stopped" | "running" | "failed";
 
 /**
- * One resource below `resources.system.NAME.` of the map (spec services-quorum-cmap-cfg 7.1): reads `max`
- * and `poll_period`, keeps `current`, `last_updated` and `state`.
+ * One resource under `resources.system.NAME.` in the map (spec services-quorum-cmap-cfg 7.1). It reads `max` and
+ * `poll_period`, and updates `current`, `last_updated` and `state`.
  */
 export class Resource {
   readonly #path: string;
@@ -41,18 +41,18 @@ export class Resource {
     host.map.setString(`${this.#path}state`, "stopped");
     this.showPeriod();
     this.#configure(null);
-    // C does not look at a limit that is added: a reload that brings one would not give what a start gives.
+    // Unlike C, this also tracks added keys, so that a reload that adds a limit has the same effect as a restart.
     const events = { add: true, modify: true, delete: true, prefix: true };
     this.#endTracking = host.map.track(this.#path, events, (change) => this.#changed(change));
   }
 
-  /** Measures nothing any more. */
+  /** Stops measuring. */
   stop(): void {
     this.#cancelTimer();
     this.#endTracking();
   }
 
-  /** Puts the usual period where the map has none. */
+  /** Writes the default period to the map if it has none. */
   showPeriod(): void {
     const { map } = this.host;
     const key = `${this.#path}poll_period`;
@@ -66,7 +66,7 @@ export class Resource {
     } else if (key === `${this.#path}max` || key === `${this.#path}poll_period`) this.#configure(null);
   }
 
-  /** @param deleted a key that is still in the map, but not for long */
+  /** @param deleted a key that is being deleted but is still in the map */
   #configure(deleted: string | null): void {
     const periodMs = this.#readPeriod(deleted);
     if (periodMs !== this.#periodMs) {
@@ -86,7 +86,7 @@ export class Resource {
     this.#sample();
   }
 
-  /** Shows that nothing is known: otherwise the last measurement could be taken for a late one. */
+  /** Zeroes the measurement, so that the watchdog does not take the last one for overdue. */
   #forget(): void {
     const { map } = this.host;
     map.setNumber(`${this.#path}current`, this.measure.types[0], 0);
@@ -94,9 +94,8 @@ export class Resource {
   }
 
   /**
-   * The period that the map gives, or the usual one: what held before a change does not count, as a restart
-   * does not know it. C reads a text only, and so drops what the configuration file says: the parser makes it
-   * a number.
+   * Returns the period from the map, or else the default, as a restart would. C reads the key only as a string and so
+   * ignores the value from the configuration file, which the parser stores as a number.
    */
   #readPeriod(deleted: string | null): number {
     const key = `${this.#path}poll_period`;

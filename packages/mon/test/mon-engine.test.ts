@@ -70,7 +70,7 @@ describe("resource monitoring (spec services-quorum-cmap-cfg 7.1)", () => {
     expect(node.map.u64(`${MEMORY}last_updated`)).toBe(3_000_000_000n);
     memory = { total: 1000, free: 900 };
     node.pass(3000);
-    // It is failed until somebody looks after it.
+    // The resource stays failed until it is reconfigured.
     expect([state(MEMORY), node.map.number(`${MEMORY}current`, "u32")]).toEqual(["failed", 10]);
     node.map.setString(`${MEMORY}max`, "61");
     expect(node.log.splice(0)).toEqual([

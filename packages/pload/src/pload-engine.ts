@@ -17,7 +17,7 @@ const MCAST_MIN_BYTES = 16;
 /** Longest message of a load, in bytes. */
 const MCAST_MAX_BYTES = 1024 * 1024;
 
-/** Every node is to send `count` messages of `size` bytes each. C leaves the size in the header undefined. */
+/** Tells every node to send `count` messages of length `bytes`. C leaves the size in the header undefined. */
 export const startMessage = struct("pload start", 24, {
   id: [0, i32],
   size: [8, i32],
@@ -30,7 +30,7 @@ const DEFAULT_BYTES = 300;
 
 /** The parts of the daemon that the engine uses. */
 export interface PloadEnvironment {
-  /** The load is over, and the map of this node says that Corosync is to end with it: with status 99. */
+  /** Exits with status 99. It is called when a load ends and `pload.start` in this node's map asks for that. */
   endHard(): void;
 }
 
@@ -46,8 +46,8 @@ interface Load {
 }
 
 /**
- * The load test of Corosync: on a start message every node multicasts as much as the ring takes, and
- * all count what is delivered (spec services-cpg-sam 9).
+ * Creates Corosync's load test service. After a start message every node multicasts as fast as the ring allows and
+ * counts the delivered messages (spec services-cpg-sam 9).
  */
 export function createPloadEngine(environment: PloadEnvironment): ServiceEngine {
   return new PloadEngine(environment);
@@ -69,7 +69,7 @@ class PloadEngine implements ServiceEngine {
   host!: ServiceHost;
   #outbox!: Outbox;
   #load: Load | null = null;
-  /** A start of this node is on its way. */
+  /** Whether this node's start message is waiting to be delivered. */
   #asked = false;
   #cancelSending: () => void = () => undefined;
 
@@ -80,7 +80,7 @@ class PloadEngine implements ServiceEngine {
     this.#outbox = new Outbox(host);
     const all = { add: true, modify: true, delete: true, prefix: true };
     host.map.track("pload.", all, (change) => {
-      // A key is still there while its end is told.
+      // A deleted key is still in the map while its trackers run.
       if (!(change.event === "delete" && change.key === START_KEY)) this.#readMap();
     });
   }
@@ -112,7 +112,7 @@ class PloadEngine implements ServiceEngine {
     this.#outbox.post(MESSAGE.start, () => startMessage.encode({ id: 0, size: 0, count, bytes }));
   }
 
-  /** @throws CodecError for a load that no node offers */
+  /** @throws CodecError if the message size exceeds the limit */
   #started(nodeId: number, message: Uint8Array): void {
     if (nodeId === this.host.nodeId) this.#asked = false;
     const { count, bytes } = startMessage.decode(message);
@@ -124,7 +124,7 @@ class PloadEngine implements ServiceEngine {
       count,
       bytes,
       message: new ByteSpan(new Uint8Array(MCAST_MIN_BYTES)),
-      // Zeros: what C sends is whatever its memory holds.
+      // The payload is all zeros, whereas C sends uninitialized memory.
       payload: new ByteSpan(new Uint8Array(Math.max(0, bytes - MCAST_MIN_BYTES))),
       sent: 0,
       delivered: 0,
@@ -153,7 +153,7 @@ class PloadEngine implements ServiceEngine {
     if (load.delivered < load.count) return;
     this.#cancelSending();
     this.#load = null;
-    // A clock that has not moved is a clock of whole milliseconds.
+    // A clock with millisecond resolution may not have advanced, so avoid dividing by zero.
     const elapsedMs = Math.max(this.host.nowMs() - load.firstMs, 0.001);
     this.host.log("notice", loadReport(load.delivered, load.bytes, elapsedMs));
     if (!this.#wanted) return;
@@ -162,7 +162,7 @@ class PloadEngine implements ServiceEngine {
   }
 }
 
-/** The line that C logs at the end of a load, to the blank (spec services-cpg-sam 9). */
+/** Formats the line that C logs at the end of a load, with the same spacing (spec services-cpg-sam 9). */
 function loadReport(messages: number, bytes: number, elapsedMs: number): string {
   const seconds = elapsedMs / 1000;
   const rate = messages / seconds;

@@ -15,20 +15,20 @@ export interface LoadMap {
 
 /** How much is sent. */
 export interface LoadOptions {
-  /** Messages that are counted, from all nodes together. Default 1,500,000. */
+  /** The number of messages to count, from all nodes together. The default is 1,500,000. */
   readonly count?: number;
-  /** Bytes of each, up to 1 MiB. Default 300. */
+  /** The size of each message in bytes, up to 1 MiB. The default is 300. */
   readonly bytes?: number;
-  /** Ends the wait for the engine; a load that it has been asked for goes on. */
+  /** Aborts the wait for the engine. A load that has already been requested continues. */
   readonly signal?: AbortSignal;
 }
 
 /**
- * Starts a load on every node of the ring, by the keys that `test/ploadstart` in the sources of C Corosync sets.
- * Resolves when it has been asked for. At its end the C nodes of the ring, and the node of this map, end with
- * status 99; the others log the result and go on.
+ * Starts a load on every node of the ring by setting the same keys as `test/ploadstart` in the sources of C Corosync.
+ * Resolves when the load has been requested. When the load ends, the node of this map and all C nodes exit with status
+ * 99. The other nodes log the result and keep running.
  *
- * @throws what the map's client throws; the signal's reason when it aborts
+ * @throws the errors of the map's client; the signal's reason when it aborts
  */
 export async function startLoad(map: LoadMap, options: LoadOptions = {}): Promise<void> {
   const { count, bytes, signal } = options;

@@ -45,7 +45,7 @@ interface Recorded {
 const recorded = JSON.parse(readFileSync(new URL("vectors/pload.json", import.meta.url), "utf8")) as {
   readonly messages: readonly Recorded[];
 };
-/** Behind the header of the group. */
+/** Returns a recorded message without its group header. */
 const message = (index: number) =>
   new Uint8Array(Buffer.from(recorded.messages[index]!.hex, "hex").subarray(5));
 
@@ -56,7 +56,7 @@ describe("the load test (spec services-cpg-sam 9)", () => {
     one.token();
     expect(one.sent.map(({ fn, bytes }) => [fn, bytes.length])).toEqual(new Array(6).fill([1, 300]));
     expect(message(1)).toHaveLength(recorded.messages[1]!.expect.payload_len!);
-    // Nothing of the memory leaves.
+    // No uninitialized memory is sent.
     expect(one.sent.every(({ bytes }) => bytes.subarray(16).every((byte) => byte === 0))).toBe(true);
   });
 

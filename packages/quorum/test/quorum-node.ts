@@ -13,7 +13,7 @@ export class QuorumTestClient extends TestClient {
   constructor(
     engine: ServiceEngine,
     readonly name: string,
-    /** What all clients of the test got, in the order in which it was written. */
+    /** The events of all clients of the test, in the order in which they were written. */
     readonly written: Written[],
   ) {
     super(engine);
@@ -25,7 +25,7 @@ export class QuorumTestClient extends TestClient {
     return event;
   }
 
-  /** Sends a request; answers the response. */
+  /** Sends a request and returns the response. */
   answer(bytes: Uint8Array): { id: number; error: number; value: number | null } {
     const response = this.ask(bytes);
     if (!(response instanceof Uint8Array)) throw new Error(`${response} instead of a response`);
@@ -60,7 +60,7 @@ function eventText(bytes: Uint8Array): string {
   return `nodes ${ringId.representative}.${ringId.sequence} [${members}] +[${joined}] -[${left}]`;
 }
 
-/** A node with the engine of the quorum service, and the provider in the hands of the test. */
+/** A node with the quorum engine and a provider that the test controls. */
 export class QuorumNode extends TestNode {
   readonly written: Written[] = [];
   readonly engine;
@@ -97,14 +97,14 @@ export class QuorumNode extends TestNode {
     this.quorum.report(members, quorate, ringId);
   }
 
-  /** The ring has changed; what the engine is told besides the reason plays no part. */
+  /** Tells the engine that the ring has changed. Only the reason matters to it. */
   changed(reason?: MembershipReason): void {
     const ring = { members: [], joined: [], left: [], ringId: { representative: 0, sequence: 0 } };
     for (const kind of ["transitional", "regular"] as const)
       this.engine.configurationChanged!({ ...ring, kind, ...(reason === undefined ? {} : { reason }) });
   }
 
-  /** What clients got since the last call. */
+  /** Returns the events that clients have received since the last call. */
   taken(): string[] {
     return this.written.splice(0).map(({ client, event }) => `${client} ${eventText(event.copy())}`);
   }

@@ -13,12 +13,12 @@ const RESTART = 2;
 const QUORUM = 0x08;
 const CMAP = 0x10;
 
-/** The number of a policy, as `sam_recovery_policy_t` has it. */
+/** Returns the `sam_recovery_policy_t` value of a policy. */
 export function policyNumber({ recovery, quorum, cmap }: RecoveryPolicy): number {
   return (recovery === "quit" ? QUIT : RESTART) | (quorum ? QUORUM : 0) | (cmap ? CMAP : 0);
 }
 
-/** The policy of a number, or null when it is none. */
+/** Returns the policy with this number, or null if the number is invalid. */
 export function policyOfNumber(number: number): RecoveryPolicy | null {
   const recovery = number & ~(QUORUM | CMAP);
   if (recovery !== QUIT && recovery !== RESTART) return null;

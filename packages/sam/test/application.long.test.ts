@@ -6,7 +6,7 @@ afterEach(removePrograms);
 const RESTART = (intervalMs: number) =>
   `await sam.initialize({ intervalMs: ${intervalMs}, recovery: "restart" });`;
 const REGISTER = "const { instanceId } = await sam.register();";
-/** Instances behind the first end the program well. */
+/** Makes every instance after the first exit successfully. */
 const SECOND_ENDS = `if (instanceId > 1) { say("second", process.pid); process.exit(0); }`;
 
 describe("an application under its own supervision", () => {
@@ -156,7 +156,7 @@ describe("an application under its own supervision", () => {
       await sleep(4_500); await sam.stop(); process.exit(0);`);
     await run.line(/up 1/);
     run.kill("SIGSTOP");
-    // The time is what is tested here: more than an interval.
+    // The test needs a real pause that is longer than an interval.
     await new Promise((resolve) => setTimeout(resolve, 2_500));
     run.kill("SIGCONT");
     expect(await run.ended).toBe(0);

@@ -1,14 +1,14 @@
 import { CsError } from "@corosync/client";
 import type { ProcessKeyValue, ProcessMap, SamCluster } from "../src/index.ts";
 
-/** One daemon that comes and goes, with quorum to be set and a map to be read. */
+/** A fake daemon that the test can stop and start. The test sets its quorum and reads its map. */
 export class FakeCluster implements SamCluster {
   readonly map = new Map<string, ProcessKeyValue>();
   /** Changes of the map, as `key = value` and `delete key`, the pid left out. */
   readonly trace: string[] = [];
-  /** With which the map refuses to be written; 0 for none. */
+  /** The error with which writes fail, or 0 if they succeed. */
   refusal = 0;
-  /** Tells one that watches what is the case now. */
+  /** For each watcher, a function that reports the current state to it. */
   readonly #quorumWatches = new Set<() => void>();
   readonly #mapWatches = new Set<() => void>();
   readonly #looks = new Set<() => void>();
@@ -25,7 +25,7 @@ export class FakeCluster implements SamCluster {
     for (const tell of this.#quorumWatches) tell();
   }
 
-  /** The daemon ends: what it knew is gone, and its connections. */
+  /** Stops the daemon, which loses its map and its connections. */
   stop(): void {
     this.#change(null);
     this.map.clear();
@@ -35,7 +35,7 @@ export class FakeCluster implements SamCluster {
     this.#change({});
   }
 
-  /** How many watch. */
+  /** The number of open watches. */
   get connections(): number {
     return this.#quorumWatches.size + this.#mapWatches.size;
   }
@@ -48,7 +48,7 @@ export class FakeCluster implements SamCluster {
     return this.#watch(this.#mapWatches, () => changed(this.#daemon && this.#mapOf(this.#daemon)));
   }
 
-  /** Resolves once the condition holds of what the map says. */
+  /** Resolves once the condition on the map is true. */
   async until(condition: () => boolean): Promise<void> {
     while (!condition()) {
       await new Promise<void>((resolve) => {

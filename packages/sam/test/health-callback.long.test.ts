@@ -6,7 +6,7 @@ afterEach(removePrograms);
 const RESTART = (intervalMs: number) =>
   `await sam.initialize({ intervalMs: ${intervalMs}, recovery: "restart" });`;
 const REGISTER = "const { instanceId } = await sam.register();";
-/** Instances behind the first end the program well. */
+/** Makes every instance after the first exit successfully. */
 const SECOND_ENDS = `if (instanceId > 1) { say("second", process.pid); process.exit(0); }`;
 
 describe("event-driven health checks (spec services 10.7)", () => {

@@ -5,10 +5,10 @@ import { childrenOf, gone, memoryOf, Program, removePrograms, writeProgram } fro
 
 afterEach(removePrograms);
 
-/** Most memory that a supervisor may take more than at rest, in MiB. */
+/** How much memory a supervisor may use beyond its idle size, in MiB. */
 const ROOM_MIB = 60;
 
-/** A supervising process of its own for a hostile program, so that its memory can be looked at. */
+/** Supervises a hostile program from a separate process, so that the supervisor's memory can be measured. */
 function supervisorOf(source: string, options: string): Program {
   const program = writeProgram(source);
   return new Program(`const supervisor = await supervise(process.execPath, [${JSON.stringify(program)}],
@@ -131,7 +131,7 @@ describe("the supervisor survives an instance that", () => {
       {},
     );
     expect(outcome).toMatchObject({ failed: true, exitCode: 2 });
-    // What was written before the end has been read.
+    // The data that the instance wrote before it exited has been read.
     const left = Buffer.from(supervisor.storedData).readUInt32LE();
     process.kill(left, "SIGKILL");
     await gone(left);
@@ -147,7 +147,7 @@ describe("the supervisor survives an instance that", () => {
   });
 
   it("has left no descriptors to make a process with: it is tried again until there are some", async () => {
-    // A limit that leaves the supervisor no room, until instance 2 has failed to come up.
+    // A limit leaves the supervisor without free descriptors until instance 2 has failed to start.
     const run = supervisorOf(
       `process.exit(1);`,
       `intervalMs: 0, recovery: "restart", program: "plain",

@@ -131,7 +131,7 @@ describe("the table of the parent loop (spec services 10.4)", () => {
       "signal 9: marked failed",
       "ended, failed",
     ]);
-    // It has not turned the flag quorum on.
+    // The quorum flag has not been turned on.
     run.supervision.quorumChanged(false);
     expect(run.taken()).toEqual([]);
   });

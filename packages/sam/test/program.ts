@@ -11,7 +11,7 @@ const PACKAGE = new URL("../dist/index.js", import.meta.url).href;
 const folders: string[] = [];
 const running = new Set<Program>();
 
-/** Writes a program that may import `sam`, `supervise` and so on without saying from where. */
+/** Writes a program that can use `sam`, `supervise` and so on without importing them. */
 export function writeProgram(source: string): string {
   const folder = mkdtempSync(join(tmpdir(), "corosync-sam-"));
   folders.push(folder);
@@ -26,7 +26,7 @@ const hang = () => { for (;;); };`;
   return file;
 }
 
-/** Ends what a test has left, and removes its programs. */
+/** Kills the processes that a test has left running, and removes its programs. */
 export async function removePrograms(): Promise<void> {
   for (const program of running) program.kill("SIGKILL");
   await Promise.all([...running].map(({ ended }) => ended));
@@ -119,7 +119,7 @@ function processFields(pid: string): { state: string; parent: number } | null {
   }
 }
 
-/** Resolves when the process with that pid has ended; init may be late to reap one that is left to it. */
+/** Resolves when the process has ended. A zombie counts as ended, since init may be slow to reap an orphan. */
 export async function gone(pid: number): Promise<void> {
   while ((processFields(String(pid))?.state ?? "Z") !== "Z")
     await new Promise((resolve) => setTimeout(resolve, 10));

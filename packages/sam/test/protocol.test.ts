@@ -21,7 +21,7 @@ interface Vectors {
 const vectors: Vectors = JSON.parse(readFileSync(new URL("vectors/sam.json", import.meta.url), "utf8"));
 const hex = (...parts: readonly Uint8Array[]) => Buffer.concat(parts).toString("hex");
 
-/** Everything a reader tells, as words. */
+/** Parses the chunks and returns the commands as text. */
 function readCommands(chunks: readonly Uint8Array[]): string[] {
   const told: string[] = [];
   const reader = commandReader({
@@ -48,7 +48,7 @@ describe("bytes recorded from libsam (spec services 10.3)", () => {
   it.each(vectors.cases.map((one, index) => ({ ...one, policy: policies[index]! })))("$name", async (one) => {
     const run = new SupervisionHarness({ policy: one.policy });
     for (const part of one.c2p) await run.write(...Buffer.from(part, "hex"));
-    // One answer for each command: with quorum and cmap C answers a start twice.
+    // We reply once to each command, whereas C replies twice to a start with both quorum and cmap.
     const { quorum, cmap } = one.policy;
     const expected = quorum && cmap ? one.c2p.map(() => "00") : one.p2c;
     expect(run.answerHex).toBe(expected.join(""));
@@ -68,7 +68,7 @@ describe("bytes recorded from libsam (spec services 10.3)", () => {
   });
 
   it("have the times of C's warning and kill", async () => {
-    // 505, 1006, 1508, 2010 of a real clock.
+    // The times were recorded with a real clock: 505, 1006, 1508, 2010.
     const recorded = vectors.timelines[0]!.events.map(([ms]) => ms).filter((ms) => typeof ms === "number");
     const run = new SupervisionHarness({ policy: policyOf("restart"), intervalMs: 500, killAfterMs: 500 });
     const times: number[] = [];

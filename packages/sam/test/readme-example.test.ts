@@ -12,7 +12,7 @@ const README = readFileSync(new URL("../README.md", import.meta.url), "utf8");
 it("runs the example of the README, which has at most 15 lines", async () => {
   const example = /```ts example\n(.*?)```/s.exec(README)![1]!;
   expect(example.trim().split("\n").length).toBeLessThanOrEqual(15);
-  // It has no types, and is run as it stands but for where the package is.
+  // The example has no type annotations, so it runs unchanged except for its import.
   const run = new Program(example.replace(/^import .*"@corosync\/sam";$/m, ""));
   const startedAt = performance.now();
   expect(await run.ended).toBe(0);

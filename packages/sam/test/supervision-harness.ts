@@ -18,7 +18,7 @@ export const policyOf = (recovery: "quit" | "restart", ...flags: ("quorum" | "cm
   cmap: flags.includes("cmap"),
 });
 
-/** A supervision in virtual time: what it does is a list of `[ms, words]`. */
+/** Runs a supervision in virtual time and logs its effects as `[ms, words]`. */
 export class SupervisionHarness {
   readonly supervision: Supervision;
   readonly log: [ms: number, what: string][] = [];
@@ -26,7 +26,7 @@ export class SupervisionHarness {
   answers: Uint8Array[] = [];
   end: SupervisionEnd | null = null;
   nowMs = 0;
-  /** What cmap answers to states that are to be confirmed; null: nothing yet. */
+  /** The result with which cmap confirms a state, or null to withhold the confirmation. */
   cmapError: number | null = 0;
   instanceId = 0;
   #commands: FrameReader;
@@ -76,7 +76,7 @@ export class SupervisionHarness {
     this.supervision.begin();
   }
 
-  /** Bytes of the instance. */
+  /** Feeds in bytes as if the instance had written them. */
   async write(...bytes: number[]): Promise<void> {
     this.#commands.push(Uint8Array.from(bytes));
     await Promise.resolve();

@@ -56,7 +56,7 @@ class Judge {
         },
         signal: (signal) => {
           expect(this.alive).toBe(true);
-          // Nothing comes behind SIGKILL but the request to end.
+          // Only a termination request may send a signal after SIGKILL.
           if (signal === 9) this.killed = true;
         },
         reply: () => {
@@ -88,7 +88,7 @@ class Judge {
     this.supervision.begin();
   }
 
-  /** What the edge would pass on of an input. */
+  /** Applies an input, if the real supervisor would pass it on in this state. */
   put(what: string): void {
     const { supervision } = this;
     if (what.startsWith("timer ")) this.#expire(what.slice(6) as SupervisionTimer);

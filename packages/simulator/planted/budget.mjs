@@ -1,6 +1,6 @@
 // @ts-check
 /**
- * What may be tried to find one planted fault: these runs, in this order, and no others.
+ * The only runs that are tried to find a planted fault, in order.
  *
  * @typedef {{ profile: string, seed: number, nodes: number, seconds: number }} Trial
  * @type {readonly Trial[]}
@@ -12,10 +12,10 @@ export const TRIALS = [
   { profile: "wrap", seed: 4, nodes: 4, seconds: 18 },
   { profile: "heavy", seed: 5, nodes: 3, seconds: 6 },
   { profile: "storm", seed: 6, nodes: 6, seconds: 30 },
-  // Rings that merge while both recover messages, and joins that stand at the end of a packet.
+  // In these runs, rings merge while both recover messages, and joins fall at the end of a packet.
   { profile: "merges", seed: 2, nodes: 5, seconds: 15 },
   { profile: "storm", seed: 34, nodes: 5, seconds: 18 },
-  // Long, for what is rare: a token that is kept so long that it comes to another ring.
+  // This run is long enough for a rare case: a token is delayed until it arrives in another ring.
   { profile: "storm", seed: 901, nodes: 4, seconds: 300 },
 ];
 
@@ -31,14 +31,14 @@ export const VOTE_TRIALS = [
     nodes: 2 + (i % 5),
     seconds: 5,
   })),
-  // With two_node, with votes so unequal that half of them are a third of the nodes, and with a plain tie.
+  // These runs have two_node, a third of the nodes holding half of the votes, and a plain tie.
   { profile: "quorum", seed: 45, nodes: 2, seconds: 5 },
   { profile: "quorum", seed: 124, nodes: 6, seconds: 11 },
   { profile: "quorum", seed: 81, nodes: 4, seconds: 5 },
 ];
 
 /**
- * The runs for faults of knet: a ring that must stay, with chaos between.
+ * The runs for faults of knet. In most the ring must survive link faults; every fourth has all faults.
  *
  * @type {readonly Trial[]}
  */
@@ -58,5 +58,5 @@ export const REPLICA_TRIALS = ["replicas", "disks"].flatMap((profile) =>
   Array.from({ length: 12 }, (_, i) => ({ profile, seed: 1 + i, nodes: 3 + (i % 3), seconds: 15 })),
 );
 
-/** Seconds of CPU; the sound sources need a tenth. What takes longer never ends, which is found too. */
+/** The CPU time limit in seconds, ten times what correct code needs. Exceeding it counts as finding a hang. */
 export const CPU_SECONDS_MAX = 200;

@@ -1,6 +1,6 @@
 // @ts-check
 /**
- * Faults to plant, one at a time: in `file`, below packages/, the text `from` must stand exactly once.
+ * The faults to plant, one at a time. The text `from` must occur exactly once in `file`, a path below packages/.
  *
  * @typedef {{ name: string, file: string, from: string, to: string }} PlantedFault
  */
@@ -12,18 +12,18 @@ const votes = "votequorum/src/engine";
 const knet = "knet/src";
 const replica = "replica/src";
 
-// Not here, since nothing that a cluster of these nodes does can tell them from the sound code:
-// - leftovers of the synchronization lost: CPG's requests wait for its end, and its own messages are all
-//   delivered before that, so nothing is ever left over;
-// - joinlist of an aborted synchronization kept: `abort` empties the list as well as `init`;
-// - leave leaves the joinlist entry: leaves wait for the end of the synchronization, so none comes between
-//   a joinlist and its use, unless a node of C Corosync sends it;
-// - multicast without room dropped: requests are held from 75 % of the queue on, and the longest message
-//   fits into the rest;
-// - a replica keeps what only its side had of a ring's last messages: that takes a hole there, which is rare in
-//   whole clusters. The tests of replicas make many;
-// - a replica votes for two in one term: both rounds would have to be broken off at the same moment;
-// - a replica writes what the ring has not confirmed: it would have to lose its power at a hole, too.
+// These faults are left out, because a cluster of our nodes behaves the same with and without them:
+// - leftovers of the synchronization lost: CPG's requests wait until the synchronization ends, and its own messages are
+//   all delivered before that, so nothing is ever left over;
+// - joinlist of an aborted synchronization kept: both `abort` and `init` empty the list;
+// - leave leaves the joinlist entry: leaves wait for the end of the synchronization, so none comes between a joinlist
+//   and its use, unless a node of C Corosync sends it;
+// - multicast without room dropped: requests are held once the queue is 75 % full, and the longest message fits into
+//   the rest;
+// - a replica keeps a ring's last messages that only its side received: this needs a gap in those messages, which is
+//   rare in whole clusters. The tests of replicas create many such gaps;
+// - a replica votes for two in one term: both rounds would have to be aborted at the same moment;
+// - a replica writes messages that the ring has not confirmed: it would also have to lose power at a gap.
 
 /** @type {readonly PlantedFault[]} */
 export const plantedFaults = [

@@ -26,5 +26,5 @@ for (const trial of trials.get(process.argv[3] ?? "") ?? TRIALS) {
   break;
 }
 console.log(JSON.stringify(found));
-// What a faulty node left open must not keep the process.
+// Handles that a faulty node left open must not keep the process alive.
 process.exit(0);

@@ -22,14 +22,14 @@ const compiler = join(root, "node_modules", "typescript", "bin", "tsc");
 /** Packages that a simulation consists of: the simulator and all that it needs. */
 const PACKAGES = withDependencies("simulator");
 
-/** A built copy of the packages, in which one fault at a time stands. */
+/** A built copy of the packages, in which one fault at a time is planted. */
 export class WorkingCopy {
   /** @param {string} path */
   constructor(path) {
     this.path = path;
   }
 
-  /** @returns {Promise<WorkingCopy>} of the sources as they are, compiled */
+  /** @returns {Promise<WorkingCopy>} a compiled copy of the current sources */
   static async build() {
     const copy = new WorkingCopy(mkdtempSync(join(tmpdir(), "planted-")));
     for (const name of PACKAGES)
@@ -91,7 +91,7 @@ export class WorkingCopy {
   }
 
   /**
-   * Only the package that the file is in. Types may be at odds with a fault, so they are not checked.
+   * Compiles only the file's package. Types are not checked, because a fault may cause type errors.
    *
    * @param {string} file
    */
@@ -128,7 +128,7 @@ function packageOf(file) {
  * @returns {Promise<{ status: number | null, output: string }>}
  */
 function run(args, cwd, cpuSeconds) {
-  // Time that passes says nothing on a busy machine.
+  // The limit is on CPU time, because wall-clock time is unreliable on a busy machine.
   const limit = cpuSeconds === undefined ? "" : `ulimit -t ${cpuSeconds}; `;
   return new Promise((resolve, reject) => {
     const child = spawn("/bin/sh", ["-c", `${limit}exec "$@"`, "sh", process.execPath, ...args], { cwd });

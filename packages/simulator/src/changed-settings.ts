@@ -4,7 +4,7 @@ import { drawResources } from "./resource-settings.ts";
 import type { SeededRandom } from "./seeded-random.ts";
 
 const TOKEN_TIMEOUTS_MS = [300, 350, 420, 500, 600];
-/** Links of knet are looked at each 200 ms. */
+/** Timeouts are longer with knet, which checks its links only every 200 ms. */
 const KNET_TIMEOUT_FACTOR = 4;
 const SEND_JOINS_MS = [0, 0, 5, 20];
 const HEARTBEAT_FAILURES = [0, 0, 1, 2, 3];
@@ -14,7 +14,7 @@ const HEARTBEAT_FAILURES = [0, 0, 1, 2, 3];
  */
 const NETWORK_DELAYS_MS = [50, 70];
 
-/** Draws what the next file may say, of what a reload can change, for these nodes. */
+/** Draws random settings for the next file of these nodes. It changes only settings that can be reloaded. */
 export function changeSettings(
   random: SeededRandom,
   settings: ClusterSettings,
@@ -36,7 +36,7 @@ export function changeSettings(
   };
 }
 
-/** The votes, how many are expected, and `two_node`: the rest of quorum is read at a start only, and stays. */
+/** Draws the votes, the expected votes and `two_node`. Other quorum settings are read only at startup. */
 function drawVotes(random: SeededRandom, nodeIds: readonly number[], waitsForAll: boolean): QuorumSettings {
   const votes = new Map<number, number>();
   if (random.chance(0.5)) for (const id of nodeIds) votes.set(id, random.below(4));

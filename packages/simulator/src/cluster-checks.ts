@@ -8,14 +8,14 @@ import type { TokenLimits } from "./token-checker.ts";
 import { Violation } from "./violation.ts";
 import { VoteChecker } from "./vote-checker.ts";
 
-/** Takes down an event of a node. */
+/** Records an event of a node. */
 type Event = (nodeId: number, kind: string, value: number, text: () => string) => void;
 
-/** All checkers of a run, and where they get from what they check. */
+/** Holds all checkers of a run and connects them to the nodes. */
 export class ClusterChecks {
   readonly groups = new GroupChecker();
   readonly rings: ClusterRingChecks;
-  /** Judges by the configuration that the nodes have. */
+  /** Checks quorum against the nodes' current configuration. */
   votes: VoteChecker;
   readonly reloads = new ReloadChecker();
   deliveries = 0;
@@ -28,7 +28,7 @@ export class ClusterChecks {
     this.votes = new VoteChecker(quorum, nodeIds, together);
   }
 
-  /** A life of a node begins. */
+  /** Creates the checks for a new life of a node. */
   begin(nodeId: number, storedSequence: number, event: Event): RingChecks {
     const checks = this.rings.begin(nodeId, storedSequence);
     checks.onDelivery = () => this.deliveries++;
@@ -39,7 +39,7 @@ export class ClusterChecks {
     return checks;
   }
 
-  /** All nodes are in one ring and nothing is under way. */
+  /** Runs the final checks, once all nodes are in one ring and no message is under way. */
   atRest(nodes: readonly SimulatedNode[]): void {
     for (const node of nodes) {
       node.ringLog.checks.atRest();
@@ -58,7 +58,7 @@ export class ClusterChecks {
     }
   }
 
-  /** CPG engines hold what there is, and nothing of what was. */
+  /** Checks that the CPG engines hold the living processes and no stale entries. */
   #checkEngines(nodes: readonly SimulatedNode[]): void {
     const living = nodes.flatMap((node) => [...node.clients, ...node.visitors]).filter(({ gone }) => !gone);
     for (const { nodeId, services, clients, visitors } of nodes) {

@@ -16,10 +16,10 @@ import { SentMessages } from "./sent-messages.ts";
 import { type NodeWorld, SimulatedNode } from "./simulated-node.ts";
 import type { Trace } from "./trace.ts";
 
-/** For how long after its end messages of a process may arrive. */
+/** How long the messages of a process may still arrive after it has ended. */
 const LATE_MESSAGES_MS = 600_000;
 
-/** How long a node is away that was shut down, or killed. */
+/** The delay before a node restarts after it was shut down or killed. */
 const RESTART_MS = 700;
 
 /** The surroundings in which a cluster runs. */
@@ -34,15 +34,15 @@ export interface ClusterSurroundings {
   /** The settings with which the rings start. */
   readonly config: TotemConfig;
   readonly profile: Profile;
-  /** The settings in the files of all nodes at first. */
+  /** The initial settings in the files of all nodes. */
   readonly settings: ClusterSettings;
-  /** Ring sequence on the disk of a node that never lived. */
+  /** The ring sequence on a node's disk before its first start. */
   readonly firstRingSequence: number;
   /** The engines that a node runs beside Corosync's own. */
   moreEngines(): readonly ServiceEngine[];
 }
 
-/** The nodes, each in its present life, and what their disks keep from one life to the next. */
+/** The nodes and their disks. A life of a node is one run of its daemon; the disk persists between lives. */
 export class Cluster {
   readonly ids: readonly number[];
   readonly #nodes = new Map<number, SimulatedNode>();
@@ -57,7 +57,7 @@ export class Cluster {
     this.#world = this.#makeWorld();
   }
 
-  /** All nodes, dead ones as they died. */
+  /** All nodes, including dead ones in their last state. */
   get nodes(): SimulatedNode[] {
     return [...this.#nodes.values()];
   }
@@ -69,7 +69,7 @@ export class Cluster {
   /** Begins a life of a node. */
   async start(id: number): Promise<void> {
     const { seed, profile, network, counts, scheduler } = this.surroundings;
-    // A source for each life: what happens to one does not change what another draws.
+    // Each life has its own random generator, so that one life does not affect the numbers of another.
     const random = new SeededRandom(Math.imul(seed ^ (id << 16) ^ this.#lives++, 0x9e3779b1));
     const rate = 1 + (random.next() * 2 - 1) * profile.clockSkew;
     const offsetMs = random.next() * profile.clockOffsetMs;
@@ -87,14 +87,14 @@ export class Cluster {
     await node.start();
   }
 
-  /** A node has died; starts it again unless something else did. */
+  /** Restarts a dead node, unless it has been restarted already. */
   restart(node: SimulatedNode): void {
     const { scheduler, counts } = this.surroundings;
     if (this.#nodes.get(node.nodeId) !== node) return;
     counts.restarts++;
     scheduler.settlePromises();
     this.start(node.nodeId).catch((error: unknown) => {
-      // Somebody has to see to its file first.
+      // The node cannot start until its file is repaired, so try again later.
       if (error instanceof ConfigError) scheduler.queue.after(RESTART_MS, () => this.restart(node));
       else scheduler.fail(error);
     });
@@ -104,7 +104,7 @@ export class Cluster {
     return this.#disks.get(id)!;
   }
 
-  /** The next life of a node does not find the ring-id file. */
+  /** Deletes a node's ring-id file before its next life. */
   forgetRing(id: number): void {
     this.surroundings.counts.amnesias++;
     this.disk(id).ringSequence = 0;
@@ -127,7 +127,7 @@ export class Cluster {
     return this.nodes.filter(({ alive }) => alive).map(({ ringConfig }) => ringConfig);
   }
 
-  /** Answers to pings bring a link up, and one more than needed may be lost with what was before. */
+  /** The longest time that a link needs to come up: the required pongs, plus one that an earlier fault may lose. */
   get linkUpMs(): number {
     const times = this.nodes.flatMap(({ machine }) => knetLinks(machine.running).links);
     if (this.surroundings.settings.links === 0) return 0;
@@ -136,7 +136,7 @@ export class Cluster {
     );
   }
 
-  /** For messages: the state and the ring of each node. */
+  /** Describes the state and the ring of each node, for error messages. */
   describeStates(): string {
     return this.nodes
       .map(({ nodeId, totem, executive }) => {
@@ -146,7 +146,7 @@ export class Cluster {
       .join(", ");
   }
 
-  /** Takes down an event of a node; 0 is the cluster. */
+  /** Records an event of a node. Node 0 stands for the cluster. */
   event(nodeId: number, kind: string, value: number, text: () => string): void {
     const { trace, scheduler } = this.surroundings;
     trace.add(scheduler.nowMs, nodeId, kind, value, text);

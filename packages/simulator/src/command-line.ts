@@ -20,7 +20,7 @@ const NOISE_MAX = 1000;
 /** The command line of `npm run simulate`. */
 export interface Command {
   readonly seed: number;
-  /** How many seeds, this one first. */
+  /** The number of seeds to run, starting with `seed`. */
   readonly seeds: number;
   readonly noise: number;
   readonly nodes: number;
@@ -29,7 +29,7 @@ export interface Command {
   readonly profile: Profile;
   /** The options that change the profile, as they were given. */
   readonly changes: readonly string[];
-  /** Instead of faults that the seed gives. */
+  /** The faults to use instead of those drawn from the seed. */
   readonly schedule: readonly Fault[] | null;
   readonly trace: boolean;
   readonly tracePackets: boolean;
@@ -112,7 +112,7 @@ export function readCommand(args: readonly string[]): Command {
   };
 }
 
-/** Ties each value to its option, so that one that begins with a dash is judged like any other. */
+/** Joins each value to its option with `=`, so that a value may begin with a dash. */
 function joinValues(args: readonly string[]): string[] {
   const joined: string[] = [];
   for (let i = 0; i < args.length; i++) {
@@ -124,7 +124,7 @@ function joinValues(args: readonly string[]): string[] {
   return joined;
 }
 
-/** A file, or the schedule itself. */
+/** Reads a schedule. `source` is either a file name or the JSON itself. */
 function readSchedule(source: string, nodes: number, durationMs: number): Fault[] {
   if (source.trim() === "") throw new Error("--schedule must name a file or be a JSON array, not nothing");
   if (/^\s*[[{]/.test(source)) return parseSchedule(source, "--schedule", nodes, durationMs);

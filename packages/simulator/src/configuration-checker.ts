@@ -3,10 +3,10 @@ import type { Life, RingInstance } from "./life.ts";
 import { Violation } from "./violation.ts";
 
 /**
- * The configurations of one life: C1, they alternate; C2, they are well formed; C3, a ring has one
- * membership everywhere; C4, ring sequences grow, from life to life while the disk keeps them; C5, a
- * transitional configuration holds those who come from the same ring, and nobody else; C6, nobody
- * installs a ring that a member never got to COMMIT for.
+ * Checks the configurations of one life. C1: transitional and regular ones alternate. C2: they are well formed. C3: a
+ * ring has the same members everywhere. C4: ring sequences grow, also across lives if the disk keeps them. C5: a
+ * transitional configuration holds exactly the nodes that come from the same ring. C6: a ring is installed only if all
+ * its members entered COMMIT for it.
  */
 export class ConfigurationChecker {
   #sequence: number;
@@ -22,7 +22,7 @@ export class ConfigurationChecker {
     this.#sequence = storedSequence;
   }
 
-  /** Members of the transitional configuration until the regular one follows; null outside. */
+  /** The members of the transitional configuration while it lasts, otherwise null. */
   get transitionalMembers(): readonly number[] | null {
     return this.#transitional?.members ?? null;
   }
@@ -49,7 +49,7 @@ export class ConfigurationChecker {
     this.#first = false;
   }
 
-  /** @param ring the one that the life entered COMMIT for last */
+  /** @param ring the ring for which the life last entered COMMIT */
   regular(change: ConfigurationChange, ring: RingInstance | null): RingInstance {
     const { members, left, joined, ringId } = change;
     const name = `${ringId.representative}.${ringId.sequence}`;
@@ -80,7 +80,7 @@ export class ConfigurationChecker {
     return ring;
   }
 
-  /** C5, against each of the others that have installed the ring so far. */
+  /** Checks C5 against each node that has already installed the ring. */
   #checkOrigins(ring: RingInstance, together: readonly number[]): void {
     const origin = this.life.ring;
     for (const [nodeId, other] of ring.origins) {

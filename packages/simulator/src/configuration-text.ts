@@ -1,28 +1,28 @@
 import type { Configuration } from "@corosync/config";
 import type { QuorumSettings } from "./quorum-settings.ts";
 
-/** Short, so that there is time for it. */
+/** The window is short so that it can expire within a run. */
 const LAST_MAN_STANDING_WINDOW_MS = 1000;
 
 /** Any text is a key, if it is long enough. */
 const KEY = "0123456789abcdef".repeat(8);
-/** Each link has a network with this many addresses: the most nodes that there may be, rounded up. */
+/** The number of addresses in each link's network: the maximum number of nodes, rounded up. */
 const ADDRESSES_PER_LINK = 512;
 
 /** The settings in a cluster's corosync.conf. */
 export interface ClusterSettings {
   /** `config_version`: tells one file of a run from another. */
   readonly version: number;
-  /** In the order of the nodelist. */
+  /** The node ids in the order of the nodelist. */
   readonly nodeIds: readonly number[];
-  /** The number of knet's links; 0: transport udpu. */
+  /** The number of knet links, or 0 for the udpu transport. */
   readonly links: number;
-  /** Which of them carry messages. */
+  /** Decides which links carry messages. */
   readonly linkMode: Configuration["linkMode"];
-  /** Whether what travels on links is encrypted. */
+  /** Whether the traffic on the links is encrypted. */
   readonly encrypted: boolean;
   readonly quorum: QuorumSettings;
-  /** 0: Corosync's default for that many nodes. */
+  /** The token timeout, or 0 for Corosync's default for this number of nodes. */
   readonly tokenTimeoutMs: number;
   readonly sendJoinMs: number;
   readonly heartbeat: HeartbeatSettings;
@@ -30,9 +30,9 @@ export interface ClusterSettings {
   readonly resources: readonly string[];
 }
 
-/** When a node takes the token for lost before its timeout. */
+/** The heartbeat settings, which let a node declare the token lost before the token timeout. */
 export interface HeartbeatSettings {
-  /** 0: never. */
+  /** A value of 0 disables the heartbeat. */
   readonly failuresAllowed: number;
   readonly networkDelayMs: number;
 }
@@ -40,7 +40,7 @@ export interface HeartbeatSettings {
 /** Corosync's defaults. */
 export const NO_HEARTBEAT: HeartbeatSettings = { failuresAllowed: 0, networkDelayMs: 50 };
 
-/** The file of every node. */
+/** Returns the corosync.conf that all nodes use. */
 export function configurationText(settings: ClusterSettings): string {
   const { version, nodeIds, links, quorum, tokenTimeoutMs, sendJoinMs, heartbeat, resources } = settings;
   const totem = [
@@ -72,7 +72,7 @@ export function addressOf(nodeId: number, link = 0): string {
   return `198.18.${number >> 8}.${number & 0xff}`;
 }
 
-/** Each link is liked better than the one before. */
+/** Returns the knet settings. Each link has a higher priority than the one before. */
 function knetLines({ links, linkMode, encrypted }: ClusterSettings): readonly string[] {
   const interfaces = Array.from({ length: links }, (_, link) =>
     section("interface", [`linknumber: ${link}`, `knet_link_priority: ${link + 1}`]),

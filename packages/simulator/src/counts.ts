@@ -5,10 +5,10 @@ export class Counts {
   packets = 0;
   lost = 0;
   duplicated = 0;
-  /** Held back, so that others overtake. */
+  /** Packets that were delayed so that others could overtake them. */
   reordered = 0;
   corrupted = 0;
-  /** Sent across a partition, or along a direction that was cut. */
+  /** Packets that were dropped by a partition or a cut. */
   separated = 0;
   /** Sends refused because the queue was full, and sends that waited for it. */
   sendsRefused = 0;
@@ -27,7 +27,7 @@ export class Counts {
   tokenSequenceWraps = 0;
   ringSequenceWraps = 0;
   joins = 0;
-  /** Processes that left their group in order, and that died. */
+  /** Processes that left their group cleanly, and processes that died. */
   leaves = 0;
   deaths = 0;
   messages = 0;
@@ -35,7 +35,7 @@ export class Counts {
   longestMessageBytes = 0;
   /** Multicasts for which there was no room. */
   refusedMessages = 0;
-  /** Files that nodes read while they ran, and those that they refused. */
+  /** Reloads of the configuration file, and how many of them were refused. */
   reloads = 0;
   refusedReloads = 0;
   /** Scheduled faults, by kind. */

@@ -4,9 +4,9 @@ import { Violation } from "./violation.ts";
 
 /** The messages that a life delivered in one ring, up to the next. */
 export class Stretch {
-  /** Place of the first message that is not delivered yet. */
+  /** The index of the first message that has not been delivered yet. */
   next = 0;
-  /** Where it stood when the transitional configuration came; null before. */
+  /** The value of `next` when the transitional configuration arrived, or null until then. */
   regularEnd: number | null = null;
   readonly transitional: OrderedMessage[] = [];
   /** The last message delivered. */
@@ -22,21 +22,21 @@ export class Stretch {
   }
 }
 
-/** Steps from ring to ring that are remembered. */
+/** The number of ring transitions that are remembered. */
 const STEPS_MAX = 400;
 
 /**
- * Compares what lives deliver with the order in which messages left, and with each other.
+ * Compares the deliveries of the lives with the order in which messages were sent, and with each other.
  *
- * One rule serves M2, M3, M4 and M8: what a life delivers in a ring's regular configuration are that
- * ring's messages from the first on, none left out. The one exception is a message that was begun in an
- * earlier ring: it is left out exactly by those who did not go with its sender from ring to ring
- * since then. They lost its head when they saw the sender leave (spec totem 14.5), wherever that was.
+ * One rule covers M2, M3, M4 and M8: in a ring's regular configuration, a life delivers that ring's messages from the
+ * first on, without gaps. The one exception is a message that was begun in an earlier ring. It is skipped by exactly
+ * those nodes that have not been in the same rings as its sender since then, because they discarded its first fragments
+ * when they saw the sender leave (spec totem 14.5).
  */
 export class DeliveryChecker {
   readonly #steps = new Map<string, Stretch>();
 
-  /** M1, M2, M3, M4, M6: a life delivers a message, whose bytes have the hash `contentHash`. */
+  /** Checks M1, M2, M3, M4 and M6 when a life delivers a message whose bytes have the hash `contentHash`. */
   delivered(
     stretch: Stretch,
     from: number,
@@ -83,7 +83,7 @@ export class DeliveryChecker {
     throw new Violation("M5", `from ring ${ring.name} to ${to.name}, ${nodes}: ${difference}`);
   }
 
-  /** M8: a ring that stays; everything sent in it was delivered. */
+  /** M8: in a stable ring, every message that was sent has been delivered. */
   atRest(stretch: Stretch): void {
     const { ring, life } = stretch;
     if (ring.ambiguous) return;
@@ -108,7 +108,7 @@ function checkOwn({ life, ring, regularEnd, transitional }: Stretch): void {
   }
 }
 
-/** Goes on to that message; null when one before it must not be left out, or when it is not there. */
+/** Advances to the message, or returns null if it is not found. Throws if that skips a required message. */
 function find(stretch: Stretch, trailer: Trailer, mayPassHoles: boolean): OrderedMessage | null {
   const { ring, life } = stretch;
   for (; stretch.next < ring.end; stretch.next++) {
@@ -125,7 +125,7 @@ function find(stretch: Stretch, trailer: Trailer, mayPassHoles: boolean): Ordere
   return null;
 }
 
-/** Whether a life did not hear the beginning of a message. */
+/** Whether a life missed the first fragments of a message. */
 export function isCut({ begunIn, ring, sender }: OrderedMessage, life: Life): boolean {
   return begunIn !== ring && !wentTogether(life, sender, begunIn, ring);
 }

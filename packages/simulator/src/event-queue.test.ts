@@ -28,7 +28,7 @@ describe("the event queue", () => {
           expect(event).toEqual(expected.find((other) => other.order === event.order));
           if (i > 0) expect(event.at).toBeGreaterThanOrEqual(ran[i - 1]!.at);
         }
-        // Of two that waited together with one time, the one scheduled first ran first.
+        // Events with the same time ran in the order in which they were scheduled.
         const position = new Map(ran.map((event, i) => [event.order, i]));
         for (const [i, a] of expected.entries())
           for (const b of expected.slice(i + 1))

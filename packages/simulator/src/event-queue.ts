@@ -1,4 +1,4 @@
-/** Something to happen at a time. */
+/** An action that is scheduled for a point in virtual time. */
 export interface Task {
   run(): void;
 }
@@ -9,15 +9,15 @@ export interface Task {
  */
 export class EventQueue {
   nowMs = 0;
-  /** Events that happened. */
+  /** The number of events that have run. */
   events = 0;
   readonly #times: number[] = [];
   readonly #orders: number[] = [];
   readonly #tasks: Task[] = [];
   #order = 0;
   /**
-   * The earliest event, if it was scheduled as such. It stays out of the heap, which makes a token that goes
-   * round, the most frequent event, cheap.
+   * The earliest event, if it was already the earliest when it was scheduled. Keeping it out of the heap speeds up the
+   * most frequent event, the passing of the token.
    */
   #first: Task | null = null;
   #firstMs = 0;
@@ -65,7 +65,7 @@ export class EventQueue {
     this.#set(at, time, order, task);
   }
 
-  /** Runs the earliest event; time passes to it. */
+  /** Advances the time to the earliest event and runs it. */
   step(): void {
     this.events++;
     if (this.#first !== null) {

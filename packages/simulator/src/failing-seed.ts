@@ -4,7 +4,7 @@ import { runSimulation, type SimulationOptions, type SimulationResult } from "./
 import { Violation } from "./violation.ts";
 
 const HOUR_MS = 3_600_000;
-/** Runs that a search may take. */
+/** The maximum number of runs in one search. */
 const RUNS_MAX = 300;
 /**
  * How many random sequences each schedule is tried with. Leaving out one fault changes everything random

@@ -4,7 +4,7 @@ import type { SimulatedNode } from "./simulated-node.ts";
 
 type NodeFault = Extract<Fault, { node: number }>;
 
-/** Does to a cluster what a schedule says. */
+/** Applies a fault schedule to a cluster. */
 export class FaultInjector {
   #ended = false;
 
@@ -15,7 +15,7 @@ export class FaultInjector {
     for (const fault of faults) queue.schedule(fault.atMs, { run: () => this.#apply(fault) });
   }
 
-  /** Nothing happens from now on, and what was to end by itself is left as it is. */
+  /** Stops injecting faults. Faults that are still active are not undone. */
   end(): void {
     this.#ended = true;
   }
@@ -52,7 +52,7 @@ export class FaultInjector {
     }
   }
 
-  /** A later spell takes the place of this one, and is not ended by its end. */
+  /** Changes the network for a while. If a later change replaces this one, this one's end has no effect. */
   #changeNetwork({ kind: _kind, atMs: _at, forMs, ...changed }: Extract<Fault, { kind: "network" }>): void {
     const { network, profile } = this.cluster.surroundings;
     const conditions = { ...profile, ...changed };
@@ -86,7 +86,7 @@ export class FaultInjector {
         node.parts.sends.fill(fault.forMs, fault.refuses);
         break;
       default:
-        // A node that is stopped can not say good-bye.
+        // A paused node cannot send a leave message.
         if (fault.kind === "leave" && !node.paused) node.leave();
         else node.crash();
         if (fault.kind === "crash" && fault.forgets) this.cluster.forgetRing(node.nodeId);

@@ -3,15 +3,15 @@ import type { LinkConditions } from "./network-conditions.ts";
 import type { Profile } from "./profile.ts";
 import type { SeededRandom } from "./seeded-random.ts";
 
-/** Before this the first ring forms. */
+/** The time from which faults begin, so that the first ring can form. */
 export const FIRST_FAULT_MS = 2000;
 
-/** A link that was in trouble needs so long until it carries messages again. */
+/** The time that a link needs after a fault until it carries messages again. */
 const LINK_RECOVERY_MS = 5000;
 
 type Draw = (random: SeededRandom, ids: readonly number[], atMs: number, tokenMs: number) => Fault;
 
-/** How a fault of each kind is drawn. Durations grow with the token timeout, in which a ring notices. */
+/** How a fault of each kind is drawn. Durations scale with the token timeout, the time a ring needs to notice. */
 const DRAWS: Record<Exclude<FaultKind, "link">, Draw> = {
   partition: (random, ids, atMs, tokenMs) => ({
     kind: "partition",
@@ -40,7 +40,7 @@ const DRAWS: Record<Exclude<FaultKind, "link">, Draw> = {
     kind: "pause",
     atMs,
     node: random.pick(ids),
-    // Some are noticed by nobody, some by everybody.
+    // Some pauses are too short to be noticed, and others exceed the token timeout.
     forMs: random.next() * (random.chance(0.5) ? 0.8 : 3) * tokenMs,
   }),
   slow: (random, ids, atMs, tokenMs) => ({
@@ -108,7 +108,7 @@ export function drawFaults(
   const faults = drawLinkFaults(random, profile, nodeIds, durationMs);
   if (sum === 0) return faults;
   for (let atMs = FIRST_FAULT_MS; ; ) {
-    // Short and long gaps alike: some faults hit the recovery from the one before.
+    // Short gaps are mixed with long ones, so that some faults hit the recovery from the previous one.
     atMs += random.chance(0.3)
       ? random.next() * 0.2 * tokenTimeoutMs
       : random.exponential(1000 / (0.7 * sum));
@@ -119,7 +119,7 @@ export function drawFaults(
   }
 }
 
-/** One link at a time, so that the nodes always have another; also while the first ring forms. */
+/** Draws faults for one link at a time, so that another is always left. They may hit the first ring as it forms. */
 function drawLinkFaults(
   random: SeededRandom,
   { links, linkFaults }: Profile,
@@ -144,7 +144,7 @@ function drawLinkFaults(
   return faults;
 }
 
-/** Whether links are all that suffers, one at a time: then no ring may end. */
+/** Whether the faults affect only links, and only one at a time. In that case the ring must survive. */
 export function sparesALink(faults: readonly Fault[]): boolean {
   let [busy, untilMs] = [-1, 0];
   for (const fault of faults) {
@@ -162,6 +162,6 @@ function pickKind<Kind>(rates: readonly (readonly [Kind, number])[], at: number)
     if (left < rate) return kind;
     left -= rate;
   }
-  // Rounding may leave a little: then the last kind that happens at all.
+  // If rounding leaves a remainder, take the last kind whose rate is not zero.
   return rates.findLast(([, rate]) => rate > 0)![0];
 }

@@ -3,7 +3,7 @@ import type { LinkConditions, NetworkConditions } from "./network-conditions.ts"
 /** One fault of a run, known before it begins, so that a run can be repeated without some of them. */
 export type Fault = { readonly atMs: number } & (
   | {
-      /** Only nodes of one side hear each other; those that are on none are on one together. */
+      /** Only nodes on the same side hear each other. Nodes that are not listed form one more side. */
       readonly kind: "partition";
       readonly sides: readonly (readonly number[])[];
       readonly forMs: number;
@@ -15,28 +15,28 @@ export type Fault = { readonly atMs: number } & (
       readonly to: readonly number[];
       readonly forMs: number;
     }
-  /** The network is like this for a while; what is not given stays as it is. */
+  /** Changes the network conditions for a while. Conditions that are not given come from the profile. */
   | ({ readonly kind: "network"; readonly forMs: number } & Partial<NetworkConditions>)
-  /** One link of knet is like this for a while, for what these nodes send and get there. */
+  /** Changes the conditions of one knet link for a while, for packets to and from these nodes. */
   | ({
       readonly kind: "link";
       readonly link: number;
       readonly nodes: readonly number[];
       readonly forMs: number;
     } & LinkConditions)
-  /** Nothing happens on the node, then everything at once. */
+  /** The node is suspended, and then handles all waiting timers and packets at once. */
   | { readonly kind: "pause"; readonly node: number; readonly forMs: number }
   /** Each packet keeps the node busy. */
   | { readonly kind: "slow"; readonly node: number; readonly packetMs: number; readonly forMs: number }
   /** The node's clock runs at this rate. */
   | { readonly kind: "clock"; readonly node: number; readonly rate: number; readonly forMs: number }
-  /** The node's sends fail, or wait until it is over. */
+  /** The node's sends fail, or wait until the fault ends. */
   | { readonly kind: "full"; readonly node: number; readonly refuses: boolean; readonly forMs: number }
-  /** The node dies and starts again later; `forgets`: without its ring-id file. */
+  /** The node dies and restarts later. With `forgets` it loses its ring-id file. */
   | { readonly kind: "crash"; readonly node: number; readonly forgets: boolean; readonly forMs: number }
-  /** All nodes die at once, and start again one after the other until it is over. */
+  /** All nodes die at once, and restart one after the other within `forMs`. */
   | { readonly kind: "blackout"; readonly forMs: number }
-  /** The node leaves in order and starts again later. */
+  /** The node leaves cleanly and restarts later. */
   | { readonly kind: "leave"; readonly node: number; readonly forMs: number }
 );
 

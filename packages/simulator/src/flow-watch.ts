@@ -1,10 +1,10 @@
 import type { Cluster } from "./cluster.ts";
 
 const EVERY_MS = 100;
-/** Before this time the nodes still look for a ring that can stay. */
+/** Measuring starts at this time, so that the nodes can first find a stable ring. */
 const FROM_MS = 60_000;
 
-/** Measures for how much of the time messages flow: most nodes are in one ring, and synchronized. */
+/** Measures the fraction of time in which messages flow, that is, most nodes are in one synchronized ring. */
 export class FlowWatch {
   #looks = 0;
   #flowing = 0;
@@ -21,7 +21,7 @@ export class FlowWatch {
     this.#ended = true;
   }
 
-  /** Null: there was no time to measure. */
+  /** The measured fraction, or null if the run was too short. */
   get part(): number | null {
     return this.#looks === 0 ? null : this.#flowing / this.#looks;
   }

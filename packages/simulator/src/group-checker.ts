@@ -9,26 +9,26 @@ export type End = Extract<ChangeReason, "leave" | "procDown">;
 
 /** The events that a process saw from one configuration event to the next. */
 interface View {
-  /** Null when nobody remembers it. */
+  /** The ring of the view, or null if it is no longer remembered. */
   readonly ring: RingInstance | null;
-  /** The process was in the group from the configuration event on. */
+  /** Whether the process was in the group for the whole view. */
   readonly whole: boolean;
   readonly events: ViewEvents;
 }
 
-/** One process in a group, and what it may see there (spec services-cpg-sam 8). */
+/** Checks the events that one process sees in its group (spec services-cpg-sam 8). */
 export class GroupLog {
   members: readonly string[] = [];
-  /** Highest number heard of each sender. */
+  /** The highest message number received from each sender. */
   readonly #numbers = new Map<string, number>();
-  /** Processes that went by themselves. */
+  /** The processes that have left or died. */
   readonly #ended = new Set<string>();
   #view: View | null = null;
-  /** Own messages that were delivered, and that were sent. */
+  /** How many of the process's own messages were delivered, and how many were sent. */
   ownDelivered = 0;
   ownSent = 0;
 
-  /** @param rings of the node that the process runs on */
+  /** @param rings the ring checks of the node that the process runs on */
   constructor(
     readonly name: string,
     readonly group: string,
@@ -54,7 +54,7 @@ export class GroupLog {
     this.#view?.events.message(sender, number);
   }
 
-  /** Members follow from the changes, in the order of node and pid. */
+  /** Checks that the member list follows from the changes and is sorted by node and pid. */
   membership({ members, left, joined }: CpgMembership): void {
     const names = members.map(nameOf);
     const gone = left.map(nameOf);
@@ -98,7 +98,7 @@ export class GroupLog {
     }
   }
 
-  /** The nodes are synchronized in a ring, and the view of the one before is complete. */
+  /** Called when the nodes have synchronized in a new ring, which completes the view of the previous one. */
   configuration({ ringId, members }: CpgConfiguration): void {
     const ring = this.rings.life.ringNamed(`${ringId.representative}.${ringId.sequence}`);
     const before = this.#view;
@@ -114,9 +114,9 @@ export class GroupLog {
   }
 }
 
-/** Processes that ended, and are remembered. */
+/** The number of ended processes that are remembered. */
 const ENDS_MAX = 50_000;
-/** Views that are remembered. */
+/** The number of views that are remembered. */
 const VIEWS_MAX = 400;
 
 /**
@@ -128,13 +128,13 @@ export class GroupChecker {
   readonly #views = new Map<string, { log: GroupLog; events: readonly string[] }>();
   readonly #ends = new Map<string, End>();
 
-  /** A process ends by itself: it leaves, or dies. */
+  /** Records that a process has left or died. */
   processEnded(name: string, reason: End): void {
     this.#ends.set(name, reason);
     if (this.#ends.size > ENDS_MAX) this.#ends.delete(this.#ends.keys().next().value!);
   }
 
-  /** The reason of that, undefined for a process that lives, or ended with its node. */
+  /** Returns how a process ended, or undefined if it is alive or ended with its node. */
   endOf(name: string): End | undefined {
     return this.#ends.get(name);
   }

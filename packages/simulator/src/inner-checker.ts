@@ -3,7 +3,7 @@ import type { Life, RingInstance } from "./life.ts";
 import { Violation } from "./violation.ts";
 import { before } from "./wire-reading.ts";
 
-/** Spec totem 3.2, 3.3, 14.6 and what the ring may hold of nodes. */
+/** The limits on the ring's queues (spec totem 3.2, 3.3, 14.6) and on its lists of nodes. */
 const SIZE_BOUNDS: { readonly [Size in keyof TotemSizes]: number } = {
   regularSlots: 16_384,
   recoverySlots: 16_384,
@@ -29,7 +29,7 @@ const STEPS_MAX = 400;
 export class InnerChecker {
   readonly #undelivered = new Map<string, { life: Life; seqs: string }>();
 
-  /** W3, looked at whenever a life passes its token on. */
+  /** Checks W3 whenever a life passes the token on. */
   tokenPassed(life: Life, lives: Iterable<Life>): void {
     const { inner, ring } = life;
     if (inner === null || ring === null || ring.ambiguous || inner.state !== "operational") return;
@@ -47,7 +47,7 @@ export class InnerChecker {
     }
   }
 
-  /** W5, when the transitional configuration on the way from `life.ring` to `to` comes. */
+  /** Checks W5 at the transitional configuration between `life.ring` and `to`. */
   transitional(life: Life, to: RingInstance | null): void {
     const from = life.ring;
     if (life.inner === null || from === null || to === null || from.ambiguous || to.ambiguous) return;
@@ -65,7 +65,7 @@ export class InnerChecker {
       );
   }
 
-  /** Every queue and list of the ring below its bound. */
+  /** Checks that every queue and list of the ring is within its bound. */
   checkSizes(life: Life): void {
     if (life.inner === null) return;
     const { sizes } = life.inner.observation;
@@ -78,7 +78,7 @@ export class InnerChecker {
     }
   }
 
-  /** At rest nothing waits. */
+  /** Checks that the queues are empty when the cluster is at rest. */
   checkDrained(life: Life): void {
     if (life.inner === null) return;
     const { sizes } = life.inner.observation;

@@ -4,20 +4,20 @@ import { hashView } from "./byte-hash.ts";
 import type { KnetMessage, Packet } from "./packet.ts";
 import { Violation } from "./violation.ts";
 
-/** Messages of a sender that are remembered: more than knet's window of 4096. */
+/** The number of messages remembered for each sender. It exceeds knet's window of 4096. */
 const REMEMBERED_MAX = 5000;
 /** A message may be given up when more than this many others overtake its parts (spec knet 6.5). */
 const OVERTAKEN_MAX = 30;
-/** How late a link may be called down: its state is looked at so often. */
+/** How late a link may be declared down, given that knet checks it every 200 ms. */
 const LOOK_MS = 2 * 200;
 /** The second byte of a frame that answers a ping. */
 const PONG = 0x82;
 
-/** The messages that a life has got of another. */
+/** The messages that one life has received from another. */
 class Inbox {
   newest = 0;
   readonly handedUp = new Set<number>();
-  /** The parts that came, of messages that are not whole yet. */
+  /** The fragments received so far for each incomplete message. */
   readonly parts = new Map<KnetMessage, Set<number>>();
 
   forget(): void {
@@ -38,9 +38,9 @@ interface Heard {
 }
 
 /**
- * The checks of knet under one life of a node. K1: what it hands up was sent to it, as it was, and once. K2: it hands
- * up what came whole. K3: links are up after as many answers as were asked for, and while something comes. K4: messages
- * take the best link that is up.
+ * Checks knet during one life of a node. K1: it delivers only messages that were sent to it, unchanged and once. K2: it
+ * delivers every message that arrived completely. K3: a link comes up only after the configured number of pongs, and
+ * stays up only while packets arrive. K4: messages take the best link that is up.
  */
 export class KnetChecks {
   readonly #inboxes = new Map<KnetMessage["sender"], Inbox>();
@@ -50,19 +50,19 @@ export class KnetChecks {
   #reading: KnetMessage | null = null;
   #handedUp = false;
 
-  /** @param readable datagrams are not encrypted */
+  /** @param readable true if datagrams are not encrypted */
   constructor(
     readonly nodeId: number,
     readonly readable: boolean,
   ) {}
 
-  /** The node gives a message to knet. */
+  /** Records a message that the node passes to knet. */
   sent(bytes: Uint8Array, offset: number, length: number): KnetMessage {
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
     return { sender: this, number: ++this.#numbers, length, hash: hashView(view, offset, length) };
   }
 
-  /** K4: a message leaves on a link to a host. */
+  /** Checks K4 when a message is sent to a host on a link. */
   leaves(core: KnetCore, hostId: number, number: number): void {
     const links = [...core.hosts.get(hostId)!.links].filter((link) => link?.connected);
     const best = Math.max(...links.map((link) => link!.times.priority));
@@ -74,7 +74,7 @@ export class KnetChecks {
       );
   }
 
-  /** A datagram comes; `read` gives it to knet. */
+  /** Checks an arriving datagram. `read` passes it to knet. */
   arrives(core: KnetCore, from: number, packet: Packet, nowMs: number, read: () => void): void {
     const { message } = packet;
     const link = core.hosts.get(from)?.links[packet.link];
@@ -90,7 +90,7 @@ export class KnetChecks {
       );
   }
 
-  /** Whether all of a message has come in time, and it was not handed up. */
+  /** Whether all fragments of a message have arrived in time and knet has still not delivered it. */
   #isWhole(message: KnetMessage, { part, parts }: Packet): boolean {
     const inbox = this.#inboxOf(message);
     inbox.newest = Math.max(inbox.newest, message.number);
@@ -103,7 +103,7 @@ export class KnetChecks {
     return came.size === parts;
   }
 
-  /** K1: knet hands up a message. */
+  /** Checks K1 when knet delivers a message. */
   handsUp(from: number, { view, offset, length }: ByteSpan): void {
     const message = this.#reading;
     const name = `node ${this.nodeId} hands up ${length} bytes of node ${from}`;
@@ -122,7 +122,7 @@ export class KnetChecks {
     this.#handedUp = true;
   }
 
-  /** Knet says that a host can not be reached, and forgets its messages: a copy that is under way may come again. */
+  /** Forgets the messages of an unreachable host, as knet does. A duplicate in transit may be delivered again. */
   unreachable(hostId: number): void {
     for (const sender of this.#inboxes.keys()) if (sender.nodeId === hostId) this.#inboxes.delete(sender);
   }
@@ -133,7 +133,7 @@ export class KnetChecks {
     return inbox;
   }
 
-  /** K3, when something has come. */
+  /** Checks K3 when a datagram has arrived. */
   #hears(link: Link, { span, message }: Packet, nowMs: number): void {
     const heard = this.#heardOf(link);
     heard.atMs = nowMs;
@@ -149,7 +149,7 @@ export class KnetChecks {
     heard.connected = link.connected;
   }
 
-  /** K3, each time knet has looked at its links. @param pauseMs for how long the node stood still before */
+  /** Checks K3 each time knet has examined its links. @param pauseMs how long the node was paused before */
   looked(core: KnetCore, nowMs: number, pauseMs: number): void {
     for (const { links } of core.hosts.values())
       for (const link of links) {
@@ -173,7 +173,7 @@ export class KnetChecks {
     return heard;
   }
 
-  /** K3: the network is whole, and has been for long enough. */
+  /** K3: all links must be up once the network has been free of faults for long enough. */
   atRest(core: KnetCore): void {
     for (const { links } of core.hosts.values())
       for (const link of links)

@@ -12,7 +12,7 @@ export async function leaveOut<Item>(
   let current = items;
   // Many failures need no item at all.
   if (current.length > 1 && mayAsk() && (await stillFails([]))) return [];
-  // A part that could not be left out at first may be of no use once others are gone.
+  // Repeat, because an item that was needed at first may become unnecessary once others are gone.
   for (let before = Number.POSITIVE_INFINITY; current.length < before && mayAsk(); ) {
     before = current.length;
     for (let size = Math.ceil(before / 2); size > 0; size = size === 1 ? 0 : Math.ceil(size / 2))

@@ -3,14 +3,14 @@ import { RecentHashes } from "./recent-hashes.ts";
 import { RingToken } from "./ring-token.ts";
 import { COMMIT } from "./wire-reading.ts";
 
-/** Messages of one ring that are remembered: more than the ring itself may hold. */
+/** The number of messages remembered for each ring, which is more than the ring itself can hold. */
 const MESSAGES_MAX = 100_000;
-/** Packets of one ring that are remembered: more than the window of 16384. */
+/** The number of packets remembered for each ring, which is more than the window of 16384. */
 const PACKETS_MAX = 32_768;
-/** Rings of one life that are remembered. */
+/** The number of rings remembered for each life. */
 const PATH_MAX = 500;
 
-/** The inside of a node's ring, as far as the checks look at it. */
+/** The internal state of a node's ring that the checks inspect. */
 export interface Inner {
   readonly state: string;
   readonly observation: Pick<
@@ -26,13 +26,13 @@ export class Life {
   alive = true;
   /** The ring that it entered COMMIT for last. */
   committing: RingInstance | null = null;
-  /** Null where only a trace is checked. */
+  /** The ring's internal state, or null if only a trace is checked. */
   inner: Inner | null = null;
-  /** Up to where what it frees was checked last. */
+  /** The value of `freedTo` at the last check. */
   checkedFreedTo = -1;
   /** Messages that are multicast now go to the queue of the synchronization (spec totem 10.5). */
   synchronizing = true;
-  /** Multicast, and not on any ring yet, by number. */
+  /** The messages that were multicast but have not been sent on a ring yet, by number. */
   readonly unsent = new Map<number, SentMessage>();
   /** The ring of the last regular configuration. */
   ring: RingInstance | null = null;
@@ -51,7 +51,7 @@ export class Life {
     if (this.#path.length > PATH_MAX) this.#path.shift();
   }
 
-  /** The rings from one to another; null when the life was not in both, or long ago. */
+  /** Returns the rings from `from` to `to`, or null if either is not among the life's remembered rings. */
   between(from: RingInstance, to: RingInstance): readonly RingInstance[] | null {
     const start = this.#path.lastIndexOf(from);
     const end = this.#path.lastIndexOf(to);
@@ -106,7 +106,7 @@ export class RingInstance {
     this.name = number === 1 ? ringName : `${ringName}/${number}`;
   }
 
-  /** Its commit token leaves: the members stand in it. */
+  /** Reads the members from the ring's commit token when it is first sent. */
   formed(view: DataView): void {
     if (this.members !== null) return;
     const count = view.getInt32(COMMIT.countAt, true);
@@ -118,7 +118,7 @@ export class RingInstance {
     return this.#firstIndex + this.#messages.length;
   }
 
-  /** The message at that place; null when there is none, or none any more. */
+  /** Returns the message at an index, or null if it does not exist or is no longer remembered. */
   message(index: number): OrderedMessage | null {
     return this.#messages[index - this.#firstIndex] ?? null;
   }
@@ -142,9 +142,9 @@ export interface SentMessage {
   readonly number: number;
   /** The hash of all its bytes. */
   readonly hash: number;
-  /** Queued while the sender synchronized. */
+  /** Whether the message was queued while the sender was synchronizing. */
   readonly synchronizing: boolean;
-  /** Where the latest message stands that the sender delivered before. */
+  /** The position of the last message that the sender had delivered before it sent this one. */
   readonly cause: Position | null;
   /** The process that multicast it and its number there, `node/pid:number`; null for messages of engines. */
   readonly client: string | null;
@@ -158,8 +158,8 @@ export interface Position {
 }
 
 /**
- * A message that has left on a ring: its last packet says where in the order it stands. Without its cause,
- * or each would keep all before it in memory.
+ * A message that has been sent on a ring. Its last packet determines its position in the order. The cause is omitted,
+ * because otherwise each message would keep all earlier ones in memory.
  */
 export interface OrderedMessage extends Position, Pick<SentMessage, "number" | "client"> {
   readonly sender: Life;

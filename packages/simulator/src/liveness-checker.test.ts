@@ -4,7 +4,7 @@ import { Scheduler } from "./scheduler.ts";
 
 const TIMES = { tokenTimeoutMs: 1000, consensusMs: 1200, joinMs: 50, holdMs: 180, mergeMs: 200 };
 
-/** A cluster of three that does what the test tells it, when it tells it. */
+/** A cluster of three nodes that follows the test's script. */
 class HandMade implements WatchedCluster {
   readonly ids = [1, 2, 3];
   readonly linkUpMs = 0;
@@ -94,7 +94,7 @@ describe("L1: every component becomes one ring within a bound", () => {
 });
 
 describe("L2: rings that hear each other merge within hold and merge", () => {
-  // 180 + 200, seven flights of 2, and 1.
+  // 180 + 200, plus seven packet delays of 2, plus 1.
   const BOUND_MS = 395;
 
   it("takes a node that leaves its ring, or is in another, at the last moment", async () => {
@@ -111,14 +111,14 @@ describe("L2: rings that hear each other merge within hold and merge", () => {
   });
 
   it("does not take the move of a node that is not among them", async () => {
-    // Six flights: 393 ms.
+    // With six packet delays the bound is 393 ms.
     await met(new HandMade().stateAt(393, 2, "gather"), [1, 2]);
     await expect(met(new HandMade().stateAt(10, 3, "gather"), [1, 2])).rejects.toThrow(/^L2: .* 393 ms/);
   });
 });
 
 describe("L3: an idle ring is quiet, and wakes up for a message", () => {
-  /** The token is passed by each of the three, so many times, evenly in the 2000 ms that are watched. */
+  /** Makes the token rotate this many times, spread evenly over the 2000 ms that are watched. */
   function rotating(rotations: number): HandMade {
     const cluster = new HandMade();
     const { tokens } = cluster.surroundings.checks.rings;
@@ -144,7 +144,7 @@ describe("L3: an idle ring is quiet, and wakes up for a message", () => {
     await expect(idled(slower)).rejects.toThrow(/^L3: .* 13 rotations in 2000 ms, 12 at most/);
   });
 
-  /** The client that can send has its message in the order after `ms`, or never; the token moves meanwhile. */
+  /** Makes a cluster that orders a client's message after `ms`, or never for null. The token moves meanwhile. */
   function answering(ms: number | null) {
     const cluster = new HandMade();
     const { order } = cluster.surroundings.checks.rings;

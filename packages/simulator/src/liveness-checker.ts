@@ -6,7 +6,7 @@ import { Violation } from "./violation.ts";
 /** How long an idle ring is watched. */
 const IDLE_MS = 2000;
 
-/** A cluster as far as these checks look at it. */
+/** The parts of a cluster that these checks use. */
 export interface WatchedCluster {
   readonly ids: readonly number[];
   /** The ring settings of the living nodes. */
@@ -20,7 +20,7 @@ export interface WatchedCluster {
   };
   isOneRing(ids: readonly number[]): boolean;
   describeStates(): string;
-  /** How long nodes that hear each other need until messages of the ring pass; 0 without links of knet. */
+  /** The time that knet needs to bring a working link up, or 0 without knet. */
   readonly linkUpMs: number;
   readonly surroundings: {
     readonly scheduler: Pick<Scheduler, "nowMs" | "runUntil">;
@@ -57,9 +57,9 @@ export async function formed(
 }
 
 /**
- * Spec totem 19, L1: a token timeout, a consensus timeout for each node that may have to be given up, and
- * for the last agreement; some joins; on top what slow clocks add, stopped nodes sleep, and the
- * synchronization takes, with the messages that waited for it.
+ * Returns the bound for L1 (spec totem 19). It allows a token timeout, a consensus timeout for each node that may be
+ * declared failed and for the final agreement, and some join timeouts. It adds time for slow clocks, paused nodes, and
+ * the synchronization with the messages that waited for it.
  */
 function formationBoundMs({ ids, ringConfigs, nodes, linkUpMs, surroundings }: WatchedCluster): number {
   const most = (name: "tokenTimeoutMs" | "consensusMs" | "joinMs") =>
@@ -69,7 +69,7 @@ function formationBoundMs({ ids, ringConfigs, nodes, linkUpMs, surroundings }: W
   return protocolMs * (1 + 2 * surroundings.profile.clockSkew) + sleepMs + linkUpMs + 2000;
 }
 
-/** L2: idle rings that can hear each other leave for a common one within hold and merge. */
+/** L2: idle rings that can hear each other begin to merge within the hold timeout plus the merge timeout. */
 export async function met(cluster: WatchedCluster, ids: readonly number[]): Promise<void> {
   const { scheduler, profile } = cluster.surroundings;
   const rings = new Map(ids.map((id) => [id, cluster.node(id).totem.ringId.sequence]));

@@ -34,16 +34,16 @@ export class LockChecker {
   readonly #held = new Set<LockRequest>();
   readonly #waiting = new Set<LockRequest>();
   readonly #tokens = new Set<bigint>();
-  /** The highest token of each lock so far, and the ring of who got it. */
+  /** The highest token of each lock so far, and the ring in which it was granted. */
   readonly #highest = new Map<string, { readonly token: bigint; readonly ringId: RingId }>();
 
-  /** @param nodeCount more than half of which are quorate; 1 where each partition is, as with two_node */
+  /** @param nodeCount quorum takes more than half of this; pass 1 if every partition is quorate, as with two_node */
   constructor(
     readonly nodes: () => readonly LockNode[],
     readonly nodeCount: number,
   ) {}
 
-  /** Requests of living processes that wait, or hold. */
+  /** The waiting and granted requests of living processes. */
   get open(): readonly LockRequest[] {
     return [...this.#waiting, ...this.#held].filter(({ node }) => node.alive);
   }
@@ -78,7 +78,7 @@ export class LockChecker {
     this.#waiting.delete(request);
   }
 
-  /** The process lets go of it. */
+  /** Records that the process has released the lock or withdrawn the request. */
   released(request: LockRequest): void {
     request.state = "over";
     this.#held.delete(request);
@@ -102,7 +102,7 @@ export class LockChecker {
     return faults;
   }
 
-  /** @param before the faults of a moment ago: what is still there is no word under way */
+  /** @param before the faults of a moment ago; one that persists cannot be explained by an event in transit */
   check(before: ReadonlySet<string>): void {
     for (const fault of this.faults()) if (before.has(fault)) throw new Violation("lock", fault);
   }
@@ -118,7 +118,7 @@ export class LockChecker {
   }
 }
 
-/** Whether what one ring has granted is known in the other: not between halves that are both quorate. */
+/** Whether the grants of `one` are known in `other`. They are not if the rings are two quorate halves. */
 function isBefore(one: RingId, other: RingId): boolean {
   if (one.sequence === other.sequence) return one.representative === other.representative;
   return one.sequence < other.sequence;

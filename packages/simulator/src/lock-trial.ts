@@ -8,11 +8,11 @@ import type { SimulatedNode } from "./simulated-node.ts";
 import { Violation } from "./violation.ts";
 
 const NAMES = ["a", "b", "c"];
-/** Operations a second, when nothing else is said. */
+/** The default number of operations per second. */
 const RATE = 40;
 /** For how long a lock is held on average, in virtual ms. */
 const HOLD_MS = 60;
-/** Some hold on for longer than a ring takes to notice that it is cut off. */
+/** Some locks are held for longer than a ring takes to notice that it is cut off. */
 const LONG_HOLD_MS = 2500;
 const PROCESSES = 3;
 /** Time for all waiting processes to get their locks when no more faults happen. */
@@ -35,7 +35,7 @@ export class LockTrial implements ServiceTrial {
   #processes: Process[] = [];
   #nextProcess = 1;
   #ended = false;
-  /** Lets go of each lock that is held, where that is not done yet. */
+  /** A release function for each lock that is still held. */
   readonly #holds = new Set<() => void>();
 
   /** @param nodeCount as for the checker */
@@ -75,7 +75,7 @@ export class LockTrial implements ServiceTrial {
     await this.#asksInTurn();
   }
 
-  /** The time between two requests of different nodes after which their order is certain. */
+  /** Checks that locks are granted in order, with requests so far apart in time that their order is certain. */
   async #asksInTurn(): Promise<void> {
     const { scheduler } = this.#cluster.surroundings;
     const order: number[] = [];
@@ -199,10 +199,7 @@ export class LockTrial implements ServiceTrial {
     if (!expected) this.#cluster.surroundings.scheduler.fail(error);
   }
 
-  /**
-   * Runs what a process does by itself. It waits while the node is stopped, and is dropped if the process has
-   * died.
-   */
+  /** Runs an action of a process. It is deferred while the node is paused, and dropped if the node has died. */
   #turn(node: SimulatedNode, work: () => void): void {
     const { scheduler } = this.#cluster.surroundings;
     if (!node.alive) return;

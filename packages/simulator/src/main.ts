@@ -6,7 +6,7 @@ import { runSimulation, type SimulationOptions, type SimulationResult } from "./
 
 const HOUR_MS = 3_600_000;
 
-/** Runs a seed and tells how it went; true when everything was kept. */
+/** Runs a seed and prints the result. Returns true if no property was violated. */
 async function runSeed(command: Command, seed: number): Promise<boolean> {
   const options: SimulationOptions = {
     seed,

@@ -9,23 +9,23 @@ const CONTINUATION_AT = MCAST.payloadAt + 5;
 const COUNT_AT = MCAST.payloadAt + 6;
 const LENGTHS_AT = MCAST.payloadAt + 8;
 
-/** The open messages of one life, and its last number, in the normal queue and in the synchronization's. */
+/** A life's unfinished message and last message number, for the normal queue and the synchronization queue. */
 interface Sender {
   readonly open: readonly [OpenMessage, OpenMessage];
   readonly last: [number, number];
 }
 
 /**
- * The one order of all messages, read from the packets that leave: where each message begins and ends. M1: each was
- * multicast, and comes once. M9: the messages of a sender come in the order in which it multicast them, each queue
- * for itself (spec totem 10.5). M10: no message comes before another that its sender had delivered before.
+ * Reconstructs the total order of messages from the packets that are sent. M1: each message was multicast and appears
+ * once. M9: within each queue, a sender's messages appear in the order in which it multicast them (spec totem 10.5).
+ * M10: no message precedes one that its sender had already delivered.
  */
 export class MessageOrder {
-  /** How many there were. */
+  /** The number of messages so far. */
   messages = 0;
   readonly #senders = new Map<Life, Sender>();
 
-  /** A fresh packet of the process-group layer. */
+  /** Reads a packet of the process-group layer when it is first sent. */
   packet(life: Life, ring: RingInstance, seq: number, view: DataView): void {
     const queue = life.synchronizing ? 1 : 0;
     const sender = this.#sender(life);
@@ -111,7 +111,7 @@ function checkCause(cause: Position | null, message: OrderedMessage): void {
     );
 }
 
-/** The message that one sender's packets of one queue have begun and not ended. */
+/** A partly sent message from one queue of one sender. */
 export class OpenMessage {
   /** Number of the fragment that the next packet continues; 0 when it begins a message. */
   fragment = 0;

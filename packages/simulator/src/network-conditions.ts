@@ -12,6 +12,6 @@ export interface NetworkConditions {
 
 /** The conditions for packets between some nodes on one link of knet; those left out are as on the other links. */
 export interface LinkConditions extends Partial<NetworkConditions> {
-  /** Longer datagrams vanish, headers of IP and UDP apart. */
+  /** The longest datagram that gets through, not counting the IP and UDP headers. */
   readonly passesBytes?: number;
 }

@@ -9,11 +9,11 @@ import type { Trace } from "./trace.ts";
 /** Takes packets from the network. */
 export interface Receiver {
   readonly nodeId: number;
-  /** @param packet lent; to keep it, hold it */
+  /** @param packet is valid only during the call, unless the receiver increments `holders` */
   packetArrived(packet: Packet, from: number): void;
 }
 
-/** Trouble on one link, for what these nodes send and get there. */
+/** A fault on one link that affects the packets to and from these nodes. */
 interface LinkTrouble {
   readonly link: number;
   readonly nodes: readonly number[];
@@ -22,18 +22,18 @@ interface LinkTrouble {
 
 /** The time a packet to the sender itself takes. */
 const SELF_DELAY_MS = 0.001;
-/** How late a packet comes that others overtake. */
+/** The maximum extra delay of a reordered or duplicated packet. */
 const REORDER_DELAY_MS = 6;
 
 /** Carries packets between nodes, and loses, delays, repeats and damages them as told. */
 export class Network {
   readonly pool = new PacketPool();
-  /** By their ids, which are small. */
+  /** The nodes, indexed by id. The ids are small enough for an array. */
   readonly #nodes: (Receiver | undefined)[] = [];
   readonly #free: Arrival[] = [];
   #conditions: NetworkConditions;
   #benign = false;
-  /** The latest of a link and a node counts. */
+  /** The link faults, newest first. The first one that matches a packet applies. */
   #troubles: readonly LinkTrouble[] = [];
 
   constructor(
@@ -58,7 +58,7 @@ export class Network {
     this.#benign = loss + duplication + reordering + corruption === 0;
   }
 
-  /** Changes one link for what these nodes send and get there. Returns what mends it. */
+  /** Changes one link for the packets to and from these nodes. Returns a function that undoes the change. */
   trouble(link: number, nodes: readonly number[], conditions: LinkConditions): () => void {
     const trouble = { link, nodes, conditions };
     this.#troubles = [trouble, ...this.#troubles];
@@ -67,7 +67,7 @@ export class Network {
     };
   }
 
-  /** All links are alike again. */
+  /** Ends all link faults. */
   mendLinks(): void {
     this.#troubles = [];
   }
@@ -138,8 +138,8 @@ export class Network {
   }
 
   /**
-   * A packet that the receiver can tell from a sound one: cut short, or with other first bytes. Damage
-   * behind those is found by checksums below, or by the seal, and ends in a loss.
+   * Returns a copy that is recognizably damaged: truncated, or changed in its first bytes. Other damage would be caught
+   * by checksums or authentication, and so amounts to a loss.
    */
   #damage({ span }: Packet): Packet {
     const { random, pool } = this;
@@ -158,7 +158,7 @@ export class Network {
     this.queue.schedule(this.queue.nowMs + delayMs, arrival);
   }
 
-  /** An arrival's time has come. */
+  /** Delivers a packet whose delay is over. */
   arrive(arrival: Arrival): void {
     const { from, to, packet } = arrival;
     this.#free.push(arrival);
@@ -171,7 +171,7 @@ export class Network {
   }
 }
 
-/** A packet that is to arrive; used again for another. */
+/** The scheduled arrival of a packet. These objects are reused. */
 class Arrival implements Task {
   from = 0;
   to = 0;

@@ -1,7 +1,7 @@
 /** A node's own clock. It may be ahead of or behind virtual time, and run faster or slower. */
 export class NodeClock {
   #rate: number;
-  /** Where the present rate began, in virtual and in the clock's own time. */
+  /** When the current rate took effect, in virtual time and in the clock's own time. */
   #sinceMs: number;
   #ownSinceMs: number;
 

@@ -11,13 +11,13 @@ import { addressOf } from "./configuration-text.ts";
 const LINKS_MAX = 8;
 const PATH = "/etc/corosync/corosync.conf";
 
-/** The keys of a file. @throws ConfigError */
+/** Parses a configuration file into its keys. @throws ConfigError */
 export function readFile(text: string): ConfigMap {
   const main = { path: PATH, content: new TextEncoder().encode(text) };
   return parseConfiguration({ main, uidgid: [] }, { userId: () => null, groupId: () => null });
 }
 
-/** The machine of a node: its addresses, and nothing that can fail. */
+/** Returns a node's simulated machine, which has little more than its addresses. */
 export function machineOf(nodeId: number): ConfigEnvironment {
   return {
     hostName: `node-${nodeId}`,

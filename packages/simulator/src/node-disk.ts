@@ -1,6 +1,6 @@
 /** The files that a node keeps from one life to the next. */
 export class NodeDisk {
-  /** The votes that votequorum tracks; 0 before it does. */
+  /** The expected votes that votequorum has saved, or 0 if it has saved none. */
   expectedVotes = 0;
 
   /**

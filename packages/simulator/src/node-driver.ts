@@ -2,7 +2,7 @@ import { ByteSpan } from "@corosync/codec";
 import { TotemDriver, type TotemDriverOptions, type Transport } from "@corosync/totem";
 import type { RingLog } from "./ring-log.ts";
 
-/** The daemon's driver, which also reports to the checkers what the network cannot see. */
+/** The daemon's driver, extended to give the checkers the events that are not visible on the network. */
 export class NodeDriver extends TotemDriver {
   constructor(
     options: TotemDriverOptions,
@@ -19,7 +19,7 @@ export class NodeDriver extends TotemDriver {
     checks.received();
   }
 
-  /** A token to the node itself does not come to the transport. */
+  /** Reports a token that the node sends to itself, because it bypasses the transport. */
   override sendToken(target: number, token: Uint8Array, length: number): boolean {
     const { nodeId } = this.ringLog;
     if (target === nodeId) this.ringLog.tokenSent(nodeId, new ByteSpan(token.slice(0, length)));

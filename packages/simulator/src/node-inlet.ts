@@ -2,23 +2,23 @@ import type { Network, Receiver } from "./network.ts";
 import type { Packet } from "./packet.ts";
 import { WaitingPackets } from "./waiting-packets.ts";
 
-/** A node as its transport needs it. */
+/** The parts of a node that its transport uses. */
 export interface TransportOwner {
   readonly nodeId: number;
-  /** Stands still for a while: what comes waits. */
+  /** Whether the node is paused, so that incoming packets have to wait. */
   readonly paused: boolean;
 }
 
-/** The way into one life of a node: what comes while it is busy or stands still waits in the buffers of its sockets. */
+/** Receives the packets for one life of a node. Like a socket, it buffers them while the node is busy or paused. */
 export class NodeInlet implements Receiver {
   readonly nodeId: number;
   /** Milliseconds that each packet keeps the node busy. */
   packetMs = 0;
   readonly #waiting: WaitingPackets;
-  /** A packet is being worked on, slowly. */
+  /** Whether a slow node is still processing a packet. */
   #busy = false;
 
-  /** @param take gets the packets, which are lent for the call */
+  /** @param take receives the packets, which are valid only during the call */
   constructor(
     readonly owner: TransportOwner,
     readonly network: Network,
@@ -28,7 +28,7 @@ export class NodeInlet implements Receiver {
     this.#waiting = new WaitingPackets(network.pool, network.counts);
   }
 
-  /** Packets that wait. */
+  /** The number of waiting packets. */
   get length(): number {
     return this.#waiting.length;
   }
@@ -41,13 +41,13 @@ export class NodeInlet implements Receiver {
     } else this.take(packet, from);
   }
 
-  /** The node goes on after a pause. */
+  /** Processes the waiting packets after a pause. */
   resume(): void {
     if (this.packetMs > 0) this.#work();
     else while (this.#waiting.take(this.take));
   }
 
-  /** Takes the next packet that waits, when the time it needs is over. */
+  /** Passes on the next waiting packet after its processing time. */
   #work(): void {
     if (this.#busy || this.#waiting.length === 0) return;
     this.#busy = true;

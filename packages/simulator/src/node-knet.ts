@@ -13,7 +13,7 @@ import type { SendQueue } from "./send-queue.ts";
 import { SequenceWatch } from "./sequence-watch.ts";
 
 const INTERFACE_MTU_BYTES = 1500;
-/** A ping before it is sealed. It may leave while a message is sent, and no message of the ring is as short. */
+/** The length of an unencrypted ping. Ring messages are longer, which identifies a ping sent along with one. */
 const PING_BYTES = 26;
 
 /** One life of a node on the simulated network, with the daemon's knet between the ring and its links. */
@@ -27,9 +27,9 @@ export class NodeKnet implements Transport {
   #blocked: readonly number[] = [];
   #receiver: TransportReceiver | null = null;
   readonly #sequences: SequenceWatch;
-  /** The message that leaves now; null for what knet itself has to say. */
+  /** The message that is being sent, or null for knet's own traffic. */
   #sending: KnetMessage | null = null;
-  /** So many datagrams that wait bring no message any more. */
+  /** The number of waiting datagrams whose messages are to be discarded. */
   #discarded = 0;
   #tickedMs: number;
   readonly #pingBytes: number;

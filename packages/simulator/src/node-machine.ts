@@ -20,14 +20,14 @@ export interface MachineOwner {
   readonly started: Configuration;
   readonly map: Icmap;
   nowMs(): number;
-  /** Candidates for the next ring; in a ring that stands, its members. */
+  /** Returns the candidates for the next ring, which in a stable ring are its members. */
   processors(): readonly number[];
-  /** A new configuration for the ring, from the next event on. */
+  /** Applies a new configuration to the ring, from the next event on. */
   reconfigure(configuration: Configuration): void;
-  /** A reload has read this; null is a file that is no configuration. */
+  /** Called after a reload with the new configuration, or with null if the file was invalid. */
   reloaded(configuration: Configuration | null): void;
   log(text: string): void;
-  /** Ends after the event that goes on: in order, or at once and without a word. */
+  /** Stops the node after the current event, with or without a leave message. */
   stop(how: "leaves" | "dies"): void;
 }
 
@@ -72,7 +72,7 @@ export class NodeMachine
     done({ error: ok ? null : "CS_ERR_INVALID_PARAM", pendingSuite: null });
   }
 
-  /** Rings are not encrypted. */
+  /** Does nothing, because simulated rings never change their key. */
   activateCrypto(): void {}
 
   cleanUpCrypto(): void {}

@@ -18,14 +18,11 @@ import type { NodeMachine } from "./node-machine.ts";
 export interface NodeServices {
   readonly cpg: CpgServiceEngine;
   readonly votequorum: VotequorumServiceEngine;
-  /** Those that are started by the executive, in that order; votequorum is started by quorum. */
+  /** The engines that the executive starts, in order. The quorum service starts votequorum. */
   readonly engines: readonly ServiceEngine[];
 }
 
-/**
- * The engines in the order of the daemon.
- * @param asC as corosync 3.1.7 behaves, defects included
- */
+/** Creates the engines in the daemon's order. @param asC whether to behave as corosync 3.1.7, defects included */
 export function nodeServices(machine: NodeMachine, asC: boolean): NodeServices {
   const cpg = createCpgEngine({ behaviour: asC ? C_CPG_BEHAVIOUR : CPG_BEHAVIOUR });
   const votequorum = createVotequorumEngine({

@@ -13,31 +13,29 @@ const CONFIGURATION_PREFIXES = [
 ];
 /** The keys in which votequorum shows its state. */
 const VOTE_PREFIX = "runtime.votequorum.";
-/** The keys in which the monitors and the watchdog show theirs. */
+/** The keys in which the monitors and the watchdog show their state. */
 const RESOURCE_PREFIX = "resources.";
 /** Times of the last measurement differ from run to run. A zero means that nothing is measured. */
 const MEASURED = /(?<=\.last_updated u64 )(?!0+$).*/;
 
 /** As in C, a reload writes some zeros that a start does not write. They count as absent. */
 const ZERO = /^\S+ u\d+ 0+$/;
-/**
- * The nodes that were there when there last were enough votes: this tells of the past, and not of the configuration.
- */
+/** These keys describe the last quorate membership, so they depend on history and not on the configuration. */
 const PAST = /^\S+\.(lowest|highest)_node_id /;
 
-/** The configuration that a map holds, one line a key. */
+/** Returns the configuration in a map, with one line for each key. */
 export function configurationKeys(map: Icmap): readonly string[] {
   return CONFIGURATION_PREFIXES.flatMap((prefix) => lines(map, prefix));
 }
 
 /**
- * The state of a node as far as it follows from the configuration, one line a key or value: its map, the state of
- * votequorum, the monitors and the watchdog, and the settings of its ring.
+ * Returns the state of a node that follows from its configuration, with one line for each key or value. It covers the
+ * map, votequorum, the monitors, the watchdog and the settings of the ring.
  */
 export function nodeState(node: SimulatedNode): readonly string[] {
   const { map, services, executive, ringConfig } = node;
   const { quorate, view } = executive.quorum;
-  // votequorum remembers who was there before, also who is not on the list any more.
+  // votequorum remembers former members, even those that have been removed from the nodelist.
   const votes = { ...services.votequorum.view, knownNodes: undefined };
   return [
     ...configurationKeys(map),

@@ -7,10 +7,10 @@ import type { RingLog } from "./ring-log.ts";
 import type { SendQueue } from "./send-queue.ts";
 import { SequenceWatch } from "./sequence-watch.ts";
 
-/** One life of a node on the simulated network, where packets of the ring travel as they are. */
+/** Connects one life of a node directly to the simulated network, without knet. */
 export class NodeTransport implements Transport {
   readonly inlet: NodeInlet;
-  /** Those of the node's list, but itself: nobody else is sent to. */
+  /** The nodes that packets are sent to: all configured nodes except this one and the blocked ones. */
   #others: readonly number[] = [];
   /** The names of the other nodes in the log, by id; nodes without a name are not heard. */
   #names: readonly (string | undefined)[] = [];
@@ -18,7 +18,7 @@ export class NodeTransport implements Transport {
   #blocked: readonly number[] = [];
   #receiver: TransportReceiver | null = null;
   readonly #sequences: SequenceWatch;
-  /** To whom the last token went, which is mostly who gets the next. */
+  /** The target of the last token, which is usually also the target of the next. */
   #successor = 0;
   #token = new ByteSpan(new Uint8Array(0));
 
@@ -84,7 +84,7 @@ export class NodeTransport implements Transport {
     if (target !== this.#successor && !this.#others.includes(target))
       return this.#members.some((member) => member.nodeId === target);
     this.#successor = target;
-    // The ring keeps its token in one place.
+    // The ring reuses its token buffer, so the span can be reused too.
     if (this.#token.bytes !== token) this.#token = new ByteSpan(token);
     const packet = this.network.pool.copyShort(this.#token, length);
     this.ringLog.tokenSent(target, packet.span);
@@ -105,7 +105,7 @@ export class NodeTransport implements Transport {
     this.network.detach(this.inlet);
   }
 
-  /** Lets go of the packet. */
+  /** Sends the packet to all other nodes and releases it. */
   #sendToOthers(packet: Packet): void {
     const { sends } = this;
     const others = this.#others;

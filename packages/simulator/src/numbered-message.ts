@@ -1,15 +1,15 @@
 import type { ByteSpan } from "@corosync/codec";
 import { hashView } from "./byte-hash.ts";
 
-/** number, sender's pid, sender's node and a hash of the rest, 4 bytes each. */
+/** The header holds the number, the sender's pid, the sender's node id and a hash of the rest, 4 bytes each. */
 const HEADER_BYTES = 16;
-/** Messages too short for a number have place for this many bits of it, by their length. */
+/** Only a message whose number is a multiple of this may be too short to hold the whole number. */
 export const SHORT_STEP = 64;
 const NUMBER_BYTES = 4;
 
 /**
- * Messages that contain their number, even if they have one byte. Messages of less than 4 bytes have room for
- * the low bits of a sixty-fourth of the number only, so only every sixty-fourth message can be that short.
+ * Encodes a message that contains its own number. A message of less than 4 bytes holds only the low bits of the number
+ * divided by 64, so only every 64th message can be that short.
  */
 export function encodeNumbered(
   number: number,

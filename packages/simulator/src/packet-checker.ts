@@ -5,11 +5,11 @@ import type { MessageOrder } from "./message-order.ts";
 import { Violation } from "./violation.ts";
 import { ENCAPSULATED_AT, ENCAPSULATED_RECOVERY, MCAST, NODE_ID_AT, ringNameAt } from "./wire-reading.ts";
 
-/** Mcasts as they leave their nodes: W1, a sequence of a ring names one packet, and none is left out. */
+/** Checks W1 on outgoing mcasts: each sequence number of a ring belongs to one packet, and none is skipped. */
 export class PacketChecker {
   constructor(readonly order: MessageOrder) {}
 
-  /** A mcast leaves, for the first time or again; it begins where its memory begins. */
+  /** Checks a mcast that is sent or retransmitted. The packet must start at offset 0 of its view. */
   sent(life: Life, packet: ByteSpan): void {
     const { view, length } = packet;
     const ring = life.committing;

@@ -14,15 +14,15 @@ export interface KnetMessage {
   readonly hash: number;
 }
 
-/** A packet on its way. It lives as long as somebody holds it; then its memory carries another. */
+/** A packet in transit. It is reference-counted, and its buffer is reused after the last release. */
 export class Packet {
   readonly span: ByteSpan;
   holders = 0;
   /** The link of knet that it travels on. */
   link = 0;
-  /** The message of knet that it carries, or a part of. */
+  /** The knet message that the packet carries, in whole or in part. */
   message: KnetMessage | null = null;
-  /** Which part of the message, from 0, and of how many. */
+  /** The index of the fragment, from 0, and the number of fragments. */
   part = 0;
   parts = 1;
 
@@ -42,7 +42,7 @@ export class PacketPool {
     return packet;
   }
 
-  /** The same for a short packet. */
+  /** Like `copy`, for a short packet. */
   copyShort(source: ByteSpan, length: number): Packet {
     const packet = this.#take(length);
     source.copyTo(packet.span.view, length);

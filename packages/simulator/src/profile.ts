@@ -3,7 +3,7 @@ import { readNumber } from "./number-option.ts";
 
 const HOUR_MS = 3_600_000;
 
-/** How rough a run is: everything that can be chosen but seed, nodes and length. */
+/** The options that set the faults and load of a run. The seed, node count and duration are set separately. */
 const OPTIONS = {
   links: option("links", "COUNT", 8, 0, "links of knet under the ring; 0: udpu"),
   encryption: option("encryption", "P", 1, 0, "what travels on links of knet is encrypted"),
@@ -60,14 +60,14 @@ const OPTIONS = {
   wrapWithin: option("wrap-within", "COUNT", 60_000, 0, "sequence numbers begin up to so far below 2^32"),
 };
 
-/** One of them, as the command line has it. Rates are per virtual second of the whole cluster. */
+/** A profile option on the command line. Rates are per virtual second of the whole cluster. */
 export interface ProfileOption {
-  /** On the command line, without its dashes. */
+  /** The name on the command line, without the leading dashes. */
   readonly name: string;
   /** The unit of its value. */
   readonly unit: "P" | "MS" | "RATE" | "COUNT" | "BYTES" | "PART";
   readonly most: number;
-  /** In the profile `calm`. */
+  /** The value in the profile `calm`. */
   readonly calm: number;
   readonly text: string;
   readonly least: number;
@@ -87,7 +87,7 @@ function option(
 /** A value for each option. */
 export type Profile = NetworkConditions & { readonly [Key in keyof typeof OPTIONS]: number };
 
-/** Every value of a profile as an option, in the order in which they are told. */
+/** All profile options, in the order in which `--help` lists them. */
 export const PROFILE_OPTIONS = Object.entries(OPTIONS).map(([key, one]) => ({ key, ...one }));
 
 /** @throws Error that names the option when the value is not a number within its limits */
@@ -136,7 +136,7 @@ export const PROFILES = {
   deaf: { ...calm, deafNodes: 1 },
   /** Two nodes that do not hear each other, while all others hear both. */
   apart: { ...calm, deafPairs: 1 },
-  /** As much as the ring takes at times, processes that come and go, messages of up to 1 MiB. */
+  /** A load that saturates the ring at times, with processes that come and go and messages of up to 1 MiB. */
   heavy: {
     ...calm,
     load: 100,
@@ -147,7 +147,7 @@ export const PROFILES = {
     processes: 6,
     tokenTimeoutMs: 1000,
   },
-  /** Packets suffer, nodes stay. */
+  /** Packets are lost, duplicated, reordered and damaged, but no node fails. */
   lossy: {
     ...calm,
     jitterMs: 1,
@@ -176,7 +176,7 @@ export const PROFILES = {
     churn: 0.4,
     processes: 6,
   },
-  /** Rings that part and merge all the time, with messages of the old ones still to be recovered. */
+  /** Rings split and merge all the time, while messages of the old rings are still being recovered. */
   merges: {
     ...chaos,
     loss: 0.08,
@@ -190,7 +190,7 @@ export const PROFILES = {
     churn: 0.4,
     processes: 6,
   },
-  /** Any configuration of quorum, nodes that part, die and come back; little else. */
+  /** Random quorum settings, with partitions, crashes and restarts but little load. */
   quorum: {
     ...calm,
     partitions: 0.3,
@@ -200,11 +200,11 @@ export const PROFILES = {
     tokenTimeoutMs: 300,
     voting: 12,
   },
-  /** Processes that take and release distributed locks, while every fault happens; disks keep what tokens rest on. */
+  /** Processes use distributed locks under every fault except a lost ring-id file, on which lock tokens depend. */
   locks: { ...chaos, partitions: 0.6, amnesia: 0, load: 5, burst: 4, messageBytes: 2000, locks: 40 },
-  /** Processes that share a map and write to it, while every fault happens and rings part and merge. */
+  /** Processes share a map and write to it, while every fault happens and rings split and merge. */
   replicas: { ...chaos, partitions: 0.8, load: 5, burst: 4, messageBytes: 2000, replicas: 60 },
-  /** The same on disks, which lose what is not written yet when nodes lose their power, one or all at once. */
+  /** Like `replicas`, but on disks that lose unfinished writes when one node or all nodes lose power. */
   disks: {
     ...chaos,
     partitions: 0.8,
@@ -216,7 +216,7 @@ export const PROFILES = {
     replicas: 60,
     diskMs: 40,
   },
-  /** Configurations that change and are reloaded, while nodes part, stop, die and come back. */
+  /** Configurations change and are reloaded while nodes are partitioned, pause, die and restart. */
   reload: {
     ...calm,
     loss: 0.002,
@@ -229,7 +229,7 @@ export const PROFILES = {
     tokenTimeoutMs: 300,
     reloads: 2,
   },
-  /** Two links of knet, one of which is in trouble at a time: the ring stays. */
+  /** Two knet links, with faults on one at a time. The ring must survive. */
   links: {
     ...calm,
     links: 2,

@@ -2,11 +2,11 @@ import type { SeededRandom } from "./seeded-random.ts";
 
 /** The quorum settings of a cluster, named as in the section `quorum`. */
 export interface QuorumSettings {
-  /** By node id; 1 for those that are missing. */
+  /** The votes by node id. A node that is not listed has 1. */
   readonly votes: ReadonlyMap<number, number>;
-  /** Switches such as `two_node` and `wait_for_all`, which are 1. */
+  /** The switches that are turned on, such as `two_node` and `wait_for_all`. */
   readonly switches: ReadonlySet<QuorumSwitch>;
-  /** `expected_votes`; 0 when it is not said. */
+  /** The value of `expected_votes`, or 0 if it is not set. */
   readonly expectedVotes: number;
   /** The side that wins a tie, when the tie breaker is on: `lowest`, `highest` or a list of node ids. */
   readonly tieBreakerNode: string | null;
@@ -32,7 +32,7 @@ export function votesOf({ votes }: QuorumSettings, nodeIds: readonly number[]): 
   return nodeIds.reduce((sum, id) => sum + (votes.get(id) ?? 1), 0);
 }
 
-/** In one line, as in corosync.conf; for the trace. */
+/** Describes the settings on one line for the trace, with the names of corosync.conf. */
 export function describeQuorum({ votes, switches, expectedVotes, tieBreakerNode }: QuorumSettings): string {
   return [
     `votes: ${[...votes.values()].join(" ") || "1 each"}`,
@@ -43,13 +43,13 @@ export function describeQuorum({ votes, switches, expectedVotes, tieBreakerNode 
 }
 
 /**
- * Draws a configuration that nodes start with: a third of them plain but for their votes. None has a quorum device,
- * which needs a program beside each node: the recorded scenarios of @corosync/votequorum have those.
+ * Draws valid quorum settings. A third of them set only votes. None has a quorum device, because that needs a program
+ * beside each node; the recorded scenarios of @corosync/votequorum cover devices.
  */
 export function drawQuorumSettings(random: SeededRandom, nodeIds: readonly number[]): QuorumSettings {
   const votes = new Map<number, number>();
   if (random.chance(0.4)) for (const id of nodeIds) votes.set(id, random.below(4));
-  // A cluster without a vote is no cluster.
+  // With fewer than two votes in total, fall back to one vote for each node.
   if (votesOf({ ...PLAIN_QUORUM, votes }, nodeIds) < 2) votes.clear();
   const switches = new Set<QuorumSwitch>();
   let tieBreakerNode: string | null = null;
@@ -65,7 +65,7 @@ export function drawQuorumSettings(random: SeededRandom, nodeIds: readonly numbe
     if (random.chance(0.2)) switches.add("expected_votes_tracking");
   }
   const odd = votesOf({ ...PLAIN_QUORUM, votes }, nodeIds) % 2 === 1;
-  // The daemon refuses to start without it (spec services-quorum-cmap-cfg 3.3).
+  // The daemon refuses this combination without wait_for_all (spec services-quorum-cmap-cfg 3.3).
   if (odd && switches.has("auto_tie_breaker") && switches.has("last_man_standing"))
     switches.add("wait_for_all");
   const sum = votesOf({ ...PLAIN_QUORUM, votes }, nodeIds);

@@ -20,7 +20,7 @@ describe("recent hashes", () => {
     const hashes = new RecentHashes(1024);
     const numbers = [0, 16, 32, 512, 513, 1040, 7];
     for (const number of numbers) hashes.set(number, number + 1);
-    // 1040 stands where 16 stood: they are 1024 apart.
+    // 1040 has overwritten 16, because they are 1024 apart.
     for (const number of numbers) expect(hashes.get(number)).toBe(number === 16 ? -1 : number + 1);
     hashes.set(7, 3);
     expect(hashes.get(7)).toBe(3);

@@ -1,15 +1,15 @@
 const FIRST_CAPACITY = 16;
 
-/** Hashes of the latest numbered things, by their number. Grows by doubling as far as it may. */
+/** Stores the hashes of the latest items by their number. The table doubles in size up to its capacity. */
 export class RecentHashes {
   #numbers = new Uint32Array(FIRST_CAPACITY);
   #hashes = new Uint32Array(FIRST_CAPACITY);
   #known = new Uint8Array(FIRST_CAPACITY);
 
-  /** @param capacity how many at most, a power of two */
+  /** @param capacity the maximum number of entries, a power of two */
   constructor(readonly capacity: number) {}
 
-  /** -1 when there is none, or it was too long ago. */
+  /** Returns the hash, or -1 if it was never stored or has been overwritten. */
   get(number: number): number {
     const at = number & (this.#numbers.length - 1);
     return this.#known[at] === 1 && this.#numbers[at] === number ? this.#hashes[at]! : -1;
@@ -31,7 +31,7 @@ export class RecentHashes {
     this.#numbers = new Uint32Array(2 * numbers.length);
     this.#hashes = new Uint32Array(2 * numbers.length);
     this.#known = new Uint8Array(2 * numbers.length);
-    // Two that were apart stay apart: each takes the place of its own low bits.
+    // Entries cannot collide here, because their low bits already differed in the smaller table.
     for (let i = 0; i < numbers.length; i++) if (known[i] === 1) this.set(numbers[i]!, hashes[i]!);
   }
 }

@@ -14,7 +14,7 @@ export class ReloadChecker {
   /** The state of each node after its start or its last reload. */
   readonly #states = new WeakMap<SimulatedNode, readonly string[]>();
 
-  /** A node has read its file. @param ok whether it goes on with it */
+  /** Checks a node after it has reloaded its file. @param ok whether the node accepted the file */
   reloaded(node: SimulatedNode, ok: boolean): void {
     const state = configurationKeys(node.map);
     const expected = startKeys(node);

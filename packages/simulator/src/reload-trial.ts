@@ -13,30 +13,30 @@ import { Violation } from "./violation.ts";
 import { VoteChecker } from "./vote-checker.ts";
 import { voteInPartitions } from "./vote-episodes.ts";
 
-/** Longest time from a request for a reload to its answer, and for all to follow it, in a ring at rest. */
+/** The time that a ring at rest is given to answer a reload request and apply it on all nodes. */
 const ANSWER_MS = 2000;
-/** Files that are no configuration, or one that no node starts with. */
+/** Files that cannot be parsed, or with which no node starts. */
 const WRONG_FILES = ["totem {\n", "totem {\nversion: 1\n}\n", "nonsense\n"];
 
-/** How often a new file leaves out a node. */
+/** The probability that a new file leaves out a node. */
 const REMOVAL = 0.25;
 
-/** Mean time until somebody sees that a file is wrong. */
+/** The mean time until an invalid file is repaired. */
 const REPAIR_MS = 500;
 
-/** How often the nodes part in the end. */
+/** The number of times that the cluster is partitioned at the end. */
 const VOTES_AFTER_RELOAD = 2;
 
-/** A question that a process has asked cfg. */
+/** A request that a process has sent to cfg. */
 interface Question {
   readonly node: SimulatedNode;
   readonly text: string;
 }
 
 /**
- * Administrators: they write new files to all disks or some, have nodes reload them, shut nodes down and
- * kill them, whatever happens to the ring meanwhile. In the end a reload on one node must give all nodes
- * the state that a start of the whole cluster with the same file gives.
+ * Simulates administrators who write new files to some or all disks, reload them, shut nodes down and kill them,
+ * whatever happens to the ring meanwhile. At the end, a reload requested on one node must leave all nodes in the same
+ * state as a restart of the whole cluster with that file.
  */
 export class ReloadTrial implements ServiceTrial {
   #cluster!: Cluster;
@@ -45,7 +45,7 @@ export class ReloadTrial implements ServiceTrial {
   readonly #random: SeededRandom;
   readonly #open = new Set<Question>();
 
-  /** @param rate operations a second */
+  /** @param rate operations per second */
   constructor(
     seed: number,
     readonly rate: number,
@@ -53,9 +53,7 @@ export class ReloadTrial implements ServiceTrial {
     this.#random = new SeededRandom(seed ^ 0x2e10ad);
   }
 
-  /**
-   * While lists differ, some nodes hear others that do not hear them: only ours settle then.
-   */
+  /** Whether the nodelist may change. Differing lists cause one-way connectivity, in which C nodes do not settle. */
   get #changesMembers(): boolean {
     const { ids, surroundings } = this.#cluster;
     return ids.length > 1 && surroundings.profile.cNodes === 0;
@@ -91,7 +89,7 @@ export class ReloadTrial implements ServiceTrial {
     await this.#voteAfterReload(cluster);
   }
 
-  /** Partitions of nodes that got their votes by a reload decide as those that started with them. */
+  /** Checks that votes set by a reload decide quorum in partitions just as votes set at startup do. */
   async #voteAfterReload(cluster: Cluster): Promise<void> {
     const { ids } = cluster;
     const { checks, profile } = cluster.surroundings;
@@ -106,9 +104,8 @@ export class ReloadTrial implements ServiceTrial {
   }
 
   /**
-   * Gives these nodes a new file, in which they and no others are, by a reload on one of them: that must come
-   * to what a start of them all gives.
-   * @param added one of them that is started when the others know of it
+   * Reloads a new file that lists exactly these nodes, and checks that restarting them all gives the same state.
+   * @param added one of the nodes, which is started only after the others have reloaded
    */
   async #reloadLikeStart(cluster: Cluster, ids: readonly number[], added?: number): Promise<void> {
     const running = ids.filter((id) => id !== added);
@@ -118,7 +115,7 @@ export class ReloadTrial implements ServiceTrial {
       await this.#rest(cluster, ids);
     }
     const reloaded = ids.map((id) => nodeState(cluster.node(id)));
-    // All die, and begin another life with the same files.
+    // Crash all nodes and restart them with the same files.
     for (const id of ids) cluster.node(id).crash();
     for (const id of ids) await cluster.start(id);
     await this.#rest(cluster, ids);
@@ -132,14 +129,14 @@ export class ReloadTrial implements ServiceTrial {
     });
   }
 
-  /** All get a new file, and the running ones reload it. */
+  /** Writes a new file to all nodes and makes the running ones reload it. */
   async #reload(cluster: Cluster, settings: ClusterSettings, running: readonly number[]): Promise<void> {
     const { scheduler, checks } = cluster.surroundings;
     const { configurations } = checks;
     this.#write(settings, cluster.ids);
     this.#ask(cluster.node(this.#random.pick(running)), "reload", (cfg) => cfg.reload());
     await scheduler.runUntil(scheduler.nowMs + ANSWER_MS);
-    // Clients take up the answers that came long ago.
+    // Let the clients process the responses that have already arrived.
     scheduler.settlePromises();
     await scheduler.runUntil(scheduler.nowMs + ANSWER_MS);
     this.#allAnswered();
@@ -147,7 +144,7 @@ export class ReloadTrial implements ServiceTrial {
       throw new Violation("reload", `the ring changed by a reload: ${cluster.describeStates()}`);
   }
 
-  /** They become one ring, and it stays. */
+  /** Waits until the nodes form one ring, and checks again a little later. */
   async #rest(cluster: Cluster, ids: readonly number[]): Promise<void> {
     const { scheduler } = cluster.surroundings;
     await formed(cluster, [ids]);
@@ -155,7 +152,7 @@ export class ReloadTrial implements ServiceTrial {
     await formed(cluster, [ids]);
   }
 
-  /** Nodes that died do not answer. */
+  /** Checks that every request has been answered, except on nodes that have died. */
   #allAnswered(): void {
     const [left] = [...this.#open].filter(({ node }) => node.alive);
     if (left === undefined) return;
@@ -188,13 +185,13 @@ export class ReloadTrial implements ServiceTrial {
     } else this.#ask(node, "shutdown", (cfg) => cfg.tryShutdown("immediate"));
   }
 
-  /** All nodes, or all but one, which does not start any more until a later file has it again. */
+  /** Returns all nodes, or all but one. The omitted node cannot start until a later file lists it again. */
   #drawMembers(random: SeededRandom): readonly number[] {
     const { ids } = this.#cluster;
     if (!this.#changesMembers || !random.chance(REMOVAL)) return ids;
     const removed = random.pick(ids);
     const node = this.#cluster.node(removed);
-    // It is shut down before, or goes on by itself: the others do not hear it any more.
+    // The removed node is either shut down first, or keeps running while the others ignore it.
     if (node.alive && !node.paused && random.chance(0.5)) {
       this.#cluster.surroundings.scheduler.settlePromises();
       this.#ask(node, "shutdown", (cfg) => cfg.tryShutdown("immediate"));
@@ -202,7 +199,7 @@ export class ReloadTrial implements ServiceTrial {
     return ids.filter((id) => id !== removed);
   }
 
-  /** All files have all nodes again; daemons that run with fewer nodes start anew. */
+  /** Lists all nodes in all files again, and crashes daemons with a shorter nodelist so that they are restarted. */
   #makeWhole(): void {
     const { ids } = this.#cluster;
     this.#write(changeSettings(this.#random, this.#settings, ids), ids);
@@ -212,7 +209,7 @@ export class ReloadTrial implements ServiceTrial {
     }
   }
 
-  /** Somebody writes nonsense, and sees to it a little later. */
+  /** Writes an invalid file and repairs it a little later. */
   #spoil(random: SeededRandom, ids: readonly number[]): void {
     const { scheduler } = this.#cluster.surroundings;
     this.#cluster.event(0, "file", 0, () => `nonsense to ${ids.join(" ")}`);

@@ -1,13 +1,13 @@
 import type { SeededRandom } from "./seeded-random.ts";
 
-/** Limits for a simulated machine, of whose memory half is in use and whose load is 0.5. */
+/** The limits to choose from. A simulated machine uses half of its memory and has a load of 0.5. */
 const LIMITS: Readonly<Record<string, readonly string[]>> = {
   memory_used: ["60", "95", "much"],
   load_15min: ["0.7", "4", "much"],
 };
-/** 100 is refused. */
+/** The value 100 is out of range on purpose. */
 const PERIODS_MS = [100, 500, 3000, 7000];
-/** 500 is refused. */
+/** The value 500 is out of range on purpose. */
 const WATCHDOG_TIMEOUTS_S = [2, 6, 30, 500];
 
 /** Draws the section `resources` of a file, line by line; most of its keys may be absent. */

@@ -22,12 +22,13 @@ export class ClusterRingChecks {
   readonly deliveries = new DeliveryChecker();
   readonly tokens: TokenChecker;
   readonly inner = new InnerChecker();
-  /** Messages of processes that not everybody heard from the beginning, by `node/pid:number`. */
+  /** The client messages whose first fragments some nodes may have missed, by `node/pid:number`. */
   readonly cut = new Map<string, OrderedMessage>();
 
   /**
-   * Nothing but single packets is disturbed: once a ring has all nodes, it ends only when this many copies of a token
-   * were lost (L4); nothing at all when only links of knet are, one at a time. Infinite: something else may end it.
+   * The number of token copies that must be lost before a ring of all nodes may end (L4), in runs that disturb only
+   * single packets. If only knet links fail, one at a time, it is so high that the ring may never end. Infinity turns
+   * the check off, for runs in which other faults may end a ring.
    */
   tokenCopiesMin = Number.POSITIVE_INFINITY;
 
@@ -106,7 +107,7 @@ export class RingChecks {
     if (this.#tokenInGather) throw new Violation("W6", `node ${this.life.name} ${what} in GATHER`);
   }
 
-  /** The ring says that a message, not a packet, is malformed: no node sends such. */
+  /** Fails if the ring reports a malformed message, which no node sends. Damaged packets are expected. */
   complained(from: string, reason: string): void {
     if (from === "recovery" || reason.startsWith("totempg"))
       throw new Violation("M1", `node ${this.life.name} cannot read what ${from} sent: ${reason}`);
@@ -138,7 +139,7 @@ export class RingChecks {
     this.onChange(change);
   }
 
-  /** L4, see `tokenCopiesMin`. */
+  /** Checks L4; see `tokenCopiesMin`. */
   #checkCause({ ring, members }: Stretch): void {
     const { tokens, tokenCopiesMin, nodeCount } = this.cluster;
     if (tokenCopiesMin === Number.POSITIVE_INFINITY || members.length < nodeCount) return;
@@ -166,7 +167,7 @@ export class RingChecks {
       remember(cluster.cut, message.client, message);
   }
 
-  /** Everything that was multicast has been delivered: M7 for the own messages, M8 for all. */
+  /** Checks that every multicast has been delivered: M7 for the node's own messages, M8 for all. */
   atRest(): void {
     const { life, cluster, stretch } = this;
     const [waiting] = life.unsent.values();
@@ -176,7 +177,7 @@ export class RingChecks {
     cluster.inner.checkDrained(life);
   }
 
-  /** Whether this life did not hear the beginning of a process's message. */
+  /** Whether this life missed the first fragments of a process's message. */
   missed(client: string): boolean {
     const message = this.cluster.cut.get(client);
     return message !== undefined && isCut(message, this.life);

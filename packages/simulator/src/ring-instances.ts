@@ -1,20 +1,20 @@
 import type { RingId } from "@corosync/totem";
 import { type Life, RingInstance } from "./life.ts";
 
-/** Rings that are remembered. */
+/** The number of rings that are remembered. */
 const RINGS_MAX = 400;
 
-/** All rings of a run, by who founded them. */
+/** The rings of a run. Rings with the same id are told apart by the life that founded them. */
 export class RingInstances {
   readonly #latest = new Map<string, RingInstance>();
   readonly #numbers = new Map<string, number>();
-  /** Rings whose names were in use when they were made. */
+  /** The number of rings whose id was still in use when they were created. */
   ambiguous = 0;
 
-  /** @param lives those that may still be in a ring */
+  /** @param lives returns the lives that may still be in a ring */
   constructor(readonly lives: () => Iterable<Life>) {}
 
-  /** A life enters COMMIT for a ring; the representative's entry makes it. */
+  /** Records that a life enters COMMIT for a ring. The ring is created when its representative does so. */
   committed(life: Life, { representative, sequence }: RingId): RingInstance {
     const name = `${representative}.${sequence}`;
     let ring = this.#latest.get(name);

@@ -4,12 +4,12 @@ import { hashView } from "./byte-hash.ts";
 import type { RingChecks } from "./ring-checks.ts";
 import { readTrailer, TRAILER_BYTES, writeTrailer } from "./ring-message.ts";
 
-/** A multicast of the CPG engine, by service and function, and where it names the process. */
+/** The message id and header length of a CPG multicast, and the offset of its pid. */
 const CPG_MCAST = { id: 0x0002_0003, headerBytes: 184, pidAt: 160 } as const;
 
 /**
- * Stands between one life of a node and what is above and below: tells the checks what happens, and
- * puts a trailer behind each message that names it.
+ * Intercepts the traffic above and below the ring for one life of a node. It reports events to the checks, and appends
+ * an identifying trailer to each message.
  */
 export class RingLog {
   #numbers = 0;
@@ -24,27 +24,27 @@ export class RingLog {
     readonly checks: RingChecks,
   ) {}
 
-  /** The ring goes into COMMIT. */
+  /** Called when the ring enters COMMIT. */
   committed(ringId: RingId): void {
     this.checks.committed(ringId);
   }
 
-  /** A mcast leaves the ring. */
+  /** Called when the ring sends a mcast. */
   mcastSent(packet: ByteSpan): void {
     this.checks.mcastSent(packet);
   }
 
-  /** A token, or a commit token, leaves the ring. */
+  /** Called when the ring sends a token or a commit token. */
   tokenSent(target: number, packet: ByteSpan): void {
     this.checks.tokenSent(target, packet);
   }
 
-  /** The life is over. */
+  /** Marks the life as ended. */
   end(): void {
     this.checks.life.alive = false;
   }
 
-  /** The same process groups, watched. */
+  /** Wraps the process groups so that the checks see their traffic. */
   watch(groups: ProcessGroups): ProcessGroups {
     let first = true;
     return {
@@ -86,7 +86,7 @@ export class RingLog {
     const hash = hashView(whole.view, 0, contentBytes);
     const number = this.#numbers;
     writeTrailer(whole.view, contentBytes, { nodeId: this.nodeId, life: life.number, number, hash });
-    // In one piece or in two, as it came: the ring treats them differently.
+    // Keep the message in one piece or two, as it was given, because the ring treats these cases differently.
     if (payload === undefined ? !group.multicast(whole) : !this.#multicastSplit(group, whole, header.length))
       return false;
     this.#numbers++;

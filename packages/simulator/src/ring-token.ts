@@ -1,6 +1,6 @@
 import { RecentHashes } from "./recent-hashes.ts";
 
-/** Tokens of one ring that are remembered, for copies that come late. */
+/** The number of tokens remembered for each ring, in order to recognize late copies. */
 const TOKENS_MAX = 512;
 
 /** The share of one node in the sums that a token carries (spec totem 10.1). */
@@ -18,14 +18,14 @@ export class RingToken {
   lastTokenSeq: number | null = null;
   /** How often each token of the last rotation was sent, by its token sequence modulo the ring's size. */
   readonly copies: number[] = [];
-  /** Place in the ring of the node that sent the last one. */
+  /** The position in the ring of the node that sent the last token. */
   position = 0;
   target = 0;
   fcc = 0;
   backlog = 0;
   aru: number | null = null;
   aruAddr = 0;
-  /** By node id. */
+  /** The shares, indexed by node id. */
   readonly #shares: TokenShare[] = [];
 
   shareOf(nodeId: number): TokenShare {

@@ -1,6 +1,6 @@
 import type { Fault, FaultKind } from "./fault.ts";
 
-/** Checks a field of a fault; answers what it should be when it is not. */
+/** Checks a field of a fault. Returns null if it is valid, and otherwise describes the expected value. */
 type Check = (value: unknown, nodeCount: number) => string | null;
 
 const HOUR_MS = 3_600_000;
@@ -66,7 +66,7 @@ export function parseSchedule(text: string, from: string, nodeCount: number, dur
   try {
     parsed = JSON.parse(text);
   } catch (error) {
-    // The message quotes what it stumbles over, line ends and all.
+    // The error message quotes the offending input, which may contain line breaks.
     const reason = (error as Error).message.replaceAll(/\s+/g, " ");
     throw new Error(`${from}: not JSON: ${reason}`, { cause: error });
   }
@@ -101,7 +101,7 @@ function checked(item: unknown, where: string, nodeCount: number): Fault {
   return item as Fault;
 }
 
-/** The same form on one line, for a command. */
+/** Formats a schedule on one line, for use in a command. */
 export function formatSchedule(faults: readonly Fault[]): string {
   return JSON.stringify(faults);
 }

@@ -5,7 +5,7 @@ import { Violation } from "./violation.ts";
 /** Enough for every node to send several packets to every other one at the same moment. */
 const QUEUED_EVENTS_PER_PAIR = 100;
 const QUEUED_EVENTS = 50_000;
-/** In a second of virtual time; 384 nodes under load have two million. */
+/** The limit on events in a second of virtual time. A cluster of 384 nodes under load has two million. */
 const MAX_EVENTS_PER_SECOND = 20_000_000;
 /** How many promises that depend on each other can settle before the next event. */
 const PROMISE_HOPS = 4;
@@ -14,13 +14,13 @@ const REAL_TURN_EVENTS = 0x20000;
 
 const SETTLED = Promise.resolve();
 
-/** Runs what is queued in the order of virtual time, and lets promises settle between two events. */
+/** Runs the queued events in the order of virtual time, and lets promises settle between them. */
 export class Scheduler {
   readonly queue = new EventQueue();
   #failure: Error | null = null;
   #settling = true;
   #nextRealTurn = REAL_TURN_EVENTS;
-  /** When the second that is watched began, and after how many events. */
+  /** The time and the event count at the start of the second that is being measured. */
   #secondBeganMs = 0;
   #secondBeganEvents = 0;
   readonly #maxQueuedEvents: number;
@@ -33,20 +33,20 @@ export class Scheduler {
     return this.queue.nowMs;
   }
 
-  /** Something settled promises: they run before the next event. */
+  /** Lets pending promise callbacks run before the next event. */
   settlePromises(): void {
     this.#settling = true;
   }
 
-  /** Ends the run with this error; the first one counts. */
+  /** Ends the run with this error, unless it has already failed. */
   fail(error: unknown): void {
     this.#failure ??= error instanceof Error ? error : new Error(String(error));
   }
 
   /**
-   * Lets time pass up to `endMs`, or until `done`, which is asked after each event.
-   * @returns whether it was done
-   * @throws what a callback failed with, or that things happen without end
+   * Advances the time to `endMs`, or until `done` returns true. `done` is called after each event.
+   * @returns whether `done` returned true
+   * @throws the error of a failed callback, or a violation if events multiply without end
    */
   async runUntil(endMs: number, done: (() => boolean) | null = null): Promise<boolean> {
     const { queue } = this;
@@ -63,9 +63,9 @@ export class Scheduler {
   }
 
   /**
-   * Promises settle in the order in which they were made to: so to wait for as many as may wait for each
-   * other is as deterministic as a turn of the event loop, at a fraction of its price. By a callback, which
-   * is half the price of an `await`: each turn of a node is followed by this.
+   * Runs events, and waits a fixed number of microtasks for promises to settle. Microtasks run in order, so this is as
+   * deterministic as a turn of the event loop and much cheaper. It follows every turn of a node, and therefore uses a
+   * callback, which costs half as much as an `await`.
    */
   #runUntilRealTurn(endMs: number, done: (() => boolean) | null): Promise<boolean> {
     const { queue } = this;
@@ -94,7 +94,7 @@ export class Scheduler {
     });
   }
 
-  /** Runs events until promises are to settle, or the real event loop is to have its turn. True: done. */
+  /** Runs events until promises must settle or the real event loop is due. Returns true if `done` did. */
   #runSome(endMs: number, done: (() => boolean) | null): boolean {
     const { queue } = this;
     while (queue.nextMs <= endMs && queue.events < this.#nextRealTurn) {

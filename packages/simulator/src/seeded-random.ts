@@ -6,9 +6,9 @@ export class SeededRandom {
     this.#state = seed | 0;
   }
 
-  /** In 0..1, 1 excluded. */
+  /** Returns a number that is at least 0 and less than 1. */
   next(): number {
-    // Signed, as an engine keeps no unsigned number beyond 2^31 in place.
+    // The state is signed, because JavaScript engines store integers from 2^31 up on the heap.
     this.#state = (this.#state + 0x6d2b79f5) | 0;
     let t = this.#state;
     t = Math.imul(t ^ (t >>> 15), t | 1);
@@ -21,12 +21,12 @@ export class SeededRandom {
     return Math.floor(this.next() * limit);
   }
 
-  /** Whether something of that probability happens. */
+  /** Returns true with the given probability. */
   chance(probability: number): boolean {
     return probability > 0 && this.next() < probability;
   }
 
-  /** A waiting time whose mean is `mean`: of events that know nothing of each other. */
+  /** Returns an exponentially distributed waiting time, as between independent events. */
   exponential(mean: number): number {
     return -Math.log(1 - this.next()) * mean;
   }

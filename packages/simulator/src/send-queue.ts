@@ -23,7 +23,7 @@ export class SendQueue {
     this.#held = new WaitingPackets(network.pool, counts);
   }
 
-  /** Nothing leaves for a while: packets are either refused, or wait and leave together at the end. */
+  /** Makes the queue full for a while. Packets are either refused, or held and sent together at the end. */
   fill(forMs: number, refuses: boolean): void {
     const { queue } = this.network;
     this.#refuses = refuses;
@@ -31,14 +31,14 @@ export class SendQueue {
     queue.after(this.#fullUntilMs - queue.nowMs, () => this.#flush());
   }
 
-  /** Everything leaves at once from now on. */
+  /** Ends all send faults and sends the held packets. */
   becomeReliable(): void {
     this.#refusals = 0;
     this.#fullUntilMs = 0;
     this.#flush();
   }
 
-  /** Whether the system takes what is sent now; asked once for a packet and all its receivers. */
+  /** Whether a send succeeds now. It is called once for a packet, however many receivers it has. */
   accepts(): boolean {
     if (this.#isFull() ? this.#refuses : this.random.chance(this.#refusals)) {
       this.counts.sendsRefused++;
@@ -47,7 +47,7 @@ export class SendQueue {
     return true;
   }
 
-  /** Whether something waits that was sent. */
+  /** Whether any packets are being held. */
   get congested(): boolean {
     return this.#held.length > 0;
   }
@@ -59,7 +59,7 @@ export class SendQueue {
     } else this.network.send(this.nodeId, to, packet);
   }
 
-  /** The node has died, and its sockets with it. */
+  /** Drops the held packets when the node dies. */
   discard(): void {
     this.#held.clear();
   }

@@ -5,22 +5,22 @@ export interface SendingProcess {
   count: number;
 }
 
-/** More than the ids of nodes go up to. */
+/** A number greater than every node id. */
 const NODES = 1024;
 
-/** How many messages each process has sent; also of those that are gone, as long as some may be under way. */
+/** Counts the messages that each process has sent. An ended process is kept while its messages may still arrive. */
 export class SentMessages {
-  // By number: a name is not put together for every message that comes.
+  // The keys are numbers, to avoid building a string for every received message.
   readonly #processes = new Map<number, SendingProcess>();
 
-  /** A process comes. */
+  /** Registers a new process. */
   begin(nodeId: number, pid: number): SendingProcess {
     const process = { name: `${nodeId}/${pid}`, count: 0 };
     this.#processes.set(keyOf(nodeId, pid), process);
     return process;
   }
 
-  /** Null when there is no such process. */
+  /** Returns the process, or null if it is unknown. */
   of(nodeId: number, pid: number): SendingProcess | null {
     return this.#processes.get(keyOf(nodeId, pid)) ?? null;
   }

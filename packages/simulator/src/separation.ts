@@ -5,13 +5,13 @@ interface Cut {
 
 /** Which nodes cannot reach which others, because of a partition or because one direction is cut. */
 export class Separation {
-  /** Whether there is any. */
+  /** Whether a partition or a cut is in effect. */
   active = false;
   /** The side of each node; nodes without one are on a side together. */
   #sides: ReadonlyMap<number, number> | null = null;
   readonly #cuts = new Set<Cut>();
 
-  /** Only nodes of the same side hear each other. Replaces a partition before. Returns what heals it. */
+  /** Partitions the nodes, replacing any earlier partition. Returns a function that heals it. */
   split(sides: readonly (readonly number[])[]): () => void {
     const map = new Map(sides.flatMap((side, index) => side.map((id) => [id, index] as const)));
     this.#sides = map;

@@ -1,14 +1,14 @@
 import type { ServiceEngine } from "@corosync/service";
 import type { Cluster } from "./cluster.ts";
 
-/** Services that run on all nodes beside Corosync's own, with what drives and checks them. */
+/** A test of services in a simulated cluster. It supplies any extra engines, drives them and checks the results. */
 export interface ServiceTrial {
   /** The engines for a life of a node, in the order in which they are started. */
   engines(): readonly ServiceEngine[];
-  /** The nodes have been started. */
+  /** Called when the nodes have been started. */
   start(cluster: Cluster): void;
-  /** Nothing new is to be begun; what is under way comes to its end. */
+  /** Stops starting new operations. Those under way still finish. */
   end(): void;
-  /** All nodes are in one ring, and nothing goes wrong any more. @throws Violation */
+  /** Runs the final checks, once the faults have ended and all nodes are in one ring. @throws Violation */
   settled(cluster: Cluster): Promise<void>;
 }

@@ -14,15 +14,15 @@ const PERFECT: NetworkConditions = {
   corruption: 0,
 };
 
-/** For what waits in queues, and for the synchronization, after a ring has formed. */
+/** The time allowed for synchronization and for draining the queues after a ring has formed. */
 const DRAIN_MS = 1500;
-/** For the last messages to arrive and the ring to become idle. */
+/** The time allowed for the last messages to arrive and the ring to become idle. */
 const QUIET_MS = 3000;
 
 /**
- * No more faults. First the nodes stay apart, in one or two components and without one that dies: each
- * component must become one ring (L1), and the network, once whole again, bring them together (L2) to one
- * ring of all. That must deliver everything (M7, M8), stay (L4) and be quiet when it is idle (L3).
+ * Ends all faults and checks that the cluster recovers. First the nodes are kept in one or two components, and one node
+ * may die. Each component must form a ring (L1), and the rings must merge once the network heals (L2). The final ring
+ * must deliver all messages (M7, M8), stay stable (L4) and be quiet when it is idle (L3).
  */
 export async function settle(cluster: Cluster): Promise<void> {
   const { scheduler, network, profile, seed, checks } = cluster.surroundings;
@@ -67,7 +67,7 @@ async function settleApart(cluster: Cluster, random: SeededRandom): Promise<void
   if (dead !== null) await makeSound(cluster, dead.nodeId);
 }
 
-/** The node lives, and nothing hinders it any more. */
+/** Starts the node if it is dead, and ends its slowness and send faults. */
 async function makeSound(cluster: Cluster, id: number): Promise<void> {
   if (!cluster.node(id).alive) await cluster.start(id);
   const node = cluster.node(id);

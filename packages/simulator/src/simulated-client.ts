@@ -15,11 +15,11 @@ export interface ClientWorld {
   readonly sent: SentMessages;
   event(kind: string, value: number, text: () => string): void;
   failed(error: unknown): void;
-  /** A process is gone; what it sent may be under way. */
+  /** Called when a process has ended. Its messages may still be under way. */
   departed(nodeId: number, pid: number): void;
 }
 
-/** Promises that settle one after the other before a group's request to leave is written. */
+/** The number of microtasks to wait until a group's leave request has been written. */
 const LEAVE_HOPS = 10;
 
 /** How a process comes to its end. */
@@ -59,7 +59,7 @@ export class SimulatedClient {
     this.world.departed(this.nodeId, this.pid);
   }
 
-  /** Connects and joins in the turns to come. */
+  /** Connects and joins the group asynchronously. */
   start(connection: Promise<ClientConnection>): void {
     this.#join(connection).catch(() => this.depart());
   }
@@ -116,7 +116,7 @@ export class SimulatedClient {
     if (this.group === null || this.gone) return;
     const { counts } = this.world;
     const number = this.log.ownSent;
-    // Only few messages can be that short, so half of these are.
+    // Few message numbers allow a length below 4 bytes, so half of those messages get one.
     const length = number % SHORT_STEP === 0 && fill % 2 === 0 ? 1 + (fill % 3) : lengthBytes;
     const data = encodeNumbered(number, this.nodeId, this.pid, length, fill);
     if (!this.group.tryMulticast(data)) {
@@ -147,7 +147,7 @@ export class SimulatedClient {
     if (way === "leaves") await group.leave();
     else if (way === "is killed while it leaves") {
       const leaving = group.leave().catch(() => undefined);
-      // Until the request is on its way.
+      // Wait until the request has been sent.
       for (let hop = 0; hop < LEAVE_HOPS; hop++) await null;
       await this.#connection?.close();
       await leaving;

@@ -36,7 +36,7 @@ import type { SeededRandom } from "./seeded-random.ts";
 import type { SendQueue } from "./send-queue.ts";
 import { type ClientWorld, SimulatedClient } from "./simulated-client.ts";
 
-/** Listening name of CPG. */
+/** The IPC name of the CPG service. */
 const CPG_NAME = "cpg";
 /** The length of a turn of a node's event loop. */
 const TURN_MS = 0.001;
@@ -55,18 +55,18 @@ export interface NodeWorld {
   readonly nodeIds: readonly number[];
   /** Engines beside Corosync's own. */
   moreEngines(): readonly ServiceEngine[];
-  /** Where each ring begins to count. */
+  /** The value at which the sequence numbers of each ring start. */
   readonly sequenceOrigin: number;
-  /** A node was told to stop, and did. */
+  /** Called when a node has stopped at the request of a service. */
   stopped(node: SimulatedNode): void;
-  /** A node has read its file again; null: it is no configuration. */
+  /** Called when a node has reloaded its file. The configuration is null if the file was invalid. */
   reloaded(node: SimulatedNode, configuration: Configuration | null): void;
-  /** Watches what a life that begins decides about quorum. */
+  /** Watches the quorum decisions of a new life. */
   watchVotes(nodeId: number, quorum: QuorumState): void;
-  /** The checks of a life that begins. */
+  /** Creates the checks for a new life. */
   checks(nodeId: number, storedSequence: number): RingChecks;
   clientWorld(nodeId: number): ClientWorld;
-  /** Something settled promises: they run before the next event. */
+  /** Lets pending promise callbacks run before the next event. */
   turned(): void;
   log(nodeId: number, text: string): void;
 }
@@ -81,7 +81,7 @@ export interface NodeParts {
   readonly asC: boolean;
 }
 
-/** One life of a node: ring, executive, service engines and clients, the classes of the daemon. */
+/** One life of a node. Its ring, executive, service engines and clients are the real classes. */
 export class SimulatedNode implements TransportOwner, MachineOwner {
   readonly totem: Totem;
   readonly executive: Executive;
@@ -95,14 +95,14 @@ export class SimulatedNode implements TransportOwner, MachineOwner {
   readonly #ringLoop: EventLoop;
   readonly #driver: NodeDriver;
   readonly #transport: NodeTransport | NodeKnet;
-  /** Processes of this life; those that are gone are dropped when another comes. */
+  /** The processes of this life. Ended ones are removed when a new one connects. */
   clients: readonly SimulatedClient[] = [];
   /** Processes of a trial that are in groups, too. */
   visitors: readonly GroupProcess[] = [];
   alive = true;
   readonly disk: NodeDisk;
   #pausedUntilMs = 0;
-  /** By the service's listening name. */
+  /** The carriers by the IPC name of their service. */
   readonly #carriers = new Map<string, MemoryCarrier>();
   readonly #loop: ClientLoop;
 
@@ -162,12 +162,12 @@ export class SimulatedNode implements TransportOwner, MachineOwner {
     this.#driver.start();
   }
 
-  /** Connects a process to a service by its listening name. */
+  /** Connects a process to the service with this IPC name. */
   open(service: string): Promise<ClientConnection> {
     return this.#carriers.get(service)!.connect();
   }
 
-  /** A process comes and joins a group. */
+  /** Starts a process that joins a group. */
   connect(pid: number, group: string): void {
     const client = new SimulatedClient(
       this.nodeId,
@@ -180,7 +180,7 @@ export class SimulatedNode implements TransportOwner, MachineOwner {
     client.start(this.#carriers.get(CPG_NAME)!.connect());
   }
 
-  /** For a while nothing happens; then the timers that are due, and all packets that came. */
+  /** Suspends the node for a while. Afterwards it handles the due timers and then the waiting packets. */
   pause(forMs: number): void {
     const { queue } = this.world;
     this.#pausedUntilMs = Math.max(this.#pausedUntilMs, queue.nowMs + forMs);
@@ -191,12 +191,12 @@ export class SimulatedNode implements TransportOwner, MachineOwner {
     return this.world.queue.nowMs < this.#pausedUntilMs;
   }
 
-  /** For how long it is stopped from now on, in milliseconds. */
+  /** The remaining time of the pause, in milliseconds. */
   get pausedForMs(): number {
     return Math.max(0, this.#pausedUntilMs - this.world.queue.nowMs);
   }
 
-  /** The network is whole: so are the links. */
+  /** Checks that all links are up. Call it only when the network has no faults. */
   checkLinks(): void {
     if (this.#transport instanceof NodeKnet) this.#transport.checks.atRest(this.#transport.core);
   }
@@ -213,7 +213,7 @@ export class SimulatedNode implements TransportOwner, MachineOwner {
     if (this.alive && !this.paused) this.#driver.wake();
   }
 
-  /** Dies; clients lose their connections and are not looked at any more. */
+  /** Kills the node. Its clients lose their connections and are no longer checked. */
   crash(): void {
     this.alive = false;
     this.ringLog.end();
@@ -221,7 +221,7 @@ export class SimulatedNode implements TransportOwner, MachineOwner {
     void this.#driver.close();
   }
 
-  /** Goes with a leave message. */
+  /** Sends a leave message and stops the node. */
   leave(): void {
     this.totem.leave();
     this.crash();
@@ -235,7 +235,7 @@ export class SimulatedNode implements TransportOwner, MachineOwner {
     return this.totem.processors;
   }
 
-  /** The reload is in the middle of a delivery, which goes on with the values that it began with. */
+  /** Defers the new ring settings, because a reload runs inside a delivery that must finish with the old ones. */
   reconfigure(configuration: Configuration): void {
     if (this.#transport instanceof NodeKnet) this.#transport.configuration = configuration;
     this.#driver
@@ -286,7 +286,7 @@ export class SimulatedNode implements TransportOwner, MachineOwner {
       schedule: (task) => later(TURN_MS, task),
       setTimer: (delayMs, task) => {
         let cancelled = false;
-        // A little later, so that rounding never makes it come too early, again and again.
+        // The timer fires slightly late, so that rounding cannot make it fire too early over and over.
         later(delayMs / clock.rate + TURN_MS, () => {
           if (!cancelled) task();
         });
@@ -351,7 +351,7 @@ export class SimulatedNode implements TransportOwner, MachineOwner {
   }
 }
 
-/** A class, so that the checks, which look at every token, find all nodes alike. */
+/** This is a class so that all nodes have the same object shape, which keeps the checks on every token fast. */
 class InnerOfTotem implements Inner {
   readonly observation: TotemObservation;
 

@@ -26,34 +26,34 @@ import { Workload } from "./workload.ts";
 export interface SimulationOptions {
   readonly seed: number;
   readonly nodeCount: number;
-  /** Virtual time during which things happen; afterwards the cluster has to come to rest. */
+  /** The virtual time during which faults and load occur. Afterwards the cluster has to come to rest. */
   readonly durationMs: number;
   readonly profile: Profile;
-  /** Instead of those that the seed gives. */
+  /** The faults to use instead of those drawn from the seed. */
   readonly faults?: readonly Fault[];
   /** The quorum settings, instead of those of profile and seed. */
   readonly quorum?: QuorumSettings;
-  /** Another number is another course of chance in network and nodes, with the same faults and operations. */
+  /** Selects different random numbers for the network and the nodes, with the same faults and operations. */
   readonly noise?: number;
-  /** False: ends with its duration; the cluster need not come to rest. */
+  /** If false, the run ends after `durationMs` and the cluster need not come to rest. */
   readonly settles?: boolean;
-  /** More services on all nodes. */
+  /** An additional trial, whose services run on all nodes. */
   readonly trial?: ServiceTrial;
   readonly reader?: TraceReader;
-  /** One more checker: is told every event, and throws what it finds wrong. */
+  /** An additional checker. It is called with every event and throws if it finds a violation. */
   readonly check?: (event: TraceEvent) => void;
 }
 
 /** The result of a run. */
 export interface SimulationResult {
   readonly traceHash: string;
-  /** The promise that was broken; null when all were kept. */
+  /** The violation that ended the run, or null if all properties held. */
   readonly violation: Error | null;
   readonly faults: readonly Fault[];
   readonly virtualMs: number;
-  /** Events of the scheduler. */
+  /** The number of events that the scheduler ran. */
   readonly events: number;
-  /** Messages that the rings handed up, each for each node. */
+  /** The number of delivered messages, summed over all nodes. */
   readonly deliveries: number;
   /** Regular configurations that nodes installed. */
   readonly configurations: number;
@@ -69,7 +69,7 @@ export async function runSimulation(options: SimulationOptions): Promise<Simulat
   const counts = new Counts();
   const scheduler = new Scheduler(nodeCount);
   const trace = new Trace(options.reader ?? null, options.check ?? null);
-  // Sources of their own: leaving out a fault changes as little else as possible.
+  // Each part has its own random generator, so that leaving out a fault changes as little else as possible.
   const source = (salt: number): SeededRandom => new SeededRandom(seed ^ salt);
   const start = firstSequences(source(0x3a9), profile);
   const drawn = drawQuorum(source(0x907), profile, nodeIds);
@@ -158,7 +158,7 @@ export async function runSimulation(options: SimulationOptions): Promise<Simulat
   };
 }
 
-/** Cuts that last to the end of the run. */
+/** Makes the cuts for deaf nodes and pairs, which last to the end of the run. */
 function deafen(separation: Separation, ids: readonly number[], { deafNodes, deafPairs }: Profile): void {
   for (const id of ids.slice(ids.length - deafNodes))
     separation.cut(
@@ -172,7 +172,7 @@ function deafen(separation: Separation, ids: readonly number[], { deafNodes, dea
   }
 }
 
-/** Any configuration where votes are judged in the end; where files change, what stays the same in all of them. */
+/** Draws any quorum settings for a run with `voting`. With reloads, it draws only those that all files share. */
 function drawQuorum(random: SeededRandom, profile: Profile, nodeIds: readonly number[]): QuorumSettings {
   if (profile.reloads > 0 && random.chance(0.5))
     return { ...PLAIN_QUORUM, switches: new Set(["wait_for_all"]) };
@@ -188,7 +188,7 @@ function drawLinks(
   return { links, linkMode, encrypted: links > 0 && random.chance(encryption) };
 }
 
-/** Where all nodes alike begin to count: at 0, or so close to 2^32 that every kind of number passes it. */
+/** Returns the initial sequence numbers of all nodes: 0, or values so close to 2^32 that they all pass it. */
 function firstSequences(random: SeededRandom, { wrapWithin }: Profile) {
   if (wrapWithin === 0) return { sequenceOrigin: 0, firstRingSequence: 0 };
   return {
@@ -198,7 +198,7 @@ function firstSequences(random: SeededRandom, { wrapWithin }: Profile) {
   };
 }
 
-/** The settings with which the rings of all nodes start. @throws ConfigError when Corosync does not start with that */
+/** Returns the initial ring settings of all nodes. @throws ConfigError if the settings are invalid */
 function ringConfig(settings: ClusterSettings, sequenceOrigin: number): TotemConfig {
   const { totem } = startConfiguration(configurationText(settings), settings.nodeIds[0]!);
   return { ...totem, sequenceOrigin };
@@ -217,7 +217,7 @@ function trialsOf(
   ];
 }
 
-/** Whether packets are all that suffers: then only a lost token may end a ring (L4). */
+/** Whether the profile disturbs only single packets. In that case only a lost token may end a ring (L4). */
 function isSteady(profile: Profile): boolean {
   const { partitions, cuts, spells, pauses, slowdowns, clockChanges, fullQueues, crashes, leaves } = profile;
   const lasting = profile.deafNodes + profile.deafPairs + profile.blackouts;

@@ -11,7 +11,7 @@ export interface TokenLimits {
   readonly windowSizePackets: number;
 }
 
-/** Which token it is about; put into words only when something is wrong with it. */
+/** Identifies the token that is being checked. The text is built only for a violation. */
 class TokenPlace {
   ring: RingInstance | null = null;
   tokenSeq = 0;
@@ -23,35 +23,32 @@ class TokenPlace {
 }
 
 /**
- * Tokens as they leave. W2: each has one content, and one sender, whose turn it is; it goes to the next in the ring.
- * W4: its fcc is the sum of what the nodes sent in their last visits, its backlog a sum that each changes by its own
- * share; visits and windows keep their limits. W3 in part: a node that has less lowers its aru, writes itself into
- * aru_addr, and alone may raise it again (spec totem 10.6). W1 in part: its seq is that of the last packet.
+ * Checks outgoing tokens. W2: each token has one content, is sent by the node whose turn it is, and goes to the next
+ * node. W4: fcc is the sum of the packets sent in each node's last visit, each node changes only its share of the
+ * backlog, and visits and windows keep their limits. Part of W3: a node that lacks packets lowers aru and puts its id
+ * in aru_addr, and only that node may raise aru again (spec totem 10.6). Part of W1: seq is that of the last packet.
  */
 export class TokenChecker {
-  /** Times that a token was passed on, copies left out. */
+  /** The number of times that a token was passed on, not counting retransmissions. */
   passed = 0;
   readonly #where = new TokenPlace();
 
   constructor(readonly limits: TokenLimits) {}
 
-  /** A mcast leaves within the visit that comes before its sender's next token. */
+  /** Counts a mcast towards its sender's current visit. */
   mcast(life: Life): void {
     if (life.committing !== null) life.committing.token.shareOf(life.nodeId).visit++;
   }
 
   /**
-   * How often the tokens of a ring's last rotation were sent, each for the first time left out, and the
-   * last one once: a node that waits for its turn waits for all of them.
+   * Returns the number of token retransmissions in a ring's last rotation, plus one. They are summed over all hops
+   * because each of them delays a node that waits for its turn.
    */
   copiesInRotation(ring: RingInstance): number {
     return ring.token.copies.reduce((sum, copies) => sum + copies - 1, 1);
   }
 
-  /**
-   * A token leaves, for the first time or again.
-   * @returns whether for the first time
-   */
+  /** Checks a token that is sent or retransmitted. @returns true if it is sent for the first time */
   sent(life: Life, target: number, { view, length }: ByteSpan): boolean {
     const ring = life.committing;
     if (ring === null || !namesRing(view, TOKEN.ringAt, ring))

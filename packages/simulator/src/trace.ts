@@ -4,29 +4,29 @@ import type { ByteSpan } from "@corosync/codec";
 export interface TraceReader {
   /** Gets a line for every event. */
   line(text: string): void;
-  /** Packets are told of as well. */
+  /** Whether packets are traced as well. */
   readonly packets?: boolean;
 }
 
-/** Something that happened; packets are none. */
+/** An event of a run. Packets do not count as events. */
 export interface TraceEvent {
   readonly nowMs: number;
-  /** 0 is the cluster. */
+  /** The id of the node, or 0 for the cluster. */
   readonly nodeId: number;
   readonly kind: string;
   readonly text: string;
 }
 
-/** Spec totem 2.2. */
+/** The offset of the packet type (spec totem 2.2). */
 const TYPE_AT = 3;
 const PACKET_NAMES = ["token", "mcast", "merge detect", "join", "commit token", "hold cancel"];
 
-/** Takes down what happens: always as a hash, as lines where somebody reads them. */
+/** Records the events of a run in a hash, and also as lines of text if there is a reader. */
 export class Trace {
   #hash = 0x811c9dc5;
   readonly #reader: TraceReader | null;
 
-  /** @param check is told every event, and may throw */
+  /** @param check is called with every event, and may throw */
   constructor(
     reader: TraceReader | null,
     readonly check: ((event: TraceEvent) => void) | null = null,
@@ -34,7 +34,7 @@ export class Trace {
     this.#reader = reader;
   }
 
-  /** @param value what tells this event from another of its kind */
+  /** @param value distinguishes this event from others of its kind in the hash */
   add(nowMs: number, nodeId: number, kind: string, value: number, text: () => string): void {
     this.#mix(Math.round(nowMs * 1000) | 0);
     this.#mix((kind.charCodeAt(0) << 24) ^ (kind.charCodeAt(kind.length - 1) << 16) ^ nodeId);
@@ -43,7 +43,7 @@ export class Trace {
     this.check?.({ nowMs, nodeId, kind, text: text() });
   }
 
-  /** A packet arrives at a node that lives. */
+  /** Records that a packet arrives at a running node. */
   packet(nowMs: number, from: number, to: number, { view, length }: ByteSpan): void {
     this.#mix((nowMs * 1000) | 0);
     this.#mix((from << 16) ^ (to << 5) ^ length);

@@ -13,10 +13,10 @@ import { SeededRandom } from "./seeded-random.ts";
 import { Separation } from "./separation.ts";
 import { Trace } from "./trace.ts";
 
-/** Stands between the commands of a block and what came of them. */
+/** Separates the commands of a block from their output. */
 const DIVIDER = "----";
 
-/** The group that `join` joins, and the process id of whoever is in it. */
+/** The group that the `join` command joins, and the process id that its members use. */
 const GROUP = "transcript";
 const PID = 100;
 
@@ -51,12 +51,12 @@ const SWITCHES: readonly string[] = [
  *
  * | command | effect |
  * |---|---|
- * | `cluster 3 two_node expected_votes=4 votes=2:3` | three nodes with one vote each, but for node 2, which has 3; comes first |
+ * | `cluster 3 two_node expected_votes=4 votes=2:3` | three nodes (node 2 has 3 votes, the others 1); comes first |
  * | `cluster 3 links=2` | the same over two links of knet |
  * | `form` | all nodes start and form a ring, of which nothing is shown |
  * | `start 1 2` | the nodes' daemons start |
- * | `kill 2`, `stop 2` | a daemon dies without a word, or leaves in order |
- * | `pause 2 8s` | a daemon gets no processor time for so long |
+ * | `kill 2`, `stop 2` | a daemon crashes, or leaves cleanly |
+ * | `pause 2 8s` | a daemon gets no CPU time for this long |
  * | `cut 1 3`, `cut 1 > 3` | the two do not hear each other; only 3 does not hear 1 |
  * | `cut link 1` | nothing passes on one link of knet |
  * | `split 1 2 \| 3` | only nodes of one side hear each other |
@@ -65,7 +65,7 @@ const SWITCHES: readonly string[] = [
  * | `multicast 2 hello` | the process on node 2 multicasts a text |
  * | `advance 50ms` | lets virtual time pass; `s` for seconds |
  *
- * @returns the transcript with what happened now
+ * @returns the transcript with the output of this run
  * @throws Error that names the line that is wrong
  */
 export async function playTranscript(transcript: string): Promise<string> {
@@ -293,7 +293,7 @@ class Play {
     if (!finished) throw new Error("nothing came of it within a minute");
   }
 
-  /** Asked after each event: the ring's state may have changed. */
+  /** Shows the ring states that have changed. It is called after each event. */
   #showStates(): false {
     for (const { nodeId, alive, totem } of this.#cluster.nodes) {
       const state = alive ? totem.state : "ended";
@@ -347,7 +347,7 @@ function wholeNumber(word: string, least: number, most: number): number {
   throw new Error(`"${word}" is not a whole number from ${least} to ${most}`);
 }
 
-/** "50ms" or "8s". */
+/** Parses a time such as "50ms" or "8s". */
 function milliseconds(word = ""): number {
   const [, number, unit] = /^(\d+(?:\.\d+)?)(ms|s)$/.exec(word) ?? [];
   if (number === undefined) throw new Error(`"${word}" is no time such as 50ms or 8s`);

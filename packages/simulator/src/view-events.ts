@@ -1,6 +1,6 @@
 /** The events that a process saw in a view, in its order: messages and changes of the group. */
 export class ViewEvents {
-  /** Sender of each message, or what changed. Two lists of what exists already: views may be long. */
+  /** The sender of each message, or the text of a change. Parallel arrays save memory in long views. */
   readonly #subjects: string[] = [];
   /** Number of each message, -1 for a change. */
   readonly #numbers: number[] = [];

@@ -1,4 +1,4 @@
-/** A property that a run did not keep; the message begins with the property's name (spec totem 19). */
+/** The error for a violated property. The message begins with the property's name (spec totem 19). */
 export class Violation extends Error {
   constructor(
     readonly property: string,

@@ -7,7 +7,7 @@ const FOUR = [1, 2, 3, 4];
 /** Rings and what their members say: `[ring, members that are quorate]`. */
 type Rings = readonly (readonly [ids: readonly number[], quorate: readonly number[]])[];
 
-/** A cluster that says what the test has it say. */
+/** A cluster whose reports the test dictates. */
 class HandMade {
   readonly #checker: VoteChecker;
 
@@ -141,7 +141,7 @@ describe("the checker of votes", () => {
   it("V3: wants the whole cluster to be quorate whatever is configured", () => {
     const settings = { switches: new Set(["last_man_standing", "wait_for_all"] as const) };
     expect(() => new HandMade(settings).settle([FOUR, []])).toThrow(/^V3: .* which are all/);
-    // Three that are left count as three votes, and there are two.
+    // Three remaining nodes make three expected votes, but only two votes exist.
     const few = { ...settings, votes: new Map([1, 2].map((nodeId) => [nodeId, 0])) };
     new HandMade(few).settle([FOUR, []]);
   });

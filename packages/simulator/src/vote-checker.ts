@@ -2,7 +2,7 @@ import type { ClusterSettings } from "./configuration-text.ts";
 import { type QuorumSettings, votesOf } from "./quorum-settings.ts";
 import { Violation } from "./violation.ts";
 
-/** The parts of a node at rest that are looked at. */
+/** The parts of a node that the checker inspects at rest. */
 export interface VotingNode {
   readonly nodeId: number;
   readonly executive: { readonly quorum: { readonly quorate: boolean; readonly view: readonly number[] } };
@@ -12,24 +12,24 @@ export interface VotingNode {
 interface Voice {
   readonly view: string;
   readonly quorate: boolean;
-  /** As it was when the node came to that view. */
+  /** Whether the node was quorate when it entered this view. */
   readonly cameQuorate: boolean;
 }
 
 /**
- * What votequorum promises (spec services-quorum-cmap-cfg 3 and 8), judged from the configuration and from
- * what nodes report, without a look into the engine:
+ * Checks the guarantees of votequorum (spec services-quorum-cmap-cfg 3 and 8). It uses only the configuration and the
+ * reports of the nodes, not the engine's internal state.
  *
- * - V1: at rest the view is the ring, and the members of a ring agree whether they are quorate;
- * - V2: of partitions at rest at most one is quorate;
- * - V3: who has a majority of the expected votes is quorate, who has less is not, as far as nothing but
- *   votes decides; the whole cluster is quorate;
- * - V4: wait_for_all is monotone: a node that waits becomes quorate only when it sees all, or meets one
- *   that is quorate, and seeing less never ends the wait;
- * - V5: halves of a whole that parts: the side of the tie breaker goes on, the other does not; two nodes
- *   with two_node both do.
+ * - V1: at rest the view is the ring, and the members of a ring agree whether they are quorate.
+ * - V2: at rest at most one partition is quorate.
+ * - V3: where only votes decide, a ring is quorate if and only if it has a majority of the expected votes. The whole
+ *   cluster is quorate.
+ * - V4: with wait_for_all, a waiting node becomes quorate only when it sees all nodes or meets a quorate one. Seeing
+ *   fewer nodes never ends the wait.
+ * - V5: when the whole cluster splits in half, only the side with the tie breaker stays quorate. With two_node both
+ *   nodes do.
  *
- * Where the rules of Corosync themselves do not promise so much, less is asked (see `Promises`).
+ * The checks are weaker where Corosync's own rules guarantee less (see `Promises`).
  */
 export class VoteChecker {
   readonly #settings: QuorumSettings;
@@ -38,13 +38,13 @@ export class VoteChecker {
   readonly #expectedVotes: number;
   /** The latest report of each node in its present life. */
   readonly #voices = new Map<number, Voice>();
-  /** At the last rest all were one ring, and nobody has begun a new life since. */
+  /** Whether all nodes were in one ring at the last rest, and none has restarted since. */
   #whole = false;
   #judges = true;
   readonly #mostVotes = new Map<number, number>();
   #leastExpected = Number.POSITIVE_INFINITY;
 
-  /** @param together all nodes decide together; false when some go by their own count, as in C */
+  /** @param together true if all nodes decide together, false if some count votes on their own, as in C */
   constructor(settings: QuorumSettings, nodeIds: readonly number[], together: boolean) {
     this.#settings = settings;
     this.#nodeIds = nodeIds;
@@ -55,8 +55,9 @@ export class VoteChecker {
   }
 
   /**
-   * The configuration changes from now on. Nodes run with any of the files, and hear of others' that are: what partitions
-   * decide is not judged any more, but who is quorate has a majority by the most votes and the least expected of all.
+   * Records a new configuration file. Nodes may now run with different files, so the decisions of partitions are no
+   * longer checked exactly. A quorate ring must still have a majority when the highest votes and the lowest expected
+   * votes of all files are used.
    */
   fileWritten({ quorum, nodeIds }: Pick<ClusterSettings, "quorum" | "nodeIds">): void {
     this.#judges = false;
@@ -66,13 +67,13 @@ export class VoteChecker {
       this.#mostVotes.set(id, Math.max(this.#mostVotes.get(id) ?? 0, votesOf(quorum, [id])));
   }
 
-  /** A life of a node begins. */
+  /** Resets the state of a node that starts a new life. */
   begin(nodeId: number): void {
     this.#voices.set(nodeId, { view: "", quorate: false, cameQuorate: false });
     this.#whole = false;
   }
 
-  /** A node says whether it is quorate, in that view. */
+  /** Checks a node's report of whether it is quorate in a view. */
   reported(nodeId: number, view: readonly number[], quorate: boolean): void {
     const before = this.#voices.get(nodeId);
     const ring = view.join();
@@ -89,13 +90,13 @@ export class VoteChecker {
     this.#voices.set(nodeId, { view: ring, quorate, cameQuorate: this.#cameQuorate(nodeId, ring) });
   }
 
-  /** Whether the node was quorate when it came to this view, of which it may have spoken already. */
+  /** Whether the node was quorate when it entered this view, even if it has reported in the view since. */
   #cameQuorate(nodeId: number, view: string): boolean {
     const voice = this.#voices.get(nodeId);
     return voice !== undefined && (voice.view === view ? voice.cameQuorate : voice.quorate);
   }
 
-  /** Each of these components is one ring at rest, and there are no others. */
+  /** Checks the cluster at rest, when each component is one ring and there are no other rings. */
   settled(nodes: readonly VotingNode[], components: readonly (readonly number[])[]): void {
     if (!this.#judges) return;
     const quorate = components.map((ids) => this.#judgeRing(nodes, ids));
@@ -137,7 +138,7 @@ export class VoteChecker {
   #judgeHalves(components: readonly (readonly number[])[], quorate: readonly boolean[]): void {
     const { switches } = this.#settings;
     const text = describe(components, quorate);
-    // With more votes expected than there are, both have waited all the time.
+    // If more votes are expected than exist, both nodes have been waiting for all from the start.
     const hadAll = votesOf(this.#settings, this.#nodeIds) >= this.#expectedVotes;
     if (switches.has("two_node") && hadAll && quorate.includes(false))
       throw new Violation("V5", `two_node, and not both nodes go on: ${text}`);
@@ -151,7 +152,7 @@ export class VoteChecker {
   }
 }
 
-/** The promises of Corosync's rules with a configuration. */
+/** The guarantees that Corosync's rules give for a configuration. */
 interface Promises {
   /** All members of a ring come to one decision. */
   readonly agree: boolean;
@@ -159,27 +160,28 @@ interface Promises {
   readonly majorityRules: boolean;
   /** Less than a majority never suffices. */
   readonly needsMajority: boolean;
-  /** Nodes wait at first. */
+  /** Nodes wait for all the others after they start. */
   readonly waits: boolean;
-  /** They wait until the expected votes of the configuration are there. */
+  /** The wait lasts until the configured expected votes are present. */
   readonly waitsForAll: boolean;
   /** All nodes together are quorate, if they have the votes. */
   readonly wholeIsQuorate: boolean;
-  /** The node whose half goes on when the cluster parts into halves; null when that can not be said. */
+  /** The node whose half stays quorate in an even split, or null if that cannot be predicted. */
   readonly tieWinner: number | null;
-  /** Whether several partitions may be quorate at once; asked with whether they were the whole before. */
+  /** Whether several partitions may be quorate at once, given whether they were one whole cluster before. */
   parts(wereWhole: boolean): boolean;
 }
 
 /**
- * Why less is asked of rings in which some go by their own count: a node counts who comes only when it speaks, so a
- * quorate ring in which one member takes the place of another may seem to have lost quorum for a moment, and with
- * wait_for_all it depends on who spoke first whether a node then waits for all or is told by a quorate one.
- * last_man_standing and allow_downscale lower the expected votes of those who are quorate only, and a tie breaker goes by
- * what each node saw before (3.5, 3.9), so rings of nodes that come from different rings may differ, and disagree. A list
- * of nodes goes by the ring before alone, and that may be a short one on the way; the manual asks for wait_for_all.
- * last_man_standing takes the number of nodes that are left for the expected votes (3.8): where that is more than all
- * votes, wait_for_all then waits for ever.
+ * Returns the guarantees for a configuration. They are weaker if some nodes count votes on their own:
+ * - Such a node counts a new member only once its message arrives, so a ring in which one member replaces another may
+ *   briefly seem to lose quorum. With wait_for_all, message order then decides whether the node waits again.
+ * - last_man_standing and allow_downscale lower the expected votes only on quorate nodes, and a tie breaker depends on
+ *   each node's history (3.5, 3.9). Nodes that come from different rings may therefore disagree.
+ * - A tie breaker list uses only the previous ring, which may have been short-lived; the manual asks for wait_for_all.
+ *
+ * In any ring, last_man_standing uses the number of remaining nodes as the expected votes (3.8). If that exceeds the
+ * total of all votes, wait_for_all waits for ever.
  */
 function promisesOf(settings: QuorumSettings, nodeIds: readonly number[], together: boolean): Promises {
   const { switches, tieBreakerNode, votes, expectedVotes } = settings;
@@ -192,7 +194,7 @@ function promisesOf(settings: QuorumSettings, nodeIds: readonly number[], togeth
   const plainTie = ties && !shrinks && !list && votes.size === 0 && expectedVotes === 0 && even;
   return {
     agree: together || (!shrinks && !ties && !waits),
-    // The most votes that were expected are tracked, and those do not change.
+    // Tracking keeps the highest expected votes, which do not change here.
     majorityRules: [...switches].every((name) => name === "expected_votes_tracking"),
     needsMajority: !shrinks && !ties && !twoNode,
     waits,

@@ -2,12 +2,12 @@ import type { Cluster } from "./cluster.ts";
 import { formed } from "./liveness-checker.ts";
 import type { SeededRandom } from "./seeded-random.ts";
 
-/** For synchronization, last_man_standing's window and what follows from it. */
+/** The time allowed for synchronization, the last_man_standing window and the resulting decision. */
 const DECISION_MS = 1500;
 
 /**
- * Parts the nodes in ever other ways, lets some die and come back, and judges each time what the partitions
- * decide, once each is one ring. Every other time all come together first, so that a whole cluster parts.
+ * Repeatedly partitions the nodes at random, kills and restarts some, and checks quorum once each partition is one
+ * ring. About half of the rounds merge all nodes first, so that a whole cluster splits.
  */
 export async function voteInPartitions(cluster: Cluster, random: SeededRandom, times: number): Promise<void> {
   const { network } = cluster.surroundings;
@@ -27,13 +27,13 @@ export async function voteInPartitions(cluster: Cluster, random: SeededRandom, t
 
 function kill(cluster: Cluster, random: SeededRandom): void {
   const dead = cluster.ids.filter(() => random.chance(0.3));
-  // Somebody has to stay.
+  // At least one node has to survive.
   for (const id of dead.slice(0, cluster.ids.length - 1)) {
     cluster.node(id).crash();
   }
 }
 
-/** One to three components of those that live. */
+/** Divides the living nodes at random into one to three components. */
 function draw(cluster: Cluster, random: SeededRandom): number[][] {
   const count = 1 + random.below(3);
   const components = Array.from({ length: count }, (): number[] => []);

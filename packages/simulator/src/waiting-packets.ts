@@ -1,13 +1,13 @@
 import type { Counts } from "./counts.ts";
 import type { Packet, PacketPool } from "./packet.ts";
 
-/** About what a socket's buffer holds. */
+/** Roughly the number of packets that a socket buffer holds. */
 const WAITING_PACKETS_MAX = 3000;
 
-/** Packets that wait, in their order; as in a socket's buffer, what does not fit is lost. */
+/** A queue of packets. As in a socket buffer, packets that do not fit are lost. */
 export class WaitingPackets {
   #packets: Packet[] = [];
-  /** The other end of each: its sender, or its receiver. */
+  /** The peer of each packet, which is its sender or its receiver. */
   #peers: number[] = [];
   #head = 0;
 
@@ -30,7 +30,7 @@ export class WaitingPackets {
     this.#peers.push(peer);
   }
 
-  /** Hands over the first one; false when there is none. */
+  /** Removes the first packet and passes it to `use`. Returns false if the queue is empty. */
   take(use: (packet: Packet, peer: number) => void): boolean {
     if (this.length === 0) return false;
     const packet = this.#packets[this.#head]!;

@@ -32,7 +32,7 @@ export function ringNameAt(view: DataView, at: number): string {
   return `${view.getUint32(at, true)}.${sequence}`;
 }
 
-/** Whether the ring id there is that of `ring`; asked for every token, so without a name. */
+/** Whether the ring id at this offset is the given one. It runs for every token, so it builds no string. */
 export function namesRing(
   view: DataView,
   at: number,

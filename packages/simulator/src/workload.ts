@@ -34,7 +34,7 @@ export class Workload {
     const { scheduler } = this.cluster.surroundings;
     scheduler.queue.after(this.random.exponential(1000 / this.profile.load), () => {
       if (this.#ended) return;
-      // A source for each operation: what one finds does not change the next.
+      // Each operation has its own random generator, so that its outcome does not affect the next.
       this.#operate(new SeededRandom(this.random.below(0x1_0000_0000)));
       this.#next();
     });
@@ -54,11 +54,11 @@ export class Workload {
     else this.#multicast(random.pick(clients), random);
   }
 
-  /** Those that are killed have often just sent something. */
+  /** Ends a process. One that is killed often sends messages just before. */
   #end(client: SimulatedClient, random: SeededRandom): void {
     const way = random.pick<ClientEnding>(["leaves", "closes", "is killed", "is killed"]);
     if (way === "is killed" && random.chance(0.5)) this.#multicast(client, random);
-    // Its engine has begun to tell the others of the leave, and is to tell them nothing else.
+    // If a process is killed while it leaves, its engine must announce only the leave.
     client.end(way === "leaves" && random.chance(0.3) ? "is killed while it leaves" : way);
   }
 
@@ -70,7 +70,7 @@ export class Workload {
       client.send(this.#messageBytes(random), random.below(256));
   }
 
-  /** Mostly what fits a packet; a tenth what fills one or needs many, each order of magnitude alike. */
+  /** Draws a message length. Most are short; a tenth are spread evenly over all orders of magnitude. */
   #messageBytes(random: SeededRandom): number {
     const { messageBytes } = this.profile;
     if (!random.chance(0.1)) return 1 + random.below(Math.min(SHORT_BYTES, messageBytes));

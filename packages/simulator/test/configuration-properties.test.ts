@@ -70,7 +70,7 @@ describe("configurations (spec totem 19)", () => {
     const [first] = trace.start([1, 2], ring(4));
     rejects("C2", () => transitional(first!, 8, [2]));
     const [again] = new HandMadeTrace().start([1, 2], ring(4));
-    rejects("C2", () => transitional(again!, 8, [1])); // who left is not named
+    rejects("C2", () => transitional(again!, 8, [1])); // the node that left is not named
   });
 
   it("C3: a ring has one membership, and its lowest node represents it", () => {

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { PROFILES, runSimulation } from "../src/index.ts";
 
-/** Whole clusters, which are one ring again in the end, when all hear each other. */
+/** These runs use whole clusters, which must form one ring again once all nodes hear each other. */
 it.each(["deaf", "apart"] as const)(
   "messages flow for 99 % of the time after the first minute: %s",
   { timeout: 60_000 },

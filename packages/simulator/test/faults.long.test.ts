@@ -3,7 +3,7 @@ import type { Counts } from "../src/counts.ts";
 import type { Fault, Profile, TraceEvent } from "../src/index.ts";
 import { keeps } from "./run-cluster.ts";
 
-/** What must be counted when a fault has happened. */
+/** The name of a counter that shows that a fault has happened. */
 type Counted = Exclude<keyof Counts, "faults">;
 
 const NODES = [1, 2, 3, 4, 5];

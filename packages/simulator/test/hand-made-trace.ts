@@ -35,14 +35,14 @@ export class HandMadeTrace {
     return this.cluster.begin(nodeId, storedSequence);
   }
 
-  /** Lives that start, and are in the same ring next. */
+  /** Starts these nodes and puts them in one ring. */
   start(nodeIds: readonly number[], ringId: RingId): RingChecks[] {
     const lives = nodeIds.map((id) => this.begin(id));
     this.step(lives, ringId, nodeIds, []);
     return lives;
   }
 
-  /** These lives go to a ring together; `others` of its members come from elsewhere. */
+  /** Moves these lives to a ring together. Its other members come from elsewhere. */
   step(
     lives: readonly RingChecks[],
     ringId: RingId,
@@ -53,7 +53,7 @@ export class HandMadeTrace {
     for (const checks of lives) this.install(checks, ringId, members, together);
   }
 
-  /** Transitional and regular configuration, and the end of the synchronization. */
+  /** Installs the transitional and the regular configuration, and ends the synchronization. */
   install(
     checks: RingChecks,
     ringId: RingId,
@@ -70,7 +70,7 @@ export class HandMadeTrace {
     checks.life.synchronizing = false;
   }
 
-  /** A message is multicast; its bytes, with the trailer. */
+  /** Multicasts a message and returns its bytes, including the trailer. */
   multicast(checks: RingChecks): Uint8Array {
     const number = this.#numbers.get(checks) ?? 0;
     this.#numbers.set(checks, number + 1);
@@ -84,7 +84,7 @@ export class HandMadeTrace {
     return bytes;
   }
 
-  /** A packet with these messages, or pieces, leaves in the sender's ring. */
+  /** Sends a packet with these messages or fragments in the sender's ring. */
   packet(
     checks: RingChecks,
     pieces: readonly Uint8Array[],

@@ -4,10 +4,10 @@ import { PROFILES } from "../src/index.ts";
 import { holds, keeps } from "./run-cluster.ts";
 
 const ALL = [1, 2, 3];
-/** Two links of knet, and nothing wrong but what a test does to them. */
+/** A profile with two knet links and only the faults that a test adds. */
 const LINKS = { ...PROFILES.links, linkFaults: 0, encryption: 0, load: 40 };
 
-/** Runs three nodes, whose first ring of all must stay, and answers when each message reached its own sender. */
+/** Runs three nodes whose first full ring must survive. Returns the times at which messages reached their senders. */
 async function ringStays(fault: Fault, seed = 1): Promise<readonly number[]> {
   const rings = new Set<string>();
   const deliveries: number[] = [];

@@ -8,7 +8,7 @@ import {
   runSimulation,
 } from "../src/index.ts";
 
-/** A light load besides; disks keep what they hold, as tokens rest on them. */
+/** Chaos with a light CPG load. Ring-id files are never lost, because lock tokens depend on them. */
 const CHAOS: Profile = { ...PROFILES.chaos, amnesia: 0, load: 5, burst: 4, messageBytes: 2000 };
 
 async function run(seed: number, nodeCount: number, change: Partial<Profile>, seconds: number) {

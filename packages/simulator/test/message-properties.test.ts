@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import { MessageOrder } from "../src/message-order.ts";
 import { broken, HandMadeTrace, mcast, rejects, ring } from "./hand-made-trace.ts";
 
-/** Nodes 1 and 2 in ring 1.4, and what node 1 sends there. */
+/** Puts nodes 1 and 2 in ring 1.4, where node 1 sends `count` messages. */
 function pair(count: number) {
   const trace = new HandMadeTrace();
   const [first, second] = trace.start([1, 2], ring(4));

@@ -3,7 +3,7 @@ import { fileURLToPath } from "node:url";
 import { expect, it } from "vitest";
 
 const planted = fileURLToPath(new URL("../planted/planted.mjs", import.meta.url));
-/** One each of the ring, of votequorum, of replicas and of knet. */
+/** One fault each in the ring, votequorum, replicas and knet. */
 const FAULTS = [
   "delivered across a hole",
   "majority off by one",

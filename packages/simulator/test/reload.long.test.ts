@@ -47,7 +47,7 @@ describe("configurations that change", { timeout: 120_000 }, () => {
       const profile = { ...PROFILES.calm, tokenTimeoutMs: 300, reloads: 2 };
       const { violation } = await runSimulation({ seed, nodeCount, durationMs: seconds(6), profile, check });
       expect(violation, `seed ${seed}`).toBeNull();
-      // The last is for the votes in partitions.
+      // The last file is the one for checking quorum in partitions.
       expect(lists.slice(-3)).toEqual([nodeCount - 1, nodeCount, nodeCount]);
       expect(rings.some((ring) => /^3: \d \d \d$/.test(ring))).toBe(true);
       expect(rings.at(-1)).toBe("4: 1 2 3 4");

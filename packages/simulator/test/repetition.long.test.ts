@@ -14,7 +14,7 @@ const run = (seed: number, profile: ProfileName, seconds: number, reader?: Trace
     ...(reader === undefined ? {} : { reader }),
   });
 
-/** What the program prints in a process of its own. */
+/** Runs the simulator in a separate process and returns its output. */
 function simulate(...args: string[]): string {
   return execFileSync(process.execPath, [PROGRAM, ...args], { encoding: "utf8" });
 }
@@ -38,7 +38,7 @@ describe("the same seed", { timeout: 120_000 }, () => {
     expect(told.traceHash).toBe(silent.traceHash);
     expect(packets.traceHash).toBe(silent.traceHash);
     expect(lines.length).toBeGreaterThan(5000);
-    // Time with six decimals, node and kind stand in columns.
+    // The time (with six decimals), the node and the kind are aligned in columns.
     for (const line of lines) expect(line).toMatch(/^ {0,12}\d+\.\d{6} {2}[ \d]{3} {2}[a-z]+ +\S/);
     expect(new Set(lines.map((line) => line.search(/[a-z]/)))).toEqual(new Set([21]));
   });

@@ -24,7 +24,7 @@ it("all services of the daemon run on the nodes, and do their work in virtual ti
         const names = keys.filter((key) => key.endsWith(".service_id")).map((key) => key.split(".")[2]);
         expect(names.sort()).toEqual(SERVICES);
       }
-      /** What a client asks for, in three requests at most, comes while virtual time passes. */
+      /** Advances virtual time until a client call of at most three requests has its result. */
       const answer = async <T>(asked: Promise<T>): Promise<T> => {
         for (let request = 0; request < 3; request++) {
           scheduler.settlePromises();
@@ -44,7 +44,7 @@ it("all services of the daemon run on the nodes, and do their work in virtual ti
       await pass(2000);
       for (const id of ids.slice(1)) {
         const received = cluster.node(id).executive.map.u64("runtime.services.pload.1.rx");
-        // Some were on their way when it was over.
+        // More messages may have been under way when the load ended.
         expect(received).toBeGreaterThanOrEqual(BigInt(LOAD));
       }
       // The watchdog service looks every 6 seconds.
@@ -60,6 +60,6 @@ it("all services of the daemon run on the nodes, and do their work in virtual ti
   });
   expect(violation).toBeNull();
   expect(seen).toEqual(["running", "failed"]);
-  // The load ends the node that was asked for it, as C; the watchdog service the one that is overloaded.
+  // As in C, pload ends the node that started the load. The watchdog service ends the overloaded node.
   expect(counts.restarts).toBe(2);
 });

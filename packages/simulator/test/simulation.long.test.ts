@@ -3,7 +3,7 @@ import type { ProfileName } from "../src/index.ts";
 import failedSeeds from "./failed-seeds.json" with { type: "json" };
 import { holds } from "./run-cluster.ts";
 
-/** With all else that is simulated in the tests, about three minutes of one processor. */
+/** Together with the other simulations in the tests, these take about three minutes of CPU time. */
 const FRESH: readonly (readonly [count: number, profile: ProfileName])[] = [
   [24, "chaos"],
   [16, "storm"],

@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import { PROFILES, runSimulation } from "../src/index.ts";
 import { holds } from "./run-cluster.ts";
 
-/** Processor seconds of a loop that nothing but the processor slows down: about half a second of it. */
+/** Returns the CPU time in seconds of a purely CPU-bound loop, which is about half a second. */
 function calibration(): number {
   const start = process.cpuUsage();
   let hash = 1;
@@ -11,7 +11,7 @@ function calibration(): number {
     hash ^= hash >>> 13;
   }
   const { user } = process.cpuUsage(start);
-  // Used, so that it is not left out.
+  // The hash is used so that the loop is not optimized away.
   return hash === 0.5 ? 0 : user / 1e6;
 }
 
@@ -23,7 +23,7 @@ describe("speed", { timeout: 240_000 }, () => {
     };
     const [idlePackets, idleEvents] = await perSecond("idle", 600);
     expect(idlePackets).toBeLessThan(50);
-    // A token that comes is followed by a turn of the node's event loop, before which no other passes.
+    // Each arriving token also costs a turn of the node's event loop before the next one can pass.
     expect(idleEvents).toBeLessThan(110);
     const [packets, events] = await perSecond("calm", 60);
     expect(packets).toBeLessThan(1000);
@@ -37,7 +37,7 @@ describe("speed", { timeout: 240_000 }, () => {
     const start = process.cpuUsage();
     const { virtualMs } = await runSimulation({ ...options, durationMs: 300_000 });
     const seconds = process.cpuUsage(start).user / 1e6;
-    // Measured: about 7 loops an hour. A busy machine slows memory more than a loop without any.
+    // A virtual hour was measured at about 7 loops. A busy machine slows memory access more than it slows the loop.
     expect((seconds / loop) * (3_600_000 / virtualMs)).toBeLessThan(40);
   });
 

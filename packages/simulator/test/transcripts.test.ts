@@ -5,7 +5,7 @@ import { playTranscript } from "../src/transcript.ts";
 
 const folder = fileURLToPath(new URL("transcripts/", import.meta.url));
 
-/** `npx vitest run --project simulator transcripts -u` writes what happens now: read the difference before it is kept. */
+/** `npx vitest run --project simulator transcripts -u` updates the transcripts. Read the diff before you keep it. */
 describe("transcripts", () => {
   it.each(readdirSync(folder))("%s tells what happens", async (name) => {
     const played = await playTranscript(readFileSync(folder + name, "utf8"));

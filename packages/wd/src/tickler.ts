@@ -2,22 +2,19 @@ import type { ServiceHost } from "@corosync/service";
 
 /** An open watchdog, which restarts the machine when nobody tickles it. */
 export interface Watchdog {
-  /**
-   * Asks for a timeout, in seconds.
-   * @returns the timeout that holds now; null when the device does not tell
-   */
+  /** Requests a timeout, in seconds. @returns the timeout now in effect, or null if the device does not report it */
   setTimeout(seconds: number): number | null;
-  /** Begins its time anew. */
+  /** Restarts the watchdog's countdown. */
   tickle(): void;
-  /** Lets it rest: the machine goes on without it. */
+  /** Disarms and closes the watchdog, so that the machine keeps running. */
   close(): void;
 }
 
-/** The machine as the engine uses it. */
+/** The operations that the engine needs from the machine. */
 export interface WdEnvironment {
-  /** Opens a device: `missing` when this process could not write to it, `refused` when it is there all the same. */
+  /** Opens a device. Returns `missing` if it is absent or not writable, and `refused` if opening fails otherwise. */
   openWatchdog(path: string): Watchdog | "missing" | "refused";
-  /** Restarts the machine, or turns it off, at once and without a word to anybody. */
+  /** Reboots or powers off the machine at once, without an orderly shutdown. */
   endMachine(how: "reboot" | "shutdown"): void;
   /** CLOCK_MONOTONIC in nanoseconds, which other programs write into the map. */
   monotonicNs(): bigint;
@@ -54,7 +51,7 @@ export class Tickler {
         const wanted = this.#configuredTimeout();
         if (wanted !== null) this.#apply(wanted);
       }),
-      // A timeout that has left the file has left the map too: the usual one holds again, as after a restart.
+      // If a reload has removed the timeout, the default applies again, as it would after a restart.
       map.track(RELOADING, { modify: true }, () => {
         if (!this.#reloading && !map.has(TIMEOUT_KEY)) map.setNumber(TIMEOUT_KEY, "u32", DEFAULT_TIMEOUT_S);
       }),
@@ -66,12 +63,12 @@ export class Tickler {
     return this.host.map.number(RELOADING, "u8") === 1;
   }
 
-  /** A resource has failed: the watchdog is left to itself. */
+  /** Stops tickling the watchdog because a resource has failed. */
   giveUp(): void {
     this.#healthy = false;
   }
 
-  /** Closes the device in the way that keeps the machine running, unless something has failed. */
+  /** Stops the timer and disarms the device, so that the machine keeps running. */
   stop(): void {
     this.#cancelTimer();
     for (const end of this.#ends) end();
@@ -82,8 +79,8 @@ export class Tickler {
   }
 
   /**
-   * The configured timeout; null when there is none that is allowed, and what holds is put in its place: after
-   * a reload what would hold after a restart.
+   * Returns the configured timeout. If it is missing or out of range, this returns null and writes the current timeout
+   * to the map instead. During a reload it writes the default, as a restart would.
    */
   #configuredTimeout(): number | null {
     const { map } = this.host;

@@ -4,22 +4,22 @@ import type { ServiceHost } from "@corosync/service";
 const DEFAULT_PERIOD_MS = 6000;
 const MIN_PERIOD_MS = 500;
 const MAX_PERIOD_MS = 120_000;
-/** Keys that whoever looks after a resource writes all the time. */
+/** The keys that a resource's monitor updates with every measurement. */
 const REPORTED = ["last_updated", "current"];
 
 type State = "stopped" | "running" | "failed";
 
-/** Is told of changes of a resource. */
+/** Receives the events of a resource. */
 export interface ResourceListener {
-  /** @param recovery what the map says is to be done */
+  /** @param recovery the recovery action that is configured in the map */
   failed(recovery: string): void;
-  /** It is not in the map any more. */
+  /** Called when the resource has been removed from the map. */
   removed(): void;
 }
 
 /**
- * A resource that some monitor reports on below `resources.TYPE.NAME.` of the map: it fails when its
- * `state` says so, or when `last_updated` is too old (spec services-quorum-cmap-cfg 7.2).
+ * A resource that a monitor reports on under `resources.TYPE.NAME.` in the map. It fails when its `state` says so, or
+ * when `last_updated` is too old (spec services-quorum-cmap-cfg 7.2).
  */
 export class WatchedResource {
   #periodMs = DEFAULT_PERIOD_MS;
@@ -29,7 +29,7 @@ export class WatchedResource {
 
   constructor(
     readonly host: ServiceHost,
-    /** Ends with a dot. */
+    /** The prefix of the resource's keys, including the final dot. */
     readonly path: string,
     readonly name: string,
     readonly monotonicNs: () => bigint,
@@ -40,16 +40,16 @@ export class WatchedResource {
     this.#periodMs = this.#readPeriod(null);
     const events = { add: true, modify: true, delete: true, prefix: true };
     this.#endTracking = host.map.track(path, events, (change) => this.#changed(change));
-    // The first check leaves the monitor time to begin.
+    // The first check is delayed to give the monitor time to start.
     if (this.#recovery(null) !== null) this.#run(Math.max(2 * this.#periodMs, DEFAULT_PERIOD_MS));
   }
 
-  /** Whether everything is there that it takes to be watched. */
+  /** Whether the resource has all the keys that are needed to watch it. */
   get complete(): boolean {
     return this.#state !== "stopped";
   }
 
-  /** Nothing is checked any more. */
+  /** Stops checking the resource. */
   stop(): void {
     this.#cancelTimer();
     this.#endTracking();
@@ -64,7 +64,7 @@ export class WatchedResource {
     } else if (!REPORTED.includes(name)) this.#configure(event === "delete" ? name : null);
   }
 
-  /** @param deleted the name of a key that is still in the map, but not for long */
+  /** @param deleted the name of a key that is being deleted but is still in the map */
   #configure(deleted: string | null): void {
     const before = this.#periodMs;
     this.#periodMs = this.#readPeriod(deleted);
@@ -75,7 +75,7 @@ export class WatchedResource {
       this.host.log("warning", `resource ${this.name} missing a state key.`);
       this.#enter("stopped", "config_changed");
     } else if (state === "stopped") this.#enter("stopped", "config_changed");
-    // The larger of two periods, to leave the monitor time to follow.
+    // Use the longer of the old and new periods, to give the monitor time to adapt.
     else this.#run(Math.max(before, this.#periodMs));
   }
 
@@ -86,7 +86,7 @@ export class WatchedResource {
     return null;
   }
 
-  /** The period that the map gives, or the usual one: a monitor may not keep that of before either. */
+  /** Returns the period from the map, or else the default. A monitor need not keep the previous period either. */
   #readPeriod(deleted: string | null): number {
     const period = deleted === "poll_period" ? undefined : this.host.map.u64(`${this.path}poll_period`);
     if (period === undefined) return DEFAULT_PERIOD_MS;

@@ -4,7 +4,7 @@ import { WatchedResource } from "./watched-resource.ts";
 
 const STATE_KEY = /^resources\.(system|process)\.([^.]+)\.state$/;
 
-/** Watches what is reported of resources, and tickles a watchdog while they are well. */
+/** Creates the watchdog service, which tickles a watchdog as long as all resources are reported healthy. */
 export function createWdEngine(environment: WdEnvironment): ServiceEngine {
   return new WdEngine(environment);
 }
@@ -43,7 +43,7 @@ class WdEngine implements ServiceEngine {
     this.#tickler?.stop();
   }
 
-  /** A key of the map: the state of a resource is what makes one. */
+  /** Starts to watch a resource if this is its `state` key. */
   #watch(key: string): void {
     const name = STATE_KEY.exec(key)?.[2];
     const path = key.slice(0, -"state".length);

@@ -7,7 +7,7 @@ const MY = "resources.process.my.";
 
 let node: TestNode;
 let engine: ServiceEngine;
-/** What was done to the machine. */
+/** The actions that the engine has taken on the machine. */
 let deeds: string[];
 let device: "missing" | "refused" | "well" | "untrained";
 beforeEach(() => {

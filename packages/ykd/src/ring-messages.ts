@@ -2,7 +2,7 @@ import { array, type ByteSpan, CodecError, i32, list, type StructValue, struct, 
 
 // Messages of the group `ykd` (spec services-quorum-cmap-cfg 2.6). They have no header but their id.
 
-/** Members of a ring that can have a primary component, and sessions that a state can name: no more fit. */
+/** The most members and sessions that fit into a state. A larger ring cannot be the primary component. */
 export const MEMBERS_MAX = 32;
 
 const ID = { state: 0, attempt: 1 } as const;
@@ -15,7 +15,7 @@ const sessionLayout = struct("ykd session", 136, {
 
 const AMBIGUOUS_AT = 4496;
 
-/** Between the last primary component and the ambiguous sessions lies a list that nobody fills. */
+/** The gap between the last primary component and the ambiguous sessions is a list that no node fills in. */
 const stateLayout = struct("ykd state", 8856, {
   id: [0, i32],
   lastPrimary: [4, sessionLayout],
@@ -34,7 +34,7 @@ export interface Session {
 /** A node's knowledge of primary components. */
 export interface State {
   readonly lastPrimary: Session;
-  /** Sessions that may have been formed or not. Those beyond the count are void, but stay in C's messages. */
+  /** Sessions that may or may not have formed. Entries beyond the count are invalid, but C still sends them. */
   readonly ambiguous: readonly Session[];
   readonly ambiguousCount: number;
   readonly sessionId: number;
@@ -53,10 +53,7 @@ export function encodeState(state: State): Uint8Array {
   return bytes;
 }
 
-/**
- * Reads a state, or null for an attempt.
- * @throws CodecError when it is neither, or counts what does not fit
- */
+/** Decodes a state, or returns null for an attempt. @throws CodecError if it is neither or a count is invalid */
 export function decodeMessage(message: ByteSpan): State | null {
   const { length } = message;
   const id = length < attemptLayout.size ? null : message.i32(0);

@@ -10,9 +10,9 @@ import {
   type State,
 } from "./ring-messages.ts";
 
-/** The surroundings of the provider, besides the host of the quorum service. */
+/** The dependencies of the provider, besides the host of the quorum service. */
 export interface YkdSurroundings {
-  /** It has a group of its own there: its messages are none of a service's. */
+  /** The ring, on which the provider joins its own group because it is not a service. */
   readonly ring: ProcessGroups;
   /** Writes under the subsystem `YKD`. */
   readonly log: (level: LogLevel, text: string) => void;
@@ -21,9 +21,9 @@ export interface YkdSurroundings {
 type QuorumHost = Pick<ServiceHost, "quorum" | "logRarely">;
 
 /**
- * Starts the quorum provider `corosync_ykd`: a ring is quorate when it has half of the members of the last quorate
- * ring (spec services-quorum-cmap-cfg 2.6). It is no service: it has no clients, and does not take part in
- * synchronizations.
+ * Starts the quorum provider `corosync_ykd`. A ring is quorate if it has at least half of the members of the last
+ * quorate ring (spec services-quorum-cmap-cfg 2.6). The provider is not a service: it has no clients and does not take
+ * part in synchronizations.
  * @throws Error when there is a provider already
  */
 export function startYkd(host: QuorumHost, surroundings: YkdSurroundings): void {
@@ -31,7 +31,7 @@ export function startYkd(host: QuorumHost, surroundings: YkdSurroundings): void 
   new YkdProvider(host, surroundings);
 }
 
-/** The messages that are waited for: the states of all members, then their attempts, then those of the next ring. */
+/** The messages that the provider waits for: all states, then all attempts, then nothing until the next ring. */
 type Phase = "states" | "attempts" | "nothing";
 
 /** Stands for the state of a member that has sent something else instead. */
@@ -50,7 +50,7 @@ class YkdProvider {
   #phase: Phase = "nothing";
   #members: readonly number[] = [];
   #ringId: RingId = { representative: 0, sequence: 0 };
-  /** The nodes that have said anything in this phase. */
+  /** The nodes from which any message has arrived in this phase. */
   readonly #heard = new Set<number>();
   readonly #states = new Map<number, State>();
   #cancelSending: () => void = () => undefined;
@@ -95,7 +95,7 @@ class YkdProvider {
       return;
     }
     if (this.#phase === "nothing" || !this.#members.includes(nodeId)) return;
-    // Also by a message of the other phase, such as an attempt left over from the last ring: so C counts.
+    // As in C, a message of the other phase counts too, such as an attempt left over from the last ring.
     this.#heard.add(nodeId);
     const complete = this.#heard.size === this.#members.length;
     if (this.#phase === "states" && state !== null) {
@@ -112,13 +112,13 @@ class YkdProvider {
       members.map((id) => this.#states.get(id) ?? NO_STATE),
     );
     if (sessionId === null) {
-      // C counts attempts all the same: those left over from the last ring can make a minority primary.
+      // C still counts attempts here, so attempts left over from the last ring can make a minority primary.
       this.#phase = "nothing";
       return;
     }
     this.#phase = "attempts";
     const at = Math.min(this.#own.ambiguousCount, MEMBERS_MAX - 1);
-    // Without its id, as in C: so it never outweighs a last primary component.
+    // As in C, the session is stored without its id, so it never outweighs a last primary component.
     const ambiguous = this.#own.ambiguous.toSpliced(at, 1, { members, sessionId: 0 });
     this.#own = { ...this.#own, ambiguous, ambiguousCount: at + 1, sessionId };
     this.#send(ATTEMPT_MESSAGE);
@@ -133,7 +133,7 @@ class YkdProvider {
     this.#own = { ...this.#own, lastPrimary: { members, sessionId }, ambiguousCount: 0 };
   }
 
-  /** After the next token that leaves room for it; void when the ring changes before. */
+  /** Multicasts the message after the next token that leaves room for it. A change of ring cancels this. */
   #send(message: Uint8Array): void {
     const span = new ByteSpan(message);
     this.#cancelSending = this.#surroundings.ring.afterToken(() => this.#group.multicast(span));
@@ -141,12 +141,12 @@ class YkdProvider {
 }
 
 /**
- * Whether the members of a ring may form the primary component, by what they know together. All members,
- * C's too, must come to the same answer, and so this is C's rule with its weakness: half of the last
- * primary component is enough, and of an even split both halves go on.
+ * Decides from their states whether the members of a ring may form the primary component. All members, including C
+ * nodes, must reach the same answer, so this is C's rule with its weakness: half of the last primary component is
+ * enough, and after an even split both halves are quorate.
  *
- * @param states one of each member, in the members' order
- * @returns the id of the new session, or null when they may not
+ * @param states the state of each member, in the members' order
+ * @returns the id of the new session, or null if they may not form it
  */
 function nextSession(members: readonly number[], states: readonly State[]): number | null {
   let highestId = 0;
@@ -155,7 +155,7 @@ function nextSession(members: readonly number[], states: readonly State[]): numb
   for (const state of states) {
     highestId = Math.max(highestId, state.sessionId);
     if (state.lastPrimary.sessionId > lastPrimary.sessionId) lastPrimary = state.lastPrimary;
-    // Later than the last primary component that is known up to here, not than that of all.
+    // Sessions are compared with the latest primary component seen so far in this loop, not the latest overall.
     for (const session of state.ambiguous)
       if (session.sessionId > lastPrimary.sessionId) mustHaveHalf.push(session);
   }

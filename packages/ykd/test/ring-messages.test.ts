@@ -23,7 +23,7 @@ function bytesOf({ id, length, nonzero_bytes = {} }: Recorded): Uint8Array {
   return bytes;
 }
 
-/** Quicker to compare than thousands of numbers. */
+/** Hex strings are quicker to compare than arrays of thousands of numbers. */
 const hex = (bytes: Uint8Array) => Buffer.from(bytes).toString("hex");
 
 describe("messages of ykd, as three C daemons sent them", () => {

@@ -2,7 +2,7 @@ import { QuorumState } from "@corosync/service";
 import { BusNode, TotalOrderBus } from "@corosync/service/testing";
 import { startYkd } from "@corosync/ykd";
 
-/** One provider on its place in a ring. */
+/** A node that runs the ykd provider. */
 export class YkdNode extends BusNode {
   readonly quorum = new QuorumState();
   readonly log: string[] = [];
@@ -30,12 +30,12 @@ export class YkdCluster {
     return this.bus.nodes.get(nodeId)!;
   }
 
-  /** These rings form. Nothing is delivered in them yet. */
+  /** Forms these rings without delivering any messages in them. */
   form(...rings: readonly (readonly number[])[]): void {
     for (const members of rings) this.bus.install(members);
   }
 
-  /** What the ring of a node has carried, with its senders. */
+  /** Returns the messages of a node's ring, with their senders. */
   carried(nodeId: number) {
     return this.node(nodeId).ring!.log.map(({ sender, message }) => ({ sender, message: message.bytes }));
   }
@@ -47,7 +47,7 @@ export class YkdCluster {
     for (const nodeId of members) this.bus.catchUp(this.node(nodeId));
   }
 
-  /** These rings form and come to their decisions. @returns the nodes that are quorate, in all rings */
+  /** Forms these rings and lets them decide. @returns the nodes that are quorate, in all rings */
   settle(...rings: readonly (readonly number[])[]): number[] {
     this.form(...rings);
     this.bus.settle();

@@ -16,7 +16,7 @@ describe("the primary component (spec services-quorum-cmap-cfg 2.6)", () => {
     expect(log).toEqual(["notice This processor is within the primary component."]);
   });
 
-  // The rings that form, step by step, and who is quorate then.
+  // Each case lists the rings that form at each step, and the nodes that are then quorate.
   it.each([
     ["1 | 2 and back", "123 1|23 123", "123 23 123"],
     ["an even split makes both halves primary", "1234 12|34", "1234 1234"],
@@ -59,7 +59,7 @@ describe("an attempt left over from the last ring", () => {
     const cluster = new YkdCluster(2);
     cluster.form([1, 2]);
     cluster.deliver(2, ATTEMPT);
-    // Its state, and then an attempt, though node 2 has not told of its own state.
+    // Node 1 sends its state and then an attempt, although node 2 has not sent its state.
     for (let visits = 0; visits < 3; visits++) cluster.bus.visit(cluster.node(1));
     expect(cluster.carried(1).map(({ sender }) => sender)).toEqual([2, 1, 1]);
     expect(cluster.carried(1)[2]!.message).toEqual(ATTEMPT);

@@ -26,8 +26,8 @@ import { decodeRingStatus, type RingStatusEntry } from "../protocol/ring-status.
 import { type ShutdownKind, type ShutdownTest, shutdownTestKind } from "./shutdown-test.ts";
 
 /**
- * Administration of the cluster: status of nodes and links, reload, shutdown and kill. Every call throws a
- * CsError when the engine refuses it or is lost, and the signal's reason when that aborts.
+ * Administers the cluster: status of nodes and links, reload, shutdown and kill. Every call throws a CsError if the
+ * engine refuses it or the connection is lost, and the signal's reason if the signal aborts.
  */
 export class CfgClient {
   readonly #link: ServiceLink;
@@ -70,23 +70,23 @@ export class CfgClient {
   }
 
   /**
-   * Makes every node read its configuration file again. Resolves when this node has done so. What this node
-   * could not change stands under the key `config.reload_error_message`; the others tell their logs.
-   * CS_ERR_INVALID_PARAM when this node can not go on with its file.
+   * Makes every node read its configuration file again, and resolves when this node has done so. This node lists the
+   * settings that it could not change under the key `config.reload_error_message`; other nodes write them to their
+   * logs. The call fails with CS_ERR_INVALID_PARAM if this node cannot use its file.
    */
   async reload(signal?: AbortSignal): Promise<void> {
     await this.#askAlone(encodeBareRequest(REQUEST_ID.reloadConfig), "cfg reload_config", signal);
   }
 
-  /** Makes the daemon of this node open its log files anew, as log rotation needs it. */
+  /** Makes the daemon of this node reopen its log files, as log rotation requires. */
   async reopenLogFiles(signal?: AbortSignal): Promise<void> {
     await this.#ask(encodeBareRequest(REQUEST_ID.reopenLogFiles), "cfg reopen_log_files", signal);
   }
 
   /**
    * Ends the daemon of a member at once. The member may be this node.
-   * @throws CsError CS_ERR_NOT_EXIST when it is no member
-   * @param reason for that node's log, at most 255 bytes
+   * @throws CsError CS_ERR_NOT_EXIST if the node is not a member
+   * @param reason a text for that node's log, at most 255 bytes
    */
   async kill(nodeId: number, reason: string, signal?: AbortSignal): Promise<void> {
     const bytes = new TextEncoder().encode(reason);
@@ -96,9 +96,9 @@ export class CfgClient {
   }
 
   /**
-   * Shuts the daemon of this node down, if the programs that track shutdowns agree. Resolves when they have.
-   * @throws CsError CS_ERR_BUSY when one refuses or does not answer in time, CS_ERR_EXIST while another
-   *   shutdown is being asked for
+   * Shuts the daemon of this node down if the programs that track shutdowns agree. Resolves once they have agreed.
+   * @throws CsError CS_ERR_BUSY if a program refuses or does not answer in time, CS_ERR_EXIST while another shutdown
+   *   request is pending
    */
   async tryShutdown(kind: ShutdownKind = "request", signal?: AbortSignal): Promise<void> {
     const fields = { flags: SHUTDOWN_FLAGS[kind] };
@@ -106,7 +106,7 @@ export class CfgClient {
     await this.#askAlone(request, "cfg try_shutdown", signal);
   }
 
-  /** Asks this program before the daemon of this node shuts down, until the subscription is closed. */
+  /** Subscribes to shutdown requests: while subscribed, this program is asked before the local daemon shuts down. */
   trackShutdown(signal?: AbortSignal): Promise<Subscription<SubscriptionEvent<ShutdownTest>>> {
     let current: ClientConnection | null = null;
     return subscribe<ShutdownTest>(this.#link, {
@@ -129,7 +129,7 @@ export class CfgClient {
     return ask(await this.#link.shared(signal), request, operation, signal);
   }
 
-  /** On a connection of its own: the answer takes its time, and answers come in the order of questions. */
+  /** Sends a slow request on its own connection, because responses come in order and it would delay the others. */
   async #askAlone(request: Uint8Array, operation: string, signal: AbortSignal | undefined): Promise<void> {
     const session = await this.#link.session(
       {
@@ -154,7 +154,7 @@ async function reply(
   await ask(connection, request, "cfg replyto_shutdown", signal);
 }
 
-/** Addresses of 4 or 16 bytes as people read them; IPv6 shortened as RFC 5952 says, which URLs do. */
+/** Formats an address of 4 or 16 bytes. The URL parser shortens an IPv6 address as RFC 5952 requires. */
 function addressText(bytes: Uint8Array): string {
   if (bytes.length === 4) return bytes.join(".");
   const words = Array.from({ length: 8 }, (_, i) => ((bytes[2 * i]! << 8) | bytes[2 * i + 1]!).toString(16));

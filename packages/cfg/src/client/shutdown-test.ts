@@ -9,18 +9,18 @@ import { testShutdownEvent } from "../protocol/requests.ts";
  */
 export type ShutdownKind = keyof typeof SHUTDOWN_FLAGS;
 
-/** Somebody wants to stop the daemon of this node, and asks this program. */
+/** An event that asks this program whether the daemon of this node may shut down. */
 export interface ShutdownTest {
   readonly type: "shutdownTest";
   readonly kind: ShutdownKind;
   /**
-   * Agrees or refuses. Without an answer in time (`cfg.shutdown_timeout`, 5 s) this program has refused.
-   * @throws CsError CS_ERR_ACCESS when nobody asks any more
+   * Agrees or refuses. Not answering in time (`cfg.shutdown_timeout`, 5 s) counts as a refusal.
+   * @throws CsError CS_ERR_ACCESS if no shutdown request is pending any more
    */
   reply(agree: boolean, signal?: AbortSignal): Promise<void>;
 }
 
-/** The kind that a test-shutdown event tells of; null for another event. @throws CodecError */
+/** Returns the kind of shutdown in a test-shutdown event, or null for any other event. @throws CodecError */
 export function shutdownTestKind(event: ByteSpan): ShutdownKind | null {
   const bytes = event.subarray();
   if (responseHeader.decode(bytes).id !== EVENT_ID.testShutdown) return null;

@@ -19,8 +19,8 @@ import { ShutdownVote } from "./shutdown-vote.ts";
 const PHASES: readonly number[] = Object.values(CRYPTO_PHASE);
 
 /**
- * The configuration service: status of nodes and links, reload of the configuration on all nodes, shutdown
- * of this one and kill of any (spec services-quorum-cmap-cfg 6).
+ * Creates the configuration service. It reports the status of nodes and links, reloads the configuration on all nodes,
+ * shuts this node down and kills any node (spec services-quorum-cmap-cfg 6).
  */
 export function createCfgEngine(environment: CfgEnvironment): ServiceEngine {
   return new CfgEngine(environment);
@@ -132,7 +132,7 @@ function malformed(host: ServiceHost, nodeId: number, name: string, message: Byt
   host.logRarely("warning", `${name} ${nodeId}`, text);
 }
 
-/** Text of another program, made safe for one line of the log. */
+/** Decodes text from another program and makes it safe to log on one line. */
 function logText(bytes: Uint8Array): string {
   return new TextDecoder().decode(bytes).replace(/\p{Cc}/gu, "?");
 }

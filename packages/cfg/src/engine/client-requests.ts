@@ -23,7 +23,7 @@ import type { ConfigurationReload } from "./configuration-reload.ts";
 import { answer, type CfgEnvironment, decode, respond, writeHeader } from "./environment.ts";
 import type { ShutdownVote } from "./shutdown-vote.ts";
 
-/** Node status that is refused has the header and as much again. */
+/** The length of the response to a refused node status request, header included. */
 const NO_STATUS_RESPONSE_BYTES = 32;
 const SHUTDOWN_KINDS: readonly number[] = Object.values(SHUTDOWN_FLAGS);
 
@@ -56,7 +56,7 @@ export class ClientRequests {
     ];
   }
 
-  /** Answers come in the order of requests: what follows one whose answer takes its time waits for it. */
+  /** Makes a handler that defers a client's request while an earlier one is pending, to keep responses in order. */
   #handler(
     flowControl: boolean,
     handle: (connection: ServerConnection, request: ByteSpan) => RequestOutcome,

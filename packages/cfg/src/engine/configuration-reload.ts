@@ -6,17 +6,17 @@ import { reloadConfigMessage } from "../protocol/ring-messages.ts";
 import { answer, type CfgEnvironment, type ReloadOutcome } from "./environment.ts";
 
 /**
- * Reloads that come with the ring's messages, one after the other. While one waits for names to be
- * resolved, all that are delivered are done by one that follows: the file is read after the last of them.
+ * Runs the reloads that the ring delivers, one at a time. Requests that arrive while a reload waits for name resolution
+ * are combined into one further reload, which reads the file after the last of them.
  */
 export class ConfigurationReload {
   /** Clients that wait for the reload under way, and for the next one. */
   #waiting: ServerConnection[] = [];
   #waitingNext: ServerConnection[] = [];
   #running = false;
-  /** Whether there is a next one. */
+  /** Whether another reload is due after the current one. */
   #again = false;
-  /** Clients whose message has not come back yet, by connection. */
+  /** The clients whose reload message has not been delivered yet, by connection id. */
   readonly #asked = new Map<number, ServerConnection>();
 
   constructor(
@@ -34,7 +34,7 @@ export class ConfigurationReload {
     );
   }
 
-  /** A client asks for a reload on all nodes; it is answered when this node has done its own. */
+  /** Multicasts a client's reload request. The client gets its response when this node has reloaded. */
   request(connection: ServerConnection): RequestOutcome {
     const source = { nodeId: this.host.nodeId, connection: BigInt(connection.id) };
     const message = new ByteSpan(reloadConfigMessage.encode({ source }));
@@ -43,7 +43,7 @@ export class ConfigurationReload {
     return "done";
   }
 
-  /** @param connection the client of this node that asked; 0 when it is another node's */
+  /** @param connection the id of the local client that asked, or 0 if the request came from another node */
   delivered(nodeId: number, connection: number): void {
     this.host.log("notice", `Config reload requested by node ${nodeId}`);
     const client = this.#asked.get(connection);
@@ -57,7 +57,7 @@ export class ConfigurationReload {
     this.#run(answers);
   }
 
-  /** A client is gone: its reload happens all the same. */
+  /** Forgets a client that has disconnected. Its reload still takes place. */
   disconnected(connection: ServerConnection): void {
     this.#asked.delete(connection.id);
   }

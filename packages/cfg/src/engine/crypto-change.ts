@@ -4,32 +4,32 @@ import { CRYPTO_PHASE, RING_FN } from "../protocol/message-ids.ts";
 import { cryptoStep } from "../protocol/ring-messages.ts";
 import type { CfgEnvironment } from "./environment.ts";
 
-/** After this long a change that is not finished says whom it waits for. */
+/** If a change is unfinished after this time, a warning names the nodes that it waits for. */
 const PATIENCE_MS = 10_000;
 
 /** A change of key, cipher or hash that is under way. */
 interface Change {
-  /** Fingerprint of what comes. */
+  /** The fingerprint of the new key, cipher and hash. */
   readonly suite: number;
-  /** Whether this node seals in the new way already. */
+  /** Whether this node already encrypts with the new key. */
   activated: boolean;
-  /** Nodes that open packets of the new kind. */
+  /** The nodes that can decrypt with the new key. */
   readonly ready: Set<number>;
-  /** Nodes that seal them. */
+  /** The nodes that encrypt with the new key. */
   readonly done: Set<number>;
-  /** Nodes whose `done` is waited for; known once this node is activated. */
+  /** The nodes that must be in `done` before the old key is dropped. It is filled once this node has activated. */
   readonly activators: Set<number>;
   readonly cancelTimer: () => void;
 }
 
 /**
- * Takes a ring from one key to another without losing it, in two phases. After its reload a node opens
- * packets of both kinds and says so (phase 1); when all members have said so it seals the new kind and
- * says that (phase 2); when all have, it forgets the old key. So nobody ever gets a packet that it
- * cannot open, however far deliveries lie apart.
+ * Changes the key of a running ring in two phases. After its reload a node accepts packets under both keys and
+ * announces this (phase 1). When all members have done so, it encrypts with the new key and announces that (phase 2).
+ * When all have reached phase 2, it drops the old key. No node therefore gets a packet that it cannot decrypt, however
+ * far apart in time the nodes deliver the messages.
  *
- * C nodes begin to seal when their own phase 1 comes back. That is too early for a member that is still
- * to deliver the reload, and so we wait for all, in a ring with C nodes until the first of them forgets the old key.
+ * C nodes switch keys as soon as their own phase 1 message is delivered, which is too early for a member that has yet
+ * to deliver the reload. Our nodes wait for all members, but only until the first C node drops the old key.
  */
 export class CryptoChange {
   #change: Change | null = null;
@@ -41,19 +41,19 @@ export class CryptoChange {
     readonly environment: CfgEnvironment,
   ) {}
 
-  /** A reload is done. @param suite what it left to be activated; null is nothing */
+  /** Called after a reload. @param suite the fingerprint of the suite to activate, or null if there is none */
   reloaded(suite: number | null): void {
     if (suite === null) this.#forget();
     else if (this.#change?.suite !== suite) this.#begin(suite);
     if (this.#change !== null) this.#send();
   }
 
-  /** A node has come to a phase. @param suite null of a C node, which does not say to which change */
+  /** Records that a node has reached a phase. @param suite null from a C node, which does not name the change */
   delivered(nodeId: number, phase: number, suite: number | null): void {
     const change = this.#change;
     if (change === null || (suite !== null && suite !== change.suite)) return;
-    // A C node forgets the old key now, even if other nodes have not got the new one: packets sealed with the old key
-    // are lost on it.
+    // A C node drops the old key now, even if other nodes lack the new one. From here on it cannot read packets that
+    // are encrypted with the old key.
     if (suite === null && phase === CRYPTO_PHASE.cleanup && !change.activated) this.#activate(change);
     change.ready.add(nodeId);
     if (change.activated) change.activators.add(nodeId);
@@ -61,19 +61,18 @@ export class CryptoChange {
     this.#advance(change);
   }
 
-  /** The ring has other members. */
   membersChanged(members: readonly number[]): void {
     this.#members = members;
   }
 
-  /** Members that are new do not know yet where this node stands. */
+  /** Announces this node's phase again, because new members do not know it yet. */
   synchronized(): void {
     if (this.#change === null) return;
     this.#send();
     this.#advance(this.#change);
   }
 
-  /** The service is unloaded. */
+  /** Abandons the change when the service is unloaded. */
   stop(): void {
     this.#forget();
   }

@@ -7,41 +7,41 @@ import type { RingStatusEntry } from "../protocol/ring-status.ts";
 
 /** The result of a reload on this node. */
 export interface ReloadOutcome {
-  /** The error for the program that asked; null when all went well. */
+  /** The error to return to the program that asked, or null on success. */
   readonly error: CsErrorName | null;
   /**
-   * Fingerprint of the key, cipher and hash that this node opens packets with from now on, besides those it
-   * seals with; null when there is no change of them under way.
+   * The fingerprint of the new key, cipher and hash, which this node now accepts but does not send with yet. It is null
+   * if no such change is under way.
    */
   readonly pendingSuite: number | null;
 }
 
-/** The machine as the cfg engine uses it: a daemon's, or a simulation's. Every call is synchronous. */
+/** The operations that the cfg engine needs from the daemon or the simulator. Every call is synchronous. */
 export interface CfgEnvironment {
   /** This node's own links, by number. */
   ringStatus(): readonly RingStatusEntry[];
-  /** How a node is; the error to answer when nothing is known of it. */
+  /** Returns the status of a node, or the error to respond with if the node is unknown. */
   nodeStatus(nodeId: number): NodeStatus | CsErrorName;
   /** The configured addresses of a node; null when it is not configured. */
   nodeAddresses(nodeId: number): NodeAddresses | null;
-  /** Opens the log files anew, after a rotation. */
+  /** Reopens the log files after a rotation. */
   reopenLogFiles(): void;
   /**
-   * Reads the configuration file again and applies what may change. `done` is called once, before the
-   * call returns unless names have to be resolved; no other reload begins before.
+   * Reads the configuration file again and applies the settings that may change. `done` is called once, before the call
+   * returns unless names have to be resolved. No other reload begins until then.
    */
   reload(done: (outcome: ReloadOutcome) => void): void;
-  /** Seals packets in the new way from now on; the old one still opens. Phase 1 of a change of key. */
+  /** Starts to encrypt with the new key, while the old one is still accepted. This ends phase 1 of a key change. */
   activateCrypto(): void;
-  /** Forgets the old way: its key is wiped. Phase 2. */
+  /** Stops accepting the old key and wipes it. This ends phase 2. */
   cleanUpCrypto(): void;
-  /** The shutdown of this node was delivered: services are to be unloaded and the process to end well. */
+  /** Unloads the services and exits normally. It is called when this node's shutdown message is delivered. */
   shutDown(): void;
-  /** Ends the process at once, without a good-bye, with status 255. */
+  /** Exits at once with status 255, without telling the other nodes. */
   die(): void;
 }
 
-/** Starts a response of `size` bytes: all zero but its header. */
+/** Reserves a response of `size` bytes, fills it with zeros and writes its header. */
 export function respond(
   connection: ServerConnection,
   id: number,
@@ -60,13 +60,13 @@ export function answer(connection: ServerConnection, id: number, error: CsErrorN
   return "done";
 }
 
-/** Writes the header over a message whose fields are there. */
+/** Writes the header into a message whose other fields are already written. */
 export function writeHeader(message: Uint8Array, id: number, error: CsErrorName | null): void {
   const number = error === null ? CS_OK : csErrorCode(error);
   responseHeader.encodeInto({ id, size: message.length, error: number }, message);
 }
 
-/** The fields of something that came in, or null when it is too short or a field in it is out of range. */
+/** Decodes a received message. Returns null if it is too short or a field is out of range. */
 export function decode<T>(layout: Struct<T>, message: ByteSpan): T | null {
   try {
     return layout.decodeSpan(message);

@@ -7,10 +7,10 @@ import { answer, writeHeader } from "./environment.ts";
 /** Time for programs to answer, unless `cfg.shutdown_timeout` says otherwise. */
 const DEFAULT_TIMEOUT_MS = 5_000;
 
-/** Has the ring know that this node goes: at once when there is room, else as soon as there is. */
+/** Multicasts this node's shutdown message. Returns false if the send queue has no room. */
 export type SendShutdown = () => boolean;
 
-/** A shutdown that somebody asked for and others are asked about. */
+/** A shutdown request on which clients are voting. */
 interface Session {
   readonly requester: ServerConnection;
   readonly flags: number;
@@ -22,11 +22,11 @@ interface Session {
 }
 
 /**
- * Whether this node may stop: the programs that track shutdowns are asked (spec services-quorum-cmap-cfg
- * 6.4). A state machine; its answers go out when the last one of them has spoken.
+ * Decides whether this node may stop by asking the programs that track shutdowns (spec services-quorum-cmap-cfg 6.4).
+ * The requester gets its response when the last of them has answered, or after a timeout.
  */
 export class ShutdownVote {
-  /** Clients that track, in the order in which they began. */
+  /** The clients that track shutdowns, in the order in which they subscribed. */
   readonly #trackers = new Set<ServerConnection>();
   #session: Session | null = null;
 
@@ -40,7 +40,7 @@ export class ShutdownVote {
     return this.#session?.requester === connection;
   }
 
-  /** A client asks for a shutdown. */
+  /** Handles a client's shutdown request. */
   try(requester: ServerConnection, flags: number): RequestOutcome {
     if (flags !== SHUTDOWN_FLAGS.immediate && this.#session !== null)
       return answer(requester, RESPONSE_ID.tryShutdown, "CS_ERR_EXIST");
@@ -56,7 +56,7 @@ export class ShutdownVote {
     return "done";
   }
 
-  /** A client answers. It need not be one that was asked, as in C. */
+  /** Records a client's vote. As in C, a client may vote without having been asked. */
   reply(connection: ServerConnection, yes: boolean): RequestOutcome {
     const session = this.#session;
     if (session === null) return answer(connection, RESPONSE_ID.replyToShutdown, "CS_ERR_ACCESS");
@@ -66,7 +66,7 @@ export class ShutdownVote {
     return answer(connection, RESPONSE_ID.replyToShutdown, null);
   }
 
-  /** A client wants to be asked; at once when a shutdown is being asked about. */
+  /** Subscribes a client to shutdown requests. If a vote is under way, the client is asked at once. */
   track(connection: ServerConnection): RequestOutcome {
     const known = this.#trackers.has(connection);
     this.#trackers.add(connection);
@@ -78,13 +78,13 @@ export class ShutdownVote {
     return "done";
   }
 
-  /** A client does not want to be asked any more: it has nothing against it, whatever it had said. */
+  /** Unsubscribes a client. A vote that it has already cast no longer counts. */
   untrack(connection: ServerConnection): RequestOutcome {
     this.#leave(connection);
     return answer(connection, RESPONSE_ID.trackStop, null);
   }
 
-  /** A client is gone. */
+  /** Forgets a client that has disconnected, and cancels its shutdown request. */
   disconnected(connection: ServerConnection): void {
     const session = this.#session;
     if (session?.requester === connection) {
@@ -94,7 +94,7 @@ export class ShutdownVote {
     this.#leave(connection);
   }
 
-  /** The service is unloaded. */
+  /** Cancels the vote when the service is unloaded. */
   stop(): void {
     this.#session?.cancelTimer();
     this.#session = null;

@@ -24,7 +24,7 @@ function writeText(view: DataView, at: number, text: Uint8Array, name: string): 
   const target = new Uint8Array(view.buffer, view.byteOffset + at, CS_NAME_MAX_BYTES);
   target.fill(0);
   target.set(text);
-  // The NUL counts.
+  // The length includes the NUL.
   return text.length + 1;
 }
 

@@ -3,7 +3,7 @@ import { CodecError, type Field } from "@corosync/codec";
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
-/** Text in a fixed room of `size` bytes, ended by a NUL; what follows the NUL is never read. */
+/** A NUL-terminated text in a field of `size` bytes. The bytes after the NUL are ignored. */
 export function fixedText(size: number): Field<string> {
   return {
     size,

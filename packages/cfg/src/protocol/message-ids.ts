@@ -3,7 +3,7 @@ export const CFG_SERVICE_ID = 1;
 
 /** Functions on the ring; the message id is `CFG_SERVICE_ID << 16 | fn`. */
 export const RING_FN = {
-  /** Nobody sends it. */
+  /** No node sends this message. */
   ringReenable: 0,
   killNode: 1,
   shutdown: 2,
@@ -27,7 +27,7 @@ export const REQUEST_ID = {
   trackStop: 11,
 } as const;
 
-/** Responses; they do not share the numbers of their requests. */
+/** The ids of responses, which mostly differ from the ids of their requests. */
 export const RESPONSE_ID = {
   ringStatus: 0,
   ringReenable: 1,
@@ -48,16 +48,16 @@ export const EVENT_ID = { testShutdown: 10 } as const;
 
 /** How a shutdown treats the programs that track it. */
 export const SHUTDOWN_FLAGS = {
-  /** They may refuse. */
+  /** The programs may refuse. */
   request: 0,
-  /** They are asked, and it happens whatever they say. */
+  /** The programs are asked, but the node shuts down whatever they answer. */
   regardless: 1,
-  /** They are not asked. */
+  /** The programs are not asked. */
   immediate: 2,
 } as const;
 
 /** Steps of a change of key, cipher or hash. */
 export const CRYPTO_PHASE = { activate: 1, cleanup: 2 } as const;
 
-/** Links that a node can have. */
+/** The maximum number of links of a node. */
 export const MAX_LINKS = 8;

@@ -6,7 +6,7 @@ const ADDRESSES_AT = 32;
 /** Address families as the protocol numbers them, whatever this machine calls them. */
 export const ADDRESS_FAMILY = { ipv4: 2, ipv6: 10 } as const;
 
-/** The addresses of a node, one a link. */
+/** The addresses of a node, one for each link. */
 export interface NodeAddresses {
   readonly family: "ipv4" | "ipv6";
   /** 4 or 16 bytes each. */
@@ -18,7 +18,7 @@ const addressesHeader = struct("cfg get_node_addrs response", ADDRESSES_AT, {
   count: [28, u32],
 });
 
-/** Length of an answer to a refused request: the fields are there and zero. */
+/** The length of the response to a refused request, whose fields are all zero. */
 export const NO_ADDRESSES_RESPONSE_BYTES = ADDRESSES_AT;
 
 /** Length of the response with that many addresses. */
@@ -35,7 +35,7 @@ export function writeNodeAddresses(response: Uint8Array, { family, addresses }: 
   });
 }
 
-/** @throws CodecError when it counts more addresses than it holds, or their family is unknown */
+/** @throws CodecError if the count exceeds the addresses in the response, or their family is unknown */
 export function decodeNodeAddresses(response: Uint8Array): NodeAddresses {
   const { family, count } = addressesHeader.decode(response);
   if (family !== ADDRESS_FAMILY.ipv4 && family !== ADDRESS_FAMILY.ipv6)

@@ -2,22 +2,22 @@ import { array, type Field, struct, u8, u32 } from "@corosync/codec";
 import { fixedText } from "./fixed-text.ts";
 import { MAX_LINKS } from "./message-ids.ts";
 
-/** The only version of node status that there is. */
+/** The only existing version of the node status format. */
 export const NODE_STATUS_VERSION = 1;
 
-/** How a node's link is, seen from the node that is asked. */
+/** The status of a link to a node, as seen from the node that answers the request. */
 export interface NodeLinkStatus {
   readonly enabled: boolean;
   readonly connected: boolean;
   readonly dynamicallyConnected: boolean;
   /** Bytes of data that a packet on the link carries. */
   readonly mtuBytes: number;
-  /** Numeric addresses; with udp and udpu `source` is the other node's, and `destination` empty. */
+  /** The link's numeric addresses. With udp and udpu, `source` is the other node's and `destination` is empty. */
   readonly source: string;
   readonly destination: string;
 }
 
-/** How a node is, seen from the node that is asked. */
+/** The status of a node, as seen from the node that answers the request. */
 export interface NodeStatus {
   readonly nodeId: number;
   readonly reachable: boolean;
@@ -25,7 +25,7 @@ export interface NodeStatus {
   readonly external: boolean;
   /** Versions of knet's wire format; 0 where there is none. */
   readonly onwire: { readonly minimum: number; readonly maximum: number; readonly current: number };
-  /** By link number, at most 8. */
+  /** The links by link number, at most 8. */
   readonly links: readonly NodeLinkStatus[];
 }
 
@@ -72,7 +72,7 @@ export function writeNodeStatus(response: Uint8Array, status: NodeStatus): void 
   nodeStatusResponse.encodeInto(fields, response);
 }
 
-/** Links that the node does not have are all zero. @throws CodecError when it is too short */
+/** Decodes a node status, in which unused links are all zero. @throws CodecError if the response is too short */
 export function decodeNodeStatus(response: Uint8Array): NodeStatus {
   const fields = nodeStatusResponse.decode(response);
   const { nodeId, reachable, remote, external, links } = fields;

@@ -10,13 +10,13 @@ export const killNodeRequest = struct("cfg kill_node", 288, { nodeId: [16, u32],
 /** Asks to shut this node down. */
 export const tryShutdownRequest = struct("cfg try_shutdown", 24, { flags: [16, u32] });
 
-/** Answers a test-shutdown event; 0 is no. */
+/** Answers a test-shutdown event. A response of 0 refuses. */
 export const replyToShutdownRequest = struct("cfg replyto_shutdown", 24, { response: [16, u32] });
 
 /** Asks for the configured addresses of a node; 0 is this one. */
 export const nodeAddressesRequest = struct("cfg get_node_addrs", 24, { nodeId: [16, u32] });
 
-/** Asks how a node and its links are. */
+/** Asks for the status of a node and its links. */
 export const nodeStatusRequest = struct("cfg node_status_get", 32, { nodeId: [16, u32], version: [24, u32] });
 
 /** Asks for test-shutdown events. The flags are not used. */

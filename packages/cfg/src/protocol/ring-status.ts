@@ -9,7 +9,7 @@ const STATUS_BYTES = 512;
 export interface RingStatusEntry {
   /** Link number and address: `0 192.0.2.1`. */
   readonly name: string;
-  /** `OK` with udp and udpu; one character a node with knet. */
+  /** The status is `OK` with udp and udpu. With knet it has one character for each node. */
   readonly status: string;
 }
 
@@ -30,7 +30,7 @@ export function writeRingStatus(response: Uint8Array, entries: readonly RingStat
   ringStatusResponse.encodeInto({ count: entries.length, names, statuses }, response);
 }
 
-/** @throws CodecError when it is too short or counts more links than it has room for */
+/** @throws CodecError if the response is too short or counts more links than it has room for */
 export function decodeRingStatus(response: Uint8Array): RingStatusEntry[] {
   const { count, names, statuses } = ringStatusResponse.decode(response);
   if (count > MAX_ENTRIES)

@@ -17,7 +17,7 @@ import { type CmapKey, iterateKeys } from "./key-iteration.ts";
 import { type CmapMapName, keyText, MapAccess } from "./map-access.ts";
 import { type CmapTracking, type CmapTrackOptions, trackKeys } from "./tracking.ts";
 
-/** Room for most values, so that one question is enough; the response has 256 bytes. */
+/** A buffer size that fits most values, so that one request is enough. The response then has 256 bytes. */
 const USUAL_VALUE_BYTES = 216;
 /** The answer to a get when the value is longer than the client had room for. */
 const INVALID_PARAM = csErrorCode("CS_ERR_INVALID_PARAM");
@@ -28,15 +28,15 @@ export interface CmapListOptions {
 }
 
 /**
- * The configuration map of the node that this program is connected to. Keys are ASCII of 3 to 255 characters;
- * every call fails with a `CsError` whose code is Corosync's.
+ * The configuration map of the node that this program is connected to. Keys have 3 to 255 ASCII characters. A call that
+ * fails throws a `CsError` with Corosync's error code.
  */
 export class CmapClient {
   readonly #link: ServiceLink;
   readonly #map: CmapMapName;
   readonly #access: MapAccess;
 
-  /** @param map icmap unless given */
+  /** @param map the map to use, by default icmap */
   constructor(link: ServiceLink, map: CmapMapName = "icmap") {
     this.#link = link;
     this.#map = map;
@@ -72,9 +72,9 @@ export class CmapClient {
   }
 
   /**
-   * Stores a value, also in the place of one of another type. Text is stored as UTF-8.
-   * @throws RangeError when it does not fit the type; CsError CS_ERR_ACCESS for a key that only the daemon
-   *   changes, CS_ERR_NAME_TOO_LONG for a name that is not allowed
+   * Stores a value, even if the key holds one of another type. Text is stored as UTF-8.
+   * @throws RangeError if the value does not fit the type; CsError CS_ERR_ACCESS for a key that only the daemon may
+   *   change, CS_ERR_NAME_TOO_LONG for a name that is not allowed
    */
   async set<T extends CmapType>(
     key: string,
@@ -93,8 +93,8 @@ export class CmapClient {
   }
 
   /**
-   * Adds `step` to an integer, so that changes of others at the same time are not lost. The integer wraps.
-   * @throws CsError CS_ERR_NOT_EXIST, CS_ERR_INVALID_PARAM when it is no integer, CS_ERR_ACCESS
+   * Adds `step` to an integer atomically, so that concurrent changes are not lost. The integer wraps around.
+   * @throws CsError CS_ERR_NOT_EXIST, CS_ERR_INVALID_PARAM if the value is not an integer, CS_ERR_ACCESS
    */
   async adjust(key: string, step: number, signal?: AbortSignal): Promise<void> {
     const request = encodeKey(REQUEST_ID.adjust, adjustRequest, { key, step }, "cmap adjust");
@@ -106,7 +106,7 @@ export class CmapClient {
     return this.adjust(key, 1, signal);
   }
 
-  /** Takes 1 off an integer. */
+  /** Subtracts 1 from an integer. */
   decrement(key: string, signal?: AbortSignal): Promise<void> {
     return this.adjust(key, -1, signal);
   }
@@ -132,8 +132,8 @@ export class CmapClient {
   }
 
   /**
-   * Reports changes of one key or several; with the option `prefix`, of all keys that begin with it. Resolves
-   * when the tracking has begun. After a reconnect it goes on, but changes in between are not reported.
+   * Reports changes of the given keys or, with the option `prefix`, of all keys that begin with them. Resolves when
+   * tracking has begun. Tracking resumes after a reconnect, but changes made in between are not reported.
    */
   track(keys: string | readonly string[], options: CmapTrackOptions = {}): Promise<CmapTracking> {
     return trackKeys(this.#link, this.#map, typeof keys === "string" ? [keys] : keys, options);

@@ -14,11 +14,11 @@ import { CsError } from "@corosync/service";
 /** Types that a value can have, as `corosync-cmapctl` names them. */
 export type CmapType = IcmapType;
 
-/** A value with its type. `bytes` are those of the map: little-endian numbers, strings with their NUL. */
+/** A value with its type. `bytes` holds it as stored: numbers are little-endian, and strings end with a NUL. */
 export type CmapValue = { readonly bytes: Uint8Array } & (
   | { readonly type: IcmapNumberType; readonly value: number }
   | { readonly type: IcmapBigType; readonly value: bigint }
-  /** The text as UTF-8; where it is none, `bytes` have what is there. */
+  /** The text, decoded as UTF-8. If it is not valid UTF-8, use `bytes` for the exact content. */
   | { readonly type: "str"; readonly value: string }
   | { readonly type: "bin"; readonly value: Uint8Array }
 );
@@ -48,7 +48,7 @@ const BIG_RANGES: Readonly<Record<IcmapBigType, readonly [bigint, bigint]>> = {
 const utf8 = new TextDecoder("utf-8", { ignoreBOM: true });
 const encoder = new TextEncoder();
 
-/** A value of the map as programs read it. @throws CsError CS_ERR_MESSAGE_ERROR when its bytes do not fit its type */
+/** Converts a stored value for programs. @throws CsError CS_ERR_MESSAGE_ERROR if its bytes do not fit its type */
 export function cmapValue(value: IcmapValue, operation: string): CmapValue {
   const { type, bytes } = value;
   const size = sizeOfType(type);

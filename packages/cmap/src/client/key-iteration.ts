@@ -6,11 +6,11 @@ import { handleResponse, iterNextResponse } from "../protocol/responses.ts";
 import type { CmapType } from "./cmap-value.ts";
 import { keyText } from "./map-access.ts";
 
-/** So many keys are asked for at once: few at first, as most prefixes have few, then twice as many each time. */
+/** The number of keys requested at once. It starts small, as most prefixes have few keys, and then doubles. */
 const FIRST_BATCH = 16;
 const LARGEST_BATCH = 64;
 
-/** A key as an iteration names it. */
+/** A key as an iteration returns it. */
 export interface CmapKey {
   readonly key: string;
   readonly type: CmapType;
@@ -18,7 +18,7 @@ export interface CmapKey {
   readonly length: number;
 }
 
-/** Keys with a prefix in the order of their bytes, in batches. Keys that come meanwhile further on are seen. */
+/** Yields the keys with a prefix in batches, in byte order. Keys added ahead of the iteration are included. */
 export async function* iterateKeys(
   connection: ClientConnection,
   prefix: string,
@@ -44,7 +44,7 @@ export async function* iterateKeys(
       for (const response of responses) {
         const key = decodeKey(response);
         more = key !== null;
-        // The rest says the same, each as an error that costs more than a key.
+        // The remaining responses also report the end, and creating an error for each would be slow.
         if (key === null) break;
         keys.push(key);
       }
@@ -56,7 +56,7 @@ export async function* iterateKeys(
   }
 }
 
-/** Null at the end. */
+/** Returns null at the end of the iteration. */
 function decodeKey(response: Uint8Array): CmapKey | null {
   try {
     const { key, length, type } = decodeResponse(response, iterNextResponse, "cmap iter_next");

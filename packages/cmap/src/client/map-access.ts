@@ -7,7 +7,7 @@ import { setCurrentMapRequest } from "../protocol/requests.ts";
 /** A map that a client can look at. */
 export type CmapMapName = keyof typeof MAP_NUMBER;
 
-/** Has a new connection look at a map; it begins with icmap. */
+/** Selects the map that a new connection uses. Every connection starts with icmap. */
 export async function selectMap(
   connection: ClientConnection,
   map: CmapMapName,
@@ -19,8 +19,8 @@ export async function selectMap(
 }
 
 /**
- * The connection for questions to one map. A connection looks at one map at a time, so only the first
- * map can have the one that the link shares.
+ * Provides the connection for requests to one map. A connection uses one map at a time, so only icmap can use the
+ * link's shared connection.
  */
 export class MapAccess {
   readonly #link: ServiceLink;
@@ -42,9 +42,9 @@ export class MapAccess {
 const PRINTABLE = /^[ -~]*$/;
 
 /**
- * A key as it goes to the executive, one character a byte. No key there is can have other characters than
- * some of ASCII: what a program gives is still asked for, as UTF-8, and then does not exist.
- * @throws CsError CS_ERR_NAME_TOO_LONG, as libcmap without asking anybody; CS_ERR_INVALID_PARAM for a NUL
+ * Converts a key to the form that is sent to the executive, with one character for each byte. Valid keys use a subset
+ * of ASCII. Other keys are still sent, as UTF-8, and are not found.
+ * @throws CsError CS_ERR_NAME_TOO_LONG, without a request as in libcmap; CS_ERR_INVALID_PARAM for a NUL
  */
 export function keyText(key: string, operation: string): string {
   const text = PRINTABLE.test(key) ? key : String.fromCharCode(...new TextEncoder().encode(key));

@@ -20,7 +20,7 @@ interface ChangeOf<T extends string> {
   readonly key: string;
   /** The new value; null when the key is deleted. */
   readonly value: CmapValue | null;
-  /** The value before; null for a new key, and for a counter of the daemon's own. */
+  /** The previous value. It is null for a new key and for the daemon's own counters. */
   readonly previous: CmapValue | null;
 }
 
@@ -45,10 +45,10 @@ const EVENT_NAMES = new Map<number, CmapChange["type"]>([
   [TRACK.delete, "delete"],
 ]);
 
-/** Bytes of a change besides those of key and values, about. */
+/** The approximate size of a change in bytes, without its values. */
 const CHANGE_BYTES = 256;
 
-/** Tracks keys of a map on one connection. @throws CsError CS_ERR_NOT_SUPPORTED where the map cannot tell that */
+/** Tracks keys of a map on one connection. @throws CsError CS_ERR_NOT_SUPPORTED if the map lacks such tracking */
 export function trackKeys(
   link: ServiceLink,
   map: CmapMapName,

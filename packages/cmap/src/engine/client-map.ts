@@ -8,17 +8,17 @@ export interface KeyShape {
   readonly length: number;
 }
 
-/** A map as clients use it. Where an error is answered, null is success. */
+/** A map as clients use it. Methods that return an error return null on success. */
 export interface ClientMap {
   get(key: string): IcmapValue | undefined;
   /** Type and length for an iteration. */
   shape(key: string): KeyShape | undefined;
-  /** The bytes of the value are lent. */
+  /** The bytes of the value are valid only during the call. */
   set(key: string, value: IcmapValue): CsErrorName | null;
   delete(key: string): CsErrorName | null;
   adjust(key: string, step: number): CsErrorName | null;
   nextKey(prefix: string, after: string | null): string | undefined;
-  /** @param type bits of `TRACK`; @returns what ends the tracker, or why there is none */
+  /** @param type bits of `TRACK`; @returns a function that removes the tracker, or an error */
   track(
     key: string | null,
     type: number,

@@ -28,12 +28,9 @@ const MAX_BUFFER_BYTES = 65_536;
 
 type Handle<T> = (connection: MapConnection, fields: T, request: ByteSpan) => void;
 
-/**
- * Handles the requests of clients (spec quorum 4.7). Everything is answered at once, also while a synchronization
- * runs.
- */
+/** Handles the requests of clients (spec quorum 4.7). All are answered at once, even during a synchronization. */
 export class ClientRequests {
-  /** @param maps by their numbers */
+  /** @param maps the maps, indexed by map number */
   constructor(
     private readonly connections: ReadonlyMap<number, MapConnection>,
     private readonly maps: readonly ClientMap[],
@@ -86,9 +83,9 @@ export class ClientRequests {
     ];
   }
 
-  /** @param size of the response when there is nothing to say but an error */
+  /** @param size the size of the response when it only reports an error */
   #handler<T>(id: number, size: number, layout: Struct<T>, handle: Handle<T>): RequestHandler {
-    // The connection that spoke last mostly speaks next; this spares the look-up.
+    // Consecutive requests usually come from one connection, so caching it saves a lookup.
     let last: MapConnection | null = null;
     return {
       flowControl: false,
@@ -143,7 +140,7 @@ export class ClientRequests {
       respond(connection, id, iterNextResponse.size, "CS_ERR_BAD_HANDLE");
       return;
     }
-    // A key that is gone still says where to go on: nothing is left dangling as in C (spec quorum 4.2).
+    // The iteration can continue from a deleted key, which in C leaves a dangling pointer (spec quorum 4.2).
     const key = connection.map.nextKey(iteration.prefix, iteration.last);
     const shape = key === undefined ? undefined : connection.map.shape(key);
     if (key === undefined || shape === undefined) {

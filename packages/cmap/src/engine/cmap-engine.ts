@@ -11,11 +11,11 @@ import { MapConnection } from "./map-connection.ts";
 
 /** The parts of the node that the service uses. */
 export interface CmapEngineOptions {
-  /** The statistics that clients see as the map `stats`; an empty one when it is left out. */
+  /** The statistics that clients see as the map `stats`. The default is an empty map. */
   readonly statistics?: StatisticsMap;
-  /** The configuration of this node is older than that of others: it must leave. Said once. */
+  /** Called once if this node must leave because its configuration is older than that of other nodes. */
   readonly outdated?: () => void;
-  /** Tells the time as ISO 8601 has it. With it the statistics have the history of the membership. */
+  /** Returns the time in ISO 8601 format. If it is given, the statistics include the membership history. */
   readonly time?: () => string;
 }
 

@@ -7,8 +7,8 @@ import { decodeMapMessage, encodeMapMessage } from "../protocol/ring-messages.ts
 const KEY = "totem.config_version";
 
 /**
- * Compares the version of this node's configuration with those of the others (spec quorum 4.8): a node
- * that meets others for the first time and has an older one leaves.
+ * Compares the version of this node's configuration with those of the others (spec quorum 4.8). A node leaves if its
+ * version is older when it first meets other nodes.
  */
 export class ConfigVersion implements SyncCallbacks {
   #own = 0n;
@@ -18,13 +18,13 @@ export class ConfigVersion implements SyncCallbacks {
   #first = true;
   #cancelRepeat: (() => void) | null = null;
 
-  /** @param outdated this node must leave */
+  /** @param outdated called when this node must leave */
   constructor(
     private readonly host: ServiceHost,
     private readonly outdated: () => void,
   ) {
     const all = { add: true, modify: true, delete: true };
-    // A deleted version is still there when its trackers are told, so the others hear the old one, as from C.
+    // Trackers run before a deleted key is removed, so other nodes then receive the old version, as in C.
     host.map.track(KEY, all, () => this.#tellChange());
   }
 
@@ -49,7 +49,7 @@ export class ConfigVersion implements SyncCallbacks {
 
   abort(): void {}
 
-  /** A node tells its version. */
+  /** Handles the message in which a node announces its version. */
   delivered(nodeId: number, message: ByteSpan): void {
     const version = this.#versionIn(nodeId, message);
     if (version === null) return;
@@ -89,7 +89,7 @@ export class ConfigVersion implements SyncCallbacks {
   }
 }
 
-/** 0 where there is none; null for a value that is no version. */
+/** Returns 0 if the value is absent, and null if it is not a valid version. */
 function versionOf(value: IcmapValue | null): bigint | null {
   if (value === null) return 0n;
   return value.type === "u64" && value.bytes.length === 8 ? bigOf(value) : null;

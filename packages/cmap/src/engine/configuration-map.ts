@@ -3,17 +3,17 @@ import type { CsErrorName } from "@corosync/service";
 import { TRACK, TRACK_BITS } from "../protocol/message-ids.ts";
 import type { ClientMap, KeyShape } from "./client-map.ts";
 
-/** How much clients can make the map hold, the daemon's own keys included. */
+/** The limits up to which clients can fill the map. The daemon's own keys count towards them. */
 export interface MapBounds {
   readonly keys: number;
   /** The bytes of keys and values together. */
   readonly bytes: number;
 }
 
-/** C sets no bound. */
+/** The default limits. C has none. */
 const MAP_BOUNDS: MapBounds = { keys: 262_144, bytes: 64 * 1024 * 1024 };
 
-/** The node's map as clients see it: some keys are not theirs to change (spec quorum 4.6). */
+/** The node's map as clients see it, in which some keys are read-only (spec quorum 4.6). */
 export class ConfigurationMap implements ClientMap {
   constructor(
     private readonly map: Icmap,
@@ -56,7 +56,7 @@ export class ConfigurationMap implements ClientMap {
   ): (() => void) | CsErrorName {
     if ((type & ~TRACK_BITS) !== 0) return "CS_ERR_INVALID_PARAM";
     const prefix = (type & TRACK.prefix) !== 0;
-    // Without a key only all keys can be meant.
+    // A tracker without a key matches nothing unless it is a prefix tracker.
     if (key === null && !prefix) return () => undefined;
     const events = {
       add: (type & TRACK.add) !== 0,
@@ -67,7 +67,7 @@ export class ConfigurationMap implements ClientMap {
     return this.map.track(key ?? "", events, listener);
   }
 
-  /** A key that is there can always be given a value that is no longer. */
+  /** Whether the value fits within the limits. Replacing a value by one of at most the same length always does. */
   #hasRoom(key: string, { bytes }: IcmapValue): boolean {
     const { map, bounds } = this;
     const old = map.get(key);
@@ -120,7 +120,7 @@ const KEYS = [
   "nodelist.local_node_pos",
 ] as const;
 
-/** Marks what clients may not change, whatever services run (spec quorum 4.6). */
+/** Marks the keys that are read-only for clients, whichever services run (spec quorum 4.6). */
 export function markReadOnlyKeys(map: Icmap): void {
   for (const prefix of PREFIXES) map.setReadOnly(prefix, true);
   for (const key of KEYS) map.setReadOnly(key, false);

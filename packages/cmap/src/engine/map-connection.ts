@@ -5,14 +5,14 @@ import { notificationLength, writeNotification } from "../protocol/events.ts";
 import { EVENT_ID, TRACK } from "../protocol/message-ids.ts";
 import type { ClientMap } from "./client-map.ts";
 
-/** The most iterations of one client at a time; C sets no bound. */
+/** The maximum number of open iterations of one client. C has no limit. */
 const MAX_ITERATIONS = 1024;
 const MAX_TRACKERS = 16_384;
 
-/** Where an iteration stands. */
+/** The position of an iteration. */
 export interface Iteration {
   readonly prefix: string;
-  /** The key it named last; it may be gone. */
+  /** The key that was returned last. It may have been deleted since. */
   last: string | null;
 }
 
@@ -27,14 +27,14 @@ export class MapConnection {
   readonly #trackers = new Map<bigint, Tracker>();
   #handles = 0n;
 
-  /** @param random random 32 bits, so that a handle of another client means nothing here */
+  /** @param random returns 32 random bits, which make the handles of other clients invalid here */
   constructor(
     readonly server: ServerConnection,
     public map: ClientMap,
     private readonly random: () => number,
   ) {}
 
-  /** Whether anything stands on the present map. */
+  /** Whether an iteration or a tracker is open on the current map. */
   get usesMap(): boolean {
     return this.iterations.size > 0 || this.#trackers.size > 0;
   }
@@ -55,7 +55,7 @@ export class MapConnection {
     return handle;
   }
 
-  /** @returns the tracker's cookie, or null for a handle of none */
+  /** @returns the tracker's cookie, or null if the handle is unknown */
   untrack(handle: bigint): bigint | null {
     const tracker = this.#trackers.get(handle);
     if (tracker === undefined) return null;
@@ -64,7 +64,7 @@ export class MapConnection {
     return tracker.cookie;
   }
 
-  /** The client is gone. */
+  /** Releases the trackers and iterations of a client that has disconnected. */
   close(): void {
     for (const { end } of this.#trackers.values()) end();
     this.#trackers.clear();

@@ -26,7 +26,7 @@ export interface Notification {
   readonly oldValue: IcmapValue | null;
 }
 
-/** Bytes of the event for a change. */
+/** Returns the length in bytes of the event for a change. */
 export function notificationLength({ newValue, oldValue }: Notification): number {
   return notifyHeader.size + (newValue?.bytes.length ?? 0) + (oldValue?.bytes.length ?? 0);
 }

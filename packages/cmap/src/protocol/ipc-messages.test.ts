@@ -76,7 +76,7 @@ const requests: Record<string, (m: Recorded) => void> = {
     const fields = { key: key_name.value, length: Number(value_len), type };
     expect(setRequest.decode(bytesOf(m.hex))).toEqual(fields);
     const sent = value(type, m.decoded.value);
-    if (sent === null) return; // one of the recorded errors: a type that there is not
+    if (sent === null) return; // one of the recorded errors: an unknown type
     const ours = encodeSetRequest(key_name.value, sent);
     expect(Buffer.from(ours).toString("hex")).toBe(m.canonical_hex ?? m.hex);
   },

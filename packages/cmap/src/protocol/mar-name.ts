@@ -8,8 +8,8 @@ const TEXT_AT = 8;
 const TEXT_BYTES = 256;
 
 /**
- * A key in a `mar_name`, 264 bytes: u16 length, pad, 256 bytes, pad. As the C daemon, a reader goes by
- * the NUL, not by the length; what follows it is whatever the sender's memory held. One character a byte.
+ * A key in a `mar_name` of 264 bytes: u16 length, padding, 256 bytes with one character each. Like the C daemon, the
+ * reader ignores the length and stops at the NUL. The bytes after the NUL may be uninitialized.
  */
 export const keyName: Field<string> = {
   size: SIZE,
@@ -33,7 +33,7 @@ export const keyName: Field<string> = {
   },
 };
 
-/** The same where a length of 0 stands for no key at all: prefixes of iterators, and tracked keys. */
+/** Like `keyName`, but a length of 0 means no key. It is used for iteration prefixes and tracked keys. */
 export const optionalKeyName: Field<string | null> = {
   size: SIZE,
   read: (view, at) => (view.getUint16(at, true) === 0 ? null : keyName.read(view, at)),

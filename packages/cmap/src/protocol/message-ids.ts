@@ -20,7 +20,7 @@ export const REQUEST_ID = {
   setCurrentMap: 9,
 } as const;
 
-/** Responses; only the last does not share the number of its request. */
+/** The ids of responses. All but the last equal the id of their request. */
 export const RESPONSE_ID = { ...REQUEST_ID, setCurrentMap: 10 } as const;
 
 /** Events that clients get without asking. */
@@ -38,7 +38,7 @@ export const MAP_NUMBER = { icmap: 0, stats: 1 } as const;
 /** Why a node multicasts its version: a synchronization runs, or the value has changed. */
 export const VERSION_REASON = { synchronization: 0, change: 1 } as const;
 
-/** In the order of their numbers, from 1 (spec quorum 4.1). */
+/** The value types in the order of their numbers, starting at 1 (spec quorum 4.1). */
 const TYPES: readonly IcmapType[] = [
   "i8",
   "u8",
@@ -58,7 +58,7 @@ const NUMBERS: Readonly<Record<IcmapType, number>> = Object.fromEntries(
   TYPES.map((type, index) => [type, index + 1]),
 ) as Record<IcmapType, number>;
 
-/** The type that a number means; undefined for 0 and for numbers that mean none. */
+/** Returns the type with this number, or undefined for 0 and unknown numbers. */
 export function valueType(number: number): IcmapType | undefined {
   return TYPES[number - 1];
 }
@@ -68,7 +68,7 @@ export function typeNumber(type: IcmapType | null): number {
   return type === null ? 0 : NUMBERS[type];
 }
 
-/** A value that came in a message, in memory of its own; null where its type stands for none. */
+/** Copies a value out of a message. Returns null if the type number is 0 or unknown. */
 export function receivedValue(number: number, bytes: Uint8Array): IcmapValue | null {
   const type = valueType(number);
   return type === undefined ? null : { type, bytes: bytes.slice() };

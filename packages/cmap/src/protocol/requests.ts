@@ -6,7 +6,7 @@ import { REQUEST_ID, typeNumber } from "./message-ids.ts";
 
 // Requests of clients (spec quorum 4.7), header included in the size.
 
-/** Stores a value, which follows at 296. */
+/** Stores a value, which follows at offset 296. */
 export const setRequest = struct("cmap set", 296, {
   key: [16, keyName],
   length: [280, u64],
@@ -25,7 +25,7 @@ export const adjustRequest = struct("cmap adjust_int", 288, { key: [16, keyName]
 /** Opens an iteration over the keys that begin with a prefix; null is all keys. */
 export const iterInitRequest = struct("cmap iter_init", 280, { prefix: [16, optionalKeyName] });
 
-/** iter_next, iter_finalize and track_delete. */
+/** The request of iter_next, iter_finalize and track_delete. */
 export const handleRequest = struct("cmap handle", 24, { handle: [16, u64Bits] });
 
 /** Asks for events; `cookie` comes back with each of them. */
@@ -35,7 +35,7 @@ export const trackAddRequest = struct("cmap track_add", 296, {
   cookie: [288, u64Bits],
 });
 
-/** Chooses the map that the connection looks at from here on. */
+/** Selects the map that the connection uses from now on. */
 export const setCurrentMapRequest = struct("cmap set_current_map", 24, { map: [16, i32] });
 
 /** @throws CodecError when the key is longer than 255 bytes */

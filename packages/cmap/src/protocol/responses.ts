@@ -6,7 +6,7 @@ import { receivedValue } from "./message-ids.ts";
 
 // Responses (spec quorum 4.7), header included in the size.
 
-/** The value follows at 40, in as many bytes as were asked for. */
+/** The response to a get. The value follows at offset 40, in a buffer of the requested length. */
 export const getResponse = struct("cmap get response", 40, { length: [24, u64], type: [32, u8] });
 
 /** The handle of a new iteration or tracker. */
@@ -19,12 +19,12 @@ export const iterNextResponse = struct("cmap iter_next response", 304, {
   type: [296, u8],
 });
 
-/** The cookie of the tracker that is gone. */
+/** The cookie of the deleted tracker. */
 export const trackDeleteResponse = struct("cmap track_delete response", 32, { cookie: [24, u64Bits] });
 
 /**
- * The value in a get's response.
- * @throws CsError with the response's error; CodecError when it does not hold what it claims
+ * Decodes the value in the response to a get.
+ * @throws CsError with the response's error; CodecError if its length or type is invalid
  */
 export function decodeValue(response: Uint8Array, operation: string): IcmapValue {
   const { length, type } = decodeResponse(response, getResponse, operation);

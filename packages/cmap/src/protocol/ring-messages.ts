@@ -3,7 +3,7 @@ import type { IcmapValue } from "@corosync/icmap";
 import { keyName } from "./mar-name.ts";
 import { receivedValue, typeNumber } from "./message-ids.ts";
 
-// The message of spec quorum 4.8. The 16-byte header in front is the host's to fill.
+// The message of spec quorum 4.8. The service host fills in the 16-byte header.
 
 const mcastHeader = struct("cmap mcast", 48, {
   reason: [16, u8],
@@ -31,7 +31,7 @@ function itemLength(valueLength: number): number {
   return (itemHeader.size + valueLength + 7) & ~7;
 }
 
-/** The message as it is multicast; at most 32 items. */
+/** Encodes a message of at most 32 items for multicast. */
 export function encodeMapMessage({ reason, items }: MapMessage): Uint8Array {
   if (items.length > MAX_ITEMS) throw new CodecError("cmap mcast", "items", `${items.length} exceed 32`);
   const size = items.reduce((sum, { value }) => sum + itemLength(value?.bytes.length ?? 0), mcastHeader.size);
@@ -47,7 +47,7 @@ export function encodeMapMessage({ reason, items }: MapMessage): Uint8Array {
   return message;
 }
 
-/** @throws CodecError when it counts more than it holds, or an item is longer than the rest of it */
+/** @throws CodecError if the item count or the length of an item exceeds the message */
 export function decodeMapMessage(message: Uint8Array): MapMessage {
   const { reason, itemCount } = mcastHeader.decode(message);
   if (itemCount > MAX_ITEMS) throw new CodecError("cmap mcast", "n_items", `${itemCount} exceeds 32`);

@@ -15,7 +15,7 @@ export class ClientStatistics {
   readonly #clients = new Map<number, Client>();
   #closed = 0;
 
-  /** @param processName of a client; one byte a character */
+  /** @param processName returns the name of a client's process, with one character for each byte */
   constructor(statistics: StatisticsMap, processName: (pid: number) => string) {
     this.#statistics = statistics;
     this.#processName = processName;
@@ -30,7 +30,7 @@ export class ClientStatistics {
     statistics.onClear("ipc", () => this.#clear());
   }
 
-  /** A client was let in. */
+  /** Adds the keys of a client that has connected. */
   opened(service: number, connection: ServerConnection): void {
     const pid = connection.credentials?.pid ?? 0;
     const prefix = `stats.ipcs.service${service}.${pid}.0x${connection.id.toString(16)}.`;
@@ -40,7 +40,7 @@ export class ClientStatistics {
     for (const [name, statistic] of statistics) this.#statistics.add(prefix + name, statistic);
   }
 
-  /** A client is gone. */
+  /** Removes the keys of a client that has disconnected. */
   closed(connection: ServerConnection): void {
     const client = this.#clients.get(connection.id);
     if (client === undefined) return;
@@ -58,7 +58,7 @@ export class ClientStatistics {
   }
 }
 
-/** In the order in which C makes them, which is that of the events. Nothing is ever retried here. */
+/** Lists a client's keys in C's order of creation, which trackers see. Nothing is retried, so retries are 0. */
 function clientStatistics(
   counters: ConnectionCounters,
   processName: string,

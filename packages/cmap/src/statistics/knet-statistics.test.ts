@@ -4,7 +4,7 @@ import { describe, expect, it } from "vitest";
 import { KnetStatistics } from "./knet-statistics.ts";
 import { StatisticsMap } from "./statistics-map.ts";
 
-/** As `corosync-cmapctl -m stats stats.knet.` of corosync 3.1.7 shows them for a link. */
+/** The keys of a link, as `corosync-cmapctl -m stats stats.knet.` of corosync 3.1.7 shows them. */
 const LINK_KEYS =
   `connected u8, down_count u32, enabled u8, latency_ave u32, latency_max u32, latency_min u32,
 latency_samples u32, mtu u32, rx_data_bytes u64, rx_data_packets u64, rx_ping_bytes u64, rx_ping_packets u64,
@@ -14,7 +14,7 @@ tx_data_retries u32, tx_ping_bytes u64, tx_ping_errors u32, tx_ping_packets u64,
 tx_pmtu_bytes u64, tx_pmtu_errors u32, tx_pmtu_packets u64, tx_pmtu_retries u32, tx_pong_bytes u64,
 tx_pong_errors u32, tx_pong_packets u64, tx_pong_retries u32, tx_total_bytes u64, tx_total_errors u64,
 tx_total_packets u64, up_count u32`.split(/,\s+/);
-/** Each of type u64. */
+/** The keys of the handle, which all have the type u64. */
 const HANDLE_KEYS =
   `rx_compress_time_ave rx_compress_time_max rx_compress_time_min rx_compressed_original_bytes
 rx_compressed_packets rx_compressed_size_bytes rx_crypt_packets rx_crypt_time_ave rx_crypt_time_max rx_crypt_time_min

@@ -3,7 +3,7 @@ import type { KnetCore, KnetCounters, Link, LinkCounters, Traffic, WorkTimes } f
 import { count } from "./ring-statistics.ts";
 import type { Statistic, StatisticsMap } from "./statistics-map.ts";
 
-/** Stands for a minimum before the first value, as in C. */
+/** The value of a minimum before the first sample, as in C. */
 const NEVER_U32 = 0xffff_ffff;
 const NEVER_U64 = 2n ** 64n - 1n;
 
@@ -16,7 +16,7 @@ export class KnetStatistics {
   /** The links that have keys. */
   #links: ReadonlyMap<string, Link> = new Map();
 
-  /** @param self this node */
+  /** @param self the id of this node */
   constructor(statistics: StatisticsMap, core: KnetCore, self: number) {
     this.#statistics = statistics;
     this.#core = core;
@@ -31,7 +31,7 @@ export class KnetStatistics {
     this.update();
   }
 
-  /** Hosts or links were added or removed: their keys come and go with them. */
+  /** Adds and removes keys after hosts or links have changed. */
   update(): void {
     const links = new Map<string, Link>();
     for (const { id, links: own } of this.#core.hosts.values()) {
@@ -75,7 +75,7 @@ const ALWAYS_UP: Readonly<Record<string, Reader>> = {
   down_count: ["u32", () => 0],
 };
 
-/** Datagrams are sent once: what the system does not take is lost, and is no error of the link. */
+/** These counters stay 0. A datagram that the kernel refuses is not retried and is not counted as a link error. */
 const NO_FAILURES: Readonly<Record<string, Reader>> = {
   ...Object.fromEntries(
     ["pmtu", "ping", "pong", "data"].flatMap((kind): [string, Reader][] => [
@@ -98,7 +98,7 @@ function ofLink(link: Link, core: KnetCore): Readonly<Record<string, Reader>> {
     latency_ave: ["u32", () => link.latencyUs],
     latency_samples: ["u32", () => link.samples],
     up_count: ["u32", () => counters.ups],
-    // C counts the moment when a link is configured as well.
+    // C also counts a link as going down when it is configured.
     down_count: ["u32", () => counters.downs + 1],
     ...traffic("tx", counters.tx),
     ...traffic("rx", counters.rx),

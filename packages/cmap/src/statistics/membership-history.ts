@@ -2,9 +2,9 @@ import { stringValue } from "@corosync/icmap";
 import type { ConfigurationChange } from "@corosync/totem";
 import type { StatisticsMap } from "./statistics-map.ts";
 
-/** As many changes as a day has if one comes every 86 seconds. */
+/** The number of changes that are kept: enough for a day with one change every 86 seconds. */
 const CHANGES_MAX = 1000;
-/** All of them together; a ring of many nodes has longer ones. */
+/** The limit on the total size of the records, which are longer in a large ring. */
 const BYTES_MAX = 1024 * 1024;
 const KEY_DIGITS = 8;
 
@@ -18,11 +18,11 @@ export class MembershipHistory {
   readonly #bounds: { readonly changes: number; readonly bytes: number };
   /** Number of the oldest change that is kept. */
   #oldest = 1;
-  /** Of all that are kept. */
+  /** The total size of the records that are kept. */
   #bytes = 0;
   #count = 0;
 
-  /** @param time tells the time as ISO 8601 has it */
+  /** @param time returns the time in ISO 8601 format */
   constructor(
     statistics: StatisticsMap,
     time: () => string,
@@ -33,7 +33,7 @@ export class MembershipHistory {
     this.#bounds = bounds;
   }
 
-  /** A ring was formed. */
+  /** Records a newly formed ring. */
   add({ ringId, members, reason }: ConfigurationChange): void {
     const value = stringValue(JSON.stringify({ time: this.#time(), ringId, members, reason }));
     this.#count++;
@@ -42,7 +42,7 @@ export class MembershipHistory {
     this.#statistics.add(keyOf(this.#count), { type: "str", read: () => value });
   }
 
-  /** The latest change stays, however long it is. */
+  /** Drops the oldest records until the limits are met. The latest record is always kept. */
   #forget(): void {
     const { changes, bytes } = this.#bounds;
     while (this.#oldest < this.#count && (this.#count - this.#oldest >= changes || this.#bytes > bytes)) {

@@ -2,13 +2,13 @@ import { bigValue, numberValue } from "@corosync/icmap";
 import type { GroupCounters, RingCounters } from "@corosync/totem";
 import type { Statistic, StatisticsMap } from "./statistics-map.ts";
 
-/** Where the ring's counters are found, at any time. */
+/** Gives access to the current counters of the ring. */
 export interface RingStatisticsSource {
-  /** Those of the ring. */
+  /** Returns the counters of the ring. */
   counters(): Readonly<RingCounters>;
-  /** How full the queue towards it is. */
+  /** Returns the counters of the ring's send queue. */
   groupCounters(): GroupCounters;
-  /** Begins all counters anew. */
+  /** Resets all counters. */
   clear(): void;
 }
 
@@ -61,7 +61,7 @@ export function addRingStatistics(statistics: StatisticsMap, source: RingStatist
   statistics.onClear("totem", () => source.clear());
 }
 
-/** A count that is a JavaScript number; means may have fractions, which are cut off. */
+/** Makes a statistic from a JavaScript number. Fractions, which averages may have, are truncated. */
 export function count(type: "u64" | "u32" | "u8" | "i32", read: () => number): Statistic {
   if (type === "u64") return { type, read: () => bigValue(type, BigInt(Math.trunc(read()))) };
   return { type, read: () => numberValue(type, Math.trunc(read())) };

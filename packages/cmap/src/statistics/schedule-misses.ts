@@ -1,7 +1,7 @@
 import { bigValue, numberValue } from "@corosync/icmap";
 import type { StatisticsMap } from "./statistics-map.ts";
 
-/** How many are kept. */
+/** The number of misses that are kept. */
 const KEPT = 10;
 
 interface Miss {
@@ -9,7 +9,7 @@ interface Miss {
   readonly delayMs: number;
 }
 
-/** Shows when the process did not run in time as `stats.schedmiss.*`, the newest first (spec quorum 5.2). */
+/** Shows the times when the process was scheduled late as `stats.schedmiss.*`, newest first (spec quorum 5.2). */
 export class ScheduleMisses {
   #misses: readonly Miss[] = [];
   readonly #statistics: StatisticsMap;
@@ -19,7 +19,7 @@ export class ScheduleMisses {
     statistics.onClear("schedmiss", () => this.#clear());
   }
 
-  /** The process did not run. @param timestampMs since 1970; @param delayMs for which nothing ran */
+  /** Records a miss. @param timestampMs the time since 1970; @param delayMs how long the process did not run */
   add(timestampMs: number, delayMs: number): void {
     this.#misses = [{ timestampMs, delayMs }, ...this.#misses].slice(0, KEPT);
     const place = this.#misses.length - 1;

@@ -3,7 +3,7 @@ import type { CsErrorName } from "@corosync/service";
 import type { ClientMap, KeyShape } from "../engine/client-map.ts";
 import { TRACK } from "../protocol/message-ids.ts";
 
-/** How often values of tracked keys are looked at, in ms (spec quorum 4.5). */
+/** The interval at which the values of tracked keys are polled, in ms (spec quorum 4.5). */
 const LOOK_INTERVAL_MS = 1500;
 const CLEAR_PREFIX = "stats.clear.";
 const SUBJECTS = ["knet", "ipc", "totem", "schedmiss"] as const;
@@ -11,10 +11,10 @@ const SUBJECTS = ["knet", "ipc", "totem", "schedmiss"] as const;
 /** Groups of counters that a client can clear. */
 export type ClearSubject = (typeof SUBJECTS)[number];
 
-/** One key: its value is computed when somebody asks. */
+/** A key whose value is computed when it is read. */
 export interface Statistic {
   readonly type: IcmapType;
-  /** The value of this moment. */
+  /** Returns the current value. */
   read(): IcmapValue;
 }
 
@@ -22,36 +22,36 @@ interface Tracker {
   readonly key: string | null;
   readonly type: number;
   readonly listener: (change: IcmapChange) => void;
-  /** Bytes of the last value, of a key that is looked at. */
+  /** The last value seen, if the key is polled. */
   last: Uint8Array | null;
 }
 
 type SetTimer = (ms: number, expired: () => void) => () => void;
 
 /**
- * The map `stats` (spec quorum 4.5, 5.2): keys come and go with what they describe, clients can only
- * have counters begin anew.
+ * The map `stats` (spec quorum 4.5, 5.2). A key exists as long as the object that it describes. Clients cannot change
+ * the map, except to reset counters.
  */
 export class StatisticsMap implements ClientMap {
   readonly #statistics = new SortedMap<Statistic>();
   readonly #clears: (readonly [ClearSubject, () => void])[] = [];
-  /** Oldest first. */
+  /** The trackers, oldest first. */
   readonly #trackers = new Set<Tracker>();
   #setTimer: SetTimer = () => () => undefined;
   #looking = false;
 
-  /** The service starts: tracked values can be looked at. */
+  /** Supplies the timer for polling tracked values. It is called when the service starts. */
   start(setTimer: SetTimer): void {
     this.#setTimer = setTimer;
   }
 
-  /** There is a key from now on. @param silent trackers are not told, as of C's schedmiss keys */
+  /** Adds a key. @param silent if true, trackers are not notified, as with the schedmiss keys in C */
   add(key: string, statistic: Statistic, silent = false): void {
     this.#statistics.set(key, statistic);
     if (!silent) this.#tell("add", key, statistic);
   }
 
-  /** The key is no more; its value is still read for trackers. */
+  /** Removes a key. Its value is read one last time for the trackers. */
   remove(key: string, silent = false): void {
     const statistic = this.#statistics.get(key);
     if (statistic === undefined) return;
@@ -59,17 +59,17 @@ export class StatisticsMap implements ClientMap {
     this.#statistics.delete(key);
   }
 
-  /** `work` begins the counters of that subject anew. */
+  /** Registers `work` as a function that resets the counters of a subject. */
   onClear(subject: ClearSubject, work: () => void): void {
     this.#clears.push([subject, work]);
   }
 
-  /** The value of this moment. */
+  /** Returns the current value of a key. */
   get(key: string): IcmapValue | undefined {
     return this.#statistics.get(key)?.read();
   }
 
-  /** A string's length is not known before it is read, and said to be 0, as by C. */
+  /** Returns the type and length of a value. As in C, the length of a string is given as 0. */
   shape(key: string): KeyShape | undefined {
     const statistic = this.#statistics.get(key);
     if (statistic === undefined) return undefined;
@@ -77,7 +77,7 @@ export class StatisticsMap implements ClientMap {
     return { type, length: type === "str" ? 0 : statistic.read().bytes.length };
   }
 
-  /** The value has no meaning: it is the key that says what is cleared. */
+  /** Clears the counters that the key names. The value is ignored. */
   set(key: string): CsErrorName | null {
     if (!key.startsWith(CLEAR_PREFIX)) return "CS_ERR_ACCESS";
     const word = key.slice(CLEAR_PREFIX.length);
@@ -90,22 +90,22 @@ export class StatisticsMap implements ClientMap {
     return null;
   }
 
-  /** Always refused: nothing can be deleted. */
+  /** Always returns an error, because clients cannot delete statistics. */
   delete(key: string): CsErrorName {
     return key.startsWith(CLEAR_PREFIX) ? "CS_ERR_NOT_SUPPORTED" : "CS_ERR_ACCESS";
   }
 
-  /** Always refused: nothing can be counted by clients. */
+  /** Always returns an error, because clients cannot adjust statistics. */
   adjust(key: string): CsErrorName {
     return this.delete(key);
   }
 
-  /** The first key with that prefix after another one. */
+  /** Returns the first key with this prefix that follows `after`. */
   nextKey(prefix: string, after: string | null): string | undefined {
     return this.#statistics.next(prefix, after);
   }
 
-  /** Tells of keys that come and go, and of the values of a key. Answers what ends that, or an error. */
+  /** Tracks added and deleted keys, or the value of one key. Returns a function that ends this, or an error. */
   track(
     key: string | null,
     type: number,
@@ -124,7 +124,7 @@ export class StatisticsMap implements ClientMap {
     };
   }
 
-  /** Newest first, as C tells them. */
+  /** Returns the trackers newest first, the order in which C notifies them. */
   #inOrder(): readonly Tracker[] {
     return [...this.#trackers].reverse();
   }
@@ -135,7 +135,7 @@ export class StatisticsMap implements ClientMap {
       if ((tracker.type & TRACK[event]) === 0) continue;
       const prefix = (tracker.type & TRACK.prefix) !== 0;
       if (prefix ? !key.startsWith(tracker.key ?? "") : tracker.key !== key) continue;
-      // Both values are the present one, as in C.
+      // As in C, the current value is reported as both the old and the new one.
       const value = statistic.read();
       change ??= { event, key, new: value, old: value };
       tracker.listener(change);
@@ -164,7 +164,7 @@ export class StatisticsMap implements ClientMap {
   }
 }
 
-/** Whether it is told of values: of one key, and only if it asked for it. C tells all trackers of a key. */
+/** Whether the tracker is polled: it must ask for modifications of one key. C notifies every tracker of the key. */
 function isLookedAt(tracker: Tracker): tracker is Tracker & { readonly key: string } {
   return tracker.key !== null && (tracker.type & (TRACK.prefix | TRACK.modify)) === TRACK.modify;
 }

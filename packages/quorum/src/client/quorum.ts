@@ -24,13 +24,13 @@ import {
   trackStartRequest,
 } from "../protocol/messages.ts";
 
-/** A ring, by the node that represents it and its sequence number. */
+/** Identifies a ring by its representative and its sequence number. */
 export interface RingIdentity {
   readonly representative: number;
   readonly sequence: number;
 }
 
-/** Whether this node is quorate. Comes after each change of members, and whenever the answer changes. */
+/** Reports whether this node is quorate. It is sent after each change of membership or quorum. */
 export interface QuorumChange {
   readonly type: "quorum";
   readonly quorate: boolean;
@@ -44,12 +44,12 @@ export interface MembersChange {
   readonly type: "members";
   readonly ringId: RingIdentity;
   readonly members: readonly number[];
-  /** Nodes that are new; one that left and came back in the meantime is in both lists. */
+  /** The nodes that joined. A node that left and came back in the meantime is in `left` as well. */
   readonly joined: readonly number[];
   readonly left: readonly number[];
   /**
-   * Why, as this node knows it. Null when the event tells what is the case already, and always from a daemon of C,
-   * which does not say it.
+   * Why the membership changed, as far as this node knows. It is null if the event only reports the current state, and
+   * always with a C daemon, which gives no reasons.
    */
   readonly reason: MembershipReason | null;
 }
@@ -109,7 +109,7 @@ export class Quorum {
   }
 }
 
-/** @throws CodecError when it makes no sense */
+/** @throws CodecError if the event is malformed */
 function decodeEvent(event: ByteSpan): QuorumEvent | null {
   const bytes = event.copy();
   const { id } = responseHeader.decode(bytes);

@@ -65,7 +65,7 @@ export class ClientRequests {
     respond(client, RESPONSE_ID.trackStart, error);
   }
 
-  /** A client that tracks already is told the present state nevertheless, as in C. */
+  /** As in C, a client that is already tracking still receives the current state. */
   #track(client: QuorumClient, flags: number): CsErrorName | null {
     client.wantsReasons = (flags & TRACK.reasons) !== 0;
     if ((flags & (TRACK.current | TRACK.changes)) !== 0) {

@@ -17,17 +17,17 @@ const encoder = new TextEncoder();
 /** A client of the quorum service. */
 export interface QuorumClient {
   readonly server: ServerConnection;
-  /** Which events it understands. */
+  /** The notification model, which decides the events that the client gets. */
   model: number;
   tracking: boolean;
-  /** It wants to know why the members change. */
+  /** Whether the client has asked for the reasons of membership changes. */
   wantsReasons: boolean;
 }
 
 /** The clients of the service, and the events they get. */
 export class QuorumClients {
   readonly #clients = new Map<number, QuorumClient>();
-  /** Those who track, the latest first: that is the order in which they are told. */
+  /** The tracking clients in the order in which they are notified, newest first. */
   #trackers: QuorumClient[] = [];
 
   get trackerCount(): number {
@@ -75,7 +75,7 @@ export function sendQuorum({ server, model }: QuorumClient, quorum: QuorumNotifi
   else writeModelOne(reserve(server, EVENT_ID.quorum, modelOneLength(quorum)), quorum);
 }
 
-/** Sends one client the members; those of model 0 do not know of that event. */
+/** Sends the members to one client, unless it uses model 0, which has no such event. */
 export function sendNodeList(client: QuorumClient, change: NodeListNotification): void {
   const { server, model, wantsReasons } = client;
   if (model !== MODEL.v1) return;

@@ -8,19 +8,19 @@ import { QuorumClients } from "./quorum-clients.ts";
 import { SyncView } from "./sync-view.ts";
 
 /**
- * Makes the service that provides quorum, which is then loaded. A provider that is no service starts on the
- * host of the quorum service, and null is the answer.
- * @throws when it can not start; the message is the reason
+ * Creates the service that provides quorum, which is then loaded. A provider that is not a service starts on the host
+ * of the quorum service and returns null.
+ * @throws if the provider cannot start; the message gives the reason
  */
 export type QuorumProvider = (host: ServiceHost) => ServiceEngine | null;
 
 /** Options of the engine. */
 export interface QuorumEngineOptions {
-  /** By the names that they have in `quorum.provider`. */
+  /** The available providers, by their name in `quorum.provider`. */
   readonly providers?: Readonly<Record<string, QuorumProvider>>;
 }
 
-/** The quorum service as its host sees it, and a simulation that checks its bounds. */
+/** The quorum service engine, with a count of its trackers so that a simulation can check for leaks. */
 export interface QuorumServiceEngine extends ServiceEngine {
   readonly trackerCount: number;
 }
@@ -42,7 +42,7 @@ class QuorumEngine implements QuorumServiceEngine {
   sync: SyncView | null = null;
   readonly #providers: Readonly<Record<string, QuorumProvider>>;
   readonly #clients = new QuorumClients();
-  /** As the last report had it. */
+  /** Whether this node was quorate in the provider's last report. */
   #quorate = false;
   #unsubscribe: () => void = () => undefined;
 
@@ -105,7 +105,7 @@ class QuorumEngine implements QuorumServiceEngine {
     this.#clients.closed(connection);
   }
 
-  /** @throws when the configuration asks for a provider that there is not, or that does not start */
+  /** @throws if the configured provider does not exist or fails to start */
   #loadProvider(host: ServiceHost): void {
     const name = host.map.string("quorum.provider");
     if (name === undefined) return;
@@ -138,7 +138,7 @@ function notification({ quorum }: ServiceHost): QuorumNotification {
 /** A line holds its ids in a buffer of this many bytes, the final NUL included (spec services-quorum-cmap-cfg 2.1). */
 const BUFFER_BYTES = 64;
 
-/** The log lines for a list of nodes: `Members[3]: 1 2 3`; what does not fit one line goes to the next. */
+/** Formats a list of nodes for the log, as in `Members[3]: 1 2 3`. A long list continues on further lines. */
 function viewLogLines(title: string, nodeIds: readonly number[]): string[] {
   const lines: string[] = [];
   let text = "";

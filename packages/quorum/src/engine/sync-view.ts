@@ -17,13 +17,13 @@ export class SyncView implements SyncCallbacks {
   /** Members after the last complete synchronization. */
   #oldMembers: readonly number[] = [];
 
-  /** @param started,completed what follows a step */
+  /** @param started,completed called when a synchronization starts and when it completes */
   constructor(
     readonly started: (change: NodeListNotification) => void,
     readonly completed: (change: NodeListNotification) => void,
   ) {}
 
-  /** A ring was formed, which is to be synchronized. What is said of a node now counts more than what was said before. */
+  /** Records why a ring was formed. A new reason for a node replaces the earlier one. */
   explain({ cause, left, joined }: MembershipReason): void {
     const before = this.#reason;
     this.#reason = {
@@ -58,9 +58,9 @@ export class SyncView implements SyncCallbacks {
     this.completed(this.change);
   }
 
-  /** Changes go on to be counted from the last complete synchronization. */
+  /** After an abort, changes are still relative to the last complete synchronization. */
   abort(): void {
-    // Nothing was changed that the next `init` does not set.
+    // There is nothing to undo, because the next `init` overwrites the state.
   }
 }
 
@@ -68,7 +68,7 @@ function isNamed(reasons: readonly NodesReason<string>[], nodeId: number): boole
   return reasons.some(({ nodeIds }) => nodeIds.includes(nodeId));
 }
 
-/** The reasons of these nodes alone. */
+/** Returns the reasons, restricted to the nodes that `isMeant` accepts. */
 function restOf<Kind extends string>(
   reasons: readonly NodesReason<Kind>[],
   isMeant: (nodeId: number) => boolean,

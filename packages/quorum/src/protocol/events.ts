@@ -4,7 +4,7 @@ import { readMembershipReason } from "./membership-reason.ts";
 
 // Events (spec services-quorum-cmap-cfg 2.4), 24-byte header included in the size. Encoders write all but the header.
 
-/** A ring, by the node that represents it and its sequence number. */
+/** Identifies a ring by its representative and its sequence number. */
 export interface EventRingId {
   readonly representative: number;
   readonly sequence: number;
@@ -17,13 +17,13 @@ export interface QuorumNotification {
   readonly view: readonly number[];
 }
 
-/** The members after a synchronization, and who came and went. */
+/** The members after a synchronization, and the nodes that joined and left. */
 export interface NodeListNotification {
   readonly ringId: EventRingId;
   readonly members: readonly number[];
   readonly joined: readonly number[];
   readonly left: readonly number[];
-  /** Why; null when nothing has changed, or when nobody says it. */
+  /** Why the membership changed. It is null if nothing changed or no reason was given. */
   readonly reason: MembershipReason | null;
 }
 
@@ -48,19 +48,19 @@ const nodeListHeader = struct("quorum nodelist notification", 60, {
   leftCount: [56, u32],
 });
 
-/** Bytes of the event of model 0: the list starts at 44, and 4 bytes follow it. */
+/** Returns the length of a model 0 event. The list starts at offset 44, and 4 bytes follow it. */
 export function modelZeroLength({ view }: QuorumNotification): number {
   return 48 + 4 * view.length;
 }
 
-/** Bytes of the event of model 1: the list starts at 52, and 4 bytes follow it. */
+/** Returns the length of a model 1 event. The list starts at offset 52, and 4 bytes follow it. */
 export function modelOneLength({ view }: QuorumNotification): number {
   return 56 + 4 * view.length;
 }
 
 /**
- * Bytes of the event for a list of members: the lists start at 60, and 4 bytes follow them. Behind these stands the
- * reason in JSON, for clients that ask for it.
+ * Returns the length of a node list event. The lists start at offset 60, and 4 bytes follow them. For clients that ask
+ * for it, the reason is appended as JSON, which this length does not include.
  */
 export function nodeListLength({ members, joined, left }: Omit<NodeListNotification, "reason">): number {
   return 64 + 4 * (members.length + joined.length + left.length);
@@ -100,7 +100,7 @@ export function writeNodeList(event: Uint8Array, change: NodeListNotification): 
   writeIds(event, nodeListHeader.size, [...members, ...joined, ...left]);
 }
 
-/** The event of model 0, which names only the ring's sequence number. @throws CodecError */
+/** Decodes a model 0 event, which identifies the ring by its sequence number only. @throws CodecError */
 export function decodeModelZero(event: Uint8Array): {
   quorate: boolean;
   ringSequence: number;
@@ -114,7 +114,7 @@ export function decodeModelZero(event: Uint8Array): {
   };
 }
 
-/** The event of model 1. @throws CodecError when its count and its bytes disagree */
+/** Decodes a model 1 event. @throws CodecError when its count and its bytes disagree */
 export function decodeModelOne(event: Uint8Array): QuorumNotification {
   const { quorate, ringNodeId, ringSequence, viewLength } = modelOne.decode(event);
   return {
@@ -124,7 +124,7 @@ export function decodeModelOne(event: Uint8Array): QuorumNotification {
   };
 }
 
-/** The event for a list of members. @throws CodecError when its counts and its bytes disagree */
+/** Decodes a node list event. @throws CodecError when its counts and its bytes disagree */
 export function decodeNodeList(event: Uint8Array): NodeListNotification {
   const { ringNodeId, ringSequence, memberCount, joinedCount, leftCount } = nodeListHeader.decode(event);
   const all = memberCount + joinedCount + leftCount;
@@ -138,7 +138,7 @@ export function decodeNodeList(event: Uint8Array): NodeListNotification {
   return { ringId, ...lists, reason: readReason(event.subarray(nodeListLength({ ringId, ...lists }))) };
 }
 
-/** Null when there is none: what else may stand behind the lists has no meaning, as for C clients. */
+/** Returns the reason, or null if there is none. Other trailing bytes are ignored, as C clients ignore them. */
 function readReason(bytes: Uint8Array): MembershipReason | null {
   try {
     return readMembershipReason(JSON.parse(new TextDecoder().decode(bytes)));
@@ -147,7 +147,7 @@ function readReason(bytes: Uint8Array): MembershipReason | null {
   }
 }
 
-/** Writes the fixed part and leaves the header as it is; what follows the fixed part becomes zero. */
+/** Writes the fixed part, keeps the header and fills the rest of the event with zeros. */
 function write<T>(
   event: Uint8Array,
   layout: { size: number; encodeInto(value: T, bytes: Uint8Array): void },

@@ -66,7 +66,7 @@ const ringOf = ({ ring_nodeid, ring_seq }: Decoded) => ({
   sequence: Number(ring_seq),
 });
 
-/** Reads the bytes as they were seen, and answers what we write for the same. */
+/** Decodes the recorded bytes and returns our encoding of the same message. */
 type Check = (seen: Uint8Array, decoded: Decoded) => Uint8Array;
 
 const response = (id: number, layout: { size: number } | null, write: (bytes: Uint8Array) => void) => {
@@ -145,7 +145,7 @@ describe("IPC messages of the quorum service, as the C daemon and its library wr
 
   it.each(recorded)("$title", ({ dir, message, hex, canonical_hex, decoded }) => {
     const seen = bytesOf(hex);
-    // Responses to what is refused carry an error; the layouts are the same.
+    // Responses to refused requests carry an error but have the same layout.
     if (dir === "response" && decoded.error !== 1) {
       expect(responseHeader.decode(seen)).toEqual({
         id: decoded.id,

@@ -1,8 +1,8 @@
 import type { MembershipReason, NodesReason, Reason } from "@corosync/totem";
 
 /**
- * Reasons as clients get them: JSON, since they are for people and rare. What is read may come from a daemon that is
- * newer or broken.
+ * Clients receive reasons as JSON, since reasons are rare and meant for people. The input is validated because it may
+ * come from a newer or faulty daemon.
  */
 
 /** The reason that a JSON value holds; null when it holds none. */

@@ -12,7 +12,7 @@ export const REQUEST_ID = {
   modelGetType: 4,
 } as const;
 
-/** Responses; two do not share the number of their request. */
+/** The ids of responses. Two of them differ from the id of their request. */
 export const RESPONSE_ID = {
   getQuorate: 0,
   trackStart: 1,
@@ -31,7 +31,7 @@ export const EVENT_ID = {
   nodeList: 7,
 } as const;
 
-/** The events that a client wants, as bits. C does not know the last one, and takes no notice of it. */
+/** The flags with which a client selects events. C does not know the last one and ignores it. */
 export const TRACK = { current: 1, changes: 2, changesOnly: 4, reasons: 0x100 } as const;
 
 /** The answers to `gettype`: whether there is a provider of quorum. */
@@ -53,5 +53,5 @@ export const modelGetTypeRequest = struct("quorum model_gettype", 24, { model: [
 /** Whether this node is quorate. */
 export const getQuorateResponse = struct("quorum getquorate response", 32, { quorate: [24, u32] });
 
-/** Whether there is a provider; of gettype and model_gettype. */
+/** The response to gettype and model_gettype, which says whether there is a provider. */
 export const getTypeResponse = struct("quorum gettype response", 32, { quorumType: [24, u32] });

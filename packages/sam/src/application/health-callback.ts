@@ -1,12 +1,12 @@
-/** Whether the application is well. Throwing and rejecting mean that it is not. */
+/** Returns whether the application is healthy. Throwing or rejecting counts as unhealthy. */
 export type HealthCallback = () => boolean | Promise<boolean>;
 
 const BEATS_PER_CALLBACK = 4;
 
 /**
- * Event-driven health checks (spec services 10.7): four heartbeats in an interval, and the callback with every
- * fourth. It runs on the main loop, so a loop that is blocked sends none. After a callback that says no, or
- * that has not settled within an interval, there are no more: the supervisor then does its work.
+ * Runs event-driven health checks (spec services 10.7). It sends four heartbeats per interval and calls the callback
+ * with every fourth. It runs on the event loop, so a blocked loop sends none. The heartbeats also stop if the callback
+ * returns false or does not settle within an interval, and the supervisor then starts recovery.
  */
 export class HealthCallbackBeat {
   readonly #intervalMs: number;
@@ -27,7 +27,7 @@ export class HealthCallbackBeat {
     return this.#callback !== null;
   }
 
-  /** @param callback null: the application sends its health checks itself */
+  /** @param callback null if the application sends its health checks itself */
   set(callback: HealthCallback | null): void {
     this.#callback = callback;
   }
@@ -41,7 +41,7 @@ export class HealthCallbackBeat {
     clearTimeout(this.#timer);
   }
 
-  /** Runs the callback once, for a supervisor that asks. */
+  /** Runs the callback once, at the supervisor's request. */
   async answer(): Promise<void> {
     if (this.#failed || this.#pending) return;
     await this.#ask();

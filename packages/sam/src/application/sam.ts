@@ -29,7 +29,7 @@ export interface SamOptions extends SupervisionOptions {
 
 type Status = "new" | "initialized" | "registered" | "started" | "finalized";
 
-/** The options and the surroundings of a program, as of its call of `initialize`. */
+/** The options and environment of the program at the time when it called `initialize`. */
 interface Session {
   readonly options: CompleteOptions & SamOptions;
   /** Null in the process that becomes the supervisor. */
@@ -48,13 +48,13 @@ export class Sam {
   #beat: HealthCallbackBeat | null = null;
   #data: Uint8Array = new Uint8Array(0);
   #warnSignal = constants.signals.SIGTERM as number;
-  /** Commands that are answered go one after the other. */
+  /** Serializes the commands that expect a reply. */
   #turn: Promise<void> = Promise.resolve();
 
   /**
-   * The first call. An instance takes interval and policy from its supervisor, whatever it says itself.
-   * @throws CsError CS_ERR_INVALID_PARAM; with `quorum` what connecting to the daemon throws;
-   *   CS_ERR_BAD_HANDLE when it was called before
+   * Initializes SAM and must be called first. In an instance, the supervisor's interval and policy take precedence.
+   * @throws CsError CS_ERR_INVALID_PARAM; with `quorum`, any error from connecting to the daemon; CS_ERR_BAD_HANDLE if
+   *   it was called before
    */
   async initialize(options: SamOptions): Promise<void> {
     this.#require("sam initialize", "new");
@@ -72,12 +72,12 @@ export class Sam {
   }
 
   /**
-   * Splits supervisor and application. In an instance it resolves with the instance's number: 1, 2, 3 and so
-   * on. In the process that was started it does not: that becomes the supervisor, starts itself anew as
-   * instance 1, and exits when the supervision ends. What stands before this call runs in both.
+   * Splits the program into supervisor and application. In an instance it resolves with the instance's number: 1, 2, 3
+   * and so on. In the original process it never resolves: that process becomes the supervisor, runs the program again
+   * as instance 1, and exits when the supervision ends. Code before this call runs in both.
    *
-   * @throws CsError CS_ERR_LIBRARY when no process can be made, or no supervisor speaks; with `cmap` what
-   *   connecting to the daemon throws
+   * @throws CsError CS_ERR_LIBRARY if no process can be spawned or no supervisor answers; with `cmap`, any error from
+   *   connecting to the daemon
    */
   async register(): Promise<{ readonly instanceId: number }> {
     const { place } = this.#sessionFor("sam register", "initialized");
@@ -97,7 +97,7 @@ export class Sam {
     });
   }
 
-  /** Stops the health checks. Whatever this program does from then on is no failure. */
+  /** Stops the health checks. After that, hanging or exiting does not count as a failure. */
   async stop(): Promise<void> {
     const operation = "sam stop";
     const { policy } = this.#placeFor(operation, "started");
@@ -109,17 +109,17 @@ export class Sam {
     });
   }
 
-  /** Tells the supervisor that this program is well. */
+  /** Tells the supervisor that this program is healthy. */
   async hcSend(): Promise<void> {
     this.#placeFor("sam hc send", "started");
     await this.#channel!.send("sam hc send", encodeCommand.heartbeat());
   }
 
   /**
-   * Lets health checks be sent by themselves, four in an interval, as long as the callback says that the
-   * application is well; with `onDemand` it is asked when the supervisor asks.
-   * @param callback null: the application calls `hcSend` itself
-   * @throws CsError CS_ERR_INVALID_PARAM without an interval, and for null when there was never a callback
+   * Sends health checks automatically, four per interval, as long as the callback reports that the application is
+   * healthy. With `onDemand`, the callback runs when the supervisor requests a check.
+   * @param callback null if the application calls `hcSend` itself
+   * @throws CsError CS_ERR_INVALID_PARAM if the interval is 0, or for null if no callback is registered
    */
   async hcCallbackRegister(callback: HealthCallback | null): Promise<void> {
     const { intervalMs } = this.#placeFor("sam hc callback register", "registered");
@@ -130,7 +130,7 @@ export class Sam {
 
   /**
    * Stores bytes for the next instances of this program. Resolves when the supervisor has them.
-   * @param data null, or nothing in it: what was stored is forgotten
+   * @param data null or an empty array deletes the stored data
    * @throws CsError CS_ERR_TOO_BIG above `MAX_STORED_BYTES`
    */
   async dataStore(data: Uint8Array | null): Promise<void> {
@@ -150,15 +150,15 @@ export class Sam {
     return this.#data.length;
   }
 
-  /** Returns what this instance or one before it has stored; an empty array when there is nothing. */
+  /** Returns the data that this or an earlier instance has stored, or an empty array if there is none. */
   async dataRestore(): Promise<Uint8Array> {
     this.#require("sam data restore", "initialized", "registered", "started");
     return this.#data.slice();
   }
 
   /**
-   * Sets the signal that warns before SIGKILL; SIGTERM at first. It holds for the next instances too.
-   * @throws CsError CS_ERR_INVALID_PARAM for what is no signal
+   * Sets the warning signal that precedes SIGKILL, for this and later instances. The default is SIGTERM.
+   * @throws CsError CS_ERR_INVALID_PARAM if the signal is not valid
    */
   async warnSignalSet(signal: NodeJS.Signals | number): Promise<void> {
     this.#require("sam warn signal set", "initialized", "registered", "started");
@@ -170,8 +170,8 @@ export class Sam {
   }
 
   /**
-   * Declares this program failed for good: the instance is killed without a warning, none follows, and cmap
-   * says `failed`.
+   * Marks this program as permanently failed. The instance is killed without a warning and is not restarted, and cmap
+   * shows `failed`.
    * @throws CsError CS_ERR_INVALID_PARAM without the policy `cmap`
    */
   async markFailed(): Promise<void> {
@@ -229,7 +229,7 @@ export class Sam {
   }
 
   #sendBeat(): void {
-    // A supervisor that is lost tells so by itself.
+    // The error can be ignored, because the channel reports a lost supervisor separately.
     if (this.#status === "started") this.hcSend().catch(() => {});
   }
 

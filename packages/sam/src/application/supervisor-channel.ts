@@ -4,16 +4,16 @@ import { CsError } from "@corosync/client";
 import type { FrameReader } from "../protocol/frame-reader.ts";
 import { replyReader } from "../protocol/replies.ts";
 
-/** The values that a supervisor has given to an instance before its first word. */
+/** The values that a supervisor passes to a new instance in its first frame. */
 export interface Inheritance {
   readonly warnSignal: number;
   readonly data: Uint8Array;
 }
 
-/** Receives what the supervisor says by itself. */
+/** Receives the channel's events other than replies. */
 export interface ChannelReceiver {
   checkRequested(): void;
-  /** The supervisor is gone, or what speaks is none. Called once. */
+  /** Called once when the supervisor is gone or the peer violates the protocol. */
   lost(): void;
 }
 
@@ -30,17 +30,17 @@ interface Waiter {
 
 /** An instance's end of the channel to its supervisor. It keeps the process alive only while an answer is due. */
 export class SupervisorChannel {
-  /** Rejects with CS_ERR_LIBRARY when no supervisor speaks. */
+  /** Resolves with the first frame, or rejects with CS_ERR_LIBRARY if the channel is lost before it. */
   readonly inheritance: Promise<Inheritance>;
   readonly #socket: Socket;
   readonly #receiver: ChannelReceiver;
   readonly #reader: FrameReader;
   #waiters: Waiter[] = [];
-  /** Null when the first frame is there. */
+  /** Settles `inheritance`. It is null once the first frame has arrived. */
   #heir: Heir | null = null;
   #lost = false;
 
-  /** @throws Error when the descriptor is no socket */
+  /** @throws Error if the descriptor is not a socket */
   constructor(fd: number, receiver: ChannelReceiver) {
     if (!fstatSync(fd).isSocket()) throw new Error(`file descriptor ${fd} leads to no supervisor`);
     this.#socket = new Socket({ fd, readable: true, writable: true });
@@ -59,7 +59,7 @@ export class SupervisorChannel {
     this.#socket.on("close", () => this.#lose());
   }
 
-  /** Sends a command. Resolves when the system has taken it. @throws CsError CS_ERR_LIBRARY without supervisor */
+  /** Sends a command and resolves once it is written. @throws CsError CS_ERR_LIBRARY if the supervisor is gone */
   send(operation: string, ...parts: readonly Uint8Array[]): Promise<void> {
     if (this.#lost) return Promise.reject(lostError(operation));
     return new Promise((resolve, reject) => {
@@ -71,8 +71,8 @@ export class SupervisorChannel {
   }
 
   /**
-   * Sends a command and waits for the answer.
-   * @throws CsError what the supervisor answers; CS_ERR_LIBRARY when it goes instead
+   * Sends a command and waits for the reply.
+   * @throws CsError with the supervisor's error; CS_ERR_LIBRARY if the supervisor is lost before it replies
    */
   async ask(operation: string, ...parts: readonly Uint8Array[]): Promise<void> {
     if (this.#lost) throw lostError(operation);

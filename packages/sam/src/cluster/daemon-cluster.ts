@@ -1,11 +1,11 @@
 import { type Cluster, type ConnectOptions, connect } from "@corosync/client";
 import type { ProcessMap, SamCluster } from "./sam-cluster.ts";
 
-/** A program that is supervised does not wait long for a daemon that is back. */
+/** The delays are short so that a supervised program resumes soon after the daemon is back. */
 const RECONNECT = { initialMs: 50, maxMs: 2_000 };
 
 /**
- * The cluster through the daemon of this machine.
+ * Accesses the cluster through the local daemon.
  * @param options as for `connect` of `@corosync/client`
  */
 export function daemonCluster(options: ConnectOptions = {}): SamCluster {

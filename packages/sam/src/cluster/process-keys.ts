@@ -5,14 +5,14 @@ import type { ProcessState } from "../supervision/supervision-environment.ts";
 import type { ProcessKeyValue, ProcessMap, SamCluster } from "./sam-cluster.ts";
 
 const CS_ERR_LIBRARY = 2;
-/** Writes of states that may wait for a slow daemon; what is older is passed over. */
+/** The maximum number of writes that wait for a slow daemon. Beyond it the oldest is dropped. */
 const MAX_WAITING = 64;
-/** Longest time for the last writes, in ms. */
+/** The timeout for the final writes, in ms. */
 const FAREWELL_MS = 1_000;
 
 interface Write {
   readonly key: string;
-  /** Null: the key is deleted. */
+  /** The new value, or null to delete the key. */
   readonly value: ProcessKeyValue | null;
   readonly done: (error: number) => void;
 }
@@ -31,7 +31,7 @@ export class ProcessKeys {
   /** Null while the daemon is away. */
   #map: ProcessMap | null = null;
   #end: (() => Promise<void>) | null = null;
-  /** Where writes are under way. */
+  /** The map that is currently being written to. */
   #writing: ProcessMap | null = null;
 
   private constructor(pid: number, nowNs: () => bigint) {
@@ -64,19 +64,19 @@ export class ProcessKeys {
     throw new CsError(error, "sam register");
   }
 
-  /** @returns 0, or the `cs_error_t` with which the daemon refuses; without a daemon 0 */
+  /** @returns the `cs_error_t` if the daemon refuses the write; 0 on success or while the daemon is away */
   publish(state: ProcessState): Promise<number> {
     return this.#set("state", { type: "str", value: state });
   }
 
-  /** Writes `last_updated`: any number of calls while one is under way makes one more. */
+  /** Writes `last_updated`. All calls made during a write are combined into one further write. */
   touch(): void {
     if (this.#touchWaiting) return;
     this.#touchWaiting = true;
     this.#pump();
   }
 
-  /** The program has ended well: nothing is left behind. */
+  /** Deletes the keys after the program has ended normally. */
   async remove(): Promise<void> {
     const keys = [...this.#wanted.keys()];
     this.#wanted.clear();
@@ -84,7 +84,7 @@ export class ProcessKeys {
     await this.#leave(keys.map((key) => this.#enqueue(key, null)));
   }
 
-  /** The program has failed: the keys stay. */
+  /** Sets the state to `failed` and leaves the keys in the map. */
   async leaveFailed(): Promise<void> {
     await this.#leave([this.publish("failed")]);
   }
@@ -119,7 +119,7 @@ export class ProcessKeys {
     this.#waiting = [];
     for (const { done } of given) done(0);
     if (map === null) return;
-    // A daemon that was restarted knows nothing of what its predecessor was told.
+    // A restarted daemon has lost the keys, so all of them are written again.
     for (const [key, value] of this.#wanted) this.#waiting.push({ key, value, done: () => {} });
     this.#pump();
   }
@@ -153,7 +153,7 @@ export class ProcessKeys {
       else await map.set(this.#prefix + key, value);
       return 0;
     } catch (error) {
-      // A connection that breaks fails its requests first. What was to be written waits for the next.
+      // A broken connection fails its requests before it reports the loss. The key is rewritten on reconnect.
       await nextTurn();
       if (this.#map !== map) return 0;
       return error instanceof CsError ? error.number : CS_ERR_LIBRARY;

@@ -1,6 +1,6 @@
 import type { SamCluster } from "./sam-cluster.ts";
 
-/** Whether there is quorum, for a supervisor that begins later. */
+/** Keeps track of quorum. It can be opened before the supervisor exists. */
 export class QuorumWatch {
   #listener: (quorate: boolean) => void = () => {};
   #quorate = false;
@@ -8,7 +8,7 @@ export class QuorumWatch {
 
   private constructor() {}
 
-  /** @throws CsError when there is no daemon, or none with a quorum service */
+  /** @throws CsError if the daemon cannot be reached or has no quorum service */
   static async open(cluster: SamCluster): Promise<QuorumWatch> {
     const watch = new QuorumWatch();
     watch.#end = await cluster.watchQuorum((quorate) => watch.#set(quorate));
@@ -19,7 +19,7 @@ export class QuorumWatch {
     return this.#quorate;
   }
 
-  /** One listener: a later one takes its place. */
+  /** Sets the listener, replacing any earlier one. */
   onChange(listener: (quorate: boolean) => void): void {
     this.#listener = listener;
   }

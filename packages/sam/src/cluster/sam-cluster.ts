@@ -11,18 +11,18 @@ export interface ProcessMap {
   delete(key: string): Promise<void>;
 }
 
-/** All that SAM needs of the cluster. A daemon that is lost is looked for until it is back, or refuses for good. */
+/** SAM's access to the cluster. It reconnects to a lost daemon until it succeeds or is refused permanently. */
 export interface SamCluster {
   /**
-   * Watches whether this node's partition of the cluster has quorum. Without a daemon there is none.
-   * @param changed is told what is the case before this resolves, and then each change
-   * @returns what ends it
+   * Watches whether this node's partition of the cluster has quorum. A lost daemon counts as lost quorum.
+   * @param changed called with the current state before this resolves, and then with each change
+   * @returns a function that stops watching
    * @throws CsError when the daemon cannot be reached or has no quorum service
    */
   watchQuorum(changed: (quorate: boolean) => void): Promise<() => Promise<void>>;
   /**
-   * @param changed is given the map before this resolves, null when the daemon is lost, and then the map of the next
-   * @returns what ends it; writes that are under way may fail
+   * @param changed gets the map before this resolves, null when the daemon is lost, and a new map on reconnect
+   * @returns a function that closes the map; writes that are under way may then fail
    * @throws CsError when the daemon cannot be reached or has no cmap service
    */
   openMap(changed: (map: ProcessMap | null) => void): Promise<() => Promise<void>>;

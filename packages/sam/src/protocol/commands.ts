@@ -1,8 +1,8 @@
 import { type FrameLayout, FrameReader } from "./frame-reader.ts";
 
 /**
- * Most bytes that an instance can store with its supervisor: 64 MiB. libsam knows no limit but memory, with
- * which one instance could take the supervisor down.
+ * The maximum number of bytes that an instance can store with its supervisor: 64 MiB. libsam has no limit, so there one
+ * instance can exhaust the supervisor's memory.
  */
 export const MAX_STORED_BYTES = 64 * 1024 * 1024;
 
@@ -22,12 +22,12 @@ const LAYOUTS: ReadonlyMap<number, FrameLayout> = new Map([
   [MARK_FAILED, { fieldBytes: 0 }],
 ]);
 
-/** Receives what an instance says to its supervisor. */
+/** Receives the commands that an instance sends to its supervisor. */
 export interface CommandReceiver {
   start(): void;
   stop(): void;
   heartbeat(): void;
-  /** @param data null when the instance wants more stored than there may be */
+  /** @param data null if the data exceeds `MAX_STORED_BYTES` */
   storeData(data: Uint8Array | null): void;
   setWarnSignal(signal: number): void;
   markFailed(): void;
@@ -38,7 +38,7 @@ export const encodeCommand = {
   start: (): Uint8Array => Uint8Array.of(START),
   stop: (): Uint8Array => Uint8Array.of(STOP),
   heartbeat: (): Uint8Array => Uint8Array.of(HEARTBEAT),
-  /** The part before the data. */
+  /** Encodes the header that precedes the data. */
   storeData(size: number): Uint8Array {
     const bytes = new Uint8Array(9);
     bytes[0] = DATA_STORE;
@@ -54,7 +54,7 @@ export const encodeCommand = {
   markFailed: (): Uint8Array => Uint8Array.of(MARK_FAILED),
 } as const;
 
-/** Reads commands out of what an instance writes. Bytes that are no command are passed over, as in C. */
+/** Parses the commands that an instance writes. Unknown command bytes are skipped, as in C. */
 export function commandReader(receiver: CommandReceiver): FrameReader {
   return new FrameReader(LAYOUTS, MAX_STORED_BYTES, {
     frame: (code, fields, body) => deliver(receiver, code, fields, body),

@@ -1,22 +1,22 @@
-/** How a frame goes on behind its first byte, which says what it is. */
+/** The layout of a frame after its first byte, which gives the frame's type. */
 export interface FrameLayout {
   /** Bytes of the fixed fields. */
   readonly fieldBytes: number;
-  /** Where in the fields a u64 tells the size of the body that follows them; left out without a body. */
+  /** The offset within the fields of the u64 that gives the body's size. It is absent if there is no body. */
   readonly bodySizeAt?: number;
 }
 
 /** Receives the frames. Views are valid during the call; a body belongs to the receiver. */
 export interface FrameReceiver {
   frame(code: number, fields: DataView, body: Uint8Array): void;
-  /** A body above the limit was announced; its bytes are passed over. */
+  /** Called when a frame announces a body above the limit. The body is skipped. */
   oversized(code: number): void;
-  /** A first byte that is none. */
+  /** Called when a frame's first byte is not a known type. */
   unknown(code: number): void;
 }
 
 const NO_BYTES = new Uint8Array(0);
-/** A body's memory grows with what has arrived: an announced size alone costs nothing. */
+/** The initial limit on a body's buffer. It grows as data arrives, so announcing a large size costs little. */
 const FIRST_BODY_BYTES = 64 * 1024;
 
 /** Cuts a byte stream without framing of its own into frames (spec services 10.3). Its memory is bounded. */
@@ -94,7 +94,7 @@ export class FrameReader {
     if (size === 0) this.#complete();
   }
 
-  /** A size that no number holds stays far above every limit. */
+  /** Reads a u64. A size above 2^53 loses precision but still exceeds every limit. */
   #size(at: number): number {
     return this.#view.getUint32(at, true) + this.#view.getUint32(at + 4, true) * 2 ** 32;
   }

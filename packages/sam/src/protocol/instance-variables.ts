@@ -30,12 +30,12 @@ export function instanceVariables(place: InstancePlace): Record<string, string> 
   };
 }
 
-/** Takes the variables out of an environment: what an instance starts is no instance. */
+/** Removes the variables, so that the children of an instance do not take themselves for instances. */
 export function removeInstanceVariables(environment: Variables): void {
   for (const name of NAMES) delete environment[name];
 }
 
-/** @returns null when the variables are not there, or no supervisor's */
+/** @returns null if the variables are missing or invalid */
 export function readInstanceVariables(environment: Variables): InstancePlace | null {
   const numbers = NAMES.map((name) => wholeNumber(environment[name]));
   const [instanceId, fd, policyCode, intervalMs, onDemand] = numbers;

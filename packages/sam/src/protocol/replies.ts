@@ -3,9 +3,9 @@ import { type FrameLayout, FrameReader } from "./frame-reader.ts";
 
 const OK = 0;
 const ERROR = 1;
-/** Not of libsam: the supervisor wants a health check now. */
+/** Requests a health check now. libsam has no such frame. */
 const CHECK = 2;
-/** Not of libsam: the first frame to an instance, with what a forked child has in its memory. */
+/** The first frame to an instance. It carries the state that a child of libsam inherits through fork. */
 const INSTANCE = 3;
 
 const LAYOUTS: ReadonlyMap<number, FrameLayout> = new Map([
@@ -15,14 +15,14 @@ const LAYOUTS: ReadonlyMap<number, FrameLayout> = new Map([
   [INSTANCE, { fieldBytes: 12, bodySizeAt: 4 }],
 ]);
 
-/** Receives what a supervisor says to its instance. */
+/** Receives the frames that a supervisor sends to its instance. */
 export interface ReplyReceiver {
   /** @param error a `cs_error_t`, or 0 when the command was carried out */
   reply(error: number): void;
   checkRequested(): void;
-  /** Comes first. */
+  /** Called for the first frame. */
   instance(warnSignal: number, data: Uint8Array): void;
-  /** The bytes are those of no supervisor. */
+  /** Called when the peer violates the protocol. */
   broken(): void;
 }
 
@@ -37,7 +37,7 @@ export const encodeReply = {
     return bytes;
   },
   check: (): Uint8Array => Uint8Array.of(CHECK),
-  /** The part before the stored data. */
+  /** Encodes the header that precedes the stored data. */
   instance(warnSignal: number, size: number): Uint8Array {
     const bytes = new Uint8Array(13);
     bytes[0] = INSTANCE;
@@ -48,7 +48,7 @@ export const encodeReply = {
   },
 } as const;
 
-/** Reads replies out of what a supervisor writes. */
+/** Parses the replies that a supervisor writes. */
 export function replyReader(receiver: ReplyReceiver): FrameReader {
   return new FrameReader(LAYOUTS, MAX_STORED_BYTES, {
     frame(code, fields, body) {

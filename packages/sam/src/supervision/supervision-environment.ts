@@ -3,7 +3,7 @@ import type { RecoveryPolicy } from "../recovery-policy.ts";
 /** The state of a program as cmap shows it (spec services 10.6). */
 export type ProcessState = "stopped" | "running" | "waiting for quorum" | "failed";
 
-/** How an instance's process ended: one of the two is null. */
+/** How an instance's process ended. Either `code` or `signal` is null. */
 export interface InstanceExit {
   readonly code: number | null;
   /** Number of the signal. */
@@ -12,7 +12,7 @@ export interface InstanceExit {
 
 /** How the supervision ended. */
 export interface SupervisionEnd {
-  /** An instance has failed and no other follows. */
+  /** Whether the last instance failed and was not replaced. */
   readonly failed: boolean;
   /** How the last instance ended; null when there was none. */
   readonly exit: InstanceExit | null;
@@ -36,7 +36,7 @@ export type SupervisionTimer = "check" | "request" | "kill" | "restart";
 /** The settings of a supervision. */
 export interface SupervisionSettings {
   readonly policy: RecoveryPolicy;
-  /** Longest time in ms without a health check while the instance runs; 0 for any. */
+  /** The longest time in ms that a running instance may go without a health check, or 0 for no limit. */
   readonly intervalMs: number;
   /** Time in ms for the first health check of a plain program. */
   readonly startTimeoutMs: number;
@@ -45,13 +45,13 @@ export interface SupervisionSettings {
   /** Pause in ms before a failed instance is replaced. */
   readonly restartDelayMs: number;
   readonly maxRestarts: number;
-  /** Whether health checks are requested; else the instance sends them by itself. */
+  /** Whether the supervisor requests health checks. Otherwise the instance sends them unasked. */
   readonly onDemand: boolean;
-  /** A program that knows nothing of SAM: it runs from its first moment, and others judge its health. */
+  /** Whether the program is unaware of SAM. It then counts as running at once, and a probe checks its health. */
   readonly plain: boolean;
 }
 
-/** The world of a supervision: effects go out through it, and nothing in it calls back during the call. */
+/** Carries out the effects of a supervision. No method calls back into the supervision synchronously. */
 export interface SupervisionEnvironment {
   /** Starts the process of an instance. The stored data and the warning signal go to it first. */
   spawn(instanceId: number): void;
@@ -60,14 +60,14 @@ export interface SupervisionEnvironment {
   /** Answers a command of the present instance. @param error a `cs_error_t`, or 0 */
   reply(error: number): void;
   requestCheck(): void;
-  /** Sets a timer anew, or clears it. */
+  /** Restarts a timer, or clears it if `ms` is null. */
   setTimer(timer: SupervisionTimer, ms: number | null): void;
   /**
    * Shows a state in cmap.
-   * @param publication given back to `statePublished` when that is done; null when nobody waits
+   * @param publication a number to pass to `statePublished` afterwards, or null if no confirmation is needed
    */
   publish(state: ProcessState, publication: number | null): void;
-  /** The instance has said something: `last_updated` in cmap. */
+  /** Updates `last_updated` in cmap, after any command from the instance. */
   touch(): void;
   finish(end: SupervisionEnd): void;
 }

@@ -13,9 +13,9 @@ const SIGTERM = 15;
 const MAX_SIGNAL = 64;
 const CS_ERR_INVALID_PARAM = 7;
 const CS_ERR_TOO_BIG = 26;
-/** Shortest pause in ms after the system had no room for a process: it must not be asked without end. */
+/** The minimum pause in ms after a spawn failed for lack of resources. It prevents a busy loop of retries. */
 const NO_ROOM_PAUSE_MS = 1_000;
-/** Answers that may wait behind that to a start. An instance of ours waits for each before it goes on. */
+/** The limit on replies queued behind a pending start. Our own instances wait for each reply before they go on. */
 const MAX_HELD_ANSWERS = 64;
 
 /**
@@ -30,8 +30,8 @@ const MAX_HELD_ANSWERS = 64;
 type Phase = "idle" | "admission" | "stopped" | "quorum" | "publication" | "running" | "pause" | "ended";
 
 /**
- * The parent of SAM without its process, pipe, clock and daemon (spec services 10.4, 10.5): what instances
- * say, how they end, timers and quorum come in; what is to be done goes out through the environment.
+ * The state machine of SAM's parent process, without any I/O (spec services 10.4, 10.5). Its inputs are the commands
+ * and exits of instances, timers and quorum. It acts through the environment.
  */
 export class Supervision implements CommandReceiver {
   readonly #settings: SupervisionSettings;
@@ -40,16 +40,16 @@ export class Supervision implements CommandReceiver {
   #quorate: boolean;
   #instanceId = 0;
   #restarts = 0;
-  /** The present instance has got its warning: what comes next is SIGKILL. */
+  /** Whether the current instance has been warned, so that the next signal is SIGKILL. */
   #warned = false;
-  /** After the warning, unless it has stopped its health checks: SIGKILL is on its way. */
+  /** Whether SIGKILL is pending. The warning sets this, and stopping the health checks clears it. */
   #doomed = false;
   #killed = false;
   #markedFailed = false;
   #terminating = false;
-  /** The answer to a stop waits for cmap. */
+  /** Whether the reply to a stop is waiting for cmap. */
   #stopPublication = false;
-  /** Number of the last state that cmap is to confirm: what it says of earlier ones comes too late. */
+  /** The number of the latest state that cmap has to confirm. Confirmations of earlier states are ignored. */
   #publication = 0;
   #heldAnswers: number[] = [];
   #data: Uint8Array;
@@ -76,7 +76,7 @@ export class Supervision implements CommandReceiver {
     return this.#warnSignal;
   }
 
-  /** Health checks of the present instance run. */
+  /** Whether the health checks of the current instance are running. */
   get running(): boolean {
     return this.#phase === "running";
   }
@@ -143,7 +143,7 @@ export class Supervision implements CommandReceiver {
       else this.#phase = "stopped";
     } else if (this.#stopPublication) {
       this.#stopPublication = false;
-      // As in C the instance stays started when cmap does not take it.
+      // As in C, the instance stays started if cmap refuses the new state.
       if (error !== 0) this.#run(this.#settings.intervalMs);
     } else return;
     this.#answerAll(error);
@@ -151,7 +151,7 @@ export class Supervision implements CommandReceiver {
       this.#fail("quorum lost");
   }
 
-  /** The partition has got or lost quorum; a lost daemon is a lost quorum. */
+  /** Called when the partition gains or loses quorum. A lost daemon counts as lost quorum. */
   quorumChanged(quorate: boolean): void {
     if (this.#quorate === quorate) return;
     this.#quorate = quorate;
@@ -161,13 +161,13 @@ export class Supervision implements CommandReceiver {
     else if (quorate && this.#phase === "admission") this.#spawn();
   }
 
-  /** The instance has closed its end of the channel, and its process lives on. */
+  /** Called when the instance closes its end of the channel but keeps running. */
   channelClosed(): void {
-    // Nothing that the instance does can be seen any more. If it never started its checks, it may go on like that.
+    // The instance can no longer be monitored. That is a failure only if its health checks are started.
     if (!this.#settings.plain && this.#started) this.#fail("channel closed");
   }
 
-  /** The process has ended, and all that it wrote has been read. */
+  /** Called when the process has exited and all its output has been read. */
   exited(exit: InstanceExit): void {
     const { policy, maxRestarts, plain } = this.#settings;
     const started = this.#started || this.#markedFailed;
@@ -181,9 +181,9 @@ export class Supervision implements CommandReceiver {
   }
 
   /**
-   * No process could be made for the instance.
-   * @param noRoom for want of memory, processes or descriptors, which the instance before may have used up:
-   *   it is tried again as after a failure, but for the first instance
+   * Called when the process of the instance could not be spawned.
+   * @param noRoom whether memory, processes or descriptors ran out. The previous instance may have used them up, so the
+   *   spawn is retried as after a failure, except for the first instance.
    */
   spawnFailed(noRoom: boolean): void {
     this.#forgetInstance();
@@ -199,11 +199,11 @@ export class Supervision implements CommandReceiver {
     else this.#launch();
   }
 
-  /** Ends the supervision: the instance gets the signal, and SIGKILL when it does not go. */
+  /** Ends the supervision. The instance gets the signal, and then SIGKILL if it does not exit. */
   terminate(signal: number): void {
     if (this.#phase === "ended") return;
     if (this.#terminating) {
-      // Asking again must not put SIGKILL off.
+      // A repeated request must not postpone SIGKILL.
       this.#environment.signal(signal, "shutdown");
       return;
     }
@@ -251,7 +251,7 @@ export class Supervision implements CommandReceiver {
     if (this.#settings.policy.quorum) this.#answerAll(0);
   }
 
-  /** With the policy cmap, what is to follow waits for the confirmation. */
+  /** Publishes a state. With the cmap policy, the next step waits for the confirmation. */
   #publishConfirmed(state: "running" | "stopped"): void {
     this.#environment.publish(state, this.#settings.policy.cmap ? ++this.#publication : null);
   }
@@ -261,7 +261,7 @@ export class Supervision implements CommandReceiver {
     this.#awaitCheck(firstCheckMs);
   }
 
-  /** An instance that says anything is alive. */
+  /** Counts any command from the instance as a sign of life. */
   #heard(): void {
     this.#environment.touch();
     this.#awaitCheck(this.#settings.intervalMs);
@@ -273,7 +273,7 @@ export class Supervision implements CommandReceiver {
     if (this.#settings.onDemand) this.#environment.setTimer("request", Math.floor(ms / 2));
   }
 
-  /** C's kill step: the warning first, then SIGKILL; here the time between the two is bounded. */
+  /** Sends the warning first and SIGKILL next, as C does. Here the time between the two is bounded. */
   #fail(reason: FailureReason): void {
     if (this.#terminating) return;
     this.#clearTimers();
@@ -293,7 +293,7 @@ export class Supervision implements CommandReceiver {
     this.#environment.signal(SIGKILL, reason);
   }
 
-  /** Answers in the order of the commands: behind a start that waits all others wait. */
+  /** Replies in the order of the commands, so a pending start or stop holds back later replies. */
   #answer(error: number): void {
     if (this.#phase !== "quorum" && this.#phase !== "publication" && !this.#stopPublication) {
       this.#environment.reply(error);

@@ -1,7 +1,7 @@
-/** Asks whether a program is well, until the signal aborts. Rejecting means that it is not. */
+/** Checks whether a program is healthy, and gives up when the signal aborts. Rejecting counts as unhealthy. */
 export type HealthProbe = (signal: AbortSignal) => Promise<boolean>;
 
-/** Probes a program from outside, four times in an interval as often as libsam's callback thread speaks. */
+/** Probes a program from outside four times per interval, the heartbeat rate of libsam's callback thread. */
 export class HealthProbes {
   readonly #probe: HealthProbe;
   readonly #intervalMs: number;
@@ -17,7 +17,7 @@ export class HealthProbes {
     this.#healthy = healthy;
   }
 
-  /** Begins, or begins anew: what a probe of the instance before still says does not count. */
+  /** Starts or restarts probing. A late result for the previous instance is ignored. */
   start(): void {
     this.stop();
     this.#later(this.#round);
@@ -35,7 +35,7 @@ export class HealthProbes {
   }
 
   async #run(round: number): Promise<void> {
-    // One probe at a time, each with an end: a program that hangs must not collect them.
+    // Probes run one at a time and with a timeout, so that they do not pile up when the program hangs.
     const abort = new AbortController();
     this.#abort = abort;
     const overdue = setTimeout(() => abort.abort(), this.#intervalMs);

@@ -3,22 +3,22 @@ import type { Socket } from "node:net";
 import { constants } from "node:os";
 import type { InstanceExit } from "../supervision/supervision-environment.ts";
 
-/** Where the channel is in the instance. */
+/** The file descriptor of the channel in the instance. */
 export const CHANNEL_FD = 3;
-/** Answers that the instance has not taken: when there are more, it is not heard until it has. */
+/** When this many replies wait for the instance to read them, the supervisor stops reading its commands. */
 const MAX_UNTAKEN_ANSWERS = 256;
-/** A process that ends closes its channel first: how much later, in ms, its end is told at the latest. */
+/** How long to wait for the exit, in ms, after the channel closes. An exiting process closes its channel first. */
 const END_MS = 200;
-/** Longest time for what a dead instance has written, in ms: another process may hold its end open. */
+/** The timeout in ms for reading a dead instance's output, since another process may keep the channel open. */
 const DRAIN_MS = 200;
 
-/** Is told what happens to an instance. Nothing is called before the constructor has returned. */
+/** Receives the events of an instance. No method is called before the constructor has returned. */
 export interface InstanceReceiver {
   bytes(chunk: Uint8Array): void;
   channelClosed(): void;
-  /** The last call: the process is gone, and what it wrote has been given. */
+  /** Called last, when the process has exited and all its output has been passed on. */
   exited(exit: InstanceExit): void;
-  /** The last call: there was never a process. */
+  /** Called instead of `exited` if the process could not be spawned. */
   spawnFailed(error: Error): void;
 }
 
@@ -57,7 +57,7 @@ export class InstanceProcess {
     return this.#child?.pid;
   }
 
-  /** Bytes to the instance. A channel that is closed takes them without a word. */
+  /** Writes to the instance. If the channel is closed, the bytes are silently dropped. */
   write(bytes: Uint8Array): void {
     const channel = this.#channel;
     if (channel === null || !channel.writable) return;
@@ -69,15 +69,15 @@ export class InstanceProcess {
     if (this.#untaken >= MAX_UNTAKEN_ANSWERS) channel.pause();
   }
 
-  /** @param signal a number; one that the system does not know is nothing */
+  /** @param signal a signal number, which is ignored if the system does not know it */
   signal(signal: number): void {
     const child = this.#child;
     if (child?.pid === undefined || child.exitCode !== null || child.signalCode !== null) return;
     try {
-      // Not child.kill: it refuses real-time signals.
+      // child.kill is not used because it refuses real-time signals.
       process.kill(child.pid, signal);
     } catch {
-      // It has just ended, which is told by itself.
+      // The process has just exited, and the exit event will report that.
     }
   }
 
@@ -97,7 +97,7 @@ export class InstanceProcess {
   }
 
   #failed(error: Error): void {
-    // Errors of a process that exists are about signals.
+    // Once the process exists, an error only means that a signal could not be sent.
     if (this.#ended || this.#child?.pid !== undefined) return;
     this.#ended = true;
     this.#channel?.destroy();
@@ -111,7 +111,7 @@ export class InstanceProcess {
     this.#child?.once("exit", () => clearTimeout(alive));
   }
 
-  /** First reads all that the instance wrote before its end: it may have stopped its health checks. */
+  /** Reads the instance's remaining output before reporting its exit, since it may contain a stop command. */
   #drain(exit: InstanceExit): void {
     this.#exitSeen = true;
     const end = () => {

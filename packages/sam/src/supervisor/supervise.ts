@@ -16,9 +16,9 @@ export interface SuperviseOptions extends SupervisionOptions {
    */
   readonly program?: "sam" | "plain";
   /**
-   * Tells whether a plain program is well. It is asked four times in an interval. With `lines` the program shows it
-   * itself, by writing lines to the file descriptor that its variable COROSYNC_SAM_PIPE_FD names. By default the
-   * program is well as long as it is there.
+   * Checks whether a plain program is healthy, four times per interval. With `lines` the program reports its own health
+   * by writing lines to the file descriptor in its variable COROSYNC_SAM_PIPE_FD. By default the program counts as
+   * healthy as long as it runs.
    */
   readonly probe?: HealthProbe | "lines";
   /** How long the first health check of a plain program may take. The default is the interval. */
@@ -35,10 +35,10 @@ export interface SuperviseOptions extends SupervisionOptions {
 }
 
 /**
- * Runs a command under supervision. This process never runs the application: it is what stays when that fails.
- * Resolves when the first instance is about to start.
+ * Runs a command under supervision. The application runs in a child, so this process survives its failures. Resolves
+ * when the first instance is about to start.
  *
- * @throws CsError CS_ERR_INVALID_PARAM; what connecting throws when quorum or cmap is asked for
+ * @throws CsError CS_ERR_INVALID_PARAM; with `quorum` or `cmap`, any error from connecting to the daemon
  */
 export async function supervise(
   command: string,
@@ -63,8 +63,8 @@ export async function supervise(
 }
 
 /**
- * Registers with cmap where that is asked for, and brings the first instance up.
- * @param quorum closed by the supervisor, and when this throws
+ * Registers with cmap if the options ask for it, and starts the first instance.
+ * @param quorum is closed by the supervisor, or here if this function throws
  */
 export async function startSupervisor(
   quorum: QuorumWatch | null,
@@ -77,7 +77,7 @@ export async function startSupervisor(
     const keys = start.cmap
       ? await ProcessKeys.register(start.cluster, process.pid, policy, start.intervalMs, nowNs)
       : null;
-    // Not earlier: a daemon that does not answer must not keep this process from ending.
+    // Signals are caught only now, so that they can still end this process while the daemon does not answer.
     if (start.forwardSignals) forwarder = new SignalForwarder((signal) => void supervisor.terminate(signal));
     const supervisor = new Supervisor({ ...start, quorum, keys });
     void supervisor.outcome.then(() => forwarder?.stop());

@@ -49,7 +49,7 @@ it("expires behind what has arrived while the process slept", async () => {
     });
     timers.set("check", 20);
   });
-  // Waits in the channel when the timer is due: Node looks at timers first.
+  // This data is still unread when the timer is due, because Node runs timers before I/O.
   instance.write("alive");
   const end = performance.now() + 60;
   while (performance.now() < end);

@@ -3,13 +3,13 @@ import type { SupervisionTimer } from "../supervision/supervision-environment.ts
 interface SetTimer {
   readonly ms: number;
   readonly handle: NodeJS.Timeout;
-  /** Counts how often it was set: an expiry that was overtaken is none. */
+  /** Counts the restarts of the timer, so that an outdated expiry can be ignored. */
   round: number;
 }
 
 /**
- * The timers of a supervision. What was written while this process slept is read before one expires: an
- * instance must not be called silent because its supervisor was paused.
+ * The timers of a supervision. Pending input is read before a timer fires, so that an instance does not miss a health
+ * check merely because its supervisor was paused.
  */
 export class SupervisionTimers {
   readonly #expired: (timer: SupervisionTimer) => void;
@@ -19,11 +19,11 @@ export class SupervisionTimers {
     this.#expired = expired;
   }
 
-  /** Sets a timer anew, or clears it. */
+  /** Restarts a timer, or clears it if `ms` is null. */
   set(timer: SupervisionTimer, ms: number | null): void {
     const known = this.#timers.get(timer);
     if (known !== undefined && known.ms === ms) {
-      // Every health check comes here: it costs no new timer.
+      // Every health check takes this path, so it reuses the timer.
       known.round++;
       known.handle.refresh();
       return;

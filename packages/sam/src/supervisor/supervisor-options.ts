@@ -4,7 +4,7 @@ import type { FailureReason, InstanceExit, ProcessState } from "../supervision/s
 
 /** How a program is supervised. Times are whole numbers of milliseconds below 2^31. */
 export interface SupervisionOptions {
-  /** An instance without a health check for that long has failed. With 0, only its end is a failure. */
+  /** An instance fails if it sends no health check for this long. With 0, it fails only by exiting. */
   readonly intervalMs: number;
   /** Whether the supervision ends when an instance fails, or starts the next one. */
   readonly recovery: "quit" | "restart";
@@ -21,11 +21,11 @@ export interface SupervisionOptions {
   readonly killAfterMs?: number;
   /** How long to wait before a failed instance is replaced. The default is 0. */
   readonly restartDelayMs?: number;
-  /** How often a failed instance is replaced. The default is without end. */
+  /** How many times a failed instance is replaced. By default there is no limit. */
   readonly maxRestarts?: number;
   /**
-   * Whether the supervisor exits with 128 and the number of the signal when a signal has ended the instance. By
-   * default it exits with 0 then, as in C.
+   * Whether the supervisor exits with 128 plus the signal number when a signal has ended the instance. By default it
+   * exits with 0 in that case, as in C.
    */
   readonly signalExitCode?: boolean;
   /** How to reach the cluster. The default is the daemon of this machine. */
@@ -47,7 +47,7 @@ const MAX_INT = 0x7fff_ffff;
 /** Options with their defaults. */
 export type CompleteOptions = Required<Omit<SupervisionOptions, "cluster">>;
 
-/** @throws CsError CS_ERR_INVALID_PARAM for a value that is none */
+/** @throws CsError CS_ERR_INVALID_PARAM if a value is invalid */
 export function completeOptions(options: SupervisionOptions): CompleteOptions {
   const { intervalMs, recovery } = options;
   const complete = {

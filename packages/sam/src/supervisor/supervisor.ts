@@ -13,18 +13,18 @@ import { SupervisionTimers } from "./supervision-timers.ts";
 import type { CompleteOptions, SupervisionEvent } from "./supervisor-options.ts";
 
 const LINE_END = 0x0a;
-/** Reasons that pass by themselves why no process can be made. */
+/** The spawn errors that mean a temporary lack of resources. */
 const NO_ROOM: ReadonlySet<unknown> = new Set(["EAGAIN", "ENOMEM", "EMFILE", "ENFILE"]);
 
 /** How a supervision has ended. */
 export interface SupervisionOutcome extends SupervisionEnd {
-  /** With which the supervisor exits: that of the last instance; for one that a signal ended see the options. */
+  /** The supervisor's exit code, which is that of the last instance. If a signal ended it, see `signalExitCode`. */
   readonly exitCode: number;
-  /** Why no process could be made, else null. */
+  /** The error if the process could not be spawned, otherwise null. */
   readonly spawnError: Error | null;
 }
 
-/** All that a supervisor is made of. */
+/** The settings and resources with which a supervisor starts. */
 export interface SupervisorStart extends Omit<CompleteOptions, "quorum"> {
   readonly command: string;
   readonly words: readonly string[];
@@ -43,7 +43,7 @@ export interface SupervisorStart extends Omit<CompleteOptions, "quorum"> {
   readonly warnSignal?: number;
 }
 
-/** A program under supervision, as the supervising process has it in hand. */
+/** The supervising process's handle on a supervised program. */
 export class Supervisor {
   /** Resolves when no instance runs and none follows. */
   readonly outcome: Promise<SupervisionOutcome>;
@@ -78,7 +78,7 @@ export class Supervisor {
     this.#supervision.begin();
   }
 
-  /** The process of the present instance, if there is one. */
+  /** The process id of the current instance, if there is one. */
   get pid(): number | undefined {
     return this.#instance?.pid;
   }
@@ -99,9 +99,8 @@ export class Supervisor {
   }
 
   /**
-   * Ends the supervision: the instance gets the signal, and SIGKILL when it is still there after
-   * `killAfterMs`.
-   * @param signal a number of the system; default SIGTERM
+   * Ends the supervision. The instance gets the signal, and SIGKILL if it still runs after `killAfterMs`.
+   * @param signal a signal number, by default that of SIGTERM
    */
   terminate(signal = 15): Promise<SupervisionOutcome> {
     this.#supervision.terminate(signal);
@@ -174,7 +173,7 @@ export class Supervisor {
     const { recovery, quorum, cmap, intervalMs, onDemand, plain } = this.#start;
     const rest = { ...env };
     removeInstanceVariables(rest);
-    // This may be set by a supervisor above this one, whose pipe does not come along.
+    // An outer supervisor may have set this variable, but the instance does not inherit its pipe.
     delete rest["COROSYNC_SAM_PIPE_FD"];
     if (plain)
       return this.#start.probe === "lines" ? { ...rest, COROSYNC_SAM_PIPE_FD: String(CHANNEL_FD) } : rest;
