@@ -13,9 +13,9 @@ export default {
   disableSources: true,
   treatWarningsAsErrors: true,
   validation: { notExported: false, notDocumented: true },
-  // What is public needs words of its own; fields that a name and a type explain do not.
+  // Public declarations need a description; fields that their name and type explain do not.
   requiredToBeDocumented: ["Class", "Interface", "TypeAlias", "Enum", "Function", "Variable"],
-  // By default only what belongs to this very package.
+  // By default, TypeDoc would check only this package.
   packagesRequiringDocumentation: readdirSync(packages).map(
     (folder) => JSON.parse(readFileSync(new URL(`${folder}/package.json`, packages), "utf8")).name,
   ),

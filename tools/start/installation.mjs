@@ -1,5 +1,5 @@
 // @ts-check
-// What every command of the README does first. Plain JavaScript on Node alone: nothing is installed yet.
+// The first step of every command in the README. It is plain JavaScript, because nothing is installed yet.
 import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -19,7 +19,7 @@ export function installPackages(root) {
 }
 
 /**
- * Runs a command that prints nothing unless it fails; then this process ends with 1.
+ * Runs a command silently. If it fails, prints its output and exits with 1.
  *
  * @param {string} root
  * @param {string} command
@@ -51,11 +51,11 @@ function requireNode(major, minor) {
 }
 
 /**
- * Why the packages under node_modules are not those that package-lock.json names.
+ * Explains how the packages under node_modules differ from those that package-lock.json names.
  *
- * npm keeps a second lock file inside node_modules that says what lies there. Comparing the two
+ * npm keeps a second lock file inside node_modules that lists its contents. Comparing the two
  * needs no time stamps, which a fresh clone or a copied folder does not keep. An installation that was
- * broken off may leave that file and not the packages, so each package is looked for, too.
+ * interrupted may leave that file and not the packages, so each package is looked for, too.
  *
  * @param {string} root folder of the workspace's package.json
  * @returns {string | undefined} the first difference in words; undefined when nothing is to be done

@@ -1,5 +1,5 @@
 // @ts-check
-// What `npm start` runs. Plain JavaScript on Node alone: nothing is installed or built before it.
+// The script behind `npm start`. It is plain JavaScript, because nothing is installed or built yet.
 import { spawn } from "node:child_process";
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -11,7 +11,7 @@ const root = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
 installPackages(root);
 const main = join(root, "apps", "local-cluster", "dist", "main.js");
 if (!existsSync(main)) console.error("building …");
-// turbo compares sources with what it built last, by content: a second time there is nothing to do.
+// turbo compares the sources' content with its last build, so a second run has nothing to do.
 runSilently(root, process.execPath, [
   join(root, "node_modules", "turbo", "bin", "turbo"),
   ...["run", "compile", "--output-logs=errors-only"],
@@ -19,7 +19,7 @@ runSilently(root, process.execPath, [
 run(main, process.argv.slice(2));
 
 /**
- * Hands the terminal to the program and leaves as it leaves.
+ * Hands the terminal to the program and exits with its exit code.
  *
  * @param {string} file
  * @param {string[]} args

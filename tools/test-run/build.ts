@@ -1,7 +1,7 @@
 import { spawnSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
 
-/** Some tests run programs as processes of their own, from the build: brings that up to date. */
+/** Brings the build up to date, because some tests run built programs as separate processes. */
 export default function build(): void {
   const root = fileURLToPath(new URL("../..", import.meta.url));
   const compile = spawnSync("npm", ["run", "compile", "--silent"], { cwd: root, encoding: "utf8" });

@@ -3,10 +3,10 @@ import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 
 /**
- * What keeps the interop tests from running here.
+ * Explains why the interop tests cannot run here.
  *
  * @param {string[]} lacks what the lab finds missing, a line each, some ending in `apt-get install …`
- * @param {() => string | undefined} namespaceFault why `ip netns add` does not work, asked last
+ * @param {() => string | undefined} namespaceFault why `ip netns add` does not work, called last
  * @returns {string | undefined} one line saying what to provide; undefined when they can run
  */
 export function whyNoInterop(lacks, namespaceFault) {
@@ -65,7 +65,7 @@ export async function singleTestLacks(root) {
 }
 
 /**
- * Containers often have the program and not the right: only trying tells.
+ * Tries to create a network namespace, because containers often have `ip` but lack the permission.
  *
  * @returns {string | undefined}
  */

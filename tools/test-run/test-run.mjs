@@ -1,6 +1,6 @@
 // @ts-check
-// What `npm test` runs: the build, every check, every test, and a summary.
-// Plain JavaScript on Node alone: nothing is installed or built before it.
+// The script behind `npm test`: it builds, runs the checks and tests, and prints a summary.
+// It is plain JavaScript, because nothing is installed or built yet.
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -20,10 +20,10 @@ import { countRun, summary } from "./totals.mjs";
 /** @import { Totals } from "./totals.mjs" */
 
 const root = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
-/** With CI set nothing may be left out; without it the run is one that people make between two changes. */
+/** With CI set, nothing may be skipped. Without it, the run is quick enough to repeat after every change. */
 const mustRunAll = /^(1|true)$/i.test(process.env["CI"] ?? "");
 
-/** Versions of Node, besides the one that runs this, that the tests of all packages pass on. */
+/** The other versions of Node on which the tests of all packages must pass. */
 const OTHER_NODES = [24, 26];
 
 /** @type {NodeJS.ProcessEnv} */
@@ -36,7 +36,7 @@ const environment = {
 
 const turboQuiet = ["--output-logs=errors-only"];
 
-/** Checks that stand between the build and the tests: each is one command. */
+/** The checks that run between the build and the tests, one command each. */
 const checks = /** @type {Array<[what: string, command: string, ...args: string[]]>} */ ([
   ["lint", "biome", "check"],
   ["types of the tests", "turbo", "run", "typecheck:tests"],
@@ -62,7 +62,7 @@ if (step("build", "turbo", "run", "compile")) {
 console.log(summary(runs));
 process.exitCode = runs.some((run) => run.failures.length > 0) ? 1 : 0;
 
-/** Ends with 2 when the arguments are wrong. */
+/** Reads the arguments, and exits with 2 if they are wrong. */
 function partOrUsage() {
   try {
     return readPart(process.argv.slice(2));
@@ -104,7 +104,7 @@ function unit() {
 }
 
 /**
- * Fuzzing with a seed that is new each time; it prints the seed, and how to replay what it finds.
+ * Runs the fuzzer with a random seed. It prints the seed, and how to replay what it finds.
  *
  * @returns {Totals} one test
  */
@@ -114,7 +114,7 @@ function fuzz() {
   return { passed: passed ? 1 : 0, failures: [], skipped: 0 };
 }
 
-/** Tests with C Corosync and Debian's tools, one file at a time: most lay out hosts of their own on this machine. */
+/** Runs the tests with C Corosync and Debian's tools one file at a time, because most create their own hosts. */
 async function interop() {
   const lacks = [...labLacks(root), ...(await distributionLacks(root)), ...(await singleTestLacks(root))];
   const reason = whyNoInterop(lacks, namespaceFault);

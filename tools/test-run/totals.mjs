@@ -7,7 +7,7 @@
  * @property {number} skipped
  */
 
-/** Characters of a reason: the whole of it stands further up. */
+/** The maximum length of a failure's reason in the summary. The full text appears earlier in the output. */
 const REASON_LENGTH = 300;
 
 /**

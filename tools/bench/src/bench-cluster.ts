@@ -37,7 +37,7 @@ export interface Measurement {
   readonly messagesPerSecond: number;
   /** CPU time of the sending node's daemon for one message, user and kernel, warm-up included. */
   readonly senderCpuMicroseconds: number;
-  /** While the client was measuring, as far as that is known from outside. */
+  /** The time during which the client was measuring, estimated from outside the client. */
   readonly span: ClockSpan;
 }
 
@@ -52,11 +52,11 @@ export class BenchCluster implements AsyncDisposable {
 
   static async start(kind: DaemonKind, options: BenchClusterOptions = {}): Promise<BenchCluster> {
     const clientKind = options.cClient === true ? "c" : kind;
-    // Compiled before the daemons are there.
+    // Compile the client before the daemons start.
     await clientCommand(clientKind, "cpg-bench");
     const lab = await createLab(undefined, { hostCount: NODE_COUNT });
     try {
-      // Each kind of daemon with the priority it takes by itself: C is much slower without (docs/performance.md).
+      // Each daemon runs at its default real-time priority: C is much slower without it (docs/performance.md).
       lab.writeConfig({ ...options.network, realTime: true, totem: options.totem ?? {} });
       const everywhere = options.realTime === true && kind === "ts" ? REAL_TIME : {};
       for (const host of lab.hosts) {
@@ -76,8 +76,8 @@ export class BenchCluster implements AsyncDisposable {
   }
 
   /**
-   * One run of the client on each of the sending nodes: messages of one size for some seconds.
-   * Rates are sums over the senders; CPU time is that of the first one's daemon.
+   * Runs the client once on each sending node, with messages of one size. The rate is the sum over all senders; the CPU
+   * time is that of the first sender's daemon.
    */
   async measure(sizeBytes: number, seconds: number, senders = 1): Promise<Measurement> {
     const args = `--size ${sizeBytes} --seconds ${seconds} --warmup ${WARMUP_SECONDS}`.split(" ");
@@ -98,8 +98,8 @@ export class BenchCluster implements AsyncDisposable {
   }
 
   /**
-   * How long each message takes back to its sender, in microseconds, at a steady rate a second, after a warm-up.
-   * @param clientKind who sends: a C program or one for Node, both of which each kind of daemon serves
+   * Measures how long each message takes to return to its sender, in microseconds, at `rate` messages a second.
+   * @param clientKind whether a C program or a Node program sends; both kinds of daemon serve both
    */
   async latencies(clientKind: DaemonKind, rate: number, seconds: number): Promise<number[]> {
     const client = await clientCommand(clientKind, "cpg-latency");
@@ -114,17 +114,14 @@ export class BenchCluster implements AsyncDisposable {
     return line[1]!.split(" ").slice(warmupCount).map(Number);
   }
 
-  /**
-   * Has one client of libcmap ask the sending node's configuration map, and connect.
-   * @returns what cmap-bench prints
-   */
+  /** Benchmarks libcmap requests and connections on the sending node. @returns the output of cmap-bench */
   async askMap(seconds: number): Promise<string> {
     const program = await compileCProgram("cmap-bench");
     const args = ["--seconds", String(seconds), "--warmup", String(WARMUP_SECONDS)];
     return this.lab.host(SENDER_HOST).run([program, ...args]);
   }
 
-  /** Ends the sending daemon in order, so that it writes what it writes at its end. */
+  /** Shuts the sending daemon down cleanly, so that it writes its exit output, such as a CPU profile. */
   async stopSender(): Promise<void> {
     await this.sender.stop();
   }
@@ -138,7 +135,7 @@ function monotonicMicroseconds(): number {
   return Number(process.hrtime.bigint() / 1000n);
 }
 
-/** USER_HZ, which Linux has fixed at 100 for what it shows to programs. */
+/** USER_HZ, which Linux fixes at 100 for the times that it reports to programs. */
 const TICKS_PER_SECOND = 100;
 
 /** CPU time a process has used so far, user and kernel, all threads. @throws Error when it is gone. */

@@ -1,7 +1,7 @@
 import { resolve } from "node:path";
 import { type CProgram, compileCProgram, type DaemonKind } from "@corosync/lab";
 
-/** C's client where both have one of that name, or ours, which must have been built. */
+/** The command that runs the C or the Node version of a client. The Node version must have been built. */
 export async function clientCommand(kind: DaemonKind, name: CProgram): Promise<readonly string[]> {
   if (kind === "c") return [await compileCProgram(name)];
   return [process.execPath, resolve(import.meta.dirname, `../dist/${name}.js`)];
@@ -10,10 +10,10 @@ export async function clientCommand(kind: DaemonKind, name: CProgram): Promise<r
 /** The names of the daemons in tables. */
 export const KIND_NAMES: Readonly<Record<DaemonKind, string>> = { ts: "ours", c: "C" };
 
-/** Options that give one of ours the priority that C takes by itself (spec config-and-tools 10.5). */
+/** Options that give our daemon the priority that C takes by default (spec config-and-tools 10.5). */
 export const REAL_TIME = { realTimePriority: 99 } as const;
 
-/** The ways in which a client asked, and how often a second: it prints `result WAY CALLS SECONDS` a line. */
+/** Reads the calls per second for each kind of request from a client's `result WAY CALLS SECONDS` lines. */
 export function ratesIn(output: string): [way: string, perSecond: number][] {
   return [...output.matchAll(/^result (\S+) (\d+) ([\d.]+)$/gm)].map(([, way, calls, seconds]) => [
     way!,

@@ -1,20 +1,20 @@
 /**
  * cmap-bench --seconds S [--warmup S] [--tracked N]
  *
- * Asks the configuration map as fast as one client can, and prints a line for each way of asking:
+ * Sends requests to the configuration map as fast as one client can, and prints a line for each kind of request:
  *   result WAY CALLS SECONDS
- * `get` and `set` wait for each answer; `get-pipelined` and `set-pipelined` have many on their way;
- * `tracked` sets keys in turn, N of which are tracked, and counts the events that come of it. The twin of
- * tools/lab/c/cmap-bench.c, which has the first two.
+ * `get` and `set` wait for each response; `get-pipelined` and `set-pipelined` keep many requests in flight; `tracked`
+ * sets N tracked keys in turn and counts the resulting events.
+ * This is the counterpart of tools/lab/c/cmap-bench.c, which has the first two.
  */
 import { type Cmap, connect } from "@corosync/client";
 import { numberArguments } from "./number-arguments.ts";
 
 const KEY = "bench.value";
-/** Calls that wait for their answers at a time. */
+/** The number of pipelined calls in flight. */
 const IN_FLIGHT = 512;
 
-/** One round of calls; the number of them. */
+/** Makes one round of calls and returns their number. */
 type Round = () => Promise<number>;
 
 async function measure(way: string, round: Round, seconds: number, warmupSeconds: number): Promise<void> {
@@ -28,7 +28,7 @@ async function measure(way: string, round: Round, seconds: number, warmupSeconds
   process.stdout.write(`result ${way} ${calls} ${elapsedSeconds.toFixed(6)}\n`);
 }
 
-/** Calls one after the other; the clock is looked at after each 64. */
+/** A round of 64 sequential calls. The clock is read only between rounds. */
 function sequential(call: (i: number) => Promise<unknown>): Round {
   return async () => {
     for (let i = 0; i < 64; i++) await call(i);

@@ -9,7 +9,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { type CpgGroup, type CpgReceiver, connect } from "@corosync/client";
 import { numberArguments } from "./number-arguments.ts";
 
-/** Multicasts until the process ends. Nothing waits while the connection takes more. */
+/** Multicasts until the process ends. It waits only when the connection is full. */
 async function sendForever(group: CpgGroup, message: Uint8Array): Promise<never> {
   for (;;) {
     while (group.tryMulticast(message));

@@ -12,7 +12,7 @@ export interface CpuProfile {
   readonly startTime: number;
   readonly nodes: readonly { readonly id: number; readonly callFrame: CallFrame }[];
   readonly samples: readonly number[];
-  /** Microseconds since the sample before (the first: since the start), one a sample. */
+  /** For each sample, the microseconds since the previous one, or since the start for the first. */
   readonly timeDeltas: readonly number[];
 }
 
@@ -26,9 +26,8 @@ export interface SelfTime {
 const IDLE = "(idle)";
 
 /**
- * The time spent in functions themselves, summed by the name that `nameOf` gives them, the most expensive
- * first, idle time left out.
- * @param span only samples of that time count.
+ * Sums the self time of functions by the name that `nameOf` gives them, the most expensive first. Idle time is left
+ * out. @param span only samples within this span count.
  */
 export function selfTimes(
   profile: CpuProfile,
@@ -55,7 +54,7 @@ export function selfTimes(
     .sort((a, b) => b.milliseconds - a.milliseconds);
 }
 
-/** Function and where it is: "receive packages/totem/dist/ring/ring.js:120". */
+/** A function's name and location: "receive packages/totem/dist/ring/ring.js:120". */
 export function functionName(frame: CallFrame): string {
   const name = frame.functionName === "" ? "(anonymous)" : frame.functionName;
   const path = workspacePath(frame.url);
@@ -69,7 +68,7 @@ export function areaName(frame: CallFrame): string {
   return frame.functionName.startsWith("(") ? frame.functionName : "system calls and other native code";
 }
 
-/** Paths from the workspace on say enough and are the same on every machine. */
+/** Makes a path relative to the workspace, so that it is the same on every machine. */
 function workspacePath(url: string): string {
   return url.replace(/^file:\/\//, "").replace(/^.*\/(packages|apps|tools|node_modules)\//, "$1/");
 }

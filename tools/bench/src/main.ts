@@ -6,7 +6,7 @@ import { KIND_NAMES } from "./client-command.ts";
 import { formatTable, type Sample, sampleCells } from "./sample-table.ts";
 import { profileSender } from "./sending-profile.ts";
 
-/** Messages a second of the client whose latencies are shown. */
+/** The message rate, per second, at which latencies are measured. */
 const LATENCY_RATE = 1000;
 
 const program = labProgram("npm run bench --")
@@ -46,7 +46,7 @@ const program = labProgram("npm run bench --")
 type Options = ReturnType<typeof program.opts>;
 await runProgram(program);
 
-/** All clusters stay up; they are measured in turn, so that slow and fast phases of the machine meet all. */
+/** Keeps all clusters up and measures them in turn, so that changes in the machine's speed affect all alike. */
 async function compare(common: BenchClusterOptions, options: Options): Promise<void> {
   const { kinds, vary, markdown } = options;
   const [key = "", values = ""] = vary ?? [];
@@ -73,7 +73,7 @@ async function measureInTurn(
   running: { readonly column: string; readonly cluster: BenchCluster }[],
   { rounds, sizes, seconds, senders, warmUp }: Options,
 ): Promise<Sample[]> {
-  // A daemon runs for months, and V8 compiles in the first seconds of ours.
+  // Warm our daemons up: a real one runs for months, and V8 is still compiling in the first seconds.
   for (const { cluster } of running.filter(({ cluster }) => cluster.kind === "ts"))
     for (const clientKind of ["c", "ts"] as const) await cluster.latencies(clientKind, LATENCY_RATE, warmUp);
   const samples: Sample[] = [];
@@ -85,7 +85,7 @@ async function measureInTurn(
         samples.push({ row: `${size} B, messages a second`, column, value: messagesPerSecond });
         samples.push({ row: `${size} B, µs of CPU a message`, column, value: senderCpuMicroseconds });
       }
-    // The same programs for all, so that the daemons are what differs.
+    // All clusters get the same clients, so that only the daemons differ.
     for (const [clientKind, sender] of [
       ["c", "C program"],
       ["ts", "Node program"],
@@ -97,7 +97,7 @@ async function measureInTurn(
           samples.push({ row, column, value: sorted[Math.ceil(share * sorted.length) - 1]! / 1000 });
         }
       }
-    // Another one goes first in each round.
+    // A different cluster goes first in each round.
     running.push(running.shift()!);
   }
   return samples;

@@ -1,9 +1,9 @@
 import { parseArgs } from "node:util";
 
 /**
- * Reads the arguments of a client, which the programs here start: a number for each name, as `--seconds 1`. C's twins in
- * tools/lab/c take the same. A wrong one ends the process.
- * @param initial where one is not given; NaN: it must be
+ * Parses the numeric options of a benchmark client, such as `--seconds 1`. The C clients in tools/lab/c take the same
+ * options. An invalid value ends the process.
+ * @param initial the default values; NaN makes an option required
  */
 export function numberArguments<Name extends string>(
   initial: Readonly<Record<Name, number>>,

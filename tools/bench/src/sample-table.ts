@@ -1,4 +1,4 @@
-/** A number that was measured: in a row of the table for what was done, and a column for who did it. */
+/** A measured value. Its row names the operation, and its column names the contender. */
 export interface Sample {
   readonly row: string;
   readonly column: string;
@@ -14,8 +14,8 @@ export function median(values: readonly number[]): number {
 }
 
 /**
- * Medians with the least and the most in brackets, rows and columns in the order in which they were first measured. Behind
- * them stands how each column compares with the last.
+ * Builds table cells of medians, with minimum and maximum in brackets. Rows and columns appear in the order in which
+ * they were first measured. Extra columns give the ratio of each column to the last.
  */
 export function sampleCells(title: string, samples: readonly Sample[]): string[][] {
   const rows = [...new Set(samples.map(({ row }) => row))];
@@ -45,13 +45,13 @@ function ratio(values: readonly number[], reference: readonly number[]): string 
   return (median(values) / median(reference)).toFixed(2);
 }
 
-/** Three digits that count, or all before the point. */
+/** Formats a number with about three significant digits, or as an integer from 100 upwards. */
 function digits(value: number): string {
   if (value < 100) return value.toFixed(value >= 10 ? 1 : 2);
   return Math.round(value).toLocaleString("en").replaceAll(",", " ");
 }
 
-/** Rows of equal length, titles first, as aligned columns: the first to the left, numbers to the right. */
+/** Formats rows of equal length, titles first. The first column is aligned left and the others right. */
 export function formatTable(rows: readonly (readonly string[])[], markdown = false): string {
   if (markdown) {
     const rule = rows[0]!.map((_, column) => (column === 0 ? "---" : "---:"));

@@ -7,7 +7,7 @@ import { areaName, type CpuProfile, functionName, type SelfTime, selfTimes } fro
 const TOP_COUNT = 15;
 
 /**
- * Where our sending node's daemon spends its time under load of one size, by parts of the program and by functions.
+ * Profiles our sending daemon under messages of one size, and sums its time by package and by function.
  * @param keepIn a folder that keeps the .cpuprofile file, or undefined to throw it away
  */
 export async function profileSender(

@@ -1,6 +1,6 @@
 /**
- * Microseconds that it takes to read a structure, the first times and later. With
- * `node --disallow-code-generation-from-strings` the fields are read in a loop.
+ * Measures the microseconds needed to decode a structure, on the first calls and after warm-up.
+ * With `node --disallow-code-generation-from-strings` the fields are read in a loop.
  */
 import { struct, u8, u32, u64 } from "@corosync/codec";
 import { formatTable } from "./sample-table.ts";

@@ -7,7 +7,7 @@ it("the ring keeps its pace beside clients that join and die, never read, or are
   const pace = await measurePace(3, 1);
   const said = JSON.stringify(pace, null, 1);
   for (const load of ["mortal", "readers", "sleepers", "crowd"] as const) {
-    // With a processor for node 1 it keeps four fifths; where all nodes share one, less than this bound.
+    // The token keeps four fifths of its pace if node 1 has its own processor, and under half if all share one.
     expect(keptPace(pace, load), said).toBeGreaterThan(0.5);
     const idle = pace.samples.filter((sample) => sample.load === load && sample.donePerSecond === 0);
     expect(idle, said).toEqual([]);

@@ -11,7 +11,7 @@ export const USAGE = `usage: config-fuzz [--files N] [--seed S] [--messages]
 
 export interface CommandLine {
   readonly files: number;
-  /** Null: to be drawn. */
+  /** Null if a random seed should be used. */
   readonly seed: number | null;
   readonly messages: boolean;
 }

@@ -3,10 +3,10 @@ import { mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from "node:fs
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-/** Set for the process inside; names the folder where it works. */
+/** This variable is set inside the enclosure and names the working folder. */
 const INSIDE_VARIABLE = "COROSYNC_CONFIG_FUZZ_FOLDER";
 
-/** Makes equal what differs from machine to machine: host name, addresses, names, and the daemons' own folders. */
+/** Gives every machine the same host name, addresses, name resolution and daemon folders. */
 const SETUP = `
 set -e
 hostname g1.example
@@ -37,17 +37,14 @@ fd66::3 both
 fd66::4 only6
 `;
 
-/** Folders of the machine that the daemons write into, and what stands in their place inside. */
+/** The machine's folders that the daemons write to, each with the folder mounted over it in the enclosure. */
 const COVERED: readonly (readonly [machine: string, inside: string])[] = [
   ["/etc/corosync", "etc"],
   ["/var/lib/corosync", "lib"],
   ["/var/log/corosync", "log"],
 ];
 
-/**
- * The folder of the process inside, or null outside.
- * @throws when the variable says inside and it is not so
- */
+/** The enclosure's working folder, or null outside. @throws when the variable is set outside an enclosure */
 export function insideFolder(): string | null {
   const folder = process.env[INSIDE_VARIABLE] ?? null;
   if (folder !== null) assertInside(folder);
@@ -55,8 +52,8 @@ export function insideFolder(): string | null {
 }
 
 /**
- * Both daemons open the log files that generated files name, as root: on the machine itself that would
- * create and write files in its own folders.
+ * Checks that this process runs in the enclosure. Both daemons open, as root, the log files that generated
+ * configurations name, so outside the enclosure they would write to the machine's own folders.
  * @throws unless the folders of the machine are covered by those of the enclosure
  */
 export function assertInside(folder: string, covered = COVERED): void {
@@ -81,7 +78,7 @@ export async function runInside(file: string, words: readonly string[]): Promise
   try {
     for (const name of ["etc", "lib", "log", "files"]) mkdirSync(join(folder, name));
     writeFileSync(join(folder, "hosts"), HOSTS);
-    // A name server that refuses at once: what is not in the file of hosts does not exist.
+    // This name server refuses at once, so only the names in the hosts file resolve.
     writeFileSync(join(folder, "resolv.conf"), "nameserver 127.0.0.1\noptions timeout:1 attempts:1\n");
     writeFileSync(join(folder, "etc", "authkey"), new Uint8Array(256).fill(1));
     writeFileSync(join(folder, "etc", "shortkey"), new Uint8Array(100).fill(1));

@@ -11,7 +11,7 @@ import { type Verdict, verdictOfC, verdictOfOurs } from "./verdict.ts";
 interface Comparison {
   readonly ours: Verdict;
   readonly c: Verdict;
-  /** The name of the known difference, "" for none and null where the verdicts are the same. */
+  /** The name of the known difference, "" if the difference is unexplained, or null if the verdicts agree. */
   readonly difference: string | null;
 }
 
@@ -24,18 +24,18 @@ export interface Unexplained extends Comparison {
 export interface FuzzSummary {
   readonly files: number;
   readonly accepted: number;
-  /** Different messages that C gave, numbers and quoted texts left out. */
+  /** How often C printed each message, ignoring numbers and quoted text. */
   readonly messages: ReadonlyMap<string, number>;
   readonly known: ReadonlyMap<string, number>;
   readonly unexplained: readonly Unexplained[];
 }
 
-/** Judges files, each from a seed of its own, counted up from the first. */
+/** Compares both daemons' verdicts on files generated from consecutive seeds. */
 export class ConfigFuzz {
   private readonly path: string;
 
   /**
-   * @param folder of the enclosure: where the file is written that both daemons read
+   * @param folder the enclosure's folder, which holds the file that both daemons read
    * @throws outside of the enclosure
    */
   constructor(folder: string) {

@@ -3,7 +3,7 @@ import type { SeededRandom } from "@corosync/simulator/seeded-random";
 import { mutated } from "./mutate.ts";
 import { address, valueFor } from "./values.ts";
 
-/** A line of the file, and the lines of a section after it. */
+/** A line of the configuration file. */
 type Line = string;
 
 const CHANCES: Readonly<Record<string, number>> = {
@@ -21,7 +21,7 @@ const CHANCES: Readonly<Record<string, number>> = {
   qb: 0.5,
 };
 
-/** A file that is mostly right: sections and keys of the catalogue, then mutations of the whole. */
+/** Generates a mostly valid file from the catalogue's sections and keys, and then mutates it. */
 export function generateFile(random: SeededRandom): Uint8Array {
   const sections = [
     totemSection(random),
@@ -54,7 +54,7 @@ function interfaceSection(random: SeededRandom): Line[] {
   return wrapped("interface", lines, random);
 }
 
-/** Nodes that are all of one family and one of them this host, unless chance wants it otherwise. */
+/** Generates a nodelist. Usually its nodes share an address family and one of them is this host. */
 function nodelistSection(random: SeededRandom): Line[] {
   const prefix = random.pick(["10.66.0.", "10.66.0.", "10.66.0.", "fd66::", "198.51.100.", "127.0.0."]);
   const count = random.pick([1, 2, 2, 3, 3, 5, 12]);
@@ -88,11 +88,11 @@ function loggingSection(random: SeededRandom): Line[] {
   return wrapped("logging", lines, random);
 }
 
-/** Some keys of a section, those of sections within written as sections or, rarely, with dots. */
+/** Picks random keys of a section. Keys of nested sections are wrapped in those sections. */
 function keysOf(section: string, random: SeededRandom): Line[] {
   const lines: Line[] = [];
   for (const key of KEY_CATALOGUE) {
-    // C knows nothing of what is ours.
+    // C does not know the keys that we added.
     if (key.use === "own") continue;
     if (!key.path.startsWith(`${section}.`) || !random.chance(CHANCES[section] ?? 0.1)) continue;
     lines.push(...keyLines(key, key.path.slice(section.length + 1), random));

@@ -1,6 +1,6 @@
 import type { Verdict } from "./verdict.ts";
 
-/** A difference that is meant. */
+/** An intentional difference from C. */
 export interface KnownDifference {
   /** The beginning of its line in docs/compatibility.md. */
   readonly name: string;
@@ -66,7 +66,7 @@ function isSilent(ours: Verdict, c: Verdict): boolean {
 const LONE_ADDRESS = /\{\s*ring0_addr[^\n]*\n\s*\}/;
 const CLOSED = /^(node|interface|logger_subsys|logging_daemon|uidgid|member)$/;
 
-/** Whether a section stands in one that 3.1.7 does not tell from the sections within it. */
+/** Whether a section is nested in one that 3.1.7 cannot distinguish from its subsections. */
 function hasNestedSection(text: string): boolean {
   const open: string[] = [];
   for (const line of text.split("\n").map((one) => one.trim())) {

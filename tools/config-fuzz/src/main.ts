@@ -12,7 +12,7 @@ function report({ seed, file, ours, c }: Unexplained): void {
 
 async function fuzz(folder: string, { files, seed: given, messages }: CommandLine): Promise<number> {
   const seed = given ?? randomInt(SEED_MAX + 1);
-  // Log files of relative names are opened here.
+  // Log files with relative paths are created here.
   process.chdir(join(folder, "files"));
   process.stdout.write(`--seed ${seed} --files ${files}\n`);
   const summary = await new ConfigFuzz(folder).run(seed, files, report);

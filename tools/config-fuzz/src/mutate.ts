@@ -41,7 +41,7 @@ const LINES = [
 ];
 const ENDINGS = ["\n", "\n", "\n", "\n", "\n", "\n", "\r\n"];
 
-/** The file of these lines, some of them changed, and now and then some bytes too. */
+/** Joins lines into a file, randomly changing some lines and occasionally some bytes. */
 export function mutated(lines: readonly string[], random: SeededRandom): Uint8Array {
   const changed = [...lines];
   for (let count = random.chance(0.75) ? 0 : 1 + random.below(2); count > 0; count--)
@@ -80,7 +80,7 @@ function mutateLines(lines: string[], random: SeededRandom): void {
   }
 }
 
-/** Any byte but NUL, where C stops reading the line and we refuse it. */
+/** Overwrites a few bytes at random, but never with NUL: C stops reading the line there, and we refuse it. */
 function withOtherBytes(bytes: Uint8Array, random: SeededRandom): Uint8Array {
   const changed = bytes.slice();
   for (let count = 1 + random.below(3); count > 0; count--)

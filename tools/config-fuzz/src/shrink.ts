@@ -1,14 +1,14 @@
 import { leaveOut } from "@corosync/simulator/leave-out";
 
 /**
- * A smaller file, by leaving out lines, for which a fault stays.
+ * Shrinks a file by removing lines for as long as it still shows the fault.
  * @param fails whether a file still shows the fault
  */
 export async function shrunk(
   file: Uint8Array,
   fails: (candidate: Uint8Array) => Promise<boolean>,
 ): Promise<Uint8Array> {
-  // Any byte is a character.
+  // Latin-1 maps every byte to one character.
   const lines = Buffer.from(file)
     .toString("latin1")
     .split(/(?<=\n)/);

@@ -29,7 +29,7 @@ const PATHS = (
 
 const ACCOUNTS = "root daemon nobody nouser 0 1 4294967295 4294967296 -1 +7 1x x1".split(" ");
 
-/** A value for a key: mostly one that it can have, now and then anything. */
+/** Picks a value for a key: usually a valid one, occasionally an arbitrary one. */
 export function valueFor(key: CatalogueKey, random: SeededRandom): string {
   if (random.chance(0.01)) return random.pick(TEXTS);
   if (random.chance(0.01)) return random.pick(NUMBERS);

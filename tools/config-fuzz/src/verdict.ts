@@ -4,7 +4,7 @@ import { C_DAEMON_FILE } from "@corosync/lab";
 
 /** The result of `corosync -t` for one file. */
 export interface Verdict {
-  /** Null when the daemon gave none. */
+  /** The exit code, or null if the daemon crashed or timed out. */
   readonly exit: number | null;
   /** The text on stderr, without the parts that differ from run to run. */
   readonly stderr: string;
@@ -14,16 +14,16 @@ const TIMESTAMP = /^[A-Z][a-z]{2} [0-9]{2} [0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]{3}
 /** C describes its own steps with `debug: on`; ours has other steps. */
 const DEBUG_LINE = /^(<TS> )?(debug|trace) .*\n/gm;
 const EXIT_SITE = /( exiting with status [0-9]+ at )\S+:[0-9]+\.$/gm;
-/** The word that tells where in the sources a line of the log comes from. */
+/** Matches the source location in a log line. */
 const LOG_SITE = /^((?:<TS> )?[a-z]+ +\[[A-Z]+ *\]) \S+ /gm;
-/** The option that adds that word. */
+/** Matches the options that add the source location. */
 const SITE_OPTION = /^\s*(fileline|function_name)[\s:]*on\s*$/m;
 
 function withoutRunDetails(printed: string, file: string): string {
   const text = printed
     .replaceAll(TIMESTAMP, "<TS> ")
     .replaceAll(DEBUG_LINE, "")
-    // Ours shows line ends within a message.
+    // Our daemon escapes carriage returns within a message.
     .replaceAll("\r", "\\r")
     .replaceAll(EXIT_SITE, "$1FILE:LINE.");
   return SITE_OPTION.test(file) ? text.replaceAll(LOG_SITE, "$1 SITE ") : text;

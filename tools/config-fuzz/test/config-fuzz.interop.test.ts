@@ -28,7 +28,7 @@ describe("corosync -t of both daemons on generated files", () => {
       expect(stdout).toMatch(
         /^200 files: C accepted [1-9]\d* and said \d\d+ different things; 0 unexplained/m,
       );
-      // Were both ours, or both C, there would be none.
+      // Known differences prove that two different daemons were compared.
       expect(stdout).toMatch(/^known: /m);
       expect(status).toBe(0);
     }

@@ -24,17 +24,17 @@ const MAX_NAME_LENGTH = 64;
 
 /** The names of the new service. */
 export interface ServiceOptions {
-  /** Words of small letters and digits with `-` between. */
+  /** Words of lowercase letters and digits, joined by `-`. */
   readonly name: string;
   /** 8 to 63. Default: the lowest that no package of the workspace has. */
   readonly id?: number;
 }
 
 /**
- * Makes a package of a service in a workspace, and the reference to it in the root tsconfig.json.
+ * Creates a service package in a workspace and adds a reference to it to the root tsconfig.json.
  * @param root folder of the workspace's package.json
  * @returns the package's folder, relative to the root
- * @throws Error for a name or id that cannot be, or is taken; and when something fails, which leaves nothing behind
+ * @throws Error if the name or id is invalid or taken, or if a step fails; nothing is left behind
  */
 export function createService(root: string, { name, id = freeId(root) }: ServiceOptions): string {
   if (name.length > MAX_NAME_LENGTH)
@@ -52,7 +52,7 @@ export function createService(root: string, { name, id = freeId(root) }: Service
   try {
     writePackage(root, folder, name, id);
     addReference(references, folder);
-    // How long the name is decides where lines break, and where its import is sorted in.
+    // Format the package, because line breaks and import order depend on the name.
     const biome = join(root, "node_modules/.bin/biome");
     execFileSync(biome, ["check", "--write", folder], { cwd: root, stdio: "pipe" });
   } catch (error) {
@@ -88,7 +88,7 @@ function templateFiles(): string[] {
   return all.filter((file) => file.endsWith(SUFFIX)).sort();
 }
 
-/** Before what stands on a service. */
+/** Adds the project reference ahead of the packages that depend on services. */
 function addReference(file: string, folder: string): void {
   const config = JSON.parse(readFileSync(file, "utf8")) as { references: { path: string }[] };
   const above = config.references.findIndex(({ path }) => path === "packages/executive");
@@ -96,7 +96,7 @@ function addReference(file: string, folder: string): void {
   writeFileSync(file, `${JSON.stringify(config, null, 2)}\n`);
 }
 
-/** Names of packages, and of folders, which vitest calls its projects by; with the folder that has each. */
+/** Maps each name in use to its folder: package names, and folder names, which vitest uses for projects. */
 function usedNames(root: string): ReadonlyMap<string, string> {
   const used = new Map<string, string>();
   const { workspaces } = readManifest(root) as { workspaces: readonly string[] };
@@ -122,7 +122,7 @@ function freeId(root: string): number {
   throw new Error("every id is taken");
 }
 
-/** Ids of engines in the packages, with the file that has it. */
+/** Maps each engine id in use to the file that declares it. */
 function usedIds(root: string): ReadonlyMap<number, string> {
   const used = new Map<number, string>();
   for (const name of readdirSync(join(root, "packages"))) {

@@ -41,7 +41,7 @@ function copyWorkspace(): string {
   return target;
 }
 
-/** What npm does for a package of the workspace. */
+/** Links a workspace package into node_modules, as npm does. */
 function link(root: string, name: string): void {
   symlinkSync(`../../packages/${name}`, join(root, "node_modules/@corosync", name));
 }
@@ -126,7 +126,7 @@ describe("a service as it is made", { timeout: 120_000 }, () => {
 });
 
 describe("a service whose making fails", () => {
-  /** A workspace of nothing, whose linter is that script. */
+  /** Creates a minimal workspace with the given script as its linter. */
   function workspace(root: string, linter: string): void {
     const files = {
       "package.json": JSON.stringify({ workspaces: ["packages/*"] }),
@@ -159,7 +159,7 @@ describe("a service whose making fails", () => {
 describe("npm run create-service", { timeout: 120_000 }, () => {
   beforeAll(() => void expectSuccess("tsc", "-b", "tools/create-service"), 120_000);
 
-  /** The command of the copy, which makes its packages there. */
+  /** Runs the command in the copied workspace, so that it creates its packages there. */
   function command(...args: string[]) {
     const main = join(copy, "tools/create-service/dist/main.js");
     const { status, stdout, stderr } = spawnSync(process.execPath, [main, ...args], { encoding: "utf8" });

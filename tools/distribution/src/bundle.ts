@@ -1,17 +1,17 @@
 import { rolldown } from "rolldown";
 
 /**
- * Puts programs, with all that they import, into few files: Node starts one of them in half the time that it
- * takes to find and read hundreds. What several need stands in files that they share.
+ * Bundles programs and their imports into a few files, which Node starts in half the time that it needs for hundreds.
+ * Code that several programs use goes into shared files.
  *
- * @param entries name to file; each gets a file `NAME.js` in `folder`
+ * @param entries maps names to entry files; each gets a file `NAME.js` in `folder`
  * @throws when something that they import is missing
  */
 export async function bundle(entries: ReadonlyMap<string, string>, folder: string): Promise<void> {
   const bundled = await rolldown({
     input: Object.fromEntries(entries),
     platform: "node",
-    // It is found at run time, if it is there: its binaries differ from one processor to the other.
+    // koffi is loaded at run time, if it is installed, because its binaries depend on the processor.
     external: ["koffi"],
     onLog: (_level, { message }) => {
       throw new Error(message);

@@ -2,11 +2,11 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { ClosurePackage } from "./package-closure.ts";
 
-/** Where Debian has the licences that many packages share, which are not to be repeated there. */
+/** Debian keeps common licences in one place, and packages must refer to them instead of repeating them. */
 const APACHE_2 = "Licensed under the Apache License 2.0, see /usr/share/common-licenses/Apache-2.0.";
 
 /**
- * The licence of this project and, each under the name of its package, those of the others.
+ * The licence of this project, followed by the name and licence of each third-party package.
  *
  * @param onDebian names a licence that every Debian system has instead of repeating it
  */

@@ -16,7 +16,7 @@ import { copyrightText } from "./copyright.ts";
 import type { NpmPackage } from "./npm-package.ts";
 import { type ClosurePackage, packageClosure } from "./package-closure.ts";
 
-/** It takes the place of Debian's `corosync`, whose name it can not bear. */
+/** The name of our Debian package. It replaces Debian's `corosync`, but cannot use that name. */
 export const DEBIAN_NAME = "corosync-js";
 const PROGRAM_FOLDER = `usr/lib/${DEBIAN_NAME}`;
 const DEPLOYMENT = new URL("../files/deployment/", import.meta.url);
@@ -37,10 +37,10 @@ export interface DebianPackageOptions {
   readonly root: string;
   readonly npmPackage: NpmPackage;
   readonly manPages: readonly string[];
-  /** Folder to lay the files out in, made anew. */
+  /** The staging folder. Its previous contents are removed. */
   readonly stage: string;
   readonly destination: string;
-  /** Seconds since 1970 of all files: the same sources give the same package. */
+  /** The timestamp of all files, in seconds since 1970, so that the build is reproducible. */
   readonly epoch: number;
 }
 
@@ -78,7 +78,7 @@ function layOutPrograms({ folder, programs }: NpmPackage, stage: string): void {
   mkdirSync(join(stage, "usr/sbin"), { recursive: true });
   for (const [name, file] of programs) {
     const path = join(stage, PROGRAM_FOLDER, file);
-    // Debian's Node and no other; its path leaves room for an option.
+    // Always use Debian's Node. Without `env`, the shebang line also has room for an option.
     writeFileSync(
       path,
       readFileSync(path, "utf8").replace(/^#!\/usr\/bin\/env (-S )?node/, "#!/usr/bin/node"),
@@ -87,18 +87,18 @@ function layOutPrograms({ folder, programs }: NpmPackage, stage: string): void {
   }
 }
 
-/** Apt cannot fetch it from npm's registry, and without it the daemon refuses C programs. */
+/** Includes koffi in the package: apt cannot fetch it from npm, and without it the daemon refuses C programs. */
 function layOutKoffi(packages: readonly ClosurePackage[], stage: string): void {
   for (const { folder, manifest } of packages) {
     const target = join(stage, PROGRAM_FOLDER, "node_modules", manifest.name);
     cpSync(folder, target, { recursive: true, filter: isNeededOfKoffi });
-    // It would build the binary that is there already when npm adds a package to these.
+    // Drop koffi's scripts, which would rebuild its binary whenever npm adds a package to this folder.
     const { scripts: _, ...rest } = JSON.parse(readFileSync(join(folder, "package.json"), "utf8"));
     writeFileSync(join(target, "package.json"), `${JSON.stringify(rest, null, 2)}\n`);
   }
 }
 
-/** It brings its sources and documentation, and a build for musl, which is not Debian's C library. */
+/** Filters out koffi's sources, its documentation and its build for musl, which Debian does not use. */
 function isNeededOfKoffi(path: string): boolean {
   if (lstatSync(path).isDirectory()) return !/\/(vendor|lib|doc|abi|musl_[^/]*)$/.test(path);
   return /\.(js|json|node)$/.test(path);
@@ -158,7 +158,7 @@ function place(stage: string, path: string, content: string | Uint8Array): void 
   writeFileSync(full, content);
 }
 
-/** Without a time stamp in its header. */
+/** Compresses without a timestamp in the header. */
 function gzip(bytes: Uint8Array): Uint8Array {
   return gzipSync(bytes, { level: 9 });
 }

@@ -9,7 +9,7 @@ const PROGRAMS: ReadonlyArray<readonly [program: string, debianPackage: string]>
   ["systemd-analyze", "systemd"],
 ];
 
-/** Lists what this machine lacks to test the Debian package, one sentence each; empty when nothing. */
+/** Lists what this machine lacks to test the Debian package, one sentence for each missing program. */
 export function debianPrerequisites(): string[] {
   return PROGRAMS.filter(([program]) => spawnSync(program, ["--version"]).error !== undefined).map(
     ([program, debianPackage]) => `${program} is missing: apt-get install ${debianPackage}`,

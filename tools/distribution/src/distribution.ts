@@ -7,23 +7,23 @@ import { layOutNpmPackage, packFolders } from "./npm-package.ts";
 import { readManifest } from "./package-closure.ts";
 
 export interface DistributionOptions {
-  /** Folder of the workspace's package.json, built. */
+  /** The root folder of the workspace, which must have been built. */
   readonly root: string;
   /** Folder for the finished files. */
   readonly out: string;
-  /** Seconds since 1970 that stand for the time of building. */
+  /** The build time to record, in seconds since 1970. */
   readonly epoch: number;
   /** Whether to make a Debian package too, which needs `dpkg-deb`. */
   readonly debian: boolean;
 }
 
-/** Paths of what was made. */
+/** The paths of the finished packages. */
 export interface Distribution {
   readonly tarball: string;
   readonly debianPackage: string | null;
 }
 
-/** Makes what administrators install. Throws when the workspace is not built or a packer fails. */
+/** Builds the packages that administrators install. Throws if the workspace is not built or packing fails. */
 export async function makeDistribution({
   root,
   out,

@@ -6,8 +6,8 @@ import { packFolders } from "./npm-package.ts";
 import { type ClosurePackage, packageClosure } from "./package-closure.ts";
 
 /**
- * The packages that programs outside of this workspace import: `codec` and `crypto` have what `totem` is given, `cpg`
- * and `ipc` what an embedded `executive` is, and `service` is what services are written with.
+ * The packages that programs outside this workspace import. `codec` and `crypto` provide arguments for `totem`, `cpg`
+ * and `ipc` do so for an embedded `executive`, and `service` is for writing services.
  */
 export const LIBRARIES: readonly string[] = [
   "@corosync/client",
@@ -27,7 +27,7 @@ export const LIBRARIES: readonly string[] = [
 /**
  * Packs each package with everything it needs, so that it installs without a registry that has it.
  *
- * @param root folder of the workspace's package.json, built
+ * @param root the root folder of the built workspace
  * @returns the tarballs, in `destination`
  * @throws when the workspace is not built or npm fails
  */
@@ -52,7 +52,7 @@ function layOutLibrary(root: string, name: string, folder: string): string {
   return folder;
 }
 
-/** Own packages go without sources and tests, those of others as they are. Throws when an own one is not built. */
+/** Copies a third-party package whole, or one of ours without sources and tests. Throws if ours is not built. */
 function copyPackage({ folder, own }: ClosurePackage, target: string): void {
   if (!own) {
     cpSync(folder, target, {

@@ -6,7 +6,7 @@ import { parseArgs } from "node:util";
 import { LIBRARIES, makeDistribution, packLibraries } from "./index.ts";
 
 const root = fileURLToPath(new URL("../../..", import.meta.url));
-/** Besides what is always made, the packages of services that are named get tarballs. */
+/** Positional arguments name service packages to pack in addition to the usual libraries. */
 const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
@@ -15,7 +15,7 @@ const { values, positionals } = parseArgs({
   },
 });
 
-/** The time of the last commit, unless the builder says otherwise (reproducible-builds.org). */
+/** SOURCE_DATE_EPOCH if it is set, or else the time of the last commit (reproducible-builds.org). */
 function sourceDateEpoch(): number {
   const given = process.env["SOURCE_DATE_EPOCH"];
   if (given !== undefined) return Number(given);

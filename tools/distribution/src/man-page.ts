@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { remark } from "remark";
 import remarkMan from "remark-man";
 
-/** Where pages are written, in Markdown, beside the programs and packages that they tell of. */
+/** The folders of the Markdown manual pages, beside the programs and packages that they describe. */
 const SOURCES = ["apps/corosync/man", "apps/tools/man", "packages/cpg/man"];
 
 /** A manual page in Markdown: `NAME.SECTION.md`. */
@@ -35,10 +35,7 @@ export function renderManPage(markdown: string, version: string, date: string): 
   return String(page);
 }
 
-/**
- * Renders every page into a folder made anew.
- * @returns the files written
- */
+/** Empties a folder and renders every page into it. @returns the files written */
 export function renderManPages(root: string, folder: string, version: string, date: string): string[] {
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(folder, { recursive: true });

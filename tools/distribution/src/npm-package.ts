@@ -10,16 +10,16 @@ import { type ClosurePackage, packageClosure } from "./package-closure.ts";
 const PACKAGE_NAME = "corosync";
 const DAEMON = "@corosync/daemon";
 const TOOLS = "@corosync/tools";
-/** The tools are bundled already: their package has these folders as they are to be installed. */
+/** The folders to copy unchanged from the tools' package, which is already bundled. */
 const TOOL_FOLDERS = ["bin", "programs", "dist/page"];
-/** What nothing imports: `service` sections of corosync.conf name them. */
+/** Packages that no code imports: the daemon loads them when a `service` section of corosync.conf names them. */
 const SERVICE_PACKAGES = ["@corosync/lock"];
 
-/** A package laid out in a folder, complete: nothing of the workspace is needed to run it. */
+/** A self-contained package, laid out in a folder. It runs without the workspace. */
 export interface NpmPackage {
   readonly folder: string;
   readonly version: string;
-  /** Program name to its file, relative to `folder`. */
+  /** Maps each program's name to its file, relative to `folder`. */
   readonly programs: ReadonlyMap<string, string>;
   /** The packages that went into it. */
   readonly packages: readonly ClosurePackage[];
@@ -29,8 +29,8 @@ export interface NpmPackage {
  * Lays out daemon and tools, bundled, as one npm package that installs without a registry. Services are packages of
  * their own in its `node_modules`, where the daemon looks for the names in its configuration.
  *
- * @param root folder of the workspace's package.json, built
- * @param folder made anew
+ * @param root the root folder of the built workspace
+ * @param folder the destination; its previous contents are removed
  * @param manPages files to install as manual pages
  */
 export async function layOutNpmPackage(
@@ -80,7 +80,7 @@ async function layOutService({ folder, manifest }: ClosurePackage, target: strin
 }
 
 /**
- * @param folders of packages that are laid out
+ * @param folders the staged packages to pack
  * @returns their tarballs, in `destination`
  */
 export function packFolders(folders: readonly string[], destination: string): string[] {
@@ -93,7 +93,7 @@ export function packFolders(folders: readonly string[], destination: string): st
   return reports.map(({ filename }) => join(destination, filename));
 }
 
-/** The programs of a package, by name: the file that starts each. */
+/** Maps the name of each program in a package to its entry file. */
 function programsOf(packages: readonly ClosurePackage[], name: string): Map<string, string> {
   const { folder, manifest } = packages.find((one) => one.manifest.name === name)!;
   return new Map(Object.entries(manifest.bin ?? {}).map(([program, file]) => [program, join(folder, file)]));

@@ -10,10 +10,10 @@ export interface Manifest {
   readonly optionalDependencies?: Readonly<Record<string, string>>;
 }
 
-/** A package that runs with the programs, and where it stands. */
+/** A package that the programs need at run time, and its location. */
 export interface ClosurePackage {
   readonly manifest: Manifest;
-  /** Real folder. */
+  /** The package's folder, with symbolic links resolved. */
   readonly folder: string;
   /** Whether it is a package of this workspace. */
   readonly own: boolean;

@@ -6,10 +6,10 @@ import { fileURLToPath } from "node:url";
 import { type Distribution, makeDistribution } from "../src/index.ts";
 
 export const root = fileURLToPath(new URL("../../..", import.meta.url));
-/** 2026-01-02: any day, but always the same. */
+/** 2026-01-02, an arbitrary fixed date. */
 const EPOCH = 1_767_312_000;
 
-/** Builds all that is packed, and packs the programs into a folder of their own, which the caller removes. */
+/** Builds the programs and packs them into a temporary folder, which the caller removes. */
 export async function buildDistribution(debian: boolean): Promise<Distribution & { folder: string }> {
   execFileSync("npx", ["tsc", "-b", "tools/distribution"], { cwd: root });
   const folder = mkdtempSync(join(tmpdir(), "distribution-test-"));

@@ -19,11 +19,11 @@ import { buildDistribution } from "./build-distribution.ts";
 
 let folder: string;
 let file: string;
-/** A system of nothing but dpkg's own records, into which the package is installed. */
+/** The root folder to install the package into. At first it holds only dpkg's database. */
 let system: string;
 
 function dpkg(...words: string[]): void {
-  // Nodejs is not there, and no shell: scripts run outside, with DPKG_ROOT set.
+  // That root has neither Node nor a shell, so the scripts run outside it, with DPKG_ROOT set.
   const force = "--force-depends,script-chrootless";
   const result = spawnSync("dpkg", [`--root=${system}`, force, ...words], { encoding: "utf8" });
   if (result.status !== 0) throw new Error(`dpkg ${words.join(" ")}: ${result.stdout}${result.stderr}`);

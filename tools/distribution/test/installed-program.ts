@@ -1,4 +1,4 @@
-// A program of somebody else: the test copies it into an empty project, where only tarballs are installed.
+// A user's program. The test copies it into an empty project, where only the tarballs are installed.
 import { CsError, connect } from "@corosync/client";
 import { service as lockService } from "@corosync/lock";
 import { createMemoryNetwork, createRing } from "@corosync/totem";

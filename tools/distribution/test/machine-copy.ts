@@ -3,8 +3,8 @@ import { once } from "node:events";
 import { readFileSync } from "node:fs";
 
 /**
- * The first process of the copy. What it writes goes to memory, below a file system of its own, because an overlay
- * does not take a folder of what it covers.
+ * The first process of the copy. Its writes go to a separate tmpfs, because an overlay's upper folder cannot be part of
+ * the file system that it covers.
  */
 const FIRST_PROCESS = `
 set -e
@@ -26,8 +26,8 @@ exec chroot . sleep infinity
 const NAMESPACES = ["--mount", "--pid", "--net", "--ipc", "--uts"];
 
 /**
- * This machine once more, with all that is installed, for tests that install and remove packages: files,
- * processes and network are its own, and nothing is left of them when it ends.
+ * A disposable copy of this machine, for tests that install and remove packages. It has its own files, processes and
+ * network, and leaves nothing behind when it ends.
  */
 export class MachineCopy {
   readonly #process: ChildProcess;

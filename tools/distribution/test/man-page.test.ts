@@ -8,7 +8,7 @@ import { root } from "./build-distribution.ts";
 const pages = manPageSources(root).map(({ name, path }) => ({ name, markdown: readFileSync(path, "utf8") }));
 const names = pages.map(({ name }) => name);
 
-/** Words of all `bin` entries of the programs' packages. */
+/** The program names from the packages' `bin` entries. */
 const programs = ["apps/corosync", "apps/tools"].flatMap((folder) =>
   Object.keys((JSON.parse(readFileSync(join(root, folder, "package.json"), "utf8")) as { bin: object }).bin),
 );
@@ -42,7 +42,7 @@ describe("manual pages", () => {
   it.each(programs)("%s tells of every option that the program has", (program) => {
     // The daemon has no -h; it answers an option that it does not have with its usage.
     const usage = program === "corosync" ? "-?" : "-h";
-    // Where npm has linked it for those who work in the checkout.
+    // Run the program through npm's link, as a developer in the checkout would.
     const { stdout, stderr } = spawnSync(join(root, "node_modules/.bin", program), [usage], {
       encoding: "utf8",
     });

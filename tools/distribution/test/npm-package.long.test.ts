@@ -28,14 +28,14 @@ function run(program: string, ...words: string[]): string {
   });
 }
 
-/** Nothing of npm's or the workspace's: only where Node and the system's programs are. */
+/** An environment without npm's or the workspace's variables: just a PATH to Node and the system's programs. */
 function environment(): NodeJS.ProcessEnv {
   return {
     PATH: `${process.execPath.slice(0, process.execPath.lastIndexOf("/"))}:/usr/bin:/bin:/usr/sbin:/sbin`,
   };
 }
 
-/** Options of npm: no registry, and nothing left of an earlier installation. */
+/** Options that keep npm from using the registry or the cache of an earlier installation. */
 function offline(): string[] {
   return ["--offline", "--cache", join(folder, "empty-cache")];
 }
@@ -152,7 +152,7 @@ describe("a daemon of the npm tarball", () => {
   });
 });
 
-/** Resolves when its ring is formed; it loads a service that nothing but its configuration names. */
+/** Starts a daemon that loads a service named only in its configuration, and waits for its ring to form. */
 async function startDaemon(): Promise<ChildProcess> {
   const configuration = join(folder, "corosync.conf");
   writeFileSync(

@@ -7,7 +7,7 @@ import { buildDistribution } from "./build-distribution.ts";
 import { MachineCopy } from "./machine-copy.ts";
 
 const NODE = "alpha";
-/** As an administrator has it: another one than either package brings. */
+/** An administrator's own configuration, different from the default of either package. */
 const CONFIGURATION = `totem {
 	version: 2
 	cluster_name: taken-over
@@ -35,13 +35,13 @@ function installed(): string[] {
   return lines.filter((line) => line.endsWith("\tinstall")).map((line) => line.split("\t")[0]!);
 }
 
-/** Apt answers no question: nobody is there to be asked. */
+/** Installs a package with apt, non-interactively. */
 function install(file: string): void {
   machine.run(["sh", "-c", 'cat >"$1"', "write", "/tmp/package.deb"], readFileSync(file));
   machine.run(["env", "DEBIAN_FRONTEND=noninteractive", "apt-get", "install", "--yes", "/tmp/package.deb"]);
 }
 
-/** Where no package has brought a Node that is new enough, one stands for the Node of this test. */
+/** Installs a stand-in nodejs package that links to this test's Node, unless a recent one is installed. */
 function provideNode(): void {
   const [, version = "0"] = /^nodejs\S*\t(.+)$/m.exec(machine.run(["dpkg-query", "--show"])) ?? [];
   if (spawnSync("dpkg", ["--compare-versions", version, "ge", "20.19"]).status === 0) return;
@@ -90,7 +90,7 @@ describe("the Debian package, installed by apt on a node that runs Pacemaker", (
   });
 
   it("carries Pacemaker", async () => {
-    // A new cluster waits 20 s for others unless it is told less.
+    // By default, a new cluster waits 20 s for other nodes.
     const information = "/var/lib/pacemaker/cib/cib.xml";
     machine.run(["sh", "-c", `cibadmin --empty >${information}`]);
     const patience = ["crm_attribute", "--name", "dc-deadtime", "--update", "2s"];

@@ -6,7 +6,7 @@ import { createInterface } from "node:readline";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { buildDistribution } from "./build-distribution.ts";
 
-/** What systemd does of a `Type=notify` unit, where it is not process 1: prints each datagram as a line. */
+/** Stands in for systemd as the receiver of a `Type=notify` unit's datagrams, and prints each as a line. */
 const RECEIVER = `
 use Socket;
 socket(my $s, PF_UNIX, SOCK_DGRAM, 0) or die $!;

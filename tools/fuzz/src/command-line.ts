@@ -4,11 +4,11 @@ export const USAGE =
   "fuzz [--target NAME]... [--seconds N] [--executions N] [--seed S] [--uncovered] [--replay BASE64]";
 
 export interface CommandLine {
-  /** Beginnings of the names of targets; none is all. */
+  /** Prefixes of target names. An empty list selects all targets. */
   readonly targets: readonly string[];
-  /** For all targets together. */
+  /** The time limit for all targets together. */
   readonly seconds: number;
-  /** For each target. */
+  /** The maximum number of executions for each target. */
   readonly executions: number;
   readonly seed: number;
   readonly uncovered: boolean;

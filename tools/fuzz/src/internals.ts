@@ -1,6 +1,6 @@
 /**
- * Parts of packages that stand behind their public faces, to be fuzzed apart. They are loaded from where
- * the packages are built (from their sources under vitest), so that no face has to show them.
+ * Internal modules of the packages, so that they can be fuzzed in isolation. They are loaded by path from the build
+ * output (from the sources under vitest), so the packages need not export them.
  */
 const FROM_SOURCE = import.meta.url.endsWith(".ts");
 

@@ -1,6 +1,6 @@
 import type { InputField } from "./target.ts";
 
-/** Where the numbers of a Totem packet stand (spec totem section 2), for mutations that mean something. */
+/** The positions of a Totem packet's numeric fields (spec totem section 2), for structure-aware mutations. */
 
 const HEADER: readonly InputField[] = [
   { at: 2, bytes: 1 },

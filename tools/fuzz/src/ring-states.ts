@@ -13,7 +13,7 @@ interface Received {
   readonly from: string;
 }
 
-/** How a node came into a state: what it sent itself, and what it received of a peer that is gone now. */
+/** How a node reached a state: the number of messages it sent, and the packets it received from its peer. */
 interface Recording {
   readonly nodeId: number;
   readonly messages: number;
@@ -23,8 +23,8 @@ interface Recording {
 const recordings = new Map<string, Recording>();
 
 /**
- * A node in that state, as it has been with a peer before the peer fell silent. Representatives are node
- * 1, others node 2. In RECOVERY it holds messages of its old ring that the peer missed.
+ * Creates a node in the given state, whose peer has just fallen silent. It is node 1 if it is the representative, and
+ * node 2 otherwise. In RECOVERY it holds messages of its old ring that the peer missed.
  */
 export function nodeIn(state: StateName, representative: boolean): WatchedNode {
   const key = `${state} ${representative}`;
@@ -36,15 +36,15 @@ export function nodeIn(state: StateName, representative: boolean): WatchedNode {
   return replay(recording);
 }
 
-/** Everything that the peer sent in such a recording: valid packets to begin with. */
+/** All packets that the peer sent in the recording of a state. They serve as valid seeds. */
 export function recordedPackets(state: StateName, representative: boolean): Uint8Array[] {
   nodeIn(state, representative);
   return recordings.get(`${state} ${representative}`)!.received.map(({ packet }) => packet);
 }
 
 /**
- * A mcast as RECOVERY carries it, inside another of the new ring (spec totem 8.1), to be given the
- * running node's ring and sequence.
+ * Wraps an mcast in another, as RECOVERY does (spec totem 8.1). The running node's ring id and sequence are filled in
+ * later.
  */
 export function encapsulated(mcast: Uint8Array): Uint8Array {
   const packet = new Uint8Array(MCAST_HEADER_BYTES + mcast.length);
@@ -90,7 +90,7 @@ function record(state: StateName, nodeId: number): Recording {
 
 const MESSAGES = 12;
 
-/** The longer ones are cut into pieces. */
+/** The text of a message. The longer ones need fragmentation. */
 function text(message: number): string {
   return "m".repeat(4 + 100 * message);
 }

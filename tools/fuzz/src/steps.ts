@@ -5,23 +5,23 @@ import type { InputField } from "./target.ts";
 import type { WatchedNode } from "./watched-node.ts";
 
 /**
- * The inputs of the targets that are whole nodes: one byte of set-up, then steps. A step is a kind, and
- * behind it: for a packet flags u8, length u16 and the bytes; for the others one byte.
+ * The input format of the targets that run whole nodes: one set-up byte, then steps. A step begins with its kind. A
+ * packet step continues with flags (u8), length (u16) and the packet; any other step with one byte.
  */
 export const StepKind = { packet: 0, time: 1, events: 2, send: 3, acknowledge: 4 } as const;
 const KINDS = 5;
 
 /** Changes to a packet before it is received, with values that only the running node knows. */
 export const PacketFlag = {
-  /** Its ring id becomes the node's. */
+  /** Replaces the packet's ring id with the node's. */
   ownRing: 1,
-  /** Its sequences count from those of the last token that the node sent. */
+  /** Makes the packet's sequence numbers relative to the last token that the node sent. */
   ownSequences: 2,
-  /** It is not sealed, where packets are. */
+  /** Leaves the packet unsealed, in targets that seal packets. */
   unsealed: 4,
-  /** A bit of it is changed after it was sealed. */
+  /** Flips a bit after the packet is sealed. */
   altered: 8,
-  /** Goes to the other node, where there are two. */
+  /** Sends the packet to the second node, if there are two. */
   toOther: 16,
 } as const;
 
@@ -88,7 +88,7 @@ export function stepFields(input: Uint8Array, fieldsOf: FieldsOf = packetFields)
   return fields;
 }
 
-/** Adds, repeats, removes, swaps or mutates whole steps; what it makes is well-formed again. */
+/** Adds, repeats, removes, swaps or mutates whole steps. The result is always well-formed. */
 export function mutateSteps(
   input: Uint8Array,
   other: Uint8Array,
@@ -131,7 +131,7 @@ export function mutateSteps(
   return encodeSteps(setUp, steps.slice(0, STEPS_MAX));
 }
 
-/** The packet of a step with what its flags ask for filled in. */
+/** Returns a step's packet, with the node's current values filled in as its flags request. */
 export function livePacket(step: Step, node: WatchedNode): Uint8Array {
   const packet = step.packet.slice();
   const type = packetType(packet);

@@ -7,25 +7,22 @@ export interface InputField {
   readonly bytes: number;
 }
 
-/** Something that reads bytes, and what must hold whatever the bytes are. */
+/** Code that reads bytes, together with the invariants that must hold for any input. */
 export interface Target {
   readonly name: string;
-  /** Its share of the time of a run, next to the others' 1 unless they say so too. */
+  /** The target's relative share of a run's time. The default is 1. */
   readonly weight?: number;
-  /** Prefixes of the files whose branches are this target's to cover. */
+  /** Path prefixes of the files that this target should cover. */
   readonly covers: readonly string[];
   /** Valid inputs to begin with. */
   readonly seeds: readonly Uint8Array[];
   /** Values worth putting into fields: ids and sequences that the code under test has itself. */
   readonly values?: readonly number[];
-  /** Where the fields of an input are; without it mutations know bytes only. */
+  /** Locates the fields of an input. Without it, mutations treat the input as plain bytes. */
   fields?(input: Uint8Array): readonly InputField[];
-  /** Mutates in the target's own terms, besides the general mutations; null to leave it to those. */
+  /** Applies a mutation specific to this target, or returns null to use the general ones. */
   mutate?(input: Uint8Array, other: Uint8Array, random: SeededRandom): Uint8Array | null;
-  /**
-   * Feeds one input. The same input must always do the same.
-   * @throws when something does not hold
-   */
+  /** Runs one input, deterministically. @throws when an invariant is broken */
   run(input: Uint8Array): void;
 }
 

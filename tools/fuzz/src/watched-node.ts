@@ -5,7 +5,7 @@ import { holds } from "./target.ts";
 
 const CONFIGURED = [1, 2, 3];
 
-/** Short, so that a ring forms in few events; their proportions are the usual ones. */
+/** The timeouts are short, so that a ring forms in few events, but keep their usual proportions. */
 const SETTINGS: TotemSettings = {
   tokenTimeoutMs: 300,
   joinMs: 50,
@@ -13,18 +13,18 @@ const SETTINGS: TotemSettings = {
   mergeMs: 100,
   seqnoUnchangedConst: 4,
   failRecvConst: 50,
-  // Small, so that messages are cut into pieces and a node costs little memory.
+  // A small MTU forces fragmentation and keeps a node's memory use low.
   netMtuBytes: 600,
 };
 
-/** Packets that one input may cause, answers of a full window and all requests included. */
+/** The most packets that one input may cause, allowing for a full window and all retransmissions. */
 const SENT_AT_ONCE_MAX = 200;
 
-/** The longest way to a ring: joins, a consensus, a token, and all of it once more. */
+/** The longest that a ring may take to form: joins, consensus and a token timeout, twice over. */
 const FORMING_MS_MAX = 20_000;
 const EVENTS_MAX = 20_000;
 
-/** A network on which few packets make much time pass. */
+/** Creates a network with long delays, so that virtual time advances with few packets. */
 export function slowNetwork(): VirtualNetwork {
   const network = new VirtualNetwork();
   network.delayMs = 0.5;
@@ -39,7 +39,7 @@ export interface TokenPosition {
   aru: number;
 }
 
-/** A node that throws when it does what no packet may cause. */
+/** A node that throws when it breaks an invariant. */
 export class WatchedNode extends VirtualNode {
   readonly position: TokenPosition = { seq: 0, tokenSeq: 0, aru: 0 };
   #sentAtOnce = 0;
@@ -48,7 +48,7 @@ export class WatchedNode extends VirtualNode {
     super(network, nodeId, CONFIGURED, SETTINGS);
   }
 
-  /** Runs what a packet or a timer causes: it must be bounded, and what is dropped counted. */
+  /** Handles a packet or timer, and checks that the output is bounded and that dropped packets are counted. */
   input(run: () => void): void {
     this.#sentAtOnce = 0;
     run();
@@ -107,7 +107,7 @@ export class WatchedNode extends VirtualNode {
 
   override malformed(from: string, reason: string): void {
     super.malformed(from, reason);
-    // A forged token can overtake its own, which then lies before what it has sent on.
+    // A forged token can overtake the node's own token, which is then rightly refused as old.
     const overtaken = /^orf_token\.seq: \d+ lies before /.test(reason);
     holds(from !== OWN || overtaken, `refuses a packet of its own: ${reason}`);
     holds(from.length > 0, `complains about nobody: ${reason}`);
@@ -134,7 +134,7 @@ export class WatchedNode extends VirtualNode {
   }
 }
 
-/** Runs until `condition` holds. @throws when that takes longer, or more events, than it may */
+/** Runs until `condition` holds. @throws when that takes too much time or too many events */
 export function reach(network: VirtualNetwork, condition: () => boolean, what: string): void {
   const last = network.events + EVENTS_MAX;
   const isReached = (): boolean => {

@@ -2,7 +2,7 @@ import { runInThisContext } from "node:vm";
 import { describe, expect, it } from "vitest";
 import { Broken, branchCounters, Campaign, instrument, shrink, type Target } from "../src/index.ts";
 
-/** A module's worth of instrumented code that evaluates to `expression`. */
+/** Instruments and runs source code, and returns the value of `expression`. */
 function instrumented<T>(source: string, expression: string, file: string): T {
   branchCounters();
   return runInThisContext(`(() => { ${instrument(source, file)}\nreturn ${expression}; })()`) as T;
@@ -54,7 +54,7 @@ function campaignOn(target: Target, seed: number) {
 }
 
 describe("a campaign", () => {
-  // Four bytes in a row: 2^32 tries without the branches, a few thousand with them.
+  // Guessing four bytes takes 2^32 tries without coverage feedback, and a few thousand with it.
   const file = "packages/none/lock.js";
   const source = `function open(b) {
     if (b.length > 3) if (b[0] === 0x70) if (b[1] === 0xc0) if (b[2] === 3) if (b[3] === 77) return true;

@@ -1,8 +1,8 @@
 /*
  * cmap-bench --seconds S [--warmup S]
  *
- * Asks the configuration map as fast as one client of libcmap can, which waits for each answer, and
- * prints a line for each way of asking:
+ * Sends requests to the configuration map as fast as one synchronous libcmap client can, and prints a line for each
+ * kind of request:
  *   result WAY CALLS SECONDS
  */
 #include <stdint.h>
@@ -11,7 +11,7 @@
 #include <string.h>
 #include <time.h>
 
-/* Debian's libcmap-dev is not needed: these are all of its functions that are used here. */
+/* These declarations avoid a dependency on Debian's libcmap-dev. */
 typedef uint64_t cmap_handle_t;
 extern int cmap_initialize(cmap_handle_t *handle);
 extern int cmap_finalize(cmap_handle_t handle);
@@ -20,7 +20,7 @@ extern int cmap_get_uint32(cmap_handle_t handle, const char *key, uint32_t *valu
 
 #define CS_OK 1
 #define KEY "bench.value"
-/* The clock is looked at after so many calls. */
+/* The number of calls between two readings of the clock. */
 #define ROUND 64
 
 static cmap_handle_t handle;

@@ -7,9 +7,9 @@
  *   confchg members N:P ... left N:P:R ... joined N:P:R ...
  *   message NODEID PID COUNTER LENGTH HASH             one line a delivered message
  *   sent COUNT                                         all messages of a "send" were accepted
- *   held                                               after "hold": the next long message stands before
+ *   held                                               after "hold": the next long message pauses before
  *                                                      its second fragment, and waits for "go on"
- *   answered ERROR                                     what the daemon said to that fragment
+ *   answered ERROR                                     the daemon's response to that fragment
  * Commands on standard input: "send COUNT", "leave" when all is sent, "hold", "go on", "quit". End of input
  * quits.
  * Exit status: 0 after quit, 2 for a wrong command line, 3 when the daemon failed or went away.
@@ -128,7 +128,7 @@ static void prepare_next(void)
 	stress_fill(outgoing, outgoing_length, seed, next_counter);
 }
 
-/* Sends until the turn is over or the daemon asks to wait. Returns 1 while it takes more. */
+/* Sends until the turn is over or the daemon asks to wait. Returns 1 if more can be sent at once. */
 static int send_some(cpg_handle_t handle)
 {
 	int sends;
@@ -185,7 +185,7 @@ static void command(const char *line)
 	}
 }
 
-/* Reads what is there and runs every whole line of it. */
+/* Reads the available input and runs each complete line as a command. */
 static void read_commands(void)
 {
 	static char buffer[4096];

@@ -1,8 +1,8 @@
 /*
  * cpg-zero-copy COUNT
  *
- * Asks for so many buffers of a megabyte, one after the other, writes into each and gives it back. Prints
- * what the last call of each kind answered: alloc, multicast, free.
+ * Allocates, fills, multicasts and frees a buffer of one megabyte, COUNT times.
+ * Prints the result of the last call of each kind: alloc, multicast, free.
  */
 #include <stdio.h>
 #include <stdlib.h>

@@ -9,7 +9,7 @@
 #include <stdint.h>
 
 #define STRESS_MAX_LENGTH 900000u
-/* What options may ask for: a message that is sent in three fragments. */
+/* The longest message that the options allow. It is sent in three fragments. */
 #define STRESS_LENGTH_LIMIT 2097152u
 
 static inline uint32_t stress_mix(uint32_t h)

@@ -12,7 +12,7 @@
 #include <string.h>
 #include <time.h>
 
-/* Debian's libvotequorum-dev is not needed: these are all of its parts that are used here. */
+/* These declarations avoid a dependency on Debian's libvotequorum-dev. */
 typedef uint64_t votequorum_handle_t;
 typedef struct {
 	uint32_t nodeid;
@@ -73,8 +73,10 @@ static long now_ms(void)
 	return time.tv_sec * 1000 + time.tv_nsec / 1000000;
 }
 
-/* Polls for the ring that was told last. Returns whether that is still the present one: if not, a notification
- * of the next is on its way. */
+/*
+ * Polls with the most recently reported ring id. Returns whether that ring is still current; if not, a notification of
+ * the next one is on its way.
+ */
 static int poll_device(int votes)
 {
 	int error = votequorum_qdevice_poll(handle, name, (unsigned int)votes, ring);
@@ -130,7 +132,7 @@ int main(int argc, char **argv)
 		fprintf(stderr, "usage: votequorum-device --name NAME --interval MS [--master-wins]\n");
 		return 2;
 	}
-	/* What waits has to wait where poll() sees it. */
+	/* Turn buffering off, because poll() cannot see input that stdio has already read. */
 	setvbuf(stdin, NULL, _IONBF, 0);
 	check("votequorum_initialize", votequorum_initialize(&handle, &callbacks));
 	check("votequorum_fd_get", votequorum_fd_get(handle, &fd));

@@ -6,7 +6,7 @@ import { execute } from "./execute.ts";
 
 const FLAGS = ["-std=c11", "-D_GNU_SOURCE", "-O2", "-Wall", "-Wextra", "-Werror"];
 const LIBRARIES = ["-lcpg", "-lpthread"];
-/** Libraries that Debian's corosync brings, but without the files that a compiler looks for. */
+/** Libraries that come with Debian's corosync. They lack development links, so they are named by file. */
 const MORE_LIBRARIES: Readonly<Partial<Record<CProgram, readonly string[]>>> = {
   "cmap-bench": ["-l:libcmap.so.4"],
   "votequorum-device": ["-l:libvotequorum.so.8"],
@@ -27,8 +27,8 @@ export type CProgram =
 const underWay = new Map<CProgram, Promise<string>>();
 
 /**
- * The path of a compiled program. Compiled when its sources (or the flags) are not the ones of the copy in
- * the cache. @throws CommandError with the compiler's message.
+ * Returns the path of a compiled program. It is recompiled if its sources or the flags differ from those of the cached
+ * copy. @throws CommandError with the compiler's message.
  */
 export function compileCProgram(name: CProgram): Promise<string> {
   const program = underWay.get(name) ?? compile(name);
@@ -48,7 +48,7 @@ async function compile(name: CProgram): Promise<string> {
   const program = join(directory, `${name}-${digest.digest("hex").slice(0, 16)}`);
   if (existsSync(program)) return program;
   mkdirSync(directory, { recursive: true });
-  // Under another name first: two runs at once must never execute half a program.
+  // Compile to a temporary name, so that a concurrent run never executes a half-written program.
   const unfinished = `${program}.${process.pid}`;
   await execute("gcc", [...FLAGS, "-o", unfinished, join(sources, `${name}.c`), ...libraries]);
   renameSync(unfinished, program);

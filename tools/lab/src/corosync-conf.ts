@@ -5,22 +5,22 @@ export interface ConfigOptions {
   readonly family?: "ipv4" | "ipv6";
   /** With transport udp: broadcasts instead of a multicast group. Default false. */
   readonly broadcast?: boolean;
-  /** Network or address to bind, of the interface section. Default with udp: the lab's network; else none. */
+  /** The interface section's network or address to bind. Default the lab's network with udp, otherwise none. */
   readonly bindnetaddr?: string;
-  /** With transport udp: networks that multicasts may cross. Default 1. */
+  /** With transport udp: the time to live of multicasts. Default 1. */
   readonly ttl?: number;
   /** With transport knet: links of every node, the lab's network and those of `addLink`. Default 1. */
   readonly links?: number;
   /** Cipher and hash as corosync.conf names them. Default none. */
   readonly crypto?: { readonly cipher: string; readonly hash: string };
   readonly tokenTimeoutMs?: number;
-  /** Further keys of the totem section, as they are. */
+  /** Further keys of the totem section, written verbatim. */
   readonly totem?: Readonly<Record<string, string | number>>;
   /** Whether corosync_votequorum is configured. Default false. */
   readonly votequorum?: boolean;
-  /** Keys of the quorum section, as they are, in the place of `votequorum`. */
+  /** Keys of the quorum section, written verbatim. They override `votequorum`. */
   readonly quorum?: Readonly<Record<string, string | number>>;
-  /** Keys of the section of the quorum device within it. */
+  /** Keys of the quorum section's `device` subsection. */
   readonly quorumDevice?: Readonly<Record<string, string | number>>;
   /** Votes of hosts 1, 2, 3, … Default 1 each. */
   readonly quorumVotes?: readonly number[];
@@ -38,7 +38,7 @@ export interface ConfigOptions {
   readonly hosts?: readonly number[];
 }
 
-/** Keys and the sections within; several of one name are a list. What is undefined is left out. */
+/** Keys and subsections. Repeated subsections are a list, and undefined values are left out. */
 interface Section {
   readonly [name: string]: string | number | Section | readonly Section[] | undefined;
 }
@@ -70,7 +70,7 @@ export function corosyncConf(
       crypto_cipher: cipher,
       crypto_hash: hash,
       token: tokenTimeoutMs,
-      // With it the timeout grows with the number of nodes (spec totem 5).
+      // Keep the timeout from growing with the number of nodes (spec totem 5).
       token_coefficient: tokenTimeoutMs === undefined ? undefined : 0,
       ip_version: transport === "udp" ? options.family : undefined,
       ...options.totem,

@@ -123,7 +123,7 @@ function readArguments(): Arguments | undefined {
   }
 }
 
-/** Runs commands until the input ends; sending goes on while further commands are read, but for "leave". */
+/** Runs commands until the input ends. Sending continues in the background; only "leave" waits for it. */
 async function runCommands(
   group: CpgGroup,
   sending: Sending,

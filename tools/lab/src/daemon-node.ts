@@ -7,17 +7,17 @@ import { MembershipLog, type RingView } from "./membership-log.ts";
 export type DaemonKind = "c" | "ts";
 
 export interface DaemonOptions {
-  /** Arguments for Node itself, in the place of those that our daemon's file names; not for C. */
+  /** Arguments for Node itself, replacing those in our daemon's shebang line. Ignored for C. */
   readonly nodeArgs?: readonly string[];
   /** Runs our daemon with this SCHED_RR priority (1 to 99), which C takes by itself when configured. */
   readonly realTimePriority?: number;
   /** Further arguments for the daemon. */
   readonly args?: readonly string[];
-  /** A folder that is the root of C's daemon: that of another release. Default the host's own. */
+  /** A folder to chroot the C daemon into, in order to run another release. Default none. */
   readonly root?: string;
 }
 
-/** Debian's C daemon. By its name alone a search path that begins with npm's would find ours. */
+/** The full path of Debian's C daemon. Under npm, a search of PATH would find ours first. */
 export const C_DAEMON_FILE = "/usr/sbin/corosync";
 
 const CONFIG_FILE = "/etc/corosync/corosync.conf";
@@ -40,7 +40,7 @@ export function daemonCommand(kind: DaemonKind, options: DaemonOptions): string[
   return [...scheduler, ...node, tsDaemonFile(), ...args];
 }
 
-/** The command line that runs a command with a folder as its root, or with the host's own. */
+/** Wraps a command in `chroot` if a root folder is given. */
 export function inRoot(root: string | undefined, command: readonly string[]): string[] {
   return root === undefined ? [...command] : ["chroot", root, ...command];
 }
@@ -89,12 +89,12 @@ export class DaemonNode {
     );
   }
 
-  /** Sends a signal and waits for the end. */
+  /** Sends a signal and waits for the daemon to exit. */
   kill(signal: NodeJS.Signals = "SIGKILL"): Promise<ProcessExit> {
     return this.process.kill(signal);
   }
 
-  /** Asks the daemon to leave and waits for its end. */
+  /** Asks the daemon to leave and waits for it to exit. */
   stop(): Promise<ProcessExit> {
     return this.process.kill("SIGTERM");
   }

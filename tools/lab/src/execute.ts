@@ -10,7 +10,7 @@ export interface ExecuteOptions {
   readonly timeoutMs?: number;
 }
 
-/** A command that ended with another status than 0, with what it printed on stderr. */
+/** A command exited with a nonzero status. The error carries its output. */
 export class CommandError extends Error {
   override readonly name = "CommandError";
   readonly exitCode: number | undefined;

@@ -2,7 +2,7 @@ import { protocol } from "@corosync/cpg";
 import { type ClientConnection, connectStream, serviceAddress } from "@corosync/ipc";
 
 const { PARTIAL_TYPE, REQUEST_ID, partialMcastRequest } = protocol;
-/** Where a response has its error (spec services-cpg-sam 1.3). */
+/** The offset of the error code in a response (spec services-cpg-sam 1.3). */
 const ERROR_AT = 16;
 
 /**
@@ -18,7 +18,7 @@ export class FragmentHold {
     this.#print = print;
   }
 
-  /** The next second fragment waits. */
+  /** Holds back the second fragment of the next long message. */
   hold(): void {
     this.#holding = true;
   }

@@ -6,7 +6,7 @@ import { type ExecuteOptions, execute } from "./execute.ts";
 import type { LabIdentity } from "./lab-identity.ts";
 import { LabProcess } from "./lab-process.ts";
 
-/** Directories a daemon uses, each host with its own: the mount point and where it really is. */
+/** The directories that are private to each host: the mount point, and its source in the host's folder. */
 const MOUNTS: readonly (readonly [string, string])[] = [
   ["/etc/corosync", "etc"],
   ["/var/lib/corosync", "lib"],
@@ -33,7 +33,7 @@ export class Host {
   readonly number: number;
   readonly address: string;
   readonly address6: string;
-  /** Where the host's directories are as the lab's owner sees them. */
+  /** The folder that holds the host's directories, as seen from outside the host. */
   readonly directory: string;
   readonly namespace: string;
   readonly holderPid: number;
@@ -51,7 +51,7 @@ export class Host {
     this.holderPid = holderPid;
   }
 
-  /** Runs a program in the host to its end and resolves with its standard output. */
+  /** Runs a program in the host to completion and resolves with its standard output. */
   run(command: readonly string[], options: RunOptions = {}): Promise<string> {
     const [file, ...args] = this.enter(command);
     return execute(file!, args, options);
@@ -85,19 +85,19 @@ export class Host {
     writeFileSync(file, content, { mode });
   }
 
-  /** Drops a fraction of what arrives on the network (not what the host sends to itself). */
+  /** Drops a fraction of the incoming packets, except those that the host sends to itself. */
   async lose(fraction: number): Promise<void> {
     if (!(fraction > 0 && fraction <= 1)) throw new RangeError(`loss of ${fraction}: use 0 < fraction <= 1`);
     const random = ["-m", "statistic", "--mode", "random", "--probability", String(fraction)];
     await this.iptables(["-A", "INPUT", "-i", "eth0", ...random, "-j", "DROP"]);
   }
 
-  /** Drops all that arrives from a network, given as address and length of the prefix. */
+  /** Drops all packets from a network, given in CIDR notation. */
   async loseFrom(network: string): Promise<void> {
     await this.iptables(["-A", "INPUT", "-s", network, "-j", "DROP"]);
   }
 
-  /** Ends what `lose` and `loseFrom` began. */
+  /** Undoes `lose` and `loseFrom`. */
   async loseNothing(): Promise<void> {
     await this.iptables(["-F", "INPUT"]);
   }
@@ -108,7 +108,7 @@ export class Host {
     await execute("ip", [...inHost, "link", "set", "eth0", state]);
     if (state === "down") return;
     await execute("ip", [...inHost, "route", "replace", "224.0.0.0/4", "dev", "eth0"]);
-    // Unlike those of IPv4, the kernel forgets addresses of IPv6.
+    // The kernel drops an interface's IPv6 addresses when it goes down, but keeps its IPv4 addresses.
     await execute("ip", [...inHost, "addr", "replace", `${this.address6}/64`, "dev", "eth0", "nodad"]);
   }
 
@@ -117,12 +117,12 @@ export class Host {
     await execute("ip", ["-n", this.namespace, "link", "delete", "eth0"]);
   }
 
-  /** After `unplug`: a new interface of the same name, with the same addresses. */
+  /** Undoes `unplug` by creating a new interface with the same name and addresses. */
   async plugIn(): Promise<void> {
     await plugIn(this.identity, this.number);
   }
 
-  /** The command line that runs a command inside the host; it becomes that command, with its pid. */
+  /** Wraps a command so that it runs inside the host. The wrapper execs it, so both have the same pid. */
   enter(command: readonly string[]): string[] {
     const target = `/proc/${this.holderPid}/ns`;
     return ["nsenter", `--net=${target}/net`, `--mount=${target}/mnt`, "--", ...command];
@@ -166,16 +166,16 @@ async function plugIn(identity: LabIdentity, number: number): Promise<void> {
   const inHost = ["-n", namespace];
   await execute("ip", [
     ...["-n", identity.switchNamespace, "link", "add", port, "type", "veth"],
-    // The same MAC address each time: neighbours would send to a former one for up to half a minute.
+    // Reuse the MAC address, or neighbours would keep sending to the old one for up to half a minute.
     ...["peer", "name", "eth0", "address", identity.macAddress(number), "netns", namespace],
   ]);
   await execute("ip", ["-n", identity.switchNamespace, "link", "set", port, "master", "bridge", "up"]);
   await execute("ip", [...inHost, "addr", "add", `${identity.address(number)}/24`, "dev", "eth0"]);
-  // Without waiting for duplicates: programs could not use the address for a second or two.
+  // Skip duplicate address detection, which would make the address unusable for a second or two.
   const address6 = `${identity.address6(number)}/64`;
   await execute("ip", [...inHost, "addr", "add", address6, "dev", "eth0", "nodad"]);
   await execute("ip", [...inHost, "link", "set", "eth0", "up"]);
-  // Multicast needs a route. A default route there must not be: the C daemon would wait for DNS.
+  // Multicast needs a route. There must be no default route, or the C daemon would wait for DNS.
   await execute("ip", [...inHost, "route", "add", "224.0.0.0/4", "dev", "eth0"]);
 }
 

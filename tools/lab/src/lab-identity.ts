@@ -1,9 +1,8 @@
 import { readFileSync } from "node:fs";
 
 /**
- * Names and addresses of one lab. Everything of a lab, its bridge included, lives in network namespaces of
- * its own, so neither interface names nor subnets of two labs can meet; they still differ, to be told
- * apart in logs and captures.
+ * The names and addresses of one lab. A lab, including its bridge, lives in its own network namespaces, so two labs
+ * cannot clash. Their subnets still differ, so that they can be told apart in logs and captures.
  */
 export class LabIdentity {
   /** Up to 10 characters, letters and digits. */
@@ -38,7 +37,7 @@ export class LabIdentity {
     return `${this.subnet}.${host}`;
   }
 
-  /** On the network of a further link; link 0 is that of `address`. */
+  /** A host's address on a link. For link 0 it equals `address`. */
   linkAddress(host: number, link: number): string {
     return link === 0 ? this.address(host) : `10.${this.subnet.split(".")[1]}.${255 - link}.${host}`;
   }
@@ -47,13 +46,13 @@ export class LabIdentity {
     return `02:00:00:00:00:${host.toString(16).padStart(2, "0")}`;
   }
 
-  /** Host numbers in hexadecimal, as IPv6 has them; of all labs the same. */
+  /** A host's IPv6 address, which ends in its number in hexadecimal and is the same in every lab. */
   address6(host: number): string {
     return `fd00::${host.toString(16)}`;
   }
 }
 
-/** The process a lab belongs to: its id, and when it started because ids are used again. */
+/** The process that owns a lab. Its start time is recorded because pids are reused. */
 export interface LabOwner {
   readonly pid: number;
   readonly startTimeTicks: string;
@@ -65,7 +64,7 @@ export function processOwner(pid: number): LabOwner | undefined {
     const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
     // The command name in parentheses may hold spaces; starttime is field 22, the 20th after it.
     const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
-    // A zombie is dead; only nobody has asked for its status yet.
+    // A zombie is dead; it just has not been reaped yet.
     if (fields[0] === "Z") return undefined;
     return { pid, startTimeTicks: fields[19] ?? "" };
   } catch {

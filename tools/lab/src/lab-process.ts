@@ -8,7 +8,7 @@ export interface ProcessExit {
   readonly signal: NodeJS.Signals | null;
 }
 
-/** A process in a host: its output as lines, its input, its end. */
+/** A process in a host, with its output lines, its input and its exit status. */
 export class LabProcess {
   readonly pid: number;
   readonly title: string;

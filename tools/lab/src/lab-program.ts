@@ -1,7 +1,7 @@
 import { Command, InvalidArgumentError } from "@commander-js/extra-typings";
 import { labPrerequisites } from "./prerequisites.ts";
 
-/** The command line of a program that needs a lab. What the machine lacks for one is said before it begins. */
+/** Creates the command line parser of a program that needs a lab. It reports missing prerequisites first. */
 export function labProgram(name: string): Command {
   return new Command(name).allowExcessArguments(false).hook("preAction", (program) => {
     const missing = labPrerequisites();
@@ -9,7 +9,7 @@ export function labProgram(name: string): Command {
   });
 }
 
-/** Runs a program with the arguments of this process; what goes wrong is said without a stack, and exits with 1. */
+/** Runs a program with this process's arguments. An error is printed without a stack and gives exit code 1. */
 export async function runProgram(program: { name(): string; parseAsync(): Promise<unknown> }): Promise<void> {
   try {
     await program.parseAsync();
@@ -19,7 +19,7 @@ export async function runProgram(program: { name(): string; parseAsync(): Promis
   }
 }
 
-/** Reads the number of an option. */
+/** Returns a parser for a number within a range. */
 export function number(least: number, most: number): (text: string) => number {
   return (text) => {
     const value = Number(text);
@@ -28,7 +28,7 @@ export function number(least: number, most: number): (text: string) => number {
   };
 }
 
-/** The same for a whole number. */
+/** Returns a parser for a whole number within a range. */
 export function whole(least: number, most: number): (text: string) => number {
   const read = number(least, most);
   return (text) => {
@@ -37,7 +37,7 @@ export function whole(least: number, most: number): (text: string) => number {
   };
 }
 
-/** Reads one of these words. */
+/** Returns a parser that accepts one of these words. */
 export function word<Word extends string>(...words: readonly Word[]): (text: string) => Word {
   return (text) => {
     const found = words.find((each) => each === text);
@@ -46,12 +46,12 @@ export function word<Word extends string>(...words: readonly Word[]): (text: str
   };
 }
 
-/** Reads values with commas between. */
+/** Returns a parser for comma-separated values. */
 export function list<Value>(read: (text: string) => Value): (text: string) => Value[] {
   return (text) => text.split(",").map(read);
 }
 
-/** Reads two words with a sign between, as `KEY=VALUE`. */
+/** Returns a parser for two words joined by a separator, such as `KEY=VALUE`. */
 export function pair(separator: string): (text: string) => [string, string] {
   return (text) => {
     const [first, second, ...more] = text.split(separator);

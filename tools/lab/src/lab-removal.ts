@@ -13,7 +13,7 @@ export async function removeLab(name: string): Promise<void> {
   removeLabState(name);
 }
 
-/** Removes the labs whose owner is gone: what a crashed or killed run has left. */
+/** Removes the labs that crashed or killed processes have left behind. */
 export async function removeDeadLabs(): Promise<string[]> {
   const removed: string[] = [];
   for (const name of listLabNames()) {
@@ -33,7 +33,7 @@ async function listNamespaces(): Promise<string[]> {
     .filter((namespace) => namespace !== "");
 }
 
-/** Twice at most would do; the bound keeps a process that cannot die from holding us for ever. */
+/** Kills all processes in a namespace. Two passes normally suffice; the limit guards against unkillable ones. */
 async function killProcesses(namespace: string): Promise<void> {
   for (let attempt = 0; attempt < 50; attempt++) {
     const pids = await ignoreMissing(execute("ip", ["netns", "pids", namespace]));
@@ -43,14 +43,14 @@ async function killProcesses(namespace: string): Promise<void> {
       try {
         process.kill(Number(pid), "SIGKILL");
       } catch {
-        // Gone meanwhile.
+        // The process has already exited.
       }
     }
     await new Promise((resolve) => setTimeout(resolve, 10));
   }
 }
 
-/** Another process may remove the same dead lab at the same time: what is gone is as we want it. */
+/** Ignores a command's failure, because another process may be removing the same dead lab. */
 async function ignoreMissing(command: Promise<string>): Promise<string> {
   try {
     return await command;

@@ -6,7 +6,7 @@ import type { LabOwner } from "./lab-identity.ts";
 /** The record of a lab, so that another process can use or remove it. */
 export interface LabState {
   readonly name: string;
-  /** null: a lab of the command line, which lives until it is taken down by name. */
+  /** Null for a lab created from the command line, which stays until it is removed by name. */
   readonly owner: LabOwner | null;
   readonly hosts: readonly HostState[];
 }

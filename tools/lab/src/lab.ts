@@ -80,10 +80,7 @@ export class Lab implements AsyncDisposable {
     await addCuts(this.identity.switchNamespace, this.ports(parts));
   }
 
-  /**
-   * The same in the place of every cut that there was. Those that were apart and stay so do not hear each
-   * other in between, as they would with `heal` and `cut`.
-   */
+  /** Replaces all cuts atomically. Unlike with `heal` and `cut`, hosts that stay apart never hear each other. */
   async partition(...parts: readonly (readonly number[])[]): Promise<void> {
     await replaceCuts(this.identity.switchNamespace, this.ports(parts));
   }
@@ -181,16 +178,16 @@ function ownProcess(): LabOwner {
 }
 
 /*
- * Cuts are rules of the switch, not of the hosts: one transaction of the kernel puts them all in place. Host by
- * host, two of three could meet and form a ring before the third is let in.
+ * Cuts are rules on the switch, not on the hosts, so that one kernel transaction applies them all. If they were applied
+ * host by host, two of three nodes could form a ring before the third was let in.
  */
 
-/** Keeps the ports of each part from those of all others, besides the cuts that there are. */
+/** Separates the ports of each part from those of all others, in addition to the existing cuts. */
 async function addCuts(namespace: string, parts: readonly (readonly string[])[]): Promise<void> {
   await restore(namespace, ["--noflush"], parts);
 }
 
-/** The same in the place of the cuts that there are. */
+/** Like `addCuts`, but replaces the existing cuts. */
 async function replaceCuts(namespace: string, parts: readonly (readonly string[])[]): Promise<void> {
   await restore(namespace, [], parts);
 }
@@ -208,7 +205,7 @@ async function restore(
   await execute("ip", command, { input: `*filter\n${rules.join("")}COMMIT\n` });
 }
 
-/** IPv4 only: with ARP cut as well, hosts would look for each other for up to a second after the cut. */
+/** Drops only IPv4. If ARP were cut too, hosts would need up to a second to find each other after healing. */
 function rule(from: string, to: string): string {
   return `-A FORWARD -p 0x0800 -i ${from} -o ${to} -j DROP\n`;
 }

@@ -9,7 +9,7 @@ export interface WaitOptions {
   readonly from?: number;
 }
 
-/** A wait that ended by its time limit or because the process ended; the message holds the last lines. */
+/** A wait timed out, or the process ended first. The message includes the last lines of output. */
 export class WaitError extends Error {
   override readonly name = "WaitError";
 }
@@ -19,7 +19,7 @@ interface Waiter {
   reject(error: Error): void;
 }
 
-/** The lines a process has printed so far, and waits for lines to come. */
+/** Collects a process's output lines, and lets callers wait for future ones. */
 export class LineLog {
   readonly title: string;
   readonly lines: string[] = [];
@@ -64,8 +64,8 @@ export class LineLog {
   }
 
   /**
-   * Resolves with what `condition` returns as soon as that is not undefined. It is asked now and after
-   * every arrival of lines.
+   * Resolves with the first result of `condition` that is not undefined. The condition is evaluated now and whenever
+   * lines arrive.
    */
   until<T>(condition: () => T | undefined, what: string, options: WaitOptions = {}): Promise<T> {
     const now = condition();

@@ -9,7 +9,7 @@ export interface RingView {
   formedCount: number;
   /** When the ring was formed, as the log says: milliseconds since 1970; NaN without time stamps. */
   formedAtMs: number;
-  /** The same for the completion of its synchronisation; of a former ring until then. */
+  /** When synchronisation last completed. Until this ring completes it, the time belongs to an earlier ring. */
   completedAtMs: number;
 }
 

@@ -17,7 +17,7 @@ const PROGRAMS: readonly Requirement[] = [
   { program: "gcc", debianPackage: "gcc" },
 ];
 
-/** For single tests only: those of Pacemaker, and that of the exporter's page. */
+/** Programs that only a few tests need: the Pacemaker tests and the test of the exporter's page. */
 const SINGLE_TESTS: readonly Requirement[] = [
   { program: "pacemakerd", debianPackage: "pacemaker" },
   { program: "crm_mon", debianPackage: "pacemaker-cli-utils" },
@@ -28,8 +28,8 @@ const CPG_HEADER = "/usr/include/corosync/cpg.h";
 const LIBC_HEADER = "/usr/include/stdio.h";
 
 /**
- * Lists what this machine lacks for a lab with C Corosync, one sentence each with how to get it. Empty: everything is
- * there.
+ * Lists what this machine lacks for a lab with C Corosync, each item as a sentence that says how to get it. The list is
+ * empty if nothing is missing.
  */
 export function labPrerequisites(): string[] {
   const missing: string[] = [];
@@ -69,7 +69,7 @@ function findProgram(name: string): string | undefined {
       accessSync(path, constants.X_OK);
       return path;
     } catch {
-      // Not here.
+      // Try the next directory.
     }
   }
   return undefined;

@@ -2,9 +2,9 @@ import { createInterface } from "node:readline";
 import { type Cluster, connect, type QuorumDevice } from "@corosync/client";
 import { deviceView, voteView } from "./vote-view.ts";
 
-// A client of quorum and votequorum for the lab: a line of standard input is a command, a line of JSON its
-// answer. `view` | `devices` | `mark MEMBERS` | `expected N` | `votes NODE N` | `register NAME` | `masterWins` |
-// `cancel` | `order`. The first argument is the group of the marks, the second one whose events are in `order`.
+// A quorum and votequorum client for the lab. It reads one command per line and answers with a line of JSON:
+// `view` | `devices` | `mark MEMBERS` | `expected N` | `votes NODE N` | `register NAME` | `masterWins` | `cancel` |
+// `order`. The first argument names the group for marks, the second the group whose events `order` reports.
 
 /** A device that is silent for longer than `quorum.device.timeout` has no vote. */
 const POLL_INTERVAL_MS = 500;
@@ -43,7 +43,7 @@ async function answer(command: string, words: readonly string[]): Promise<unknow
   }
 }
 
-/** Multicasts a mark, and takes those of as many members as there are. */
+/** Multicasts a mark and waits for one from each member. */
 async function mark(members: number): Promise<void> {
   await marks.multicast(new Uint8Array(4));
   for (let taken = 0; taken < members; ) {
@@ -62,7 +62,7 @@ async function useDevice(name: string): Promise<void> {
   setInterval(poll, POLL_INTERVAL_MS);
 }
 
-/** Prints the events of a group, quorum and votequorum, in the one order of `membership`. */
+/** Records the events of a group, quorum and votequorum in the order in which `membership` delivers them. */
 async function followOrder(of: Cluster): Promise<void> {
   const group = await of.cpg.join(process.argv[3]!);
   const membership = await of.membership({ groups: [group] });

@@ -9,9 +9,9 @@ export interface StressOptions {
   readonly group: string;
   /** The seed of this client's own messages. */
   readonly seed: number;
-  /** Default 1; from 4 on each message holds its whole counter. */
+  /** Default 1. With 4 or more, every message holds its whole counter. */
   readonly minLengthBytes?: number;
-  /** Default 900 kB, at most 2 MiB; longer ones come only when the least length asks for them. */
+  /** Default 900 kB, at most 2 MiB. Messages exceed 900 kB only if `minLengthBytes` requires it. */
   readonly maxLengthBytes?: number;
   /** Default 20 s. */
   readonly joinTimeoutMs?: number;
@@ -49,9 +49,9 @@ export async function launchStress(
 }
 
 /**
- * Waits until a launched cpg-stress is told of its own join: C accepts a join before that has its place in the
- * order, and what others send until then does not reach the client.
- * @throws Error with what it said when it can not join
+ * Waits until a launched cpg-stress sees its own join. C accepts a join before it is ordered, and messages that others
+ * send in between do not reach the client.
+ * @throws Error with the client's output when it cannot join
  */
 export async function joinedStress(
   client: LabProcess,
@@ -92,7 +92,7 @@ export class StressClient {
     return `${this.nodeId}:${this.pid}`;
   }
 
-  /** Multicasts further messages as fast as the daemon takes them; `waitForSent` tells the end. */
+  /** Multicasts more messages as fast as the daemon takes them. Use `waitForSent` to wait for the last. */
   send(count: number): void {
     this.process.write(`send ${count}`);
   }
@@ -103,8 +103,8 @@ export class StressClient {
   }
 
   /**
-   * Begins a long message and stops after its first fragment.
-   * @returns what sends the second, and resolves with the daemon's answer
+   * Sends only the first fragment of a long message.
+   * @returns a function that sends the second and resolves with the daemon's response
    */
   async sendFirstFragment(): Promise<() => Promise<string>> {
     const from = this.process.log.lines.length;
@@ -116,7 +116,7 @@ export class StressClient {
     };
   }
 
-  /** Leaves the group after what it was told to send before. */
+  /** Leaves the group once all pending messages are sent. */
   leave(): void {
     this.process.write("leave");
   }
@@ -146,7 +146,7 @@ export class StressClient {
     return this.process.log.lines.filter((line) => line.startsWith("confchg "));
   }
 
-  /** Lines of both kinds, in the one order of the group. */
+  /** Lines of deliveries and membership changes together, in the group's order. */
   get events(): string[] {
     return this.process.log.lines.filter(
       (line) => line.startsWith("message ") || line.startsWith("confchg "),
@@ -188,7 +188,7 @@ export class StressClient {
   }
 }
 
-/** Walks over lines once, however often it is asked. */
+/** Visits each line of a growing log exactly once. */
 class LineScan {
   private readonly lines: readonly string[];
   private next = 0;

@@ -7,7 +7,7 @@ export interface VoteView {
   readonly highest_expected: number;
   readonly total_votes: number;
   readonly quorum: number;
-  /** In the words and the order of corosync-quorumtool. */
+  /** The flags, named and ordered as by corosync-quorumtool. */
   readonly flags: readonly string[];
   /** Votes by node id; 0 is the quorum device, whose votes count where it casts them. */
   readonly members_votes: Readonly<Record<string, number>>;
@@ -17,7 +17,7 @@ export interface VoteView {
 
 const PREFIX = "runtime.votequorum.";
 
-/** Asks the daemon of this node. */
+/** Queries the local daemon for its votes and quorum. */
 export async function voteView(cluster: Cluster): Promise<VoteView> {
   const own = await cluster.votequorum.information();
   const keys: Record<string, number> = {};
@@ -55,7 +55,7 @@ export interface DeviceView {
   readonly states: Readonly<Record<string, string>>;
 }
 
-/** Asks the daemon of this node. */
+/** Queries the local daemon for the members' quorum devices. */
 export async function deviceView(cluster: Cluster): Promise<DeviceView> {
   const states: Record<string, string> = {};
   for (const nodeId of await members(cluster)) {
@@ -66,7 +66,7 @@ export async function deviceView(cluster: Cluster): Promise<DeviceView> {
   return { name, states };
 }
 
-/** Those whom the quorum service names. */
+/** The members according to the quorum service. */
 async function members(cluster: Cluster): Promise<readonly number[]> {
   const events = await cluster.quorum.track();
   try {

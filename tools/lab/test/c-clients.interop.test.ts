@@ -4,10 +4,10 @@ import { withCluster } from "./interop-cluster.ts";
 
 const LIMIT_MS = 90_000;
 const PROGRAM_SECONDS = 1;
-/** More bytes than may wait for a client. */
+/** Enough messages to exceed the bytes that may be queued for a client. */
 const MESSAGES_IN_TURN = 150;
 
-/** Of Debian's corosync, with what they print the same on each node of a ring. */
+/** Commands from Debian's corosync whose output is the same on every node of a ring. */
 const TOOLS: readonly string[] = [
   "/usr/sbin/corosync-cmapctl -g totem.cluster_name",
   "/usr/sbin/corosync-cmapctl nodelist.node.",
@@ -26,7 +26,7 @@ describe("C programs on a daemon of ours", () => {
       await cluster.startAll();
       const outcome = async (host: number, command: string) => {
         const script = `${command} 2>&1; echo "exit $?"`;
-        // Each shows itself among the nodes, and the others' addresses.
+        // Remove the mark with which each node identifies itself in the list.
         return (await lab.host(host).run(["sh", "-c", script])).replace(/ \(local\)/, "");
       };
       for (const tool of TOOLS) {
@@ -53,7 +53,7 @@ describe("C programs on a daemon of ours", () => {
       const { lab } = cluster;
       await cluster.startAll();
       const program = await compileCProgram("cpg-zero-copy");
-      // libcpg tells of the refusal when a buffer is sent.
+      // libcpg reports the refusal only when a buffer is sent.
       expect(await lab.host(1).run([program, "40"])).toBe("1 19 1\n");
       expect(await lab.host(1).run(["ls", "/dev/shm"])).not.toMatch(/corosync_zerocopy/);
     }),
@@ -83,7 +83,7 @@ describe("C programs on a daemon of ours", () => {
       await cluster.startAll();
       const program = await compileCProgram("cmap-bench");
       const shown = await lab.host(1).run([program, "--seconds", String(PROGRAM_SECONDS)]);
-      // libqb looks for an answer every two seconds when nobody wakes it.
+      // If nothing wakes it, libqb checks for a response only every two seconds.
       const calls = [...shown.matchAll(/^result [gs]et (\d+) /gm)].map(([, count]) => Number(count));
       expect(calls.length).toBe(2);
       for (const count of calls) expect(count).toBeGreaterThan(500);

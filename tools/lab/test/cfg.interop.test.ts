@@ -53,7 +53,7 @@ describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("cfg in %s", (_
       const before = formations(cluster);
       const [ours, c] = oneOfEach(cluster);
       const provider = "corosync_votequorum";
-      // Keys of all sections that come and go with the file.
+      // Keys from every section, which reloads add and remove again.
       const passing = {
         debug: true,
         totem: { window_size: 60, config_version: 3 },
@@ -79,7 +79,7 @@ describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("cfg in %s", (_
         expect(keys["logging.debug"]).toBe(`(str) = ${"debug" in options ? "on" : "off"}`);
         expect(passingKeys.filter((key) => key in keys)).toEqual("debug" in options ? passingKeys : []);
       }
-      // A file that is wrong on one node only is that node's affair.
+      // A file that is invalid on one node affects only that node.
       for (const [asking, other] of [
         [ours, c],
         [c, ours],

@@ -2,7 +2,7 @@ import { expect, vi } from "vitest";
 import type { InteropCluster } from "./interop-cluster.ts";
 import { toolCommand } from "./node-tools.ts";
 
-/** Runs the tool that a host has. @throws CommandError when it exits with another than 0 */
+/** Runs corosync-cfgtool on a host. @throws CommandError when it exits with a nonzero status */
 export function cfgtool(cluster: InteropCluster, number: number, ...words: string[]): Promise<string> {
   const command = toolCommand(cluster.clientKind(number), "corosync-cfgtool");
   return cluster.lab.host(number).run([...command, ...words]);
@@ -26,7 +26,7 @@ function count(cluster: InteropCluster, number: number, text: string): number {
   return cluster.node(number).log.lines.filter((line) => line.includes(text)).length;
 }
 
-/** Has all nodes read their files, by the tool of one; resolves when each has. */
+/** Requests a reload on one node, and waits until every node has applied it. */
 export async function reloadFrom(cluster: InteropCluster, number: number): Promise<void> {
   const before = cluster.numbers.map((other) => count(cluster, other, "Configuring link 0"));
   expect(await cfgtool(cluster, number, "-R")).toBe("Reloading corosync.conf...\nDone\n");

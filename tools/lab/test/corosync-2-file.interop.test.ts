@@ -6,7 +6,7 @@ const OURS = ["ts", "ts", "ts"] as const;
 const COUNT = 200;
 const LIMIT_MS = 120_000;
 
-/** A file as Corosync 2.3.5 had it, for all hosts, but for what `node` says of one. */
+/** Writes a Corosync 2.3.5 configuration to every host, with the lines that `totem` returns for it. */
 function writeFiles({ lab, numbers }: InteropCluster, totem: (node: number) => string): void {
   lab.writeConfig();
   for (const number of numbers) {
@@ -31,7 +31,7 @@ system {
   }
 }
 
-/** Start, traffic, crash and return. */
+/** Takes the cluster through start, traffic, a crash and a restart. */
 async function life(cluster: InteropCluster, ids: readonly number[]): Promise<void> {
   const ring = (numbers: readonly number[]) =>
     Promise.all(

@@ -12,7 +12,7 @@ const CONFIG = {
   tokenTimeoutMs: 600,
   votequorum: true,
   debug: true,
-  // A held host asks for what it lacks at every turn of the token, and is not to be given up for that.
+  // A held host requests retransmission on every rotation, and must not be declared failed for that.
   totem: { fail_recv_const: 10_000_000 },
 };
 
@@ -24,7 +24,7 @@ const NODEUP = "joined 4";
 const PROCDOWN = "left 5";
 const MESSAGES = "messages";
 
-/** Keeps packets with a message from a host: its part of a synchronization stops there. @returns what ends that */
+/** Stalls a host's synchronization by dropping packets with a message. @returns a function that releases it */
 async function hold(host: Host, message: string): Promise<() => Promise<unknown>> {
   const rule = ["PREROUTING", "-i", "eth0", "-p", "udp", "-m", "string", "--algo", "bm"];
   const iptables = (verb: string) =>
@@ -38,7 +38,7 @@ function join(cluster: InteropCluster, host: number): Promise<StressClient> {
   return startStress(cluster.lab.host(host), cluster.clientKind(host), options);
 }
 
-/** What a member was told of a process, in order; messages that follow each other once. */
+/** The events that a member saw about a process, in order. Consecutive messages count as one. */
 function fate(events: readonly string[], { nodeId, pid, address }: StressClient): string[] {
   const found: string[] = [];
   for (const event of events) {
@@ -59,13 +59,13 @@ interface Merge {
   /** The host that does not get a message of the synchronization, and the message. */
   readonly held: number;
   readonly message: string;
-  /** The process on host 1 is told of the merge, or a daemon logs a line: now X and Y die. */
+  /** When to kill X and Y: once the process on host 1 sees the merge, or once a daemon logs a line. */
   readonly until: "merged" | { readonly host: number; readonly logs: RegExp };
   /** Whether X and Y send messages all the while. */
   readonly sending?: boolean;
 }
 
-/** Two sides of a ring with a process on each host, which are told of the end of others. */
+/** Two sides of a ring, with a witness process on each host that observes other processes leaving. */
 class MergingSides {
   readonly #cluster: InteropCluster;
   readonly #witnesses: readonly StressClient[];
@@ -95,16 +95,16 @@ class MergingSides {
     const starts = this.#witnesses.map(({ process }) => process.log.lines.length);
     if (merge.sending === true) {
       for (const one of [x, y]) one.send(100_000);
-      // Else the merge may come before their first messages, which wait for its end then.
+      // Otherwise the merge could start before their first messages, which would then wait until it ends.
       await Promise.all([x, y].map((one) => this.#heard(one, starts[0]!)));
     }
-    // Only now: a side that forms its ring anew, because the machine held a daemon up, would stay in that.
+    // Hold only now: a side that re-formed its ring earlier, because a daemon was delayed, would get stuck.
     const release = await hold(lab.host(merge.held), merge.message);
     const inTheMiddle = this.#reached(merge.until);
     await lab.heal();
     await inTheMiddle;
     await Promise.all([x.kill(), y.kill()]);
-    // Host 1 is not held: there the end of X is told at its place in the order.
+    // Host 1 is not held, so it reports X's departure at its place in the total order.
     await this.#toldOfEnd(this.#witnesses[0]!, x);
     await release();
     await this.#cluster.waitForRing(this.#cluster.numbers);
@@ -114,13 +114,13 @@ class MergingSides {
     return { process: x, x: fates(x), y: fates(y) };
   }
 
-  /** Parts the ring. */
+  /** Partitions the ring. */
   async part(...parts: readonly (readonly number[])[]): Promise<void> {
     await this.#cluster.lab.cut(...parts);
     await Promise.all(parts.map((part) => this.#cluster.waitForRing(part)));
   }
 
-  /** The line that tells the process on a host of another's end. */
+  /** Waits until the witness on a host sees a process leave. */
   toldOfEnd(host: number, process: StressClient, from: number): Promise<string> {
     return this.#toldOfEnd(this.#witnesses[host - 1]!, process, from);
   }
@@ -133,7 +133,7 @@ class MergingSides {
     return witness.process.waitForLog(new RegExp(`^confchg .* left.* ${address}:5\\b.* joined`), { from });
   }
 
-  /** The process on host 1 has a message of another. */
+  /** Waits until the witness on host 1 gets a message from a process. */
   #heard({ nodeId, pid }: StressClient, from: number): Promise<string> {
     return this.#witnesses[0]!.process.waitForLog(new RegExp(`^message ${nodeId} ${pid} `), { from });
   }
@@ -152,8 +152,8 @@ describe(mixTitle(FOUR), () => {
       // Our node lets a process leave when the synchronization is over, after all its messages.
       const ofOurs = [[PROCDOWN], [PROCDOWN], [NODEUP, PROCDOWN], [NODEUP, PROCDOWN]];
 
-      // Before the joinlist of its node: who merges is told of the end of one that it never had. What the
-      // C node has of its messages comes later.
+      // X dies before its node's joinlist: the other side sees a process leave that it never saw join. Messages of X
+      // that the C node still holds arrive later.
       const early = await sides.merge({
         held: 2,
         message: BARRIER,
@@ -171,12 +171,12 @@ describe(mixTitle(FOUR), () => {
       ];
       expect(early.y).toEqual([here, here, there, there]);
 
-      // After CPG's part: both end alike.
+      // X and Y die after CPG has synchronized: both are reported in the same way.
       const late = await sides.merge({ held: 4, message: VOTES, until: "merged" });
       expect(late.x).toEqual(ofOurs);
       expect(late.y).toEqual(ofOurs);
 
-      // Between the joinlist and the last barrier: it comes back on the other C node, and on none of ours.
+      // X dies between the joinlist and the last barrier: it reappears on the other C node, but not on ours.
       const middle = await sides.merge({
         held: 3,
         message: BARRIER,
@@ -184,7 +184,7 @@ describe(mixTitle(FOUR), () => {
       });
       expect(middle.x).toEqual([[PROCDOWN], [PROCDOWN], [PROCDOWN], [PROCDOWN, NODEUP]]);
       expect(middle.y).toEqual(ofOurs);
-      // The next synchronization with its node mends that.
+      // The next synchronization with X's node corrects that.
       const from = sides.linesOf(4);
       await sides.part([1], [2, 3, 4]);
       await sides.toldOfEnd(4, middle.process, from);

@@ -5,19 +5,19 @@ import { mixTitle, withCluster } from "./interop-cluster.ts";
 
 const LIMIT_MS = 180_000;
 const FOUR: readonly DaemonKind[] = ["ts", "c", "ts", "c"];
-/** The half of a daemon that the machine holds up for a second or two does not do without it. */
+/** The timeout is long enough that a daemon delayed for a second or two stays in its half's ring. */
 const PATIENT = { tokenTimeoutMs: 3000 };
 const SIDES = [
   [1, 2],
   [3, 4],
 ] as const;
-/** Messages that a sender has under way, of so many bytes at most. */
+/** The number of messages that a sender has in flight. */
 const BATCH = 25;
 const SIZES = { minLengthBytes: 4, maxLengthBytes: 2000 };
-/** What each sends at least before the parting, while apart, and after the merge. */
+/** The minimum number of messages from each sender before the partition, during it, and after the merge. */
 const ENOUGH = 1000;
 
-/** Keeps sending, as many at a time as a batch, until it is told to stop. */
+/** Sends one batch after another until it is told to stop. */
 class SteadySender {
   sent = 0;
   readonly #client: StressClient;
@@ -47,7 +47,7 @@ class SteadySender {
   }
 }
 
-/** What a member saw of the messages: in the whole ring, in its half, and after the merge. */
+/** The messages that a member saw before the partition, during it, and after the merge. */
 interface Segments {
   readonly before: readonly string[];
   readonly apart: readonly string[];
@@ -81,7 +81,7 @@ function expectSameTogether(clients: readonly StressClient[]): void {
   }
 }
 
-/** What a side delivered is in its senders' order without a hole; the other side's comes from the ring only. */
+/** Checks that each client gets its own messages without gaps, and none that the other side sent while apart. */
 function expectApart(clients: readonly StressClient[], seen: ReadonlyMap<StressClient, Segments>): void {
   for (const one of clients) {
     const { before, apart, after } = seen.get(one)!;
@@ -100,7 +100,7 @@ function expectApart(clients: readonly StressClient[], seen: ReadonlyMap<StressC
     const [ours, theirs] = [seen.get(here)!, seen.get(there)!];
     const everything = new Set([...ours.before, ...ours.apart, ...ours.after]);
     expect(common(theirs.apart, everything), "messages of the other half").toEqual([]);
-    // Of the whole ring's last messages a side may lack what the other sent, and nothing else.
+    // A side may lack some of the last messages before the partition, but only from the other side.
     const lacking = theirs.before.filter((line) => !everything.has(line));
     const side = SIDES.find((ids) => (ids as readonly number[]).includes(there.nodeId))!;
     for (const line of lacking) expect(side).toContain(senderOf(line));
@@ -110,9 +110,9 @@ function expectApart(clients: readonly StressClient[], seen: ReadonlyMap<StressC
 }
 
 /**
- * What a member saw after the merge, but for what only its half can have: where a message began in the
- * half's ring and ended in the new one, the other half ignores its sender up to the first packet that ends
- * with a whole message (spec totem 14.5). That is one batch at most, and nothing that comes later.
+ * The messages that a member saw after the merge, except those that only its half can have. If a message began in the
+ * half's ring and ended in the new one, the other half ignores its sender up to the first packet that ends with a whole
+ * message (spec totem 14.5). That affects one batch at most, and nothing later.
  */
 function sharedAfterMerge(ours: Segments, theirs: Segments, half: readonly number[]): string[] {
   const known = new Set(theirs.after);
@@ -157,7 +157,7 @@ describe(mixTitle(FOUR), () => {
       await Promise.all(clients.map((one) => one.waitForGroup(clients)));
       await delivered(ENOUGH);
       await Promise.all(senders.map((sender) => sender.stop()));
-      // Each has its own last message; the last of the order reaches the others too.
+      // Each sender has its own last message back. Wait until all the others have it too.
       for (const [i, { sent }] of senders.entries()) {
         const { nodeId, pid } = clients[i]!;
         const last = new RegExp(`^message ${nodeId} ${pid} ${sent - 1} `);

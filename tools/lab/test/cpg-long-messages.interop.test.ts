@@ -6,7 +6,7 @@ import { type InteropCluster, mixTitle, withCluster } from "./interop-cluster.ts
 
 const LIMIT_MS = 120_000;
 const MIX: readonly DaemonKind[] = ["ts", "c", "ts"];
-/** Two fragments as long as they can be, and a short one. */
+/** Two fragments of maximum length, and a short one. */
 const TWO_MIB = 2_097_152;
 const INTERRUPT = 16;
 
@@ -52,12 +52,12 @@ describe(mixTitle(MIX), () => {
         const sendRest = await sender.sendFirstFragment();
         const late = await client(cluster, 3);
         const lateJoined = join([...members, late], [late], "join");
-        // The sender's library does not look at events now, but its daemon has told another on the same host.
+        // The sender is not dispatching events now, but another client on its host shows that the daemon saw the join.
         const others = members.filter((one) => one !== sender);
         await told.expect(others, lateJoined);
         expect(await sendRest()).toBe(`answered ${INTERRUPT}`);
 
-        // The message is begun again: nobody has it twice, and the new member has it, too.
+        // The message is sent again from the start: nobody gets it twice, and the new member gets it too.
         await sender.waitForSent(1);
         sender.send(1);
         const messages = [sender.messageLine(0), sender.messageLine(1)];

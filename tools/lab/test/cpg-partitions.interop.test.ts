@@ -4,7 +4,7 @@ import { MIXES, mixTitle, withCluster } from "./interop-cluster.ts";
 import { PartingGroup } from "./parting-group.ts";
 
 const LIMIT_MS = 180_000;
-/** No ring is to form anew because the machine holds a daemon up. */
+/** The timeout is long enough that a busy machine does not cause a new ring. */
 const PATIENT = { tokenTimeoutMs: 2000 };
 const FOUR: readonly DaemonKind[] = ["ts", "c", "ts", "c"];
 const SIDES = [
@@ -53,8 +53,8 @@ describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("%s", (_title, 
       await cluster.lab.cut([1, 2], [3]);
       await group.expectRings([1, 2], [3]);
 
-      // Host 2 has missed host 1 and looks for others when it hears host 3 again. Whether it is alone for a
-      // moment is chance, with C as well: the two give host 1 up together, or one after the other.
+      // Host 2 has lost host 1 and is in gather when it hears host 3 again. Whether it is briefly alone depends on
+      // timing, with C as well: the two give up on host 1 either together or one after the other.
       const { log } = cluster.node(2);
       const seeks = log.waitFor(/waiting \d+ms for consensus/, { from: log.lines.length });
       await cluster.lab.partition([1], [2], [3]);

@@ -5,12 +5,12 @@ import { Callbacks, departure, join, totem } from "./group-callbacks.ts";
 import { type InteropCluster, MIXES, mixTitle, withCluster } from "./interop-cluster.ts";
 
 const LIMIT_MS = 180_000;
-/** No ring is to form anew because the machine holds a daemon up. */
+/** The timeout is long enough that a busy machine does not cause a new ring. */
 const PATIENT = { tokenTimeoutMs: 2000 };
 /** A daemon that is killed is back long before the ring misses it. */
 const SLOW = { tokenTimeoutMs: 20_000 };
 
-/** Starts clients of the same kind as their daemons. */
+/** Starts a client on a host, of the kind that `clientKind` selects. */
 function client(cluster: InteropCluster, host: number, group = "g"): Promise<StressClient> {
   return startStress(cluster.lab.host(host), cluster.clientKind(host), { group, seed: host });
 }
@@ -46,7 +46,7 @@ describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("%s", (_title, 
       await told.expect([...stay, g], g.messageLine(1), departure(stay, [g], "leave"));
       await g.quit();
 
-      // Of another group the members are told nothing: their next callback is of E.
+      // Members hear nothing about another group, so their next callback is about E.
       const d = await client(cluster, 3, "h");
       await told.expect([d], join([d], [d], "join"), totem(cluster, 1, 2, 3));
       d.leave();
@@ -78,7 +78,7 @@ describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("%s", (_title, 
     );
 });
 
-/** G, on host 1: what it is to send it knows before it has joined. */
+/** Starts G on host 1, and tells it to send before it has joined. */
 async function joinSendingAtOnce({ lab, mix }: InteropCluster): Promise<StressClient> {
   const options = { group: "g", seed: 4 };
   const process = await launchStress(lab.host(1), mix[0]!, options);

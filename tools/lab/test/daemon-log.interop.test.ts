@@ -14,7 +14,7 @@ function complaints(node: DaemonNode): string[] {
     .map((text) => text.replace(/\b[0-9a-f]*\d[0-9a-f]*\b/g, "#"));
 }
 
-/** Start, traffic, leave and return, crash and return, partition and merge, end. */
+/** Takes the cluster through start, traffic, leave and return, crash and return, partition, merge and shutdown. */
 async function life(cluster: InteropCluster): Promise<void> {
   await cluster.startAll();
   const clients = await cluster.joinAll();
@@ -39,7 +39,7 @@ async function life(cluster: InteropCluster): Promise<void> {
   for (const number of cluster.numbers) await cluster.node(number).stop();
 }
 
-/** What the C daemons complain of in that life. */
+/** The warnings and errors that the C daemons log during `life`. */
 async function complaintsOfC(mix: Mix): Promise<Set<string>> {
   const found = new Set<string>();
   await withCluster(mix, { tokenTimeoutMs: 1000 }, async (cluster) => {
@@ -55,7 +55,7 @@ describe("the C daemon's log", () => {
 
   beforeAll(async () => {
     amongThemselves = await complaintsOfC(["c", "c", "c"]);
-    // Each C daemon has something to complain of at its start; if not, the pattern reads nothing.
+    // Every C daemon logs this warning at startup, so finding it proves that the pattern works.
     expect(amongThemselves).toContain("[WD    ] Watchdog not enabled by configuration");
   }, LIMIT_MS);
 

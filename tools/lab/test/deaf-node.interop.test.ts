@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import { withCluster } from "./interop-cluster.ts";
 
 const RULE = ["INPUT", "-p", "udp", "-j", "DROP"];
-/** So often the deaf node shows itself to a ring that takes no notice. */
+/** How many times the deaf node announces itself to a ring that ignores it. */
 const CALLS = 8;
 
 describe("a node whose firewall lets nothing in", () => {

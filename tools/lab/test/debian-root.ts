@@ -2,7 +2,7 @@ import { mkdirSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { CommandError, execute, type Host } from "../src/index.ts";
 
-/** What a daemon shares with the host that it runs on. */
+/** The folders that a chrooted daemon shares with its host. */
 const SHARED = [
   "/proc",
   "/dev/shm",
@@ -14,9 +14,9 @@ const SHARED = [
 const INSTALLATION_LIMIT_MS = 900_000;
 
 /**
- * Installs packages of another release of Debian in a folder beside those of a lab's hosts, which goes with the lab.
- * It asks the servers that this machine is configured to take its own packages from.
- * @returns the folder, which can be the root of programs
+ * Installs packages of another Debian release into a folder that is removed with the lab. It uses the package server
+ * that this machine is configured for.
+ * @returns the folder, for use with chroot
  * @throws Error when debootstrap is missing
  */
 export async function installDebian(host: Host, suite: string, packages: readonly string[]): Promise<string> {
@@ -25,7 +25,7 @@ export async function installDebian(host: Host, suite: string, packages: readonl
   const [server] = (await execute("apt-get", targets)).split("\n");
   const what = ["--variant=minbase", `--include=${packages.join()}`, suite, root, server!];
   try {
-    // What it mounts goes with it, however it ends.
+    // A private mount namespace removes debootstrap's mounts however it exits.
     await execute("unshare", ["--mount", "debootstrap", ...what], { timeoutMs: INSTALLATION_LIMIT_MS });
   } catch (error) {
     if (error instanceof CommandError && error.exitCode === 127)
@@ -35,7 +35,7 @@ export async function installDebian(host: Host, suite: string, packages: readonl
   return root;
 }
 
-/** Lets programs with this root see what belongs to the host. */
+/** Mounts the host's shared folders into a chroot. */
 export async function shareWithRoot(host: Host, root: string): Promise<void> {
   for (const folder of SHARED) {
     mkdirSync(root + folder, { recursive: true });

@@ -6,10 +6,10 @@ import { untilLinks } from "./cfgtool.ts";
 import { withCluster } from "./interop-cluster.ts";
 import { toolCommand } from "./node-tools.ts";
 
-/** What a tool knows when it writes the file of two nodes. */
+/** The input from which a setup tool writes the configuration of two nodes. */
 interface Cluster {
   readonly names: readonly string[];
-  /** By node and link. */
+  /** The addresses by node and link. */
   readonly addresses: readonly (readonly string[])[];
 }
 
@@ -57,7 +57,7 @@ nodelist {
 ${nodes(cluster, "\t", (index) => [`ring0_addr: ${cluster.addresses[index]![0]}`])}}
 `;
 
-/** `pcs cluster setup`: names in the place of addresses, which every host has to know. */
+/** The file of `pcs cluster setup`. It has names instead of addresses, so every host must resolve them. */
 const pcs = (cluster: Cluster) => `totem {
     version: 2
     cluster_name: hacluster
@@ -167,7 +167,7 @@ const FILES: readonly (readonly [string, number, (cluster: Cluster) => string])[
 
 const QUORATE = /Nodes: +2\n.*Quorate: +Yes/s;
 
-/** Hosts know each other by name. */
+/** Lets the hosts resolve each other's names. */
 async function writeNames(lab: Lab, names: readonly string[]): Promise<void> {
   const lines = lab.hosts.map((host, index) => `${host.address} ${names[index]}\n`);
   for (const host of lab.hosts) {
@@ -187,7 +187,7 @@ describe.concurrent("a file as administrators have it starts both daemons in one
       );
       if (links > 1) await lab.addLink(1);
       await writeNames(lab, names);
-      // The key, besides a file that is not used.
+      // This writes the key. The configuration file is replaced below.
       lab.writeConfig();
       for (const host of lab.hosts) host.writeEtc("corosync.conf", write({ names, addresses }));
       for (const number of cluster.numbers) cluster.start(number);

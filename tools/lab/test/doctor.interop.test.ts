@@ -5,7 +5,7 @@ import type { Fault } from "../src/doctor/fault.ts";
 import { FAULTS } from "../src/doctor/faults.ts";
 import { playFaults } from "../src/doctor/play-faults.ts";
 
-/** Ten, in one running cluster and in files alone; `npm run test:doctor` plays all. */
+/** Five faults in a running cluster and five in files. `npm run test:doctor` plays all of them. */
 const DRAWN = { knet: 5, files: 5 } as const;
 
 it("corosync-doctor names the causes of ten faults drawn by chance", { timeout: 120_000 }, async () => {

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 
 const ROOT = resolve(import.meta.dirname, "../../..");
 const WORDS = ["apps/local-cluster/dist/main.js", "--run", "examples/store-and-queue/store-and-queue.mjs"];
-/** What a page may take to show what the cluster does, a lost token included. */
+/** How long a page may take to show a change in the cluster, including a token timeout. */
 const PATIENCE_MS = 20_000;
 
 describe("the store and the job queue on three nodes", () => {

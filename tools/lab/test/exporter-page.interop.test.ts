@@ -7,11 +7,11 @@ import { sharedCluster } from "./interop-cluster.ts";
 import { toolCommand } from "./node-tools.ts";
 
 const LIMIT_MS = 60_000;
-/** What a page may take to show what the cluster does, a lost token included. */
+/** How long a page may take to show a change in the cluster, including a token timeout. */
 const PATIENCE_MS = 20_000;
 const GROUP = '<img src="x" onerror="document.title=1">';
 
-/** Debian's Chromium as a browser of the host. */
+/** Starts Debian's Chromium inside the host. */
 async function startBrowser(host: Host): Promise<Browser> {
   const executablePath = join(host.directory, "browser");
   writeFileSync(executablePath, `#!/bin/sh\nexec ${host.enter(["chromium"]).join(" ")} "$@"\n`);

@@ -38,7 +38,7 @@ export function totem(cluster: InteropCluster, ...nodes: readonly number[]): str
   return ["configuration", cluster.node(nodes[0]!).ring.ringId, ...members].join(" ");
 }
 
-/** Everything that members are told, in order: nothing may come that a test does not name. */
+/** Checks the members' callbacks in order. Any callback that a test does not expect is a failure. */
 export class Callbacks {
   readonly #readCount = new Map<StressClient, number>();
 
@@ -66,7 +66,7 @@ export class Callbacks {
   }
 }
 
-/** Its lines of messages, changes of the group and rings. */
+/** A client's output lines for messages, group changes and ring changes. */
 function callbacks({ process }: StressClient): string[] {
   return process.log.lines.filter((line) => /^(message|confchg|configuration) /.test(line));
 }

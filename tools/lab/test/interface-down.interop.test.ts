@@ -3,7 +3,7 @@ import type { ConfigOptions, Host } from "../src/index.ts";
 import { type InteropCluster, MIXES, mixTitle, withCluster } from "./interop-cluster.ts";
 
 const TOKEN_MS = 1000;
-/** Longest until the rings are one again; C says within a second, synchronization included here. */
+/** The time limit for merging and synchronizing. C states one second for the merge. */
 const MERGE_MS = 3000;
 
 const NETWORKS: readonly (readonly [string, ConfigOptions])[] = [
@@ -14,7 +14,7 @@ const NETWORKS: readonly (readonly [string, ConfigOptions])[] = [
   ["udp multicast over IPv6", { transport: "udp", family: "ipv6" }],
 ];
 
-/** Ways to lose the network and get it back: the second time the interface is another one. */
+/** Two ways to lose the network and get it back. The second replaces the interface. */
 const OUTAGES = [
   { cause: (host: Host) => host.setLink("down"), end: (host: Host) => host.setLink("up") },
   { cause: (host: Host) => host.unplug(), end: (host: Host) => host.plugIn() },
@@ -40,10 +40,10 @@ describe.concurrent.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("%s"
           await Promise.all([cluster.waitForRing([ours!]), cluster.waitForRing(others)]);
           await end(host);
           await cluster.waitForRing(cluster.numbers, MERGE_MS);
-          // The system takes a broadcast without complaint although it can not go out.
+          // The kernel accepts a broadcast without an error even though it cannot be sent.
           if (config.broadcast === true) continue;
           expectLogged(cluster, ours!, "interface is down", index + 1);
-          // The first "up" is of the start.
+          // The first "up" was logged at startup.
           expectLogged(cluster, ours!, "is now up", index + 2);
         }
         const clients = await cluster.joinAll(5000);

@@ -13,8 +13,8 @@ import {
 export type Mix = readonly DaemonKind[];
 
 /**
- * The mixes that every scenario is run with: one C node among two of ours, and the reverse. Another choice
- * by environment, to see whether a scenario is right: COROSYNC_INTEROP_MIXES=ccc,ttt (c for C, t for ours).
+ * The mixes that every scenario runs with: one C node among two of ours, and the reverse. To check a scenario itself,
+ * choose others with COROSYNC_INTEROP_MIXES=ccc,ttt (c for C, t for ours).
  */
 export const MIXES: readonly Mix[] = (process.env["COROSYNC_INTEROP_MIXES"] ?? "ttc,cct")
   .split(",")
@@ -65,7 +65,7 @@ export class InteropCluster {
     if (ringIds.size > 1) throw new Error(`nodes ${numbers} are on different rings: ${[...ringIds]}`);
   }
 
-  /** Whose clients and tools a host has: its daemon's on host 1, the other ones elsewhere. So each serves both. */
+  /** The kind of a host's clients and tools: that of its daemon on host 1, the other kind elsewhere, to test both. */
   clientKind(number: number): DaemonKind {
     const daemon = this.mix[number - 1]!;
     return (daemon === "c") === (number === 1) ? "c" : "ts";
@@ -86,7 +86,7 @@ export class InteropCluster {
   }
 }
 
-/** Runs a scenario on a fresh lab; a failure tells the last lines of every daemon's log. */
+/** Runs a scenario on a fresh lab. A failure includes the last lines of every daemon's log. */
 export async function withCluster(
   mix: Mix,
   config: ConfigOptions,
@@ -112,9 +112,9 @@ function lastLines(lab: Lab): string {
 }
 
 /**
- * A cluster that the tests of a group share, and leave as they found it: the lab is there before the first of them,
- * the daemons as soon as one starts them. When a test fails, the last lines of every daemon's log are printed.
- * @returns what gives it to a test
+ * Sets up a cluster that a group of tests shares; each must leave it as it found it. The lab is created before the
+ * first test, and the tests start the daemons. A failure prints the last lines of every daemon's log.
+ * @returns a function that returns the cluster
  */
 export function sharedCluster(mix: Mix, config: ConfigOptions): () => InteropCluster {
   let cluster: InteropCluster;

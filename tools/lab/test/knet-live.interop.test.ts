@@ -7,7 +7,7 @@ import { type InteropCluster, type Mix, mixTitle, sharedCluster } from "./intero
 import { expectSameKeys, keysOf } from "./map-keys.ts";
 import { toolCommand } from "./node-tools.ts";
 
-/** The third comes into a ring of both kinds. */
+/** The third node joins a ring that already has both kinds. */
 const MIXES: readonly Mix[] = [
   ["ts", "c", "ts"],
   ["c", "ts", "c"],
@@ -24,7 +24,7 @@ const MESSAGES = 20_000;
 const LARGEST_BYTES = 5000;
 const LIMIT = { timeout: 60_000 };
 
-/** What a tool prints on a host, but for the time of day. */
+/** A tool's output on a host, without the date. */
 async function says(
   { lab }: InteropCluster,
   host: number,
@@ -35,13 +35,13 @@ async function says(
   return text.replace(/^Date: .*$/m, "");
 }
 
-/** One life of a cluster: each test goes on where the one before it ended. */
+/** These tests share one cluster, and each continues where the previous one ended. */
 describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("a running ring over knet, %s", (_, mix) => {
   const running = sharedCluster(mix, { ...KNET, hosts: [1, 2] });
   const ours = mix.indexOf("ts") + 1;
   const theirs = mix.indexOf("c") + 1;
   let clients: readonly StressClient[] = [];
-  /** Of each client, so far. */
+  /** The number of messages that each client has sent so far. */
   let sentCount = 0;
 
   function send(count: number): void {
@@ -54,7 +54,7 @@ describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("a running ring
     return expectOneOrder(clients, sent, 50_000);
   }
 
-  /** Changes the configuration by a tool on one node while all send; the ring goes on as it is. */
+  /** Reloads the configuration from one node while all clients send, and checks that the ring stays the same. */
   async function reloadUnderLoad(config: ConfigOptions, asked: number, settled: () => Promise<void>) {
     const { lab, numbers } = running();
     const ringIds = () => numbers.map((number) => lab.node(number).ring.ringId);
@@ -136,7 +136,7 @@ describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("a running ring
   it("has the same links, statistics and settings on either kind", LIMIT, async () => {
     const cluster = running();
     await expectSameKeys(cluster);
-    // Hosts 1 and 2 are of different kinds. What each has of itself and of the other one goes by the same names.
+    // Hosts 1 and 2 are of different kinds, but must use the same keys for themselves and for each other.
     const statistics = async (number: number) => {
       const keys = await keysOf(cluster.lab.host(number), mix[number - 1]!, "-m", "stats", "stats.knet.");
       const lines = [...keys].map(([key, value]) => {
@@ -151,7 +151,7 @@ describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("a running ring
       expect(first!.length).toBeGreaterThan(100);
       expect(first).toEqual(second);
     };
-    // C looks for the MTU of a link after it is up.
+    // C discovers a link's MTU only after the link is up.
     await vi.waitFor(compare, { timeout: 20_000, interval: 500 });
   });
 

@@ -12,7 +12,7 @@ const COUNT = 200;
 /** Some messages go in one datagram, some in many. */
 const LARGEST_BYTES = 20_000;
 
-/** What a ring of `knet.interop.test.ts` has not: it is encrypted with aes256 and sha256. */
+/** Settings that `knet.interop.test.ts`, which uses aes256 and sha256, does not cover. */
 const SETTINGS: readonly (readonly [string, ConfigOptions])[] = [
   ["without encryption", {}],
   ["with a hash alone, over two links", { links: 2, crypto: { cipher: "none", hash: "sha256" } }],

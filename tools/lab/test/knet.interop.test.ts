@@ -26,7 +26,7 @@ describe.concurrent.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("kne
         await untilLinks(cluster, number, number === 1 ? "n3 n3" : "3n 3n");
       const clients = await cluster.joinAll(100_000);
       const ringIds = cluster.numbers.map((number) => cluster.node(number).ring.ringId);
-      // A C node allows a young link ten times its time-out (spec knet 5.5), and would lose a token with it.
+      // A C node allows a new link ten times its timeout (spec knet 5.5), so cutting it now would lose a token.
       await sleep(C_LINK_SETTLES_MS);
       for (const client of clients) client.send(500);
       const [first, second] = cluster.lab.hosts;
@@ -63,7 +63,7 @@ describe.concurrent.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("kne
         const sent = clients.map((by) => ({ by, count: 1000 }));
         await expectOneOrder(clients, sent, 60_000);
         expect(cluster.numbers.map((number) => cluster.node(number).ring.ringId)).toEqual(ringIds);
-        // Who starts anew knows the new key alone.
+        // A restarted node knows only the new key.
         await cluster.node(2).kill();
         await cluster.node(1).waitForMembers([1]);
         cluster.start(2);

@@ -10,7 +10,7 @@ import { processOwner } from "../src/lab-identity.ts";
 const LIMIT_MS = 60_000;
 const BUILT_LAB = resolve(import.meta.dirname, "../dist/index.js");
 
-/** Creates a lab with a running daemon, says its name and waits for its end. */
+/** A script that creates a lab with a running daemon, prints its name and waits to be killed. */
 const CRASHING_RUN = `
   const { createLab } = await import(process.argv[1]);
   const lab = await createLab();
@@ -21,7 +21,7 @@ const CRASHING_RUN = `
   setInterval(() => {}, 1000);
 `;
 
-/** Nobody listens there: a host that is reached refuses, one that is not stays silent. */
+/** Connects to an unused port: a reachable host refuses, and an unreachable one stays silent. */
 const TRY_TO_CONNECT = `
   const socket = require("net").connect(9, process.argv[1]);
   const end = (word) => { process.stdout.write(word); process.exit(); };
@@ -52,7 +52,7 @@ describe("a lab", () => {
       const command = [process.execPath, "-e", TRY_TO_CONNECT, lab.host(to).address];
       return (await lab.host(from).run(command)) === "ECONNREFUSED";
     };
-    /** From 1 to 2, from 2 to 3 and from 3 to 1. */
+    /** Whether host 1 reaches 2, 2 reaches 3, and 3 reaches 1. */
     const reach = () => Promise.all([connects(1, 2), connects(2, 3), connects(3, 1)]);
     await lab.cut([1], [2, 3]);
     await lab.loss(2, 0.25);

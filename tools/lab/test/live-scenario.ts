@@ -38,7 +38,7 @@ export async function playLive(title: string, first: DaemonKind): Promise<number
   return compared;
 }
 
-/** What a daemon was seen to be in one of its rings. */
+/** A daemon's observed quorum state in one of its rings. */
 interface Seen {
   readonly daemon: DaemonNode;
   readonly ring: number;
@@ -85,7 +85,7 @@ class LivePlayer {
     return valueCount(nodes);
   }
 
-  /** Checks the last step too for what comes later. */
+  /** Checks that quorum does not change after the last step either. */
   async finish(): Promise<void> {
     await this.#hearAll();
     this.#expectNoOtherQuorum();
@@ -101,7 +101,7 @@ class LivePlayer {
         await this.#cluster.node(action[1]).kill();
         return this.#forget(action[1]);
       case "clean_shutdown":
-        // With allow_downscale the others count anew before it is gone.
+        // With allow_downscale, the others recount the votes before the node is gone.
         this.#expectNoOtherQuorum();
         await this.#cluster.node(action[1]).stop();
         return this.#forget(action[1]);
@@ -123,13 +123,13 @@ class LivePlayer {
           this.#nodes.delete(action[1]);
         });
       case "lms_timer_expires_everywhere":
-        // Nobody tells of a timer that changes nothing. Those that were due run before a later message is heard.
+        // A timer that changes nothing is not logged, so just wait. Due timers run before any later message.
         return waitUntil(this.#lastRingAt + WINDOW_MS);
       default:
     }
   }
 
-  /** Does something on a host, and waits until its daemon says what came of it. */
+  /** Performs an action on a host, and waits until its daemon logs the result. */
   async #causing(told: RegExp, host: number, action: (node: QuorumNode) => Promise<void>): Promise<void> {
     this.#expectNoOtherQuorum();
     const { log } = this.#cluster.node(host);
@@ -138,7 +138,7 @@ class LivePlayer {
     await log.waitFor(told, { from });
   }
 
-  /** Nodes form a ring alone first: whether they do decides in one scenario what the others tell them. */
+  /** Starts each node in a ring of its own, because in one scenario that affects what the others tell it. */
   async #start(hosts: readonly number[]): Promise<void> {
     for (const host of hosts) {
       const state = join(this.#cluster.lab.host(host).directory, "lib", "ev_tracking");
@@ -157,9 +157,8 @@ class LivePlayer {
   }
 
   /**
-   * Cuts the network so that exactly these rings are left, with those that are not mentioned as they are. What
-   * comes together does so one by one: of three that meet at once any two can be faster, and in one scenario it
-   * decides about the votes which two.
+   * Cuts the network so that these rings form, leaving other rings unchanged. Parts merge one at a time: if three met
+   * at once, any two could merge first, and in one scenario that would change the votes.
    */
   async #form(rings: readonly number[][]): Promise<void> {
     const others = without(this.#parts, rings.flat());
@@ -174,7 +173,7 @@ class LivePlayer {
     this.#lastRingAt = Date.now();
   }
 
-  /** Waits until each part has told of its ring, of quorum in it, and of the end of its synchronization. */
+  /** Waits until each part has logged its ring, its quorum and the end of its synchronization. */
   async #synchronized(): Promise<void> {
     const waits = this.#parts.flatMap((part) => {
       const members = part.map((host) => this.#nodeIds[host - 1]!);
@@ -183,7 +182,7 @@ class LivePlayer {
     await Promise.all(waits);
   }
 
-  /** Resolves when every daemon has dealt with all that its ring has said up to now. */
+  /** Resolves when every daemon has processed all messages sent on its ring so far. */
   async #hearAll(): Promise<void> {
     const hearing = this.#parts.map(async (part) => {
       const nodes = await Promise.all(part.map((host) => this.#node(host)));
@@ -213,7 +212,7 @@ class LivePlayer {
   }
 }
 
-/** Takes the actions of one name from the front. @returns what each is about */
+/** Removes the leading actions with this name. @returns their arguments */
 function takeAll(actions: Action[], name: Action[0]): unknown[] {
   const end = actions.findIndex(([other]) => other !== name);
   return actions.splice(0, end === -1 ? actions.length : end).map(([, about]) => about);
@@ -223,7 +222,7 @@ function without(parts: readonly number[][], hosts: readonly number[]): number[]
   return parts.map((part) => part.filter((host) => !hosts.includes(host))).filter(({ length }) => length > 0);
 }
 
-/** What parts have of a ring. */
+/** The non-empty intersections of the parts with a ring. */
 function common(parts: readonly number[][], ring: readonly number[]): number[][] {
   return parts.map((part) => part.filter((host) => ring.includes(host))).filter(({ length }) => length > 0);
 }

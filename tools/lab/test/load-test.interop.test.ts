@@ -27,14 +27,14 @@ const PROGRAM = `
   await cluster.close();
 `;
 
-/** Starts a load at one node, by the means of its kind. */
+/** Starts a load test on one node, with the client that matches its daemon. */
 async function startLoad(cluster: InteropCluster, number: number): Promise<void> {
   const host = cluster.lab.host(number);
   if (cluster.mix[number - 1] === "c") for (const key of KEYS) await host.run([C_CMAPCTL, "-s", ...key]);
   else await host.run([process.execPath, "--input-type=module", "--eval", PROGRAM]);
 }
 
-/** The report and, of nodes that end with it, the exit code. */
+/** Waits for the report, and returns the exit code if the node exits after it. */
 async function outcome(node: DaemonNode, ends: boolean): Promise<number | null> {
   await node.waitForLog(REPORT, { timeoutMs: 60_000 });
   if (!ends) return null;

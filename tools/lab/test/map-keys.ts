@@ -3,7 +3,7 @@ import type { DaemonKind, Host } from "../src/index.ts";
 import type { InteropCluster } from "./interop-cluster.ts";
 import { toolCommand } from "./node-tools.ts";
 
-/** Runs it on a host. */
+/** Runs corosync-cmapctl on a host. */
 export function cmapctl(host: Host, kind: DaemonKind, ...words: string[]): Promise<string> {
   return host.run([...toolCommand(kind, "corosync-cmapctl"), ...words]);
 }
@@ -19,19 +19,19 @@ export async function keysOf(host: Host, kind: DaemonKind, ...words: string[]): 
   );
 }
 
-/** What the file says, what follows from it, and how its last reload went. */
+/** Matches keys from the file, keys derived from them, and the status of the last reload. */
 const OF_THE_FILE = /^(runtime\.config|totem|quorum|nodelist|logging|config)\./;
 
-/** Keys that nodes with one file do not share. */
+/** Keys that differ even between nodes with the same file. */
 const NOT_SHARED: readonly string[] = [
-  // Which node of the list it is.
+  // The node's own position in the nodelist.
   "nodelist.local_node_pos",
-  // Its own addresses, which a start adds to the map. C loses them with the first reload.
+  // The node's own addresses, which are added at startup. C loses them on the first reload.
   "totem.interface.0.bindnetaddr",
   "totem.interface.1.bindnetaddr",
 ];
 
-/** With a reload C takes them from the token timeout that was before. */
+/** On a reload, C derives these keys from the previous token timeout. */
 export const LATE_IN_C: readonly string[] = [
   "runtime.config.totem.interface.0.knet_ping_interval",
   "runtime.config.totem.interface.0.knet_ping_timeout",

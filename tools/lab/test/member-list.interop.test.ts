@@ -4,7 +4,7 @@ import { type ConfigOptions, DaemonNode, type Lab } from "../src/index.ts";
 import { withCluster } from "./interop-cluster.ts";
 
 const RING_NODE = resolve(import.meta.dirname, "../dist/ring-node.js");
-/** Of the lab's configurations with multicast. */
+/** The multicast group that the lab's configurations use. */
 const GROUP = "239.255.1.1";
 
 function words(lab: Lab, numbers: readonly number[]): string {
@@ -46,7 +46,7 @@ describe("a member list that changes on C nodes and on ours", () => {
       await Promise.all([first, ours].map((node) => node.waitForMembers([1, 3])));
       await reload(lab, config, [1, 3], [1]);
       await setMemberList(lab, ours, [1, 3]);
-      // Started again, the removed node is not taken in. On udp C would be disturbed by it for ever.
+      // The removed node is not admitted after a restart. Skip this on udp, where it would disturb C forever.
       if (transport !== "udpu") return;
       const again = lab.host(2).start("c");
       await again.waitForMembers([2]);
@@ -66,9 +66,8 @@ describe("a member list that changes on C nodes and on ours", () => {
       const all = [first, second, ours];
       await Promise.all(all.map((node) => node.waitForMembers([1, 2, 3])));
 
-      // The C node 2 goes, and is not told.
-      // C's node first, here and below: while only ours lists node 2, or no longer does, the ring forms anew, and C
-      // does not reload before it is there.
+      // Remove the C node 2 without telling it. Here and below, C's node is updated first: if only ours had the new
+      // list, the ring would re-form, and C does not reload until it has formed.
       await reload(lab, config, [1, 3], [1]);
       await setMemberList(lab, ours, [1, 3]);
       await Promise.all([first, ours].map((node) => node.waitForMembers([1, 3])));
@@ -77,7 +76,7 @@ describe("a member list that changes on C nodes and on ours", () => {
       await setMemberList(lab, ours, [1, 2, 3]);
       await Promise.all(all.map((node) => node.waitForMembers([1, 2, 3])));
 
-      // Our node goes, and is not told.
+      // Remove our node without telling it.
       await reload(lab, config, [1, 2], [1, 2]);
       await Promise.all([first, second].map((node) => node.waitForMembers([1, 2])));
       await ours.waitForMembers([3]);

@@ -7,14 +7,14 @@ import { toolCommand } from "./node-tools.ts";
 const LIMIT_MS = 120_000;
 /** Short, so that a crash is noticed soon. */
 const QUICK = { tokenTimeoutMs: 1000 };
-/** So long that what happens within a second cannot be its doing. */
+/** The timeout is so long that it cannot explain anything that happens within a second. */
 const SLOW = { tokenTimeoutMs: 10_000 };
 const AT_ONCE_MS = 2000;
 const REASON_NODEDOWN = 3;
 const REASON_PROCDOWN = 5;
 const REASON_LEAVE = 2;
 
-/** Everybody on the ring joins, says something and hears all of it in one order. */
+/** Checks that a client on every node can join and send, and that all deliver in one order. */
 async function expectConversation(cluster: InteropCluster): Promise<void> {
   const clients = await cluster.joinAll(20_000);
   for (const client of clients) client.send(30);
@@ -26,7 +26,7 @@ async function expectConversation(cluster: InteropCluster): Promise<void> {
   for (const client of clients) await client.quit();
 }
 
-/** What our tool says of the members' latest change when one of them was killed, by the kind of daemon that it asks. */
+/** Our tool's report of the last membership change after a node was killed, by the kind of daemon that it asks. */
 const LAST_CHANGE = {
   c: /This daemon keeps no history of its members/,
   ts: /\n {4}left: \S+ \(not heard for \d\.\d s\)\n {4}because .*\n$/,
@@ -37,7 +37,7 @@ async function historyOf(cluster: InteropCluster, number: number): Promise<strin
   return cluster.lab.host(number).run(["sh", "-c", '"$@" 2>&1 || true', "sh", ...command]);
 }
 
-/** One host of each kind that the mix has: what is done to it is done to both kinds. */
+/** One host of each kind in the mix, so that a test covers both kinds. */
 function oneOfEachKind(cluster: InteropCluster): number[] {
   const kinds: DaemonKind[] = ["c", "ts"];
   return kinds.flatMap((kind) => cluster.ofKind(kind).slice(-1));

@@ -5,7 +5,7 @@ import { type Host, inRoot, type LabProcess, type ProcessExit } from "../src/ind
 
 const WAIT = { timeout: 60_000, interval: 200 };
 
-/** No fencing, and one resource that only notes whether it runs. A new cluster waits 20 s unless it is told less. */
+/** A configuration without fencing, with one dummy resource and a startup wait of 2 s instead of 20 s. */
 const CLUSTER_INFORMATION_BASE = `
 <cib crm_feature_set="3.16.1" validate-with="pacemaker-3.9" epoch="1" num_updates="0" admin_epoch="0">
   <configuration>
@@ -38,8 +38,8 @@ export class PacemakerHost {
   }
 
   /**
-   * @param name the host's in the nodelist
-   * @param root folder of the release that it is taken from; default the host's own
+   * @param name the host's name in the nodelist
+   * @param root the chroot of another release to run Pacemaker from; default none
    */
   static async start(host: Host, name: string, root?: string): Promise<PacemakerHost> {
     for (const [folder, mountPoint] of [
@@ -54,18 +54,18 @@ export class PacemakerHost {
       await host.run(["mount", "--bind", directory, (root ?? "") + mountPoint]);
       await host.run(inRoot(root, ["chown", "-R", "hacluster:haclient", mountPoint]));
     }
-    // All hosts of a lab share the machine's name.
+    // Set a private host name, because all hosts of a lab share the machine's.
     const shell = ["sh", "-c", 'hostname "$1"; exec pacemakerd -f', "pacemaker", name];
     const process = host.spawn(["unshare", "--uts", ...inRoot(root, shell)], `pacemaker of ${name}`);
     return new PacemakerHost(host, name, root, process);
   }
 
-  /** Resolves when this host shows these as online. */
+  /** Resolves when this host shows the named nodes as online. */
   async showsOnline(names: readonly string[]): Promise<void> {
     await this.#shows(`Online: [ ${names.join(" ")} ]`);
   }
 
-  /** Resolves when this host shows that the resource runs on one. */
+  /** Resolves when this host shows the resource running on the named node. */
   async showsResourceOn(name: string): Promise<void> {
     await this.#shows(`Started ${name}`);
   }

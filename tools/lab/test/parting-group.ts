@@ -7,14 +7,14 @@ import type { InteropCluster } from "./interop-cluster.ts";
 /** Hosts that hear each other. */
 type Side = readonly number[];
 
-/** Processes of one group on nodes that part and merge. */
+/** The processes of one group, on nodes that are partitioned and merged. */
 export class PartingGroup {
   readonly told = new Callbacks();
   readonly #cluster: InteropCluster;
   #sides: readonly Side[];
   #members: readonly StressClient[] = [];
 
-  /** @param cluster whose nodes are one ring now */
+  /** @param cluster a cluster whose nodes currently form one ring */
   constructor(cluster: InteropCluster) {
     this.#cluster = cluster;
     this.#sides = [cluster.numbers];
@@ -25,7 +25,7 @@ export class PartingGroup {
     return this.#members.filter(({ nodeId }) => hosts.includes(nodeId));
   }
 
-  /** Another process joins, of which its side is told. */
+  /** Joins another process, and checks that its side is notified. */
   async enter(host: number): Promise<StressClient> {
     const cluster = this.#cluster;
     const one = await startStress(cluster.lab.host(host), cluster.clientKind(host), {
@@ -41,7 +41,7 @@ export class PartingGroup {
     return one;
   }
 
-  /** A process dies, of which its side is told. */
+  /** Kills a process, and checks that its side is notified. */
   async kill(one: StressClient): Promise<void> {
     this.#members = this.#members.filter((member) => member !== one);
     await one.kill();
@@ -50,8 +50,8 @@ export class PartingGroup {
   }
 
   /**
-   * Waits until the ring has parted or merged into these, and checks what all were told of that: who is on
-   * the nodes that went and on those that came, by one order of joinlists in each ring.
+   * Waits until these rings have formed. Checks that every member was told which processes left and joined with their
+   * nodes, and that each ring delivered the joinlists in one order.
    */
   async expectRings(...sides: readonly Side[]): Promise<void> {
     const merges = new Map<string, StressClient[][]>();
@@ -59,7 +59,7 @@ export class PartingGroup {
     for (const side of sides)
       for (const one of this.on(side)) {
         let before = this.#sideOf(one.nodeId);
-        // More than one ring may have formed on the way; each tells what is new since the last.
+        // Several rings may have formed on the way. Each reports the changes since the previous one.
         for (const told of byRing(await this.told.until(one, totem(this.#cluster, ...side)))) {
           const ring = told.at(-1)!;
           const nodes = ring.split(" ").slice(2).map(Number);
@@ -78,8 +78,8 @@ export class PartingGroup {
   }
 
   /**
-   * What a member is to be told when its ring changes from these nodes to those.
-   * @param back the processes on the nodes that came, in the order of their list
+   * The callbacks that a member should get when its ring changes from `before` to `nodes`.
+   * @param back the processes on the nodes that joined, in the order reported
    */
   #changes(before: Side, nodes: Side, back: readonly StressClient[]): string[] {
     const gone = this.on(before.filter((host) => !nodes.includes(host)));
@@ -99,8 +99,8 @@ export class PartingGroup {
   }
 
   /**
-   * Without own entries, the lists of those who came are the reverse of the order in which the joinlists were
-   * delivered, which is one order for all nodes; inside a node the last pid first.
+   * Checks that all nodes delivered the joinlists in one order. A list of joined processes has the other nodes in the
+   * reverse of that order, and within a node the highest pid first.
    */
   #expectOneJoinlistOrder(lists: readonly StressClient[][]): void {
     const pairs = new Set<string>();
@@ -116,7 +116,7 @@ export class PartingGroup {
   }
 }
 
-/** Callbacks, parted after each ring. */
+/** Splits callbacks after each ring change. */
 function byRing(lines: readonly string[]): string[][] {
   const parts: string[][] = [[]];
   for (const line of lines) {

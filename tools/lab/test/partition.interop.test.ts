@@ -62,7 +62,7 @@ describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("%s", (_title, 
         for (const client of clients) client.send(50);
         await Promise.all(clients.map((client) => client.waitForDelivered(before.get(client)! + 150)));
         expectSameLines(clients, (client) => client.messages.slice(before.get(client)));
-        // What was said on one side while they were apart is never heard on the other.
+        // Messages sent on one side during the partition never reach the other.
         for (const client of alone) expect(messagesOf(client, together[0]!)).toBe(50);
         for (const client of together) expect(messagesOf(client, alone[0]!)).toBe(50);
       }),

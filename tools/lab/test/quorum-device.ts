@@ -1,9 +1,9 @@
 import { compileCProgram, type Host, type LabProcess } from "../src/index.ts";
 
-/** Several polls come within the time that the tests' configurations give a device. */
+/** Short enough for several polls within the device timeout that the tests configure. */
 const POLL_INTERVAL_MS = 500;
 
-/** A quorum device of C: a client of libvotequorum on a C daemon, whose partition wins. */
+/** A quorum device written in C on libvotequorum, with master-wins enabled. */
 export class CDevice {
   readonly #process: LabProcess;
 
@@ -26,13 +26,13 @@ export class CDevice {
     await this.#process.waitForLog(/^withheld$/);
   }
 
-  /** Tells the daemon that the device goes. */
+  /** Unregisters the device and waits for it to exit. */
   async unregister(): Promise<void> {
     this.#process.write("unregister");
     await this.#process.waitForExit("unregister");
   }
 
-  /** Ends the device without a word. */
+  /** Kills the device without unregistering it. */
   async kill(): Promise<void> {
     await this.#process.kill("SIGKILL");
   }

@@ -1,7 +1,7 @@
 const RING = /\[QUORUM\] Sync members\[/;
 const CHANGE = /\[QUORUM\] This node is within the (non-)?primary component/;
 
-/** How many rings a daemon has told of in its log, C's or ours. */
+/** The number of rings in a daemon's log, C's or ours. */
 export function ringCount(lines: readonly string[]): number {
   return lines.filter((line) => RING.test(line)).length;
 }

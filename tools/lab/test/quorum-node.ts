@@ -13,15 +13,15 @@ import { CDevice } from "./quorum-device.ts";
 const CLIENT_FILE = resolve(import.meta.dirname, "../dist/quorum-client.js");
 /** The group of CPG that all clients are in. */
 const MARKS = "marks";
-/** The group whose events `OurNode.order` tells. */
+/** The group whose events `OurNode.order` reports. */
 export const ORDERED = "ordered";
 
-/** What a host's daemon says about votes: asked with C's tools or with our client, by the daemon's kind. */
+/** Queries and changes the votes of a host's daemon, through either C's tools or our client. */
 export interface QuorumNode {
   view(): Promise<VoteView>;
   /**
-   * Multicasts a mark, and resolves when the marks of all members have come: what members had multicast before
-   * theirs, this daemon has dealt with by then. All of a ring have to call it at once.
+   * Multicasts a mark and waits for the marks of all members. By then this daemon has processed everything that they
+   * multicast earlier. It must be called on all members of a ring at once.
    */
   mark(members: number): Promise<void>;
   setExpected(expectedVotes: number): Promise<void>;
@@ -39,7 +39,7 @@ export function quorumNode(host: Host, kind: DaemonKind): Promise<QuorumNode> {
   return kind === "c" ? CNode.connect(host) : OurNode.connect(host);
 }
 
-/** C's tools on a C daemon. */
+/** Talks to a daemon through C's tools. */
 class CNode implements QuorumNode {
   readonly #host: Host;
   readonly #marks: StressClient;
@@ -56,7 +56,7 @@ class CNode implements QuorumNode {
   }
 
   async view(): Promise<VoteView> {
-    // The first ends with 2 when the node is not quorate.
+    // corosync-quorumtool exits with 2 when the node is not quorate.
     const shell = `/usr/sbin/corosync-quorumtool -s || test $? = 2; /usr/sbin/corosync-cmapctl runtime.votequorum.`;
     return readVoteView(await this.#host.run(["sh", "-ec", shell]));
   }
@@ -100,7 +100,7 @@ class CNode implements QuorumNode {
   }
 }
 
-/** What C's tools print, as values. */
+/** Parses the output of C's tools. */
 function readVoteView(text: string): VoteView {
   const line = (title: string) => new RegExp(`^${title}: +(.*?) *$`, "m").exec(text)![1]!;
   const number = (title: string) => Number.parseInt(line(title), 10);
@@ -118,7 +118,7 @@ function readVoteView(text: string): VoteView {
   };
 }
 
-/** Our client on our daemon; it stays connected. */
+/** Talks to a daemon through our client, which stays connected. */
 export class OurNode implements QuorumNode {
   readonly #process: LabProcess;
   #answers = 1;
@@ -166,7 +166,7 @@ export class OurNode implements QuorumNode {
     return (await this.command("devices")) as DeviceView;
   }
 
-  /** What was told since the last call, in order. */
+  /** The events since the last call, in order. */
   async order(): Promise<string[]> {
     return (await this.command("order")) as string[];
   }

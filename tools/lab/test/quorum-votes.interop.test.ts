@@ -26,7 +26,7 @@ async function withNodes(
   });
 }
 
-/** Checks what every node shows once it has heard all: the same on all, of both kinds, but for their own ids. */
+/** Checks that, once all messages are delivered, every node shows the same view apart from its own id. */
 async function allShow(nodes: readonly QuorumNode[], wanted: object): Promise<void> {
   await Promise.all(nodes.map((node) => node.mark(nodes.length)));
   const views = await Promise.all(nodes.map((node) => node.view()));
@@ -37,7 +37,7 @@ async function allShow(nodes: readonly QuorumNode[], wanted: object): Promise<vo
   }
 }
 
-/** Checks what all see of a quorum device that a reload brings, and that runs on a C node. */
+/** Adds a quorum device by reload, runs it on a C node, and checks how all nodes see it. */
 async function deviceOfC(cluster: InteropCluster, nodes: readonly QuorumNode[]): Promise<void> {
   const [ours, c] = [cluster.ofKind("ts")[0]!, cluster.ofKind("c")[0]!];
   const quorum = { provider: "corosync_votequorum" };

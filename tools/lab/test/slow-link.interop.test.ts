@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import { expectOneOrder } from "./delivery-check.ts";
 import { withCluster } from "./interop-cluster.ts";
 
-/** So little that the packets of one visit are on their way for a large part of a second. */
+/** The rate is so low that the packets of one visit take a large part of a second to send. */
 const RATE = "20mbit";
 const CONFIG = { totem: { window_size: 300, max_messages: 200 } };
 const COUNT = 150;

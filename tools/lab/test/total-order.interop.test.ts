@@ -2,7 +2,7 @@ import { describe, it } from "vitest";
 import { expectOneOrder, expectSameLines } from "./delivery-check.ts";
 import { MIXES, mixTitle, withCluster } from "./interop-cluster.ts";
 
-/** Of 1 B to 900 kB with a mean near 6.8 kB: about 140 MB in all. */
+/** The messages have 1 B to 900 kB, with a mean near 6.8 kB: about 140 MB in all. */
 const MESSAGE_COUNT = 20_000;
 const LARGEST_LOSSY_BYTES = 65_536;
 const LOSSY_COUNT = 200;
@@ -20,7 +20,7 @@ describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("%s", (_title, 
   );
 
   it("keeps one order while a tenth of the packets is lost", { timeout: 240_000 }, () =>
-    // So many attempts that no token is ever lost for good: the ring must not change here.
+    // Allow enough retransmissions that no token is lost for good, because the ring must not change here.
     withCluster(
       mix,
       { tokenTimeoutMs: 2000, totem: { token_retransmits_before_loss_const: 20 } },
@@ -54,13 +54,13 @@ describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("%s", (_title, 
       await Promise.all(clients.map((client) => client.waitForSent(1000)));
       await Promise.all(clients.map((client) => client.waitForGroup(clients)));
       await Promise.all(clients.map((client) => client.waitForDelivered(3 * 1000)));
-      // A last message of each says that everything before it has arrived.
+      // A final message from each client shows that all its earlier ones have arrived.
       for (const client of clients) client.send(1);
       const marks = clients.map((client) => client.messageLine(1000));
       for (const client of clients) {
         for (const mark of marks) await client.process.waitForLog(new RegExp(`^${mark}$`));
       }
-      // What was before the join of the last one it has not seen.
+      // Compare from the last client's join onwards, since it saw nothing earlier.
       const joined = ` joined ${clients[2]!.address}:1`;
       expectSameLines(clients, ({ events }) => {
         const end = Math.max(...marks.map((mark) => events.lastIndexOf(mark)));

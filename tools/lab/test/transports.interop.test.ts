@@ -6,7 +6,7 @@ import { MIXES, mixTitle, withCluster } from "./interop-cluster.ts";
 const COUNT = 1000;
 const LOSSY_COUNT = 50;
 const LARGEST_BYTES = 65_536;
-/** Of messages of all lengths that a client sends, up to 900 kB. */
+/** The number of messages, of any length up to 900 kB, that a client sends. */
 const LONG_COUNT = 20;
 const NETMTUS = [576, 65_500, 1500];
 
@@ -56,7 +56,7 @@ describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("%s", (_title, 
       {
         transport: "udp",
         tokenTimeoutMs: 2000,
-        // So many attempts that no token is ever lost for good.
+        // Allow enough retransmissions that no token is lost for good.
         totem: { token_retransmits_before_loss_const: 20 },
       },
       async (cluster) => {

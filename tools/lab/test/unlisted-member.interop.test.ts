@@ -5,9 +5,9 @@ import { withCluster } from "./interop-cluster.ts";
 
 const CONFIG = { tokenTimeoutMs: 1000, votequorum: true } as const;
 const ALL = [1, 2, 3];
-/** Each runs a program of its own beside busy daemons. */
+/** The timeout is long because each query starts a process beside busy daemons. */
 const ANSWER_MS = 15_000;
-/** A daemon that starts has less of the processor than those that run. */
+/** A starting daemon gets less CPU time than the running ones. */
 const START_MS = 60_000;
 
 /** Runs the tool that belongs to a host's daemon. */
@@ -17,7 +17,7 @@ function tool(cluster: InteropCluster, number: number, name: string, ...words: s
   return cluster.lab.host(number).run([...program, ...words], { timeoutMs: ANSWER_MS });
 }
 
-/** Nodes 1 and 2 have a ring; node 3 is added to the file of node 1 alone, which reads it, and starts. */
+/** Forms a ring of nodes 1 and 2, adds node 3 to node 1's file only, reloads, and starts node 3. */
 async function addAtOneNode(cluster: InteropCluster): Promise<void> {
   const { lab } = cluster;
   lab.writeConfig({ ...CONFIG, hosts: [1, 2] }, [1, 2]);

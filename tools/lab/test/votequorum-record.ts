@@ -35,26 +35,26 @@ interface Scenario {
   readonly scenario: string;
   readonly steps: readonly {
     readonly step: string;
-    /** Null for steps that are a record only. */
+    /** Null for steps that were recorded but cannot be replayed. */
     readonly actions?: readonly Action[] | null;
     readonly nodes: Readonly<Record<string, VoteView & { readonly activity_blocked: boolean }>>;
   }[];
 }
 
-/** Steps from fresh hosts on. */
+/** A sequence of steps that begins with fresh hosts. */
 export interface RecordedCluster {
   readonly mix: Mix;
   readonly config: ConfigOptions;
   /** Node ids of hosts 1, 2, 3, … */
   readonly nodeIds: readonly number[];
-  /** What the file of tracked expected votes holds before a start. */
+  /** The value to write to the file of tracked expected votes before a node starts. */
   readonly barrierFile: number | null;
   readonly steps: readonly Step[];
 }
 
-/** Milliseconds of last_man_standing: long enough that steps before its end are seen. */
+/** The last_man_standing window in milliseconds, long enough to observe the steps before it ends. */
 export const WINDOW_MS = 6000;
-/** Several polls of the device. */
+/** Long enough for several polls of the device. */
 const DEVICE_TIMEOUT_MS = 3000;
 
 /** Longest time for one scenario. */
@@ -65,12 +65,12 @@ const recorded: readonly Scenario[] = JSON.parse(
   readFileSync(new URL("vectors/votequorum-scenarios.json", import.meta.url), "utf8"),
 ).scenarios;
 
-/** Titles of all scenarios that say how they are played. */
+/** The titles of all scenarios that can be replayed. */
 export const scenarioTitles: readonly string[] = recorded
   .filter(({ steps }) => steps.some(({ actions }) => actions))
   .map(({ scenario }) => scenario);
 
-/** How many single values views have: flags are one, each member's votes and each key is one. */
+/** Counts the values in views. The flags count as one, and so do each member's votes and each key. */
 export function valueCount(views: Step["nodes"]): number {
   return Object.values(views)
     .flatMap((view) => [
@@ -99,7 +99,7 @@ export function recordedClusters(title: string, first: DaemonKind): readonly Rec
   }
   return parts.map((steps) => {
     const [, hostCount, settings] = steps[0]!.actions[0] as ["new_cluster", number, RecordedSettings];
-    // One scenario has ids that tell how they are compared.
+    // One scenario uses special node ids to show how ids are compared.
     const nodeIds = title.includes("nodeids 5 and 3000000000")
       ? [5, 3_000_000_000]
       : Array.from({ length: hostCount }, (_, i) => i + 1);
@@ -113,7 +113,7 @@ export function recordedClusters(title: string, first: DaemonKind): readonly Rec
   });
 }
 
-/** "Activity blocked" is another word for the missing flag "Quorate". */
+/** Drops "Activity blocked", which only means that the flag "Quorate" is missing. */
 function comparableNodes(nodes: Scenario["steps"][number]["nodes"]): Step["nodes"] {
   const entries = Object.entries(nodes);
   return Object.fromEntries(
@@ -122,8 +122,8 @@ function comparableNodes(nodes: Scenario["steps"][number]["nodes"]): Step["nodes
 }
 
 /**
- * The lowest and the highest id are those of the last moment when the node was quorate. Where it is not, that may
- * have been in a ring on the way: when three became one, two met first.
+ * Drops the lowest and highest node id from a view without quorum. They date from the node's last quorate moment, which
+ * may have been in an intermediate ring: when three nodes merge, two of them meet first.
  */
 export function comparable(view: VoteView): VoteView {
   if (view.quorate) return view;
@@ -131,7 +131,7 @@ export function comparable(view: VoteView): VoteView {
   return { ...view, "runtime.votequorum": keys };
 }
 
-/** Both kinds in turn. */
+/** A mix in which the two kinds of daemon alternate. */
 function mixFor(hostCount: number, first: DaemonKind): Mix {
   return Array.from({ length: hostCount }, (_, i) => ((i % 2 === 0) === (first === "ts") ? "ts" : "c"));
 }

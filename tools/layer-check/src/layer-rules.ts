@@ -2,19 +2,19 @@ import { existsSync } from "node:fs";
 import { join, posix } from "node:path";
 import { readJson, type WorkspacePackage, workspacePackages } from "./workspace.ts";
 
-/** The floor of what only developers run: these may use each other, and nothing may use them. */
+/** The floor of the developer tools. They may use each other, and no other package may use them. */
 const DEVELOPER_FLOOR = 9;
 
-/** The one program whose job is to start others: it stands on their floor and may name them. */
+/** The one program that starts other programs. It shares their floor and may still depend on them. */
 const STARTER = "@corosync/local-cluster";
 
 /**
- * Checks what packages declare: that they depend on lower floors only, and that `tsc -b`, which follows the references
- * of tsconfig.json, builds them in the order of their dependencies. What they import is held to their declarations by
- * `turbo boundaries`, knip, the compiler and the linter.
+ * Checks the packages' declarations: that they depend only on lower floors, and that the references in tsconfig.json
+ * make `tsc -b` build them in dependency order. Imports are checked against these declarations by `turbo boundaries`,
+ * knip, the compiler and the linter.
  *
  * @param root folder of the workspace's package.json
- * @returns the faults, each a line that begins with the file to mend; empty when all is well
+ * @returns the faults, each a line that begins with the file to fix; empty when all is well
  * @throws Error that names a file that cannot be read
  */
 export function checkLayers(root: string): string[] {
@@ -59,7 +59,7 @@ function floorFaults(
   });
 }
 
-/** Null unless the package has exactly one. */
+/** A package's floor, or null unless it has exactly one floor tag. */
 function floorOf(root: string, folder: string): number | null {
   const file = `${folder}/turbo.json`;
   const { tags = [] } = existsSync(join(root, file))
@@ -69,7 +69,7 @@ function floorOf(root: string, folder: string): number | null {
   return floors.length === 1 ? Number(floors[0]) : null;
 }
 
-/** @param used what tests need, too: the build may leave that out */
+/** @param used all dependencies, including those of the tests, for which references are optional */
 function referenceFaults(
   root: string,
   folder: string,
@@ -92,7 +92,7 @@ function isCompiled(root: string, folder: string): boolean {
   return existsSync(join(root, folder, "tsconfig.json"));
 }
 
-/** Folders, from the root. */
+/** The folders that a tsconfig.json references, relative to the root. */
 function referencesOf(root: string, folder: string): string[] {
   const file = posix.join(folder, "tsconfig.json");
   const { references = [] } = readJson<{ references?: ReadonlyArray<{ path: string }> }>(root, file);

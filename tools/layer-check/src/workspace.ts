@@ -12,7 +12,7 @@ export interface Manifest {
 }
 
 export interface WorkspacePackage {
-  /** From the workspace's root, with forward slashes, such as `packages/totem`. */
+  /** The path from the workspace's root, with forward slashes, such as `packages/totem`. */
   readonly folder: string;
   readonly manifest: Manifest;
 }

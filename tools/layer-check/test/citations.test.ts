@@ -24,7 +24,7 @@ function sectionsOf(document: string): ReadonlySet<string> {
   return new Set([...headings, ...entries].map((match) => match[1]!));
 }
 
-/** What each name in "spec NAME 1.2" stands for, by the table of the opening page. */
+/** The sections of each document cited as "spec NAME 1.2". The names come from the opening page's table. */
 const documents = new Map<string, ReadonlySet<string>>();
 for (const [, names, file] of read(`${PROTOCOL}README.md`).matchAll(
   /^\| ((?:`[\w-]+`(?:, )?)+) \| \[([\w-]+\.md)\]/gm,
@@ -37,13 +37,13 @@ const CITATION = new RegExp(
   "g",
 );
 
-/** Citations that name nothing, as "spec totem 99.1". */
+/** Finds citations of sections that do not exist, such as "spec totem 99.1". */
 function unresolved(text: string): string[] {
-  // A comment may break a citation in two.
+  // A citation may wrap across comment lines.
   const flat = text.replace(/\s*\n[ \t]*(?:\*|\/\/|#)?[ \t]*/g, " ");
   return [...flat.matchAll(CITATION)].flatMap(([, name, list]) => {
     const sections = documents.get(name!);
-    // Without a section it may be any word after "spec".
+    // Without a section number, the word after "spec" may be ordinary prose.
     if (sections === undefined) return list === undefined ? [] : [`spec ${name}${list}`];
     const cited = list?.match(new RegExp(SECTION, "g")) ?? [];
     return cited.filter((section) => !sections.has(section)).map((section) => `spec ${name} ${section}`);

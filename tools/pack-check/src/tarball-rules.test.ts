@@ -4,7 +4,7 @@ import { checkTarball, type Tarball } from "./tarball-rules.ts";
 
 const license = "Do as you like.\n";
 
-/** A tarball without a fault, with some files changed: undefined takes one away. */
+/** A valid tarball with some files changed. Undefined removes a file. */
 function tarball(
   changes: Record<string, string | undefined> = {},
   manifest: Partial<Manifest> = {},

@@ -48,14 +48,14 @@ function isDevelopmentFile(file: string): boolean {
   return /\.(test|bench)\.|(^|\/)\.tsbuildinfo$|(^|\/)(tsconfig|vitest\.config|turbo)\b|^test\//.test(file);
 }
 
-/** How compiled files name others: `from "./ring.js"`, `import "./ring.js"`, `import("./ring.js")`. */
+/** Matches relative imports: `from "./ring.js"`, `import "./ring.js"`, `import("./ring.js")`. */
 const REQUEST = /\b(?:from|import)\s*\(?\s*"(\.[^"]*)"/g;
 
-/** A published file that needs an unpublished one fails only at the user's: here is where to see it. */
+/** Reports imports of unpublished files, which would otherwise fail only after a user installs the package. */
 function checkRequests({ files, read }: Tarball, file: string, report: (fault: string) => void): void {
   for (const [, specifier = ""] of read(file).matchAll(REQUEST)) {
     const target = posix.join(posix.dirname(file), specifier);
-    // TypeScript reads the declarations beside a module, whichever of its two endings is named.
+    // TypeScript reads the declarations beside a module, whether the import ends in .js or .ts.
     const path = file.endsWith(".d.ts") ? target.replace(/\.[jt]s$/, ".d.ts") : target;
     if (!files.has(path)) report(`${file} needs ${specifier}, which is not in the tarball`);
   }

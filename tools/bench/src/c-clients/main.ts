@@ -5,7 +5,7 @@ import { BenchCluster } from "../bench-cluster.ts";
 import { KIND_NAMES, ratesIn } from "../client-command.ts";
 import { formatTable, type Sample, sampleCells } from "../sample-table.ts";
 
-/** Those of upstream's cpgbench, in bytes. */
+/** The message sizes of upstream's cpgbench, in bytes. */
 const SIZES = [64, 320, 1600, 8000, 40_000, 200_000, 1_000_000];
 const MAP_TITLES: Readonly<Record<string, string>> = {
   get: "gets a key of the configuration map",
@@ -35,7 +35,7 @@ const program = labProgram("npm run bench:c-clients --")
     const samples: Sample[] = [];
     for (let round = 1; round <= rounds; round++) {
       console.error(`round ${round} of ${rounds}, load ${loadavg()[0]?.toFixed(1)}`);
-      // The one that goes first changes with the round.
+      // The clusters take turns at going first.
       for (const cluster of round % 2 === 1 ? [ours, theirs] : [theirs, ours])
         samples.push(...(await measure(cluster, seconds)));
     }

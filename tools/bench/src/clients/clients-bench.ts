@@ -1,29 +1,29 @@
 /**
  * clients-bench --seconds S
  *
- * Counts how often the token comes to this node, alone and right after that beside clients of it, and prints a
- * line for each kind of them, all by the second:
+ * Counts how often the token reaches this node, first without clients and right afterwards under a client load. Prints
+ * one line for each load, with all rates per second:
  *   result LOAD ALONE BESIDE DONE
- * `mortal` is a client that connects, joins a group and dies, again and again: DONE is how many did. `crowd`
- * are 1,000 members of groups of 20, each of which multicasts once a second: DONE is how many messages came back
- * to their senders. `readers` are 20 members of one group that gets 1,000 messages of 1 kB a second, and `sleepers` are
- * the same but never read them: DONE is how many messages came back to the sender, which reads. The clients of a
- * load are there before it is measured.
+ * `mortal` is a client that connects, joins a group and disconnects in a loop: DONE counts the iterations.
+ * `crowd` is 1,000 members in groups of 20, each of which multicasts once a second: DONE counts the messages that
+ * returned to their senders. `readers` is 20 members of one group that gets 1,000 messages of 1 kB a second, and
+ * `sleepers` is the same with members that never read: DONE counts the messages that returned to the sender, which does
+ * read. The clients of a load connect before the measurement begins.
  */
 import { setTimeout as pause } from "node:timers/promises";
 import { type Cluster, type CpgGroup, connect } from "@corosync/client";
 import { numberArguments } from "../number-arguments.ts";
 
 const WARMUP_MS = 300;
-/** From one message to the next: often enough that the token does not rest. */
+/** The interval between messages, short enough that the token is never held. */
 const TICK_MS = 50;
 const CROWD = 1000;
 const GROUP = 20;
-/** A second, to the group whose members read or do not. */
+/** Messages per second to the group of readers or sleepers. */
 const AUDIENCE_MESSAGES = 1000;
-/** In a second each of them gets more than the system keeps for a socket. */
+/** Long enough that one second of messages overflows each member's socket buffer. */
 const LONG_MESSAGE = new Uint8Array(1000);
-/** Clients that connect at a time. */
+/** The number of clients that connect concurrently. */
 const AT_ONCE = 50;
 const MESSAGE = new Uint8Array(64);
 
@@ -76,7 +76,7 @@ async function crowd(cluster: Cluster): Promise<Load> {
   return { done: () => returned, end };
 }
 
-/** @param reads whether the members take what they get */
+/** @param reads whether the members read their messages */
 async function audience(cluster: Cluster, reads: boolean): Promise<Load> {
   let returned = 0;
   const group = `readers ${reads}`;
@@ -95,7 +95,7 @@ async function audience(cluster: Cluster, reads: boolean): Promise<Load> {
   return { done: () => returned, end };
 }
 
-/** The speed in a second: rotations of the token, and operations of the clients. */
+/** Measures token rotations and client operations per second. */
 async function pace(
   cluster: Cluster,
   load: Load,
@@ -116,7 +116,7 @@ async function pace(
   };
 }
 
-/** Before each load anew: a machine that others use as well may be half as fast a moment later. */
+/** Measures a load against a fresh baseline, because a shared machine may be half as fast a moment later. */
 async function measure(name: string, start: () => Load | Promise<Load>, cluster: Cluster, seconds: number) {
   const alone = await pace(cluster, NOBODY, seconds);
   const load = await start();

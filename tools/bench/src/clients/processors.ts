@@ -12,12 +12,12 @@ export function usableProcessors(status = readFileSync("/proc/self/status", "utf
   });
 }
 
-/** From now on, all threads of a process run on this processor alone. */
+/** Pins all threads of a process to one processor. */
 export function keepOnProcessor(pid: number, processor: number): void {
   execFileSync("taskset", ["--all-tasks", "--cpu-list", "--pid", String(processor), String(pid)]);
 }
 
-/** A program that always wants this processor, and takes a few hundredths of it from one that wants it too. */
+/** Starts a low-priority busy loop on a processor. It takes only a few percent from other processes there. */
 export function keepBusy(processor: number, host: Host): void {
   const whileWeLive = 'while kill -0 "$PPID"; do :; done';
   const command = ["taskset", "--cpu-list", String(processor), "nice", "-n", "19", "sh", "-c", whileWeLive];

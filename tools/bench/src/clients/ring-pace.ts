@@ -3,7 +3,7 @@ import { createLab, type Lab } from "@corosync/lab";
 import { median, type Sample } from "../sample-table.ts";
 import { keepBusy, keepOnProcessor, usableProcessors } from "./processors.ts";
 
-/** Beside whom the token goes round, in the order of the table. */
+/** The client loads and their titles, in the order of the table. */
 const LOADS = {
   mortal: "beside a client that joins and dies in a loop",
   readers: "beside 20 clients of a group that gets 1,000 messages of 1 kB a second",
@@ -16,7 +16,7 @@ export type ClientLoad = keyof typeof LOADS;
 /** One load in one round. */
 export interface PaceSample {
   readonly load: ClientLoad;
-  /** How often the token came in a second, right before the clients were there. */
+  /** Token rotations per second just before the clients connected. */
   readonly alonePerSecond: number;
   readonly besidePerSecond: number;
   /** Clients that died, or messages that were sent and came back. */
@@ -25,16 +25,16 @@ export interface PaceSample {
 
 export interface RingPace {
   readonly samples: readonly PaceSample[];
-  /** Rings formed while nothing but load should have gone on. */
+  /** The number of rings that formed during the measurement. Load alone should cause none. */
   readonly lostRings: number;
 }
 
 const NODES = [1, 2, 3];
 const START_MS = 60_000;
-/** Without a message: a second or so, in which the client sends some. Else the pace would be that of the clients. */
+/** The idle rotations before the token is held: about a second, so that the clients do not set its pace. */
 const ROTATIONS_UNTIL_REST = 10_000;
 
-/** Three of our daemons, with the priority that they take by themselves, and clients on node 1. */
+/** Measures the token's pace on three of our daemons at their default priority, with clients on node 1. */
 export async function measurePace(
   rounds: number,
   seconds: number,
@@ -58,9 +58,9 @@ export async function measurePace(
 }
 
 /**
- * Node 1 has a processor for itself, as it has where each node is a machine. Left to the scheduler, the daemons
- * were now on one processor and now on two, and the same clients took a third or two thirds of the pace.
- * No processor idles either: the token is faster beside one that does, which is so for the baseline alone.
+ * Gives node 1 a processor of its own, as on a real cluster. Left to the scheduler, the daemons ran sometimes on one
+ * processor and sometimes on two, and the same clients cost one third or two thirds of the pace. All processors are
+ * also kept busy: an idle one speeds the token up, which would favour the baseline.
  */
 function shareProcessors(lab: Lab): void {
   const processors = usableProcessors();
@@ -69,7 +69,7 @@ function shareProcessors(lab: Lab): void {
   for (const processor of processors) keepBusy(processor, lab.host(1));
 }
 
-/** Reads what the client printed: `result LOAD ALONE BESIDE DONE` a line. */
+/** Parses the client's `result LOAD ALONE BESIDE DONE` lines. */
 export function paceSamples(output: string): PaceSample[] {
   const lines = output.matchAll(/^result (mortal|readers|sleepers|crowd) ([\d.]+) ([\d.]+) ([\d.]+)$/gm);
   return [...lines].map(([, load, alone, beside, done]) => ({
@@ -80,7 +80,7 @@ export function paceSamples(output: string): PaceSample[] {
   }));
 }
 
-/** The part of its pace that the token keeps beside a load: the median of all rounds. */
+/** The fraction of its pace that the token keeps under a load, as the median of all rounds. */
 export function keptPace({ samples }: Pick<RingPace, "samples">, load: ClientLoad): number {
   return median(
     samples

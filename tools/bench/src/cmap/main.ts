@@ -22,7 +22,7 @@ const program = labProgram("npm run bench:cmap --")
   .option("--markdown", "print a table for a document", false)
   .action(async ({ rounds, seconds, kinds, markdown }) => {
     await using lab = await createLab(undefined, { hostCount: 1 });
-    // Neither with real-time priority: the clients have none, and wait for the daemons.
+    // Neither daemon gets real-time priority: the clients have none, and they wait for the daemons.
     lab.writeConfig({});
     const host = lab.host(1);
     const samples: Sample[] = [];

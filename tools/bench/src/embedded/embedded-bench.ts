@@ -1,8 +1,8 @@
 /**
  * embedded-bench NODE FOLDER shared|own
  *
- * A node inside this program, which shares a thread with it or has its own. Node 1 waits for node 2 and prints what it
- * measures, as JSON; node 2 is there until it is ended.
+ * Runs an embedded node, in the program's thread or in a thread of its own. Node 1 waits for node 2 and prints its
+ * measurements as JSON; node 2 runs until it is killed.
  */
 import type { CpgGroup } from "@corosync/client";
 import { openCluster } from "@corosync/embedded";
@@ -12,7 +12,7 @@ const MESSAGES = 2000;
 const WARMUP_MESSAGES = 1000;
 const SIZES = [64, 1600, 65_536];
 const SENDING_MS = 1000;
-/** More than the others take to form a ring without a node: token and consensus timeout are 6.6 s together. */
+/** Longer than the others need to form a ring without this node: token and consensus timeout add up to 6.6 s. */
 const COMPUTING_MS = 8000;
 
 const [nodeId, , thread = ""] = process.argv.slice(2);
@@ -20,7 +20,7 @@ const module = new URL("node-options.js", import.meta.url);
 const cluster = await openCluster(thread === "own" ? module : (await import(module.href)).default);
 const group = await cluster.cpg.join("bench");
 
-/** What the group has told. */
+/** Counts taken from the group's events. */
 const told = { own: 0, members: 0, left: 0 };
 let wake: () => void = () => undefined;
 void follow();
@@ -79,7 +79,7 @@ if (nodeId === "1") {
     });
   const endMs = performance.now() + COMPUTING_MS;
   while (performance.now() < endMs);
-  // What happened meanwhile is told now; a new ring is there soon.
+  // Wait for the events that queued up during the computation, and for a new ring to form.
   await new Promise((resolve) => setTimeout(resolve, 1500));
   samples.push({ row: "lost members when it computes for 8 s", column, value: told.left });
   console.log(JSON.stringify(samples));

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { formatTable, type Sample, sampleCells } from "../sample-table.ts";
 
-/** A node in a thread of its own, beside one that shares that of its program. */
+/** Compares a node in a thread of its own with one that shares its program's thread. */
 const BENCH = join(import.meta.dirname, "embedded-bench.js");
 const folder = mkdtempSync(join(tmpdir(), "bench-embedded-"));
 const samples: Sample[] = [];

@@ -21,7 +21,7 @@ interface Options {
   readonly seconds: number;
 }
 
-/** Part of a processor that a process takes meanwhile. */
+/** Measures the CPU usage of a process over the next `seconds`, as a percentage of one processor. */
 async function share(pid: number, seconds: number): Promise<string> {
   const before = cpuSeconds(pid);
   await sleep(seconds * 1000);

@@ -1,8 +1,8 @@
 /**
  * page-load ADDRESS --pages N --seconds S --scrapes N
  *
- * Opens the exporter's page N times, as browsers do, and prints `open` when all have news. After S seconds it closes
- * them and reads the metrics, one time after the other: `scrape MS` for each.
+ * Opens the exporter's page N times, as browsers do, and prints `open` when all have received an update. After S
+ * seconds it closes them, scrapes the metrics repeatedly, and prints `scrape MS` for each scrape.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";

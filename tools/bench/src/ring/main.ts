@@ -35,7 +35,7 @@ const program = labProgram("npm run bench:ring --")
     for (const count of nodes) {
       await using lab = await createLab(undefined, { hostCount: count });
       for (let round = 1; round <= rounds; round++) {
-        // They take turns, so that slow and fast phases of the machine meet all.
+        // The contenders take turns, so that changes in the machine's speed affect all alike.
         for (const column of round % 2 === 1 ? contenders : [...contenders].reverse()) {
           const load = loadavg()[0]?.toFixed(1);
           console.error(`${count} nodes, round ${round} of ${rounds}, ${column}, load ${load}`);

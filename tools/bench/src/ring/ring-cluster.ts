@@ -12,12 +12,12 @@ import { median } from "../sample-table.ts";
 import { rotationTimes, type TokenArrival, tokenArrivals } from "./token-rotations.ts";
 
 const RING_LIMIT_MS = 180_000;
-/** Its traffic is what is watched, and the client that loads the ring is here. */
+/** The host whose traffic is watched and whose client loads the ring. */
 const WATCHED_HOST = 1;
 
 export interface Contender {
   readonly kind: DaemonKind;
-  /** Whether ours is started with real-time priority instead of taking it by itself, as C does. */
+  /** Whether our daemon is started with real-time priority instead of raising its priority itself, as C does. */
   readonly realTime: boolean;
 }
 
@@ -57,23 +57,20 @@ export class RingCluster implements AsyncDisposable {
     this.lab.host(number).start(kind, priority);
   }
 
-  /** When the daemon says that its network interface works: before its first packet. */
+  /** The time at which the daemon logged that its network interface is up, just before its first packet. */
   upMs(number: number): number {
     const line = this.node(number).log.lines.find((text) => / The network interface .* is now up/.test(text));
     if (line === undefined) throw new Error(`host ${number}: no line about the interface`);
     return loggedAtMs(line);
   }
 
-  /** Waits until these nodes, the members, have a ring; when the last of them formed it. */
+  /** Waits until these nodes form a ring, and returns the time at which the last of them formed it. */
   async formed(members: readonly number[]): Promise<number> {
     const rings = await this.rings(members);
     return Math.max(...rings.map(({ formedAtMs }) => formedAtMs));
   }
 
-  /**
-   * Waits until these nodes, the members, have completed the synchronization of their ring; how long that
-   * took on the node where it took longest.
-   */
+  /** Waits until these nodes have synchronized their ring, and returns how long the slowest of them took. */
   async synchronized(members: readonly number[]): Promise<number> {
     const rings = await this.rings(members);
     return Math.max(...rings.map(({ formedAtMs, completedAtMs }) => completedAtMs - formedAtMs));
@@ -104,7 +101,7 @@ export class RingCluster implements AsyncDisposable {
     return this.lab.node(number);
   }
 
-  /** How long single messages of a C program, which both kinds serve, take back to it on a ring that is idle. */
+  /** Measures the median latency of single messages on an idle ring, with the same C client for both daemons. */
   async idleLatency(count: number, pauseMs: number): Promise<number> {
     const client = await clientCommand("c", "cpg-latency");
     const args = ["--count", String(count), "--interval", String(pauseMs)];
@@ -119,7 +116,7 @@ export class RingCluster implements AsyncDisposable {
    */
   async loaded(senders: number, sizeBytes: number, seconds: number): Promise<number | undefined> {
     const client = await clientCommand(this.contender.kind, "cpg-bench");
-    // Clients need time to start; the last second has them all.
+    // Allow time for the clients to start, so that all of them are sending in the last second.
     const wholeSeconds = seconds + (senders - 1) * 0.5;
     const args = ["--size", String(sizeBytes), "--seconds", String(wholeSeconds)];
     const timeoutMs = wholeSeconds * 1000 + RING_LIMIT_MS;
@@ -159,7 +156,7 @@ export class RingCluster implements AsyncDisposable {
     }
   }
 
-  /** Lets what was caused before die down; not always as long, so that an idle token is at any point. */
+  /** Lets the cluster settle. The pause is random, so that the idle token may be anywhere in its cycle. */
   async rest(): Promise<void> {
     await pause(500 + Math.random() * 300);
   }

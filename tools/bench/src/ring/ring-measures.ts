@@ -13,25 +13,22 @@ export interface RoundSettings {
   readonly seconds: number;
   /** Largest cluster with clients on all nodes. */
   readonly fullLoadNodes: number;
-  /** Members of process groups, over all nodes; above 0 only their synchronization is measured. */
+  /** The total number of process group members. If it is above 0, only synchronization is measured. */
   readonly members: number;
 }
 
-/**
- * The values that were measured in a round, by their names, in milliseconds; undefined where the ring was lost all
- * the time.
- */
+/** A round's measurements by name, in milliseconds. A value is undefined if the ring was lost throughout. */
 export type RingMeasures = Readonly<Record<string, number | undefined>>;
 
 const SINGLE_MESSAGES = 5;
 /** How often each node is lost in each way, in each round. */
 const LOSSES = 3;
-/** Losses after which V8 has compiled what a synchronization runs through. */
+/** The number of node losses after which V8 has compiled the synchronization code. */
 const YOUNG_LOSSES = 10;
 /** Longer than the rotations after a message and the hold that follows. */
 const SINGLE_PAUSE_MS = 1000;
 
-/** A cluster from its start to its end, with everything that is measured. */
+/** Starts a cluster, takes all measurements on it, and stops it. */
 export async function measureRound(
   lab: Lab,
   contender: Contender,
@@ -47,7 +44,7 @@ export async function measureRound(
   const nodeCount = lab.hosts.length;
   const fullRotation =
     nodeCount <= fullLoadNodes ? await cluster.loaded(nodeCount, size, seconds) : undefined;
-  // After the load: the compiler of a young daemon has not yet seen its token path.
+  // This comes after the load, so that V8 has already compiled the token path.
   const idleLatency = await cluster.idleLatency(SINGLE_MESSAGES, SINGLE_PAUSE_MS);
   const lostRings = cluster.ringCount - ringsBefore;
 
@@ -73,7 +70,7 @@ export async function measureRound(
   };
 }
 
-/** The last node is cut off and comes back, with the members of its groups. */
+/** Measures synchronization while the last node, with its group members, is cut off and comes back. */
 async function synchronizations(lab: Lab, cluster: RingCluster, members: number): Promise<RingMeasures> {
   await cluster.joinMembers(members);
   const parted: number[] = [];

@@ -1,4 +1,4 @@
-/** A token as it came to a host. */
+/** The arrival of a token at a host. */
 export interface TokenArrival {
   /** Milliseconds since 1970. */
   readonly timeMs: number;

@@ -13,7 +13,7 @@ const BRANCHES_MAX = 1 << 15;
  * `hits` themselves.
  */
 export class BranchCounters {
-  /** Counts wrap at 256: a loop that wraps to exactly 0 is seen in the input next to it. */
+  /** Counts wrap at 256. A loop whose count wraps to exactly 0 is missed, but a similar input will show it. */
   readonly hits = new Uint8Array(BRANCHES_MAX);
   readonly branches: Branch[] = [];
 
@@ -32,7 +32,7 @@ export class BranchCounters {
 
 export const COUNTERS_KEY = "corosyncBranchCounters";
 
-/** The counters of this process, made when first asked for. */
+/** Returns the counters of this process, creating them on first use. */
 export function branchCounters(): BranchCounters {
   const place = globalThis as { [COUNTERS_KEY]?: BranchCounters };
   place[COUNTERS_KEY] ??= new BranchCounters();

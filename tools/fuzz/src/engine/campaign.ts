@@ -4,16 +4,16 @@ import { Broken, type Target } from "../target.ts";
 import type { Branch, BranchCounters } from "./branch-counters.ts";
 import { mutateBytes } from "./mutate-bytes.ts";
 
-/** Inputs between two looks at the clock and at memory. */
+/** The number of inputs between checks of time and memory. */
 const BATCH = 64;
-/** An input that takes longer than this, again and again, is a finding. */
+/** An input that repeatedly takes longer than this is a finding. */
 const INPUT_MS_MAX = 1000;
-/** A batch that takes longer than this hangs. */
+/** A batch that takes longer than this counts as a hang. */
 const BATCH_MS_MAX = 60_000;
-/** Memory that the code under test may hold on to, beyond what was there before. */
+/** The limit on the process's heap and array buffers after a batch. */
 const MEMORY_BYTES_MAX = 1024 * 1024 * 1024;
 
-/** An input, and what it does that must not be. */
+/** An input and the error that it causes. */
 export interface Finding {
   readonly target: string;
   readonly input: Uint8Array;
@@ -24,7 +24,7 @@ export interface CampaignResult {
   readonly executions: number;
   readonly seconds: number;
   readonly findings: readonly Finding[];
-  /** How many inputs showed something new, and were mutated on. */
+  /** The number of inputs that added coverage and were kept for further mutation. */
   readonly corpus: number;
   readonly features: FeatureMap;
 }
@@ -36,7 +36,7 @@ export interface CampaignLimits {
   readonly findings: number;
 }
 
-/** Runs one target on mutations of its seeds and of a corpus that grows with whatever takes a branch in a new way. */
+/** Fuzzes one target with mutations of its seeds and of every input that has added coverage. */
 export class Campaign {
   readonly #random: SeededRandom;
   readonly #features: FeatureMap;
@@ -91,7 +91,7 @@ export class Campaign {
 
   #mutant(): Uint8Array {
     const random = this.#random;
-    // Half of the time one of the latest: what was new last is the likeliest to lead on.
+    // Pick a recent input half of the time, because those are the likeliest to lead to new coverage.
     const { length } = this.#corpus;
     const index = random.chance(1 / 2) ? random.below(length) : Math.max(0, length - 1 - random.below(16));
     const input = this.#corpus[index]!;
@@ -102,7 +102,7 @@ export class Campaign {
     return mutateBytes(input, { fields, values: this.target.values ?? [], other }, random);
   }
 
-  /** Runs a batch so that an endless loop in it ends, and what it keeps in memory is noticed. */
+  /** Runs a batch with a timeout to catch endless loops, and checks memory use afterwards. */
   #inBatch(batch: () => void): void {
     (globalThis as { corosyncFuzzBatch?: () => void }).corosyncFuzzBatch = batch;
     try {
@@ -131,14 +131,14 @@ export class Campaign {
     if (this.#features.learn()) this.#corpus.push(input);
   }
 
-  /** Whether it is the input that is slow, and not the machine: three more runs, in processor time. */
+  /** Tells a slow input from a busy machine by measuring the CPU time of three more runs. */
   #isSlow(input: Uint8Array): boolean {
     for (let i = 0; i < 3; i++) {
       const before = process.cpuUsage();
       try {
         this.target.run(input);
       } catch {
-        // Found already.
+        // The error has already been recorded.
       }
       const { user, system } = process.cpuUsage(before);
       if (user + system < INPUT_MS_MAX * 1000) return false;
@@ -146,7 +146,7 @@ export class Campaign {
     return true;
   }
 
-  /** One finding for each kind of error; the shortest input stands for it. */
+  /** Records a finding, keeping only the shortest input for each kind of error. */
   #found(error: Error): void {
     const kind = kindOf(error);
     const known = this.#findings.get(kind);
@@ -155,12 +155,12 @@ export class Campaign {
   }
 }
 
-/** Errors that differ in numbers only are of one kind. */
+/** Classifies an error. Errors that differ only in numbers are of the same kind. */
 export function kindOf(error: Error | null): string {
   return error === null ? "" : `${error.name}: ${error.message.replace(/[0-9][0-9a-f]*/g, "#")}`;
 }
 
-/** Counts of a branch in one input fall into classes; a new class is news. */
+/** Maps a branch's hit count to a bucket. Reaching a new bucket counts as new coverage. */
 const CLASS_OF_COUNT = new Uint8Array(256).map((_, count) =>
   count <= 3 ? (1 << count) >> 1 : count < 8 ? 8 : count < 16 ? 16 : count < 32 ? 32 : count < 128 ? 64 : 128,
 );
@@ -173,7 +173,7 @@ export class FeatureMap {
     this.#seen = new Uint8Array(counters.hits.length);
   }
 
-  /** Takes in the counts of the input just run; answers whether anything was new. */
+  /** Records the counts of the input just run, and returns whether it added coverage. */
   learn(): boolean {
     const { hits, branches } = this.counters;
     const seen = this.#seen;
@@ -189,7 +189,7 @@ export class FeatureMap {
     return news;
   }
 
-  /** How many branches there are in files that begin with one of these. */
+  /** The number of branches in files whose paths begin with one of these prefixes. */
   coverable(files: readonly string[]): number {
     return this.counters.branches.filter((branch) => isIn(branch, files)).length;
   }

@@ -9,7 +9,7 @@ interface Loaded {
 
 const INSTRUMENTED = /\/packages\/(?!simulator\/)[^/]+\/dist\/.+\.js$/;
 
-/** Module hook of Node: counters for the branches of the packages, and nothing else. */
+/** A Node module hook that adds branch counters to our packages and leaves other modules unchanged. */
 export async function load(
   url: string,
   context: object,

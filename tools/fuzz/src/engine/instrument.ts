@@ -12,7 +12,7 @@ function isNode(value: unknown): value is Node {
   return typeof value === "object" && value !== null && typeof (value as Node).type === "string";
 }
 
-/** Text to put in at an offset of the source. Of two at one place, the one added first comes first. */
+/** Text to insert at an offset of the source. Insertions at the same offset keep their order. */
 interface Insertion {
   readonly at: number;
   readonly text: string;
@@ -94,7 +94,7 @@ class Instrumenter {
     return text + this.source.slice(done);
   }
 
-  /** Visits the children, those named in `special` by their own way. */
+  /** Visits the children, using the visitors in `special` for those that it names. */
   #children(node: Node, special: Readonly<Record<string, (child: Node) => void>>): void {
     for (const [key, value] of Object.entries(node)) {
       const visit = special[key] ?? ((child: Node) => this.visit(child));
@@ -103,7 +103,7 @@ class Instrumenter {
     }
   }
 
-  /** A block, another statement, or an expression that is run or not. */
+  /** Adds a counter to a block, statement or expression that runs conditionally. */
   #branch(node: Node): void {
     if (node.type === "BlockStatement") {
       this.#insert(node.start + 1, `${this.#count(node.start)};`);

@@ -68,7 +68,7 @@ function piece(bytes: Uint8Array, random: SeededRandom): Uint8Array {
   return bytes.slice(at, at + 1 + random.below(most + 1));
 }
 
-/** Puts `inserted` in the place of a random piece, or with `keep` over bytes of its own length. */
+/** Inserts bytes at a random offset, or overwrites with them if `keep` is 1. An empty insertion deletes a few. */
 function replaced(bytes: Uint8Array, random: SeededRandom, keep: 0 | 1, inserted: Uint8Array): Uint8Array {
   const at = random.below(bytes.length + 1);
   const removed = keep === 1 ? inserted.length : inserted.length > 0 ? 0 : 1 + random.below(16);

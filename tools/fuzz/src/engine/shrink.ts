@@ -1,12 +1,9 @@
 import { leaveOut } from "@corosync/simulator/leave-out";
 
-/** The most inputs that are tried to find a shorter one. */
+/** The maximum number of candidates to try. */
 const ATTEMPTS = 2000;
 
-/**
- * Makes an input shorter and its bytes smaller as long as `isSame` says that it still does the same.
- * Leaves it as it is when nothing shorter does.
- */
+/** Shortens an input and zeroes its bytes for as long as `isSame` says that it still has the same effect. */
 export async function shrink(input: Uint8Array, isSame: (input: Uint8Array) => boolean): Promise<Uint8Array> {
   let attempts = 0;
   const mayAsk = () => attempts < ATTEMPTS;

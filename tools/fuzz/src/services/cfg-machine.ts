@@ -4,15 +4,15 @@ const LINK = { enabled: true, connected: true, dynamicallyConnected: false, mtuB
 const ONWIRE = { minimum: 0, maximum: 0, current: 0 };
 const RELOAD_MS = 100;
 
-/** How reloads go. */
+/** How reloads behave. */
 export interface CfgMachineOptions {
-  /** They wait for names to be resolved. */
+  /** Whether a reload takes time, as if it waited for name resolution. */
   readonly slowReload: boolean;
-  /** They leave a change of key to be activated. */
+  /** Whether a reload leaves a new key to be activated. */
   readonly newKey: boolean;
 }
 
-/** A machine with one link and nodes 1 to 3, which nothing ends. */
+/** A fake machine with one link and nodes 1 to 3, which ignores requests to shut down. */
 export function cfgMachine(
   { slowReload, newKey }: CfgMachineOptions,
   later: (ms: number, work: () => void) => void,

@@ -6,7 +6,7 @@ const { CPG_SERVICE_ID, PARTIAL_TYPE, REQUEST_ID, RING_FN } = protocol;
 /** The group of the captured messages. */
 const GROUP = Uint8Array.of(0x67);
 
-/** The first iteration of a connection has the handle 0 at these nodes. */
+/** Points a recorded request at a connection's first iteration, which has the handle 0 on these nodes. */
 function ofFirstIteration(request: Uint8Array): Uint8Array {
   const { id } = requestHeader.decode(request);
   if (id === REQUEST_ID.iterationNext || id === REQUEST_ID.iterationFinalize)
@@ -27,7 +27,7 @@ function longMessages(): Uint8Array[] {
   return [...joins, ...fragments];
 }
 
-/** A fragment of node 2 without data; of those that were captured only the headers are recorded. */
+/** An empty fragment from node 2. It is built here because the captures hold only the headers of fragments. */
 function heardFragment(): HeardMessage {
   const lengths = { messageLength: 0, fragmentLength: 0 };
   const fields = { name: GROUP, ...lengths, pid: 1, type: PARTIAL_TYPE.first, sourceNodeId: 2 };
@@ -43,7 +43,7 @@ export const cpgRequests: readonly (readonly Uint8Array[])[] = [
   ...recordedRequests("cpg").map((session) => session.map(ofFirstIteration)),
 ];
 
-/** The messages of nodes about CPG. */
+/** CPG's messages on the ring. */
 export const cpgRingMessages: readonly HeardMessage[] = [
   ...["exec-cpg-messages", "sync-node-death"].flatMap(capturedCpgMessages),
   heardFragment(),

@@ -35,7 +35,7 @@ function bytesOf({ hex }: { readonly hex: string }): Uint8Array {
   return Uint8Array.from(Buffer.from(hex, "hex"));
 }
 
-/** The requests of C's clients to a service, session by session; in its own file they may not name it. */
+/** The recorded requests of C clients to a service, by session. Entries that name no service are included. */
 export function recordedRequests(service: string): readonly (readonly Uint8Array[])[] {
   return messagesOf(service, `ipc-${service}`).map((session) =>
     session
@@ -44,7 +44,7 @@ export function recordedRequests(service: string): readonly (readonly Uint8Array
   );
 }
 
-/** The messages of C nodes for a service on their ring, in its order. */
+/** The recorded ring messages of a service on C nodes, in delivery order. */
 export function recordedRingMessages(packageName: string, file: string, service: string): HeardMessage[] {
   return messagesOf(packageName, file)
     .flat()

@@ -4,9 +4,9 @@ import { requestHeader, responseHeader } from "@corosync/service";
 import { holds } from "../target.ts";
 import type { ServiceProtocol } from "./service-protocol.ts";
 
-/** Messages that a client may get of one step: many trackers hear of many keys. */
+/** The most messages that one step may send a client. It is high because many trackers may watch many keys. */
 const WRITTEN_MAX = 4096;
-/** The contents of memory that was used for others before: none of it may be sent. */
+/** A pattern that marks stale memory. It must never be sent to a client. */
 const USED = Uint8Array.of(0xd1, 0x27, 0x9e, 0xb3);
 
 /** The service's side of a connection. */
@@ -18,13 +18,13 @@ export interface ServiceDoor {
   connectionClosed(connection: ServerConnection): void;
 }
 
-/** A client that may send anything, and looks closely at what it gets. */
+/** A client that may send anything, and that validates everything it receives. */
 export class ServiceClient implements ServerConnection {
   readonly credentials = null;
   open = true;
-  /** Sent and not read yet, by a service that has put off the first of them. */
+  /** Requests that the service has not read yet, because it deferred the first of them. */
   readonly #waiting: Uint8Array[] = [];
-  /** Read and not answered yet. */
+  /** Requests that the service has read but not yet answered. */
   readonly #asked: Uint8Array[] = [];
   #responses: ByteSpan[] = [];
   #events: ByteSpan[] = [];
@@ -56,7 +56,7 @@ export class ServiceClient implements ServerConnection {
     this.door.connectionClosed(this);
   }
 
-  /** Carriers refuse what has no header, another size than it says, or a negative id. */
+  /** Sends a request that a carrier would accept: it has a header, the correct size and a non-negative id. */
   send(bytes: Uint8Array): void {
     if (bytes.length < requestHeader.size) return;
     const request = bytes.slice();
@@ -67,11 +67,11 @@ export class ServiceClient implements ServerConnection {
     this.offer();
   }
 
-  /** Has the service read what waits. */
+  /** Offers the waiting requests to the service. */
   offer(): void {
     for (let next = this.#waiting[0]; next !== undefined; next = this.#waiting[0]) {
       if (!this.open || !this.door.isOpen) return;
-      // A request that the service does not have is refused at once, even while others wait for their answers.
+      // Hold an unknown request back: it is refused at once, which would overtake the pending responses.
       const isKnown = requestHeader.decode(next).id < this.protocol.answers.length;
       if (!isKnown && this.#asked.length > this.#responses.length) return;
       const lent = new ByteSpan(new Uint8Array(next.length + 3), 3);
@@ -92,7 +92,7 @@ export class ServiceClient implements ServerConnection {
     }
   }
 
-  /** Looks at what has come since the last call. */
+  /** Validates the events and responses that have arrived since the last call. */
   read(): void {
     for (const event of this.#events) {
       const { id } = checkedHeader(event);

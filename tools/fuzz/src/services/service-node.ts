@@ -11,7 +11,7 @@ import { ServiceRing } from "./service-ring.ts";
 const TIMERS_MAX = 24;
 /** The longest delay that Node's timers take; with a longer one they expire at once. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
-/** Keys of a node at rest, and some of each member and request. */
+/** The limit on keys: those of an idle node, plus a few for each member and request. */
 const KEYS_MAX = 500;
 const TOKENS_MAX = 100;
 
@@ -20,7 +20,7 @@ interface Timer {
   readonly expired: () => void;
 }
 
-/** Counts who is told of changes. */
+/** A map that counts its trackers. */
 class WatchedMap extends Icmap {
   trackers = 0;
 
@@ -34,12 +34,12 @@ class WatchedMap extends Icmap {
   }
 }
 
-/** A node's services without a network: clients, ring and time are in the hands of a target. */
+/** A node's services without a network. The fuzz target controls the clients, the ring and the clock. */
 export class ServiceNode {
   readonly map = new WatchedMap();
   readonly ring = new ServiceRing();
   readonly engines: ServiceEngine[] = [];
-  /** Counts of what services keep of clients. */
+  /** Functions that count the state that services keep for clients. */
   readonly keptOfClients: (() => number)[] = [() => this.map.trackers - this.#trackersAtRest];
   nowMs = 1000;
   readonly #executive: Executive;
@@ -50,8 +50,8 @@ export class ServiceNode {
   readonly #trackersAtRest: number;
 
   /**
-   * @param services names the engines that are started; those that they load have to be named to `load`
-   * @throws ServiceLoadError when one of them does not start with such keys
+   * @param services returns the engines to start; engines that these load in turn must be passed to `load`
+   * @throws ServiceLoadError when one of them does not start with these keys
    */
   constructor(keys: (map: Icmap) => void, services: (node: ServiceNode) => readonly ServiceEngine[]) {
     keys(this.map);
@@ -97,7 +97,7 @@ export class ServiceNode {
     holds(this.map.size <= KEYS_MAX, `more than ${KEYS_MAX} keys`);
   }
 
-  /** Does something of the machine's own after a while. */
+  /** Schedules work of the fake machine after a delay. */
   later(ms: number, work: () => void): void {
     this.#setTimer(ms, work);
   }
@@ -108,7 +108,7 @@ export class ServiceNode {
     this.nowMs = end;
   }
 
-  /** Left alone with two others it synchronizes, and answers everything that it was asked. */
+  /** Checks that the node, undisturbed in a ring with two others, synchronizes and answers every request. */
   settle(): void {
     this.act(() => this.ring.form([2, 3]));
     for (let tokens = 0; this.#executive.synchronizing; tokens++) {
@@ -126,7 +126,7 @@ export class ServiceNode {
     }
   }
 
-  /** Clients go, then services; nothing of the clients may be left. */
+  /** Closes the clients, checks that no state of theirs is left, and stops the services. */
   end(): void {
     for (const client of this.#clients) client.close();
     for (const count of this.keptOfClients)
@@ -136,7 +136,7 @@ export class ServiceNode {
       engine.stop?.();
   }
 
-  /** A token, and the end of every timer however long it is. */
+  /** Rotates the token once and expires every timer, whatever its delay. */
   #pass(): void {
     this.act(() => this.ring.rotate());
     this.act(() => {
@@ -167,7 +167,7 @@ export class ServiceNode {
     timer.expired();
   }
 
-  /** The layer that the executive puts between carriers and a service, with its word of flow control (spec ipc 8.3). */
+  /** The executive's layer between the carriers and a service, including flow control (spec ipc 8.3). */
   #doorOf(service: ServiceEngine): ServiceDoor {
     const known = this.#doors.get(service);
     if (known !== undefined) return known;

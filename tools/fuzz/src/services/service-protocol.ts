@@ -14,13 +14,13 @@ type Read = (message: Uint8Array) => unknown;
 export interface Answer {
   readonly id: number;
   readonly maxBytes: number;
-  /** Reads one that is no error, if it has more than a header. */
+  /** Decodes a successful response, if it has more than a header. */
   readonly read?: Read;
 }
 
 /** The messages of a service, as the project's own clients and nodes read them. */
 export interface ServiceProtocol {
-  /** By request id; null for requests that have none. */
+  /** The responses by request id; null for requests that get none. */
   readonly answers: readonly (Answer | null)[];
   /** Messages on the ring, by function. */
   readonly messages: readonly Read[];
@@ -96,7 +96,7 @@ function cfgProtocol(): ServiceProtocol {
   };
 }
 
-/** A header with that many bytes behind it, as one of its fields says. */
+/** Returns a check that the data after a header has the length that the header states. */
 function withData<T>(
   layout: { readonly size: number; decode(bytes: Uint8Array): T },
   lengthOf: (header: T) => number,
@@ -107,7 +107,7 @@ function withData<T>(
   };
 }
 
-/** A change of a group, whose reasons are those that C's nodes have for a join and for a leave. */
+/** Checks that a group change gives only the reasons that C nodes use for joins and leaves. */
 function readConfchg(event: Uint8Array): void {
   const { REASON, decodeConfchg } = cpg.protocol;
   const { joined, left } = decodeConfchg(event);
@@ -210,12 +210,12 @@ function lockServiceProtocol(): ServiceProtocol {
   };
 }
 
-/** Nobody connects to it. */
+/** The load test service has no clients. */
 const ploadProtocol: ServiceProtocol = { answers: [], messages: [], readEvent: eventReader({}) };
 const PLOAD_SERVICE_ID = 4;
 const LOCK_SERVICE_ID = 16;
 
-/** By service id. */
+/** The protocols by service id. */
 export const SERVICE_PROTOCOLS: ReadonlyMap<number, ServiceProtocol> = new Map([
   [cmap.protocol.CMAP_SERVICE_ID, cmapProtocol()],
   [cfg.protocol.CFG_SERVICE_ID, cfgProtocol()],

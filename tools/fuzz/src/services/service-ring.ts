@@ -1,9 +1,9 @@
 import { BusNode, type GroupMessage, TotalOrderBus } from "@corosync/service/testing";
 import { holds } from "../target.ts";
 
-/** The room in the queue between two tokens: little, so that few requests fill it. */
+/** The capacity of the send queue. It is small, so that a few requests fill it. */
 const QUEUE_BYTES = 72_000;
-/** Works that wait for tokens; each service has a few at most. */
+/** The limit on callbacks that wait for the token. Each service has a few at most. */
 const WORKS_MAX = 24;
 
 /** Another member, which synchronizes as the node does: it repeats the node's messages of the group `sync`. */
@@ -16,9 +16,9 @@ class Echo extends BusNode {
   }
 }
 
-/** The ring of one node in the hands of a target. What others say but for synchronizing is the target's to `deliver`. */
+/** One node's ring, driven by a target. Other members only synchronize; the target injects the rest by `deliver`. */
 export class ServiceRing extends BusNode {
-  /** Is told of everything that the node multicasts to its services. */
+  /** Called with every message that the node multicasts for its services. */
   sent: (message: Uint8Array) => void = () => undefined;
   readonly #bus = new TotalOrderBus();
 
@@ -39,7 +39,7 @@ export class ServiceRing extends BusNode {
     return cancel;
   }
 
-  /** Queues a message; one of a group that nobody joined only takes room. */
+  /** Queues a message. If nobody has joined its group, it only takes up room. */
   occupy(group: string, bytes: Uint8Array): boolean {
     return super.queue(group, bytes);
   }
@@ -49,7 +49,7 @@ export class ServiceRing extends BusNode {
     this.#bus.rotate();
   }
 
-  /** A message in memory that is used for others afterwards. */
+  /** Delivers a message in a buffer that is overwritten afterwards, as if it were reused. */
   override deliver(sender: number, { group, bytes }: GroupMessage): void {
     const lent = new Uint8Array(bytes.length + 3);
     lent.set(bytes, 3);

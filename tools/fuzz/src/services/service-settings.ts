@@ -13,13 +13,13 @@ import { cpgRequests, cpgRingMessages } from "./cpg-messages.ts";
 import { type HeardMessage, recordedRequests, recordedRingMessages } from "./recorded-messages.ts";
 import { ServiceNode } from "./service-node.ts";
 
-/** A node with the service that a target is about. */
+/** Describes the service under test and the node that it runs on. */
 export interface ServiceSetting {
   readonly name: string;
   /** The service's engine, by its name. */
   readonly engine: string;
   readonly covers: readonly string[];
-  /** Sessions of clients to begin with, and messages of the ring. */
+  /** The seeds: client sessions and ring messages. */
   readonly requests: readonly (readonly Uint8Array[])[];
   readonly ringMessages: readonly HeardMessage[];
   /** Keys of the map that tell the service what to do. */
@@ -28,7 +28,7 @@ export interface ServiceSetting {
   engines(node: ServiceNode, setUp: number): readonly ServiceEngine[];
 }
 
-/** Options of votequorum that go together, by the set-up. */
+/** Compatible combinations of votequorum's options, indexed by the set-up. */
 const VOTE_OPTIONS: readonly (readonly string[])[] = [
   [],
   ["two_node"],
@@ -42,7 +42,7 @@ const VOTE_OPTIONS: readonly (readonly string[])[] = [
 /** An even number, so that there can be a tie. */
 const NODES = 4;
 
-/** The set-up beyond these has a quorum device. */
+/** Starts a node. The set-up just past the end of `VOTE_OPTIONS` configures a quorum device. */
 export function startNode(setting: ServiceSetting, setUp: number): ServiceNode {
   return new ServiceNode(
     (map) => configure(map, setUp),
@@ -76,14 +76,14 @@ function lockRequest(id: number, fields: Parameters<typeof lockProtocol.encode>[
   return request;
 }
 
-/** Node 2 says something, under the id that the host writes. */
+/** Makes a message from node 2, with the id that the service host would write. */
 function heard(service: number, fn: number, bytes: Uint8Array): HeardMessage {
   bytes[0] = fn;
   bytes[2] = service;
   return { sender: 2, bytes };
 }
 
-/** C's sessions took place in another ring than the first of these nodes, which polls have to name. */
+/** Gives a recorded device poll the id of these nodes' first ring, because a poll must name the current ring. */
 function inFirstRing(request: Uint8Array): Uint8Array {
   if (request[0] === votequorum.REQUEST_ID.devicePoll) {
     const view = new DataView(request.buffer);
@@ -93,7 +93,7 @@ function inFirstRing(request: Uint8Array): Uint8Array {
   return request;
 }
 
-/** Groups that neither a process is in nor one that leaves. */
+/** Counts leaked groups, which have neither a member nor a departing process. */
 function groupsOfNobody({ groups, processes, departures }: CpgSizes): number {
   return Math.max(0, groups - processes - departures);
 }

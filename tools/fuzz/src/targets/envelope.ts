@@ -9,7 +9,7 @@ import {
 } from "@corosync/crypto";
 import { holds, type Target } from "../target.ts";
 
-/** Room of the inlet, and longest packet that is sealed. */
+/** The size of the output buffer, and of the longest packet that is sealed. */
 const ROOM_BYTES = 4096;
 const GUARD_BYTES = 16;
 
@@ -20,7 +20,7 @@ const key = authkeyFromBytes(
 
 interface Pair {
   readonly openssl: PacketEnvelope;
-  /** None for 3des. */
+  /** Null for 3des, which has no portable implementation. */
   readonly portable: PacketEnvelope | null;
 }
 
@@ -37,7 +37,7 @@ const pairs: readonly Pair[] = HASH_NAMES.filter((hash) => hash !== "none").flat
 const out = new Uint8Array(ROOM_BYTES + 2 * GUARD_BYTES);
 const packet = new Uint8Array(2 * ROOM_BYTES);
 
-/** Opens; what comes out must be told by the return value alone, and lie where it was asked for. */
+/** Opens the packet, and checks that nothing is written outside the range that the return value reports. */
 function open(envelope: PacketEnvelope, length: number): number {
   out.fill(0xee);
   const room = out.subarray(0, GUARD_BYTES + ROOM_BYTES);
@@ -56,8 +56,8 @@ function open(envelope: PacketEnvelope, length: number): number {
 }
 
 /**
- * The first byte chooses the suite, the second what is done to the rest: taken for a packet as it is,
- * sealed, or sealed with one bit changed.
+ * Fuzzes the opening of envelopes. The first byte selects the suite. The second selects whether the rest is used as it
+ * is, sealed, or sealed with one bit flipped.
  */
 export const envelopeTarget: Target = {
   name: "envelope-open",

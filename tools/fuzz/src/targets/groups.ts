@@ -6,7 +6,7 @@ import { holds } from "../target.ts";
 
 const STEPS_MAX = 64;
 const OWN_ID = 1;
-/** Bytes that may be delivered for each byte received: a message goes to at most that many groups. */
+/** The groups that the node joins. A message is delivered at most once to each. */
 const GROUPS = ["a", "sync"];
 
 const Kind = { packet: 0, acknowledge: 1, regular: 2, nodesLeft: 3 } as const;
@@ -52,7 +52,7 @@ function groupLayer(
   return layer;
 }
 
-/** One step: kind and sender u8, length u16, and that many bytes. */
+/** Iterates over the steps. Each has a kind (u8), a sender (u8), a length (u16) and that many bytes. */
 function forSteps(
   input: Uint8Array,
   each: (kind: number, sender: number, at: number, length: number) => void,
@@ -107,7 +107,7 @@ function input(
 const NOTHING = new Uint8Array(0);
 const LONG = message(["a"], 1400);
 
-/** The process-group layer, given payloads of mcasts, in the normal and the transitional family. */
+/** Fuzzes the process-group layer with mcast payloads, in regular and transitional configurations. */
 export const groupsTarget: Target = {
   name: "groups",
   covers: [

@@ -6,7 +6,7 @@ const STEPS_MAX = 64;
 const HOSTS = [1, 2, 3];
 const LINKS = [0, 1];
 const MESSAGE_BYTES_MAX = 65_536;
-/** A datagram is answered with one, behind which a ping may go, and another probe with its ping. */
+/** The most datagrams that one received datagram may cause: a reply, a ping, and another probe with its ping. */
 const ANSWERS_MAX = 4;
 
 const addressOf = (hostId: number, link: number): string => `10.0.${link}.${hostId}`;
@@ -19,7 +19,7 @@ const sealed = createEnvelope({
   format: "knet",
 })!;
 
-/** Host 1, alone with what the input says that 2 and 3 send. */
+/** Host 1. The input supplies everything that hosts 2 and 3 send to it. */
 class Receiver {
   nowMs = 1000;
   sends = 0;
@@ -63,7 +63,7 @@ class Receiver {
   }
 }
 
-/** A step: the sender and its link, length u16, and a frame; without a frame 200 ms pass for each sender. */
+/** Iterates over the steps: a byte for sender and link, a length (u16) and a frame. An empty frame lets time pass. */
 function forSteps(input: Uint8Array, each: (sender: number, at: number, length: number) => void): void {
   for (let at = 1, n = 0; at + 3 <= input.length && n < STEPS_MAX; n++) {
     const length = Math.min(input[at + 1]! | (input[at + 2]! << 8), input.length - at - 3);
@@ -72,7 +72,7 @@ function forSteps(input: Uint8Array, each: (sender: number, at: number, length: 
   }
 }
 
-/** Type, host, link or sequence, fragments and all else that is short. */
+/** Treats each byte of a frame's header as a field: type, host, link, sequence, fragments and so on. */
 function fieldsOf(input: Uint8Array): InputField[] {
   const fields: InputField[] = [];
   forSteps(input, (_sender, at, length) => {
@@ -112,8 +112,8 @@ const UP: readonly Step[] = [
 ];
 
 /**
- * A host of knet, given frames of two others. The first byte says how they come: as they are, sealed by somebody who has
- * the key, or unsealed to a host that expects them sealed.
+ * Fuzzes a knet host with frames from two others. The first byte selects how they arrive: without encryption, sealed
+ * with the right key, or unsealed at a host that expects them sealed.
  */
 export const knetTarget: Target = {
   name: "knet",

@@ -6,7 +6,7 @@ import { cpgRing, FrameReader, sync } from "../internals.ts";
 import { holds, type Target } from "../target.ts";
 import { workFolder } from "./work-folder.ts";
 
-/** The file of the ring sequence, whatever is in it. */
+/** Fuzzes the contents of the ring id file. */
 export function ringIdFileTarget(): Target {
   let folder: string | null = null;
   return {
@@ -30,7 +30,7 @@ export function ringIdFileTarget(): Target {
 
 const BODY_BYTES_MAX = 1024;
 
-/** The frames of a stream, or null where it ends with a protocol error. */
+/** Reads the frames of a stream. A protocol error ends the list with "error". */
 function framesOf(chunks: readonly Uint8Array[]): string[] {
   const reader = new FrameReader(BODY_BYTES_MAX);
   const frames: string[] = [];
@@ -50,7 +50,7 @@ function framesOf(chunks: readonly Uint8Array[]): string[] {
   return frames;
 }
 
-/** A stream of frames cut into chunks, whose sizes the first bytes tell; how it is cut makes no difference. */
+/** Cuts a stream into chunks, whose sizes the first bytes give, and checks that the frames stay the same. */
 export const framesTarget: Target = {
   name: "ipc-frames",
   covers: ["packages/ipc/dist/frame-reader.js", "packages/ipc/dist/frame.js"],

@@ -31,7 +31,7 @@ export const COVERS = [
   "packages/totem/dist/group/",
 ];
 
-/** How a packet gets into the node: bare, or through the envelope as the transports have it. */
+/** How a packet enters the node: directly, or through the envelope as in the transports. */
 type Entry = (node: WatchedNode, packet: Uint8Array, flags: number) => void;
 
 const bare: Entry = (node, packet) => node.receive(packet, ATTACKER);
@@ -48,7 +48,7 @@ const envelope = createEnvelope({
 })!;
 const sealedBytes = new Uint8Array(65_536);
 
-/** Mutations stand before the seal, as of a member gone mad, or after it, as of a stranger. */
+/** A packet mutated before sealing imitates a faulty member; one mutated afterwards imitates an outsider. */
 const sealed: Entry = (node, packet, flags) => {
   let refusals = 0;
   const inlet = new PacketInlet([], envelope);
@@ -76,7 +76,7 @@ const sealed: Entry = (node, packet, flags) => {
   );
 };
 
-/** A whole node in one state, fed with packets and time; then it must come to itself again. */
+/** Feeds packets and time to a whole node in one state, and then checks that it recovers. */
 function receiveTarget(name: string, state: StateName, entry: Entry): Target {
   return {
     name,
@@ -119,13 +119,13 @@ export function takeStep(item: Step, node: WatchedNode, entry: Entry = bare): vo
   }
 }
 
-/** Left alone, the node forms a ring of itself in which messages travel. */
+/** Checks that the node, left alone, forms a ring of one that delivers messages. */
 function comesToItself(node: WatchedNode): void {
   reach(node.network, () => node.network.isRing([node.nodeId]), "a ring of this node alone");
   greet(node, node, "its own message");
 }
 
-/** A message that goes on where an impostor began may be lost with it, but not every one. */
+/** Sends greetings until one arrives. One that follows a forged fragment may be lost, but not all of them. */
 function greet(from: WatchedNode, to: WatchedNode, what: string): void {
   const { network } = from;
   to.seen.length = 0;
@@ -140,7 +140,7 @@ function greet(from: WatchedNode, to: WatchedNode, what: string): void {
   reach(network, arrived, what);
 }
 
-/** A node that has never met a hostile packet still finds this one. */
+/** Checks that a fresh node, which has seen no hostile packet, still forms a ring with this one. */
 function findsPeer(node: WatchedNode): void {
   const peer = new WatchedNode(node.network, node.nodeId === 1 ? 2 : 1);
   peer.start();

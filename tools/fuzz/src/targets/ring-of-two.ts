@@ -14,7 +14,7 @@ import type { Target } from "../target.ts";
 import { reach, slowNetwork, WatchedNode } from "../watched-node.ts";
 import { COVERS, findEachOther, takeStep, VALUES } from "./receive.ts";
 
-/** The packets that the network between the two loses, as an `events` step of at least `LOSS_FROM` tells. */
+/** An `events` step with at least this value selects from `LOSSES` which packets the network drops. */
 const LOSS_FROM = 128;
 const LOSSES: readonly ((packet: Uint8Array) => boolean)[] = [
   () => false,
@@ -32,7 +32,7 @@ function take(item: Step, nodes: readonly [WatchedNode, WatchedNode]): void {
   else takeStep(item, (item.flags & PacketFlag.toOther) !== 0 ? second : first);
 }
 
-/** Messages that one of two misses, a token that gets lost, and a recovery among hostile packets. */
+/** Steps in which a node misses messages, the token is lost, and hostile packets arrive during recovery. */
 function recovery(...hostile: Step[]): Step[] {
   return [
     step(StepKind.send, 3),

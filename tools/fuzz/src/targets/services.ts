@@ -22,16 +22,16 @@ const ServiceStep = {
   trouble: StepKind.acknowledge,
 } as const;
 
-/** Behind the number of the client or node that a message comes from, two bits. */
+/** The flags of a message. The two bits below them select the client or node that sends it. */
 const MessageFlag = {
   onRing: 4,
-  /** It is sent so often that what grows with each shows. */
+  /** Repeats the message often enough to expose a leak. */
   often: 8,
-  /** The client connects anew before it; on the ring it is a message of the synchronization. */
+  /** For a request, the client reconnects first. On the ring, the message goes to the group `sync`. */
   apart: 16,
 } as const;
 
-/** So many clients has the service, and one has the map, whose keys tell services what to do. */
+/** The number of clients of the service. One more connects to the map, whose keys configure the services. */
 const CLIENTS = 3;
 const OFTEN = 20;
 const SENDERS = [2, 3, 4, 1];
@@ -101,7 +101,7 @@ class ServiceTrial {
     place.client?.send(message);
   }
 
-  /** A client goes, or other services fill the ring's queue. */
+  /** Disconnects a client, or fills the ring's queue as other services would. */
   #trouble(value: number): void {
     if (value < 64) this.#clients[value & 3]!.client?.close();
     else for (let n = value & 63; n > 0; n--) this.node.ring.occupy("others", new Uint8Array(64));
@@ -131,8 +131,8 @@ const SESSION_STEPS = 8;
 const CONFIGURATIONS = 8;
 
 /**
- * The requests of C's clients and the messages of its nodes, in pieces; each message also while nodes synchronize,
- * and each configuration with the keys that matter to the service, alone and not.
+ * Builds seeds from short runs of recorded C requests and ring messages. Further seeds deliver each message during
+ * synchronization, and set the service's keys in each configuration, with and without other nodes.
  */
 function seedsOf({ requests, ringMessages, keys }: ServiceSetting): Uint8Array[] {
   const token = step(ServiceStep.tokens, 0);

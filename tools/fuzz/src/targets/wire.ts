@@ -14,7 +14,7 @@ const packets = [
 
 const VALUES = [1, 2, 3, 29, 30, 31, 383, 384, 385, 0x100000];
 
-/** A decoder, given packets that stand somewhere in a longer buffer, whose other bytes it must not see. */
+/** Fuzzes a decoder with packets embedded in a longer buffer, whose other bytes it must not read. */
 function decoderTarget(name: string, type: number, file: string, decode: (packet: ByteSpan) => void): Target {
   return {
     name,
@@ -39,9 +39,7 @@ function refusedWell(decode: () => void): void {
   }
 }
 
-/**
- * Checks that a message which was read and is written again is read the same, and has the same bytes where it stood.
- */
+/** Checks that a decoded message is unchanged after it is encoded and decoded again. */
 function roundTrip<T>(
   packet: ByteSpan,
   decode: (packet: ByteSpan) => T,
@@ -76,7 +74,7 @@ export const wireTargets: readonly Target[] = [
     ),
   ),
   decoderTarget("wire-join", 3, "join", (packet) => {
-    // No node has the id 0, so that there is no other way to write a join of it than as a leave.
+    // No node has the id 0, so a join from it would be encoded as a leave and cannot make the round trip.
     const ofNobody = packet.length >= 17 && packet.u32(5) !== 0 && packet.u32(13) === 0;
     const { decodeJoin, encodeJoin } = wire.join;
     refusedWell(() => (ofNobody ? decodeJoin(packet) : roundTrip(packet, decodeJoin, encodeJoin)));

@@ -5,8 +5,8 @@ import { join } from "node:path";
 const NAME = /^fuzz-ringid-([0-9]+)-/;
 
 /**
- * A folder for files, removed at the end of the process. A process that a signal ends has no time for that, as it
- * never leaves its loop: its folder is removed by the next one, here.
+ * Creates a temporary folder that is removed when the process exits. A fuzzer killed by a signal cannot clean up,
+ * because it never leaves its loop, so this also removes the folders of dead processes.
  */
 export function workFolder(): string {
   removeLeftFolders();

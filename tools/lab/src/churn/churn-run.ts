@@ -11,37 +11,37 @@ const DAEMONS = [1, 2, 3];
 const WANDERER = 4;
 /** Daemons with clients that come and go. */
 const CLIENT_HOSTS = [1, 2];
-/** One of so many departures is a death. */
+/** One in this many departures is a crash. */
 const DEPARTURES_PER_DEATH = 16;
 
-/** From one change to the next, and from one client to the next, while daemons warm up. */
+/** The interval between membership changes, and between clients, during the warm-up. */
 const WARM_UP_PERIOD_MS = 100;
-/** Within this time clients are there again after the warm-up. */
+/** The time allowed for the clients to reconnect after the warm-up. */
 const CLIENTS_BACK_MS = 3000;
 
 export interface ChurnOptions {
   /**
-   * Membership changes before those that are judged, ten a second: V8 compiles what they need, and the history of
-   * memberships fills, which keeps 1000.
+   * The number of membership changes, at ten a second, before the measurement. They let V8 compile the code and fill
+   * the membership history, which keeps 1000 entries.
    */
   readonly warmUpChanges: number;
   /** Membership changes that are judged. */
   readonly changes: number;
-  /** From one membership change to the next, and from one client to the next. */
+  /** The interval between membership changes, and between clients. */
   readonly periodMs: number;
   /** How long the cluster rests before and after the changes. */
   readonly restSeconds: number;
   readonly sampleMs: number;
-  /** Daemons that collect garbage before each sample, which then tells what is in use. */
+  /** The daemons that collect garbage before each sample, so that it shows only live memory. */
   readonly collected: readonly number[];
   /** Arguments for Node in every daemon. */
   readonly nodeArgs?: readonly string[];
-  /** Told from time to time what was measured. */
+  /** Called periodically with the latest measurements. */
   readonly note?: (line: string) => void;
 }
 
 export interface ChurnResult {
-  /** Rings that a daemon which had no part in the changes has seen, the warm-up apart. */
+  /** The number of rings that an uninvolved daemon saw after the warm-up. */
   readonly changes: number;
   /** Changes that were caused. */
   readonly caused: number;
@@ -52,12 +52,12 @@ export interface ChurnResult {
 
 /**
  * A ring of three of our daemons and a fourth node that joins and leaves it, while clients come and go.
- * @throws Error when a program ends before its time
+ * @throws Error when a program exits early
  */
 export async function runChurn(options: ChurnOptions): Promise<ChurnResult> {
   const { warmUpChanges, periodMs } = options;
   await using lab = await createLab(undefined, { hostCount: WANDERER });
-  // With its priority and its locked memory, as a daemon runs where nothing is switched off.
+  // Use real-time priority and locked memory, as a daemon does by default.
   lab.writeConfig({ realTime: true, tokenTimeoutMs: TOKEN_TIMEOUT_MS });
   for (const number of DAEMONS) startDaemon(lab, number, options);
   const daemons = DAEMONS.map((number) => lab.node(number));
@@ -69,7 +69,7 @@ export async function runChurn(options: ChurnOptions): Promise<ChurnResult> {
     await Promise.race([watch.failed, changes(lab, warmUpChanges, WARM_UP_PERIOD_MS)]);
     const before = formedCount(daemons);
     const judged = changes(lab, options.changes, periodMs);
-    // Between the two there was no client for a moment, which would look like growth.
+    // No client is connected just after the warm-up, and sampling then would look like growth later.
     await Promise.race([watch.failed, judged, pause(CLIENTS_BACK_MS)]);
     watch.begin("changes");
     const [caused, clients] = await Promise.race([watch.failed, judged]);
@@ -87,7 +87,7 @@ const TOKEN_TIMEOUT_MS = 1000;
 function startDaemon(lab: Lab, number: number, { collected, sampleMs, nodeArgs = [] }: ChurnOptions): void {
   const report = new URL(`file://${program("memory-report")}`);
   report.searchParams.set("everyMs", String(sampleMs));
-  // Compiled code grows for some thousand changes and is no leak: the exact measure does without it.
+  // Turn the JIT off for the exact measurement: compiled code grows for thousands of changes, but is not a leak.
   const collecting = collected.includes(number) ? ["--expose-gc", "--jitless"] : [];
   lab.host(number).start("ts", { nodeArgs: [...nodeArgs, ...collecting, "--import", report.href] });
 }
@@ -96,7 +96,7 @@ function program(name: string): string {
   return resolve(import.meta.dirname, `../../dist/churn/${name}.js`);
 }
 
-/** The last daemon has no clients, and no part in the changes but to follow them. */
+/** Counts the rings seen by the last daemon, which has no clients and only follows the changes. */
 function formedCount(daemons: readonly DaemonNode[]): number {
   return daemons.at(-1)!.ring.formedCount;
 }
@@ -128,7 +128,7 @@ async function comeAndGo(lab: Lab, count: number, periodMs: number): Promise<num
   const startMs = performance.now();
   let wanderer = startWanderer(lab);
   let step = 0;
-  // It ends outside of the ring.
+  // Take an even number of steps, so that the node ends up outside the ring.
   for (; step % 2 === 1 || step < count; step++) {
     if (step % (2 * DEPARTURES_PER_DEATH) === 2 * DEPARTURES_PER_DEATH - 1) {
       await wanderer.kill("SIGKILL");

@@ -1,10 +1,9 @@
 /**
- * Loaded into a daemon by `--import memory-report.js?everyMs=N`: prints what its JavaScript occupies, every
- * so often, as "memory HEAP EXTERNAL" in bytes. With `--expose-gc` it collects garbage before, so that what
- * is printed is in use.
+ * Prints a daemon's JavaScript memory use periodically, as "memory HEAP EXTERNAL" in bytes. Load it with `--import
+ * memory-report.js?everyMs=N`. With `--expose-gc` it collects garbage first, and so reports live memory.
  *
- * It collects twice: array buffers are freed by a thread of V8's own after a collection, which the next one
- * waits for. After one collection up to 0.5 MB of them is still counted here.
+ * It collects twice, because V8 frees array buffers on a background thread that only the next collection waits for.
+ * After one collection, up to 0.5 MB of them would still be counted.
  */
 const everyMs = Number(new URL(import.meta.url).searchParams.get("everyMs"));
 

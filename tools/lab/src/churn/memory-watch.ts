@@ -3,9 +3,9 @@ import { type ProcessMemory, processMemory } from "./process-memory.ts";
 
 /** Memory of a daemon at a moment, in bytes. */
 export interface MemorySample extends ProcessMemory {
-  /** Since the watch began. */
+  /** The time since the watch began. */
   readonly seconds: number;
-  /** The memory of JavaScript on its heap and outside of it, at the last report before. */
+  /** JavaScript's heap and external memory, according to the latest report. */
   readonly usedBytes: number;
 }
 
@@ -14,7 +14,7 @@ export interface NodeMemory {
   readonly nodeId: number;
   /** Whether garbage was collected before each report. */
   readonly collected: boolean;
-  /** At rest, before the changes, during those that warm it up and those that are judged, and at rest after. */
+  /** The samples of each phase: the initial rest, the warm-up, the measured changes and the final rest. */
   readonly before: readonly MemorySample[];
   readonly warmUp: readonly MemorySample[];
   readonly changes: readonly MemorySample[];
@@ -100,7 +100,7 @@ class WatchedNode {
       const report = /^memory (\d+) (\d+)$/.exec(lines[this.#nextLine]!);
       if (report !== null) this.#usedBytes = Number(report[1]) + Number(report[2]);
     }
-    // Before its first report.
+    // The daemon has not reported yet.
     if (Number.isNaN(this.#usedBytes)) return;
     this.#last = { seconds, usedBytes: this.#usedBytes, ...processMemory(this.#daemon.pid) };
     this.memory[phase].push(this.#last);

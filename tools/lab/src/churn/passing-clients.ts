@@ -1,9 +1,9 @@
 /**
  * passing-clients PERIOD-MS
  *
- * A client that stays in the group "churn" and reads its events; beside it, one every period that connects,
- * joins a group that nobody has had before, multicasts, hears itself, and goes: in turn it leaves first or
- * just hangs up. Ends with its input, and says how many have passed.
+ * One client stays in the group "churn" and reads its events. In every period another client connects, joins a new
+ * group, multicasts, receives its own message and disconnects; every second one leaves the group first. At the end of
+ * its input, the program prints the number of these clients and exits.
  */
 import { setInterval } from "node:timers/promises";
 import { connect } from "@corosync/client";

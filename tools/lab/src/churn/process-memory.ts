@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 
 /** Memory of a process as the kernel counts it, in bytes. */
 export interface ProcessMemory {
-  /** All that is in memory: VmRSS. */
+  /** The resident set size, VmRSS. */
   readonly residentBytes: number;
   /** The part that is mapped from files; processes of one program share most of it. */
   readonly fileBytes: number;
@@ -13,7 +13,7 @@ export function processMemory(pid: number): ProcessMemory {
   return parseProcessStatus(readFileSync(`/proc/${pid}/status`, "latin1"));
 }
 
-/** @param status text of `/proc/PID/status`; that of a dead process knows no memory */
+/** @param status the text of `/proc/PID/status`, which has no memory fields for a dead process */
 export function parseProcessStatus(status: string): ProcessMemory {
   return { residentBytes: field(status, "VmRSS"), fileBytes: field(status, "RssFile") };
 }

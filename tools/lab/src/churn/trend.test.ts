@@ -17,7 +17,7 @@ describe("fitTrend", () => {
     const rising = fitTrend(line(...teeth.map((value, index) => value + 2 * 0.5 * index)));
     expect(Math.abs(flat.slope)).toBeLessThan(0.01);
     expect(rising.slope - flat.slope).toBeCloseTo(0.5, 9);
-    // By the textbook: the distances' deviation, 28.7, through the root of the times' squares, 346 * 2 * 24.5.
+    // The textbook formula: the residuals' deviation (28.7) over the times' deviation (346.4) times √600.
     expect(flat.slopeError).toBeCloseTo(28.7 / (346.4 * 24.5), 3);
   });
 

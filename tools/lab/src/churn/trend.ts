@@ -1,17 +1,17 @@
 /** A quantity at a time. */
 export interface Sample {
-  /** Seconds since any moment that is the same for all samples. */
+  /** Seconds since an origin that all samples share. */
   readonly seconds: number;
   readonly value: number;
 }
 
-/** The line that samples follow best, by least squares. */
+/** The least-squares line through samples. */
 export interface Trend {
   /** Mean of the values. */
   readonly mean: number;
   /** The change of the value in a second. */
   readonly slope: number;
-  /** Standard error of the slope, were the samples' distances from the line independent of each other. */
+  /** The standard error of the slope, assuming independent residuals. */
   readonly slopeError: number;
 }
 

@@ -8,9 +8,9 @@ const SECONDS = 3600;
 
 interface Course {
   readonly collected?: boolean;
-  /** While code is compiled. */
+  /** The growth while code is being compiled. */
   readonly warmUpBytes?: number;
-  /** With each second, which is each change. */
+  /** The growth per second, which is also per change. */
   readonly grows?: number;
   readonly usedGrows?: number;
   readonly restBytes?: number;

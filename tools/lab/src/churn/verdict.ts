@@ -2,26 +2,26 @@ import type { ChurnResult } from "./churn-run.ts";
 import { type MemorySample, megabytes, type NodeMemory } from "./memory-watch.ts";
 import { fitTrend } from "./trend.ts";
 
-/** The bounds of memory. */
+/** The limits on memory use. */
 export interface Bounds {
   /** The memory of a daemon at rest, before and after the changes. */
   readonly restBytes: number;
-  /** Growth of what is in use, where garbage is collected before it is measured. */
+  /** The growth of live memory, for daemons that collect garbage before each sample. */
   readonly usedBytesPerChange: number;
-  /** Growth of what is resident, where it is not. */
+  /** The growth of resident memory, for the other daemons. */
   readonly residentBytesPerHour: number;
 }
 
 export interface Verdict {
-  /** The measurements, the judged values and their bounds; for people. */
+  /** A readable report of the measurements and their bounds. */
   readonly lines: readonly string[];
   /** The values that went beyond a bound. */
   readonly findings: readonly string[];
 }
 
-/** The least time by which growth of what is resident can be judged: garbage makes it a saw. */
+/** The shortest run over which resident growth can be judged, given the sawtooth of garbage collection. */
 const RESIDENT_SECONDS = 2000;
-/** The part of the caused changes that must have been seen: some follow each other too closely. */
+/** The fraction of the changes that must be observed. Some follow each other too closely to be seen. */
 const SEEN = 0.9;
 const SECONDS_PER_HOUR = 3600;
 
@@ -73,7 +73,7 @@ function atRest({ before, rest }: NodeMemory, { restBytes }: Bounds): Judged {
   };
 }
 
-/** Most that is resident in the second half of a time of rest. */
+/** The peak resident memory in the second half of a rest. */
 function settled(samples: readonly MemorySample[]): number {
   const second = samples.slice(Math.floor(samples.length / 2));
   return Math.max(...second.map(({ residentBytes }) => residentBytes));

@@ -1,7 +1,7 @@
 /**
  * wandering-node NODEID TOKEN-TIMEOUT-MS MEMBER...
  *
- * A node without a daemon, and a member of the group "churn" on it. Its input says what it does: "join" or "leave".
+ * Runs an embedded node with one member of the group "churn". It reads the commands "join" and "leave" from its input.
  * MEMBER is NODEID=ADDRESS.
  */
 import { createInterface } from "node:readline";

@@ -11,10 +11,7 @@ Each line is something that goes wrong in a real cluster of three nodes, or two,
 `;
 const HEAD = "| what is wrong | our daemon | C Corosync 3.1.7 |\n|---|---|---|\n";
 
-/**
- * The page with new answers in the place of older ones.
- * @param page as it was; "" for a new one
- */
+/** Updates the page with new answers. @param page the previous text, or "" for a new page */
 export function faultPage(page: string, played: readonly Played[], kind: DaemonKind): string {
   const cells = new Map<string, [ours: string, c: string]>();
   for (const [, title, ours, c] of page.matchAll(/^\| (.*?) \| (.*?) \| (.*?) \|$/gm))

@@ -1,9 +1,9 @@
 import type { Ward, WardName } from "./ward.ts";
 
-/** The answer that a doctor is to give on a node: the first cause, or `well`. */
+/** The answer expected from the doctor on a node: the first cause, or `well`. */
 export type Answer = string;
 
-/** Something that goes wrong in a cluster, and how it is made and ended. */
+/** A fault in a cluster, and how to inject and heal it. */
 export interface Fault {
   /** The fault, as the table of faults names it. */
   readonly title: string;
@@ -16,6 +16,6 @@ export interface Fault {
   readonly remaining?: readonly number[];
   inject(ward: Ward): Promise<unknown>;
   heal(ward: Ward): Promise<unknown>;
-  /** The user that asks; root unless given. */
+  /** The user who runs the doctor. Default root. */
   readonly userId?: number;
 }

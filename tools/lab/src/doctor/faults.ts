@@ -5,7 +5,7 @@ import type { Ward } from "./ward.ts";
 
 const NOBODY = 65_534;
 
-/** Something wrong with the file of a node whose daemon does not run. */
+/** A fault in the configuration file of a node whose daemon is not running. */
 function inFile(title: string, says: RegExp, change: (text: string, ward: Ward) => string): Fault {
   return {
     title,
@@ -17,7 +17,7 @@ function inFile(title: string, says: RegExp, change: (text: string, ward: Ward) 
   };
 }
 
-/** Rules of the firewall of node 3, which is then alone. */
+/** A fault caused by firewall rules on node 3, which usually isolate it. */
 function firewall(
   title: string,
   ward: Fault["ward"],
@@ -58,7 +58,7 @@ function otherSettings(
   };
 }
 
-/** All nodes run, and have read, a configuration that is wrong for them. */
+/** A fault in which all running nodes reload an unsuitable configuration. */
 function reloaded(title: string, named: Fault["named"], config: ConfigOptions): Fault {
   return {
     title,
@@ -88,7 +88,7 @@ function changedFile(
 
 const VOTES = { provider: "corosync_votequorum" };
 
-/** Faults of clusters, with the causes that are to be named first. */
+/** The faults, each with the cause that the doctor should name first. */
 export const FAULTS: readonly Fault[] = [
   inFile("A brace is missing in corosync.conf", /brace/i, (text) => text.replace(/\}\s*$/, "")),
   inFile("Two nodes have one nodeid", /appears twice/, (text) => text.replace("nodeid: 2", "nodeid: 1")),

@@ -8,7 +8,7 @@ export interface Played {
   readonly isRight: boolean;
 }
 
-/** Plays faults, those of one cluster after the other. @param tell takes a line for each */
+/** Plays faults, grouped by the cluster that they need. @param tell called with one line for each fault */
 export async function playFaults(
   faults: readonly Fault[],
   kind: DaemonKind,
@@ -31,7 +31,7 @@ export async function playFaults(
   return played;
 }
 
-/** Makes a fault, asks on each node that it names, and heals it. */
+/** Injects a fault, runs the doctor on each node that it names, and heals it. */
 async function play(ward: Ward, fault: Fault): Promise<ReadonlyMap<number, Said>> {
   await fault.inject(ward);
   if (fault.remaining !== undefined) await ward.ring(fault.remaining);
@@ -44,7 +44,7 @@ async function play(ward: Ward, fault: Fault): Promise<ReadonlyMap<number, Said>
   return new Map(said);
 }
 
-/** A cluster that is well may get advice: the machine of the lab is often busy. */
+/** Whether the doctor's answer is right. A healthy cluster may get advice, since the lab's machine is often busy. */
 function isNamed({ named, says }: Fault, node: number, { first, text, exitCode }: Said): boolean {
   if (named[node] === "well") return exitCode === 0;
   return first === named[node] && (says === undefined || says.test(text));

@@ -6,7 +6,7 @@ import type { DaemonKind } from "../daemon-node.ts";
 import { CommandError } from "../execute.ts";
 import { createLab, type Lab } from "../lab.ts";
 
-/** Clusters that serve many faults, one after the other. */
+/** The names of the test clusters. Each is reused for many faults. */
 export type WardName = "files" | "knet" | "udpu" | "pair";
 
 const DOCTOR = resolve(import.meta.dirname, "../../../../apps/tools/bin/corosync-doctor.cjs");
@@ -35,11 +35,11 @@ export interface Said {
   readonly first: string;
   readonly text: string;
   readonly exitCode: number;
-  /** All that it printed. */
+  /** The doctor's complete output. */
   readonly output: string;
 }
 
-/** A cluster in which one fault after the other is made and healed. */
+/** A cluster in which faults are injected and healed one at a time. */
 export class Ward implements AsyncDisposable {
   readonly lab: Lab;
   readonly name: WardName;
@@ -53,7 +53,7 @@ export class Ward implements AsyncDisposable {
     this.config = CONFIG[name];
   }
 
-  /** Resolves when the cluster stands; that of `files` has no daemons. */
+  /** Creates the cluster and waits for its ring. The `files` cluster has no daemons. */
   static async open(name: WardName, kind: DaemonKind): Promise<Ward> {
     const lab = await createLab(undefined, { hostCount: name === "pair" ? 2 : 3 });
     const ward = new Ward(lab, name, kind);
@@ -97,7 +97,7 @@ export class Ward implements AsyncDisposable {
     return { first: causes[0]?.name ?? "well", text: causes[0]?.text ?? "", exitCode, output };
   }
 
-  /** The configuration of the cluster for a host, or for all. The log is kept in a file, as Debian has it. */
+  /** Writes the cluster's configuration to some hosts or all. Daemons log to a file, as on Debian. */
   writeConfig(config: ConfigOptions = {}, at: readonly number[] = this.numbers): void {
     this.lab.writeConfig({ ...this.config, ...config }, at);
     const logfile = "to_logfile: yes\n  logfile: /var/log/corosync/corosync.log";
@@ -126,12 +126,12 @@ export class Ward implements AsyncDisposable {
     writeFileSync(file, after);
   }
 
-  /** Gives a host another key than the cluster's. */
+  /** Gives a host a key that differs from the cluster's. */
   otherKey(number: number): void {
     this.lab.host(number).writeEtc("authkey", randomBytes(256), 0o400);
   }
 
-  /** Gives hosts a configuration, and has the daemons of the ring of node 1 read it. */
+  /** Writes a configuration to hosts, and makes the daemons in node 1's ring reload it. */
   async reload(config: ConfigOptions = {}, at = this.numbers): Promise<void> {
     this.writeConfig(config, at);
     const tools = resolve(DOCTOR, "../corosync-cfgtool.cjs");

@@ -19,7 +19,7 @@ function ring(id: string): string {
   return `configuration ${id} 1 2`;
 }
 
-/** Two clients that both saw this after the second has joined. */
+/** Compares two clients that saw these events after the second one joined. */
 function pair(left: readonly string[], right: readonly string[], rings = "1.4 1.8"): string[] {
   return disagreements([
     witness("1:10", rings, [JOINS[0]!, ring("1.4"), JOINS[1]!, ...left]),

@@ -3,10 +3,10 @@ import { brokenSynchrony } from "./synchrony.ts";
 import type { Witness } from "./witness.ts";
 
 /**
- * Compares what the clients of a run saw. @returns their disagreements, one text a finding; of each pair of clients
- * the first one only
- * @param synchronyWithC whether clients of C daemons too must have seen the same as those that went the same way;
- *   otherwise the same order only. C breaks the former by itself now and then (docs/compatibility.md)
+ * Compares what the clients of a run saw.
+ * @returns their disagreements, at most one for each pair of clients, and any faults in message content
+ * @param synchronyWithC whether to require virtual synchrony of clients on C daemons too, rather than just the same
+ *   order. C occasionally breaks it on its own (docs/compatibility.md)
  */
 export function disagreements(witnesses: readonly Witness[], synchronyWithC = true): string[] {
   const found = witnesses.flatMap((witness) => brokenContent(witness, witnesses));
@@ -23,9 +23,9 @@ export function disagreements(witnesses: readonly Witness[], synchronyWithC = tr
 }
 
 /**
- * From each sender a client must see what was sent, nothing twice, and nothing left out while the ring
- * stays the same; of its own messages nothing left out ever. A C node frees its messages before all have
- * them, now and then: what is missing when the ring ends it cannot send again (docs/compatibility.md).
+ * Checks that a client saw each sender's messages intact, without duplicates, and without gaps within a ring. Its own
+ * messages may never have gaps. A C sender may leave gaps when a ring ends, because it sometimes frees messages before
+ * all nodes have them (docs/compatibility.md).
  */
 function brokenContent({ history }: Witness, witnesses: readonly Witness[]): string[] {
   const found: string[] = [];
@@ -44,7 +44,7 @@ function brokenContent({ history }: Witness, witnesses: readonly Witness[]): str
       const gapless = sender === history.address || (seenHere.has(sender) && kept);
       if (gapless ? counter !== before + 1 : counter <= before) found.push(`${where} follows ${before}`);
       const expected = senders.get(sender)?.expectedContent(counter);
-      // A client that was killed before it could say that it had joined is not known; nor does it send.
+      // A client killed before it reported its join is unknown here, but it has sent nothing either.
       if (content !== expected) found.push(`${where} is "${content}" instead of "${expected}"`);
       last.set(sender, counter);
       seenHere.add(sender);

@@ -8,7 +8,7 @@ export interface Epoch {
   readonly events: string[];
 }
 
-/** A message line in parts. */
+/** A parsed message line. */
 export interface SeenMessage {
   /** "NODEID:PID" */
   readonly sender: string;
@@ -17,10 +17,10 @@ export interface SeenMessage {
   readonly content: string;
 }
 
-/** The output of one cpg-stress, cut where the ring has changed; follows it while it grows. */
+/** Follows the growing output of one cpg-stress, and splits it at each ring change. */
 export class StressHistory {
   readonly epochs: Epoch[] = [{ ring: undefined, nodes: [], events: [] }];
-  /** Own messages that came back. */
+  /** The number of the client's own messages that were delivered back to it. */
   ownCount = 0;
   /** The group's members, sorted, as the last change has them: "1:77 2:78". */
   members = "";

@@ -1,6 +1,6 @@
 import { SeededRandom } from "@corosync/simulator/seeded-random";
 
-/** A fault of hosts, which ends when its time is over. Host numbers count from 1. */
+/** A temporary fault of some hosts. Host numbers count from 1. */
 export type Fault =
   /** SIGKILL to the daemons; they are started again at the end. */
   | { readonly kind: "kill"; readonly hosts: readonly number[] }
@@ -15,7 +15,7 @@ export type Fault =
 
 export interface ScheduledFault {
   readonly fault: Fault;
-  /** From the start of the run. */
+  /** The time since the start of the run. */
   readonly startMs: number;
   readonly endMs: number;
 }
@@ -38,7 +38,7 @@ const LENGTHS: Readonly<Record<Fault["kind"], readonly [number, number]>> = {
 const REST: readonly [number, number] = [0, 4];
 const FRACTION: readonly [number, number] = [0.02, 0.25];
 
-/** Faults that go on beside each other; those of each list come one after the other. */
+/** Two lists of faults that run in parallel. Within a list, faults run one at a time. */
 export interface FaultSchedule {
   readonly processes: readonly ScheduledFault[];
   readonly network: readonly ScheduledFault[];

@@ -9,9 +9,9 @@ import { StressHistory } from "./history.ts";
 import type { Witness } from "./witness.ts";
 
 const FORMED = /\[TOTEM ?\] A new membership \(([0-9a-f.:]+)\) was formed\./;
-/** C looks for signals just before it says that. */
+/** C installs its signal handlers just before it logs this line. */
 const isOfTransport = (line: string) => line.includes("Initializing transport");
-/** So small that one packet holds some, so large that one needs some packets. */
+/** Message lengths range from several per packet to several packets each. */
 const LENGTHS = { minLengthBytes: 4, maxLengthBytes: 20_000 };
 
 /** A client that has joined, and what it has seen so far. */
@@ -23,7 +23,7 @@ export interface Speaker {
 /** A daemon from start to end, and the client that runs beside it. */
 class Life {
   readonly daemon: DaemonNode;
-  /** Set before we end the daemon: an end without it is a finding. */
+  /** Set before we stop the daemon. An exit while it is unset is a finding. */
   expectedExit: ProcessExit | undefined;
   client: LabProcess | undefined;
   speaker: Speaker | undefined;
@@ -39,7 +39,7 @@ class Life {
   }
 }
 
-/** One host of a stress run: its daemon, which dies and returns, and its client, which does so with it. */
+/** One host of a stress run. Its daemon and its client are stopped and restarted together. */
 export class StressNode {
   readonly number: number;
   private readonly lives: Life[] = [];
@@ -47,7 +47,7 @@ export class StressNode {
   constructor(
     private readonly host: Host,
     private readonly kind: DaemonKind,
-    /** Longest any wait can take: the run and its end. */
+    /** The timeout for any wait, which covers the whole run and its settling time. */
     private readonly limitMs: number,
     private readonly report: (finding: string) => void,
   ) {
@@ -89,8 +89,8 @@ export class StressNode {
   }
 
   /**
-   * Lets the client send as many messages more; resolves when all have come back to it, or when the
-   * daemon has been ended.
+   * Has the client send `count` more messages. Resolves when all have been delivered back to it, or when the daemon has
+   * been stopped.
    */
   async speak(count: number): Promise<void> {
     const life = this.lives.at(-1)!;
@@ -153,7 +153,7 @@ export class StressNode {
   private ended(life: Life, exit: ProcessExit): void {
     const { expectedExit, daemon } = life;
     if (expectedExit?.code === exit.code && expectedExit.signal === exit.signal) return;
-    // Told to end before it looks for signals, it dies of one: ours looks before its first line.
+    // SIGTERM kills a daemon that has no signal handlers yet. Ours installs them before its first log line.
     const early = this.kind === "c" ? !daemon.log.lines.some(isOfTransport) : daemon.log.lines.length === 0;
     if (exit.signal === "SIGTERM" && life.ending && early) return;
     this.report(

@@ -13,7 +13,7 @@ export interface StressRunOptions {
   readonly synchronyWithC?: boolean;
   /** Daemons of hosts 1, 2, 3, … Default two of C and three of ours. */
   readonly mix?: readonly DaemonKind[];
-  /** "knet", the default: over two encrypted links. */
+  /** Default "knet", with two encrypted links. */
   readonly transport?: StressTransport;
   /** Default 1000. */
   readonly tokenTimeoutMs?: number;
@@ -21,7 +21,7 @@ export interface StressRunOptions {
   readonly debug?: boolean;
   /** A directory for the output of all daemons and clients; none is kept by default. */
   readonly keepIn?: string;
-  /** Told what is done as it is done. */
+  /** Called with a line for each action as it happens. */
   readonly note?: (line: string) => void;
 }
 
@@ -29,9 +29,9 @@ export interface StressRunOptions {
 export type StressTransport = "knet" | "udpu";
 
 export interface StressResult {
-  /** Broken promises; empty when all is well. */
+  /** The violated guarantees; empty when all is well. */
   readonly findings: readonly string[];
-  /** Faults as they were done, with times. */
+  /** The injected faults, with their times. */
   readonly journal: readonly string[];
   readonly messages: number;
   /** Rings that some daemon has formed. */
@@ -44,7 +44,7 @@ const NETWORKS: Readonly<Record<StressTransport, ConfigOptions>> = {
   udpu: { transport: "udpu" },
 };
 const TOKEN_MS = 1000;
-/** For the ring to be one again, and for what waits to be said; an idle machine needs five seconds. */
+/** The time allowed for the ring to merge and deliver pending messages. An idle machine needs five seconds. */
 const SETTLE_MS = 120_000;
 const MOST_PAUSE_MS = 150;
 const SMALL_BATCH = 8;
@@ -118,7 +118,7 @@ class StressRun {
     };
   }
 
-  /** Sends as its own messages come back, sometimes few, sometimes more than the queues hold. */
+  /** Sends batch after batch, each once the last has come back. Most are small; some overfill the queues. */
   private async talk(node: StressNode): Promise<void> {
     for (let turn = 0; !this.quiet; turn++) {
       await node.speak(turn % 8 === 7 ? LARGE_BATCH : 1 + (turn % SMALL_BATCH));
@@ -197,12 +197,12 @@ class StressRun {
       const whole = rings.every((ring) => ring.synchronised && ring.members.join() === members.join());
       if (ringIds.size === 1 && whole) return;
       if (performance.now() > deadline) throw new Error(`the nodes stay on rings ${[...ringIds]}`);
-      // A node that has its news still in the pipe: it comes without our waiting for anything in particular.
+      // A node's latest log lines may still be in the pipe, so wait briefly and look again.
       await pause(10);
     }
   }
 
-  /** Everybody hears a last message of everybody: by then all that was sent before has been delivered. */
+  /** Waits until every client has a final message from every other, which shows that all earlier ones arrived. */
   private async lastWords(): Promise<void> {
     const limit = { timeoutMs: SETTLE_MS };
     const speakers = await Promise.all(this.nodes.map((node) => node.speaker()));
@@ -231,7 +231,7 @@ class StressRun {
   }
 }
 
-/** In C processes of a killed daemon may stay in the group (docs/compatibility.md). */
+/** Whether the group has all clients. C may also keep processes of a killed daemon (docs/compatibility.md). */
 function isWhole(members: readonly string[], clients: readonly string[], kind: DaemonKind): boolean {
   const complete = clients.every((address) => members.includes(address));
   return complete && (kind === "c" || members.length === clients.length);

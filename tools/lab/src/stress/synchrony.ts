@@ -2,7 +2,7 @@ import { type Epoch, seenMessage } from "./history.ts";
 import type { Witness } from "./witness.ts";
 
 /**
- * Virtual synchrony: clients that go the same way from ring to ring must see the same in between.
+ * Virtual synchrony: clients that pass through the same rings must see the same events in between.
  * @param onC addresses of clients on C nodes
  * @returns the first difference of two clients, or undefined
  */
@@ -13,11 +13,11 @@ export function brokenSynchrony(one: Witness, other: Witness, onC: ReadonlySet<s
     const otherEpoch = other.history.epochs[otherIndex];
     const otherNext = other.history.epochs[otherIndex + 1];
     if (epoch.ring === undefined || otherEpoch === undefined || next?.ring !== otherNext?.ring) continue;
-    // Those that were killed may have seen less of what went on.
+    // A client that was killed may have missed the last events.
     if (next === undefined && !(one.survived && other.survived)) continue;
     const way = ringsBetween(one, epoch, next);
     if (way.join() !== ringsBetween(other, otherEpoch, otherNext).join()) continue;
-    // In C, leftovers of a synchronization that was given up are told later, or never (docs/compatibility.md).
+    // C reports the changes of an aborted synchronization late, or never (docs/compatibility.md).
     const changes = [one, other].every((each) => each.kind === "ts" || !gaveUp(each, way.at(-1)!));
     const comparison = {
       together: ringsTogether(one, other, epoch.ring),
@@ -41,13 +41,13 @@ function gaveUp({ history, rings }: Witness, last: string): boolean {
   return rings.slice(0, rings.lastIndexOf(last) + 1).some((ring, index) => index > first && !told.has(ring));
 }
 
-/** The rings from one that the client was told of to the next, those included that it was not. */
+/** The daemon's rings from one epoch to the next, including those that the client was not told about. */
 function ringsBetween({ rings }: Witness, from: Epoch, to: Epoch | undefined): string[] {
   const end = to === undefined ? rings.length : rings.lastIndexOf(to.ring ?? "") + 1;
   return rings.slice(rings.lastIndexOf(from.ring ?? ""), end);
 }
 
-/** The rings without a break that both daemons have been in up to `ring`, this one left out. */
+/** The unbroken run of rings that both daemons shared just before `ring`. */
 function ringsTogether(one: Witness, other: Witness, ring: string): Set<string> {
   const together = new Set<string>();
   let i = one.rings.lastIndexOf(ring) - 1;
@@ -57,8 +57,8 @@ function ringsTogether(one: Witness, other: Witness, ring: string): Set<string> 
 }
 
 /**
- * Tells the senders that have not come along to the next ring: of nodes that are not in it, and those
- * that the group was told of as lost with their nodes, which may have returned.
+ * Returns a predicate for the senders that did not continue into the next ring: those whose node is not in it, and
+ * those reported as lost with their node, which may have returned since.
  */
 function departedSenders(
   epoch: Epoch,
@@ -79,15 +79,15 @@ function departedSenders(
 interface Comparison {
   /** Rings that both daemons have been in just before. */
   readonly together: ReadonlySet<string>;
-  /** Whether a sender has not come along. */
+  /** Whether a sender did not continue into the next ring. */
   readonly departed: (sender: string) => boolean;
-  /** Senders that may have freed early what they sent. */
+  /** Senders on C nodes, which may have freed their messages too early. */
   readonly onC: ReadonlySet<string>;
   /** Whether changes of the group must be the same too. */
   readonly changes: boolean;
 }
 
-/** The events of an epoch of one client from where another is in the group too. */
+/** One client's events in an epoch, from the point at which the other client is in the group too. */
 class SharedEvents {
   readonly title: string;
   readonly lines: readonly string[];
@@ -95,7 +95,7 @@ class SharedEvents {
   private readonly isC: boolean;
   private readonly departed: (sender: string) => boolean;
   private readonly onC: ReadonlySet<string>;
-  /** A message of a node that has not come along was lost here for good: those behind it are too. */
+  /** Whether this client lost a message of a departed node. All later ones of departed nodes are then lost too. */
   private behindLoss = false;
   /** Nodes that the client's daemon knows to have processes in the group; C drops what others send. */
   private readonly knownNodes: ReadonlySet<string>;
@@ -129,10 +129,10 @@ class SharedEvents {
   }
 
   /**
-   * Whether another client need not have seen a message. Messages are cut to fit packets: a node that misses the
-   * beginning of one ignores its sender up to the next packet that ends with a whole message. C takes a token that
-   * comes twice for two, and frees what others still miss: when the sender is gone, or is a C node too, nobody can
-   * send it again (docs/compatibility.md).
+   * Whether the other client may have missed a message legitimately. First, a node that misses the start of a
+   * fragmented message ignores the sender up to the next packet that ends with a whole message. Second, C counts a
+   * duplicated token twice and frees messages that others still lack; if the sender is gone, or is a C node too, nobody
+   * can retransmit them (docs/compatibility.md).
    */
   mayBeAlone(line: string | undefined, other: SharedEvents): boolean {
     if (line === undefined || other.known.has(line)) return false;
@@ -145,7 +145,7 @@ class SharedEvents {
     return true;
   }
 
-  /** Whether a message may be here: none of a departed sender behind one that was lost. */
+  /** Whether this client may deliver a message. After a loss, it may deliver none from a departed sender. */
   mayHave(line: string | undefined): boolean {
     const sender = seenMessage(line ?? "")?.sender;
     return !this.behindLoss || sender === undefined || !this.departed(sender);
@@ -174,7 +174,7 @@ function nodeOf(address: string): string {
   return address.split(":")[0]!;
 }
 
-/** A client is told of that ring before its join or after it, and by C of rings before that too. */
+/** The ring in which a client joined. It may be reported before or after the join; C reports earlier rings too. */
 function ringOfJoin({ address, epochs }: Witness["history"]): string | undefined {
   const index = epochs.findIndex(({ events }) => joinOf(address, events) !== -1);
   return epochs[index]?.ring ?? epochs[index + 1]?.ring;
