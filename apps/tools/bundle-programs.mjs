@@ -1,6 +1,6 @@
-// Puts the programs, with all that they import, into the few files that `bin` starts: Node takes several times as long
-// to find and read the 200 modules of a client as a tool takes to answer. They are CommonJS, which Node starts sooner than
-// modules: so no program awaits anything at its top level. `npm run compile` runs this after the compiler.
+// Bundles the programs and their imports into the few files that `bin` starts, because loading the client's 200 modules
+// takes Node several times as long as running a tool. The bundles are CommonJS, which starts faster than ES modules, so
+// no program may use top-level await. `npm run compile` runs this after the compiler.
 import { readdirSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { rolldown } from "rolldown";
@@ -12,7 +12,7 @@ const mains = readdirSync(compiled).filter((file) => file.endsWith(MAIN));
 const programs = await rolldown({
   input: Object.fromEntries(mains.map((file) => [file.slice(0, -MAIN.length), compiled + file])),
   platform: "node",
-  // It is found at run time, if it is there: its binaries differ from one processor to the other.
+  // Koffi is optional and has a binary for each architecture, so it is loaded at run time.
   external: ["koffi"],
   onLog: (_level, { message }) => {
     throw new Error(message);

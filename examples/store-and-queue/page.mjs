@@ -1,9 +1,9 @@
-// What a browser gets of the store and the job queue: page.html, and then each change as a server-sent event.
+// The browser's view of the store and the job queue: page.html, followed by each change as a server-sent event.
 import { once } from "node:events";
 import { readFile } from "node:fs/promises";
 
 const PAGE = new URL("page.html", import.meta.url);
-/** How often it is looked whether the map takes writes. */
+/** How often to check whether the map is writable. */
 const LOOK_MS = 250;
 
 export async function showPage({ url }, response, cluster, map) {
@@ -18,12 +18,12 @@ function tellChanges(response, cluster, map) {
   const closed = new AbortController();
   const { signal } = closed;
   const tell = async (news) => {
-    // A browser that does not read is waited for, so that nothing piles up here.
+    // Wait for a slow browser, so that no data piles up here.
     if (!response.write(`data: ${JSON.stringify(news)}\n\n`)) await once(response, "drain", { signal });
   };
   const tellMap = async () => {
     await tell({ nodeId: await cluster.cpg.localNodeId(signal) });
-    // The changes begin here. What is told twice does no harm.
+    // Subscribe before sending the entries, so that no change is missed. Duplicates do no harm.
     const changes = map.changes({ signal });
     for (const [key, value] of map) await tell({ key, value });
     for await (const { key, value } of changes) await tell({ key, value });
@@ -43,6 +43,6 @@ function tellChanges(response, cluster, map) {
     closed.abort();
   });
   look();
-  // The browser connects again by itself.
+  // The browser reconnects by itself.
   tellMap().catch(() => response.destroy());
 }

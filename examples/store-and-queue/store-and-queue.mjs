@@ -1,4 +1,4 @@
-// A store and a job queue over HTTP. Each program that runs has all of it: `PORT=8001 node store-and-queue.mjs`.
+// A store and a job queue over HTTP. Every running program has a full copy: `PORT=8001 node store-and-queue.mjs`.
 import { createServer } from "node:http";
 import { text } from "node:stream/consumers";
 import { connect } from "@corosync/client";
@@ -13,7 +13,7 @@ const answers = {
   "PUT store": (path, value) => map.set(path, value),
   "POST jobs": (_, job) => map.set(`/jobs/${crypto.randomUUID()}`, job),
   "DELETE jobs": async () => {
-    // Takes the oldest job. When another program was faster, it is not there any more, and the next one is tried.
+    // Take the oldest job. If another program took it first, try the next one.
     for (const [id, job] of map.entries("/jobs/"))
       if (await map.update({ expect: { [id]: job }, delete: [id] })) return job;
   },

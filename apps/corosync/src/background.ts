@@ -1,18 +1,18 @@
 import { spawn } from "node:child_process";
 import { EXIT } from "./exit-code.ts";
 
-/** Set for the process that a background start leaves behind; it talks to its parent until it is ready. */
+/** Set in the child process of a background start, which reports to its parent until it is ready. */
 const BACKGROUND_VARIABLE = "COROSYNC_BACKGROUND";
 
-/** Texts that a parent which does not read may leave waiting. */
+/** The maximum number of texts that may be queued for a parent that is not reading. */
 const MAX_TEXTS_UNDER_WAY = 1_000;
 
 /** The message of the background process to the parent that waits for it. */
 type StartMessage = { readonly stderr: string } | { readonly ready: true };
 
 /**
- * Starts the daemon in a session of its own and waits until it serves (spec config 10.3). What it has
- * to say until then appears on this process's stderr.
+ * Starts the daemon in a session of its own and waits until it is ready (spec config 10.3). Until then, the daemon's
+ * messages appear on this process's stderr.
  *
  * @param entryPath the daemon's main module
  * @param words the command line, without `-f`
@@ -42,13 +42,13 @@ export function startInBackground(entryPath: string, words: readonly string[]): 
   });
 }
 
-/** The way to whoever started the daemon: its stderr, or the parent of a background start. */
+/** The channel to whoever started the daemon: stderr, or the parent process of a background start. */
 export interface Starter {
-  /** Writes a text as it is, to be seen at once. */
+  /** Writes a text immediately and unchanged. */
   write(text: string): void;
-  /** True for the process that a background start leaves behind: its own stderr is nowhere. */
+  /** True in the child process of a background start, whose own stderr is discarded. */
   readonly background: boolean;
-  /** The daemon serves: a parent that waits may go. */
+  /** Reports that the daemon is ready, so that a waiting parent can exit. */
   ready(): void;
 }
 
@@ -70,9 +70,9 @@ export function starterOfThisProcess(): Starter {
 }
 
 /**
- * A writer that drops texts while too many are under way, and tells how many when there is room again: a
- * parent that was stopped must not fill the memory of its child.
- * @param send hands a text on, and calls `sent` when it is gone
+ * Returns a writer that drops texts while too many are pending, and reports their number when there is room again. This
+ * keeps the child's memory bounded while the parent is stopped.
+ * @param send sends a text, and calls `sent` afterwards
  */
 export function boundedWriter(
   send: (text: string, sent: () => void) => void,

@@ -2,18 +2,18 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { SubsystemLog } from "./logging/log-system.ts";
 
 export interface BindAddressSearch {
-  /** The local address to bind, or null while this machine has none that suits (spec config 3.7). */
+  /** Returns the local address to bind, or null while this machine has no suitable one (spec config 3.7). */
   findBindAddress(): string | null;
   /** The name of the transport in the log. */
   readonly transportName: string;
-  /** Time between two looks, in milliseconds. */
+  /** The time between two checks, in milliseconds. */
   readonly downcheckMs: number;
   readonly log: SubsystemLog;
   /** Ends the search. */
   readonly signal: AbortSignal;
 }
 
-/** The address to bind, waited for as long as the network is down; null when the signal ended that. */
+/** Waits until the network is up and returns the address to bind, or null if the signal aborts first. */
 export async function awaitBindAddress(search: BindAddressSearch): Promise<string | null> {
   const { log, signal } = search;
   log("notice", `Initializing transport (${search.transportName}).`);

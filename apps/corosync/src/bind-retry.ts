@@ -1,16 +1,16 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { strerrorWithNumber } from "@corosync/errno";
 
-/** As often as the C daemon tries again (spec totem 15.2). */
+/** The same number of retries as in the C daemon (spec totem 15.2). */
 const RETRIES = 10;
-/** Longer by as much before each further attempt. */
+/** The pause grows by this amount with each retry. */
 const PAUSE_MS = 100;
 
 /**
- * Opens sockets, again and again while the system has not got ready for them: an IPv6 address can not
- * be bound for a second or two after it appeared, and a former daemon may still hold the port.
- * @param wait for this many milliseconds
- * @throws what the last attempt throws; any error but those of binding at once
+ * Opens sockets, and retries if binding fails: an IPv6 address cannot be bound for a second or two after it appears,
+ * and a previous daemon may still hold the port.
+ * @param wait waits for the given number of milliseconds
+ * @throws the error of the last attempt; errors that do not come from binding are thrown at once
  */
 export async function withBindRetries<T>(
   open: () => Promise<T>,
@@ -30,7 +30,7 @@ export async function withBindRetries<T>(
   }
 }
 
-/** The address that could not be bound, where Node tells it. */
+/** The address that could not be bound, if Node reports it. */
 function placeOf(error: unknown): string {
   const { address, port } = error as { readonly address?: unknown; readonly port?: unknown };
   return typeof address === "string" ? `: ${address} port ${port}` : "";

@@ -10,12 +10,12 @@ const UNKNOWN: CallSite = { file: "unknown", line: 0, function: "unknown" };
 const FRAME = /^\s*at (?:(?:async |new )?(.*?) \()?(?:file:\/\/)?(?:.*\/)?([^/()]+?):(\d+):\d+\)?$/;
 
 /**
- * The innermost frame of an error's stack that is neither Node's own nor a logging function: every
- * layer hands its texts on through a function called `log`, and the place that wrote one is of interest.
+ * Returns the innermost stack frame that belongs neither to Node nor to a logging function. Every layer forwards its
+ * messages through a function called `log`, so skipping those finds the code that wrote the message.
  */
 export function callSite(error: Error): CallSite {
   const stack = error.stack ?? "";
-  // A message of several lines stands before the frames.
+  // The frames follow the error message, which may have several lines.
   const frames = stack.slice(stack.indexOf("\n    at ") + 1).split("\n");
   for (const frame of frames) {
     const match = FRAME.exec(frame);

@@ -10,7 +10,7 @@ const DEFAULTS = {
   report: null,
 };
 
-/** Usage of corosync 3.1.7, to which `-l` of 3.1.10 and ours are added. */
+/** The usage text of corosync 3.1.7. We add `-l` from 3.1.10 and our own options. */
 const C_USAGE = `usage:
         -c     : Corosync config file path.
         -f     : Start application in foreground.

@@ -8,7 +8,7 @@ export type CommandLine =
       readonly configPath: string | null;
       /** `-l`: the pid lock file. */
       readonly lockPath: string | null;
-      /** How to tell all that can be said about the configuration, besides the C daemon's words. */
+      /** The format of the detailed configuration report, which is printed in addition to the C daemon's messages. */
       readonly report: "explain" | "json" | null;
     }
   | { readonly kind: "version" }

@@ -4,18 +4,18 @@ import { defaultPaths } from "./paths.ts";
 import { serviceOptionFault } from "./service-options.ts";
 import { startFaults } from "./start-faults.ts";
 
-/** Characters of a line that are shown at once, and of these before what is marked. */
+/** How many characters of a line are shown, and how many of them precede the mark in a long line. */
 const SHOWN_CHARACTERS = 100;
 const LEAD_CHARACTERS = 40;
-/** Characters that a terminal would obey, and invisible ones: blanks other than the usual one. */
+/** Control characters, and invisible characters other than the ordinary space. */
 const CONTROL = /\p{Cc}/gu;
 const UNSEEN = /[^\P{Z} ]|\p{Cf}/gu;
 
 /**
- * Prints all that can be said about a configuration: for people on stderr, as JSON on stdout.
- * @param configPath as the command line has it, or null
- * @param tested what the test of the configuration came to
- * @returns the exit code: that of the test, or 8 for what only a start would refuse
+ * Prints all findings about a configuration, either as text on stderr or as JSON on stdout.
+ * @param configPath the path from the command line, or null
+ * @param tested the exit code of the configuration test
+ * @returns that exit code, or 8 if the test passed but a real start would fail
  */
 export async function reportConfiguration(
   configPath: string | null,
@@ -29,7 +29,7 @@ export async function reportConfiguration(
     defaultStateDirectory: paths.stateDirectory,
     startFaults,
   });
-  // Only the machine's own configuration is that of a service.
+  // The system service's options are checked only with the default configuration file.
   const ofService =
     configPath === null ? await checkDefaultsFiles((words) => serviceOptionFault(words, file)) : [];
   const findings = [...ofFile, ...ofService];
@@ -45,7 +45,7 @@ export async function reportConfiguration(
   return exitCode;
 }
 
-/** The findings for people: place, text, the line with a caret, the reason, and what may be meant. */
+/** Formats the findings as text: position, message, the line with a caret, the reason, and a suggestion. */
 function explanation(findings: readonly Finding[]): string {
   return findings.map(explained).join("\n");
 }

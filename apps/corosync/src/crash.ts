@@ -4,16 +4,16 @@ import { EXIT } from "./exit-code.ts";
 import type { LogSystem } from "./logging/log-system.ts";
 import type { TargetOpener } from "./logging/open-targets.ts";
 
-/** Longest wait for slow log targets at the end, in milliseconds. */
+/** The longest wait for slow log targets at exit, in milliseconds. */
 export const LOG_DEADLINE_MS = 1_000;
 
-/** Reports a fault of the daemon's own, and ends it: nothing of its state can be trusted any more. */
+/** Reports an internal error and ends the daemon, whose state can no longer be trusted. */
 export class Crash {
   readonly #logs: LogSystem;
   readonly #targets: TargetOpener;
   readonly #starter: Starter;
   #crashing = false;
-  /** Writes the flight recorder's file; the state directory is known late. */
+  /** Writes the flight recorder's file. It is set once the state directory is known. */
   dumpFlightData: () => void = () => undefined;
 
   constructor(logs: LogSystem, targets: TargetOpener, starter: Starter) {
@@ -22,13 +22,13 @@ export class Crash {
     this.#starter = starter;
   }
 
-  /** Says what happened, with the stack, and ends the process with what SIGABRT would give in C. */
+  /** Logs the error and its stack, and exits with the status that SIGABRT would give in C. */
   async end(fault: unknown): Promise<never> {
-    // A fault while one is reported would be reported for ever.
+    // Exit at once if reporting the error causes another one, to avoid an endless loop.
     if (this.#crashing) process.exit(EXIT.abort);
     this.#crashing = true;
     const error = fault instanceof Error ? fault : new Error(`thrown: ${String(fault)}`);
-    // The message of an Error may have several lines, the stack begins with it.
+    // The stack begins with the error message, which may have several lines.
     const stack = (error.stack ?? "").split("\n").filter((line) => line.startsWith("    at "));
     const lines = [`Unexpected error: ${error.message}`, ...stack.map((line) => line.trim())];
     if (this.#targets.configured) {
@@ -41,7 +41,7 @@ export class Crash {
   }
 }
 
-/** The last two lines of a daemon that ends with an error: what, and at which place (spec config 3.1). */
+/** Logs the last two lines of a failing daemon: the error and its source location (spec config 3.1). */
 export function logExit(logs: LogSystem, { message, exitCode, site }: DaemonExit): void {
   if (message !== "") logs.logAt(site, "MAIN", "error", message);
   const place = `${site.file}:${site.line}`;

@@ -12,7 +12,7 @@ export class DaemonExit extends Error {
   constructor(exitCode: number, text: string, options?: ErrorOptions) {
     super(text, options);
     this.exitCode = exitCode;
-    // The place that found the fault tells more than the one that passed it on.
+    // The origin of the error is more useful than the place that passed it on.
     this.site = callSite(options?.cause instanceof Error ? options.cause : this);
   }
 }

@@ -1,7 +1,7 @@
 /** The exit codes of the daemon, with the numbers and names of the C daemon (spec config 10.4). */
 export const EXIT = {
   normal: 0,
-  /** A bad option; or sockets that cannot be made. */
+  /** An option is invalid, or the sockets cannot be created. */
   failure: 1,
   fork: 4,
   logConfiguration: 7,
@@ -12,10 +12,10 @@ export const EXIT = {
   alreadyRunning: 18,
   serviceStart: 20,
   storeRingId: 21,
-  /** The load test has come to its end, as it was asked to. */
+  /** The requested load test has finished. */
   loadTest: 99,
-  /** An error nobody expected: what SIGABRT would give in C (spec config 10.4). */
+  /** An unexpected error. This is the status that SIGABRT would give in C (spec config 10.4). */
   abort: 134,
-  /** Killed by another node, or by somebody here. */
+  /** The node was killed on request from another node or from a local client. */
   killed: 255,
 } as const;

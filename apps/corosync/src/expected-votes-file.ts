@@ -8,9 +8,9 @@ const FILE_MODE = 0o700;
 const BYTES = 4;
 
 /**
- * Tracked expected votes in the state directory: four bytes in the machine's order, as the C daemon reads
- * them (spec services-quorum-cmap-cfg 3.12). It is read before the ring starts, and written aside of it:
- * the disk must not hold up the token.
+ * Stores the tracked expected votes in the state directory, as four bytes in host byte order like the C daemon
+ * (spec services-quorum-cmap-cfg 3.12). The file is read before the ring starts and is written asynchronously, so that
+ * the disk never delays the token.
  */
 export class ExpectedVotesFile implements ExpectedVotesStore {
   readonly #path: string;
@@ -24,7 +24,7 @@ export class ExpectedVotesFile implements ExpectedVotesStore {
     this.#warn = warn;
   }
 
-  /** Reads the file; one that is missing or too short starts with 0. @throws when it cannot be made */
+  /** Reads the file. A missing or short file is created with the value 0. @throws when it cannot be created */
   load(): number {
     const bytes = this.#read();
     if (bytes !== null) return new Uint32Array(bytes)[0]!;
@@ -56,7 +56,7 @@ export class ExpectedVotesFile implements ExpectedVotesStore {
       const bytes = readFileSync(this.#path);
       return bytes.length < BYTES ? null : new Uint8Array(bytes.subarray(0, BYTES)).buffer;
     } catch {
-      // It is made anew; if that is not possible either, that error counts.
+      // The caller then creates the file, and reports the error if that fails too.
       return null;
     }
   }
@@ -72,7 +72,7 @@ export class ExpectedVotesFile implements ExpectedVotesStore {
     }
   }
 
-  /** Under another name first, so that a crash leaves the old value or the new one. */
+  /** Writes a temporary file and renames it, so that a crash leaves either the old value or the new one. */
   async #write(value: number): Promise<void> {
     const temporary = `${this.#path}.new`;
     const file = await open(temporary, "w", FILE_MODE);

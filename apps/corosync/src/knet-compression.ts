@@ -1,7 +1,7 @@
 import type { Configuration } from "@corosync/config";
 import { COMPRESSION_NAMES, type CompressionSettings } from "@corosync/knet";
 
-/** How messages of knet are shortened. */
+/** Reads knet's compression settings from the configuration. */
 export function knetCompression({ cmap }: Configuration): CompressionSettings {
   const model = cmap.text("totem.knet_compression_model");
   return {

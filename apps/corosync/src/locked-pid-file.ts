@@ -13,8 +13,8 @@ import type { Native } from "@corosync/native";
 import { alreadyRunning, cannotCreate, type HeldPidFile, PID_FILE_MODE } from "./pid-file.ts";
 
 /**
- * The pid file under the POSIX record lock that the C daemon takes as well (spec config 10.7): of all
- * daemons that name one file, C or ours, one runs.
+ * Writes the pid file and takes the same POSIX record lock as the C daemon (spec config 10.7), so that only one daemon
+ * of either kind can run with a given pid file.
  *
  * @throws DaemonExit 18 when another process has the lock, 17 when the file cannot be written
  */
@@ -48,7 +48,7 @@ export function lockPidFile(
 }
 
 function release(path: string, descriptor: number): void {
-  // Before the lock goes: afterwards the file may be another daemon's.
+  // Remove the file before releasing the lock, because afterwards it may belong to another daemon.
   try {
     if (names(path, descriptor)) unlinkSync(path);
   } catch {

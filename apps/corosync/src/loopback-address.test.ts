@@ -2,7 +2,7 @@ import { ConfigMap } from "@corosync/config";
 import { describe, expect, it } from "vitest";
 import { loopbackFault } from "./loopback-address.ts";
 
-/** Node 1 of a list with these texts, which stand for these addresses. */
+/** Checks node 1 of a nodelist, given each node's configured text and the address it resolves to. */
 function faultOf(nodes: readonly (readonly [text: string, address: string])[]) {
   const cmap = new ConfigMap();
   for (const [position, [text]] of nodes.entries())

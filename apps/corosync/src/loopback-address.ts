@@ -1,6 +1,6 @@
 import type { Configuration } from "@corosync/config";
 
-/** A node that has an address for itself alone. */
+/** Describes a node whose address no other machine can reach. */
 export interface LoopbackFault {
   /** The key of the nodelist, as in cmap. */
   readonly key: string;
@@ -9,9 +9,9 @@ export interface LoopbackFault {
 }
 
 /**
- * Debian's installer gives a machine's own name to 127.0.1.1 in /etc/hosts. With names in the nodelist each
- * node then has a loopback address for itself and real ones for the others, and runs alone.
- * @returns null when this node's address is one that the others can reach, or all are of one machine
+ * Detects that this node has a loopback address while others have real ones, in which case it runs alone. This is
+ * common with host names in the nodelist, because Debian's installer maps the machine's name to 127.0.1.1.
+ * @returns null if this node's address is not a loopback address, or if all addresses are
  */
 export function loopbackFault({
   nodeId,

@@ -21,7 +21,7 @@ describe("lockMemory", () => {
     const line =
       "info Locked, once used: 50 MiB of program memory. Only swap can take the heap (MemorySwapMax=0).";
     expect(lock(true, true)).toEqual([line]);
-    // The limit need not be lifted by a process that may pass it.
+    // A process that may exceed the limit does not need to raise it.
     expect(lock(false, true)).toEqual([line]);
   });
 

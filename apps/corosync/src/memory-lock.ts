@@ -12,7 +12,7 @@ export function lockMemory(
 ): void {
   const lifting = failure(() => native.liftMemoryLockLimit());
   let lockedBytes = 0;
-  // A process may be allowed to lock memory without a limit and not to lift the limit, so this is tried in any case.
+  // Try even if that failed: a process may be allowed to lock unlimited memory but not to raise the limit.
   const locking = failure(() => {
     lockedBytes = native.lockProgramMemory();
   });

@@ -18,8 +18,8 @@ export function storeKeys(map: Icmap, keys: Iterable<readonly [key: string, valu
 }
 
 /**
- * The numbers and words under a prefix, such as `totem.`, for the listener of a change there; a key that is
- * being deleted is still in the map, and does not count.
+ * Collects the numbers and strings under a prefix such as `totem.`, for use in a change listener. A key that is being
+ * deleted is still in the map at that point, so it is skipped.
  */
 export function sectionKeys(map: Icmap, prefix: string, change: IcmapChange): ConfigMap {
   const keys = new ConfigMap();

@@ -76,7 +76,7 @@ function logs(): LogSystem {
   );
 }
 
-/** A daemon that nobody asks to reload, nor to end. */
+/** A stub daemon that expects no request to reload or stop. */
 function doors(): DaemonDoors {
   const unexpected = () => {
     throw new Error("nobody asked for that");
@@ -119,7 +119,7 @@ async function start(of: NodeSettings): Promise<NodeServices> {
   return services;
 }
 
-/** Says hello as a client that cannot prove who it is (spec ipc 10.5). */
+/** The handshake of a client that cannot prove its identity (spec ipc 10.5). */
 const HELLO_WITHOUT_PROOF = Buffer.from(new Int32Array([-1, 0x50495354, 24, 1, 1_048_576, 0]).buffer);
 
 /** The error in the answer to a hello: 0, or a negative errno. */

@@ -41,7 +41,7 @@ import { loadServices } from "./services/load-services.ts";
 /** Longest wait for the last messages of this node to reach the others, in milliseconds. */
 const LEAVE_DEADLINE_MS = 2_000;
 
-/** Never changes: a wait for its change is a sleep. Node has no shorter way to sleep. */
+/** A value that never changes, so that waiting on it is a sleep. Node has no other way to sleep this briefly. */
 const NEVER_CHANGED = new Int32Array(new SharedArrayBuffer(4));
 
 /** The running parts of a daemon: its ring and, on it, the services and their clients. */
@@ -49,20 +49,20 @@ export interface NodeServices {
   readonly ring: TotemDriver;
   readonly executive: Executive;
   readonly scheduleMisses: ScheduleMisses;
-  /** Unloads the services and says good-bye to the ring; in a hurry only the latter. */
+  /** Unloads the services and leaves the ring. If `hurry` aborts, it stops waiting for the services. */
   leave(hurry: AbortSignal): Promise<void>;
-  /** Lets go of everything without a word to anybody: the ring has failed. */
+  /** Releases everything without notifying the other nodes. Used when the ring has failed. */
   abandon(): Promise<void>;
 }
 
 /**
- * Starts ring and services (steps 15 and 16 of spec config 3.1).
+ * Starts the ring and the services (steps 15 and 16 of spec config 3.1).
  *
- * @param bindAddress local address of the ring, in numbers
- * @param doors what of the daemon its services reach; also how it ends when the ring cannot go on
- * @param native tells who the clients are, opens sockets that take many datagrams at once, and encrypts faster;
- *   without it clients have to show who they are, and Node's own sockets and ciphers are used
- * @returns null when the daemon is to end before its services are loaded
+ * @param bindAddress the numeric local address of the ring
+ * @param doors the parts of the daemon that services use; also stops the daemon when the ring fails
+ * @param native provides client credentials, batching datagram sockets and faster encryption; without it, clients must
+ *   prove their identity, and Node's own sockets and ciphers are used
+ * @returns null if the daemon is asked to stop before its services are loaded
  * @throws DaemonExit
  */
 export async function startNodeServices(
@@ -96,7 +96,7 @@ export async function startNodeServices(
   });
   if (engines === null) return null;
   const names = engines.flatMap(({ ipcName }) => ipcName ?? []);
-  // A second daemon on one file would find the ring's port taken, too, and take it for a passing trouble.
+  // Check this first: a second daemon would also find the ring's port in use, but would treat that as temporary.
   await refuseServedNames(names, settings.ipcSocketDirectory);
   const driver = await openRing(settings, bindAddress, crypto, logs, doors, native);
   ring = driver;
@@ -182,7 +182,7 @@ function ringTransport(
 }
 
 /**
- * The ring's envelope; the key itself is not needed any more once there is one.
+ * Creates the ring's envelope and wipes the key, which is no longer needed.
  * @throws DaemonExit 8 when this OpenSSL does not offer the cipher or hash
  */
 function ringEnvelope(
@@ -191,7 +191,7 @@ function ringEnvelope(
   native: Native | null,
 ): RingCrypto | null {
   const isKnet = typeof transport === "object" && "links" in transport;
-  // With udp and udpu bare packets stay bare, and need no envelope that could be changed.
+  // With udp and udpu, encryption cannot be turned on later, so an unencrypted ring needs no envelope.
   if (key === null && !isKnet) return null;
   try {
     const log = (text: string) => logs.subsystem("TOTEM")("info", text);
@@ -252,7 +252,7 @@ function startExecutive(
         daemonUid,
         uids: admittedIds(map, "uid"),
         gids: admittedIds(map, "gid"),
-        // A client that gets into a private folder of the daemon has shown enough; any other has to prove who it is.
+        // A client that can enter the daemon's private folder is trusted. Any other client must prove its identity.
         unidentified: folder !== null && isPrivateFolder(folder, daemonUid) ? "accept" : "refuse",
       }),
     });

@@ -84,9 +84,9 @@ describe("the key's settings", () => {
     expect(byFile.settings!.key!.lend(lentByte)).toBe(2);
     expect(byFile.warnings).toEqual([expect.stringContaining("has mode 0440 and can be read by its group")]);
     expect(byText.settings!.key!.lend(lentByte)).toBe("k".charCodeAt(0));
-    // The NUL behind the text is part of the key, as in C.
+    // The terminating NUL is part of the key, as in C.
     expect(byText.settings!.key!.lengthBytes).toBe(128);
-    // A relative path is one of the state directory.
+    // A relative path is resolved against the state directory.
     expect(byBoth.settings!.key!.lend(lentByte)).toBe(2);
   });
 

@@ -19,13 +19,13 @@ import { knetCompression } from "./knet-compression.ts";
 import { nodeMap } from "./node-map.ts";
 import { UNSERVED_SCTP } from "./start-faults.ts";
 
-/** Links of knet with what is not changed while they run. */
+/** The links and the compression that knet starts with. */
 export interface KnetChoice {
   readonly links: KnetLinks;
   readonly compression: CompressionSettings;
 }
 
-/** How packets travel: by unicast to each member, by multicast or broadcast to all at once, or on links of knet. */
+/** The transport: unicast to each member, multicast or broadcast, or knet links. */
 export type TransportChoice = "udpu" | NonNullable<Configuration["multicast"]> | KnetChoice;
 
 /** The settings with which a node's ring and services are started. */
@@ -34,14 +34,14 @@ export interface NodeSettings {
   readonly transport: TransportChoice;
   readonly totem: TotemConfig;
   readonly members: readonly Member[];
-  /** The members are not all listed, or not with their ids. */
+  /** True if the configuration does not list all members with their node ids. */
   readonly discoverMembers: boolean;
-  /** The local address to bind, or null while this machine has none that suits (spec config 3.7). */
+  /** Returns the local address to bind, or null while this machine has no suitable one (spec config 3.7). */
   findBindAddress(): string | null;
   readonly port: number;
   readonly cipher: CipherName;
   readonly hash: HashName;
-  /** Null when neither cipher nor hash needs one. */
+  /** Null when neither the cipher nor the hash needs a key. */
   readonly key: Authkey | null;
   readonly stateDirectory: string;
   /** Folder of the service sockets, or null for the abstract names of libqb. */
@@ -53,10 +53,10 @@ export interface NodeSettings {
 }
 
 /**
- * The part of a configuration that a node is started with, with its key.
+ * Extracts a node's startup settings from a configuration, and reads the key.
  *
- * @param warn takes findings that do not keep the daemon from starting
- * @throws DaemonExit 8 when it asks for what this version does not do, or the key cannot be read
+ * @param warn receives problems that do not prevent the daemon from starting
+ * @throws DaemonExit 8 when the configuration asks for an unsupported feature, or the key cannot be read
  */
 export function nodeSettings(configuration: Configuration, warn: (text: string) => void): NodeSettings {
   const { nodeId, totem, port, crypto, system, cmap } = configuration;
@@ -70,7 +70,7 @@ export function nodeSettings(configuration: Configuration, warn: (text: string) 
     totem,
     members: ringMembers(configuration),
     discoverMembers: !configuration.membersListed,
-    // A link of knet waits for its address by itself, while others carry the ring.
+    // Each knet link waits for its own address while the other links carry the ring.
     findBindAddress: () =>
       configuration.transport === "knet"
         ? wanted.text
@@ -79,7 +79,7 @@ export function nodeSettings(configuration: Configuration, warn: (text: string) 
     cipher: crypto.cipher,
     hash: crypto.hash,
     key: ringKey(configuration, warn),
-    // The daemon moves there, and a relative path would lead on from it.
+    // The path must be absolute, because the daemon changes into this directory.
     stateDirectory: resolve(system.stateDirectory),
     ipcSocketDirectory: system.ipcSocketDirectory,
     map: nodeMap(cmap),

@@ -6,8 +6,8 @@ const DEFAULT_STATE_DIRECTORY = "/var/lib/corosync";
 const DEFAULT_PID_FILE = "/var/run/corosync.pid";
 
 /**
- * Where files lie that the configuration does not name. The three `COROSYNC_*` variables are those of
- * the 2.x series, `STATE_DIRECTORY` is what systemd sets (spec config 10.2); an empty one counts as unset.
+ * The paths of files that the configuration does not name. The three `COROSYNC_*` variables come from the 2.x series,
+ * and systemd sets `STATE_DIRECTORY` (spec config 10.2). An empty variable counts as unset.
  */
 export interface DefaultPaths {
   readonly config: string;

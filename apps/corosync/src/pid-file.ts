@@ -8,14 +8,14 @@ const ALREADY_RUNNING = "Another Corosync instance is already running.";
 
 /** The pid file of this process, until it is released. */
 export interface HeldPidFile {
-  /** Removes the file, unless it has become another process's. */
+  /** Removes the file, unless it now belongs to another process. */
   release(): void;
 }
 
 /**
- * The pid file where there is no record lock, which Node alone cannot take: a file whose process lives
- * and is a Corosync counts as locked, any other as left behind. What really keeps two daemons apart
- * then is the service names they listen on.
+ * A pid file without a record lock, which Node alone cannot take. The file counts as locked if it names a running
+ * Corosync process, and as stale otherwise. The real protection against a second daemon is then that only one process
+ * can listen on the service names.
  */
 export class PidFile implements HeldPidFile {
   readonly #path: string;
@@ -63,7 +63,7 @@ export class PidFile implements HeldPidFile {
   }
 }
 
-/** The exit that a second daemon on the same names takes. */
+/** Creates the error for a daemon that finds another instance running. */
 export function alreadyRunning(cause?: unknown): DaemonExit {
   return new DaemonExit(EXIT.alreadyRunning, ALREADY_RUNNING, { cause });
 }
@@ -99,7 +99,7 @@ function attempt<T>(action: () => T, path: string): T {
   }
 }
 
-/** The exit of a daemon whose pid file cannot be had. */
+/** Creates the error for a pid file that cannot be created. */
 export function cannotCreate(path: string, error: unknown): DaemonExit {
   const text = `Corosync Executive couldn't create lock file '${path}'. Error was ${strerror(error)}`;
   return new DaemonExit(EXIT.acquireLock, text, { cause: error });

@@ -4,8 +4,8 @@ import { statSync } from "node:fs";
 const OF_OTHERS = 0o077;
 
 /**
- * Whether only a user's own processes, and root's, can reach what is in a folder: it belongs to the user,
- * and neither its group nor others have any right to it. False for a folder that cannot be looked at.
+ * Whether only the given user and root can access a folder: the user owns it, and neither the group nor others have any
+ * permissions. Returns false if the folder cannot be examined.
  */
 export function isPrivateFolder(path: string, uid: number): boolean {
   try {

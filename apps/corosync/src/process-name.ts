@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 
-/** The kernel's name of a process, at most 15 bytes, one a character; the empty text when it is gone. */
+/** Returns the kernel's name for a process (at most 15 bytes, as Latin-1), or an empty string if it is gone. */
 export function processName(pid: number): string {
   try {
     return readFileSync(`/proc/${pid}/comm`, "latin1").replace(/\n$/, "");

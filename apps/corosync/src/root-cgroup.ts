@@ -6,15 +6,15 @@ import type { SubsystemLog } from "./logging/log-system.ts";
 /** Where every distribution mounts the hierarchy. */
 const MOUNT_POINT = "/sys/fs/cgroup";
 
-/** By version: the file that tells whether it is mounted, and the one that takes the pid. */
+/** For each cgroup version, the file that shows it is mounted and the file that the pid is written to. */
 const HIERARCHIES = [
   { version: "v1", mark: "cpu/cpu.rt_runtime_us", tasks: "cpu/tasks" },
   { version: "v2", mark: "cgroup.procs", tasks: "cgroup.procs" },
 ] as const;
 
 /**
- * Moves this process to the root of the cgroup hierarchy, the only one that has real-time time on kernels
- * with CONFIG_RT_GROUP_SCHED (spec config 10.5). Failing is not fatal.
+ * Moves this process to the root cgroup, the only one with a real-time CPU budget on kernels with CONFIG_RT_GROUP_SCHED
+ * (spec config 10.5). A failure is not fatal.
  */
 export function moveToRootCgroup(log: SubsystemLog, pid = process.pid, mountPoint = MOUNT_POINT): void {
   const found = HIERARCHIES.find(({ mark }) => readable(join(mountPoint, mark)));

@@ -44,7 +44,7 @@ import { FEATURES, VERSION_TEXT } from "./version.ts";
 
 type RunCommand = Extract<CommandLine, { kind: "run" }>;
 
-/** The daemon from its command line to its end, in the order of spec config 3.1. @returns the exit code */
+/** Runs the daemon until it stops, following the steps of spec config 3.1. @returns the exit code */
 export async function runDaemon(command: RunCommand, starter: Starter): Promise<number> {
   const identity = { pid: process.pid, hostName: hostname() };
   const nowhere = { stderr: null, syslog: null, files: new Map() };
@@ -65,10 +65,10 @@ export async function runDaemon(command: RunCommand, starter: Starter): Promise<
   }
 }
 
-/** Until the log is set up a message goes where the starter sees it, and to syslog, as it is. */
+/** Reports an error that occurs before the log is set up. The plain message goes to the starter and to syslog. */
 async function tellWithoutLog(error: DaemonExit, command: RunCommand, starter: Starter): Promise<void> {
   starter.write(`${error.message}\n`);
-  // A test is for the eyes of whoever makes it.
+  // The errors of a configuration test are shown only to the user who runs it.
   if (!command.testOnly) await writeEarlyError(process.pid, error.message, LOG_DEADLINE_MS);
 }
 
@@ -90,18 +90,18 @@ class Daemon {
     this.#log = logs.subsystem("MAIN");
   }
 
-  /** @throws DaemonExit for every end but the normal one */
+  /** @throws DaemonExit unless the daemon stops normally */
   async run(): Promise<void> {
     const { configPath, lockPath, testOnly } = this.#command;
     if (!testOnly) handleStopSignals(this.#stop);
     const paths = defaultPaths(process.env);
     const path = configPath ?? paths.config;
-    // By the time it is read again the daemon has moved to its state directory.
+    // By the time the file is read again, the daemon has changed into its state directory.
     const absolutePath = resolve(path);
     const { configuration, error, logging, warnings } = await this.#load(path, paths);
     // Without log settings there is no log: the error goes to stderr as it is.
     if (logging === null) throw configurationExit(error);
-    // A test is for the eyes of whoever makes it.
+    // A configuration test should not complain that the machine has no syslog.
     const toSyslog = logging.toSyslog && (!testOnly || SyslogTarget.available());
     this.#targets.configure({ ...logging, toSyslog });
     if (!testOnly) {
@@ -184,7 +184,7 @@ class Daemon {
     followTotemKeys(settings.map, {
       memberCount: settings.members.length,
       knet: typeof settings.transport === "object" && "links" in settings.transport,
-      // A request may be served while a message is delivered, which goes on with the values it began with.
+      // A request may be served inside a delivery, which must finish with the values it started with.
       reconfigure: (config) => queueMicrotask(() => services.ring.totem.reconfigure(config)),
       log: this.#logs.subsystem("TOTEM"),
     });
@@ -204,7 +204,7 @@ class Daemon {
       this.#log("warning", text);
       services.scheduleMisses.add(epochMs, delayMs);
     });
-    // Lines of the ring after a pause are understood only with the reason before them.
+    // Log a scheduling pause before the ring's messages that it explains.
     this.#logs.beforeEach = schedule.look;
 
     const reason = await stop.reason;
@@ -213,7 +213,7 @@ class Daemon {
     await this.#end(services, reason);
   }
 
-  /** The address of this node on the first link; null when the daemon is to end before there is one. */
+  /** Returns this node's address on the first link, or null if the daemon is asked to stop before it has one. */
   async #bindAddress({ transport, totem, findBindAddress }: NodeSettings): Promise<string | null> {
     const log = this.#logs.subsystem("TOTEM");
     if (typeof transport === "object" && "links" in transport) {
@@ -230,7 +230,7 @@ class Daemon {
     });
   }
 
-  /** @param stateDirectory where the daemon has moved to */
+  /** @param stateDirectory the absolute path of the state directory */
   #doors(
     configuration: Configuration,
     stateDirectory: string,
@@ -280,7 +280,7 @@ function configurationExit(error: ConfigError | null): DaemonExit {
   });
 }
 
-/** @param realtime whether that is missed, too */
+/** @param realtime whether real-time scheduling is lost as well */
 function withoutNativeText(realtime: boolean, reason: string): string {
   const missing = realtime ? "No real-time scheduling, no locked memory" : "No locked memory";
   return `${missing}, no lock on the pid file and no C programs as clients: the optional package koffi is not usable (${reason})`;

@@ -43,7 +43,7 @@ describe("the schedule watch", () => {
   });
 });
 
-/** Lets nothing else run in this process. */
+/** Blocks the event loop. */
 function block(ms: number): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 }

@@ -1,19 +1,19 @@
 import { performance } from "node:perf_hooks";
 
-/** Share of the token timeout after which a late timer is worth a line (spec config 10.5). */
+/** The fraction of the token timeout above which a pause is logged (spec config 10.5). */
 const LATE_SHARE = 0.8;
 
-/** A watch that runs. */
+/** A running watch for scheduling pauses. */
 export interface ScheduleWatch {
-  /** Looks at once: for what is to be told after it. */
+  /** Checks for a pause now, so that it is logged before the next message. */
   look(): void;
   end(): void;
 }
 
 /**
- * Tells when this process stood still so long that its token may have been declared lost: another process, the
- * garbage collector or a suspended machine had the processor.
- * @param tokenTimeoutMs asked anew each time, because a reload may change it
+ * Reports when this process was paused for so long that its token may have been declared lost. The cause may be another
+ * process, the garbage collector or a suspended machine.
+ * @param tokenTimeoutMs called each time, because a reload may change the timeout
  */
 export function watchSchedule(
   tokenTimeoutMs: () => number,

@@ -10,7 +10,7 @@ function refusal(code: string, errno: number): Error {
 }
 
 interface Machine {
-  /** Attempts at real-time that the system refuses before it allows one; null without native calls. */
+  /** How many requests for real-time priority are refused before one succeeds, or null without native calls. */
   readonly realtimeRefusals?: number | null;
   readonly niceAllowed?: boolean;
   readonly isRealtime?: boolean;

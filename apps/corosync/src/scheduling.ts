@@ -11,11 +11,11 @@ type Scheduling = Pick<SystemSettings, "realtimeScheduling" | "priority" | "move
 export interface SchedulingCalls {
   /** Null where the machine or the installation has no native calls. */
   readonly native: Pick<Native, "maxRealtimePriority" | "setRealtimePriority"> | null;
-  /** Whether the thread that runs JavaScript never waits in a loop for V8's others. */
+  /** True if the JavaScript thread never spins while it waits for V8's other threads. */
   readonly othersMayWait: boolean;
-  /** Changes the nice value of this process; throws when it may not. */
+  /** Changes the nice value of this process. Throws if that is not permitted. */
   readonly setNice: (nice: number) => void;
-  /** Whether who started this process has given it a real-time priority, as a systemd unit can. */
+  /** Whether this process was started with real-time priority, for example by a systemd unit. */
   readonly isRealtime: boolean;
   readonly moveToRootCgroup: (log: SubsystemLog) => void;
 }
@@ -52,7 +52,7 @@ export function othersMayWait(): boolean {
 /** Whether this process is under a real-time scheduler, SCHED_FIFO or SCHED_RR; false without /proc. */
 export function runsInRealtime(): boolean {
   try {
-    // Behind the name in parentheses, which may hold anything, the policy is the 39th field.
+    // The policy is the 39th field after the process name, which is in parentheses and may contain anything.
     const status = readFileSync("/proc/self/stat", "latin1");
     const policy = Number(status.slice(status.lastIndexOf(")") + 2).split(" ")[38]) & 7;
     return policy === 1 || policy === 2;
@@ -61,12 +61,12 @@ export function runsInRealtime(): boolean {
   }
 }
 
-/** Node's part of the calls. */
+/** Sets the nice value through Node, without native calls. */
 export const setNice: SchedulingCalls["setNice"] = (nice) => setPriority(nice);
 
 /**
- * V8's threads come behind the one that runs the ring, and before all normal processes: with the same priority
- * a compiler would keep the processor for its whole share of time, 100 ms, while a token waits.
+ * Sets real-time priority, with V8's threads just below the main thread if that is safe. At equal priority, a compiler
+ * thread would keep the CPU for its whole time slice of 100 ms while a token waits.
  */
 function setRealtime({ native, othersMayWait }: SchedulingCalls, log: SubsystemLog | null): boolean {
   if (native === null) return false;

@@ -16,11 +16,11 @@ import type { LogSystem } from "./logging/log-system.ts";
 import { alreadyRunning } from "./pid-file.ts";
 
 /**
- * Lets clients reach the services of the executive.
+ * Lets clients connect to the services of the executive.
  *
- * @param socketDirectory folder of the sockets, or null for the abstract names of libqb
- * @param native tells who clients are, and lets in those that use libqb; null where the system can not be asked
- * @throws DaemonExit 18 when another process serves these names, 20 when they cannot be had
+ * @param socketDirectory the folder of the sockets, or null for the abstract names of libqb
+ * @param native provides client credentials and support for libqb clients; null if native calls are unavailable
+ * @throws DaemonExit 18 when another process serves these names, 20 when listening fails for another reason
  */
 export function serveClients(
   executive: Executive,
@@ -67,13 +67,13 @@ function listenFault(error: unknown, address: string): string {
   return strerror(error);
 }
 
-/** Clients at a time, over all services, where the system allows more open files. */
+/** The maximum number of simultaneous clients of all services, if the open-file limit allows it. */
 const MOST_CLIENTS = 8192;
 /** Files that the daemon itself opens: libraries, logs, sockets of the ring, and files that it writes for a moment. */
 const OWN_FILES = 150;
 const FEWEST_CLIENTS = 16;
 
-/** Places for the clients of this process: each takes an open file, and some have to be left for the daemon. */
+/** Limits the number of clients. Each one uses a file descriptor, and some must be left for the daemon. */
 function clientPlaces(): ConnectionPlaces {
   const places = Math.min(MOST_CLIENTS, openFilesLimit() - OWN_FILES);
   return new ConnectionPlaces(Math.max(FEWEST_CLIENTS, places));
@@ -81,6 +81,6 @@ function clientPlaces(): ConnectionPlaces {
 
 function openFilesLimit(): number {
   const limits = readFileSync("/proc/self/limits", "latin1");
-  // "unlimited" is no number, and no limit.
+  // "unlimited" does not match the pattern, which gives infinity.
   return Number(/^Max open files +(\d+)/m.exec(limits)?.[1] ?? Number.POSITIVE_INFINITY);
 }

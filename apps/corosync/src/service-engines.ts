@@ -20,11 +20,11 @@ import { machineLoad } from "./services/machine-load.ts";
 import { watchdogEnvironment } from "./services/watchdog-device.ts";
 import { removeZeroCopyFile } from "./services/zero-copy-file.ts";
 
-/** The parts of the daemon for services that need more than their host gives. */
+/** The parts of the daemon that some services need in addition to their service host. */
 export interface EngineWorld {
   readonly settings: NodeSettings;
   readonly logs: LogSystem;
-  /** The ring; not there before the services are started. */
+  /** Returns the ring, which is not available before the services are started. */
   ring(): TotemDriver;
   /** Null for a ring without encryption. */
   readonly crypto: RingCrypto | null;
@@ -53,7 +53,7 @@ export function serviceEngines(world: EngineWorld): readonly ServiceEngine[] {
   ];
 }
 
-/** The last one, as in C; it starts the provider that the configuration names. */
+/** Creates the quorum service, which starts the configured provider. It is loaded last, as in C. */
 function quorumEngine(world: EngineWorld): ServiceEngine {
   const { settings, logs } = world;
   const log = logs.subsystem("VOTEQ");

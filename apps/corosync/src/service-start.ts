@@ -8,9 +8,9 @@ import { machineLoad } from "./services/machine-load.ts";
 
 /** The effects of a configuration on the services when they start. */
 export interface ServiceStart {
-  /** Why one of them refuses to start, or null. */
+  /** The reason why a service refuses to start, or null. */
   readonly refusal: string | null;
-  /** Their complaints, each in one text. */
+  /** The services' warnings, one string each. */
   readonly complaints: readonly string[];
 }
 
@@ -18,15 +18,15 @@ export interface ServiceStart {
 const OF_ANY_REFUSAL = /^Quorum provider: .* failed to initialize\.$/;
 
 /**
- * Starts the services that check the configuration, for `-t --explain`, and returns what they say: the rules then
- * stand in the services alone. They run on a ring that never forms, and change nothing outside of this process.
+ * Starts the services that validate the configuration and returns their messages, so that `-t --explain` need not
+ * duplicate their rules. They run on a ring that never forms, and change nothing outside this process.
  */
 export function tryServiceStart({ cmap }: Configuration): ServiceStart {
   const complaints: string[] = [];
   let crit = false;
   const log = (_subsystem: string, level: string, text: string): void => {
     if ((level !== "crit" && level !== "warning") || OF_ANY_REFUSAL.test(text)) return;
-    // Texts of several lines are of this level.
+    // Consecutive lines at level crit are parts of one message.
     if (crit && level === "crit") complaints.push(`${complaints.pop()} ${text}`);
     else complaints.push(text);
     crit = level === "crit";

@@ -12,6 +12,6 @@ it("refuses rights that whoever started the process does not have", () => {
   expect(setIdRefusal({ ...ids, effectiveGid: 0 })).toBe(
     "corosync refuses to run setgid: started by gid 100, it has the rights of gid 0.",
   );
-  // Giving rights away is suspicious as well.
+  // Dropping privileges through setuid is refused as well.
   expect(setIdRefusal({ ...ids, uid: 0 })).toMatch(/setuid/);
 });

@@ -17,8 +17,8 @@ export function processIds(): ProcessIds {
 }
 
 /**
- * Why a process with these ids must not be a daemon, or null. The environment and the command line, which
- * name the files to read and write, would be those of somebody with fewer rights.
+ * Returns the reason to refuse a setuid or setgid start, or null. In such a process, a less privileged user controls
+ * the environment and the command line, which name the files to read and write.
  */
 export function setIdRefusal(ids: ProcessIds): string | null {
   if (ids.uid !== ids.effectiveUid) {

@@ -2,17 +2,17 @@ import type { StopRequest } from "./stop-request.ts";
 
 export interface SignalActions {
   reopenLogs(): void;
-  /** Reads the log settings again and opens the log files anew. */
+  /** Rereads the log settings and reopens the log files. */
   reloadLogging(): void;
   /** Writes what the flight recorder holds to a file. */
   dumpFlightData(): void;
-  /** The same at once: the process ends. */
+  /** Writes the flight recorder's file synchronously, because the process is about to end. */
   dumpFlightDataNow(): void;
-  /** An error that nobody expected: the process cannot be trusted any more. */
+  /** Handles an unexpected error, after which the process can no longer be trusted. */
   crashed(error: Error): void;
 }
 
-/** TERM, INT and QUIT stop the daemon in order (spec config 10.6), while it starts too. */
+/** Makes TERM, INT and QUIT stop the daemon cleanly (spec config 10.6), even during startup. */
 export function handleStopSignals(stop: StopRequest): void {
   for (const signal of ["SIGTERM", "SIGINT", "SIGQUIT"] as const) {
     process.on(signal, () => stop.request({ kind: "asked", text: "Node was shut down by a signal" }));
@@ -20,9 +20,9 @@ export function handleStopSignals(stop: StopRequest): void {
 }
 
 /**
- * HUP and USR1, which end the C daemon, reopen the log files here, as log rotation wants it; HUP reads the
- * log settings before that. USR2 and, before it ends the process, ABRT write the flight recorder's file
- * (spec config 9.7). A file size limit (XFSZ) is an error of writing, no end.
+ * Installs the other signal handlers. HUP and USR1, which end the C daemon, reopen the log files for log rotation, and
+ * HUP rereads the log settings first. USR2 and ABRT write the flight recorder's file (spec config 9.7), and ABRT then
+ * ends the process. XFSZ is ignored, so exceeding a file size limit is only a write error.
  */
 export function handleSignals(actions: SignalActions): void {
   const { reopenLogs, crashed } = actions;

@@ -8,7 +8,7 @@ import { startFaults } from "./start-faults.ts";
 const folder = mkdtempSync(join(tmpdir(), "corosync-start-"));
 afterAll(() => rmSync(folder, { recursive: true }));
 
-/** Severity, line and text of what is said of a file of three nodes. */
+/** Returns the severity, line and text of the findings for a file with, by default, three nodes. */
 async function findingsOf(quorum: string, totem = "", nodes = 3): Promise<string[]> {
   const path = join(folder, "corosync.conf");
   const list = Array.from(

@@ -3,13 +3,13 @@ import { loopbackFault } from "./loopback-address.ts";
 import { tryServiceStart } from "./service-start.ts";
 import { packageModule } from "./services/package-module.ts";
 
-/** The error of a daemon that is to use a protocol which Node does not have. */
+/** The error message for a configuration that asks for SCTP, which Node does not support. */
 export const UNSERVED_SCTP =
   'Links of knet can not use SCTP here: set "knet_transport: udp" in the interface section.';
 
 /**
- * Errors and complaints of this daemon at its start about a file that `-t` finds right, as C does.
- * @param configuration what the map comes to; null when it is wrong
+ * Returns the errors and warnings that a real start would give but that `-t`, as in C, does not detect.
+ * @param configuration the configuration evaluated from the map, or null if it is invalid
  */
 export function startFaults(
   map: ReadonlyConfigMap,

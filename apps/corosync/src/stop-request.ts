@@ -1,14 +1,14 @@
 import type { DaemonExit } from "./daemon-exit.ts";
 
 /**
- * Why a running daemon stops: somebody asked for it, or it cannot go on. The text is for the log; null when
- * it has been said.
+ * The reason why a running daemon stops: a request or a fatal error. The text is for the log, and is null if the reason
+ * has already been logged.
  */
 export type StopReason = { readonly kind: "asked"; readonly text: string | null } | DaemonExit;
 
 /**
- * Where everything that can stop the daemon says so. The first reason counts; a signal that comes after
- * another means hurry. A shutdown that a service was asked for is none: systemd sends its SIGTERM after it.
+ * Collects requests to stop the daemon. The first reason wins, and a second signal makes the daemon hurry. A shutdown
+ * requested through a service does not count as a signal, because systemd follows it with a SIGTERM.
  */
 export class StopRequest {
   readonly reason: Promise<StopReason>;
@@ -23,12 +23,12 @@ export class StopRequest {
     });
   }
 
-  /** Aborts at the first reason. */
+  /** Aborts on the first request. */
   get asked(): AbortSignal {
     return this.#asked.signal;
   }
 
-  /** Aborts when a second signal asks. */
+  /** Aborts on the second signal. */
   get hurry(): AbortSignal {
     return this.#hurry.signal;
   }

@@ -18,7 +18,7 @@ afterEach(() => {
   rmSync(folder, { recursive: true });
 });
 
-/** Makes the program a script that leaves its arguments and ends with a code. */
+/** Writes a script that records its arguments and exits with the given code. */
 function script(code: number): void {
   writeFileSync(program, `#!/bin/sh\necho "$@" >> ${folder}/calls\nexit ${code}\n`);
   chmodSync(program, 0o755);

@@ -1,11 +1,11 @@
 import { spawn } from "node:child_process";
 
 /**
- * Makes a function that tells systemd that a synchronization is complete (spec config 10.6). Returns null when nobody
- * waits for it. Node has no datagram sockets of the needed kind, so the program `systemd-notify` does it.
+ * Returns a function that tells systemd that a synchronization is complete (spec config 10.6), or null if systemd is
+ * not waiting. It runs `systemd-notify`, because Node has no Unix datagram sockets.
  *
- * @param failed told once why systemd does not hear it, until it has heard it again
- * @param program the program to start; another one for tests
+ * @param failed called with the reason for a failure, and not again until a notification has succeeded
+ * @param program the program to start; tests replace it
  */
 export function systemdReady(
   pid: number,

@@ -2,9 +2,9 @@
 const CONTROL_VARIABLE = "COROSYNC_TEST_CONTROL";
 
 export interface TestControl {
-  /** Tells the parent that the daemon serves. */
+  /** Tells the parent that the daemon is ready. */
   ready(): void;
-  /** From now on `{ block, links }` from the parent acts on `block`; the last one so far at once. */
+  /** Calls `block` for each `{ block, links }` message from the parent, starting with the latest one received. */
   control(block: (blocked: Blocked) => void): void;
 }
 
@@ -12,16 +12,16 @@ export interface TestControl {
 export interface Blocked {
   /** Node ids. */
   readonly block: readonly number[];
-  /** Numbers of links; only knet has more than one. */
+  /** Link numbers. Only knet has more than one link. */
   readonly links: readonly number[];
 }
 
 /**
- * A door for tests and demonstrations: with `COROSYNC_TEST_CONTROL=1` the process that started the
- * daemon may tell it over their IPC channel to drop all packets from and to some nodes, or on some
- * links, which is a network partition without root. When the parent goes away the daemon stops.
+ * Opens the control channel for tests and demonstrations. With `COROSYNC_TEST_CONTROL=1`, the parent process can tell
+ * the daemon over IPC to drop all packets from and to some nodes, or on some links. This partitions the network without
+ * root privileges. The daemon stops when the parent goes away.
  *
- * @returns null when the daemon was not started for that
+ * @returns null if the control channel is not enabled
  */
 export function openTestControl(parentGone: () => void): TestControl | null {
   if (process.env[CONTROL_VARIABLE] !== "1" || process.send === undefined) return null;

@@ -8,17 +8,17 @@ const RELOADING = "config.reload_in_progress";
 
 /** The parts of a ring that change with the keys of `totem`. */
 export interface ChangingRing {
-  /** Members where there is no nodelist. */
+  /** The number of members to assume when there is no nodelist. */
   readonly memberCount: number;
-  /** Whether packets travel on links of knet, where they may be longer. */
+  /** Whether the transport is knet, which allows longer packets. */
   readonly knet: boolean;
   reconfigure(config: TotemConfig): void;
   log(level: "error", text: string): void;
 }
 
 /**
- * Lets the ring follow what is written to `totem.*` while it runs (spec config 7.2). A reload does that by
- * itself when it is through. What is out of range is told and stays without effect; C goes by it all the same.
+ * Applies run-time changes of `totem.*` to the ring (spec config 7.2), except during a reload, which applies them
+ * itself. Values that are out of range are logged and ignored, whereas C uses them anyway.
  */
 export function followTotemKeys(map: Icmap, ring: ChangingRing): void {
   const all = { add: true, modify: true, delete: true, prefix: true };

@@ -8,10 +8,10 @@ const { version: OWN_VERSION } = JSON.parse(
   readFileSync(new URL("../package.json", import.meta.url), "utf8"),
 ) as { version: string };
 
-/** As the log names the daemon when it starts. */
+/** The version that the daemon logs at startup. */
 export const VERSION_TEXT = `${INTEROP_VERSION} (TypeScript ${OWN_VERSION})`;
 
-/** The features of this daemon that a build of it could lack, as the C daemon lists its build options. */
+/** The features of this daemon, listed the way the C daemon lists its build options. */
 export const FEATURES = "knet udpu udp stream-ipc json-logging";
 
 /** The output of `corosync -v`; the first line has the form that other programs look for. */

@@ -38,7 +38,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
-/** Runs `corosync -t`, as nobody unless that is this user anyway when rights matter. */
+/** Runs `corosync -t`. With `asNobody`, root runs it as the user nobody, so that permissions apply. */
 function test(file: string, { words = ["-t"], asNobody = false } = {}) {
   const user = asNobody && process.getuid?.() === 0 ? { uid: NOBODY, gid: NOBODY } : {};
   const { status, stdout, stderr } = spawnSync(process.execPath, [daemonEntryPath, ...words, "-c", file], {

@@ -20,13 +20,13 @@ afterEach(async () => {
   for (const one of sandboxes.splice(0)) one.remove();
 });
 
-/** What a start ends with: its code and its last messages but the one that repeats the code. */
+/** Runs a daemon that fails to start, and returns its exit code and stderr. */
 async function startFails(words = sandbox.words): Promise<readonly [number | null, string]> {
   const { code, stderr } = await runDaemon(["-f", ...words]);
   return [code, stderr];
 }
 
-/** A syslog of the test's own: what reaches `logger` is in the file. @returns the daemon's environment for it */
+/** Sets up a fake `logger` that writes to a file. @returns the environment that makes the daemon use it */
 function syslogInto(folder: string) {
   const path = join(folder, "syslog");
   const programs = join(folder, "bin");
@@ -158,7 +158,7 @@ describe("a running daemon", { timeout: 40_000 }, () => {
     daemons.push(first, second);
     await first.logged("Members joined: 2");
     await second.logged("Members joined: 1");
-    // To a process a limit on the size of files is a full disk, and needs no rights.
+    // A file size limit simulates a full disk, and needs no privileges.
     expect(spawnSync("prlimit", ["--pid", String(first.child.pid), "--fsize=0:unlimited"]).status).toBe(0);
     second.kill("SIGTERM");
     const { code, stderr } = await first.outcome;

@@ -3,8 +3,8 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import { DaemonProcess, READY, Sandbox, START_MS } from "./daemon-process.ts";
 
 /**
- * Runs in the daemon before its own code: on a signal that a daemon has no other use for it collects garbage
- * and says what is left. Twice, because buffers are freed beside a collection, for which the next one waits.
+ * Preloaded into the daemon. On an otherwise unused signal, it collects garbage and prints the memory in use. It
+ * collects twice, because buffers are freed in the background and only the next collection waits for that.
  */
 const REPORTER = `
 import { setFlagsFromString } from "node:v8";
@@ -19,10 +19,10 @@ process.on("SIGWINCH", () => {
   process.stderr.write("in use " + ++reports + ": " + (heapUsed + external) + " bytes\\n");
 });`;
 
-/** Without V8's compilers: what they make of the daemon's code grows for long and is no leak. */
+/** V8's compilers are turned off, because compiled code keeps growing for a long time and is not a leak. */
 const NODE_OPTIONS = `--jitless --import=data:text/javascript,${encodeURIComponent(REPORTER)}`;
 
-/** Clients that die between two reports. */
+/** The number of clients that die between two reports. */
 const DEATHS = 200;
 const REPORTS = 8;
 /** Less than the smallest object with a few fields. */
@@ -59,7 +59,7 @@ it("a daemon keeps nothing of clients that have joined and died", { timeout: 240
     used.push(await usedBytes(report));
   }
   const growth = used.slice(1).map((bytes, i) => (bytes - used[i]!) / DEATHS);
-  // A leak grows all the time.
+  // Use the median, because a leak shows in every interval.
   const median = growth.toSorted((a, b) => a - b)[growth.length >> 1];
   expect(median, `bytes a death: ${growth.join(", ")}`).toBeLessThan(BYTES_PER_DEATH);
 });

@@ -19,7 +19,7 @@ async function start(): Promise<DaemonProcess> {
   return daemon;
 }
 
-/** Types of the next events, up to and with the first of the type. */
+/** Returns the types of the next events, up to and including the first of the given type. */
 async function until(group: CpgGroup, type: CpgEvent["type"]): Promise<string[]> {
   const types: string[] = [];
   for await (const event of group) {

@@ -30,7 +30,7 @@ async function client(): Promise<Cluster> {
   return cluster;
 }
 
-/** Resolves when it is connected, or the daemon's queue of those who knock is full. */
+/** Connects without sending anything. Resolves once connected, or when the daemon's listen backlog is full. */
 function connectInSilence(service: string): Promise<void> {
   const socket = connectSocket(serviceAddress(service, sandbox.path));
   sockets.push(socket);
@@ -39,7 +39,7 @@ function connectInSilence(service: string): Promise<void> {
   });
 }
 
-/** The daemon has files left to write. */
+/** Checks that the daemon still has file descriptors left to write a file. */
 async function writesFlightData(): Promise<void> {
   daemon.kill("SIGUSR2");
   await daemon.logged("Flight data written to ");
@@ -57,7 +57,7 @@ describe(`a daemon that may open ${OPEN_FILES} files`, { timeout: START_MS }, ()
 
   it("refuses clients that it has no place for, and goes on with the others", async () => {
     const cluster = await client();
-    // On a connection of its own, which stays.
+    // This request uses a separate connection, which stays open.
     const version = async () => (await cluster.cmap.get("totem.version")).value;
     expect(await version()).toBe(2);
     const trackAll = async () => {

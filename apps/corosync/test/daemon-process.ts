@@ -5,9 +5,9 @@ import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
 import { daemonEntryPath } from "../src/index.ts";
 
-/** What a daemon logs when its first ring is complete. */
+/** The line that a daemon logs when its first ring is complete. */
 export const READY = "Completed service synchronization, ready to provide service.";
-/** Longest time for a test that starts daemons, in milliseconds. */
+/** The timeout of a test that starts daemons, in milliseconds. */
 export const START_MS = 20_000;
 
 /**
@@ -111,7 +111,7 @@ export class DaemonProcess {
   #stderr = "";
   #waiting: (() => void)[] = [];
 
-  /** @param launcher a command that becomes the daemon: `["prlimit", "--nofile=400"]` */
+  /** @param launcher a command that executes the daemon, such as `["prlimit", "--nofile=400"]` */
   constructor(
     words: readonly string[],
     environment: Record<string, string> = {},

@@ -245,7 +245,7 @@ describe("a start in the background", { timeout: START_MS }, () => {
     const { code, stderr } = await runDaemon(sandbox.words);
     expect(code).toBe(0);
     expect(stderr).toContain("starting up");
-    // Its parent has waited for that.
+    // The parent process waits until the daemon is ready.
     expect(stderr).toContain(READY);
     const pid = Number(readFileSync(sandbox.pidPath, "latin1"));
     try {

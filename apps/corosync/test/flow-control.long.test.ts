@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { DaemonProcess, READY, type Sandbox, START_MS, twoNodes } from "./daemon-process.ts";
 import { residentMegabytes } from "./resident-memory.ts";
 
-/** Messages of a bystander, one after the other, each awaited. */
+/** The number of messages that a bystander sends, waiting for each one. */
 const PINGS = 300;
 const MEBIBYTE = 1024 * 1024;
 
@@ -32,7 +32,7 @@ afterAll(async () => {
   for (const node of nodes) node.remove();
 });
 
-/** Goes through the ring and back many times; fails when the ring stands still or falls apart. */
+/** Sends many messages around the ring, and fails if the ring stalls or breaks up. */
 async function goOn(): Promise<void> {
   const others = ring.length;
   for (let i = 0; i < PINGS; i++) {
@@ -48,7 +48,7 @@ async function goOn(): Promise<void> {
   expect(ring.length, "changes of the ring meanwhile").toBe(others);
 }
 
-/** Resolves when each of the groups has seen so many messages. */
+/** Resolves when each of the groups has received `count` messages. */
 function allMessages(groups: readonly CpgGroup[], count: number): Promise<void> {
   let missing = groups.length * count;
   return new Promise((resolve) => {
@@ -59,8 +59,8 @@ function allMessages(groups: readonly CpgGroup[], count: number): Promise<void> 
   });
 }
 
-// How fast it goes on is measured where daemons have their real-time priority: ring-pace.interop.test.ts of
-// @corosync/bench. What a daemon keeps of clients that died: client-memory.long.test.ts.
+// The ring's speed is measured with real-time priority, in ring-pace.interop.test.ts of
+// @corosync/bench. Memory left behind by dead clients is tested in client-memory.long.test.ts.
 describe("a ring of two daemons goes on, and their memory stays bounded", () => {
   it("while 150 MB each are sent to clients that never read", { timeout: 120_000 }, async () => {
     const sender = await cluster.cpg.join("flood", { pid: 2 });
@@ -70,7 +70,7 @@ describe("a ring of two daemons goes on, and their memory stays bounded", () => 
     const flooded = allMessages([sender], 300);
     for (let sent = 0; sent < 300; sent++) await sender.multicast(new Uint8Array(MEBIBYTE / 2));
     await Promise.all([flooded, goOn()]);
-    // Three backlogs of 64 MiB, queues of the ring and garbage; not the 450 MB that were sent.
+    // This allows for three backlogs of 64 MiB, the ring's queues and garbage, but not the 450 MB that were sent.
     for (const daemon of daemons) expect(residentMegabytes(daemon)).toBeLessThan(600);
     await daemons[0]!.logged("it does not read");
     await Promise.all(sleepers.map((sleeper) => sleeper.close()));

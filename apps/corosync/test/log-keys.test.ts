@@ -26,7 +26,7 @@ describe("the log of a running daemon", () => {
 
   const set = (key: string, word: string) => cluster.cmap.set(`logging.${key}`, "str", word);
 
-  /** What the daemon logs while its ring forms anew. */
+  /** Forces a new ring and returns the log lines written meanwhile. */
   async function logOfNewRing(): Promise<string> {
     const { length } = daemon.log;
     const rings = daemon.log.split(READY).length;

@@ -6,7 +6,7 @@ import { DaemonProcess, Sandbox, START_MS } from "./daemon-process.ts";
 
 const NODES = 3;
 
-/** Keys and types of a dump of C: `KEY (TYPE)`. */
+/** Reads the keys and types from a dump of the C daemon, as `KEY (TYPE)`. */
 function dumped(file: string): string[] {
   const text = readFileSync(new URL(`./vectors/${file}`, import.meta.url), "utf8");
   return text
@@ -109,7 +109,7 @@ describe("the maps of a fresh cluster of three, transport udpu", () => {
     await cluster.cmap.set("totem.token", "u32", 2000);
     expect(await token()).toBe(2650);
     await cluster.cmap.set("totem.token", "u32", 10);
-    // With what the third node adds that is enough.
+    // The token coefficient for the third node brings the timeout above the minimum.
     expect(await token()).toBe(660);
     await cluster.cmap.set("totem.token_coefficient", "u32", 0);
     await daemons[0]!.logged(

@@ -40,7 +40,7 @@ async function nextChange(membership: AsyncIterable<MembershipEvent>): Promise<M
   return events;
 }
 
-/** What `docs/membership-order.md` says of every change, from the configuration on. */
+/** The events that `docs/membership-order.md` promises for every change, starting with the configuration. */
 function changeTo(members: readonly number[], quorate: boolean): object[] {
   return [
     { type: "cpg", event: { type: "configuration", members } },
@@ -71,13 +71,13 @@ describe("a client that reads its membership", () => {
     const left = { type: "cpg", event: { type: "membership", left: [{ nodeId: 2, reason: "nodeDown" }] } };
     expect(await nextChange(membership)).toMatchObject([left, ...changeTo([1], false)]);
 
-    // Held until the other one has a member again, which then comes with its node.
+    // Pause the watcher until the peer has a group member again, so that the member arrives with its node.
     watcher.kill("SIGSTOP");
     await start(peer, READY);
     await (await clientOf(peer)).cpg.join("g");
     watcher.kill("SIGCONT");
     const back = { type: "cpg", event: { type: "membership", joined: [{ nodeId: 2, reason: "nodeUp" }] } };
-    // Who stood still does not know what it missed, and may be in a ring of its own once more.
+    // A paused node does not know what it missed, and may first form another ring of its own.
     let change = await nextChange(membership);
     if (change.length === 5) {
       expect(change).toMatchObject(changeTo([1], false));

@@ -5,9 +5,9 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { daemonEntryPath } from "../src/index.ts";
 import { READY, Sandbox } from "./daemon-process.ts";
 
-/** By its path: programs of the workspace stand under the same name in PATH. */
+/** The full path is needed, because the workspace puts a program of the same name in PATH. */
 const C_DAEMON = "/usr/sbin/corosync";
-/** Where the C daemon keeps its pid, which it cannot be told otherwise. */
+/** The C daemon's pid file, whose path cannot be changed. */
 const PID_FILE = "/run/corosync.pid";
 
 let sandbox: Sandbox;
@@ -34,7 +34,7 @@ function run(script: string): Promise<string> {
 /** The commands of both daemons, each with a configuration and a state directory in the sandbox. */
 function commands(): readonly [ours: string, theirs: string] {
   const cConfiguration = join(sandbox.path, "c.conf");
-  // The C daemon knows no folder for its sockets, and on loopback it binds 127.0.0.1 whatever its address.
+  // The C daemon has no socket folder setting, and on loopback it always binds 127.0.0.1.
   const configuration = readFileSync(sandbox.configPath, "utf8");
   writeFileSync(
     cConfiguration,

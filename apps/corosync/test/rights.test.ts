@@ -26,7 +26,7 @@ afterEach(async () => {
   sandbox.remove();
 });
 
-/** Starts a daemon in whose process the JavaScript runs first. */
+/** Starts a daemon with the given JavaScript preloaded. */
 function start(words: readonly string[], javascript = ""): DaemonProcess {
   const daemon = new DaemonProcess(words, preload(javascript));
   daemons.push(daemon);
@@ -99,7 +99,7 @@ describe("priority and memory", { timeout: START_MS }, () => {
     const daemon = start(["-f", ...sandbox.words]);
     await daemon.logged(READY);
     expect(policy(daemon.child.pid!) & 7).toBe(realtimeAllowed ? SCHED_RR : SCHED_OTHER);
-    // V8's threads come behind the ring.
+    // V8's threads have a lower priority than the main thread.
     const { main, others } = priorities(daemon.child.pid!);
     expect([main, Math.max(...others)]).toEqual(realtimeAllowed ? [99, 98] : [0, 0]);
     daemon.kill("SIGTERM");
@@ -134,7 +134,7 @@ describe("priority and memory", { timeout: START_MS }, () => {
     daemon.kill("SIGTERM");
     const { code, stderr } = await daemon.outcome;
     expect(code).toBe(0);
-    // The watchdog has its word at every start that does not configure it, as in C.
+    // As in C, the watchdog service complains at every start if it is not configured.
     expect(stderr.match(/^(warning|error) +\[(?!WD ).*$/gm)).toEqual([
       "warning [MAIN  ] No locked memory, no lock on the pid file and no C programs as clients: the optional package koffi is not usable (no such package)",
     ]);
@@ -142,8 +142,9 @@ describe("priority and memory", { timeout: START_MS }, () => {
 });
 
 /**
- * Gives the sandbox to a user without rights. @returns what makes a daemon one of that user's; as root the
- * rights go when the modules are loaded, whose folders need not be open to everyone
+ * Gives the sandbox to an unprivileged user.
+ * @returns the code that makes a daemon run as that user. It drops root only after the modules are loaded, because
+ *   their folders may not be readable by everyone.
  */
 function unprivileged(): string {
   if (process.getuid?.() !== 0) return "";

@@ -17,7 +17,7 @@ afterEach(async () => {
   for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
 });
 
-/** Address of a second node, in the sandbox's configuration. */
+/** Adds a second node to the sandbox's configuration and returns its address. */
 function configureSecondNode(): string {
   const second = sandbox.address.replace(/\d+$/, (last) => String((Number(last) % 254) + 1));
   const config = readFileSync(sandbox.configPath, "utf8");

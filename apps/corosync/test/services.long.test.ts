@@ -22,7 +22,7 @@ function start(): DaemonProcess {
   return daemon;
 }
 
-/** A service that says what it hears of itself on the ring. */
+/** A service that reports its own messages when the ring delivers them. */
 const ECHO = `
 export const service = {
   createEngine(settings) {
@@ -111,7 +111,7 @@ describe("resources", { timeout: START_MS }, () => {
     await expect.poll(() => readFileSync(device, "latin1"), { timeout: START_MS }).toMatch(/^\0+$/);
     well.kill("SIGTERM");
     await well.outcome;
-    // What the kernel takes for an end in order.
+    // The final "V" tells the kernel that the watchdog was closed on purpose.
     expect(readFileSync(device, "latin1")).toMatch(/^\0+V$/);
     configure(0);
     const overfull = start();

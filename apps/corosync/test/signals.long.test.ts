@@ -92,7 +92,7 @@ describe("a daemon that is stopped for a while", { timeout: START_MS }, () => {
   it("says so when it was long for the token timeout of that time, and counts it", async () => {
     await start();
     await using cluster = await connect({ socketDirectory: sandbox.path });
-    // The start's own 3000 would let 2400 ms pass. It is looked at once more within a third of it.
+    // The initial timeout of 3000 ms would tolerate 2400 ms. The watch reads the new value within 1000 ms.
     await cluster.cmap.set("totem.token", "u32", 1000);
     await sleep(1500);
     daemon.kill("SIGSTOP");
@@ -169,7 +169,7 @@ describe("the flight recorder", { timeout: START_MS }, () => {
 });
 
 describe("a disk that takes no more of the log", { timeout: START_MS }, () => {
-  /** A limit on the size of files is what a full disk is to a process, and needs no rights. */
+  /** A file size limit simulates a full disk, and needs no privileges. */
   function limitFileSize(limit: string): void {
     const { status } = spawnSync("prlimit", ["--pid", String(daemon.child.pid), `--fsize=${limit}`]);
     expect(status).toBe(0);

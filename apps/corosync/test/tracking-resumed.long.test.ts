@@ -28,7 +28,7 @@ async function clientOf(node: Sandbox): Promise<Cluster> {
   return cluster;
 }
 
-/** The next events, up to and with the first that is wanted. */
+/** Returns the next events, up to and including the first wanted one. */
 async function until<E>(events: AsyncIterable<E>, wanted: (event: E) => boolean): Promise<E[]> {
   const seen: E[] = [];
   for await (const event of events) {
@@ -63,7 +63,7 @@ describe("what a client tracks at a daemon that is killed and started again", ()
       { type: "add", key: "example.after", value: { value: 7 } },
     ]);
 
-    // One node of two is not quorate, so only the ring with the peer can tell that it is.
+    // One node of two is not quorate, so a quorate event must come from the ring with the peer.
     await start(peer);
     const decisions = await until(quorum, (event) => event.type === "quorum" && event.quorate);
     expect(decisions.at(-1)).toMatchObject({ view: [1, 2] });

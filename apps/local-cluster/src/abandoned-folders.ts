@@ -2,12 +2,12 @@ import { lstatSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 
 export const FOLDER_PREFIX = "corosync-";
-/** Holds the pid of the process that removes the folder at its end; absent when it is to be kept. */
+/** The file with the pid of the process that removes the folder on exit. A folder that is to be kept has none. */
 export const OWNER_FILE = "local-cluster.pid";
 
 /**
- * Removes the folders of clusters whose process was killed and could not do it. Only this user's own
- * folders with the pid of a process that lives no more are touched; all others stay.
+ * Removes the folders of clusters whose process was killed before it could clean up. A folder is removed only if it
+ * belongs to this user and its pid file names a process that no longer exists.
  */
 export function removeAbandonedFolders(parent: string): void {
   for (const name of readdirSync(parent)) {
@@ -16,7 +16,7 @@ export function removeAbandonedFolders(parent: string): void {
     try {
       if (isAbandoned(path)) rmSync(path, { recursive: true, force: true });
     } catch {
-      // Somebody else's, or gone meanwhile: nothing to do with it.
+      // Skip a folder that cannot be read or has disappeared.
     }
   }
 }
@@ -33,7 +33,7 @@ function isAlive(pid: number): boolean {
     process.kill(pid, 0);
     return true;
   } catch (error) {
-    // EPERM: it lives and is another user's.
+    // EPERM means that the process exists and belongs to another user.
     return !(error instanceof Error && "code" in error && error.code === "ESRCH");
   }
 }

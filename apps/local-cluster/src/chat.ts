@@ -17,7 +17,7 @@ export interface RingView {
   readonly members: readonly number[];
 }
 
-/** The events of one node's member of the group, in the group's one order. */
+/** The events that one node's group member receives, in the group's total order. */
 export interface ChatEvents {
   message(from: number, text: string): void;
   /** @param nodes nodes that are in the group. @param reason what happened: `node 3 left` */
@@ -81,7 +81,7 @@ const REASON_WORDS: Readonly<Partial<Record<ChangeReason, string>>> = {
   procDown: "is gone: its process ended",
 };
 
-/** `node 2 joined, node 3 left` */
+/** Describes a membership change, for example `node 2 joined, node 3 left`. */
 export function membershipReason({ joined, left }: Pick<CpgMembership, "joined" | "left">): string {
   const changes = [...joined, ...left].map(
     ({ nodeId, reason }) => `node ${nodeId} ${REASON_WORDS[reason] ?? reason}`,

@@ -1,4 +1,4 @@
-/** One node of the cluster on loopback and where its files lie. */
+/** The loopback address and the file paths of one node. */
 export interface NodePlace {
   readonly number: number;
   /** 127.0.0.N */
@@ -13,7 +13,7 @@ export interface NodePlace {
 
 export interface ClusterSettings {
   readonly clusterName: string;
-  /** One for each link. */
+  /** One port for each link. */
   readonly ports: readonly number[];
   readonly keyPath: string;
   readonly tokenTimeoutMs: number;
@@ -22,10 +22,10 @@ export interface ClusterSettings {
   readonly hostName: string;
 }
 
-/** Networks that every node is on. */
+/** The number of networks that every node is on. */
 export const LINK_COUNT = 2;
 
-/** Loopback addresses are ours up to 127.255.255.254; a node's last byte is its number. */
+/** Returns a node's address on a link. All of 127.0.0.0/8 is loopback, and the last byte is the node's number. */
 export function nodeAddress(node: number, link = 0): string {
   return `127.0.${link}.${node}`;
 }

@@ -16,10 +16,10 @@ import { removeWhenOrphaned } from "./orphaned-folder.ts";
 
 const TOKEN_TIMEOUT_MS = 1_000;
 const KEY_MODE = 0o400;
-/** Tries to find a port that is free on every node's address. */
+/** The number of attempts to find a port that is free on every node's address. */
 const PORT_TRIES = 50;
 
-/** The files of a cluster: one folder with the key, and below it one folder a node. */
+/** The files of a cluster: a folder with the key and one subfolder per node. */
 export interface ClusterFolder {
   readonly path: string;
   readonly nodes: readonly NodePlace[];
@@ -27,10 +27,10 @@ export interface ClusterFolder {
 }
 
 /**
- * Writes key and configurations for a new cluster below the system's folder for temporary files, and
- * removes what clusters left there whose process was killed.
+ * Writes the key and the configurations of a new cluster to the system's temporary folder, and removes the folders that
+ * killed clusters left there.
  *
- * @param keep the folder is to outlive this process
+ * @param keep whether the folder outlives this process
  */
 export async function createClusterFolder(nodeCount: number, keep: boolean): Promise<ClusterFolder> {
   removeAbandonedFolders(tmpdir());
@@ -57,7 +57,7 @@ export async function createClusterFolder(nodeCount: number, keep: boolean): Pro
   const nodes = numbersTo(nodeCount).map((number) => nodePlace(path, number));
   for (const place of nodes) {
     mkdirSync(place.stateDirectory, { recursive: true });
-    // Where clients cannot prove who they are, the daemon takes them in a folder of its user alone.
+    // The daemon accepts clients that cannot prove their identity only if the folder is private to its user.
     mkdirSync(place.socketDirectory, { recursive: true, mode: 0o700 });
     writeFileSync(place.configPath, corosyncConf(settings, place));
   }

@@ -4,11 +4,11 @@ import type { AddressInfo } from "node:net";
 import { type Cluster, CsError, connect } from "@corosync/client";
 import { createExporter } from "@corosync/tools";
 
-/** The page that `corosync-exporter --ui` serves, here of whichever node runs. */
+/** Serves the page of `corosync-exporter --ui` with data from any running node. */
 export class ClusterPage {
   readonly #server: Server;
 
-  /** @param socketDirectories of all nodes; the first that answers is asked */
+  /** @param socketDirectories the socket folders of all nodes; the first node that answers is used */
   constructor(socketDirectories: readonly string[]) {
     const connectToOne = async (signal: AbortSignal): Promise<Cluster> => {
       let refusal: unknown;
@@ -24,7 +24,7 @@ export class ClusterPage {
     this.#server = createExporter({ connect: connectToOne, log: () => undefined, page: true });
   }
 
-  /** @returns its address, on this machine only */
+  /** @returns the page's URL, which is reachable only from this machine */
   async listen(): Promise<string> {
     this.#server.listen(0, "127.0.0.1");
     await once(this.#server, "listening");

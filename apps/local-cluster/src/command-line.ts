@@ -2,22 +2,22 @@ import { Command, InvalidArgumentError } from "commander";
 
 export interface LocalClusterArguments {
   readonly nodes: number;
-  /** How long the nodes talk by themselves; null when a person is to talk. */
+  /** How long the automatic demonstration runs, or null for interactive use. */
   readonly seconds: number | null;
   /** Leave the folder with configurations and logs behind. */
   readonly keep: boolean;
-  /** A program to run beside each daemon; null: none. */
+  /** A program to run beside each daemon, or null. */
   readonly run: string | null;
 }
 
 const MAX_NODES = 8;
 const MAX_SECONDS = 86_400;
-/** Without a terminal and without `--seconds`. */
+/** The duration when there is neither a terminal nor `--seconds`. */
 const DEFAULT_SECONDS = 10;
 
 /**
- * Reads the arguments after the program's path. Prints and ends the process for `--help` and for what
- * is wrong, as commander does.
+ * Parses the arguments after the program's path. For `--help` or invalid arguments, commander prints a message and ends
+ * the process.
  *
  * @param terminal whether a person can type and read
  */
@@ -37,7 +37,7 @@ export function parseArguments(words: readonly string[], terminal: boolean): Loc
   const options = command.opts<{ nodes: number; seconds?: number; keep?: boolean; run?: string }>();
   return {
     nodes: options.nodes,
-    // Who brings a program says when it is over, be it through a pipe.
+    // With --run, the user decides when to stop, even if the input is a pipe.
     seconds: options.seconds ?? (terminal || options.run !== undefined ? null : DEFAULT_SECONDS),
     keep: options.keep ?? false,
     run: options.run ?? null,

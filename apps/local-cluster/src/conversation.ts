@@ -3,7 +3,7 @@ import { type Controls, carryOut } from "./line-command.ts";
 
 const PROMPT = "> ";
 
-/** A person at a terminal: a prompt below, and above it what happens. */
+/** The interactive terminal: a prompt at the bottom, with events printed above it. */
 export class Conversation {
   readonly #cluster: Controls;
   readonly #lines = createInterface({ input: process.stdin, output: process.stdout, prompt: PROMPT });
@@ -12,13 +12,13 @@ export class Conversation {
     this.#cluster = cluster;
   }
 
-  /** Shows a line above the prompt and what is being typed. */
+  /** Prints a line above the prompt without disturbing the input. */
   print(line: string): void {
     process.stdout.write(`\r\u001b[K${line}\n`);
     this.#lines.prompt(true);
   }
 
-  /** Carries out what is typed. Resolves at `quit`, Ctrl-D, Ctrl-C or when the signal fires. */
+  /** Runs the commands that the user types. Resolves on `quit`, Ctrl-D, Ctrl-C or when the signal aborts. */
   run(signal: AbortSignal): Promise<void> {
     return new Promise((resolve) => {
       const end = () => this.#lines.close();

@@ -6,12 +6,12 @@ import type { OrderCheck, Verdict } from "./order-check.ts";
 
 const GATHER_DEADLINE_MS = 20_000;
 const DRAIN_DEADLINE_MS = 15_000;
-/** A daemon that has not taken a message by then hangs. */
+/** A daemon that has not accepted a message within this time is considered hung. */
 const SAY_DEADLINE_MS = 15_000;
-/** The connection to a daemon that dies is gone a moment before the daemon is. */
+/** How long to wait for a daemon's exit after an error, since its connection closes a moment earlier. */
 const DEATH_DEADLINE_MS = 2_000;
 const TICK_MS = 500;
-/** Messages that each node sends at once at the end, unseen, to make the check worth something. */
+/** The number of messages per node in the final burst, which is not shown and makes the order check meaningful. */
 const BURST_MESSAGES = 100;
 
 export interface DemonstrationOptions {
@@ -31,9 +31,8 @@ export function isBurst(text: string): boolean {
 }
 
 /**
- * Lets all nodes talk for a while, ends with a burst from all at once, and checks that every node
- * delivered the same messages in the same order. A daemon that ends meanwhile ends it: the check has
- * failed then.
+ * Lets all nodes send messages for a while, ends with a burst from all at once, and checks that every node delivered
+ * the same messages in the same order. The check fails at once if a daemon exits.
  *
  * @throws the signal's reason when it aborts
  */
@@ -73,7 +72,7 @@ async function converse(options: DemonstrationOptions): Promise<Verdict> {
 
 async function talk(options: DemonstrationOptions, node: number) {
   const { cluster, durationMs, signal } = options;
-  // Not all in step: the order is more interesting that way.
+  // Stagger the nodes, which makes the order more interesting.
   await delay((TICK_MS / cluster.nodeCount) * (node - 1), undefined, { signal });
   const rounds = Math.max(1, Math.floor(durationMs / TICK_MS));
   for (let count = 1; count <= rounds; count++) {

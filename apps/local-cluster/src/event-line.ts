@@ -1,4 +1,4 @@
-/** Something that happened, as one line for people. */
+/** An event that is shown to the user as one line. */
 export interface ClusterEvent {
   readonly timeMs: number;
   /** Number of the node that it happened on or that saw it; null for the whole cluster. */
@@ -52,7 +52,7 @@ function clock(timeMs: number): string {
   return `${time}.${String(date.getMilliseconds()).padStart(3, "0")}`;
 }
 
-/** Control characters in what somebody typed must not steer the terminal of everybody else. */
+/** Replaces control characters, so that a message cannot control the terminal that shows it. */
 function printable(text: string): string {
   return text.replace(/\p{Cc}/gu, "\u00b7");
 }

@@ -1,8 +1,8 @@
 import { setTimeout as delay } from "node:timers/promises";
 
 /**
- * Whether a promise resolves before the deadline, in milliseconds. It goes on when it does not.
- * @throws what the promise rejects with in that time, or the signal's AbortError
+ * Returns whether a promise resolves before the deadline, in milliseconds. A late promise is not cancelled.
+ * @throws the promise's error if it rejects in that time, or the signal's AbortError
  */
 export async function inTime(
   promise: Promise<unknown>,

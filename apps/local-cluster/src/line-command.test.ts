@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { blockedBy, type Controls, carryOut, HELP } from "./line-command.ts";
 
-/** What a line does with a cluster of three, as calls. */
+/** Returns the calls that a line makes on a cluster of three nodes. */
 async function calls(line: string): Promise<unknown[]> {
   const made: unknown[] = [];
   const call =

@@ -29,8 +29,8 @@ export const HELP = `Type a line and node 1 multicasts it; every node shows when
   quit               stop all nodes and leave (also Ctrl-D)`;
 
 /**
- * Does what a typed line says; what is no command is something to say.
- * @returns what to show, if there is anything
+ * Runs a typed command. A line that is not a command is sent as a message.
+ * @returns the text to show, if any
  * @throws Error that says what is wrong
  */
 export async function carryOut(line: string, cluster: Controls): Promise<string | undefined> {
@@ -83,7 +83,7 @@ export function numbersTo(count: number): number[] {
   return Array.from({ length: count }, (_, index) => index + 1);
 }
 
-/** For each node by number from 1, the nodes that it must not hear when the network is cut so. */
+/** Maps each node number to the nodes that it must not hear in the given partition. */
 export function blockedBy(sides: readonly (readonly number[])[]): Map<number, number[]> {
   const all = sides.flat();
   return new Map(

@@ -5,9 +5,9 @@ import { inTime } from "./in-time.ts";
 import { blockedBy } from "./line-command.ts";
 import { type NodeExit, NodeProcess } from "./node-process.ts";
 
-/** A daemon that has not let its client go by then is not asked any more. */
+/** How long to wait for a client to leave the group and disconnect. */
 const LEAVE_DEADLINE_MS = 3_000;
-/** A line of a daemon's log that is no complaint. */
+/** Matches log lines that are neither warnings nor errors. */
 const CALM_LINE = /^\w{3} +\d+ [\d:.]+ (?:notice|info|debug|trace) /;
 
 export interface LocalClusterOptions {
@@ -15,15 +15,15 @@ export interface LocalClusterOptions {
   /** Main module of the daemon. */
   readonly daemonEntryPath: string;
   join(place: NodePlace, events: ChatEvents): Promise<Chat>;
-  /** Something for people to see. */
+  /** Reports an event to show to the user. */
   event(node: number | null, kind: EventKind, text: string): void;
-  /** A node delivered what another said. */
+  /** Called when a node delivers a message. */
   delivered(node: number, from: number, text: string): void;
-  /** The nodes in the group changed in the eyes of a node. */
+  /** Called when a node sees the group's membership change. */
   groupChanged(node: number, nodes: readonly number[]): void;
-  /** A daemon serves clients. */
+  /** Called when a daemon is ready for clients. */
   started(place: NodePlace): void;
-  /** A daemon has ended, however that came. */
+  /** Called when a daemon has exited, for any reason. */
   ended(place: NodePlace): void;
 }
 
@@ -36,9 +36,9 @@ interface ClusterNode {
   group: readonly number[];
 }
 
-/** Daemons as processes on this machine, and a client of each in one group. */
+/** Runs daemons as processes on this machine, each with a client that joins the same group. */
 export class LocalCluster {
-  /** Resolves, with what happened, when a daemon has ended that nobody told to. */
+  /** Resolves with a description when a daemon exits unexpectedly. */
   readonly broken: Promise<string>;
   readonly #options: LocalClusterOptions;
   readonly #nodes = new Map<number, ClusterNode>();
@@ -105,7 +105,7 @@ export class LocalCluster {
     this.#options.event(null, "network", "healed: every node hears every node");
   }
 
-  /** Describes the cluster as each node sees it, a line a node. */
+  /** Describes the cluster as each node sees it, one line per node. */
   describe(): string[] {
     return [...this.#nodes.values()].map((node) => {
       if (!node.process.running) return `node ${node.number}  ${node.place.address}  not running`;
@@ -124,7 +124,7 @@ export class LocalCluster {
     await Promise.all(nodes.map((node) => node.process.stop()));
   }
 
-  /** Ends all daemons without waiting: for the last moment of this process. */
+  /** Kills all daemons without waiting. Used when this process is exiting. */
   killNow(): void {
     for (const node of this.#nodes.values()) node.process.killNow();
   }
@@ -194,7 +194,7 @@ export class LocalCluster {
     this.#resolveBroken(`the daemon of node ${node.number} ${how}`);
   }
 
-  /** Nobody wants to read how each node sees every other one leave at the end. */
+  /** Reports an event, except during shutdown, when every node would report every other node leaving. */
   #event(node: ClusterNode, kind: EventKind, text: string): void {
     if (!this.#closing) this.#options.event(node.number, kind, text);
   }

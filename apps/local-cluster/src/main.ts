@@ -8,12 +8,12 @@ const words = parseArguments(process.argv.slice(2), terminal);
 const interrupt = new AbortController();
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
   process.on(signal, () => {
-    // The second time there is no patience left; the daemons are killed on the way out.
+    // A second signal exits at once, which kills the daemons.
     if (interrupt.signal.aborted) process.exit(1);
     interrupt.abort();
   });
 }
-// A reader that went away (`| head`) is a way to say stop.
+// Stop when the reader closes the pipe, as `| head` does.
 process.stdout.on("error", () => interrupt.abort());
 
 try {

@@ -6,7 +6,7 @@ import type { NodePlace } from "./cluster-configuration.ts";
 export interface NodeExit {
   readonly code: number | null;
   readonly signal: NodeJS.Signals | null;
-  /** True when it was told to. */
+  /** True if the daemon was stopped or killed on purpose. */
   readonly expected: boolean;
   /** True when it was told to leave, did not, and was killed. */
   readonly overdue: boolean;
@@ -14,9 +14,9 @@ export interface NodeExit {
   readonly lastLines: readonly string[];
 }
 
-/** Log lines remembered for the case that a daemon ends by itself. */
+/** The number of log lines kept to show if a daemon exits unexpectedly. */
 const LAST_LINES = 12;
-/** A daemon that has not left by then is killed. */
+/** A daemon that has not stopped within this time is killed. */
 const STOP_DEADLINE_MS = 5_000;
 
 /** The daemon of one node, as a child process that can be started again and again. */
@@ -81,12 +81,12 @@ export class NodeProcess {
     return this.#end("SIGTERM");
   }
 
-  /** Makes the daemon deaf and mute towards these nodes, and on these links; else it is neither. */
+  /** Blocks the daemon's traffic with these nodes and on these links, and unblocks all other traffic. */
   block(nodes: readonly number[], links: readonly number[]): void {
     if (this.#child?.connected) this.#child.send({ block: nodes, links });
   }
 
-  /** For the last moment, when nothing can be awaited any more. */
+  /** Kills the daemon without waiting. Used when this process is exiting. */
   killNow(): void {
     this.#child?.kill("SIGKILL");
   }

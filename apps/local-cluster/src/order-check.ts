@@ -1,7 +1,7 @@
 /** The result of the self-check. */
 export interface Verdict {
   readonly passed: boolean;
-  /** One sentence for people. */
+  /** A one-sentence summary for the user. */
   readonly text: string;
 }
 

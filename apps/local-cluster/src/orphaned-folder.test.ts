@@ -17,7 +17,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(parent, { recursive: true, force: true }));
 
-/** A process that has the folder guarded, and says so. */
+/** Starts a process that guards the folder and then reports that it has done so. */
 async function owner(more: string) {
   const program = `import { removeWhenOrphaned } from ${JSON.stringify(MODULE)};
     const release = removeWhenOrphaned(${JSON.stringify(folder)});

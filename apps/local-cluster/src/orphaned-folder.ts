@@ -2,8 +2,8 @@ import { spawn } from "node:child_process";
 import type { Socket } from "node:net";
 
 /**
- * The program of the guarding process. Its standard input ends when the process at the other end is gone. The daemons
- * leave then, too, and may still write for a moment.
+ * The source of the guard process. Its standard input ends when its parent is gone. It removes the folder twice,
+ * because the daemons may still write to it while they stop.
  */
 const GUARD = `
 const { rmSync } = require("node:fs");
@@ -15,9 +15,9 @@ process.stdin.resume().on("end", () => {
 `;
 
 /**
- * Has a folder removed when this process is gone, even by SIGKILL: a key lies in it. The guard is a process of
- * its own, in its own session, so that what ends this one does not end it.
- * @returns ends the guard; the folder stays
+ * Arranges for a folder to be removed when this process ends, even by SIGKILL, because the folder contains a key. The
+ * guard is a separate process in its own session, so signals that end this process do not reach it.
+ * @returns a function that ends the guard and leaves the folder in place
  */
 export function removeWhenOrphaned(folder: string): () => void {
   const guard = spawn(process.execPath, ["--eval", GUARD, folder], {
@@ -25,7 +25,7 @@ export function removeWhenOrphaned(folder: string): () => void {
     stdio: ["pipe", "ignore", "ignore"],
     cwd: "/",
   });
-  // Without a guard the next cluster removes what this one leaves.
+  // If the guard cannot start, the next cluster removes the folder.
   guard.on("error", () => undefined);
   guard.unref();
   (guard.stdin as Socket | null)?.unref();

@@ -4,10 +4,10 @@ import { type AddressInfo, createServer } from "node:net";
 import { createInterface } from "node:readline";
 import type { NodePlace } from "./cluster-configuration.ts";
 
-/** Takes each line that a copy prints, and how it ended by itself. */
+/** Receives each line that a copy prints, and a notice if the copy exits by itself. */
 type Tell = (node: number, kind: "program" | "trouble", text: string) => void;
 
-/** A program of the person's own, once on each node, that lives and dies with the node. */
+/** Runs one copy of the user's program per node, started and stopped with that node. */
 export class ProgramCopies {
   readonly #file: string;
   readonly #ports: readonly number[];
@@ -22,7 +22,7 @@ export class ProgramCopies {
 
   /** Finds a free port for each copy, which it keeps when it starts again. */
   static async prepare(file: string, count: number, tell: Tell): Promise<ProgramCopies> {
-    // All are held until the last one is found, so that they differ.
+    // Keep all ports open until the last one is found, so that they are distinct.
     const servers = Array.from({ length: count }, () => createServer().listen(0, "127.0.0.1"));
     await Promise.all(servers.map((server) => once(server, "listening")));
     const ports = servers.map((server) => (server.address() as AddressInfo).port);

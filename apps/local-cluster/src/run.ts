@@ -11,10 +11,10 @@ import { LocalCluster } from "./local-cluster.ts";
 import { OrderCheck, type Verdict } from "./order-check.ts";
 import { ProgramCopies } from "./program-copies.ts";
 
-/** Runs a cluster until the person leaves or the time is over. @returns the exit code */
+/** Runs a cluster until the user quits or the time is up. @returns the exit code */
 export async function runLocalCluster(words: LocalClusterArguments, signal: AbortSignal): Promise<number> {
   const folder = await createClusterFolder(words.nodes, words.keep);
-  // Also when there is no time for anything else: a second signal ends the process.
+  // Also remove the folder when a second signal ends the process at once.
   const remove = () => folder.remove();
   if (!words.keep) process.once("exit", remove);
   try {

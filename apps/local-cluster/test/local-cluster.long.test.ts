@@ -30,7 +30,7 @@ class Run {
     return this.output.trimEnd().split("\n");
   }
 
-  /** The daemons that it has started. */
+  /** The process ids of the daemons that the program has started. */
   get daemons(): number[] {
     return [...this.output.matchAll(/ start {4}daemon (\d+) on /g)].map((match) => Number(match[1]));
   }
@@ -141,7 +141,7 @@ describe("the cluster on this machine", { timeout: 60_000 }, () => {
     await run.code;
     expect(run.daemons).toHaveLength(2);
     await vi.waitFor(() => expect(run.daemons.filter(alive)).toEqual([]), { timeout: 10_000 });
-    // With the key in it.
+    // The folder is removed too, with the key in it.
     await vi.waitFor(() => expect(existsSync(run.folder)).toBe(false), { timeout: 10_000 });
   });
 

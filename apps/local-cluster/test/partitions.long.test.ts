@@ -30,7 +30,7 @@ afterEach(async () => {
   folder.remove();
 });
 
-/** Waits until each node sees the members, given as a text a node; "-" is a node that does not run. */
+/** Waits until each node sees the given members, one string per node. "-" means that the node is not running. */
 function sees(...members: readonly string[]): Promise<void> {
   return vi.waitFor(() => {
     const found = cluster.describe().map((line) => {

@@ -22,7 +22,7 @@ const MESSAGES: readonly Line[] = [
 const ROTATION: readonly Line[] = [{ title: "rotation", value: ({ rotationMs }) => rotationMs }];
 const CHART_HEIGHT = 150;
 
-/** What the ring does, as charts that go on. */
+/** Live charts of the ring's activity. */
 export function Activity({ samples }: { readonly samples: readonly Sample[] }) {
   const links = Math.max(0, ...samples.map(({ latencyMs }) => latencyMs.length));
   const latencies = Array.from(
@@ -53,7 +53,7 @@ export function Activity({ samples }: { readonly samples: readonly Sample[] }) {
   );
 }
 
-/** A chart, and its latest values as text, which is also for those who do not see it. */
+/** A chart, with its latest values as text for everyone, including users of screen readers. */
 function Chart({ title, unit, lines, samples }: ChartProps) {
   const place = useRef<HTMLDivElement>(null);
   const plot = useRef<UPlot | null>(null);
@@ -73,7 +73,7 @@ function Chart({ title, unit, lines, samples }: ChartProps) {
       plot.current?.setSize({ width: element.clientWidth, height: CHART_HEIGHT }),
     );
     sizes.observe(element);
-    // The colours are painted, so they have to be painted anew.
+    // The chart is drawn on a canvas, so it must be redrawn when the colour scheme changes.
     dark.addEventListener("change", draw);
     return () => {
       dark.removeEventListener("change", draw);
@@ -102,7 +102,7 @@ function Chart({ title, unit, lines, samples }: ChartProps) {
   );
 }
 
-/** As many as page.css has. */
+/** The number of line colours in page.css. */
 const LINE_COLOURS = 4;
 
 function chartOptions(element: HTMLElement, lines: readonly Line[]): UPlot.Options {

@@ -6,10 +6,10 @@ interface Props {
   readonly nodes: readonly PageNode[];
 }
 
-/** Groups that are shown at a time; the search finds the others. */
+/** The maximum number of groups shown. The search finds the others. */
 const SHOWN_MAX = 50;
 
-/** Process groups and who is in them. */
+/** The process groups and their members. */
 export function Groups({ groups, nodes }: Props) {
   const [search, setSearch] = useState("");
   const all = groups?.groups ?? [];
@@ -46,7 +46,7 @@ export function Groups({ groups, nodes }: Props) {
   );
 }
 
-/** Processes by node. */
+/** Lists a group's processes by node. */
 function membersText({ members }: PageGroup, nodes: readonly PageNode[]): string {
   const nodeIds = [...new Set(members.map(({ nodeId }) => nodeId))].sort((a, b) => a - b);
   return nodeIds

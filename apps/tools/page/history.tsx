@@ -5,7 +5,7 @@ interface Props {
   readonly nodes: readonly PageNode[];
 }
 
-/** The rings that the node was in, the newest first, and why they came to be. */
+/** The rings that the node has been in, newest first, with the reason each one formed. */
 export function History({ rings, nodes }: Props) {
   const name = (id: number) => nodes.find(({ nodeId }) => nodeId === id)?.name ?? `node ${id}`;
   const named = (text: string) => text.replace(/\bnode (\d+)/g, (_, id: string) => name(Number(id)));

@@ -1,16 +1,16 @@
 import type { PageMessage } from "../src/exporter/page-state.ts";
 
-/** All that the page knows. */
+/** The page's current view of the cluster. */
 export interface LiveView extends Required<PageMessage> {
-  /** Whether the exporter sends news. */
+  /** Whether the exporter is sending updates. */
   readonly live: boolean;
 }
 
 /** Charts go back this many samples. */
 const SAMPLES_MAX = 600;
 /**
- * After this time without a message the exporter has gone; it speaks every few seconds, also when its daemon is
- * silent.
+ * The exporter counts as gone after this time without a message. It sends one every few seconds, even when its daemon
+ * does not answer.
  */
 const SILENCE_MS = 30_000;
 
@@ -23,16 +23,16 @@ export const NOTHING_KNOWN: LiveView = {
   groups: null,
 };
 
-/** The view after a message. */
+/** Returns the view with a message applied. */
 export function withNews(view: LiveView, message: PageMessage): LiveView {
   const last = view.samples.at(-1)?.timeMs ?? 0;
-  // A connection begins with samples that the one before has brought.
+  // A new connection repeats samples that the previous one already delivered.
   const news = (message.samples ?? []).filter(({ timeMs }) => timeMs > last);
   const samples = news.length === 0 ? view.samples : [...view.samples, ...news].slice(-SAMPLES_MAX);
   return { ...view, ...message, samples, live: true };
 }
 
-/** Follows the exporter until the function that is returned is called. The browser connects again by itself. */
+/** Subscribes to the exporter and returns a function that unsubscribes. The browser reconnects by itself. */
 export function followExporter(tell: (change: (view: LiveView) => LiveView) => void): () => void {
   const lost = () => tell((view) => ({ ...view, live: false }));
   let silence = 0;

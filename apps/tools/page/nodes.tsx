@@ -7,7 +7,7 @@ interface Props {
   readonly onChange: (fates: Fates) => void;
 }
 
-/** Every node with its votes and links, and a choice of what is supposed to happen to it. */
+/** Lists every node with its votes, its links and a what-if choice. */
 export function Nodes({ cluster, fates, onChange }: Props) {
   const { nodes, votes } = cluster;
   return (

@@ -1,23 +1,23 @@
 import type { PageNode } from "../src/exporter/page-state.ts";
 
-/** The picture's size, in units of its own. */
+/** The picture's size, in SVG user units. */
 export const PICTURE = { width: 480, height: 330 } as const;
 const CENTRE = { x: PICTURE.width / 2, y: PICTURE.height / 2 } as const;
 const RADIUS = 108;
-/** Nodes that are not in the ring stand outside of it. */
+/** How far outside the ring non-members are drawn. */
 const OUTSIDE = 18;
 
-/** A place in hundredths of the picture's width and height, as a style has it. */
+/** A position as CSS percentages of the picture's width and height. */
 type Point = { readonly left: string; readonly top: string };
 
-/** Where a node stands, and on which side its name has room. */
+/** A node's position, and the side that has room for its name. */
 export interface NodePlace {
   readonly node: PageNode;
   readonly at: Point;
   readonly side: "above" | "below" | "left" | "right";
 }
 
-/** All nodes around the ring, by id from the top and clockwise: the token goes the same way. */
+/** Places the nodes clockwise from the top in order of id, which is the order in which the token travels. */
 export function placeNodes(nodes: readonly PageNode[]): readonly NodePlace[] {
   return nodes.map((node, index) => {
     const angle = angleOf(index / nodes.length);
@@ -32,14 +32,14 @@ export function placeNodes(nodes: readonly PageNode[]): readonly NodePlace[] {
   });
 }
 
-/** The way of the token, once around from the top. */
+/** The SVG path of the token: one full circle from the top. */
 export const TOKEN_WAY = [
   `M ${CENTRE.x} ${CENTRE.y - RADIUS}`,
   `A ${RADIUS} ${RADIUS} 0 1 1 ${CENTRE.x} ${CENTRE.y + RADIUS}`,
   `A ${RADIUS} ${RADIUS} 0 1 1 ${CENTRE.x} ${CENTRE.y - RADIUS}`,
 ].join(" ");
 
-/** An arrow on the ring behind each member: each as an SVG transform. */
+/** Returns the SVG transforms of the arrows on the ring, one after each member. */
 export function tokenArrows(nodes: readonly PageNode[]): readonly string[] {
   const members = nodes.flatMap(({ isMember }, index) => (isMember ? [index] : []));
   if (members.length < 2) return [];
@@ -50,7 +50,7 @@ export function tokenArrows(nodes: readonly PageNode[]): readonly string[] {
   });
 }
 
-/** @param turn part of the way round, from the top */
+/** @param turn the fraction of a full turn, measured from the top */
 function angleOf(turn: number): number {
   return (turn - 0.25) * 2 * Math.PI;
 }

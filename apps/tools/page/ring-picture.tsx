@@ -10,11 +10,11 @@ interface Props {
   readonly fates: Fates;
   /** Whether the token is known to go round. */
   readonly turns: boolean;
-  /** A node was chosen: something else is supposed to happen to it. */
+  /** Called when a node is clicked, to select its next what-if fate. */
   readonly onTurn: (nodeId: number) => void;
 }
 
-/** The ring with the way of the token, and around it the nodes with the health of their links. */
+/** Draws the ring with the token's path, and the nodes around it with the health of their links. */
 export function RingPicture({ cluster: { nodes, votes }, fates, turns, onTurn }: Props) {
   const members = nodes.filter(({ isMember }) => isMember);
   const hasNames = nodes.length <= NAMES_MAX;
@@ -63,7 +63,7 @@ export function RingPicture({ cluster: { nodes, votes }, fates, turns, onTurn }:
   );
 }
 
-/** A mark for each link: full when the node answers there, hollow when it does not. The list of nodes says it in words. */
+/** One mark per link: filled if the node answers on it, hollow if not. The node list shows the same as text. */
 function LinkMarks({ node }: { readonly node: PageNode }) {
   const links = node.links.filter(({ connected }) => connected !== null);
   if (links.length === 0) return null;

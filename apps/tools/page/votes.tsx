@@ -2,10 +2,10 @@ import { useEffect, useState } from "preact/hooks";
 import type { PageCluster, PageNode, RingForecast } from "../src/exporter/page-state.ts";
 import { type Fates, forecastText, suppositionText, whatIfQuery } from "./what-if.ts";
 
-/** Votes that are drawn one by one. */
+/** The maximum number of votes that are drawn as separate segments. */
 const SEGMENTS_MAX = 40;
 
-/** The votes as they are, and below them what would come of the fates that were chosen. */
+/** Shows the current votes, and below them the forecast for the chosen fates. */
 export function Votes({ cluster, fates }: { readonly cluster: PageCluster; readonly fates: Fates }) {
   const { votes, nodes } = cluster;
   if (votes === null) return <p class="quiet">Votequorum does not run here, so nobody counts votes.</p>;
@@ -38,7 +38,7 @@ interface ForecastProps {
   readonly fates: Fates;
 }
 
-/** What votequorum says, asked again when something else is supposed or the ring changes. */
+/** Shows votequorum's forecast, which is requested again whenever the fates or the ring change. */
 function Forecast({ nodes, ringId, fates }: ForecastProps) {
   const query = whatIfQuery(nodes, fates);
   const [answer, setAnswer] = useState<Answer | string>();
@@ -91,10 +91,10 @@ function Rings({
   );
 }
 
-/** Null when it cannot be foreseen. */
+/** The forecast, or null if none is possible. */
 type Answer = readonly RingForecast[] | null;
 
-/** @throws Error with what the exporter says */
+/** @throws Error with the exporter's error message */
 async function ask(query: string, signal: AbortSignal): Promise<Answer> {
   const response = await fetch(`what-if?${query}`, { signal });
   const answer = await response.json();

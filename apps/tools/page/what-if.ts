@@ -1,9 +1,9 @@
 import type { PageNode, RingForecast } from "../src/exporter/page-state.ts";
 
-/** The fates of a node that can be supposed. */
+/** The things that can happen to a node in a what-if scenario. */
 export const FATES = ["stays", "cut off", "dies"] as const;
 export type Fate = (typeof FATES)[number];
-/** By node id; a node that is not there stays. */
+/** The chosen fates by node id. The default is "stays". */
 export type Fates = ReadonlyMap<number, Fate>;
 
 /** The fate after this one, for a node that is clicked. */
@@ -11,7 +11,7 @@ export function nextFate(fate: Fate): Fate {
   return FATES[(FATES.indexOf(fate) + 1) % FATES.length]!;
 }
 
-/** The question to the exporter; null when nothing is supposed to happen. */
+/** Returns the query string for the exporter, or null if all members stay. */
 export function whatIfQuery(nodes: readonly PageNode[], fates: Fates): string | null {
   const members = nodes.filter(({ isMember }) => isMember);
   const side = (wanted: Fate) =>
@@ -24,7 +24,7 @@ export function whatIfQuery(nodes: readonly PageNode[], fates: Fates): string | 
     .join("&");
 }
 
-/** The supposition, as the beginning of a sentence. */
+/** Describes the scenario, as the beginning of a sentence. */
 export function suppositionText(nodes: readonly PageNode[], fates: Fates): string {
   const named = (fate: Fate) =>
     nodes.filter(({ nodeId, isMember }) => isMember && fates.get(nodeId) === fate).map(({ name }) => name);

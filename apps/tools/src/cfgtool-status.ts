@@ -1,10 +1,10 @@
 import { type Cluster, CsError, type NodeLinkStatus, type NodeStatus } from "@corosync/client";
 
-/** Links that a node can have. */
+/** The maximum number of links per node. */
 const MAX_LINKS = 8;
 const NODE_ID_KEY = /^nodelist\.node\.[0-9]+\.nodeid$/;
 
-/** A link of a node, with its number and what carries it. */
+/** A link of a node, with its number and its transport protocol. */
 export interface ToolLink extends NodeLinkStatus {
   readonly link: number;
   /** `udp` or `sctp` under knet; empty with udp and udpu. */
@@ -17,18 +17,18 @@ export interface ToolNode extends Omit<NodeStatus, "links" | "onwire"> {
   readonly links: readonly ToolLink[];
 }
 
-/** The contents of `-s` and `-n`. */
+/** The data that `-s` and `-n` show. */
 export interface NodesView {
   readonly localNodeId: number;
   /** `totem.transport`. */
   readonly transport: string;
-  /** By node id. */
+  /** The nodes, sorted by node id. */
   readonly nodes: readonly ToolNode[];
 }
 
 /**
- * Asks the daemon for all nodes of its nodelist.
- * @param complain takes what is wrong with single nodes, which are then shown without links
+ * Asks the daemon for the status of all nodes in its nodelist.
+ * @param complain receives errors about individual nodes, which are then shown without links
  * @throws CsError when the daemon does not answer
  */
 export async function readNodes(cluster: Cluster, complain: (text: string) => void): Promise<NodesView> {
@@ -81,7 +81,7 @@ async function linkTransports(cluster: Cluster, transport: string): Promise<read
   return Promise.all(keys.map(async (key) => (await textOf(cluster, key)) ?? usual));
 }
 
-/** The JSON for programs: all links, with null for unknown values. */
+/** Builds the `--json` output: all links, with null for unknown values. */
 export function statusJson({ localNodeId, transport, nodes }: NodesView) {
   const own = nodes.find(({ local }) => local)?.links[0]?.source;
   const withLinks = nodes.map(({ links, ...node }) => ({
@@ -94,7 +94,7 @@ export function statusJson({ localNodeId, transport, nodes }: NodesView) {
   return { localNodeId, transport, nodes: withLinks };
 }
 
-/** With udp and udpu the daemon tells, as C's, no destination, and the address of the other node as the source. */
+/** Corrects a udp or udpu link, for which both daemons report the other node as the source, and no destination. */
 function udpLink(link: ToolLink, own = ""): ToolLink {
   return { ...link, transport: "udp", source: own, destination: link.source };
 }
@@ -103,13 +103,13 @@ function isPlainUdp(transport: string): boolean {
   return transport === "udp" || transport === "udpu";
 }
 
-/** The text for people, as C prints it. */
+/** Formats the status as the C tool prints it. */
 export function statusLines(view: NodesView, layout: "nodes" | "links" | "brief"): string {
   const title = `Local node ID ${view.localNodeId}, transport ${view.transport}\n`;
   return title + (layout === "nodes" ? nodeLines(view) : linkLines(view, layout === "brief"));
 }
 
-/** The nodes that can be reached, but for this one. */
+/** Lists the reachable nodes other than this one. */
 function nodeLines({ nodes, transport }: NodesView): string {
   const arrow = isPlainUdp(transport) ? "" : "->";
   return nodes
@@ -129,8 +129,8 @@ function linkLine(link: ToolLink, arrow: string): string {
 }
 
 /**
- * The links that another node has, for this one has none to itself; the last other node of the list, as in
- * C. The address is this node's own: with udp and udpu its status has it, where knet has that of each link.
+ * Lists the links. This node has none to itself, so, as in C, they come from the last other node in the list. The
+ * address shown is this node's own: its status supplies it with udp and udpu, and each link does with knet.
  */
 function linkLines({ nodes, transport }: NodesView, brief: boolean): string {
   const shown = nodes.findLast(({ local }) => !local) ?? nodes[0]!;

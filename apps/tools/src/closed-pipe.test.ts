@@ -4,7 +4,7 @@ import { expect, it } from "vitest";
 
 it("ends a program without a word when its output is closed", async () => {
   const source = new URL("./closed-pipe.ts", import.meta.url);
-  // The function as it stands, without its types: a process of its own cannot read TypeScript.
+  // Use the function's compiled source, because the child process cannot read TypeScript.
   const { endWithClosedPipe } = (await import(source.href)) as typeof import("./closed-pipe.ts");
   const program = `const PIPE_EXIT_CODE = 141; ${endWithClosedPipe}
     endWithClosedPipe();

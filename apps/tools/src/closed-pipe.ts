@@ -1,9 +1,9 @@
-/** The exit code that a shell shows for a program that a closed pipe has ended: 128 and SIGPIPE. */
+/** The exit code that a shell shows for a program killed by SIGPIPE: 128 plus the signal number. */
 const PIPE_EXIT_CODE = 141;
 
 /**
- * Ends this program without a word when nobody reads its output any more, as in `corosync-blackbox | head`:
- * Node ignores SIGPIPE, which ends a C program then.
+ * Makes this program exit silently when its output pipe is closed, as in `corosync-blackbox | head`. SIGPIPE would end
+ * a C program, but Node ignores it.
  */
 export function endWithClosedPipe(): void {
   process.stdout.on("error", (error: NodeJS.ErrnoException) => {

@@ -14,31 +14,31 @@ import {
 /** A node of the nodelist, or a member that the list does not have. */
 export interface ClusterNode {
   readonly nodeId: number;
-  /** As the nodelist has it; without a name there, the first address. */
+  /** The name from the nodelist, or the first address if there is no name. */
   readonly name: string;
   readonly isLocal: boolean;
   readonly isMember: boolean;
   /** Null without votequorum, and for nodes that votequorum has not met. */
   readonly votes: VoteInformation | null;
-  /** Null when the daemon cannot tell. */
+  /** The status of the node and its links, or null if the daemon cannot report it. */
   readonly status: NodeStatus | null;
-  /** One address a link. */
+  /** One address per link. */
   readonly addresses: readonly string[];
 }
 
-/** A cluster as one of its nodes sees it, a daemon of either kind. */
+/** A cluster as one of its nodes sees it. The node may run this daemon or the C daemon. */
 export interface ClusterState {
   readonly clusterName: string;
   readonly transport: string;
   readonly quorate: boolean;
   readonly ringId: QuorumChange["ringId"];
-  /** By node id. */
+  /** The nodes, sorted by node id. */
   readonly nodes: readonly ClusterNode[];
-  /** Keys of the map of statistics with their numbers: those of the ring that are of use, and of each link. */
+  /** Selected statistics of the ring and of each link, by their keys in the stats map. */
   readonly statistics: ReadonlyMap<string, number>;
 }
 
-/** Asked for one by one: the whole map has hundreds of keys, and listing it costs the daemon several times as much. */
+/** These keys are read individually, because listing the map's hundreds of keys costs the daemon much more. */
 const STATISTICS = [
   "srp.mtt_rx_token",
   "srp.avg_token_workload",
@@ -68,9 +68,9 @@ const LINK_STATISTICS = [
 ];
 
 /**
- * Asks the daemon for everything at once.
- * @param known what a tracking has told; without it one is begun, which takes a connection of its own
- * @throws CsError when it does not answer; the signal's reason when it aborts
+ * Reads the state of the cluster, with the requests sent in parallel.
+ * @param known the current quorum, if the caller tracks it; otherwise an extra connection is opened to read it
+ * @throws CsError when the daemon does not answer; the signal's reason when it aborts
  */
 export async function readClusterState(
   cluster: Cluster,
@@ -129,7 +129,7 @@ export async function readClusterState(
   };
 }
 
-/** The quorum as it is now: a tracking begins with it, and ends here. @throws CsError when the daemon is lost */
+/** Returns the current quorum from a new subscription, and closes it. @throws CsError when the daemon is lost */
 export async function presentQuorum(
   tracking: Subscription<SubscriptionEvent<QuorumEvent>>,
   signal?: AbortSignal,
@@ -143,7 +143,7 @@ export async function presentQuorum(
   }
 }
 
-/** Keys that begin and end so, with their values. */
+/** Reads the keys with the given prefix and ending, and their values. */
 async function entries(
   map: CmapClient,
   prefix: string,
@@ -158,7 +158,7 @@ async function entries(
   );
 }
 
-/** Those that the daemon counts. */
+/** Reads the named statistics, omitting those that the daemon does not have. */
 async function numbers(
   statistics: CmapClient,
   names: readonly string[],
@@ -187,7 +187,7 @@ function text(value: CmapValue | undefined): string | undefined {
   return value?.type === "str" ? value.value : undefined;
 }
 
-/** Null for what the daemon does not know of a node. @throws CsError when it is lost */
+/** Returns the answer, or null if the daemon refuses the request. @throws CsError when the connection is lost */
 async function unlessRefused<T>(answer: Promise<T>): Promise<T | null> {
   try {
     return await answer;

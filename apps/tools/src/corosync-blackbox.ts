@@ -26,20 +26,20 @@ const SYNTAX: OptionSyntax = {
   long: [{ name: "json", argument: "none", result: "json" }],
 };
 
-/** The outside world of the program. */
+/** The program's input and output, which tests replace. */
 export interface BlackboxIo {
   stdout(text: string): void;
   stderr(text: string): void;
-  /** As `process.kill`. */
+  /** Sends a signal, like `process.kill`. */
   signal(pid: number, signal: "SIGUSR2"): void;
   /** Longest wait for the daemon's answer, in milliseconds. */
   readonly answerMs: number;
 }
 
 /**
- * corosync-blackbox: prints the flight recorder of the daemon, or of one that has ended (spec config 12.6).
+ * corosync-blackbox: prints the flight recorder of a running daemon, or of one that has ended (spec config 12.6).
  * @param words the command line after the program's name
- * @returns the exit code; as in C 0 when the daemon has left nothing, but 1 for programs that read JSON
+ * @returns the exit code; if the daemon has left no dump, this is 0 as in C, or 1 with `--json`
  */
 export async function runBlackbox(words: readonly string[], io: BlackboxIo): Promise<number> {
   let pidFile = DEFAULT_PID_FILE;
@@ -67,7 +67,7 @@ export async function runBlackbox(words: readonly string[], io: BlackboxIo): Pro
   return print(link, json, io) || !json ? 0 : 1;
 }
 
-/** Asks the running daemon for a dump and waits for it; says on stderr why there is none. */
+/** Asks the running daemon for a dump and waits for it. Failures are reported on stderr. */
 async function requestFlightData(pidFile: string, link: string, io: BlackboxIo): Promise<void> {
   const before = linkState(link);
   try {
@@ -83,7 +83,7 @@ async function requestFlightData(pidFile: string, link: string, io: BlackboxIo):
   io.stderr(`The daemon of ${pidFile} has written nothing to ${link}\n`);
 }
 
-/** @throws what says that no daemon runs */
+/** @throws when the pid file is unreadable or names no running daemon */
 function daemonPid(pidFile: string): number {
   const text = readFileSync(pidFile, "latin1");
   const pid = /^\d{1,10}\n?$/.test(text) ? Number.parseInt(text, 10) : 0;
@@ -101,13 +101,13 @@ function commandName(pid: number): string | null {
   }
 }
 
-/** Changes whenever the link is made anew. */
+/** Returns a string that changes whenever the link is replaced. */
 function linkState(path: string): string {
   const state: Stats | undefined = lstatSync(path, { throwIfNoEntry: false });
   return state === undefined ? "" : `${state.ino} ${state.ctimeMs}`;
 }
 
-/** @throws what opening and reading throw; FlightDataError for a file that is too large to be one */
+/** @throws the file system's error, or FlightDataError for a file that is too large to be a dump */
 function readBounded(path: string): Uint8Array {
   const size = statSync(path).size;
   if (size > MAX_FILE_BYTES) throw new FlightDataError(`${size} bytes are too many`);
@@ -131,7 +131,7 @@ function print(path: string, json: boolean, io: BlackboxIo): boolean {
 function* jsonLines(file: Uint8Array): Generator<string, void, undefined> {
   for (const { timeMs, level, ...entry } of readFlightData(file).entries) {
     yield JSON.stringify({
-      // JSON makes null of a date that is none.
+      // An invalid date becomes null in JSON.
       date: new Date(timeMs),
       level: levelName(level),
       function: entry.function,

@@ -6,7 +6,7 @@ import { SUCCESS_JSON, ToolFailure } from "./tool-failure.ts";
 
 const PROGRAM = "corosync-cfgtool";
 const REASON = "Killed by corosync-cfgtool";
-/** A shutdown that the daemon puts off is tried this often, a second apart. */
+/** The number of attempts, a second apart, at a shutdown that the daemon postpones. */
 const SHUTDOWN_ATTEMPTS = 30;
 const SHUTDOWN_PAUSE_MS = 1_000;
 const RELOAD_ERROR_KEY = "config.reload_error_message";
@@ -29,7 +29,7 @@ options:
 \t--json\tPrint one line of JSON, with any of the above.
 `;
 
-/** `-r` is taken and does nothing, as in C. */
+/** `-r` is accepted and ignored, as in C. */
 const SYNTAX: OptionSyntax = {
   short: "i:snbrRLk:a:hH",
   long: [
@@ -47,11 +47,11 @@ const SYNTAX: OptionSyntax = {
   ],
 };
 
-/** The outside world of the program. */
+/** The program's input and output, which tests replace. */
 export interface CfgtoolIo {
   stdout(text: string): void;
   stderr(text: string): void;
-  /** Shows people what takes long, until the next output; null ends it. */
+  /** Shows what the tool is waiting for, until the next output or a call with null. */
   waitFor(what: string | null): void;
   /** @throws CsError when the daemon cannot be reached */
   connect(): Promise<Cluster>;
@@ -105,7 +105,7 @@ async function perform(options: CfgtoolOptions, io: CfgtoolIo): Promise<number> 
   }
 }
 
-/** @throws ToolFailure for the first that is wrong */
+/** @throws ToolFailure for the first invalid option */
 function readOptions(options: readonly FoundOption[], json: boolean): CfgtoolOptions {
   let action: Action = "usage";
   let nodeId = 0;
@@ -127,7 +127,7 @@ function readOptions(options: readonly FoundOption[], json: boolean): CfgtoolOpt
   return { action, nodeId, ...flags, json };
 }
 
-/** A number of 1 to 2^32 - 1; null for anything else. */
+/** Parses a number from 1 to 2^32 - 1. Returns null for anything else. */
 function nodeIdOf(text: string): number | null {
   if (!/^\s*\+?[0-9]+$/.test(text)) return null;
   const number = Number(text);
@@ -193,7 +193,7 @@ async function reload(cluster: Cluster, { json }: CfgtoolOptions, io: CfgtoolIo)
   return text === null ? 0 : 1;
 }
 
-/** The daemon's explanation of the last reload, besides its code. */
+/** Returns the daemon's error message for the last reload, or null. */
 async function reloadError(cluster: Cluster): Promise<string | null> {
   const value = await cluster.cmap.find(RELOAD_ERROR_KEY);
   return value?.type === "str" ? value.value : null;
@@ -229,7 +229,7 @@ async function addresses(cluster: Cluster, { nodeId, json }: CfgtoolOptions, io:
   return 0;
 }
 
-/** Answers 0 whatever came of it, as in C; with JSON 1 when it was refused. */
+/** Requests a shutdown. As in C, the exit code is 0 even if the daemon refuses, but with `--json` it is then 1. */
 async function shutDown(cluster: Cluster, { force, json }: CfgtoolOptions, io: CfgtoolIo): Promise<number> {
   if (!json) io.stdout("Shutting down corosync\n");
   await attempt(
@@ -259,7 +259,7 @@ async function shutDownPatiently(cluster: Cluster, force: boolean, io: CfgtoolIo
 
 /**
  * Waits for the daemon's answer.
- * @throws ToolFailure with these words and this exit code when it refuses
+ * @throws ToolFailure with the given message and exit code when the daemon refuses
  */
 async function attempt<T>(
   ask: () => Promise<T>,

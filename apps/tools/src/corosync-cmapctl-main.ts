@@ -7,7 +7,7 @@ import { runCmapctl } from "./corosync-cmapctl.ts";
 import { toolStreams } from "./tool-streams.ts";
 
 const streams = toolStreams();
-/** Lines of the one who types while changes are printed. */
+/** Reads the user's input while changes are being tracked. */
 let typed: Interface | undefined;
 runCmapctl(process.argv.slice(2), {
   ...streams,

@@ -11,7 +11,7 @@ import { SUCCESS_JSON, ToolFailure } from "./tool-failure.ts";
 /** Actions that print no keys by themselves. */
 const CHANGES: readonly Action[] = ["set", "delete", "deletePrefix", "load", "clear"];
 
-/** The outside world of the program. */
+/** The program's input and output, which tests replace. */
 export interface CmapctlIo {
   stdout(bytes: Uint8Array): void;
   stderr(text: string): void;
@@ -21,7 +21,7 @@ export interface CmapctlIo {
   readFile(path: string): Promise<Uint8Array>;
   /** All of standard input. */
   readStdin(): Promise<Uint8Array>;
-  /** Aborts when a line that begins with `q` or the end of standard input has come. */
+  /** Returns a signal that aborts on an input line that begins with `q`, or at the end of standard input. */
   quit(): AbortSignal;
 }
 
@@ -60,7 +60,7 @@ async function perform(command: CmapctlCommand, io: CmapctlIo): Promise<number> 
 }
 
 class Cmapctl {
-  /** Why a key was not deleted when others were to follow; the first reason. */
+  /** The first error of a deletion that failed without stopping the command. */
   #kept: CsErrorName | null = null;
 
   constructor(
@@ -73,7 +73,7 @@ class Cmapctl {
     await this.#act();
     const { action, json } = this.command;
     if (!json || !CHANGES.includes(action)) return;
-    // Without JSON it ends well, as C.
+    // Without --json the tool exits with 0 here, as in C.
     if (this.#kept !== null) throw new ToolFailure("", this.#kept);
     this.io.stdout(Buffer.from(SUCCESS_JSON));
   }
@@ -112,7 +112,7 @@ class Cmapctl {
         this.io.stdout(keyLine(key, value, this.command));
       }
     }
-    // C says nothing when no prefix has a key.
+    // The C tool prints nothing when no key matches.
     if (!found) throw new ToolFailure("", "CS_ERR_NOT_EXIST");
   }
 
@@ -133,7 +133,7 @@ class Cmapctl {
     if (type === "bin") {
       const bytes = await this.#inputFile(word);
       await this.#asked(what, () => {
-        // As libcmap, which gets no address of them.
+        // libcmap refuses empty data too, because it is passed a null pointer.
         if (bytes.length === 0) throw new CsError("CS_ERR_INVALID_PARAM", "cmap set");
         return this.map.set(key, type, bytes);
       });
@@ -160,7 +160,7 @@ class Cmapctl {
     await this.#asked(`Can't delete key ${key}.`, () => this.map.delete(key));
   }
 
-  /** Names a key that stays, and goes on. */
+  /** Deletes a key. On failure, it reports the key and continues. */
   async #tryDelete(key: string): Promise<void> {
     try {
       await this.#delete(key);
@@ -183,7 +183,7 @@ class Cmapctl {
     } catch (error) {
       const failure = invalid(`Couldn't open file.: ${strerror(error)}`);
       if (this.command.json) throw failure;
-      // The C program ends well all the same.
+      // The C program exits with 0 despite the error.
       this.io.stderr(`${failure.message}\n`);
       return;
     }
@@ -211,7 +211,7 @@ class Cmapctl {
     }
   }
 
-  /** The C program ends well all the same. */
+  /** Reports that tracking has failed. Without `--json` the exit code is still 0, as in C. */
   #trackingEnded({ code }: CsError): void {
     const failure = new ToolFailure(`Dispatch error ${code}`, code);
     if (this.command.json) throw failure;

@@ -20,7 +20,7 @@ options:
 \t--json\tPrint one line of JSON.
 `;
 
-/** The outside world of the program. */
+/** The program's input and output, which tests replace. */
 export interface CpgtoolIo {
   stdout(bytes: Uint8Array): void;
   stderr(text: string): void;
@@ -29,7 +29,7 @@ export interface CpgtoolIo {
 }
 
 interface CpgtoolOptions {
-  /** Null for the layout in columns. */
+  /** The field delimiter, or null for output in columns. */
   readonly delimiter: string | null;
   readonly namesOnly: boolean;
   readonly raw: boolean;
@@ -64,13 +64,13 @@ export async function runCpgtool(words: readonly string[], io: CpgtoolIo): Promi
   }
 }
 
-/** A failure in the words of C. @throws what is none of the daemon's errors */
+/** Converts a CsError to a failure with the C tool's message. @throws any other error */
 function failure(what: string, error: unknown): ToolFailure {
   if (!(error instanceof CsError)) throw error;
   return new ToolFailure(`${what} error ${error.number}`, error.code);
 }
 
-/** Both services are asked for at the start, as C does, whether addresses are wanted or not. */
+/** Connects to both cpg and cfg at the start, as C does, even if no addresses are needed. */
 async function connected(io: CpgtoolIo): Promise<Cluster> {
   const cluster = await io.connect().catch((error: unknown) => {
     throw failure("Could not initialize corosync cpg API", error);
@@ -84,7 +84,7 @@ async function connected(io: CpgtoolIo): Promise<Cluster> {
   }
 }
 
-/** @throws ToolFailure for the first that is wrong */
+/** @throws ToolFailure for the first invalid option */
 function readOptions(found: readonly FoundOption[], json: boolean): CpgtoolOptions | "usage" {
   let delimiter: string | null = null;
   let namesOnly = false;
@@ -173,7 +173,7 @@ interface JsonGroup extends JsonName {
   }[];
 }
 
-/** One line: the groups in the order of the service, each with its members unless only names are wanted. */
+/** Prints one JSON line with the groups in the service's order, and their members unless only names are wanted. */
 async function printJson(
   cluster: Cluster,
   entries: AsyncIterable<GroupEntry>,
@@ -196,19 +196,19 @@ async function printJson(
 }
 
 interface JsonName {
-  /** Null when the bytes are no UTF-8. */
+  /** The name, or null if it is not valid UTF-8. */
   readonly name: string | null;
   readonly nameBase64?: string;
 }
 
-/** No escapes but JSON's own; a name that is no text has its bytes beside it. */
+/** Returns a name for JSON: unescaped if it is valid UTF-8, otherwise as base64. */
 function jsonName(name: Uint8Array): JsonName {
   return isUtf8(name)
     ? { name: Buffer.from(name).toString() }
     : { name: null, nameBase64: Buffer.from(name).toString("base64") };
 }
 
-/** Asks for each node's addresses once; of a node that the configuration does not have there are none. */
+/** Returns a cached lookup of node addresses. A node that is not configured has none. */
 function addressBook(cluster: Cluster): (nodeId: number) => Promise<readonly string[]> {
   const known = new Map<number, Promise<readonly string[]>>();
   return (nodeId) => {
@@ -223,7 +223,7 @@ function noAddresses(error: unknown): readonly string[] {
   throw error;
 }
 
-/** A name as people can read it: a backslash doubled, other than printable ASCII as `\xNN`. */
+/** Escapes a name for display: backslashes are doubled, and bytes other than printable ASCII become `\xNN`. */
 function printable(name: Uint8Array, options: CpgtoolOptions): Uint8Array {
   if (options.raw) return name;
   const escaped = [...name].map((byte) => {

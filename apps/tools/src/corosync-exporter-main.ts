@@ -14,7 +14,7 @@ try {
   process.exitCode = 1;
 }
 
-/** @throws Error when certificate and key do not fit */
+/** @throws Error when the certificate and the key do not match */
 function serve({ host, port, page, remote }: ExporterSettings): void {
   const server = createExporter({
     connect: (signal) => connect({ waitUntilReady: false, services: ["cmap"], signal }),

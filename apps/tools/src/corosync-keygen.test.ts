@@ -33,7 +33,7 @@ describe("corosync-keygen", () => {
   });
   afterEach(() => rmSync(root, { recursive: true, force: true }));
 
-  /** Runs with everything but devices below a folder of its own. */
+  /** Runs the tool with all paths except devices redirected to a temporary folder. */
   function run(
     words: readonly string[],
     refuseCreation = false,

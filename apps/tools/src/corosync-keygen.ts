@@ -37,15 +37,15 @@ const SYNTAX: OptionSyntax = {
   ],
 };
 
-/** The outside world of the program. */
+/** The program's input and output, which tests replace. */
 export interface KeygenIo {
   stdout(text: string): void;
   stderr(text: string): void;
-  /** As `openSync` of node:fs. */
+  /** Opens a file, like `openSync` of node:fs. */
   open(path: string, flags: string, mode?: number): number;
 }
 
-/** The program ends here, with an exit code and what there is to say on stderr. */
+/** A failure that ends the program, with an exit code and a message for stderr. */
 class KeygenFailure extends Error {
   override readonly name = "KeygenFailure";
 
@@ -80,7 +80,7 @@ export function runKeygen(words: readonly string[], io: KeygenIo): number {
   }
 }
 
-/** Null when the usage was asked for. */
+/** Parses the options. Returns null if help was requested. */
 function readOptions(words: readonly string[], io: KeygenIo): KeygenOptions | null {
   let keyFile = DEFAULT_KEY_FILE;
   let randomFile = DEFAULT_RANDOM_FILE;
@@ -105,7 +105,7 @@ function readOptions(words: readonly string[], io: KeygenIo): KeygenOptions | nu
 function keySize(word: string): number {
   const size = /^[ \t\n\v\f\r]*[+-]?[0-9]+$/.test(word) ? Number(word) : Number.NaN;
   if (size >= MIN_AUTHKEY_BYTES && size <= MAX_AUTHKEY_BYTES) return size;
-  // The C program ends the text with a line end of its own.
+  // The C program's message ends with an extra newline.
   throw new KeygenFailure(
     1,
     `Unsupported key size (supported <${MIN_AUTHKEY_BYTES},${MAX_AUTHKEY_BYTES}>)\n`,

@@ -3,7 +3,7 @@ import { runQuorumtool } from "./corosync-quorumtool.ts";
 import { quorumtoolCluster } from "./quorumtool/cluster-names.ts";
 import { toolStreams } from "./tool-streams.ts";
 
-/** The release of Corosync whose tool this is, as scripts know it. */
+/** The Corosync release that this tool reports, for scripts that check it. */
 const VERSION = "3.1.7";
 
 const streams = toolStreams();

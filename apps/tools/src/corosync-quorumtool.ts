@@ -16,21 +16,21 @@ import { SUCCESS_JSON, ToolFailure } from "./tool-failure.ts";
 const EXIT_NOT_QUORATE = 2;
 const VOTEQUORUM = "corosync_votequorum";
 
-/** The parts of the cluster that the program asks. */
+/** The parts of the client that the program uses. */
 export type QuorumtoolCluster = Pick<Cluster, "quorum" | "votequorum" | "membershipHistory" | "close"> & {
   readonly cfg: Pick<Cluster["cfg"], "localNodeId">;
-  /** Where names and addresses of nodes are known. */
+  /** Looks up the names and addresses of nodes. */
   readonly names: NodeNaming;
-  /** The provider of quorum that the configuration names, or null. */
+  /** Returns the configured quorum provider, or null. */
   provider(): Promise<string | null>;
 };
 
-/** The outside world of the program. */
+/** The program's input and output, which tests replace. */
 export interface QuorumtoolIo {
   stdout(text: string): void;
   stderr(text: string): void;
   now(): Date;
-  /** The version of the project, for `-V`. */
+  /** The version that `-V` prints. */
   readonly version: string;
   /** @throws CsError when the executive cannot be reached */
   connect(): Promise<QuorumtoolCluster>;
@@ -71,9 +71,9 @@ async function perform(options: QuorumtoolOptions, io: QuorumtoolIo): Promise<nu
 }
 
 /**
- * Asks each service something before anything is done.
- * @returns the provider of quorum, or null, and the id of this node
- * @throws ToolFailure for the first that does not answer
+ * Checks that each service answers before the command runs.
+ * @returns the quorum provider, or null, and the id of this node
+ * @throws ToolFailure for the first service that does not answer
  */
 async function openServices(
   cluster: QuorumtoolCluster,
@@ -89,7 +89,7 @@ async function openServices(
   return { provider, ownNodeId };
 }
 
-/** @throws ToolFailure with these words instead of a CsError */
+/** @throws ToolFailure with the given message in place of a CsError */
 async function opened<T>(words: string, answer: Promise<T>): Promise<T> {
   try {
     return await answer;
@@ -107,7 +107,7 @@ class Tool {
     readonly ownNodeId: number,
   ) {}
 
-  /** @param provider of quorum; null when none is configured */
+  /** @param provider the quorum provider, or null if none is configured */
   async run(provider: string | null): Promise<number> {
     switch (this.options.command) {
       case "list":
@@ -142,7 +142,7 @@ class Tool {
 
   async #status(provider: string | null): Promise<number> {
     const present = await this.#present();
-    // C asks a service that is not there; its scripts know the words.
+    // The C tool calls votequorum even when it is not loaded, and scripts rely on the resulting message.
     if (provider === null && !this.options.json)
       throw new ToolFailure(
         "Unable to start votequorum status tracking: CS_ERR_BAD_HANDLE",
@@ -210,7 +210,7 @@ class Tool {
     this.#print(statusText(report, this.options), statusJson(report, this.options));
   }
 
-  /** The quorum as it is now. */
+  /** Returns the current quorum state. */
   async #present(): Promise<QuorumChange> {
     const tracking = await this.#attempt(
       "Unable to start quorum status tracking",
@@ -221,7 +221,7 @@ class Tool {
 
   async #report(provider: string | null, { quorate, ringId, view }: QuorumChange): Promise<QuorumReport> {
     const own = provider === VOTEQUORUM ? await this.#attempt("Unable to get node info", this.#own()) : null;
-    // All at once: a resolver that does not answer costs seconds for each name.
+    // Look up all nodes in parallel, because an unresponsive resolver costs seconds for each name.
     const asked = view.map(async (nodeId): Promise<ReportedNode> => {
       const votes = own === null ? null : await this.#information(nodeId);
       const { name, complaint } = await nodeName(this.cluster.names, nodeId, this.options);
@@ -236,7 +236,7 @@ class Tool {
     return this.cluster.votequorum.information();
   }
 
-  /** Null for a node that is gone in the meantime. */
+  /** Returns a node's vote information, or null if the node has left in the meantime. */
   async #information(nodeId: number): Promise<VoteInformation | null> {
     try {
       return await this.cluster.votequorum.information(nodeId);
@@ -256,7 +256,7 @@ class Tool {
     this.io.stdout(this.options.json ? `${json}\n` : text);
   }
 
-  /** @throws ToolFailure with the name of a CsError behind what was attempted */
+  /** @throws ToolFailure whose message is `what` followed by the name of the CsError */
   async #attempt<T>(what: string, attempt: Promise<T>): Promise<T> {
     try {
       return await attempt;

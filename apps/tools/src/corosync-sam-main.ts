@@ -1,6 +1,6 @@
 import { runSam, samProcess } from "./corosync-sam.ts";
 
-// A supervisor goes on when nobody reads what it says.
+// The supervisor keeps running when its output is closed.
 for (const stream of [process.stdout, process.stderr]) stream.on("error", () => undefined);
-// Not exitCode: nothing that the checks have left shall keep the supervisor.
+// Exit explicitly, so that handles left open by the checks cannot keep the supervisor alive.
 runSam(process.argv.slice(2), samProcess).then(process.exit);

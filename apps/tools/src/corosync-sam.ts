@@ -13,7 +13,7 @@ import { CheckError, type ProgramHealth, readChecks } from "./sam-checks.ts";
 
 const PROGRAM = "corosync-sam";
 
-/** Exit codes of what is not the command's: those of env(1) and timeout(1). */
+/** The exit codes for failures outside the command itself, the same as in env(1) and timeout(1). */
 const EXIT_OWN_FAILURE = 125;
 const EXIT_NOT_EXECUTABLE = 126;
 const EXIT_NOT_FOUND = 127;
@@ -72,15 +72,15 @@ const NUMBERS: Readonly<Record<string, NumberOption>> = {
 const MAX_NUMBER = 0x7fff_ffff;
 const SIGNAL_NAMES = new Map(Object.entries(constants.signals).map(([name, number]) => [number, name]));
 
-/** The outside world of the program. */
+/** The program's input and output, which tests replace. */
 export interface SamToolIo {
   stdout(text: string): void;
   stderr(text: string): void;
-  /** Is given the supervisor once it is there. */
+  /** Called with the supervisor once it has been created. */
   supervising?(supervisor: Supervisor): void;
-  /** Whether signals that ask this process to end go to the command. */
+  /** Whether termination signals sent to this process are forwarded to the command. */
   readonly forwardSignals: boolean;
-  /** Default the daemon of this machine. */
+  /** The cluster to use. The default is this machine's daemon. */
   readonly cluster?: SamCluster;
 }
 
@@ -95,7 +95,7 @@ interface Order {
 /**
  * corosync-sam: runs a command under supervision.
  * @param words the command line after the program's name
- * @returns the exit code: that of the command, 128 and the number of the signal that ended it, or 125 to 127
+ * @returns the command's exit code, 128 plus the number of the signal that ended it, or 125 to 127
  */
 export async function runSam(words: readonly string[], io: SamToolIo): Promise<number> {
   let order: Order | "help";
@@ -134,7 +134,7 @@ export async function runSam(words: readonly string[], io: SamToolIo): Promise<n
   }
 }
 
-/** @throws CheckError with what is wrong */
+/** @throws CheckError when the command line is invalid */
 function readOrder(words: readonly string[]): Order | "help" {
   const named = words[0] === "run";
   const { options: found, operands } = getopt(PROGRAM, named ? words.slice(1) : words, SYNTAX);
@@ -196,7 +196,7 @@ function eventText(event: SupervisionEvent, command: string): string {
   return signal === null ? `exited with ${code}` : `ended by ${signalName(signal)}`;
 }
 
-/** The same for programs. */
+/** Describes an event for `--json`. */
 function eventValue(event: SupervisionEvent): object {
   if (event.type === "spawn failed") return { event: event.type, error: strerror(event.error) };
   if (event.type === "signal")
@@ -213,7 +213,7 @@ function signalName(signal: number): string {
   return SIGNAL_NAMES.get(signal) ?? `signal ${signal}`;
 }
 
-/** The io of a process. */
+/** The streams and signal handling of the real process. */
 export const samProcess: SamToolIo = {
   stdout: (text) => process.stdout.write(text),
   stderr: (text) => process.stderr.write(text),

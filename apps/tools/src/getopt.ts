@@ -10,7 +10,10 @@ export interface LongOption {
 }
 
 export interface OptionSyntax {
-  /** As getopt's: letters, each followed by `:` (argument) or `::` (optional argument); `+` before them all when the first operand ends the options. */
+  /**
+   * The short options in getopt's syntax: letters, each optionally followed by `:` (argument) or `::` (optional
+   * argument). A leading `+` makes the first operand end the options.
+   */
   readonly short: string;
   readonly long?: readonly LongOption[];
 }
@@ -21,16 +24,16 @@ export type FoundOption =
   | { readonly option: null; readonly argument: null; readonly error: string };
 
 export interface CommandLine {
-  /** In their order, errors among them, so that a program can act on one before it meets the next. */
+  /** The options and errors in command-line order, so that a program can act on each in turn. */
   readonly options: readonly FoundOption[];
-  /** The words that are no options. */
+  /** The words that are not options. */
   readonly operands: readonly string[];
 }
 
 /**
- * Reads a command line as getopt_long of the GNU C library does, with its words for errors: short
- * options in clusters, long ones abbreviated, arguments in the same word or the next, operands between
- * options, and `--` before the last of them.
+ * Parses a command line like glibc's getopt_long, with the same error messages. It supports bundled short options,
+ * abbreviated long options, arguments in the same or the next word, operands between options, and `--` to end the
+ * options.
  * @param program the name that begins each error
  */
 export function getopt(program: string, words: readonly string[], syntax: OptionSyntax): CommandLine {
@@ -80,7 +83,7 @@ function shortOptions(program: string, cluster: string, rest: string[], short: s
   return found;
 }
 
-/** Null for a letter that is no option. */
+/** Returns the kind of argument that an option takes, or null if the letter is not an option. */
 function shortArgument(letter: string, short: string): OptionArgument | null {
   const at = "+:;".includes(letter) ? -1 : short.indexOf(letter);
   if (at === -1) return null;
@@ -112,7 +115,7 @@ function longOption(
   return { option: match.result, argument, error: null };
 }
 
-/** One option when the name is exact or means only one thing; else all that it could mean. */
+/** Returns one option if the name is exact or unambiguous, and otherwise all candidates. */
 function matchingOptions(name: string, known: readonly LongOption[]): readonly LongOption[] {
   const exact = known.find((option) => option.name === name);
   if (exact !== undefined) return [exact];

@@ -7,7 +7,7 @@ export interface PageFile {
   readonly body: Buffer;
 }
 
-/** This path holds from the sources, from their build, and from the installed programs. */
+/** This path is valid from the sources, the compiled files and the installed programs. */
 const FOLDER = new URL("../dist/page/", import.meta.url);
 
 /** Reads the page that `page/bundle.mjs` has built. @throws when it is not there */

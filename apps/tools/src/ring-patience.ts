@@ -1,14 +1,14 @@
 import { CsError } from "@corosync/client";
 
-/** When the ring is given up, in ms. */
+/** The timeout for a request that needs the ring, in ms. */
 const LIMIT_MS = 30_000;
 
 /**
- * Asks for what the daemon does only with its ring. While the members do not agree on one the answer does not
- * come: people are told, and after a while it is not waited for any more.
+ * Runs a request that the daemon can answer only once it has a ring. No answer comes while the members disagree, so the
+ * user is told about the wait, and the request eventually times out.
  *
- * @param waitFor is told what is waited for, and null in the end
- * @throws CsError CS_ERR_TIMEOUT when it is given up
+ * @param waitFor called with a description of the wait, and with null when it ends
+ * @throws CsError CS_ERR_TIMEOUT on timeout
  */
 export async function awaitRing<T>(
   ask: (signal: AbortSignal) => Promise<T>,

@@ -3,20 +3,20 @@ import type { IncomingMessage } from "node:http";
 import { connect } from "node:net";
 import type { HealthProbe } from "@corosync/sam";
 
-/** Judges the health of a program: by its own checks over SAM, by lines that it writes, or by probes from outside. */
+/** How a program's health is judged: by its own SAM health checks, by the lines it writes, or by external probes. */
 export type ProgramHealth =
   | { readonly kind: "sam" }
   | { readonly kind: "lines" }
   | { readonly kind: "probes"; readonly probe: HealthProbe | null };
 
-/** A `--check` that is none, with what is wrong. */
+/** An invalid `--check` or other command-line argument. */
 export class CheckError extends Error {
   override readonly name = "CheckError";
 }
 
 /**
- * Reads the `--check` words of a command line.
- * @throws CheckError for a word that is no check, and for checks that exclude each other
+ * Parses the `--check` arguments of a command line.
+ * @throws CheckError for an invalid check, and for checks that exclude each other
  */
 export function readChecks(words: readonly string[]): ProgramHealth {
   if (words.length === 1 && words[0] === "sam") return { kind: "sam" };
@@ -41,12 +41,12 @@ function readProbe(word: string): HealthProbe {
   );
 }
 
-/** Well when the server answers with a status from 200 to 399. */
+/** Returns a probe that passes if the server answers with a status from 200 to 399. */
 function httpProbe(word: string): HealthProbe {
   if (!URL.canParse(word)) throw new CheckError(`'${word}' is no address of the web`);
   const url = new URL(word);
   return async (signal) => {
-    // Most programs have no such check, and would wait for them at their start.
+    // Import these modules lazily: most programs have no HTTP check, and loading them would delay the start.
     const { get } = await (url.protocol === "https:" ? import("node:https") : import("node:http"));
     return new Promise((resolve) => {
       const done = (response: IncomingMessage | null) => {
@@ -54,13 +54,13 @@ function httpProbe(word: string): HealthProbe {
         response?.destroy();
         resolve(status >= 200 && status < 400);
       };
-      // A connection of its own each time: that one can be made is part of the question.
+      // Use a new connection each time, because being able to connect is part of the check.
       get(url, { signal, agent: false }, done).on("error", () => done(null));
     });
   };
 }
 
-/** Well when a connection can be made. */
+/** Returns a probe that passes if a connection can be made. */
 function tcpProbe(word: string): HealthProbe {
   const [, host = "", port = ""] = /^tcp:(.+):(\d{1,5})$/.exec(word) ?? [];
   if (host === "" || Number(port) < 1 || Number(port) > 65_535)
@@ -76,7 +76,7 @@ function tcpProbe(word: string): HealthProbe {
     });
 }
 
-/** Runs a command: exit code 0 means well. A command that takes too long is killed with all that it has started. */
+/** Returns a probe that passes if a command exits with 0. On timeout, the command's process group is killed. */
 function execProbe(command: string): HealthProbe {
   return (signal) =>
     new Promise((resolve) => {
@@ -97,6 +97,6 @@ function killGroup(leader: number): void {
   try {
     process.kill(-leader, "SIGKILL");
   } catch {
-    // It has just ended.
+    // The process group has just exited.
   }
 }

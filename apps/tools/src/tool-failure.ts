@@ -8,10 +8,10 @@ export class ToolFailure extends Error {
   readonly code: CsErrorName;
   readonly exitCode: number;
 
-  /** The daemon's explanation besides the code, for programs; null when there is none. */
+  /** The daemon's explanation for the JSON output, or null if there is none. */
   readonly reason: string | null;
 
-  /** @param code for programs */
+  /** @param code the error name for the JSON output */
   constructor(message: string, code: CsErrorName, exitCode = 1, reason: string | null = null) {
     super(message);
     this.code = code;
@@ -19,7 +19,7 @@ export class ToolFailure extends Error {
     this.reason = reason;
   }
 
-  /** The line that all tools print on stdout with `--json`, beside the words on stderr. */
+  /** The line that all tools print on stdout with `--json`, in addition to the message on stderr. */
   get json(): string {
     const reason = this.reason === null ? {} : { reason: this.reason };
     return `${JSON.stringify({ ok: false, error: this.code, ...reason })}\n`;

@@ -1,22 +1,22 @@
 import { styleText } from "node:util";
 import { endWithClosedPipe } from "./closed-pipe.ts";
 
-/** Shorter waits need no words. */
+/** The interval at which the waiting indicator is updated. Shorter waits are not shown. */
 const TICK_MS = 1000;
 const CLEAR_LINE = "\r\u001b[K";
 
-/** The output of a tool, and what people at a terminal see of its waits. */
+/** A tool's output streams, and the waiting indicator that it shows on a terminal. */
 export interface ToolStreams {
   stdout(text: string | Uint8Array): void;
   stderr(text: string | Uint8Array): void;
   /**
-   * Shows on a terminal what the tool waits for, and how long already, from the second second on. Any output ends
-   * that, and so does null. Where standard error is no terminal, or NO_COLOR is set, nothing is shown.
+   * After one second, shows what the tool is waiting for and the elapsed time. Any output, or a call with null, clears
+   * the indicator. Nothing is shown if standard error is not a terminal or NO_COLOR is set.
    */
   waitFor(what: string | null): void;
 }
 
-/** The streams of this process, which ends with a closed pipe. */
+/** Returns the streams of this process, and makes it exit when its output pipe is closed. */
 export function toolStreams(): ToolStreams {
   endWithClosedPipe();
   const isTerminal = process.stderr.isTTY === true && !process.env["NO_COLOR"];
@@ -25,7 +25,7 @@ export function toolStreams(): ToolStreams {
 
 type Writable = Pick<NodeJS.WritableStream, "write">;
 
-/** @param isTerminal whether people look at `stderr` */
+/** @param isTerminal whether `stderr` is a terminal */
 export function streamsWith(stdout: Writable, stderr: Writable, isTerminal: boolean): ToolStreams {
   let timer: NodeJS.Timeout | undefined;
   let isShown = false;

@@ -1,18 +1,18 @@
 import { type Cluster, CsError, type CsErrorName, type NodeStatus } from "@corosync/client";
 
-/** As much of a cluster as the tool sees. */
+/** The state of a cluster, as far as the tool can see it. */
 export interface World {
   readonly transport: "knet" | "udpu";
   readonly links: number;
   readonly nodes: readonly number[];
   readonly running: readonly number[];
-  /** Of each node and link. */
+  /** These flags apply to every node and link. */
   readonly remote?: boolean;
   readonly external?: boolean;
   readonly dynamicallyConnected?: boolean;
-  /** What carries links; nothing for the usual. */
+  /** The transport protocol of each link. Omit it for the default. */
   readonly linkTransports?: readonly string[];
-  /** What `tryShutdown` is answered, in order; then success. */
+  /** The errors that successive calls of `tryShutdown` get before one succeeds. */
   readonly refusals?: CsErrorName[];
   readonly unapplied?: string;
   readonly reloadError?: CsErrorName;
@@ -50,7 +50,7 @@ function refuse(code: CsErrorName): never {
   throw new CsError(code, "test");
 }
 
-/** @param done is told what the tool has done */
+/** @param done collects the tool's actions */
 export function clusterOf(world: World, done: string[]): Cluster {
   const cfg = {
     localNodeId: async () => 1,

@@ -37,7 +37,7 @@ export async function nodeWith(icmap: string, stats: string): Promise<SingleNode
   for (const [key, value] of printed(stats)) statistics.add(key, { type: value.type, read: () => value });
   const node = await SingleNode.start({ services: [createCmapEngine({ statistics })], map });
   await node.executive.ready;
-  // What the node itself has put there is overwritten, or else taken out.
+  // Overwrite or remove the keys that the node created itself.
   const keys = printed(icmap);
   const names = new Set(keys.map(([key]) => key));
   for (const key of [...map.keys()]) if (!names.has(key)) map.delete(key);
@@ -53,7 +53,7 @@ interface World {
   readonly onStdout?: (text: string) => void;
 }
 
-/** Runs the program on a node; a number is the error of connecting. */
+/** Runs the program against a node. A number in place of the node makes connecting fail with that error. */
 export async function run(argv: readonly string[], node: SingleNode | number, world: World = {}) {
   let stdout = "";
   let stderr = "";

@@ -17,7 +17,7 @@ const records: Recorded[] = JSON.parse(
   readFileSync(new URL("./vectors/corosync-cfgtool.json", import.meta.url), "utf8"),
 ).records;
 
-/** What was running in a recorded situation; a number is the error of connecting. */
+/** Returns the cluster of a recorded situation, or the number of the connection error. */
 function worldOf(situation: string): World | number {
   if (situation.includes("as uid 65534")) return 11;
   if (situation.startsWith("no daemon")) return 2;
@@ -66,7 +66,7 @@ describe("corosync-cfgtool, as recorded of C's (vectors/tools/corosync-cfgtool.j
     const addresses = situation.startsWith("udpu")
       ? record.stdout?.replace("= 10.66.0.3", "= 10.66.0.1")
       : record.stdout;
-    // The usage names an option more than C's.
+    // Our usage text has one more option than C's.
     expect({ exit, stdout: stdout.replace(/\t--json\t.*\n/, ""), stderr }).toEqual({
       exit: record.exit,
       stdout: addresses,

@@ -39,10 +39,10 @@ describe("corosync-cmapctl on a node with the keys of a C node, one command afte
   const quirks = (record: Recorded) => {
     const wanted = wantedOf(record);
     const words = record.argv.slice(1).join(" ");
-    // C prints negative characters as ints, and with -q a bracket too much.
+    // C prints negative chars as ints, and an extra bracket with -q.
     if (words === "-b -g test.bin") wanted.stdout = "test.bin (bin) = \\x00\\x01A\\\\\\x7F\\x80\\xFF \n";
     if (words === "-b -q -g test.bin") wanted.stdout = "\\x00\\x01A\\\\\\x7F\\x80\\xFF \n";
-    // The totals there had been cleared by the commands before; nothing counts here.
+    // In the recording, earlier commands had cleared the totals. The values here are fixed.
     if (words.includes("stats.srp.commit_entered") && record.exit === 0) wanted.stdout = expect.any(String);
     return wanted;
   };
@@ -73,7 +73,7 @@ describe("corosync-cmapctl on a node with the keys of a C node, one command afte
   });
 });
 
-/** The situation of commands that have the daemon do something and list nothing. */
+/** The recorded situation for commands that trigger an action and print nothing. */
 const ACTING = "one node running";
 const others = records.filter(
   ({ situation }) => situation !== UP && situation !== ACTING && !situation.startsWith("no daemon"),
@@ -93,7 +93,7 @@ describe("corosync-cmapctl lists what C listed", () => {
 
 describe("corosync-cmapctl has the daemon act, without a word as C's", () => {
   const acting = records.filter(({ situation }) => situation === ACTING);
-  /** What begins anew by each subject of -C: who clears knet clears totem, too. */
+  /** The counters that each argument of -C resets. Clearing knet also clears totem. */
   const CLEARED: Readonly<Record<string, readonly ClearSubject[]>> = {
     knet: ["knet", "totem"],
     totem: ["totem"],
@@ -121,7 +121,7 @@ describe("corosync-cmapctl without a daemon", () => {
   const down = records.filter(({ situation }) => situation.startsWith("no daemon"));
   it.each(down.map((record) => [label(record), record] as const))("%s", async (_label, record) => {
     const { exit, stdout, stderr } = await run(record.argv.slice(1), 2);
-    // Our own options come after C's words.
+    // Our own options follow C's usage text.
     const ours = record.argv.includes("-h") ? stdout.slice(0, record.stdout.length) : stdout;
     expect({ exit, stdout: ours, stderr }).toEqual(wantedOf(record));
   });

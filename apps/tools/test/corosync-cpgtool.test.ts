@@ -21,7 +21,7 @@ const name = (text: string) => Uint8Array.from(Buffer.from(text));
 const entries = (...list: [string, number, number][]): GroupEntry[] =>
   list.map(([group, pid, nodeId]) => ({ name: name(group), pid, nodeId }));
 
-/** Groups of each recorded situation, in the order of the service; a number is the connect's error. */
+/** Returns the groups of a recorded situation in the service's order, or the number of the connection error. */
 function groupsOf(situation: string): GroupEntry[] | number {
   if (situation.startsWith("no daemon")) return 2;
   if (situation.endsWith("as uid 65534")) return 11;
@@ -89,7 +89,7 @@ describe("corosync-cpgtool", () => {
           ? Promise.reject(new CsError(groups, "connect"))
           : Promise.resolve(clusterOf(groups));
       const ours = await run(argv.slice(1), open);
-      // The usage names an option more than C's.
+      // Our usage text has one more option than C's.
       const words = ours.stdout.replace(/\t--json\t.*\n/, "");
       expect({ ...ours, stdout: words }).toEqual({ exit, stdout, stderr });
     },

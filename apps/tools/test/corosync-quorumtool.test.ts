@@ -25,7 +25,7 @@ const records: readonly Recorded[] = JSON.parse(
   readFileSync(new URL("vectors/corosync-quorumtool.json", import.meta.url), "utf8"),
 ).records;
 
-/** Those that go on until a signal have a test of their own. */
+/** Commands that run until they get a signal have a separate test. */
 const replayable = records.filter(({ exit }) => typeof exit === "number" && exit < 128);
 
 interface Output {
@@ -34,7 +34,7 @@ interface Output {
   readonly stderr: string;
 }
 
-/** @param hasEnough ends the program when it answers true of what is on stdout */
+/** @param hasEnough is given the output so far, and ends the program by returning true */
 async function run(
   words: readonly string[],
   connect: () => Promise<QuorumtoolCluster>,
@@ -59,7 +59,7 @@ async function run(
   return { exit, stdout: checkedOutput("corosync-quorumtool", words, stdout), stderr };
 }
 
-/** Usage has two lines more than C's. */
+/** Our usage text has two more lines than C's. */
 const withoutOurs = (text: string) => text.replace(/^ {2}--(json|history) .*\n/gm, "");
 const withoutDate = (text: string) => text.replace(/^(Date: +).*$/m, "$1<DATE>");
 
@@ -305,7 +305,7 @@ describe("corosync-quorumtool on an executive", () => {
     expect((await run(["-l"], connect)).stdout).toContain("         1          1 solo (local)\n");
     expect(await run(["-v", "3"], connect)).toEqual({ exit: 0, stdout: "", stderr: "" });
     expect((await run(["-s"], connect)).stdout).toContain("Total votes:      3\n");
-    // It goes on until it is ended, here by its first status.
+    // Monitoring runs until it is stopped, which here happens after the first status.
     const shown = await run(["-m"], connect, () => true);
     expect(shown).toMatchObject({
       exit: 0,
@@ -321,7 +321,7 @@ describe("corosync-quorumtool on an executive", () => {
       () => connectTo(single),
       (text) => {
         const lines = text.split("\n").length - 1;
-        // One vote of three is no majority.
+        // One vote of three is not a majority.
         if (lines === 1) single.executive.map.setNumber("quorum.expected_votes", "u32", 3);
         return lines === 2;
       },

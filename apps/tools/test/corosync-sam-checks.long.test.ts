@@ -110,7 +110,7 @@ describe("the checks of corosync-sam", { timeout: LONGEST_MS }, () => {
   });
 });
 
-/** Resolves when no process has those words, dead ones aside. */
+/** Resolves when no live process has the given words in its command line. */
 function noProcess(words: string): Promise<void> {
   const line = words.replaceAll(" ", "\0");
   return until(() =>

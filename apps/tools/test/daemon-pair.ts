@@ -9,7 +9,7 @@ import { fileURLToPath } from "node:url";
 const DAEMON = fileURLToPath(new URL("../../corosync/dist/main.js", import.meta.url));
 const READY = "Completed service synchronization, ready to provide service.";
 
-/** One daemon of a pair, as a process that comes and goes. */
+/** One daemon of a pair, as a process that can be started and stopped. */
 export class PairedDaemon {
   readonly socketDirectory = mkdtempSync(join(tmpdir(), "corosync-pair-"));
   #child: ChildProcess | null = null;
@@ -34,7 +34,7 @@ logging {\nto_syslog: no\nto_stderr: yes\ntimestamp: off\n}\n`,
     );
   }
 
-  /** Resolves when it serves clients. @throws Error with its log when it ends before */
+  /** Resolves when the daemon is ready for clients. @throws Error with its log if it exits first */
   async start(): Promise<void> {
     const words = [
       "-f",

@@ -50,18 +50,18 @@ const VOTES: VoteInformation = {
   device: { name: "", votes: 0, registered: false, alive: false, castsVote: false, masterWins: false },
 };
 
-/** What differs from a healthy cluster of three nodes, seen from node 1. */
+/** The differences from a healthy cluster of three nodes, as seen from node 1. */
 export interface Difference {
   readonly settings?: Partial<Settings>;
   readonly file?: Partial<Evidence["file"]>;
   readonly host?: Partial<HostEvidence>;
   readonly daemon?: Partial<DaemonAnswers>;
   readonly silent?: Evidence["daemon"];
-  /** Of node 1. */
+  /** The vote information of node 1. */
   readonly votes?: Partial<VoteInformation>;
-  /** Nodes that are in no ring with this one. */
+  /** The nodes that are not in this node's ring. */
   readonly missing?: readonly number[];
-  /** By address; null for one that nothing comes from or goes to. */
+  /** The traffic by address. Null means no traffic in either direction. */
   readonly peers?: Readonly<Record<string, PeerTraffic | null>>;
   readonly probes?: Readonly<Record<string, Partial<Probe>>>;
 }

@@ -78,7 +78,7 @@ describe("the page of the exporter", () => {
   it("is small, and loads nothing of others", async () => {
     const files = pageFiles();
     expect(files.reduce((sum, { body }) => sum + body.length, 0)).toBeLessThan(PAGE_MAX_BYTES);
-    // The names of SVG and MathML look like addresses, but nobody asks there.
+    // The SVG and MathML namespaces look like URLs, but are never fetched.
     const addresses = files.flatMap(
       ({ body }) => body.toString().match(/https?:\/\/(?!www\.w3\.org\/)[^"'`)\s]*/g) ?? [],
     );

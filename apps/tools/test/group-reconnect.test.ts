@@ -31,14 +31,14 @@ class Node {
     });
   }
 
-  /** As SIGTERM does. */
+  /** Stops the executive cleanly, as SIGTERM would. */
   async stop(): Promise<void> {
     this.#carriers.clear();
     await this.#executive?.close();
     this.#ring?.leave();
   }
 
-  /** As SIGKILL does. */
+  /** Ends the executive abruptly, as SIGKILL would. */
   async kill(): Promise<void> {
     const carriers = [...this.#carriers.values()];
     this.#carriers.clear();
@@ -66,7 +66,7 @@ async function cluster(reconnect: boolean): Promise<Cluster> {
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 
-/** Takes events up to and with the last, in short words. */
+/** Returns short descriptions of the next events, up to and including `last`. */
 async function wordsUntil(group: CpgGroup, last: string): Promise<string[]> {
   const words: string[] = [];
   for await (const event of group) {

@@ -7,10 +7,9 @@ const schema = JSON.parse(
 const ajv = new Ajv({ allErrors: true }).addSchema(schema, "output");
 
 /**
- * Checks what a tool has printed with `--json` against the schema that users have of it; without `--json` there is
- * nothing to check.
+ * Validates a tool's `--json` output against the published schema. Without `--json`, it checks nothing.
  * @returns the standard output
- * @throws for a line that the schema does not have, with what is wrong
+ * @throws with the reason when a line does not match the schema
  */
 export function checkedOutput(program: string, words: readonly string[], stdout: string): string {
   if (!words.includes("--json") || stdout === "") return stdout;

@@ -14,7 +14,7 @@ const QUORATE = "This node is within the primary component and will provide serv
 
 let first: PairedDaemon;
 let second: PairedDaemon;
-/** Of the nodes 1 and 2. */
+/** The addresses of nodes 1 and 2. */
 let addresses: string[];
 
 beforeAll(async () => {

@@ -11,11 +11,11 @@ const device = {
   castsVote: true,
   masterWins: false,
 };
-/** Two of them with a quorum device. */
+/** Two nodes with a quorum device. */
 export const withDevice = { ...three, expected: 3, members: 2, device };
 const twoNode: Situation = { ...plain, expected: 2, names: [], twoNode: true, waitForAll: true, members: 1 };
 
-/** What the situations of the records were, as far as the tool can see. */
+/** The recorded situations, as far as the tool can see them. */
 export const SITUATIONS: Readonly<Record<string, Situation | null>> = {
   "no daemon running": null,
   "three nodes, knet, two links, votequorum, all up": three,

@@ -7,16 +7,16 @@ import {
 } from "@corosync/client";
 import type { QuorumtoolCluster } from "../src/corosync-quorumtool.ts";
 
-/** What a node of a recorded cluster knows. Nodes are 1, 2, 3, … unless ids are given; the first is asked. */
+/** The state of a recorded cluster as its first node sees it. Node ids are 1, 2, 3, … unless given. */
 export interface Situation {
   readonly votequorum: boolean;
   readonly expected: number;
   readonly members: number;
-  /** Of the members, in the order of the quorum service. */
+  /** The ids of the members, in the order of the quorum service. */
   readonly nodeIds?: readonly number[];
   readonly names: readonly string[];
   readonly ring: number;
-  /** wait_for_all has not seen all yet. */
+  /** Whether wait_for_all is still waiting for some nodes. */
   readonly waiting?: boolean;
   readonly twoNode?: boolean;
   readonly waitForAll?: boolean;
@@ -71,7 +71,7 @@ export class RecordedCluster implements QuorumtoolCluster {
     return Promise.resolve(this.#situation.votequorum ? "corosync_votequorum" : null);
   }
 
-  /** As a daemon of C, unless a test has one. */
+  /** Null, as with the C daemon, unless a test sets a history. */
   history: readonly MembershipRecord[] | null = null;
 
   readonly membershipHistory = () => Promise.resolve(this.history);
@@ -150,7 +150,7 @@ export class RecordedCluster implements QuorumtoolCluster {
   }
 }
 
-/** Events of a tracking that has begun: what is the case. */
+/** A subscription that yields the current quorum state. */
 class PresentQuorum {
   constructor(readonly present: QuorumChange) {}
 

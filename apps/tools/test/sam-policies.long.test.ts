@@ -34,14 +34,14 @@ const TABLE = {
 
 type Failure = keyof typeof TABLE;
 
-/** What cmap says then, if there is a daemon to ask. */
+/** The state in cmap for each outcome, if a daemon is running. */
 const STATES: Readonly<Record<string, string>> = {
   "goes on": "running",
   next: "running",
   waits: "waiting for quorum",
 };
 
-/** Health checks have much time: many programs start at once here. */
+/** The health check interval is generous, because many programs start at once here. */
 const INTERVAL_MS = 3_000;
 const SETTLED_MS = 60_000;
 
@@ -68,7 +68,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 });
 
-/** Its words: recovery, quorum, cmap, interval. SIGUSR2 lets instance 1 fail as the last word says. */
+/** The arguments are recovery, quorum, cmap, interval, and the way in which instance 1 fails on SIGUSR2. */
 const PROGRAM = `
 import { sam } from "${new URL("../../../packages/sam/dist/index.js", import.meta.url).href}";
 import { writeSync } from "node:fs";
@@ -158,7 +158,7 @@ describe("every policy of SAM under every failure, with our daemon", { timeout: 
     await expectFates(all, "daemon lost");
     await node.start();
     await expectFates(all, "daemon restarted");
-    // What the old daemon was told is gone with it; supervisors that are still there have told the new one.
+    // The old daemon's keys are gone. The surviving supervisors have written theirs to the new daemon.
     await expectStates(all, ["running", "running", null, "running"]);
   });
 

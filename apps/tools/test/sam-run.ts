@@ -8,7 +8,7 @@ export class Run {
   stdout = "";
   readonly lines: string[] = [];
   readonly ended: Promise<number>;
-  /** Once it has ended. */
+  /** The exit code, once the tool has ended. */
   code: number | undefined;
   readonly supervisor: Promise<Supervisor>;
   #looks = new Set<() => void>();
@@ -41,12 +41,12 @@ export class Run {
     await (await this.supervisor).terminate(9);
   }
 
-  /** Ends the supervision as SIGTERM does, once there is one. */
+  /** Waits until supervision has started, then ends it as SIGTERM would. */
   async terminate(): Promise<void> {
     await (await this.supervisor).terminate();
   }
 
-  /** Resolves once as many lines match. */
+  /** Resolves once `times` lines match the pattern. */
   async line(pattern: RegExp, times = 1): Promise<void> {
     while (this.lines.filter((line) => pattern.test(line)).length < times) {
       await new Promise<void>((resolve) => this.#looks.add(resolve));
@@ -54,21 +54,21 @@ export class Run {
   }
 }
 
-/** A test that failed has not ended its program. */
+/** Kills the programs that a failed test has left running. */
 export async function endRuns(): Promise<void> {
   await Promise.all(runs.splice(0).map((tool) => (tool.code === undefined ? tool.kill() : undefined)));
 }
 
-/** Programs are started one after another. */
+/** The test timeout, which allows for several programs starting one after another. */
 export const LONGEST_MS = 30_000;
-/** The options of a supervision that does not take its time. */
+/** Options for a short interval and immediate restarts. */
 export const FAST = ["--interval", "1200", "--restart-delay", "0"];
 /** Supervises a command. */
 export const run = (...words: string[]) => new Run(["run", ...FAST, ...words]);
-/** The end of a command line that has the shell do something. */
+/** The final arguments of a command line that runs a shell script. */
 export const shell = (script: string) => ["--", "/bin/sh", "-c", script];
 
-/** @throws Error with what the tool said when it ends before that */
+/** @throws Error with the tool's output if the tool exits before the condition holds */
 export async function until(condition: () => boolean, tool?: Run): Promise<void> {
   while (!condition()) {
     if (tool?.code !== undefined) throw new Error(`exited with ${tool.code}:\n${tool.lines.join("\n")}`);

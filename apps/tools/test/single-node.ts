@@ -9,14 +9,14 @@ import { listenStream, serviceAddress } from "@corosync/ipc";
 import type { ServiceEngine } from "@corosync/service";
 
 export interface SingleNodeOptions {
-  /** Cfg and CPG unless given. */
+  /** The services to load. The default is cfg and CPG. */
   readonly services?: readonly ServiceEngine[];
   readonly map?: Icmap;
 }
 
 const nothing = () => undefined;
 
-/** A machine with one link, which is told nothing. */
+/** A stub machine with one link that ignores all commands. */
 const environment: CfgEnvironment = {
   ringStatus: () => [],
   nodeStatus: () => "CS_ERR_FAILED_OPERATION",

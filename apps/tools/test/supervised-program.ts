@@ -32,7 +32,7 @@ export class SupervisedProgram {
     });
   }
 
-  /** Of the supervisor. */
+  /** The process id of the supervisor. */
   get pid(): number {
     return this.#child.pid!;
   }

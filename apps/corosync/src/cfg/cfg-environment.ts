@@ -20,22 +20,22 @@ export interface DaemonDoors {
   /** Reads the configuration file as it is now. @throws ConfigError */
   readConfiguration(): ConfigurationReading;
   reopenLogFiles(): void;
-  /** @throws DaemonExit when a log file can not be opened: the old settings go on */
+  /** @throws DaemonExit when a log file cannot be opened; the old settings stay in effect */
   applyLogging(settings: LogSettings): void;
-  /** Lets the daemon end. */
+  /** Asks the daemon to stop. */
   stop(reason: StopReason): void;
-  /** Aborts when it is to end. */
+  /** Aborts when the daemon is asked to stop. */
   readonly stopped: AbortSignal;
 }
 
-/** The surroundings of the cfg service in a daemon. */
+/** The parts of the daemon that the cfg service needs. */
 export interface CfgWorld extends ChangingNode, DaemonDoors {
   readonly map: Icmap;
   /** The local address of the ring. */
   readonly bindAddress: string;
 }
 
-/** The machine of a daemon, as the cfg engine uses it. */
+/** Creates the environment through which the cfg engine inspects and controls the daemon. */
 export function cfgEnvironment(world: CfgWorld): CfgEnvironment {
   const reload = new NodeReload(world.map, world.started, new NodeChange(world, world.started));
   const outcome = ({ ok }: ReloadReport): ReloadOutcome => ({
@@ -52,14 +52,14 @@ export function cfgEnvironment(world: CfgWorld): CfgEnvironment {
     cleanUpCrypto: () => world.crypto?.cleanUp(),
     shutDown: () => world.stop({ kind: "asked", text: null }),
     die: () => {
-      // Not a word more on the ring; the log has said why.
+      // Send nothing more on the ring. The reason has already been logged.
       void world.ring().close();
       world.stop(new DaemonExit(EXIT.killed, ""));
     },
   };
 }
 
-/** The file is read within the call; where it has names, the rest waits until they are resolved. */
+/** Reads the file synchronously. If it contains host names, the reload continues once they are resolved. */
 function readAndReload(world: CfgWorld, reload: NodeReload, done: (report: ReloadReport) => void): void {
   reload.begin();
   let reading: ConfigurationReading;
@@ -75,6 +75,6 @@ function readAndReload(world: CfgWorld, reload: NodeReload, done: (report: Reloa
     done(reload.reload(files, environment));
     return;
   }
-  // The names of an environment resolve to nothing at worst: it never rejects.
+  // This promise never rejects: a name whose lookup fails simply has no address.
   void environment.then((resolved) => done(reload.reload(files, resolved)));
 }

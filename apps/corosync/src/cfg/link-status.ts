@@ -13,8 +13,9 @@ const NO_LINK: NodeLinkStatus = {
 };
 
 /**
- * This node's links (spec services-quorum-cmap-cfg 6.1). With udp and udpu there is one, and it is well; with knet
- * each has a character for every node, by node id: `n` for this one, `3` for one that is connected.
+ * Returns the status of this node's links (spec services-quorum-cmap-cfg 6.1). With udp and udpu there is one link,
+ * which is always OK. With knet, the status has one character per node, in order of node id: `n` for this node, `3` for
+ * a connected one.
  */
 export function ringStatus(bindAddress: string, ring: TotemDriver, self: number): readonly RingStatusEntry[] {
   const { transport } = ring;
@@ -37,8 +38,8 @@ function addressesOf(nodeId: number, { members }: TotemDriver): readonly string[
 }
 
 /**
- * A node with its links. Where the transport does not tell them it is as C has it with udp and udpu: link 0
- * alone, with the node's own address as its source. Nothing is known of a node that is not configured.
+ * Returns the status of a node and its links. For udp and udpu it reports, as C does, only link 0, with the node's own
+ * address as the source. A node that is not configured has no link data.
  */
 export function nodeStatus(nodeId: number, ring: TotemDriver, self: number): NodeStatus | CsErrorName {
   const [address] = addressesOf(nodeId, ring);
@@ -60,7 +61,7 @@ export function nodeStatus(nodeId: number, ring: TotemDriver, self: number): Nod
   return { ...known, reachable, links: [address === undefined ? NO_LINK : link] };
 }
 
-/** Knet has one for what a node sends to itself. */
+/** The loopback link that knet uses for the packets a node sends to itself. */
 function linkToItself(address: string): NodeLinkStatus {
   return {
     ...NO_LINK,

@@ -17,7 +17,7 @@ export interface ChangingNode {
   ring(): TotemDriver;
   /** Null for a ring without encryption. */
   readonly crypto: RingCrypto | null;
-  /** @throws DaemonExit when a log file can not be opened: the old settings go on */
+  /** @throws DaemonExit when a log file cannot be opened; the old settings stay in effect */
   applyLogging(settings: LogSettings): void;
 }
 
@@ -26,7 +26,7 @@ export class NodeChange implements ReloadTarget {
   readonly #node: ChangingNode;
   readonly #untilRestart: UntilRestart;
 
-  /** @param started what ring and services were started with */
+  /** @param started the configuration that the ring and the services were started with */
   constructor(node: ChangingNode, started: Configuration) {
     this.#node = node;
     this.#untilRestart = new UntilRestart(started);
@@ -39,7 +39,7 @@ export class NodeChange implements ReloadTarget {
   prepare(next: Configuration, running: Configuration): PreparedChange {
     const acceptKey = this.#prepareKey(next);
     const compress = this.#prepareCompression(next);
-    // With wrong log settings those of the last file are handed on; by now others may have been written.
+    // Invalid log settings are replaced by those of the previous file. Applying these could undo run-time changes.
     const newLogging = next.logging !== running.logging;
     return {
       apply: (failed) => {
@@ -51,7 +51,7 @@ export class NodeChange implements ReloadTarget {
     };
   }
 
-  /** @throws ReloadRefusal when it can not be had */
+  /** @throws ReloadRefusal when the configured compression is not available */
   #prepareCompression(next: Configuration): () => void {
     const { transport } = this.#node.ring();
     if (!(transport instanceof KnetTransport)) return () => undefined;
@@ -63,12 +63,12 @@ export class NodeChange implements ReloadTarget {
     }
   }
 
-  /** @throws ReloadRefusal when the key can not be had */
+  /** @throws ReloadRefusal when the key cannot be loaded or used */
   #prepareKey(next: Configuration): () => void {
     const { crypto } = this.#node;
     try {
       const key = readRingKey(next, (text) => this.log("CFG", "warning", text));
-      // Only knet can begin and end encryption while it runs.
+      // Only knet can turn encryption on or off at run time.
       if (crypto === null || (key === null && crypto.kind.format !== "knet")) {
         key?.wipe();
         return () => undefined;
@@ -90,7 +90,7 @@ export class NodeChange implements ReloadTarget {
     const ring = this.#node.ring();
     for (const { linkNumber } of next.links) this.log("TOTEM", "info", `Configuring link ${linkNumber}`);
     if (ring.transport instanceof KnetTransport) ring.transport.setLinks(knetLinks(next));
-    // Where nodes find each other by themselves, the ring knows more members than the file.
+    // When nodes discover each other, the ring knows more members than the file lists.
     if (next.membersListed) {
       ring.setMemberList(ringMembers(next)).catch((error: unknown) => {
         const text = `The member list could not be applied: ${strerror(error)}`;
@@ -98,11 +98,11 @@ export class NodeChange implements ReloadTarget {
         failed(text);
       });
     }
-    // The reload is in the middle of a delivery, which goes on with the values that it began with.
+    // The reload runs inside a delivery, which must finish with the values it started with.
     queueMicrotask(() => ring.totem.reconfigure(next.totem));
   }
 
-  /** Nodes that nobody asks tell their logs. */
+  /** Returns the changes that need a restart, and logs them, since on most nodes no client awaits the result. */
   #tellUntilRestart(next: Configuration): readonly string[] {
     const keys = this.#untilRestart.keys(next);
     for (const key of keys) {

@@ -1,7 +1,7 @@
 import type { ChangingEnvelope, EnvelopeOptions, PacketEnvelope } from "@corosync/crypto";
 import { ReloadRefusal } from "@corosync/reload";
 
-/** How packets are sealed, and what tells it from others. */
+/** The description and the fingerprint of a combination of cipher, hash and key. */
 export interface Suite {
   /** For the log: `aes256/sha256`. */
   readonly words: string;
@@ -11,10 +11,10 @@ export interface Suite {
 /** The properties that all envelopes of a ring have in common. */
 export type EnvelopeKind = Required<Pick<EnvelopeOptions, "format" | "openssl">>;
 
-/** The envelope of a ring, and where a change of its key, cipher or hash stands. */
+/** The envelope of a ring, and the progress of a change of its key, cipher or hash. */
 export class RingCrypto {
   #sealing: Suite;
-  /** The second suite that opens packets: the next one, or, once that is used, the former one. */
+  /** The second suite accepted for incoming packets: the new one before activation, the old one afterwards. */
   #other: Suite | null = null;
   #activated = false;
 
@@ -27,16 +27,16 @@ export class RingCrypto {
     this.#sealing = suite;
   }
 
-  /** Fingerprint of what is to be activated or cleaned up after; null when no change is under way. */
+  /** The fingerprint of the new suite during a change, or null when no change is under way. */
   get pending(): number | null {
     if (this.#other === null) return null;
     return this.#activated ? this.#sealing.fingerprint : this.#other.fingerprint;
   }
 
   /**
-   * Gets a suite ready. Returns what accepts it, beside the one in use, and never fails.
-   * @param make an envelope of it; called only when there is a change
-   * @throws ReloadRefusal when the last change is not finished; what `make` throws
+   * Prepares a suite. The returned function, which never fails, makes the ring accept it beside the current one.
+   * @param make creates the suite's envelope; called only when there is a change
+   * @throws ReloadRefusal when the previous change is not finished; also any error of `make`
    */
   prepare(suite: Suite, make: () => PacketEnvelope): () => void {
     const { fingerprint } = suite;
@@ -58,7 +58,7 @@ export class RingCrypto {
     };
   }
 
-  /** All members open packets of the next suite: it is used from now on. */
+  /** Starts sending with the new suite. Called once all members accept it. */
   activate(): void {
     const next = this.#other;
     if (next === null || this.#activated) return;
@@ -69,7 +69,7 @@ export class RingCrypto {
     this.log(`crypto reconfigured: ${next.words}`);
   }
 
-  /** All members use it: the former key is wiped. */
+  /** Wipes the old key. Called once all members send with the new suite. */
   cleanUp(): void {
     this.envelope.forget();
     this.#other = null;

@@ -13,8 +13,8 @@ import {
 import { type EnvelopeKind, RingCrypto, type Suite } from "./ring-crypto.ts";
 
 /**
- * The key that a configuration names; null when it needs none.
- * @param warn takes findings that do not keep it from being used
+ * Reads the key that a configuration names. Returns null if no key is needed.
+ * @param warn receives problems that do not prevent the key from being used
  * @throws AuthkeyError
  */
 export function readRingKey(
@@ -33,24 +33,24 @@ export function readRingKey(
 export interface RingSuite {
   readonly cipher: Configuration["crypto"]["cipher"];
   readonly hash: Configuration["crypto"]["hash"];
-  /** Null when neither cipher nor hash needs one. */
+  /** Null when neither the cipher nor the hash needs a key. */
   readonly key: Authkey | null;
 }
 
-/** Identifies a suite among others. */
+/** Returns the description and the fingerprint of a suite. */
 export function suiteOf({ cipher, hash, key }: RingSuite): Suite {
   const fingerprint = key === null ? 0 : suiteFingerprint({ cipher, hash, key });
   return { words: `${cipher}/${hash}`, fingerprint };
 }
 
-/** An envelope of a suite. @throws CipherSuiteError when this OpenSSL does not offer cipher or hash */
+/** Creates the envelope of a suite. @throws CipherSuiteError when this OpenSSL lacks the cipher or hash */
 export function envelopeOf({ cipher, hash, key }: RingSuite, kind: EnvelopeKind): PacketEnvelope {
   if (key === null) return BARE_ENVELOPE;
   return createEnvelope({ ...kind, cipher, hash, key, fillRandom: fillSystemRandom }) ?? BARE_ENVELOPE;
 }
 
 /**
- * The ring's envelope, whose key can be replaced. The key itself is not needed any more.
+ * Creates the ring's envelope, whose key can be replaced later. The caller may wipe the key afterwards.
  * @throws CipherSuiteError when this OpenSSL does not offer cipher or hash
  */
 export function ringCrypto(suite: RingSuite, kind: EnvelopeKind, log: (text: string) => void): RingCrypto {

@@ -27,7 +27,7 @@ const PROVIDER = "corosync_votequorum";
 
 interface File {
   readonly nodes?: number;
-  /** Of the first node. */
+  /** The votes of the first node. */
   readonly votes?: number;
   readonly totem?: string;
   readonly quorum?: string;
@@ -135,7 +135,7 @@ function memoryStore(): ExpectedVotesStore {
 
 const NODE_INFO = messageId(voting.VOTEQUORUM_SERVICE_ID, voting.RING_FN.nodeInfo);
 
-/** Every node tells its votes under its own id; those of its quorum device are under none. */
+/** Each node announces its votes under its own id. The votes of its quorum device carry no node's id. */
 function introduce(nodeId: number, message: Uint8Array): void {
   if (requestHeader.decode(message).id !== NODE_INFO) return;
   const info = voting.nodeInfo.decode(message);
@@ -149,7 +149,7 @@ function reloadMap(map: Icmap, started: Configuration, next: File): void {
   reload.reload(read(next), ENVIRONMENT);
 }
 
-/** A node with votequorum in a ring of all, which say what it says. Null when votequorum does not start. */
+/** Starts votequorum in a full ring whose other nodes echo its messages. Returns null if it does not start. */
 function start(file: File, expectedVotesStore: ExpectedVotesStore) {
   const node = new TestNode();
   const started = configuration(file);
@@ -182,7 +182,7 @@ function start(file: File, expectedVotesStore: ExpectedVotesStore) {
       reloadMap(node.map, started, next);
       settle();
     },
-    /** What it tells of itself, options included. */
+    /** The state that the node reports, including its options. */
     state: async () => {
       const { waitForAllStatus } = votequorum.view!;
       return { ...(await new Votequorum(new TestLink(votequorum)).information()), waitForAllStatus };
@@ -191,7 +191,7 @@ function start(file: File, expectedVotesStore: ExpectedVotesStore) {
 }
 
 const AT_START = ["wait_for_all", "last_man_standing", "auto_tie_breaker", "allow_downscale"];
-/** Half of them have none, and most of the others one. */
+/** About half of the files have none of these options, and most of the others have one. */
 const atStart = fc.constantFrom(...AT_START.flatMap((name) => [[], [name]]), ["wait_for_all", AT_START[1]!]);
 const AT_ANY_TIME = ["two_node: 1", "expected_votes: 3", "expected_votes: 7", "device {\nmodel: net\n}"];
 const atAnyTime = fc.constantFrom("", "", ...AT_ANY_TIME);
@@ -215,7 +215,7 @@ it("votequorum is after a reload what it is after a start, unless a key is named
       reloaded?.reload(next);
       const expected = await start(next, disk)?.state();
       if (reloaded === null || expected === undefined || keys(first, next).length > 0) return;
-      // Who starts waits for votes that nobody has; who was quorate before does not.
+      // A newly started node waits for votes that no node has, whereas one that was already quorate does not.
       if (expected.waitForAllStatus === true) return;
       compared++;
       expect(await reloaded.state()).toEqual(expected);
@@ -225,7 +225,7 @@ it("votequorum is after a reload what it is after a start, unless a key is named
   expect(compared).toBeGreaterThan(20);
 });
 
-/** What a node with mon and wd comes to in 5 minutes: it began with one file, and reloaded the others. */
+/** Runs mon and wd for 5 minutes on a node that starts with the first file and reloads the others. */
 function watched([first, ...next]: readonly File[]) {
   const node = new TestNode();
   const started = configuration(first!);
@@ -257,7 +257,7 @@ function watched([first, ...next]: readonly File[]) {
 it("resources are watched after a reload as after a start", () => {
   const line = (key: string, values: readonly (string | number)[]) =>
     fc.constantFrom("", ...values.map((value) => `${key}: ${value}\n`));
-  // Nothing is ever above its limit: whatever ends the machine is a false alarm.
+  // No resource ever exceeds its limit, so any reboot is a false alarm.
   const system = fc.tuple(
     line("max", [60, 95, "much"]),
     line("recovery", ["reboot", "watchdog"]),

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import type { Configuration } from "@corosync/config";
 
-/** Keys that votequorum reads at its start only (spec quorum 3.3), though the map takes changes, as in C. */
+/** Keys that votequorum reads only at startup (spec quorum 3.3), although the map accepts changes, as in C. */
 const VOTEQUORUM_KEYS: readonly string[] = [
   "quorum.allow_downscale",
   "quorum.wait_for_all",
@@ -12,18 +12,18 @@ const VOTEQUORUM_KEYS: readonly string[] = [
   "quorum.expected_votes_tracking",
 ];
 
-/** Without its key it follows two_node; with 0 it does not. */
+/** For this key, 0 differs from absent: if it is absent, wait_for_all follows two_node. */
 const UNLIKE_ABSENT_WHEN_0 = "quorum.wait_for_all";
 
 const LAST_MAN_STANDING = "quorum.last_man_standing";
 
-/** Opened at the start only: to close a watchdog on the way may restart the machine. */
+/** The device is opened only at startup, because closing a running watchdog may reboot the machine. */
 const WATCHDOG_DEVICE = "resources.watchdog_device";
 
-/** Tells which keys of a new file act at the next start, although they are no fixed keys of C. */
+/** Finds the changed keys that take effect only at the next start, although C does not treat them as fixed. */
 export class UntilRestart {
   readonly #started: Configuration;
-  /** A node has had more than one vote: votequorum gives up last_man_standing for good (spec quorum 3.6). */
+  /** Whether any node has had more than one vote, which turns off last_man_standing for good (spec quorum 3.6). */
   #hadMoreVotes: boolean;
 
   constructor(started: Configuration) {
@@ -31,7 +31,7 @@ export class UntilRestart {
     this.#hadMoreVotes = givesMoreVotes(started);
   }
 
-  /** @param next what the node goes on with */
+  /** @param next the new configuration */
   keys(next: Configuration): readonly string[] {
     const started = this.#started;
     const keys: string[] = [];
@@ -50,7 +50,7 @@ export class UntilRestart {
 }
 
 function givesMoreVotes({ cmap, membersListed }: Configuration): boolean {
-  // Which counts for the node itself where no list says more of it.
+  // Without a nodelist, quorum.votes gives the votes of this node.
   if (!membersListed && Number(cmap.get("quorum.votes")?.value) > 1) return true;
   for (const [key, { value }] of cmap)
     if (key.startsWith("nodelist.node.") && key.endsWith(".quorum_votes") && Number(value) > 1) return true;
@@ -67,7 +67,7 @@ function watchdog({ cmap }: Configuration): unknown {
   return device === "off" ? undefined : device;
 }
 
-/** The sections that load packages, wherever they stand in the file. */
+/** The `service` sections, without their positions in the file. */
 function loaded({ services }: Configuration): unknown {
   return services.map(({ name, settings }) => ({ name, settings }));
 }

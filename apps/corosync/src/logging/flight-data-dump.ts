@@ -3,12 +3,12 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { encodeFlightData, type FlightRecorder } from "@corosync/blackbox";
 
-/** The name under which the last dump is found. */
+/** The name of the symbolic link to the latest dump. */
 const LINK_NAME = "fdata";
-/** Messages of all levels are the owner's business alone. */
+/** Only the owner may read a dump, because it contains messages of all levels. */
 const FILE_MODE = 0o600;
 
-/** Writes what the flight recorder holds to files of the state directory (spec config 9.7). */
+/** Writes the contents of the flight recorder to files in the state directory (spec config 9.7). */
 export class FlightDataDump {
   readonly #directory: string;
   readonly #pid: number;
@@ -23,9 +23,9 @@ export class FlightDataDump {
   }
 
   /**
-   * Writes without holding anybody up. Asked for while it writes, it answers with that dump.
+   * Writes a dump asynchronously. A call made while a dump is being written returns that dump.
    * @returns the file's path
-   * @throws what writing the file throws; nothing is left of it then
+   * @throws the write error, after removing the partial file
    */
   write(recorder: FlightRecorder): Promise<string> {
     this.#running ??= this.#write(recorder).finally(() => {
@@ -34,7 +34,7 @@ export class FlightDataDump {
     return this.#running;
   }
 
-  /** The same at once, for a process that ends. @throws what writing the file throws */
+  /** Writes a dump synchronously, for a process that is exiting. @throws the write error */
   writeNow(recorder: FlightRecorder): string {
     const path = this.#path();
     try {
@@ -63,7 +63,7 @@ export class FlightDataDump {
     return join(this.#directory, `fdata-${localSecond(new Date(this.#now()))}-${this.#pid}`);
   }
 
-  /** Makes the link lead to the new file in one step, so that readers find a whole dump at any time. */
+  /** Points the link at the new file atomically, so that readers always find a complete dump. */
   #point(path: string): void {
     const temporary = join(this.#directory, `.${LINK_NAME}.${this.#pid}`);
     rmSync(temporary, { force: true });

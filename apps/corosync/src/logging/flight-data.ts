@@ -2,9 +2,7 @@ import { strerror } from "@corosync/errno";
 import { FlightDataDump } from "./flight-data-dump.ts";
 import type { LogSystem, SubsystemLog } from "./log-system.ts";
 
-/**
- * Writes the daemon's flight data when they are asked for, and says where they are or why they could not be written.
- */
+/** Writes the daemon's flight data on request, and logs the file's path or the error. */
 export class FlightData {
   readonly #logs: LogSystem;
   readonly #dump: FlightDataDump;
@@ -26,7 +24,7 @@ export class FlightData {
     }
   }
 
-  /** For a process that ends. */
+  /** Writes the dump synchronously, for a process that is exiting. */
   dumpNow(): void {
     const { recorder } = this.#logs;
     if (recorder === null) return;

@@ -24,7 +24,7 @@ const LINE = new RegExp(
   ].join(""),
 );
 
-/** The message that stands behind a line of the C daemon's stderr. */
+/** Parses a line of the C daemon's stderr back into a log entry. */
 function entryOf(line: string): LogEntry {
   const parts = LINE.exec(line)!.groups!;
   const time = parts["time"] === undefined ? 0 : Date.parse(`2025 ${parts["time"]}UTC`);
@@ -79,7 +79,7 @@ describe("lines of the C daemon", () => {
     const files = entries.map((entry) => format.file(entry));
     expect(files).toEqual(expect.arrayContaining([...record.logfile]));
 
-    // What the C library puts before the text is syslog's own: time, ident and pid.
+    // Remove the prefix that the C library adds for syslog: time, ident and pid.
     const expected = record.syslog.map((line) =>
       line.replace(/>.*?corosync\[\d+\]:/, ">").replace("> ", ">"),
     );

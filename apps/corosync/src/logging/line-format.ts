@@ -31,7 +31,7 @@ export interface LineOptions {
   readonly functionName: boolean;
 }
 
-/** The program that writes the log, as lines of the file and JSON name it. */
+/** The process that writes the log, as shown in file and JSON lines. */
 export interface LogIdentity {
   readonly pid: number;
   readonly hostName: string;
@@ -63,7 +63,7 @@ const SYSLOG_FACILITIES: Readonly<Record<string, number>> = {
   local7: 23,
 };
 
-/** The three shapes that one message takes, as the C daemon prints them (spec config 9.3). */
+/** Formats a message for stderr, a file or syslog, as the C daemon does (spec config 9.3). */
 export class LineFormat {
   readonly #options: LineOptions;
   readonly #fileIdentity: string;
@@ -130,7 +130,7 @@ function localSecond(date: Date): string {
   return `${MONTHS[date.getMonth()]} ${two(date.getDate())} ${time}`;
 }
 
-/** Drops a trailing line end; others are made visible, so that no text can pass for a second line. */
+/** Drops a trailing line break and escapes the others, so that a message cannot forge a second log line. */
 function oneLine(text: string): string {
   const trimmed = text.endsWith("\n") ? text.slice(0, -1) : text;
   return /[\r\n]/.test(trimmed) ? trimmed.replaceAll("\r", "\\r").replaceAll("\n", "\\n") : trimmed;

@@ -69,7 +69,7 @@ describe("FileTarget", () => {
     const target = new FileTarget(path, report);
     target.write("one");
     await vi.waitFor(() => expect(readFileSync(path, "utf8")).toBe("one\n"));
-    // All threads that could write are busy.
+    // Occupy all threads that could do the write.
     const work = Array.from({ length: 4 }, () => promisify(pbkdf2)("", "", 100_000, 64, "sha512"));
     target.write("two");
     renameSync(path, `${path}.1`);

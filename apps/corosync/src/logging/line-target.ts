@@ -3,14 +3,14 @@ import { resolve } from "node:path";
 import { strerrorWithNumber } from "@corosync/errno";
 import { pino } from "pino";
 
-/** A place where log lines go. Never blocks the caller; what does not fit is dropped and counted. */
+/** A destination for log lines. It never blocks the caller: lines that do not fit are dropped and counted. */
 export interface LineTarget {
   write(line: string): void;
-  /** Writes what is queued, or gives up at the deadline, and lets go of the target. */
+  /** Flushes the queue, giving up at the deadline, and closes the target. */
   close(deadlineMs: number): Promise<void>;
 }
 
-/** As C opens log files; the umask narrows it. */
+/** The mode that C uses for log files. The umask restricts it. */
 const FILE_MODE = 0o666;
 /** Bytes that may wait for a slow terminal, pipe or disk. */
 const QUEUE_LIMIT_BYTES = 1024 * 1024;
@@ -18,11 +18,11 @@ const QUEUE_LIMIT_BYTES = 1024 * 1024;
 /** How long a target that cannot be written waits before it is tried again, in milliseconds. */
 const RETRY_MS = 1_000;
 
-/** Takes reports of a target about itself. */
+/** Receives status reports from a target. */
 export interface TargetReports {
-  /** `count` lines were lost and the queue has drained; the line answered goes to this same target. */
+  /** Called when the queue drains after `count` lines were lost. The returned line is written to the same target. */
   dropped(count: number): string;
-  /** Writing fails, told once; the lines wait, and what does not fit is dropped. */
+  /** Called once when writing starts to fail. Lines are queued, and dropped when the queue is full. */
   failed(reason: string): void;
   /** The target works again after a failure. */
   recovered(): void;
@@ -41,20 +41,20 @@ export class FileTarget implements LineTarget {
   readonly #retryMs: number;
   #dropped = 0;
   #failing = false;
-  /** The path is to be opened anew as soon as that is possible. */
+  /** Whether the file must be reopened as soon as possible. */
   #reopenWanted = false;
-  /** The stream has been told to open the path anew and has not done so yet. */
+  /** Whether the stream is in the middle of reopening the file. */
   #reopening = false;
   #retry: NodeJS.Timeout | null = null;
   #closed = false;
 
-  /** @param file an open descriptor, or a path to append to. @throws what opening the path throws */
+  /** @param file an open descriptor, or a path to append to. @throws when the path cannot be opened */
   constructor(file: number | string, reports: TargetReports, limits: TargetLimits = {}) {
-    // Reopening must find the same file, wherever the process has gone since.
+    // Reopening must find the same file even after the working directory has changed.
     this.#path = typeof file === "string" ? resolve(file) : null;
     this.#reports = reports;
     this.#retryMs = limits.retryMs ?? RETRY_MS;
-    // The stream opens later and on its own; a path that cannot be opened is to be known at once.
+    // The stream opens the file asynchronously, but a bad path must be reported at once.
     if (this.#path !== null) tryOpening(this.#path);
     this.#stream = pino.destination({
       dest: this.#path ?? file,
@@ -71,17 +71,17 @@ export class FileTarget implements LineTarget {
     this.#stream.on("error", (error: Error) => this.#failed(error));
   }
 
-  /** Lines that come after `close` are lost: another target may still have something to say of itself. */
+  /** Queues a line. Lines that arrive after `close`, such as another target's status reports, are discarded. */
   write(line: string): void {
     if (!this.#closed) this.#stream.write(`${line}\n`);
   }
 
-  /** Opens the path anew: the old file may have been renamed. Until that is possible it is written on. */
+  /** Reopens the path, since the file may have been renamed. Until that succeeds, lines go to the old file. */
   reopen(): void {
     if (this.#path === null || this.#closed) return;
     this.#reopenWanted = true;
     try {
-      // The stream would not survive many openings that fail.
+      // Test the path first, because the stream does not survive repeated failures to open it.
       tryOpening(this.#path);
     } catch (error) {
       this.#failed(error);
@@ -109,7 +109,7 @@ export class FileTarget implements LineTarget {
         clearTimeout(timer);
         resolve();
       });
-      // A stream that is ended before it has reopened its file never writes what waits.
+      // A stream that is ended before it has reopened its file never writes its queued lines.
       if (this.#reopening) this.#stream.once("ready", () => this.#stream.end());
       else this.#stream.end();
     });
@@ -125,7 +125,7 @@ export class FileTarget implements LineTarget {
     this.#retry = setTimeout(() => {
       this.#retry = null;
       if (this.#reopenWanted) this.reopen();
-      // Nothing added, the stream takes up what it has; a full queue would refuse a line.
+      // An empty write makes the stream retry its queue. A real line would be refused if the queue is full.
       else this.#stream.write("");
     }, this.#retryMs);
     this.#retry.unref();
@@ -141,12 +141,12 @@ export class FileTarget implements LineTarget {
     if (this.#dropped === 0) return;
     const count = this.#dropped;
     this.write(this.#reports.dropped(count));
-    // The report may find the queue full as well: then it comes later.
+    // If the report itself was dropped, keep the count and report it later.
     this.#dropped = this.#dropped > count ? count : 0;
   }
 }
 
-/** Opens a file for appending, makes it where there is none, and lets go of it. A pipe nobody reads is refused. */
+/** Opens a file for appending, creating it if necessary, and closes it. Fails for a pipe that has no reader. */
 function tryOpening(path: string): void {
   const { O_WRONLY, O_APPEND, O_CREAT, O_NONBLOCK } = constants;
   closeSync(openSync(path, O_WRONLY | O_APPEND | O_CREAT | O_NONBLOCK, FILE_MODE));

@@ -8,14 +8,14 @@ const RELOADING = "config.reload_in_progress";
 
 /** The log that the keys govern. */
 export interface GovernedLog {
-  /** @throws DaemonExit when a log file can not be opened: the old settings go on */
+  /** @throws DaemonExit when a log file cannot be opened; the old settings stay in effect */
   reconfigure(settings: LogSettings): void;
   log(level: "error" | "notice", text: string): void;
 }
 
 /**
- * Lets the log of a running daemon follow the keys `logging.*` of its map (spec config 7.2). What is wrong
- * in them is logged and changes nothing. A reload gives the log its settings by itself.
+ * Applies changes of the `logging.*` keys to the running daemon's log (spec config 7.2). Invalid values are logged and
+ * have no effect. Changes during a reload are skipped, because the reload applies them itself.
  */
 export class LogKeys {
   readonly #map: Icmap;
@@ -32,7 +32,7 @@ export class LogKeys {
   }
 
   /**
-   * Takes in the log settings of the configuration file; its other sections do not matter.
+   * Applies the log settings of the configuration file and ignores its other sections.
    * @param readFile gives the keys of the file as it is now; may throw a ConfigError
    */
   readAgain(readFile: () => ReadonlyConfigMap): void {
@@ -53,7 +53,7 @@ export class LogKeys {
     }
   }
 
-  /** The log goes by the file already. */
+  /** Copies the file's log keys to the map without applying them a second time. */
   #store(file: ReadonlyConfigMap): void {
     this.#storing = true;
     try {

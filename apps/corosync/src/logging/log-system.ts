@@ -8,7 +8,7 @@ import type { LineTarget } from "./line-target.ts";
 /** Writes for one subsystem: MAIN, TOTEM, CPG … */
 export type SubsystemLog = (level: LogLevel, text: string) => void;
 
-/** Where the lines of a set of settings go. */
+/** The open targets for a set of log settings. */
 export interface LogTargets {
   readonly stderr: LineTarget | null;
   readonly syslog: LineTarget | null;
@@ -21,7 +21,7 @@ export interface LogTargets {
  * Settings and targets can be replaced at run time.
  */
 export class LogSystem {
-  /** Is called before each message; may log one that belongs before it. */
+  /** Called before each message, so that it can log another message first. */
   beforeEach: (() => void) | null = null;
   readonly #identity: LogIdentity;
   readonly #now: () => number;
@@ -53,7 +53,7 @@ export class LogSystem {
     return this.#targets;
   }
 
-  /** Messages of all levels since `configure`, the last ones of them; null with `blackbox: off`. */
+  /** The most recent messages of all levels since `configure`, or null with `blackbox: off`. */
   get recorder(): FlightRecorder | null {
     return this.#recorder;
   }
@@ -67,12 +67,12 @@ export class LogSystem {
     return subsystem;
   }
 
-  /** Logs a text that names a place other than the caller's. */
+  /** Logs a text with a given source location instead of the caller's. */
   logAt(site: CallSite, subsystem: string, level: LogLevel, text: string): void {
     this.#take({ timeMs: this.#now(), level, subsystem, text, site });
   }
 
-  /** One line as a target would get it: for what a target has to say about itself. */
+  /** Formats a line without logging it, for a target's own status reports. */
   lineFor(target: "stderr" | "file", level: LogLevel, text: string): string {
     const entry: LogEntry = { timeMs: this.#now(), level, subsystem: "MAIN", text, site: null };
     return this.#settings.json ? this.#json(entry) : this.#format[target](entry);
@@ -94,7 +94,7 @@ export class LogSystem {
     };
   }
 
-  /** @param given without a place, which takes longer to find than all the rest: only lines that show it have it */
+  /** @param given usually has no call site: finding one is slow, so it is done only for lines that show it */
   #take(given: LogEntry): void {
     const { level, subsystem, text } = given;
     const number = LEVEL_NUMBER[level];
@@ -132,7 +132,7 @@ function logCallStack(): Error {
   return error;
 }
 
-/** Numbers of the subsystems in a flight recorder's file; those that C Corosync shows have its numbers. 0 for others. */
+/** The subsystem numbers in a flight recorder file, the same as in C Corosync. Unlisted subsystems get 0. */
 const TAGS: Readonly<Record<string, number>> = {
   QUORUM: 1,
   SYNC: 2,

@@ -9,10 +9,10 @@ import { SyslogTarget } from "./syslog-target.ts";
 
 const STDERR = 2;
 
-/** Longest wait for what a file that is no longer used has still to write, in milliseconds: disks may stall. */
+/** The longest wait for a log file to be flushed when it is closed, in milliseconds. Disks can stall. */
 const FILE_DEADLINE_MS = 5_000;
 
-/** Opens what the settings name and makes the log system write there. */
+/** Opens the targets that the settings name and connects the log system to them. */
 export class TargetOpener {
   readonly #system: LogSystem;
   readonly #starter: Starter;
@@ -26,7 +26,7 @@ export class TargetOpener {
     this.#starter = starter;
   }
 
-  /** Whether messages reach any place yet. */
+  /** Whether the targets have been set up. */
   get configured(): boolean {
     return this.#configured;
   }
@@ -36,7 +36,7 @@ export class TargetOpener {
     for (const path of logFiles(settings)) if (!this.#files.has(path)) this.#openFile(path);
     this.#stderr ??= this.#openStderr();
     const stderr = settings.toStderr ? this.#stderr : null;
-    // A target may have something to say of itself at once.
+    // Configure the log first, because the syslog target may report a failure as soon as it is created.
     this.#system.configure(settings, { stderr, syslog: this.#syslog, files: this.#files });
     if (settings.toSyslog) this.#syslog ??= this.#openSyslog();
     const syslog = settings.toSyslog ? this.#syslog : null;
@@ -45,8 +45,8 @@ export class TargetOpener {
   }
 
   /**
-   * Replaces the settings of a running daemon, and lets go of files that they no longer name.
-   * @throws DaemonExit when a log file cannot be opened: the old settings go on
+   * Replaces the settings of a running daemon, and closes the files that they no longer name.
+   * @throws DaemonExit when a log file cannot be opened; the old settings stay in effect
    */
   reconfigure(settings: LogSettings): void {
     this.configure(settings);
@@ -58,12 +58,12 @@ export class TargetOpener {
     }
   }
 
-  /** Opens the log files anew, after a rotation. */
+  /** Reopens the log files after a rotation. */
   reopenFiles(): void {
     for (const file of this.#files.values()) file.reopen();
   }
 
-  /** Writes what is queued; a target that does not take it by the deadline loses it. Files have longer. */
+  /** Flushes and closes all targets. Lines not written by the deadline are lost. Files get a longer deadline. */
   async close(deadlineMs: number): Promise<void> {
     const files = [...this.#files.values()].map((file) => file.close(Math.max(deadlineMs, FILE_DEADLINE_MS)));
     await Promise.all([this.#stderr?.close(deadlineMs), this.#syslog?.close(deadlineMs), ...files]);
@@ -89,7 +89,7 @@ export class TargetOpener {
 
   #openSyslog(): SyslogTarget {
     const log = this.#system.subsystem("MAIN");
-    // A machine without syslog is no fault; the daemon's own first lines go first.
+    // A machine without syslog is normal, so an immediate failure is logged as info, after the startup lines.
     let level: "info" | "warning" = "info";
     queueMicrotask(() => {
       level = "warning";

@@ -4,21 +4,21 @@ import type { LineTarget } from "./line-target.ts";
 
 /** Bytes that may wait for a slow `logger`. */
 const QUEUE_LIMIT_BYTES = 256 * 1024;
-/** Time between two attempts to reach syslog, and how long one must last to be called a success, in milliseconds. */
+/** The time between attempts to reach syslog, and how long `logger` must run to count as working, in milliseconds. */
 const RETRY_MS = 5_000;
 
 const DEFAULT_SOCKET = "/dev/log";
 
-/** Takes reports of the target about itself. */
+/** Receives status reports from the syslog target. */
 export interface SyslogReports {
-  /** Lines do not reach syslog, told once. */
+  /** Called once when lines stop reaching syslog. */
   failed(reason: string): void;
-  /** They do again. */
+  /** Called when lines reach syslog again. */
   recovered(): void;
 }
 
 export interface SyslogOptions {
-  /** The program to start; another one for tests. */
+  /** The program to start. Tests replace it. */
   readonly program?: string;
   /** Where the syslog daemon listens. */
   readonly socketPath?: string;
@@ -26,9 +26,9 @@ export interface SyslogOptions {
 }
 
 /**
- * syslog through the program `logger`, kept open as a child: Node has no datagram sockets of the
- * kind that /dev/log is. Takes lines with a `<N>` prefix. Where there is no syslog
- * daemon, or the program ends, it looks again every few seconds; lines in between are counted.
+ * Writes to syslog through a long-running `logger` child process, because Node has no Unix datagram sockets for
+ * /dev/log. Lines must have a `<N>` prefix. If there is no syslog daemon or `logger` exits, the target retries every
+ * few seconds and counts the lines it drops meanwhile.
  */
 export class SyslogTarget implements LineTarget {
   readonly #words: readonly string[];
@@ -95,7 +95,7 @@ export class SyslogTarget implements LineTarget {
     }
     const child = spawn(this.#program, this.#words, { stdio: ["pipe", "ignore", "ignore"] });
     this.#child = child;
-    // The daemon does not live on because of it.
+    // The child must not keep the daemon alive.
     child.unref();
     const gone = (reason: string) => {
       if (this.#child !== child) return;
@@ -131,9 +131,9 @@ export class SyslogTarget implements LineTarget {
 const DAEMON_ERROR = "<27>";
 
 /**
- * Writes an error to syslog before there are log settings (spec config 3.1): under a service manager
- * stderr may be nowhere. Without a syslog daemon nothing happens.
- * @param deadlineMs longest wait for it, in milliseconds
+ * Writes an error to syslog before the log is configured (spec config 3.1), because a service manager may discard
+ * stderr. Does nothing if there is no syslog daemon.
+ * @param deadlineMs the longest wait for the write, in milliseconds
  */
 export async function writeEarlyError(pid: number, text: string, deadlineMs: number): Promise<void> {
   if (!SyslogTarget.available()) return;

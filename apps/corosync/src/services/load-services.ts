@@ -6,30 +6,30 @@ import { EXIT } from "../exit-code.ts";
 import type { SubsystemLog } from "../logging/log-system.ts";
 import { packageModule, untrustedPlace } from "./package-module.ts";
 
-/** Ids below are those of Corosync's own services. */
+/** Lower ids belong to Corosync's own services. */
 const FIRST_ID = 8;
 const LAST_ID = 63;
 /** A module that waits for something at its top level would hold up the daemon for good. */
 const LOAD_TIMEOUT_MS = 30_000;
 
-/** Options of the loading of services. */
+/** Options for `loadServices`. */
 export interface LoadServicesOptions {
   readonly sections: readonly ServiceSection[];
-  /** The services that are there in any case. */
+  /** The services that are always loaded. */
   readonly builtIn: readonly ServiceEngine[];
   /** The user that the daemon runs as. */
   readonly uid: number;
-  /** Takes lines of the subsystem SERV. */
+  /** The log of the SERV subsystem. */
   readonly log: SubsystemLog;
-  /** Aborts when the daemon is to end. */
+  /** Aborts when the daemon is asked to stop. */
   readonly stopped: AbortSignal;
 }
 
 /**
- * Loads the packages that `service` sections name, in their order.
+ * Loads the packages that the `service` sections name, in order.
  *
- * @returns the built-in engines and theirs; null when the daemon is to end before all are loaded
- * @throws DaemonExit 20, with file and line, for a package that is missing or brings no proper service
+ * @returns the built-in and the loaded engines, or null if the daemon is asked to stop before all are loaded
+ * @throws DaemonExit 20, with file and line, for a package that is missing or exports no valid service
  */
 export async function loadServices(options: LoadServicesOptions): Promise<readonly ServiceEngine[] | null> {
   const { sections, builtIn, uid, log, stopped } = options;
@@ -74,13 +74,13 @@ async function loadEngine(
 
 async function importModule(file: string, stopped: AbortSignal): Promise<Readonly<Record<string, unknown>>> {
   const late = new AbortController();
-  // It keeps the process running, too, when nothing else does.
+  // The timer also keeps the process alive when nothing else does.
   const timer = setTimeout(
     () => late.abort(new Error(`${file} is not loaded after ${LOAD_TIMEOUT_MS / 1000} s`)),
     LOAD_TIMEOUT_MS,
   );
   const loading = import(pathToFileURL(file).href).catch((error: unknown) => {
-    // An error of syntax does not say where it is.
+    // A syntax error does not name its file.
     throw new Error(`${file}: ${error instanceof Error ? error.message : String(error)}`, { cause: error });
   });
   try {

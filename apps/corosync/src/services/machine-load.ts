@@ -16,9 +16,8 @@ export const machineLoad: MonEnvironment = {
 };
 
 /**
- * Reads memory and swap from `/proc/meminfo`. Cached pages count as free, as C counts them (spec
- * services-quorum-cmap-cfg 7.1).
- * @returns null when it does not say how much there is
+ * Reads memory and swap from `/proc/meminfo`. Cached pages count as free, as in C (spec services-quorum-cmap-cfg 7.1).
+ * @returns null if the total memory is missing
  */
 export function parseMemory(text: string): MemoryUse | null {
   const kilobytes = new Map<string, number>();

@@ -4,8 +4,8 @@ import { dirname, isAbsolute, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
 /**
- * The file of a package's module. A name is looked up from the daemon's own installation, as its own
- * packages are; an absolute path or `file:` URL names a module, or the folder of a package.
+ * Returns the file of a package's module. A name is resolved from the daemon's installation, like the daemon's own
+ * packages. An absolute path or `file:` URL names a module or the folder of a package.
  *
  * @throws Error with the reason
  */
@@ -23,12 +23,12 @@ function fileOrFolder(path: string): string {
     readonly name?: unknown;
     readonly exports?: unknown;
   };
-  // A package may name itself, and is then found by what it exports.
+  // A package can refer to itself by name, which resolves through its `exports`.
   const wanted = exports !== undefined && typeof name === "string" ? name : path;
   return resolved(() => createRequire(manifest).resolve(wanted));
 }
 
-/** Node lists all that required a missing module behind the first line. */
+/** Keeps only the first line of a resolution error, because Node appends the require stack. */
 function resolved(resolve: () => string): string {
   try {
     return resolve();
@@ -37,7 +37,7 @@ function resolved(resolve: () => string): string {
   }
 }
 
-/** Permission of the group and of others to write. */
+/** Write permission for the group and for others. */
 const OTHERS_WRITE = 0o022;
 const STICKY = 0o1000;
 

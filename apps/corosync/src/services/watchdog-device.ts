@@ -2,9 +2,9 @@ import { accessSync, closeSync, constants, openSync, readFileSync, writeFileSync
 import { basename, join } from "node:path";
 import type { Watchdog, WdEnvironment } from "@corosync/wd";
 
-/** Where the machine is reached; other places for tests. */
+/** The system paths that the watchdog uses. Tests replace them. */
 export interface WatchdogPlaces {
-  /** Linux tells of its watchdogs here, in a folder for each. */
+  /** The folder in which Linux describes its watchdogs, one subfolder each. */
   readonly watchdogs: string;
   readonly sysrqTrigger: string;
 }
@@ -18,7 +18,7 @@ const PLACES: WatchdogPlaces = {
 export function watchdogEnvironment(places: WatchdogPlaces = PLACES): WdEnvironment {
   return {
     openWatchdog: (path) => openWatchdog(path, places),
-    // As reboot(2) does it: at once, without a word to any program.
+    // Like reboot(2), this acts at once and notifies no program.
     endMachine: (how) => writeFileSync(places.sysrqTrigger, how === "reboot" ? "b" : "o"),
     monotonicNs: () => process.hrtime.bigint(),
   };
@@ -37,13 +37,13 @@ function openWatchdog(path: string, { watchdogs }: WatchdogPlaces): Watchdog | "
   }
 }
 
-/** `/dev/watchdog` is another name of the first one. */
+/** Returns the file that holds a device's timeout. `/dev/watchdog` is an alias of `watchdog0`. */
 function timeoutFile(path: string, watchdogs: string): string {
   const name = basename(path);
   return join(watchdogs, name === "watchdog" ? "watchdog0" : name, "timeout");
 }
 
-/** Written to, a device counts as tickled; what it takes an ioctl for is out of reach. */
+/** An open watchdog device. Any write tickles it. Operations that need an ioctl are not available. */
 class OpenWatchdog implements Watchdog {
   constructor(
     readonly descriptor: number,

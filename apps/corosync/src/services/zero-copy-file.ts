@@ -5,9 +5,9 @@ import type { PeerCredentials } from "@corosync/ipc";
 const ZERO_COPY_FILE = /^\/(?:dev\/shm|var\/run)\/corosync_zerocopy-[A-Za-z0-9]{6}$/;
 
 /**
- * Removes the file of a client's zero-copy buffer; its memory is free when the client has let go of it too. A name
- * that libcpg does not give, a file of somebody else, and a link stay where they are. In these folders nobody can put
- * the file of another user in the place of his own meanwhile.
+ * Removes the file of a client's zero-copy buffer. The memory is freed once the client has released it too. Symbolic
+ * links, other users' files and names that libcpg would not create are left alone. In these folders, a user cannot swap
+ * in another user's file between the check and the removal.
  */
 export function removeZeroCopyFile(path: string, client: PeerCredentials): void {
   if (!ZERO_COPY_FILE.test(path)) return;
@@ -15,6 +15,6 @@ export function removeZeroCopyFile(path: string, client: PeerCredentials): void 
     const file = lstatSync(path);
     if (file.isFile() && file.uid === client.uid) unlinkSync(path);
   } catch {
-    // The client has another /dev/shm, or has removed it.
+    // The client has a different /dev/shm, or has already removed the file.
   }
 }

@@ -6,7 +6,7 @@ function read(text: string): (string | undefined)[][] {
   return settings.map(({ key, type, value }) => [key, type, value && Buffer.from(value).toString("latin1")]);
 }
 
-// What corosync-cmapctl of 3.1.7 stores of such lines.
+// The expected values are those that corosync-cmapctl 3.1.7 stores for these lines.
 it.each([
   ["a.b str hello world  again\n", [["a.b", "str", "hello"]]],
   ["  \ta.b str   x", [["a.b", "str", "x"]]],

@@ -2,16 +2,16 @@
 export interface Setting {
   readonly key: string;
   readonly type: string | undefined;
-  /** Its bytes: they need not be text. */
+  /** The value as bytes, which need not be valid text. */
   readonly value: Uint8Array | undefined;
 }
 
 /**
- * Lines of words, parted by blanks alone, as the C program reads them: a tab or a carriage return belongs to its
- * word, and a NUL ends the line. Empty lines and those that begin with # are left out.
+ * Parses the lines as the C program does. Only spaces separate words, so a tab or carriage return is part of a word,
+ * and a NUL ends the line. Empty lines and lines that begin with # are skipped.
  */
 export function* settingsIn(content: Uint8Array): Generator<Setting, void, undefined> {
-  // One character a byte.
+  // Latin-1 maps each byte to one character.
   for (const line of Buffer.from(content).toString("latin1").split("\n")) {
     const begun = line.replace(/^[ \t]+/, "");
     if (begun.startsWith("#")) continue;

@@ -1,4 +1,4 @@
-/** The text of `-h`; options that only ours has come last. */
+/** The text of `-h`. The options that the C tool lacks are in `OWN_USAGE`. */
 export const USAGE = `
 usage:  corosync-cmapctl [-b] [-DdghsqTCt] [-p filename] [-m map] [params...]
 
@@ -57,7 +57,7 @@ Track changes on keys with key prefix:
 
 `;
 
-/** The part of our own, after it. */
+/** The help for our additional options, printed after `USAGE`. */
 export const OWN_USAGE = `JSON, one object a line, with any of the above:
     corosync-cmapctl --json ...
 

@@ -17,7 +17,7 @@ const RANGES: Readonly<Record<string, readonly [bigint, bigint]>> = {
   u64: [0n, U64_MAX],
 };
 
-/** Why a word is no value, as the C program says it. */
+/** An invalid value, with the C program's error message. */
 export class ValueError extends Error {}
 
 /** The type that a word names, or undefined. */
@@ -27,8 +27,8 @@ export function typeNamed(word: string): CmapType | undefined {
 }
 
 /**
- * A number as C's sscanf reads it: what follows it is ignored, what exceeds 64 bits is the greatest there is,
- * and a negative number read as an unsigned one wraps.
+ * Parses a number as C's sscanf does: trailing text is ignored, values beyond 64 bits are clamped, and a negative
+ * number wraps around when read as unsigned.
  * @throws ValueError
  */
 export function readNumber(word: string, type: Exclude<CmapType, "str" | "bin">): number | bigint {

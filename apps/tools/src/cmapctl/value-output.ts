@@ -2,9 +2,9 @@ import type { CmapValue } from "@corosync/client";
 
 /** How keys are printed. */
 export interface OutputStyle {
-  /** The bytes of binary values, too. */
+  /** Whether to print the bytes of binary values. */
   readonly binary: boolean;
-  /** The value alone. */
+  /** Whether to print only the value. */
   readonly quiet: boolean;
   readonly json: boolean;
 }
@@ -17,7 +17,7 @@ export function keyLine(key: string, value: CmapValue, style: OutputStyle): Uint
   return Buffer.concat([Buffer.from(head), shown ? valueBytes(value) : Buffer.alloc(0), Buffer.from("\n")]);
 }
 
-/** Type and value for JSON: numbers of 64 bits as text, so that no reader rounds them, and bytes in base64. */
+/** Converts a value for JSON. 64-bit integers become strings, so that no reader rounds them, and bytes base64. */
 export function jsonValue(value: CmapValue): { readonly type: string; readonly value: string | number } {
   const { type } = value;
   switch (value.type) {
@@ -37,7 +37,7 @@ export function jsonValue(value: CmapValue): { readonly type: string; readonly v
 function valueBytes(value: CmapValue): Uint8Array {
   switch (value.type) {
     case "str":
-      // The bytes go out as they are, whatever they mean.
+      // The bytes are printed unchanged, whatever their encoding.
       return value.bytes.subarray(0, Math.max(0, value.bytes.length - 1));
     case "bin":
       return Buffer.from([...value.value].map(escaped).join(""));
@@ -59,6 +59,6 @@ function escaped(byte: number): string {
 function fixed(value: number): string {
   if (Number.isNaN(value)) return "nan";
   if (!Number.isFinite(value)) return value > 0 ? "inf" : "-inf";
-  // From here on toFixed would show an exponent.
+  // From 1e21 upwards, toFixed would use an exponent.
   return Math.abs(value) < 1e21 ? value.toFixed(6) : `${BigInt(value)}.000000`;
 }

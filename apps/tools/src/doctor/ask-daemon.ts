@@ -3,19 +3,19 @@ import { readClusterState } from "../cluster-state.ts";
 import type { DaemonAnswers, DaemonEvidence } from "./evidence.ts";
 import type { DaemonProcess } from "./host-evidence.ts";
 
-/** A daemon that has answered nothing by then counts as one that does not. */
+/** The timeout for the daemon's first answer. */
 const FIRST_ANSWER_MS = 4000;
-/** For all questions, of which there are several for each node. */
+/** The total timeout for the remaining requests, of which there are several per node. */
 const PATIENCE_MS = 15_000;
 const RECENT_MS = 600_000;
 
 interface Asked {
   readonly daemon: DaemonEvidence;
-  /** The map of the configuration that it runs with; null when it does not answer. */
+  /** The daemon's running configuration, or null if it does not answer. */
   readonly map: ReadonlyMap<string, CmapValue> | null;
 }
 
-/** Asks the daemon of this node, of C or ours, for all that it knows of the cluster. */
+/** Asks this node's daemon, C or ours, for everything it knows about the cluster. */
 export async function askDaemon(process: DaemonProcess | null): Promise<Asked> {
   let patience = AbortSignal.timeout(FIRST_ANSWER_MS);
   let cluster: Cluster | null = null;
@@ -57,7 +57,7 @@ export async function askDaemon(process: DaemonProcess | null): Promise<Asked> {
   }
 }
 
-/** Each pause has a delay and a time stamp, both in ms, under a number of its own. */
+/** Returns the lengths of recent pauses. Each numbered entry has a delay and a timestamp, both in ms. */
 async function pauses({ cmap }: Cluster, signal: AbortSignal): Promise<readonly number[]> {
   const misses = new Map<string, number>();
   for await (const [key, { value }] of cmap.statistics.entries("stats.schedmiss.", { signal }))

@@ -1,6 +1,6 @@
 /** The causes that a diagnosis names, the most likely first: earlier causes explain later ones. */
 export const CAUSES = [
-  // This node alone.
+  // Causes on this node.
   "access-refused",
   "daemon-stopped",
   "file-error",
@@ -26,11 +26,11 @@ export const CAUSES = [
   "packet-loss",
   "large-packets",
   "latency",
-  // Votes.
+  // Causes in the votes.
   "too-many-expected-votes",
   "wait-for-all",
   "quorum-device",
-  // Other nodes.
+  // Causes on other nodes.
   "daemon-absent-there",
   "silent-there",
   "host-unreachable",
@@ -51,21 +51,21 @@ export const CAUSES = [
 
 export type CauseName = (typeof CAUSES)[number];
 
-/** One thing to mend. */
+/** One thing to fix. */
 export interface Cause {
   readonly name: CauseName;
-  /** An `advice` concerns a cluster that does its work. */
+  /** `advice` means that the cluster still works. */
   readonly severity: "problem" | "advice";
   /** The cause, for the administrator. */
   readonly text: string;
-  /** The observations that show it. */
+  /** The observations that support the cause. */
   readonly evidence: readonly string[];
-  /** Lines to type, as root. */
+  /** The suggested commands, to be run as root. */
   readonly commands: readonly Command[];
 }
 
 export interface Command {
-  /** Node id of another node where to type it; null for this one. */
+  /** The id of the node on which to run the command, or null for this node. */
   readonly node: number | null;
   readonly line: string;
 }

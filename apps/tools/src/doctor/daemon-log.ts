@@ -10,8 +10,8 @@ const ERRORS_MAX = 3;
 
 /**
  * Reads the end of the daemon's log.
- * @param file that the configuration names; null for the journal of systemd
- * @returns null when there is none that this user can read
+ * @param file the configured log file, or null for the systemd journal
+ * @returns null if there is no log that this user can read
  */
 export async function readDaemonLog(file: string | null): Promise<LogEvidence | null> {
   try {
@@ -39,7 +39,7 @@ function tail(file: string): readonly string[] {
   }
 }
 
-/** The facts in lines of the log, which are the same for both daemons. */
+/** Extracts evidence from log lines, which have the same form in both daemons. */
 export function logEvidence(lines: readonly string[]): LogEvidence {
   const departures: Record<string, "in-order" | "failed"> = {};
   let lastErrors: string[] = [];

@@ -6,9 +6,9 @@ import { causesBetweenNodes } from "./peer-causes.ts";
 import { causesInVotes } from "./vote-causes.ts";
 
 export interface Diagnosis {
-  /** `unknown` when this user or this machine shows too little to tell. */
+  /** The verdict is `unknown` if there is too little evidence to decide. */
   readonly verdict: "well" | "problem" | "unknown";
-  /** The most likely first, problems before advice. */
+  /** The causes, most likely first, with problems before advice. */
   readonly causes: readonly Cause[];
 }
 

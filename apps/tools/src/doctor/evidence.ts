@@ -11,15 +11,15 @@ export interface Evidence {
   readonly daemon: DaemonEvidence;
   /** Null when there is no log that can be read. */
   readonly log: LogEvidence | null;
-  /** Null when this user may not listen. */
+  /** The captured traffic, or null if none was captured, for example because this user lacks permission. */
   readonly traffic: Traffic | null;
   /** The answers from the addresses of the other nodes, by address. */
   readonly probes: Readonly<Record<string, Probe>>;
-  /** Facts that could not be found out, and why, in words. */
+  /** Descriptions of the facts that could not be determined, with the reasons. */
   readonly unknown: readonly string[];
 }
 
-/** Something that corosync.conf says wrongly, or in vain. */
+/** A setting in corosync.conf that is wrong or has no effect. */
 export interface FileFinding {
   readonly severity: "error" | "warning" | "note";
   /** `FILE:LINE`, or the file alone. */
@@ -35,7 +35,7 @@ export interface FileEvidence {
   readonly findings: readonly FileFinding[];
   /** The settings that follow from the file; null when it is wrong. */
   readonly settings: Settings | null;
-  /** A doubt about the file of the key, or null. */
+  /** A warning about the key file, or null. */
   readonly keyWarning: string | null;
   /** Keys whose value in the file is not the one that the daemon runs with. */
   readonly notLoaded: readonly string[];
@@ -68,11 +68,11 @@ export interface SettingsLink {
 
 export interface HostEvidence {
   readonly interfaces: readonly HostInterface[];
-  /** Rules of this machine's firewall that drop UDP packets of the cluster's ports, as their program prints them. */
+  /** The local firewall rules that drop UDP packets for the cluster's ports, as iptables or nft prints them. */
   readonly dropRules: readonly DropRule[];
   /** Why the daemon can not write to its state directory, or null. */
   readonly stateDirectoryFault: string | null;
-  /** Null when nothing tells. */
+  /** Whether the clock is synchronized, or null if that is unknown. */
   readonly clockSynchronised: boolean | null;
 }
 
@@ -90,26 +90,26 @@ export interface DropRule {
 }
 
 export type DaemonEvidence =
-  /** No process of the name, and no answer. */
+  /** There is no corosync process, and nothing answers. */
   | { readonly state: "absent"; readonly reason: string }
-  /** It runs and does not let this user ask. */
+  /** The daemon runs but denies this user access. */
   | { readonly state: "refuses"; readonly reason: string }
-  /** It runs and does not answer; `stopped` when somebody has stopped the process. */
+  /** The daemon runs but does not answer. `stopped` is true if its process is suspended. */
   | { readonly state: "silent"; readonly pid: number | null; readonly stopped: boolean }
   | ({ readonly state: "answers" } & DaemonAnswers);
 
 export interface DaemonAnswers {
-  /** Whether it is the daemon of C, as far as the process shows. */
+  /** Whether the process appears to be the C daemon. */
   readonly isC: boolean;
   readonly localNodeId: number;
   readonly quorate: boolean;
-  /** It has tried in vain to form a ring; until it succeeds the members are those of its last one. */
+  /** True while the daemon keeps failing to form a ring. The members are then those of its last ring. */
   readonly isWithoutRing: boolean;
   readonly nodes: readonly SeenNode[];
-  /** Versions of the configuration files of the members, by node id; 0 is none. */
+  /** The `config_version` of each member, by node id. It is 0 if not set. */
   readonly configVersions: Readonly<Record<string, number>>;
   readonly tokenMs: number;
-  /** For how long the daemon could not run, each time of the last ten minutes, in ms. */
+  /** The lengths of the daemon's scheduling pauses in the last ten minutes, in ms. */
   readonly pausesMs: readonly number[];
 }
 
@@ -120,65 +120,65 @@ export interface SeenNode {
   readonly isMember: boolean;
   /** Null without votequorum, and for nodes that it has not met. */
   readonly votes: VoteInformation | null;
-  /** By link number. */
+  /** The links to the node, indexed by link number. */
   readonly links: readonly {
     readonly connected: boolean;
-    /** The average time of an answer; 0 where nobody measures it. */
+    /** The average round-trip time, or 0 if it is not measured. */
     readonly latencyMs: number;
   }[];
 }
 
-/** The facts in the end of the daemon's log. */
+/** The evidence from the end of the daemon's log. */
 export interface LogEvidence {
-  /** How the nodes left that are not back, by node id. */
+  /** How each node that is still absent left, by node id. */
   readonly departures: Readonly<Record<string, "in-order" | "failed">>;
-  /** The last errors since its last start. */
+  /** The most recent errors since the daemon last started. */
   readonly lastErrors: readonly string[];
 }
 
-/** Packets on this machine's interfaces: incoming ones before its firewall, and outgoing ones behind it. */
+/** The packets on this machine's interfaces. Incoming ones are seen before the firewall, outgoing ones after it. */
 export interface Traffic {
   readonly listenedMs: number;
-  /** By the address of the other side, of the nodelist or not. */
+  /** The traffic by remote address, including addresses that are not in the nodelist. */
   readonly peers: Readonly<Record<string, PeerTraffic>>;
 }
 
 export interface PeerTraffic {
   readonly received: Packets;
   readonly sent: Packets;
-  /** Ports of the cluster of which its system says that nobody listens there. */
+  /** The cluster ports for which the peer answered "port unreachable". */
   readonly closedPorts: readonly number[];
-  /** Interfaces that packets of this address came from: more than one is a duplicate address, or a gateway. */
+  /** The hardware addresses that the peer's packets came from. Several mean a duplicate IP address or a gateway. */
   readonly senders: readonly string[];
 }
 
 /** Packets of one direction. */
 export interface Packets {
   readonly total: number;
-  /** Pings and their answers, of knet. */
+  /** The numbers of knet pings and pongs. */
   readonly pings: number;
   readonly pongs: number;
-  /** Ports that they went to. */
+  /** The destination ports. */
   readonly ports: readonly number[];
-  /** Node ids that their senders say they have. */
+  /** The sender node ids found in the packets. */
   readonly nodeIds: readonly number[];
-  /** How they are made: `knet`, `totem` (udp and udpu), and how sealed. */
+  /** The kinds of packet seen: their protocol, `knet` or `totem` (udp and udpu), and their encryption. */
   readonly kinds: readonly PacketKind[];
 }
 
-/** `as-configured`, or what differs. */
+/** A packet's protocol and encryption. `sealed` is `as-configured`, or says what differs. */
 export type PacketKind =
   | { readonly speaks: "knet" | "totem"; readonly sealed: "as-configured" | "not" }
-  /** It opens with our key, but with this cipher and hash. */
+  /** The packet opens with our key, but with the cipher and hash named in `sealed`. */
   | { readonly speaks: "knet" | "totem"; readonly sealed: string }
-  /** Another key, or no packet of a cluster. */
+  /** The packet uses another key, or is not a cluster packet. */
   | { readonly speaks: "unknown"; readonly sealed: "unreadable" };
 
 export interface Probe {
-  /** `answers`: the machine is there; `unreachable`: the network says that it is not; `silent`: nothing came back. */
+  /** Whether the machine answered, the network reported it as unreachable, or nothing came back. */
   readonly host: "answers" | "unreachable" | "silent";
-  /** Whether a packet of the interface's full size arrives; null when it can not be told. */
+  /** Whether a packet of the interface's full MTU arrives, or null if that is unknown. */
   readonly largePackets: boolean | null;
-  /** Whether its system says that nobody listens on the port of the cluster. */
+  /** Whether the machine reports that nothing listens on the cluster's port. */
   readonly isPortClosed: boolean;
 }

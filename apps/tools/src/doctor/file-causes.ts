@@ -1,10 +1,10 @@
 import { type Cause, here } from "./cause.ts";
 import type { Evidence, FileFinding } from "./evidence.ts";
 
-/** A daemon that has less time for each node takes a busy machine for a dead one. */
+/** The shortest advisable token timeout per node. With less, a busy machine is mistaken for a dead one. */
 const TOKEN_MS_A_NODE = 100;
 
-/** Faults in corosync.conf, in the key, and in the daemon's present copy of them. */
+/** Finds faults in corosync.conf, in the key, and in the daemon's running configuration. */
 export function causesInFile({ file, daemon }: Evidence): readonly Cause[] {
   const causes: Cause[] = [];
   const runs = daemon.state !== "absent";
@@ -22,7 +22,7 @@ export function causesInFile({ file, daemon }: Evidence): readonly Cause[] {
       commands: [here(`corosync -t -c ${file.path}`)],
     });
   }
-  // The daemon of C does use the settings that ours does not.
+  // The C daemon does use the settings that ours ignores.
   const warnings = file.findings.filter(
     ({ severity, text }) => severity === "warning" && !(isC && text.startsWith("this version does not use")),
   );

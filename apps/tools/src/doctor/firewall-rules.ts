@@ -2,10 +2,10 @@ import type { DropRule } from "./evidence.ts";
 
 type Direction = DropRule["direction"];
 
-/** A rule as far as it concerns UDP packets to a port that nobody has heard of before. */
+/** A firewall rule, as far as it affects UDP packets that belong to no established connection. */
 interface Rule {
   readonly text: string;
-  /** `may`: for some of these packets, by their address, interface or by chance. */
+  /** Whether the rule matches a port. `may` means that this depends on the address, the interface or chance. */
   readonly applies: (port: number) => "always" | "may" | "never";
   readonly verdict: "drop" | "accept" | "return" | { readonly jump: string } | null;
 }
@@ -13,7 +13,7 @@ interface Rule {
 interface Chain {
   /** Whether the chain is for packets that this machine receives or sends; null for a chain that others jump to. */
   readonly direction: Direction | null;
-  /** As its program prints it, when what no rule accepts is dropped. */
+  /** The text of the chain's policy if it drops packets that no rule accepts, otherwise null. */
   readonly dropPolicy: string | null;
   readonly rules: Rule[];
 }
@@ -21,7 +21,7 @@ interface Chain {
 const DROPPING = new Set(["DROP", "REJECT"]);
 const JUMPS_MAX = 20;
 
-/** The rules that drop packets of a cluster. @param listing what `iptables-save` or `ip6tables-save` prints */
+/** Finds the rules that drop cluster packets. @param listing the output of `iptables-save` or `ip6tables-save` */
 export function iptablesDrops(listing: string, ports: readonly number[]): readonly DropRule[] {
   const chains = new Map<string, Chain>();
   let table = "";
@@ -68,7 +68,7 @@ function iptablesRule(table: string, text: string, words: string): Rule {
   };
 }
 
-/** The same of what `nft list ruleset` prints. */
+/** Finds the rules that drop cluster packets in the output of `nft list ruleset`. */
 export function nftDrops(listing: string, ports: readonly number[]): readonly DropRule[] {
   const chains = new Map<string, Chain>();
   let table = "";

@@ -21,13 +21,13 @@ import { probe } from "./probe.ts";
 const DEFAULT_FILE = "/etc/corosync/corosync.conf";
 const DENIED = "Permission denied";
 const DEFAULT_STATE_DIRECTORY = "/var/lib/corosync";
-/** Pings of knet come in intervals of a quarter of the token timeout. */
+/** The bounds of the capture time. Knet sends a ping every quarter of the token timeout. */
 const LISTEN_MIN_MS = 1500;
 const LISTEN_MAX_MS = 5000;
 
 /**
- * Looks at everything that a diagnosis can use, and changes nothing.
- * @param path of corosync.conf; null for the one that the running daemon was given, or the usual one
+ * Collects the evidence for a diagnosis, without changing anything.
+ * @param path the path of corosync.conf, or null for the running daemon's file or else the default
  */
 export async function gatherEvidence(path: string | null): Promise<Evidence> {
   const unknown: string[] = [];
@@ -48,7 +48,7 @@ export async function gatherEvidence(path: string | null): Promise<Evidence> {
     configuration === null ? { key: null, warning: null } : keyOf(configuration, unknown);
   const listenMs = Math.min(LISTEN_MAX_MS, Math.max(LISTEN_MIN_MS, (settings?.tokenMs ?? 0) * 0.7));
   const hostEvidence = await host;
-  // Without a daemon there is nothing to be heard, nor to be missed.
+  // Without a responding daemon, traffic and probes would show nothing useful.
   const [traffic, probes] =
     settings === null || daemon.state !== "answers"
       ? [null, {}]
@@ -139,7 +139,7 @@ function keyOf(
   }
 }
 
-/** Keys of the file that the daemon has not, or has otherwise. Those that it changes itself are left out. */
+/** Returns the keys that differ between the file and the daemon, except those that the daemon changes itself. */
 function notLoaded({ cmap }: Configuration, map: ReadonlyMap<string, CmapValue>): readonly string[] {
   const isCompared = (key: string) => /^(nodelist|quorum|totem)\.(?!interface\.|key$)/.test(key);
   const changed = cmap
@@ -152,7 +152,7 @@ function notLoaded({ cmap }: Configuration, map: ReadonlyMap<string, CmapValue>)
   return [...changed, ...gone];
 }
 
-/** Asks the machines of all other nodes; the daemons only of those that are missed. */
+/** Probes the machines of all other nodes. The cluster's port is probed only where a node is not connected. */
 async function probeOthers(
   { links, nodeId }: Settings,
   { nodes }: DaemonAnswers,

@@ -2,7 +2,7 @@ import { type Cause, here } from "./cause.ts";
 import type { DropRule, Evidence } from "./evidence.ts";
 import { isBroken, peerLinks } from "./peer-link.ts";
 
-/** Faults of this machine that keep its own daemon from its work. */
+/** Finds faults on this machine that keep its daemon from working. */
 export function causesOnHost(evidence: Evidence): readonly Cause[] {
   const { host, daemon, file, log } = evidence;
   const causes: Cause[] = [];

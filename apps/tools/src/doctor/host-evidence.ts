@@ -8,7 +8,7 @@ import { iptablesDrops, nftDrops } from "./firewall-rules.ts";
 
 const LIMIT_MS = 3000;
 
-/** Gathers the facts about this machine. @param unknown takes the facts that can not be read */
+/** Gathers the facts about this machine. @param unknown is told about each fact that cannot be read */
 export async function readHost(
   ports: readonly number[],
   stateDirectory: string,
@@ -29,7 +29,7 @@ export async function readHost(
   };
 }
 
-/** Null when the program is not there, fails or takes too long. */
+/** Returns a program's output, or null if the program is missing, fails or times out. */
 async function output(program: string, args: readonly string[]): Promise<string | null> {
   try {
     const path = `${process.env["PATH"] ?? ""}:/usr/sbin:/sbin`;
@@ -55,14 +55,14 @@ async function readInterfaces(): Promise<readonly HostInterface[]> {
   }[];
   return links.map(({ ifname, flags, mtu, addr_info }) => ({
     name: ifname,
-    // A cable without the other end: no packet gets far.
+    // An interface without a carrier counts as down.
     up: flags.includes("UP") && !flags.includes("NO-CARRIER"),
     mtuBytes: mtu,
     addresses: (addr_info ?? []).flatMap(({ local }) => (local === undefined ? [] : [local])),
   }));
 }
 
-/** Null when no program shows them. */
+/** Returns the firewall rules that drop cluster packets, or null if no program can list the rules. */
 async function readDropRules(ports: readonly number[]): Promise<readonly DropRule[] | null> {
   const [nft, ipv4, ipv6] = await Promise.all([
     output("nft", ["list", "ruleset"]),
@@ -71,7 +71,7 @@ async function readDropRules(ports: readonly number[]): Promise<readonly DropRul
   ]);
   if (nft === null && ipv4 === null) return null;
   const rules = [iptablesDrops(ipv4 ?? "", ports), iptablesDrops(ipv6 ?? "", ports)].flat();
-  // Both programs show what iptables has made.
+  // nft also lists the rules that iptables created, so use only one of the listings.
   return rules.length > 0 ? rules : nftDrops(nft ?? "", ports);
 }
 
@@ -82,7 +82,7 @@ function stateDirectoryFault(directory: string): string | null {
     if (bavail === 0 && bfree === 0) return "its file system is full";
     return files > 0 && ffree === 0 ? "its file system has no room for further files" : null;
   } catch (error) {
-    // Without root's rights nothing can be learned about the daemon's capabilities.
+    // If this user is not root, a denied access says nothing about the daemon's permissions.
     const { code } = error as NodeJS.ErrnoException;
     return code === "EACCES" && process.geteuid?.() !== 0 ? null : strerror(error);
   }
@@ -92,11 +92,11 @@ function stateDirectoryFault(directory: string): string | null {
 export interface DaemonProcess {
   readonly pid: number;
   readonly stopped: boolean;
-  /** The daemon of C; null when it can not be told. */
+  /** Whether this is the C daemon, or null if that is unknown. */
   readonly isC: boolean | null;
 }
 
-/** Finds the daemon among the processes that share this one's network; null when none is there. */
+/** Finds the daemon in this process's network namespace. Returns null if there is none. */
 export function findDaemon(): DaemonProcess | null {
   const network = (pid: string) => readlinkSync(`/proc/${pid}/ns/net`);
   for (const pid of readdirSync("/proc").filter((name) => /^\d+$/.test(name))) {
@@ -107,7 +107,7 @@ export function findDaemon(): DaemonProcess | null {
       if (state === "Z") continue;
       return { pid: Number(pid), stopped: state === "T" || state === "t", isC: isCProgram(pid) };
     } catch {
-      // It has ended meanwhile.
+      // The process has exited in the meantime.
     }
   }
   return null;

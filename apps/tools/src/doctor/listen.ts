@@ -8,9 +8,9 @@ import { TrafficRecord } from "./traffic-record.ts";
 const READ_INTERVAL_MS = 20;
 
 /**
- * Listens to the packets between this node and others.
- * @param unknown takes why that is not possible
- * @returns null when it is not
+ * Captures the packets between this node and the others.
+ * @param unknown receives the reason if capturing is not possible
+ * @returns null if capturing is not possible
  */
 export async function listen(
   { cipher, hash, links, nodeId }: Settings,

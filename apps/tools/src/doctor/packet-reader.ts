@@ -14,11 +14,11 @@ import type { PacketKind } from "./evidence.ts";
 export interface ReadPacket {
   readonly kind: PacketKind;
   readonly type: "ping" | "pong" | "other";
-  /** Null for a packet that can not be read. */
+  /** The sender's node id, or null if the packet is unreadable. */
   readonly nodeId: number | null;
 }
 
-/** How a cluster seals its packets; without a key it does not. */
+/** A cluster's encryption settings. Without a key, packets are not sealed. */
 export interface Sealing {
   readonly cipher: CipherName;
   readonly hash: HashName;
@@ -43,13 +43,13 @@ const UNREADABLE: ReadPacket = {
 };
 
 /**
- * Reads packets of knet (spec knet 2 and 3) and of udp and udpu (spec totem 2.1 and 16): first as the configuration
- * has them, then bare, then with the configured key and every other cipher and hash.
+ * Decodes packets of knet (spec knet 2 and 3) and of udp and udpu (spec totem 2.1 and 16). It tries the configured
+ * encryption first, then none, then the configured key with every other cipher and hash.
  */
 export class PacketReader {
   readonly #envelopes: readonly (readonly [sealed: string, envelope: PacketEnvelope | null])[];
   readonly #plain = new Uint8Array(ROOM_BYTES);
-  /** How often packets of a sender were tried in vain: after some attempts it is given up. */
+  /** The number of unreadable packets from each sender. */
   readonly #tries = new Map<string, number>();
 
   constructor({ cipher, hash, key }: Sealing) {
@@ -62,7 +62,7 @@ export class PacketReader {
         try {
           envelopes.push([sealed, createEnvelope(options)]);
         } catch {
-          // Neither this OpenSSL nor this format has the pair, so no packet uses it.
+          // This OpenSSL or this format does not support the combination, so skip it.
         }
       }
     };
@@ -75,7 +75,7 @@ export class PacketReader {
     this.#envelopes = envelopes;
   }
 
-  /** @param sender address; of one that sends what can not be read only a few packets are tried in full */
+  /** @param sender the sender's address; after a few unreadable packets from it, fewer envelopes are tried */
   read(payload: Uint8Array, sender: string): ReadPacket {
     const tries = this.#tries.get(sender) ?? 0;
     const envelopes = tries < 5 ? this.#envelopes : this.#envelopes.slice(0, 3);

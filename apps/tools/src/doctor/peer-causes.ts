@@ -2,7 +2,7 @@ import { type Cause, type CauseName, type Command, here, there } from "./cause.t
 import type { Evidence, PacketKind, Settings } from "./evidence.ts";
 import { isBroken, type PeerLink, peerLinks } from "./peer-link.ts";
 
-/** Pings without an answer that are enough to speak of loss; one or two may be late. */
+/** The number of unanswered pings that counts as packet loss. One or two may just be late. */
 const LOST_MIN = 3;
 const LOSS_MIN = 0.2;
 
@@ -10,13 +10,13 @@ const LOSS_MIN = 0.2;
 interface Found {
   readonly name: CauseName;
   readonly peer: PeerLink;
-  /** The fault, with `WHO` where the nodes are named. */
+  /** The description of the fault, with `WHO` as a placeholder for the nodes' names. */
   readonly text: string;
   readonly evidence: readonly string[];
   readonly commands: readonly Command[];
 }
 
-/** Why nodes of the list are missing, or some of their links. */
+/** Finds the reasons why configured nodes, or some of their links, are missing. */
 export function causesBetweenNodes(evidence: Evidence): readonly Cause[] {
   const { file, daemon } = evidence;
   if (file.settings === null || daemon.state !== "answers") return [];
@@ -31,7 +31,7 @@ export function causesBetweenNodes(evidence: Evidence): readonly Cause[] {
   ];
 }
 
-/** Goes from what shows most to what shows least. */
+/** Explains a broken link, trying the most conclusive evidence first. */
 function whyBroken(peer: PeerLink, evidence: Evidence, settings: Settings): Found {
   const heard = (peer.traffic?.received.total ?? 0) > 0;
   return (
@@ -40,7 +40,7 @@ function whyBroken(peer: PeerLink, evidence: Evidence, settings: Settings): Foun
   );
 }
 
-/** Packets that say they come from this node, from an address that the nodelist gives to nobody. */
+/** Detects packets with the peer's node id that come from an address outside the nodelist. */
 function elsewhere(peer: PeerLink, { traffic, file }: Evidence): Found | null {
   const listed = file.settings!.links.flatMap(({ members }) => members.map(({ address }) => address));
   const other = Object.entries(traffic?.peers ?? {}).find(
@@ -56,7 +56,7 @@ function elsewhere(peer: PeerLink, { traffic, file }: Evidence): Found | null {
   };
 }
 
-/** Packets arrive that the daemon can not use. */
+/** Detects packets that arrive but that the daemon cannot use, because the peer's settings differ. */
 function otherSettings(peer: PeerLink, settings: Settings): Found | null {
   const { total, kinds, ports, nodeIds } = peer.traffic!.received;
   const expected = settings.transport === "knet" ? "knet" : "totem";
@@ -120,7 +120,7 @@ function isAsConfigured({ speaks, sealed }: PacketKind, expected: string): boole
   return speaks === expected && sealed === "as-configured";
 }
 
-/** Good packets arrive at this machine. Which side does not hear the other? */
+/** Determines which side does not hear the other, given that valid packets reach this machine. */
 function oneWay(peer: PeerLink, { transport }: Settings): Found {
   const { received, sent } = peer.traffic!;
   const common = { peer, commands: [there(peer.nodeId, "corosync-doctor")] };
@@ -180,7 +180,7 @@ function whySilent(peer: PeerLink, { traffic, log }: Evidence): Found {
   );
 }
 
-/** One cause for all nodes and links of which the same was found. */
+/** Merges the same finding for several nodes and links into one cause. */
 function together(found: readonly Found[], peers: readonly PeerLink[], settings: Settings): readonly Cause[] {
   const others = new Set(peers.map(({ nodeId }) => nodeId));
   const names = [...new Set(found.map(({ name }) => name))];
@@ -226,7 +226,7 @@ function nodeName({ nodeId, name }: PeerLink): string {
   return name === "" ? `node ${nodeId}` : `node ${nodeId} (${name})`;
 }
 
-/** Nodes that have the key and are in no nodelist here. */
+/** Finds nodes that have the key but are not in this node's nodelist. */
 function unlistedNodes({ traffic, file }: Evidence, { links }: Settings): readonly Cause[] {
   const listed = new Set(links.flatMap(({ members }) => members.map(({ nodeId }) => nodeId)));
   const addresses = links.flatMap(({ members }) => members.map(({ address }) => address));
@@ -257,7 +257,7 @@ function duplicateAddresses(peers: readonly PeerLink[]): readonly Cause[] {
     }));
 }
 
-/** Links that work, but not well. */
+/** Finds links that work but are slow or lose packets. */
 function slowOrLossy(
   { daemon, file }: Evidence,
   peers: readonly PeerLink[],
@@ -267,7 +267,7 @@ function slowOrLossy(
   const causes: Cause[] = [];
   const add = (name: CauseName, text: string, seen: string, line: string) =>
     causes.push({ name, severity: "problem", text, evidence: [seen], commands: [here(line)] });
-  // Together, as the few seconds of listening hold few pings of one link.
+  // Count a node's links together, because a capture of a few seconds has few pings per link.
   for (const nodeId of new Set(peers.map((peer) => peer.nodeId))) {
     const answering = peers.filter(
       (peer) => peer.nodeId === nodeId && (peer.traffic?.received.pongs ?? 0) > 0,

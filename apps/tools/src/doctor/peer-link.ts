@@ -1,6 +1,6 @@
 import type { Evidence, PeerTraffic, Probe, SeenNode } from "./evidence.ts";
 
-/** Pings of which one at least is answered on a link that works. */
+/** A working link answers at least one of this many pings. */
 const PINGS_MIN = 3;
 
 /** A node of the list on one link, as it is seen from here. */
@@ -17,7 +17,7 @@ export interface PeerLink {
   readonly seen: SeenNode | undefined;
 }
 
-/** All links to other nodes of the list; none without a daemon, or with a file that is wrong. */
+/** Returns all links to other configured nodes, or none if the daemon does not answer or the file is invalid. */
 export function peerLinks({ daemon, traffic, probes, file: { settings } }: Evidence): readonly PeerLink[] {
   if (daemon.state !== "answers" || settings === null) return [];
   return settings.links.flatMap(({ link, port, members }) =>
@@ -36,7 +36,7 @@ export function peerLinks({ daemon, traffic, probes, file: { settings } }: Evide
   );
 }
 
-/** Whether nothing passes on a link: the daemon notices that some seconds later than whoever listens. */
+/** Whether a link is down. The captured traffic shows this a few seconds before the daemon notices. */
 export function isBroken({ isMember, connected, traffic }: PeerLink): boolean {
   if (!isMember || !connected) return true;
   return traffic !== null && traffic.sent.pings >= PINGS_MIN && traffic.received.pongs === 0;

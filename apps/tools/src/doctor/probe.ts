@@ -2,20 +2,20 @@ import { createSocket } from "node:dgram";
 import { createConnection, isIPv6 } from "node:net";
 import type { Probe } from "./evidence.ts";
 
-/** Ports that nobody listens on, as traceroute uses them: a machine that is there says so. */
+/** An unused port from traceroute's range. A machine that is up answers with "port unreachable". */
 const UNUSED_PORT = 33_434;
 const AGAIN_MS = 300;
-/** Headers of IP and UDP. */
+/** The combined size of the IP and UDP headers. */
 const HEADER_BYTES = { ipv4: 28, ipv6: 48 } as const;
 
-/** The question of a probe, besides whether the machine is there. */
+/** What a probe tests in addition to whether the machine is up. */
 export type Wanted =
   /** Whether a daemon listens on the cluster's port, which gets an empty packet. */
   | { readonly port: number }
-  /** Whether packets arrive that fill the interface. */
+  /** Whether packets of the interface's full MTU arrive. */
   | { readonly mtuBytes: number };
 
-/** Asks a machine whether it is there, by packets that nobody there waits for and that its system answers. */
+/** Tests whether a machine is up by sending packets that its operating system answers with a refusal. */
 export async function probe(address: string, wanted: Wanted, limitMs: number): Promise<Probe> {
   const header = HEADER_BYTES[isIPv6(address) ? "ipv6" : "ipv4"];
   const port = "port" in wanted ? wanted.port : UNUSED_PORT;
@@ -38,7 +38,7 @@ export async function probe(address: string, wanted: Wanted, limitMs: number): P
 
 type Answer = "refused" | "unreachable" | "silent";
 
-/** Sends a datagram to a port, and once more; resolves with what the system hears of it. */
+/** Sends datagrams to a port until the system reports an error or the time is up. */
 function refusal(address: string, port: number, lengthBytes: number, limitMs: number): Promise<Answer> {
   return new Promise((resolve) => {
     const socket = createSocket(isIPv6(address) ? "udp6" : "udp4");
@@ -62,7 +62,7 @@ function refusal(address: string, port: number, lengthBytes: number, limitMs: nu
   });
 }
 
-/** Whether a machine refuses, or takes, a connection of TCP: firewalls often let through one of the two. */
+/** Probes with TCP, since firewalls often block only one of TCP and UDP. An accepted connection counts as `refused`. */
 function streamAnswer(address: string, port: number, limitMs: number): Promise<Answer> {
   return new Promise((resolve) => {
     const socket = createConnection({ host: address, port });

@@ -2,7 +2,7 @@ import type { Cause } from "./cause.ts";
 import type { Diagnosis } from "./diagnose.ts";
 import type { Evidence } from "./evidence.ts";
 
-/** The text for people: the answer, the first cause with all evidence for it, then the others in short. */
+/** Formats the report: the verdict, the first cause with its evidence, and then the other causes in brief. */
 export function reportText(diagnosis: Diagnosis, evidence: Evidence, all: boolean): string {
   const { verdict, causes } = diagnosis;
   const answer = {
@@ -27,7 +27,7 @@ function causeText({ severity, text, evidence, commands }: Cause): string {
   return [`${severity === "problem" ? "Cause" : "To mend"}: ${text}`, ...seen, "Type:", ...lines].join("\n");
 }
 
-/** Which nodes are here, as the daemon sees it. */
+/** Summarizes the membership as the daemon sees it. */
 function situation({ daemon, file }: Evidence): string {
   if (daemon.state !== "answers") return "";
   const members = daemon.nodes.filter(({ isMember }) => isMember);
@@ -36,7 +36,7 @@ function situation({ daemon, file }: Evidence): string {
   return `${whole}${daemon.quorate ? "" : ", and not quorate"}.`;
 }
 
-/** For programs: the same, and all evidence, in one line. */
+/** Formats the diagnosis and all evidence as one line of JSON. */
 export function reportJson({ verdict, causes }: Diagnosis, evidence: Evidence): string {
   return `${JSON.stringify({ verdict, causes, evidence })}\n`;
 }

@@ -18,7 +18,7 @@ const CLOSED = 0x0303;
 const CLOSED6 = 0x0104;
 const ICMP_HEADER_BYTES = 8;
 const UDP_HEADER_BYTES = 8;
-/** More senders than a cluster has nodes are somebody else's. */
+/** The maximum number of addresses recorded, which is more than any cluster has. */
 const PEERS_MAX = 1000;
 
 interface Counted {
@@ -37,7 +37,7 @@ interface Peer {
   readonly senders: Set<string>;
 }
 
-/** Counts what comes from and goes to each address, on the cluster's ports or between its nodes. */
+/** Counts the packets from and to each address, on the cluster's ports or between its nodes. */
 export class TrafficRecord {
   readonly #read: (payload: Uint8Array, sender: string) => ReadPacket;
   readonly #ports: ReadonlySet<number>;
@@ -45,8 +45,8 @@ export class TrafficRecord {
   readonly #peers = new Map<string, Peer>();
 
   /**
-   * @param ports of the cluster
-   * @param addresses of its other nodes, who are heard on every port
+   * @param ports the cluster's ports
+   * @param addresses the addresses of the other nodes, whose packets are examined on every port
    */
   constructor(
     read: (payload: Uint8Array, sender: string) => ReadPacket,
@@ -63,13 +63,13 @@ export class TrafficRecord {
     if (refused !== null && this.#ports.has(refused.port))
       this.#peer(refused.destination)?.closedPorts.add(refused.port);
     const datagram = udpDatagram(bytes);
-    // An empty one asks whether somebody listens.
+    // An empty datagram is only a probe.
     if (datagram === null || datagram.payload === null || datagram.payload.length === 0) return;
     const { source, destination, port, payload } = datagram;
     const address = outgoing ? destination : source;
     if (!this.#ports.has(port) && !this.#addresses.has(address)) return;
     const packet = this.#read(payload, source);
-    // Between two nodes there is more than the cluster: names, time, storage.
+    // Skip other traffic between the nodes, such as DNS, NTP or storage.
     if (!this.#ports.has(port) && packet.nodeId === null) return;
     const peer = this.#peer(address);
     if (peer === null) return;
@@ -123,7 +123,7 @@ interface Datagram {
   readonly destination: string;
   /** The destination port. */
   readonly port: number;
-  /** Null when it is not here as a whole. */
+  /** The payload, or null if it is incomplete. */
   readonly payload: Uint8Array | null;
 }
 
@@ -134,7 +134,7 @@ interface IpPacket {
   readonly content: Uint8Array;
 }
 
-/** Null for what is no IP, and for a later fragment. */
+/** Parses an IP packet. Returns null for other data, and for any fragment but the first. */
 function ipPacket(bytes: Uint8Array): IpPacket | null {
   const isIpv4 = bytes.length >= 20 && bytes[0]! >> 4 === 4;
   if (!isIpv4 && !(bytes.length >= 40 && bytes[0]! >> 4 === 6)) return null;
@@ -159,7 +159,7 @@ function udpDatagram(bytes: Uint8Array): Datagram | null {
   return { source, destination, port: view.getUint16(2), payload };
 }
 
-/** The datagram that a "port unreachable" brings back; null for anything else. */
+/** Returns the datagram quoted in a "port unreachable" message, or null for any other packet. */
 function refusedDatagram(bytes: Uint8Array): Datagram | null {
   const packet = ipPacket(bytes);
   if (packet === null || packet.content.length < ICMP_HEADER_BYTES) return null;

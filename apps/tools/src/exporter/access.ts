@@ -8,8 +8,8 @@ export function isLoopback(host: string): boolean {
 }
 
 /**
- * Whether a request names this machine as a browser here does. A page of somebody else whose name has been made to
- * lead here has another name, and could read everything.
+ * Whether a request's Host header names a loopback address. This prevents DNS rebinding, in which a foreign site points
+ * its own name at this machine and could then read everything.
  */
 export function namesLoopback({ headers }: IncomingMessage): boolean {
   const host = (headers.host ?? "").replace(/:\d+$/, "").replace(/^\[|\]$/g, "");
@@ -25,7 +25,7 @@ export function hasToken({ headers }: IncomingMessage, token: string): boolean {
           .toString()
           .replace(/^[^:]*:/, "")
       : value;
-  // Digests have one length, and comparing them takes one time.
+  // Digests have equal lengths, so they can be compared in constant time.
   const digest = (text: string) => createHash("sha256").update(text).digest();
   return timingSafeEqual(digest(given), digest(token));
 }

@@ -26,7 +26,7 @@ describe("browsers that watch", () => {
       told++;
       for (; read < told * news.length; ) read += (await body.read()).value!.length;
     }
-    // What the system keeps for a connection comes on top of what we keep.
+    // The kernel's socket buffers hold data in addition to our limit.
     expect(told).toBeLessThan(200);
     browsers.tell(news);
     for (; read < (told + 1) * news.length; ) read += (await body.read()).value!.length;

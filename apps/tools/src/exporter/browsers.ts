@@ -1,11 +1,11 @@
 import type { ServerResponse } from "node:http";
 
-/** Pages that may be open at a time. */
+/** The maximum number of pages open at the same time. */
 const BROWSERS_MAX = 100;
-/** A browser that has let so much wait does not read. */
+/** A browser with more unread data than this is disconnected. */
 const UNREAD_MAX_BYTES = 256 * 1024;
 
-/** Browsers that are told the same, as server-sent events. */
+/** Broadcasts messages to the connected browsers as server-sent events. */
 export class Browsers {
   readonly #responses = new Set<ServerResponse>();
 
@@ -13,7 +13,7 @@ export class Browsers {
     return this.#responses.size;
   }
 
-  /** @param message what this browser is told first */
+  /** @param message the first message for this browser */
   add(response: ServerResponse, message: unknown): void {
     if (this.count >= BROWSERS_MAX) {
       response.writeHead(503, { "content-type": "text/plain" }).end("Too many pages are open.\n");
@@ -28,7 +28,7 @@ export class Browsers {
   tell(message: unknown): void {
     const text = eventText(message);
     for (const response of this.#responses) {
-      // It connects again by itself, if it is still there.
+      // The browser reconnects by itself if it is still there.
       if (response.writableLength > UNREAD_MAX_BYTES) response.destroy();
       else response.write(text);
     }

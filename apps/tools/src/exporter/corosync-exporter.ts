@@ -16,10 +16,10 @@ import { RingWatch } from "./ring-watch.ts";
 import { readVoteSituation } from "./vote-situation.ts";
 import { foresee, readRings, WhatIfError } from "./what-if.ts";
 
-/** A daemon that has not answered by then counts as one that does not. */
+/** The default timeout for the daemon's answers. */
 const PATIENCE_MS = 5000;
 
-/** The access of other machines than this one. */
+/** The TLS and authentication settings for access from other machines. */
 export interface RemoteAccess {
   /** Certificate and key, as PEM. */
   readonly cert: Buffer;
@@ -31,12 +31,12 @@ export interface RemoteAccess {
 export interface ExporterOptions {
   /** Connects to the daemon of this node. */
   readonly connect: (signal: AbortSignal) => Promise<Cluster>;
-  /** Is told when the daemon stops answering, and when it answers again. */
+  /** Called when the daemon stops answering, and when it answers again. */
   readonly log: (line: string) => void;
   readonly patienceMs?: number;
-  /** Serve the page of the cluster, too. */
+  /** Whether to serve the cluster's web page as well. */
   readonly page?: boolean;
-  /** Without it the server is for this machine. */
+  /** Enables HTTPS and the token. Without it, the page is served only to this machine. */
   readonly remote?: RemoteAccess | null;
 }
 
@@ -134,7 +134,7 @@ function addPage(answers: Map<string, Answer>, { link, ring, feed }: PageParts):
   });
 }
 
-/** The page loads nothing of others, and nobody puts it into a frame. */
+/** These headers forbid loading resources from other origins and embedding the page in a frame. */
 const PAGE_HEADERS = {
   "cache-control": "no-cache",
   "content-security-policy":

@@ -3,17 +3,17 @@ import { type Cluster, CsError } from "@corosync/client";
 export interface DaemonLinkOptions {
   /** Connects to the daemon of this node. */
   readonly connect: (signal: AbortSignal) => Promise<Cluster>;
-  /** Is told when the daemon stops answering, and when it answers again. */
+  /** Called when the daemon stops answering, and when it answers again. */
   readonly log: (line: string) => void;
-  /** A daemon that has not answered by then counts as one that does not. */
+  /** The timeout for the daemon's answers. */
   readonly patienceMs: number;
-  /** Begins what lasts as long as a connection. @throws CsError */
+  /** Called for each new connection, to start its subscriptions. @throws CsError */
   readonly connected: (cluster: Cluster, signal: AbortSignal) => Promise<void>;
 }
 
-/** The connection to a daemon that may die, hang and come back: each question tries anew. */
+/** A connection to a daemon that may die, hang or restart. Each request reconnects if necessary. */
 export class DaemonLink {
-  /** Why the last question had no answer; null when it had one. */
+  /** The reason why the last request failed, or null if it succeeded. */
   trouble: string | null = null;
   readonly #options: DaemonLinkOptions;
   #cluster: Promise<Cluster> | null = null;
@@ -22,7 +22,7 @@ export class DaemonLink {
     this.#options = options;
   }
 
-  /** Returns null when the daemon does not answer. @throws what is no error of the daemon */
+  /** Runs a request. Returns null if the daemon does not answer. @throws any error but a CsError or a timeout */
   async ask<T>(question: (cluster: Cluster, signal: AbortSignal) => Promise<T>): Promise<T | null> {
     const { log, patienceMs } = this.#options;
     const patience = AbortSignal.timeout(patienceMs);
@@ -40,7 +40,7 @@ export class DaemonLink {
         : (error as CsError).message;
       if (reason !== this.trouble) log(`There are no metrics of the daemon: ${reason}`);
       this.trouble = reason;
-      // Another question may have connected again already.
+      // Another request may already have reconnected.
       if (this.#cluster === connecting) await this.close();
       return null;
     }
@@ -57,7 +57,7 @@ export class DaemonLink {
     }
   }
 
-  /** The next question connects again. */
+  /** Closes the connection. The next request opens a new one. */
   async close(): Promise<void> {
     const closing = this.#cluster;
     this.#cluster = null;

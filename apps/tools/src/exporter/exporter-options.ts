@@ -52,7 +52,7 @@ export function readExporterOptions(words: readonly string[]): ExporterSettings 
     throw new Error(`"${listen}" is no ADDRESS:PORT`);
   const address = new URL(`http://${listen}`);
   const host = address.hostname.replace(/^\[|\]$/g, "");
-  // URL leaves out the port 80, which is the usual one of http.
+  // URL omits port 80, the default for http.
   const port = Number(address.port || 80);
   const given = [cert, key, tokenFile].filter((file) => file !== undefined);
   if (given.length === 0) {

@@ -2,10 +2,10 @@ import { isUtf8 } from "node:buffer";
 import type { Cluster } from "@corosync/client";
 import type { PageGroup, PageGroups } from "./page-state.ts";
 
-/** Processes that are read: a cluster may have tens of thousands, and each is a question to the daemon. */
+/** The maximum number of processes read. A cluster may have tens of thousands, and each costs one request. */
 export const PROCESSES_MAX = 500;
 
-/** Reads the newest groups with their members, up to `PROCESSES_MAX` of these. @throws CsError */
+/** Reads the newest groups and their members, up to `PROCESSES_MAX` members in total. @throws CsError */
 export async function readGroups(cluster: Cluster, signal: AbortSignal): Promise<PageGroups> {
   const groups = new Map<string, PageGroup["members"][number][]>();
   let left = PROCESSES_MAX;
@@ -24,8 +24,8 @@ function listed(groups: ReadonlyMap<string, PageGroup["members"]>): PageGroup[] 
 }
 
 /**
- * The text of a name, with `\xNN` for each byte that is none or that nobody would see: control characters, and those
- * that turn the direction of what follows.
+ * Returns a name as text, with `\xNN` for bytes that are not valid text and for invisible characters, such as control
+ * characters and bidirectional overrides.
  */
 export function readableName(name: Uint8Array): string {
   const hex = (bytes: Uint8Array) =>

@@ -34,7 +34,7 @@ function cluster(nodes: readonly ClusterNode[], statistics: readonly [string, nu
   return { ...names, quorate: true, ringId, nodes, statistics: new Map(statistics) };
 }
 
-/** The samples whose names begin so, without the comments. */
+/** Returns the sample lines whose names have the given prefix. */
 async function samples(state: ClusterState | null, prefix: string): Promise<string[]> {
   return (await metricsText(state)).split("\n").filter((line) => line.startsWith(prefix));
 }

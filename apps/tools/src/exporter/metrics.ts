@@ -10,7 +10,7 @@ type Metric = readonly [
   (state: ClusterState) => Iterable<Sample>,
 ];
 
-/** Stands in the statistics for a minimum before the first value. */
+/** The value that a minimum has in the statistics before the first measurement. */
 const NO_MINIMUM = 0xffff_ffff;
 
 /**
@@ -196,7 +196,7 @@ export function metricsText(state: ClusterState | null): Promise<string> {
   return registry.metrics();
 }
 
-/** A number of the statistics under a name of its own; nothing when the daemon does not count it. */
+/** Defines a metric from a statistics key. It has no sample if the daemon lacks the key. */
 function statistic(kind: Metric[0], name: string, key: string, help: string, factor = 1): Metric {
   return [
     kind,
@@ -209,7 +209,7 @@ function statistic(kind: Metric[0], name: string, key: string, help: string, fac
   ];
 }
 
-/** A number of each link to another node. */
+/** Returns one sample of a statistic for each link to another node. */
 function linkSamples({ nodes, statistics }: ClusterState, key: string): Sample[] {
   return nodes
     .filter(({ isLocal }) => !isLocal)

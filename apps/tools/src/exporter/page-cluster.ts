@@ -2,7 +2,7 @@ import type { ClusterNode, ClusterState } from "../cluster-state.ts";
 import { ringIdText } from "../quorumtool/report.ts";
 import type { PageCluster, PageLink, Sample } from "./page-state.ts";
 
-/** Links that a node can have. */
+/** The maximum number of links per node. */
 const LINKS_MAX = 8;
 
 /** Makes the page's view of a cluster. */
@@ -48,7 +48,7 @@ export interface TimedState {
   readonly state: ClusterState;
 }
 
-/** The activity of the ring between two readings; null for counters that have started anew. */
+/** Computes the ring's activity between two readings. A rate is null if its counter was reset. */
 export function sampleBetween(before: TimedState, after: TimedState): Sample {
   const seconds = (after.timeMs - before.timeMs) / 1000;
   const value = (key: string) => after.state.statistics.get(`stats.srp.${key}`) ?? null;

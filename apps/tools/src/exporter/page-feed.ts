@@ -8,10 +8,10 @@ import type { PageMessage } from "./page-state.ts";
 import type { RingWatch } from "./ring-watch.ts";
 
 const INTERVAL_MS = 1000;
-/** While no page is open the charts go on like this. */
+/** The additional pause between readings while no page is open. */
 const UNWATCHED_INTERVAL_MS = 15_000;
 const GROUPS_INTERVAL_MS = 5000;
-/** A question costs a daemon some 10 µs: with this rest for each, a large cluster is asked less often. */
+/** The pause per request, so that a large cluster is polled less often. A request costs the daemon about 10 µs. */
 const REST_MS = 2;
 const QUESTIONS_PER_NODE = 6;
 const SAMPLES_MAX = 600;
@@ -28,14 +28,14 @@ export class PageFeed {
   #isClosed = false;
   #endRest: (reason: "opened" | "closed") => void = () => undefined;
 
-  /** @param readState asks for all at once; null when the daemon does not answer */
+  /** @param readState reads the cluster's state, or returns null if the daemon does not answer */
   constructor(link: DaemonLink, ring: RingWatch, readState: () => Promise<ClusterState | null>) {
     this.#link = link;
     this.#ring = ring;
     this.#readState = readState;
   }
 
-  /** Reads again and again until `close`. @throws what is no error of the daemon */
+  /** Polls the daemon until `close` is called. @throws any error that does not come from the daemon */
   async run(): Promise<void> {
     while (!this.#isClosed) {
       const questions = await this.#readCluster();
@@ -49,7 +49,7 @@ export class PageFeed {
     }
   }
 
-  /** Sends all that is known, and from then on the news. */
+  /** Sends a browser the current view, followed by updates. */
   open(response: ServerResponse): void {
     this.#browsers.add(response, this.#view);
     // The last reading may be old when nobody has watched.
@@ -62,7 +62,7 @@ export class PageFeed {
     this.#browsers.close();
   }
 
-  /** @param isOptional ends when a browser comes */
+  /** @param isOptional whether the pause ends early when a browser connects */
   #rest(ms: number, isOptional = false): Promise<void> {
     if (this.#isClosed) return Promise.resolve();
     return new Promise((resolve) => {
@@ -75,7 +75,7 @@ export class PageFeed {
     });
   }
 
-  /** @returns how many questions the daemon has answered, about */
+  /** @returns the approximate number of requests that the daemon answered */
   async #readCluster(): Promise<number> {
     const state = await this.#readState();
     const news: Writable<PageMessage> = { trouble: this.#link.trouble };

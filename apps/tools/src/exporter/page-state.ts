@@ -1,11 +1,11 @@
-// The messages to the page of a cluster, as JSON. All texts come from configurations and programs of others: they are
-// shown as text, never as markup.
+// The JSON messages for the cluster's page. Their strings come from configurations and other people's programs, so the
+// page must show them as text, never as markup.
 
-/** A link from the node that is asked to another. */
+/** A link from the local node to another node. */
 export interface PageLink {
   readonly link: number;
   readonly address: string;
-  /** Null where nobody can tell, as with udpu. */
+  /** Whether the link is up, or null if the transport does not report it, as with udpu. */
   readonly connected: boolean | null;
   readonly latencyMs: number | null;
 }
@@ -14,38 +14,38 @@ export interface PageLink {
 export interface PageNode {
   readonly nodeId: number;
   readonly name: string;
-  /** The one that is asked. */
+  /** Whether this is the node whose daemon the exporter queries. */
   readonly isLocal: boolean;
   readonly isMember: boolean;
   /** Null without votequorum, and for nodes that it has not met. */
   readonly votes: number | null;
-  /** By number. */
+  /** The links to the node, indexed by link number. */
   readonly links: readonly PageLink[];
 }
 
-/** The cluster in the eyes of one node. */
+/** The cluster as one node sees it. */
 export interface PageCluster {
   readonly name: string;
   readonly transport: string;
   readonly quorate: boolean;
   /** Representative and sequence number, as `corosync-quorumtool` prints them. */
   readonly ringId: string;
-  /** By id, which is the way of the token. */
+  /** The nodes sorted by id, which is the order in which the token travels. */
   readonly nodes: readonly PageNode[];
   /** Null without votequorum. */
   readonly votes: PageVotes | null;
 }
 
-/** The count of votequorum. */
+/** The vote counts from votequorum. */
 export interface PageVotes {
   readonly present: number;
   readonly expected: number;
   readonly needed: number;
-  /** Null when none is registered. */
+  /** The quorum device, or null if none is registered. */
   readonly device: { readonly name: string; readonly votes: number; readonly casts: boolean } | null;
 }
 
-/** The activity of the ring since the sample before; null where the daemon does not count. */
+/** The ring's activity since the previous sample. Values that the daemon does not measure are null. */
 export interface Sample {
   /** Milliseconds since 1970. */
   readonly timeMs: number;
@@ -54,27 +54,27 @@ export interface Sample {
   readonly resentPerSecond: number | null;
   /** Mean time from one token to the next. */
   readonly rotationMs: number | null;
-  /** By link, the highest among the members. */
+  /** The highest latency to any member, for each link. */
   readonly latencyMs: readonly (number | null)[];
 }
 
-/** Nodes that left the ring or joined it alike. */
+/** Nodes that left or joined the ring for the same reason. */
 export interface NodesChange {
   readonly what: "left" | "joined";
   readonly nodeIds: readonly number[];
-  /** In words that call other nodes `node 3`; null when the daemon does not say it. */
+  /** The reason, in which nodes appear as `node 3`, or null if the daemon gives none. */
   readonly why: string | null;
 }
 
-/** A ring that came to be. */
+/** A ring in the membership history. */
 export interface PageRing {
   readonly timeMs: number;
   readonly ringId: string;
   readonly members: readonly number[];
   readonly changes: readonly NodesChange[];
-  /** Why the node began to look for this ring, in such words. */
+  /** The reason why the node began to form this ring, in the same form as `why`. */
   readonly cause: string | null;
-  /** Null when nobody has seen it. */
+  /** Whether the ring was quorate, or null if the exporter did not observe it. */
   readonly quorate: boolean | null;
 }
 
@@ -87,29 +87,29 @@ export interface PageGroup {
 /** The newest groups. */
 export interface PageGroups {
   readonly groups: readonly PageGroup[];
-  /** Whether these are all. */
+  /** Whether the list contains all groups. */
   readonly complete: boolean;
 }
 
-/** The future of a ring: see `foresee`. */
+/** The forecast for one ring. See `foresee`. */
 export interface RingForecast {
   readonly members: readonly number[];
   /** Members that would be quorate: usually all or none. */
   readonly quorate: readonly number[];
-  /** The same if the quorum device gave its votes to this ring; without a device, as above. */
+  /** The members that would be quorate if the quorum device voted for this ring. Equals `quorate` without a device. */
   readonly withDevice: readonly number[];
   readonly votes: number;
   readonly needed: number;
 }
 
-/** News for a browser. What is left out is as before; `samples` follow those that it has. */
+/** An update for a browser. Omitted fields are unchanged, and `samples` are appended to the earlier ones. */
 export interface PageMessage {
   /** Why the daemon does not answer; null when it does. */
   readonly trouble: string | null;
-  /** The last that was known, also when the daemon does not answer; null before the first answer. */
+  /** The last known state, even while the daemon does not answer. It is null before the first answer. */
   readonly cluster?: PageCluster | null;
   readonly samples?: readonly Sample[];
-  /** The newest first. */
+  /** The rings, newest first. */
   readonly history?: readonly PageRing[];
   readonly groups?: PageGroups | null;
 }

@@ -18,7 +18,7 @@ const quorum = (sequence: number, quorate: boolean, view = [1, 2]): QuorumEvent 
   view,
 });
 
-/** Follows a daemon that says this, and then dies. */
+/** Follows a daemon that reports the given history and events, and then dies. */
 async function watched(history: readonly MembershipRecord[] | null, events: readonly QuorumEvent[]) {
   const watch = new RingWatch(() => 5000);
   async function* told() {

@@ -11,16 +11,16 @@ import { abortable } from "@corosync/service";
 import { ringIdText } from "../quorumtool/report.ts";
 import type { NodesChange, PageRing } from "./page-state.ts";
 
-/** Rings that are remembered. */
+/** The maximum number of rings remembered. */
 const RINGS_MAX = 100;
 
-/** Follows the quorum service for the present ring, and the rings before. */
+/** Tracks the quorum service to record the current ring and earlier ones. */
 export class RingWatch {
-  /** Null while no connection stands. */
+  /** The current quorum state, or null while disconnected. */
   present: QuorumChange | null = null;
-  /** The newest first: those that the daemon remembers, and those that were seen. */
+  /** The rings from the daemon's history and those observed since, newest first. */
   rings: readonly PageRing[] = [];
-  /** Whether the daemon is that of C, which remembers none and gives no reasons. */
+  /** Whether this is the C daemon, which keeps no history and gives no reasons. */
   isC = false;
   readonly #nowMs: () => number;
 
@@ -29,8 +29,8 @@ export class RingWatch {
   }
 
   /**
-   * Resolves when the present ring is known, and goes on until the connection ends.
-   * @throws CsError; the signal's reason when it aborts before
+   * Starts tracking, which lasts until the connection ends. Resolves once the current ring is known.
+   * @throws CsError, or the signal's reason if it aborts first
    */
   async follow(cluster: Cluster, signal: AbortSignal): Promise<void> {
     const remembered = await cluster.membershipHistory(signal);
@@ -49,7 +49,7 @@ export class RingWatch {
     try {
       for await (const event of events) this.#take(event);
     } catch (error) {
-      // The daemon was lost: the watch connects again and follows anew.
+      // The connection was lost. `follow` is called again for the next one.
       if (!(error instanceof CsError)) throw error;
     } finally {
       this.present = null;
@@ -74,7 +74,7 @@ export class RingWatch {
   #decided(present: QuorumChange): void {
     this.present = present;
     const { ringId: identity, quorate, view: members } = present;
-    // A tracking begins with the decision of the ring that is there.
+    // The first event of a subscription is the quorum of the existing ring, which may not be recorded yet.
     this.#formed(this.#nowMs(), { ringId: identity, members, joined: [], left: [], reason: null });
     const ring = this.rings.find((one) => one.ringId === ringIdText(identity))!;
     if (ring.quorate === null)
@@ -84,7 +84,7 @@ export class RingWatch {
   }
 
   #add(ring: PageRing): void {
-    // Another daemon may be asked now, which remembers older rings.
+    // Sort, because the exporter may have switched to another daemon that remembers older rings.
     this.rings = [ring, ...this.rings].sort((a, b) => b.timeMs - a.timeMs).slice(0, RINGS_MAX);
   }
 }

@@ -4,13 +4,13 @@ import { type Cluster, type CmapValue, CsError, type VoteInformation } from "@co
 export interface VoteSituation {
   /** The daemon's keys below `quorum.` and `nodelist.node.`. */
   readonly configuration: ReadonlyMap<string, CmapValue>;
-  /** The asked node's knowledge of the members. */
+  /** The local node's vote information about the members. */
   readonly members: readonly VoteInformation[];
   /** `wait_for_all` has not seen all nodes yet. */
   readonly waits: boolean;
 }
 
-/** Returns null when another provider than votequorum decides, or none. @throws CsError */
+/** Reads the votes and their rules. Returns null unless the provider is votequorum. @throws CsError */
 export async function readVoteSituation(
   cluster: Cluster,
   signal: AbortSignal,
@@ -28,7 +28,7 @@ export async function readVoteSituation(
   const known = await Promise.all(
     nodeIds.map((nodeId) =>
       votequorum.information(nodeId, signal).catch((error: unknown) => {
-        // It has not met the node.
+        // Votequorum has not seen this node yet.
         if (error instanceof CsError && error.code !== "CS_ERR_LIBRARY") return null;
         throw error;
       }),

@@ -13,7 +13,7 @@ interface Cluster {
   readonly waits?: boolean;
 }
 
-/** What a daemon of such a cluster would answer. */
+/** Builds the vote situation that a daemon in the given cluster would report. */
 function situation({
   nodes,
   members,
@@ -48,7 +48,7 @@ function situation({
   return { configuration, members: present, waits };
 }
 
-/** Who would be quorate, ring by ring. */
+/** Returns the nodes that would be quorate in each ring. */
 const quorate = (cluster: Cluster, ...rings: readonly (readonly number[])[]) =>
   foresee(situation(cluster), rings, false)?.map((ring) => ring.quorate) ?? null;
 

@@ -14,12 +14,12 @@ import type { VoteSituation } from "./vote-situation.ts";
 
 const { REQUEST_ID } = protocol;
 
-/** Rings that make no sense; the message says why. */
+/** An invalid what-if request. The message gives the reason. */
 export class WhatIfError extends Error {}
 
 /**
- * Reads rings from a question: node ids with commas between them, a text a ring.
- * @throws WhatIfError when a node is no member, or in two rings
+ * Parses the rings of a request. Each string is one ring, as comma-separated node ids.
+ * @throws WhatIfError when a node is not a member, or is in two rings
  */
 export function readRings({ members }: VoteSituation, texts: readonly string[]): number[][] {
   const rings = texts.map((text) =>
@@ -36,13 +36,13 @@ export function readRings({ members }: VoteSituation, texts: readonly string[]):
 }
 
 /**
- * Foresees the decision of votequorum if the members formed these rings now; members in none of them have died.
- * Votequorum decides itself: each node gets an engine with the configuration of the cluster, and the engines go
- * through what the nodes would.
+ * Predicts votequorum's decision if the members formed the given rings now. Members in no ring count as dead. The
+ * prediction runs the real votequorum engine, once per node with the cluster's configuration, through the membership
+ * changes that the nodes would see.
  *
- * @param rings node ids; no node is in two
- * @param isC whether the daemons are those of C, where each node goes by its own count
- * @returns null when the engines do not come to where the cluster is, as after a history that nobody can tell
+ * @param rings the node ids of each ring; no node may be in two
+ * @param isC whether the nodes run the C daemon, in which each node decides by its own count
+ * @returns null if the engines cannot reproduce the current state, which can depend on unknown history
  */
 export function foresee(
   situation: VoteSituation,
@@ -74,7 +74,7 @@ class Voter extends TestNode {
     this.#client = new TestClient(this.engine);
   }
 
-  /** Asks as an administrator does, or a quorum device. */
+  /** Sends a request as an administrator or a quorum device would. */
   ask<T>(id: number, layout: Struct<T>, fields: T): void {
     this.#client.request(encodeRequest(id, layout, fields));
   }
@@ -101,7 +101,7 @@ class VirtualCluster {
       this.#ring.form(nodeId);
     }
     const all = listed.map(({ nodeId }) => nodeId).sort((a, b) => a - b);
-    // They were all together once, unless that is still waited for.
+    // Assume that all nodes were once together, unless wait_for_all is still waiting for that.
     if (!waits) this.#ring.form(...all);
     const present = all.filter((id) => members.some(({ nodeId }) => nodeId === id));
     if (waits || present.length < all.length) this.#ring.form(...present);

@@ -2,15 +2,15 @@ import { type Cluster, type ConnectOptions, connect } from "@corosync/client";
 import type { QuorumtoolCluster } from "../corosync-quorumtool.ts";
 import type { NodeNaming } from "./node-names.ts";
 
-/** Resolvers want a port, too; its name is not used. */
+/** The resolver requires a port, although its service name is not used. */
 const ANY_PORT = 0;
-/** The errors of getnameinfo when a name does not exist: the address stands for it. */
+/** The errors that getnameinfo gives for an address without a name. The address is then shown instead. */
 const NOT_FOUND: ReadonlySet<string> = new Set(["ENOTFOUND", "EAI_NONAME"]);
 
 /** Finds the name of an address, as `lookupService` of Node. @throws the resolver's error, with its code */
 export type LookUp = (address: string, port: number) => Promise<{ readonly hostname: string }>;
 
-/** The cluster as the tool asks it. @throws CsError when cmap cannot be reached */
+/** Connects to the daemon and returns the parts that the tool uses. @throws CsError when cmap cannot be reached */
 export async function quorumtoolCluster(
   lookUp: LookUp,
   options: Pick<ConnectOptions, "socketDirectory"> = {},
@@ -30,7 +30,7 @@ export async function quorumtoolCluster(
   };
 }
 
-/** Names of the configuration map, addresses of cfg, and a resolver. */
+/** Looks up names in the configuration map, addresses through cfg, and host names with the resolver. */
 function clusterNames(cluster: Pick<Cluster, "cmap" | "cfg">, lookUp: LookUp): NodeNaming {
   return {
     nodelistName: (nodeId) => nodelistName(cluster, nodeId),

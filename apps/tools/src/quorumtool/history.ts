@@ -4,7 +4,7 @@ import { ringIdText } from "./report.ts";
 
 const NODE = /\bnode (\d+)/g;
 
-/** When and why the members changed, the latest last, in local time and with the names of the list of nodes. */
+/** Formats the membership changes and their reasons, oldest first, in local time and with nodelist names. */
 export async function historyText(
   history: readonly MembershipRecord[],
   naming: Pick<NodeNaming, "nodelistName">,
@@ -35,7 +35,7 @@ function nodes(nodeIds: readonly number[]): string {
   return nodeIds.map((nodeId) => `node ${nodeId}`).join(", ");
 }
 
-/** Year first, so that times are in order, with milliseconds, as logs of several nodes are compared. */
+/** Formats a time with the year first, so that it sorts, and with milliseconds, for comparing nodes' logs. */
 function localTime(time: Date): string {
   return new Date(time.getTime() - time.getTimezoneOffset() * 60_000)
     .toISOString()
@@ -43,7 +43,7 @@ function localTime(time: Date): string {
     .slice(0, -1);
 }
 
-/** The same for programs: one line. */
+/** Formats the history as one line of JSON. */
 export function historyJson(history: readonly MembershipRecord[]): string {
   return JSON.stringify({
     history: history.map(({ time, ringId, members, reason }) => ({

@@ -1,10 +1,10 @@
 import { CsError } from "@corosync/client";
 
-/** Where names and addresses of nodes are known. */
+/** Looks up the names and addresses of nodes. */
 export interface NodeNaming {
-  /** The name that the list of nodes gives; null without one. */
+  /** Returns the node's name in the nodelist, or null if it has none. */
   nodelistName(nodeId: number): Promise<string | null>;
-  /** Addresses in numbers, one a link. @throws CsError */
+  /** Returns the node's numeric addresses, one per link. @throws CsError */
   addresses(nodeId: number): Promise<readonly string[]>;
   /** The name of an address, or the address itself; empty when the resolver cannot be asked. */
   reverse(address: string): Promise<string>;
@@ -17,8 +17,8 @@ export interface NamingOptions {
 }
 
 /**
- * A node's name as corosync-quorumtool shows it: that of the list of nodes, else what the resolver makes of
- * the first address; or addresses in numbers; or all of them (spec config 12.3).
+ * Returns a node's name as corosync-quorumtool shows it: the nodelist name, or else the host name of its first address.
+ * The options select numeric addresses or all addresses instead (spec config 12.3).
  */
 export async function nodeName(
   naming: NodeNaming,

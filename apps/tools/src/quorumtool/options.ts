@@ -17,10 +17,10 @@ export interface QuorumtoolOptions {
     | "unregisterDevice";
   /** New votes, or new expected votes. */
   readonly votes: number;
-  /** The node of `setVotes`; null for the own one. */
+  /** The node for `setVotes`, or null for the local node. */
   readonly nodeId: number | null;
   readonly allAddresses: boolean;
-  /** The column of the device is always there. */
+  /** Whether to print the quorum device column even when there is no device. */
   readonly machineReadable: boolean;
   readonly hexadecimal: boolean;
   readonly numericAddresses: boolean;
@@ -28,7 +28,7 @@ export interface QuorumtoolOptions {
   readonly json: boolean;
 }
 
-/** Nothing to do but to print and to end. */
+/** The result of a command line that only prints something and exits. */
 export interface QuorumtoolEnd {
   readonly stdout: string;
   /** The fault in the options; null when they are right. */
@@ -61,7 +61,7 @@ ${PROGRAM} <options>
 
 `;
 
-/** Options in the order of the command line; the last that asks for something decides what is done. */
+/** Parses the options in order. If several select a command, the last one wins. */
 export function readQuorumtoolOptions(
   words: readonly string[],
   version: string,
@@ -102,7 +102,7 @@ const COMMANDS: Readonly<Record<string, QuorumtoolOptions["command"]>> = {
 };
 const ORDERS: Readonly<Record<string, QuorumtoolOptions["order"]>> = { a: "address", i: "nodeId", n: "name" };
 
-/** @returns the end, when there is nothing more to do */
+/** @returns the final output if the option ends the program, otherwise null */
 function apply(options: Writable, option: string, argument: string, version: string): QuorumtoolEnd | null {
   const command = COMMANDS[option];
   if (command !== undefined) options.command = command;
@@ -144,7 +144,7 @@ function refused(words: string, stdout = ""): QuorumtoolEnd {
   return { stdout, failure: new ToolFailure(words, "CS_ERR_INVALID_PARAM") };
 }
 
-/** A decimal number within bounds, as C's strtoll takes it when nothing may follow; null when it is none. */
+/** Parses a decimal number like C's strtoll, with no trailing text. Returns null if it is invalid or out of range. */
 function wholeNumber(text: string, minimum: number, maximum: number): number | null {
   if (!/^\s*[+-]?\d+$/.test(text)) return null;
   const number = Number(text);

@@ -4,7 +4,7 @@ import type { QuorumtoolOptions } from "./options.ts";
 /** A member as the tool lists it. */
 export interface ReportedNode {
   readonly nodeId: number;
-  /** As the options want it: name or addresses; empty when nobody can tell. */
+  /** The name or the addresses, depending on the options. It is empty if they are unknown. */
   readonly name: string;
   /** Null without votequorum. */
   readonly votes: VoteInformation | null;
@@ -18,9 +18,9 @@ export interface QuorumReport {
   readonly quorate: boolean;
   readonly ringId: { readonly representative: number; readonly sequence: number };
   readonly ownNodeId: number;
-  /** The state of the own node; null without votequorum. */
+  /** The local node's vote information, or null without votequorum. */
   readonly own: VoteInformation | null;
-  /** In the order of the quorum service. */
+  /** The members, in the order that the quorum service reports them. */
   readonly nodes: readonly ReportedNode[];
 }
 
@@ -82,7 +82,7 @@ export function membershipText(report: QuorumReport, options: QuorumtoolOptions)
   return `${lines.join("\n")}\n`;
 }
 
-/** The same for programs: one line. */
+/** Formats the status as one line of JSON. */
 export function statusJson(report: QuorumReport, options: QuorumtoolOptions): string {
   const { date, provider, quorate, ringId, ownNodeId, own } = report;
   return JSON.stringify({
@@ -108,7 +108,7 @@ export function statusJson(report: QuorumReport, options: QuorumtoolOptions): st
   });
 }
 
-/** The members for programs: one line. */
+/** Formats the members as one line of JSON. */
 export function membershipJson(report: QuorumReport, options: QuorumtoolOptions): string {
   return JSON.stringify({ members: memberValues(report, options) });
 }
@@ -134,7 +134,7 @@ function row(cells: readonly string[], last: string): string {
   return [...cells.map((cell) => cell.padStart(WIDTH)), last].join(" ");
 }
 
-/** Both parts in hexadecimal, as CS_PRI_RING_ID of corotypes.h has them. */
+/** Formats a ring id with both parts in hexadecimal, like CS_PRI_RING_ID in corotypes.h. */
 export function ringIdText({ representative, sequence }: QuorumReport["ringId"]): string {
   return `${representative.toString(16)}.${sequence.toString(16)}`;
 }
@@ -151,7 +151,7 @@ function sorted(nodes: readonly ReportedNode[], { order }: QuorumtoolOptions): r
   return nodes;
 }
 
-/** A time as C's ctime writes it, without the line's end. */
+/** Formats a time like C's ctime, without the newline. */
 function ctime(date: Date): string {
   const two = (number: number) => String(number).padStart(2, "0");
   const day = String(date.getDate()).padStart(2, " ");
