@@ -27,6 +27,11 @@ export interface StateMachine<State, Command, Result> {
    * which does for whatever survives `JSON.stringify`.
    */
   snapshot?(state: State): Iterable<unknown>;
+  /**
+   * True if later commands do not change what `snapshot` has returned, such as an array of values that are replaced
+   * but never modified. Otherwise a member applies no commands while it sends its state or writes it to disk.
+   */
+  readonly stableSnapshot?: boolean;
   /** Makes a state of what `snapshot` gave. Give both or none. */
   restore?(items: Iterable<never>): State;
   /**
@@ -47,6 +52,10 @@ export type Outcome = { readonly value: unknown } | { readonly error: unknown } 
 
 /** Characters of a piece of a state, unless a single item is longer. */
 const PIECE_CHARACTERS = 64 * 1024;
+/** The characters of a state that one checksum covers, unless a single item is longer. */
+const CHECKSUM_CHARACTERS = 4 * 1024 * 1024;
+/** The number of former members whose last commands are remembered, in case they return and send them again. */
+const FORMER_MEMBERS = 1024;
 
 /** The state at some place of the order, with what tells which commands are in it. */
 export class Application<State, Command, Result> {
@@ -69,29 +78,34 @@ export class Application<State, Command, Result> {
   apply(entry: Entry, place: number, told: ((number: number, outcome: Outcome) => void) | null): void {
     const { voters, from, first, commands } = entry;
     if (voters !== null) {
-      for (const id of this.#done.keys()) if (!voters.includes(id)) this.#done.delete(id);
-      for (const id of voters) if (!this.#done.has(id)) this.#done.set(id, 0);
+      // The voters move to the end, so that the member that has been gone longest is forgotten first.
+      for (const id of voters) {
+        const done = this.#done.get(id) ?? 0;
+        this.#done.delete(id);
+        this.#done.set(id, done);
+      }
+      for (const id of this.#done.keys())
+        if (this.#done.size > voters.length + FORMER_MEMBERS) this.#done.delete(id);
     }
     if (commands === "") return;
     this.timeMs = Math.max(this.timeMs, entry.timeMs);
     const at = { place, timeMs: this.timeMs, from };
-    const done = this.#done.get(from) ?? 0;
     const list = listOf<Command>(commands);
-    for (const [i, item] of list.entries()) {
-      if (first + i <= done) told?.(first + i, "unknown");
-      else if (!Array.isArray(item)) this.#merge(item.side);
-      else {
-        const outcome = this.#applyOne(item[0], at);
-        told?.(first + i, outcome);
-      }
+    for (let i = 0; i < list.length; i++) {
+      // A merge can bring commands along that stand later in this very list.
+      const isDone = first + i <= (this.#done.get(from) ?? 0);
+      const outcome = isDone ? "unknown" : this.#applyOne(list[i]!, at);
+      told?.(first + i, outcome);
     }
     // The state of another side may have told of later ones.
     this.#done.set(from, Math.max(this.#done.get(from) ?? 0, first + list.length - 1));
   }
 
-  #applyOne(command: Command, at: Place): Outcome {
+  #applyOne(item: Item<Command>, at: Place): Outcome {
     try {
-      return { value: this.machine.apply(this.state, command, at) };
+      return {
+        value: Array.isArray(item) ? this.machine.apply(this.state, item[0], at) : this.#merge(item.side),
+      };
     } catch (error) {
       return { error };
     }
@@ -108,26 +122,18 @@ export class Application<State, Command, Result> {
     if (merge === undefined) return;
     this.state = merge(this.state, restore(pieces.flat()));
     // Commands that were applied on that side are in the state now, and are not applied again.
-    for (const [id, number] of done)
-      if (this.#done.has(id)) this.#done.set(id, Math.max(number, this.#done.get(id)!));
+    for (const [id, number] of done) this.#done.set(id, Math.max(number, this.#done.get(id) ?? 0));
   }
 
-  /** The whole of it as texts for `restore`. */
-  *pieces(): Generator<string, void, undefined> {
-    yield JSON.stringify({ timeMs: this.timeMs, done: [...this.#done] });
-    const { snapshot = (state: State) => [state] } = this.machine;
-    let items: string[] = [];
-    let length = 0;
-    for (const item of snapshot(this.state)) {
-      const text = JSON.stringify(item) ?? "null";
-      items.push(text);
-      length += text.length;
-      if (length < PIECE_CHARACTERS) continue;
-      yield `[${items.join(",")}]`;
-      items = [];
-      length = 0;
-    }
-    if (items.length > 0) yield `[${items.join(",")}]`;
+  /** Takes a snapshot now, and returns it as texts for `restore`, which are made as they are read. */
+  pieces(): Iterable<string> {
+    return piecesOf(JSON.stringify({ timeMs: this.timeMs, done: [...this.#done] }), this.#items());
+  }
+
+  #items(): Iterable<unknown> {
+    if (this.machine.snapshot !== undefined) return this.machine.snapshot(this.state);
+    requireJson(this.state);
+    return [this.state];
   }
 
   /**
@@ -142,18 +148,51 @@ export class Application<State, Command, Result> {
     this.#done = new Map(done);
   }
 
-  /** Sixteen digits that differ when the states do, but for one chance in 2^64. */
-  checksum(): string {
+  /**
+   * Computes 64 bits over a section of the snapshot.
+   * @returns also the item at which the next section begins, which is 0 after the last one
+   */
+  checksum(firstItem: number): { readonly sum: string; readonly next: number } {
     let a = 0x811c9dc5;
     let b = 0x9e3779b9;
-    for (const piece of this.pieces())
-      for (let i = 0; i < piece.length; i++) {
-        const code = piece.charCodeAt(i);
+    let next = 0;
+    let characters = 0;
+    for (const item of this.#items()) {
+      if (characters >= CHECKSUM_CHARACTERS) return { sum: `${a} ${b}`, next };
+      if (next++ < firstItem) continue;
+      const text = `${JSON.stringify(item) ?? "null"},`;
+      characters += text.length;
+      for (let i = 0; i < text.length; i++) {
+        const code = text.charCodeAt(i);
         a = Math.imul(a ^ code, 0x01000193);
         b = Math.imul(b ^ code, 0x85ebca6b) ^ (b >>> 15);
       }
-    return [a, b].map((word) => (word >>> 0).toString(16).padStart(8, "0")).join("");
+    }
+    return { sum: `${a} ${b}`, next: 0 };
   }
+}
+
+/**
+ * JSON writes a Map or a Set as `{}`, so a member that joins would get nothing of it, and no checksum would tell.
+ * @throws TypeError when the state holds one
+ */
+function requireJson(value: unknown): void {
+  if (typeof value !== "object" || value === null) return;
+  if (value instanceof Map || value instanceof Set)
+    throw new TypeError(`a state with a ${value.constructor.name} in it needs snapshot and restore`);
+  for (const part of Array.isArray(value) ? value : Object.values(value)) requireJson(part);
+}
+
+function* piecesOf(first: string, items: Iterable<unknown>): Generator<string, void, undefined> {
+  yield first;
+  let piece = "";
+  for (const item of items) {
+    piece += `${piece === "" ? "[" : ","}${JSON.stringify(item) ?? "null"}`;
+    if (piece.length < PIECE_CHARACTERS) continue;
+    yield `${piece}]`;
+    piece = "";
+  }
+  if (piece !== "") yield `${piece}]`;
 }
 
 /** A command, or the state of another side. */

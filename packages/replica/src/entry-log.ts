@@ -6,7 +6,7 @@ export interface Entry {
   readonly voters: readonly string[] | null;
   /** The member that proposed the commands; empty when there are none. */
   readonly from: string;
-  /** Number of the first command among all of its proposer; the others follow it. */
+  /** Number of the first command among all of its proposer; the others follow it. In a comparison, its first item. */
   readonly first: number;
   /** The proposer's wall clock, in milliseconds. */
   readonly timeMs: number;
@@ -25,6 +25,7 @@ export interface LogPart {
   readonly from: number;
   /** Term of the entry at `from`, and who counted there. */
   readonly fromTerm: number;
+  readonly fromDigest: number;
   readonly voters: Voters;
   readonly entries: readonly Entry[];
 }
@@ -49,6 +50,10 @@ export class EntryLog {
   start = 0;
   #startTerm = 0;
   #entries: Entry[] = [];
+  /** For each place from `start` on, a hash of the whole log up to there. */
+  #digests = [0];
+  /** Entries of this term after this place may follow a hole: see log-choice.ts. */
+  #doubt = { term: -1, after: 0 };
   /** Of all commands that are kept. */
   characters = 0;
   /** Lists of voters with their places, the one that counts last. */
@@ -95,11 +100,36 @@ export class EntryLog {
     return this.#entries[place - this.start - 1]!;
   }
 
+  /** The digest of the log up to a place; undefined when the place is not kept. */
+  digestAt(place: number): number | undefined {
+    return this.#digests[place - this.start];
+  }
+
+  /** The digests from the last place that is beyond doubt to the end. */
+  get lastDigests(): number[] {
+    const sure = this.#doubt.term === this.lastTerm ? Math.max(this.#doubt.after, this.agreed) : this.last;
+    return this.#digests.slice(sure - this.start);
+  }
+
+  /** Drops the entries that may follow a hole. */
+  cutUncertain(): void {
+    this.cut(Math.max(this.certain, this.agreed));
+  }
+
+  /** Keeps the commands that may follow a hole, since they may have been promised, and marks them as doubtful. */
+  keepUncertain(): void {
+    const after = Math.max(this.certain, this.agreed);
+    const change = this.#voters.find(({ at }) => at > after);
+    if (change !== undefined) this.cut(change.at - 1);
+    if (after < this.last) this.#doubt = { term: this.lastTerm, after };
+    this.certain = this.last;
+  }
+
   /** The entries behind `from`, up to and with `to`. */
   part(from: number, to: number): LogPart {
     const entries = this.#entries.slice(from - this.start, to - this.start);
     const fromTerm = from === this.start ? this.#startTerm : this.at(from).term;
-    return { from, fromTerm, voters: this.votersOf(from), entries };
+    return { from, fromTerm, fromDigest: this.digestAt(from)!, voters: this.votersOf(from), entries };
   }
 
   /** What the disk lacks. Behind that there may be holes, and nobody could tell after a loss of power. */
@@ -111,8 +141,7 @@ export class EntryLog {
 
   /** Begins with all that `unsaved` gave since the state was written. */
   recover(parts: readonly LogPart[]): void {
-    const { from, fromTerm, voters } = parts[0]!;
-    this.reset(from, fromTerm, voters);
+    this.reset(parts[0]!);
     for (const part of parts) {
       this.cut(part.from);
       for (const entry of part.entries) this.append(entry);
@@ -123,6 +152,7 @@ export class EntryLog {
   }
 
   append(entry: Entry): void {
+    this.#digests.push(chain(this.#digests[this.#entries.length]!, entry));
     this.#entries.push(entry);
     this.characters += entry.commands.length;
     if (entry.voters !== null) this.#voters.push({ at: this.last, ids: entry.voters });
@@ -131,6 +161,7 @@ export class EntryLog {
   /** Everything behind a place never happened. */
   cut(place: number): void {
     for (const { commands } of this.#entries.splice(place - this.start)) this.characters -= commands.length;
+    this.#digests.length = this.#entries.length + 1;
     while (this.votersAt > place) this.#voters.pop();
     this.saved = Math.min(this.saved, place);
   }
@@ -147,6 +178,7 @@ export class EntryLog {
     if (gone === 0) return;
     this.#startTerm = this.#entries[gone - 1]!.term;
     this.#entries.splice(0, gone);
+    this.#digests.splice(0, gone);
     this.start += gone;
     while (this.#voters.length > 1 && this.#voters[1]!.at <= this.start) this.#voters.shift();
   }
@@ -162,16 +194,31 @@ export class EntryLog {
   }
 
   /** Begins anew behind a state that was taken from another member. */
-  reset(place: number, term: number, voters: Voters): void {
+  reset({ from: place, fromTerm, fromDigest, voters }: Omit<LogPart, "entries">): void {
     this.start = place;
     this.certain = place;
     this.agreed = place;
     this.applied = place;
     this.saved = place;
     this.isReplaced = true;
-    this.#startTerm = term;
+    this.#startTerm = fromTerm;
+    this.#digests = [fromDigest];
+    this.#doubt = { term: -1, after: 0 };
     this.#entries = [];
     this.characters = 0;
     this.#voters = [voters];
   }
+}
+
+/** Extends a digest by an entry. A proposer and a number identify commands, so their text need not be read. */
+function chain(digest: number, { term, voters, from, first, commands }: Entry): number {
+  const who = voters?.join() ?? from;
+  let hash = mix(mix(mix(digest, term), first), commands.length);
+  for (let i = 0; i < who.length; i++) hash = mix(hash, who.charCodeAt(i));
+  return hash >>> 0;
+}
+
+function mix(hash: number, word: number): number {
+  const product = Math.imul(hash ^ word, 0x85ebca6b);
+  return product ^ (product >>> 15);
 }

@@ -1,8 +1,9 @@
 export type { Outcome, Place, StateMachine } from "./application.ts";
 export { Keeper } from "./keeper.ts";
 export { type Leadership, leader } from "./leader.ts";
-export { type MapChange, type MapState, type MapUpdate, mapMachine } from "./map-state.ts";
+export { type MapChange, type MapCommand, type MapState, type MapUpdate, mapMachine } from "./map-state.ts";
 export { MemoryDisk } from "./memory-disk.ts";
+export type { Offer } from "./messages.ts";
 export { Replica } from "./replica.ts";
 export type { Process, Proposal, ReplicaHost, ReplicaOptions } from "./replica-host.ts";
 export { type Replicated, type ReplicatedEvent, type ReplicateOptions, replicate } from "./replicate.ts";

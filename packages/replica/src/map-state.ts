@@ -15,6 +15,9 @@ export interface MapUpdate<Value> {
   readonly ttlMs?: number;
 }
 
+/** An update, or a key and the value to set. Most writes are such pairs, which are much cheaper to parse. */
+export type MapCommand<Value> = MapUpdate<Value> | [key: string, value: Value];
+
 /** The entries of a map, some of which end by themselves. */
 export class MapState<Value> {
   readonly values = new Map<string, Value>();
@@ -56,12 +59,22 @@ export class MapState<Value> {
  */
 export function mapMachine<Value>(
   tell: (change: MapChange<Value>) => void,
-): StateMachine<MapState<Value>, MapUpdate<Value>, boolean> {
+): StateMachine<MapState<Value>, MapCommand<Value>, boolean> {
   let current = new MapState<Value>();
+  const expired = (key: string, was: Value) => tell({ type: "expire", key, was });
+  const put = (state: MapState<Value>, key: string, value: Value, endMs: number | null) => {
+    const was = state.values.get(key);
+    state.set(key, value, endMs);
+    tell({ type: "set", key, value, was });
+  };
   return {
     initial: () => current,
     apply: (state, update, { timeMs }) => {
-      state.expire(timeMs, (key, was) => tell({ type: "expire", key, was }));
+      state.expire(timeMs, expired);
+      if (Array.isArray(update)) {
+        put(state, update[0], update[1], null);
+        return true;
+      }
       const { expect = {}, set = {}, delete: deleted = [], ttlMs } = update;
       for (const [key, value] of Object.entries(expect))
         if (JSON.stringify(state.values.get(key) ?? null) !== JSON.stringify(value)) return false;
@@ -71,16 +84,13 @@ export function mapMachine<Value>(
         state.delete(key);
         tell({ type: "delete", key, was });
       }
-      for (const [key, value] of Object.entries(set)) {
-        const was = state.values.get(key);
-        state.set(key, value, ttlMs === undefined ? null : timeMs + ttlMs);
-        tell({ type: "set", key, value, was });
-      }
+      for (const [key, value] of Object.entries(set))
+        put(state, key, value, ttlMs === undefined ? null : timeMs + ttlMs);
       return true;
     },
-    snapshot: function* ({ values, ends }) {
-      for (const [key, value] of values) yield ends.has(key) ? [key, value, ends.get(key)] : [key, value];
-    },
+    // Values are replaced and never modified, so copying the references is enough.
+    snapshot: ({ values, ends }) => itemsOf([...values.keys()], [...values.values()], new Map(ends)),
+    stableSnapshot: true,
     restore: (items: Iterable<readonly [string, Value, number?]>) => {
       const before = current;
       current = new MapState();
@@ -94,6 +104,13 @@ export function mapMachine<Value>(
       }
       return current;
     },
-    version: "map 1",
+    version: "map 2",
   };
+}
+
+function* itemsOf(keys: readonly string[], values: readonly unknown[], ends: ReadonlyMap<string, number>) {
+  for (let i = 0; i < keys.length; i++) {
+    const endMs = ends.size === 0 ? undefined : ends.get(keys[i]!);
+    yield endMs === undefined ? [keys[i], values[i]] : [keys[i], values[i], endMs];
+  }
 }

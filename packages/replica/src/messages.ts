@@ -14,6 +14,8 @@ export interface Greeting {
   /** Term and place of its last entry. */
   readonly term: number;
   readonly last: number;
+  /** The digest of its log at the last place that it is sure of, and at each doubtful place after that. */
+  readonly digests: readonly number[];
   readonly voters: readonly string[];
 }
 
@@ -41,8 +43,20 @@ interface Fetch {
   readonly term: number;
   readonly number: number;
   readonly history: string;
-  /** The last place that it has applied. */
+  /** The last place that it has applied, and the digest of its log there. */
   readonly applied: number;
+  readonly digest: number;
+}
+
+/** Offers the rest of a transfer on a TCP port of the sender's node. */
+export interface Offer {
+  readonly kind: "offer";
+  readonly to: string;
+  /** The number of the transfer. */
+  readonly number: number;
+  readonly port: number;
+  /** The key of the connection, in hexadecimal. */
+  readonly key: string;
 }
 
 /** Adds a voter, or takes one out. */
@@ -57,6 +71,8 @@ interface Change {
 interface Compare {
   readonly kind: "compare";
   readonly term: number;
+  /** The first item of the snapshot that is compared. */
+  readonly item: number;
 }
 
 interface Checksum {
@@ -75,6 +91,7 @@ export interface TransferHead {
   /** The place behind which the entries stand, its term, and who counted there since which place. */
   readonly from: number;
   readonly fromTerm: number;
+  readonly fromDigest: number;
   readonly voters: readonly string[];
   readonly votersAt: number;
   /** How many entries come behind the state. */
@@ -85,7 +102,7 @@ export interface TransferHead {
   readonly haves: readonly (readonly [string, number])[];
 }
 
-type JsonMessage = Greeting | Restart | Resume | Vote | Fetch | Change | Compare | Checksum;
+type JsonMessage = Greeting | Restart | Resume | Vote | Fetch | Offer | Change | Compare | Checksum;
 
 /** A message between members. Places, terms and numbers are integers. */
 export type Message =
@@ -95,12 +112,12 @@ export type Message =
       readonly term: number;
       readonly first: number;
       readonly timeMs: number;
-      /** Up to which place its sender has the log. */
+      /** The same as the place of a "have"; 0 promises nothing. */
       readonly has: number;
       readonly commands: string;
     }
-  /** Its sender has the log up to there; kept: on its disk. */
-  | { readonly kind: "have" | "kept"; readonly term: number; readonly place: number }
+  /** The sender has seen the log up to a place, or promises to keep it: see `Confirmations`. */
+  | { readonly kind: "have" | "seen"; readonly term: number; readonly place: number }
   | {
       readonly kind: "piece";
       readonly to: string;
@@ -111,17 +128,32 @@ export type Message =
 
 const COMMANDS = 0x63; // c
 const HAVE = 0x68; // h
-const KEPT = 0x6b; // k
+const SEEN = 0x73; // s
 const PIECE = 0x70; // p
 const JSON_OBJECT = 0x7b; // {
 const LINE_END = 0x0a;
+const SPACE = 0x20;
+const ZERO = 0x30;
 const HEADER_BYTES_MAX = 200;
+const SLAB_BYTES = 64 * 1024;
+const BYTES_OF_A_CHARACTER_MAX = 3;
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
+let slab = new Uint8Array(0);
+
+/** Short messages share a buffer, because allocating one costs more than all else that is done to send them. */
+function encode(text: string): Uint8Array {
+  const most = text.length * BYTES_OF_A_CHARACTER_MAX;
+  if (most > SLAB_BYTES / 2) return encoder.encode(text);
+  if (most > slab.length) slab = new Uint8Array(SLAB_BYTES);
+  const bytes = slab.subarray(0, encoder.encodeInto(text, slab).written);
+  slab = slab.subarray(bytes.length);
+  return bytes;
+}
 
 export function encodeJson(message: JsonMessage): Uint8Array {
-  return encoder.encode(JSON.stringify(message));
+  return encode(JSON.stringify(message));
 }
 
 export function encodeCommands(
@@ -131,15 +163,15 @@ export function encodeCommands(
   has: number,
   commands: string,
 ): Uint8Array {
-  return encoder.encode(`c${term} ${first} ${timeMs} ${has}\n${commands}`);
+  return encode(`c${term} ${first} ${timeMs} ${has}\n${commands}`);
 }
 
-export function encodePlace(kind: "have" | "kept", term: number, place: number): Uint8Array {
-  return encoder.encode(`${kind[0]}${term} ${place}\n`);
+export function encodePlace(kind: "have" | "seen", term: number, place: number): Uint8Array {
+  return encode(`${kind[0]}${term} ${place}\n`);
 }
 
 export function encodePiece(to: string, number: number, part: number, body: string): Uint8Array {
-  return encoder.encode(`p${to} ${number} ${part}\n${body}`);
+  return encode(`p${to} ${number} ${part}\n${body}`);
 }
 
 export function textOf(bytes: Uint8Array): string {
@@ -149,20 +181,34 @@ export function textOf(bytes: Uint8Array): string {
 /** @returns null for what no member of this version sends */
 export function decodeMessage(bytes: Uint8Array): Message | null {
   if (bytes[0] === JSON_OBJECT) return decodeJson(decoder.decode(bytes));
-  const end = bytes.subarray(0, HEADER_BYTES_MAX).indexOf(LINE_END);
-  if (end < 0) return null;
-  const words = decoder.decode(bytes.subarray(1, end)).split(" ");
-  const [one, two, three, four] = words.map(Number);
-  if (bytes[0] === HAVE || bytes[0] === KEPT) {
-    const kind = bytes[0] === HAVE ? "have" : "kept";
-    return areCounts(one, two) ? { kind, term: one!, place: two! } : null;
-  }
-  if (!areCounts(two, three)) return null;
+  const end = bytes.indexOf(LINE_END);
+  if (end < 0 || end > HEADER_BYTES_MAX) return null;
+  const start = bytes[0] === PIECE ? bytes.indexOf(SPACE) + 1 : 1;
+  const counts = readCounts(bytes, start, end);
+  if (counts.length < 2) return null;
+  const [one = 0, two = 0, timeMs = 0, has = 0] = counts;
+  if (bytes[0] === HAVE) return { kind: "have", term: one, place: two };
+  if (bytes[0] === SEEN) return { kind: "seen", term: one, place: two };
   const body = bytes.subarray(end + 1);
-  if (bytes[0] === PIECE) return { kind: "piece", to: words[0]!, number: two!, part: three!, body };
-  if (bytes[0] !== COMMANDS || !areCounts(one, four)) return null;
-  const commands = decoder.decode(body);
-  return { kind: "commands", term: one!, first: two!, timeMs: three!, has: four!, commands };
+  if (bytes[0] === PIECE)
+    return { kind: "piece", to: textOf(bytes.subarray(1, start - 1)), number: one, part: two, body };
+  if (bytes[0] !== COMMANDS || counts.length !== 4) return null;
+  return { kind: "commands", term: one, first: two, timeMs, has, commands: textOf(body) };
+}
+
+/** Reads decimal numbers that are separated by spaces. Returns none if anything else is there. */
+function readCounts(bytes: Uint8Array, start: number, end: number): number[] {
+  const counts: number[] = [];
+  let count = 0;
+  for (let at = start; at <= end; at++) {
+    const digit = bytes[at]! - ZERO;
+    if (digit >= 0 && digit <= 9) count = count * 10 + digit;
+    else if ((at === end || bytes[at] === SPACE) && Number.isSafeInteger(count)) {
+      counts.push(count);
+      count = 0;
+    } else return [];
+  }
+  return counts;
 }
 
 const TEXT = (value: unknown): boolean => typeof value === "string";
@@ -182,14 +228,21 @@ const FIELDS: Readonly<Record<JsonMessage["kind"], Fields>> = {
     history: TEXT,
     term: COUNT,
     last: COUNT,
+    digests: (value) => Array.isArray(value) && value.length > 0 && value.every(COUNT),
     voters: TEXTS,
   },
   restart: { round: TEXT, promised: COUNT },
   resume: { round: TEXT },
   vote: { round: TEXT },
-  fetch: { term: COUNT, number: COUNT, history: TEXT, applied: COUNT },
+  fetch: { term: COUNT, number: COUNT, history: TEXT, applied: COUNT, digest: COUNT },
+  offer: {
+    to: TEXT,
+    number: COUNT,
+    port: (value) => COUNT(value) && (value as number) <= 0xffff,
+    key: (value) => TEXT(value) && /^[0-9a-f]{64}$/.test(value as string),
+  },
   change: { term: COUNT, add: TEXT, remove: TEXT },
-  compare: { term: COUNT },
+  compare: { term: COUNT, item: COUNT },
   checksum: { place: COUNT, sum: TEXT },
 };
 
@@ -202,6 +255,7 @@ const HEAD_FIELDS: Fields = {
   continues: (value) => typeof value === "boolean",
   from: COUNT,
   fromTerm: COUNT,
+  fromDigest: COUNT,
   voters: TEXTS,
   votersAt: COUNT,
   entries: COUNT,

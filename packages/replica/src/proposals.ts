@@ -21,6 +21,10 @@ export class Proposals {
 
   constructor(readonly host: ReplicaHost) {}
 
+  get unsettled(): readonly Proposal[] {
+    return [...this.#sent, ...this.waiting].filter(({ isSide }) => isSide !== true);
+  }
+
   beginTerm(): void {
     this.#messagesUnderway = 0;
     this.#sentInTerm = 0;
@@ -51,9 +55,9 @@ export class Proposals {
       for (let characters = 0; count < source.length && characters < MESSAGE_CHARACTERS; count++)
         characters += source[count]!.text.length;
       const first = this.firstSent + this.#sentInTerm;
-      const texts = source.slice(0, count).map(({ text }) => text);
+      const texts = source.slice(0, count).map(({ text, isSide }) => (isSide === true ? text : `[${text}]`));
       const commands = `[${texts.join(",")}]`;
-      if (!isAgain) this.#sent.push(...this.waiting.splice(0, count));
+      if (!isAgain) for (const proposal of this.waiting.splice(0, count)) this.#sent.push(proposal);
       this.#sentInTerm += count;
       this.#messagesUnderway++;
       this.host.send(encodeCommands(term, first, this.host.timeMs(), has, commands));
@@ -63,8 +67,8 @@ export class Proposals {
 
   /** The command with this number has its place, and so have those before it. */
   settle(number: number, outcome: Outcome): void {
-    while (this.firstSent < number) this.#dropFirst();
-    if (this.#sent.length > 0 && this.firstSent === number) this.host.settled(this.#dropFirst()!, outcome);
+    while (this.#sent.length > 0 && this.firstSent < number) this.#settleFirst("unknown");
+    if (this.#sent.length > 0 && this.firstSent === number) this.#settleFirst(outcome);
   }
 
   /**
@@ -72,21 +76,21 @@ export class Proposals {
    * @param has whether the state has the command with that number; null: it does not tell
    */
   settleSkipped(has: (number: number) => boolean | null): void {
-    while (this.#sent.length > 0 && has(this.firstSent) !== false) {
-      const proposal = this.#dropFirst()!;
-      if (proposal.isSide === true) this.waiting.push(proposal);
-      else this.host.settled(proposal, "unknown");
-    }
+    while (this.#sent.length > 0 && has(this.firstSent) !== false) this.#settleFirst("unknown");
   }
 
   /** This member begins anew, and will not hear what came of those that were sent. */
   giveUpSent(): void {
-    while (this.#sent.length > 0) this.settle(this.firstSent, "unknown");
+    while (this.#sent.length > 0) this.#settleFirst("unknown");
   }
 
-  #dropFirst(): Proposal | undefined {
+  #settleFirst(outcome: Outcome): void {
     this.firstSent++;
     if (this.#sentInTerm > 0) this.#sentInTerm--;
-    return this.#sent.shift();
+    const proposal = this.#sent.shift()!;
+    if (proposal.isSide !== true) this.host.settled(proposal, outcome);
+    // Merging twice does no harm, so a side is sent until it is known to be merged.
+    else if (outcome === "unknown") this.waiting.push(proposal);
+    else if ("error" in outcome) this.host.failed("the state of this side cannot be merged", outcome.error);
   }
 }

@@ -1,4 +1,5 @@
 import type { Outcome } from "./application.ts";
+import type { Offer } from "./messages.ts";
 import type { Saved } from "./storage.ts";
 
 /** A process in the group. */
@@ -17,10 +18,12 @@ export interface ReplicaHost {
    */
   promise(message: Uint8Array): void;
   /**
-   * The same for many large messages: takes the first one at once, and each other when there is room for it. They may
-   * be interleaved with others.
+   * Sends the messages of a transfer to the member `to`, in order. The first is multicast at once. The others are
+   * taken as there is room, and may travel outside the group.
    */
-  stream(messages: Iterable<Uint8Array>): void;
+  stream(messages: Iterable<Uint8Array>, to: string, number: number): void;
+  /** The sender of the running transfer offers its rest outside the group. Pass those messages to `message`, too. */
+  offered?(sender: Process, offer: Offer): void;
   /** A command has its place, and this came of it. */
   settled(command: Proposal, outcome: Outcome): void;
   /** It is, or is no longer, writable. */

@@ -1,13 +1,15 @@
 import { Application, type Outcome, type StateMachine } from "./application.ts";
 import { ClusterNodes } from "./cluster-nodes.ts";
+import { Confirmations } from "./confirmations.ts";
 import { type Entry, EntryLog, KEPT_ENTRIES } from "./entry-log.ts";
+import { isMajority, isSameLog, logOfMajority, longestLog } from "./log-choice.ts";
 import {
   decodeMessage,
   encodeJson,
   encodePiece,
-  encodePlace,
   type Greeting,
   type Message,
+  type Offer,
   packEntry,
   type TransferHead,
   unpackEntry,
@@ -24,6 +26,13 @@ const ROUND_MS = 1000;
 const TRANSFER_MS = 3000;
 /** Commands and questions that a member has in one of its lives. */
 const NUMBERS_OF_A_LIFE = 2 ** 32;
+
+const UNWRITABLE = "the state cannot be written as JSON";
+
+/** A process in the group. Its id is known once it has greeted. */
+interface Member extends Process {
+  id: string | null;
+}
 
 /** The result of a round: the log with which its members go on. */
 interface Plan {
@@ -66,8 +75,9 @@ export class Replica<State, Command, Result> implements Kept {
   readonly #proposals: Proposals;
   readonly #comparison: StateComparison;
 
-  /** Members of the group by process, with their ids as soon as they have greeted. */
-  readonly #members = new Map<string, string | null>();
+  #members: readonly Member[] = [];
+  /** The ids of the members that are here. */
+  present: readonly string[] = [];
   readonly #nodes: ClusterNodes;
   /** When a member was last seen to go, or the ring to change. */
   #changedMs = 0;
@@ -90,11 +100,8 @@ export class Replica<State, Command, Result> implements Kept {
   #behind = 0;
   /** Who else has the log. */
   readonly #holders = new Set<string>();
-  /** By voter, how far it has said to have the log of this term; where there are disks, on its disk. */
-  readonly #haves = new Map<string, number>();
-  /** How far this member has said to have the log of this term, and to have it on its disk. */
-  #saidToHave = 0;
-  #saidToKeep = 0;
+  /** Those of the present term, or of the last one. */
+  #confirmations!: Confirmations;
   /** What this member lacks and has asked for, and how often it has asked. */
   #transfer: Transfer | null = null;
   #transfers = 0;
@@ -168,11 +175,6 @@ export class Replica<State, Command, Result> implements Kept {
     return this.#log.voters.find((id) => present.includes(id)) === this.id;
   }
 
-  /** Ids of the members that are here. */
-  get present(): readonly string[] {
-    return [...this.#members.values()].filter((id) => id !== null);
-  }
-
   /** Takes the nodes that the configuration lists, and the nodes that are known to be dead. */
   setNodes(nodes: readonly number[], dead: readonly number[]): void {
     this.#nodes.listed = nodes;
@@ -180,11 +182,14 @@ export class Replica<State, Command, Result> implements Kept {
     this.#considerResuming();
   }
 
-  /** @returns the proposal, to be recognized when it is settled */
-  propose(text: string): Proposal {
-    const proposal = { text: `[${text}]` };
+  /** The proposals whose outcome is not known yet. */
+  get unsettled(): readonly Proposal[] {
+    return this.#proposals.unsettled;
+  }
+
+  /** Queues a command. `ReplicaHost.settled` gets the same object back. */
+  propose(proposal: Proposal): void {
     this.#proposals.waiting.push(proposal);
-    return proposal;
   }
 
   /**
@@ -197,34 +202,38 @@ export class Replica<State, Command, Result> implements Kept {
     return at >= 0;
   }
 
-  /** Sends what has gathered. To be called after the events that came together, and after `propose`. */
-  flush(): void {
-    if (this.#phase !== "open" || !this.#inStep) return;
-    const { last, voters } = this.#log;
-    if (this.#isVoter && this.#proposals.send(this.#term, last)) this.#saidToHave = last;
-    if (this.#diskName !== null && this.#log.certain > this.#saidToKeep) {
-      this.#saidToKeep = this.#log.certain;
-      this.#host.promise(encodePlace("kept", this.#term, this.#log.certain));
-    }
-    if (last <= this.#saidToHave) return;
-    // The others' words are enough for a proposer. They need its own after that, and mostly its next commands carry it.
-    if (this.#log.certain < last && voters.length > 1 && this.#log.at(last).from === this.id) return;
-    this.#saidToHave = last;
-    this.#host.send(encodePlace("have", this.#term, last));
+  /**
+   * Sends what has gathered. Call it after the events that came together, and after `propose`.
+   * @param all whether to send confirmations that are probably not needed
+   * @returns whether such a confirmation was held back; call `flush(true)` some milliseconds later then
+   */
+  flush(all = false): boolean {
+    if (this.#phase !== "open" || !this.#inStep) return false;
+    const confirmations = this.#confirmations;
+    if (this.#isVoter && this.#proposals.send(this.#term, confirmations.promisable)) confirmations.proposed();
+    return confirmations.tell(all);
   }
 
   /** Processes came to the group, or left it. */
-  membership(members: readonly Process[]): void {
-    const keys = new Set(members.map(keyOf));
-    for (const key of this.#members.keys())
-      if (!keys.has(key)) {
-        const donor = this.#transfer?.donor ?? null;
-        if (donor !== null && donor === this.#members.get(key)) this.#transfer = null;
-        this.#members.delete(key);
-        this.#changedMs = this.#host.nowMs();
-      }
-    for (const key of keys) if (!this.#members.has(key)) this.#members.set(key, null);
+  membership(processes: readonly Process[]): void {
+    const members = processes.map(
+      ({ nodeId, pid }) => this.#member(nodeId, pid) ?? { nodeId, pid, id: null },
+    );
+    for (const { id } of this.#members.filter((member) => !members.includes(member))) {
+      if (id !== null && id === this.#transfer?.donor) this.#transfer = null;
+      this.#changedMs = this.#host.nowMs();
+    }
+    this.#setMembers(members);
     this.#tellChange();
+  }
+
+  #member(nodeId: number, pid: number): Member | undefined {
+    return this.#members.find((member) => member.nodeId === nodeId && member.pid === pid);
+  }
+
+  #setMembers(members: readonly Member[]): void {
+    this.#members = members;
+    this.present = members.flatMap(({ id }) => id ?? []);
   }
 
   /** There is a new ring. The first one after the own join is the one that was joined. */
@@ -235,7 +244,7 @@ export class Replica<State, Command, Result> implements Kept {
     this.#changedMs = this.#host.nowMs();
     // Some of the old ring's last messages may have been left out here and not elsewhere.
     if (!joined) {
-      this.#log.cut(Math.max(this.#log.certain, this.#log.agreed));
+      this.#log.cutUncertain();
       this.#beginRound(ring);
       return;
     }
@@ -247,13 +256,13 @@ export class Replica<State, Command, Result> implements Kept {
   /** The engine is lost. The messages that it delivered last are kept: others may rely on them. */
   disconnected(): void {
     if (this.#phase === "over") return;
-    this.#members.clear();
+    this.#setMembers([]);
     this.#isUpToDate = false;
     this.#phase = "away";
     this.#round = "";
     this.#transfer = null;
-    if (this.#diskName === null) this.#log.certain = this.#log.last;
-    else this.#log.cut(Math.max(this.#log.certain, this.#log.agreed));
+    if (this.#diskName === null) this.#log.keepUncertain();
+    else this.#log.cutUncertain();
     this.#tellChange();
   }
 
@@ -291,10 +300,11 @@ export class Replica<State, Command, Result> implements Kept {
   message(nodeId: number, pid: number, bytes: Uint8Array): void {
     if (this.#phase === "away" || this.#phase === "over") return;
     const message = decodeMessage(bytes);
-    const key = keyOf({ nodeId, pid });
-    const from = this.#members.get(key);
-    if (message === null || from === undefined) return;
-    if (message.kind === "greeting") this.#greeted(key, message);
+    const sender = this.#member(nodeId, pid);
+    if (message === null || sender === undefined) return;
+    const from = sender.id;
+    if (message.kind === "greeting") this.#greeted(sender, message);
+    else if (message.kind === "offer") this.#offered(sender, message);
     else if (message.kind === "restart") {
       this.#promised = Math.max(this.#promised, message.promised);
       this.#beginRound(message.round);
@@ -354,13 +364,15 @@ export class Replica<State, Command, Result> implements Kept {
       history: this.#log.history,
       term: this.#log.lastTerm,
       last: this.#log.last,
+      digests: this.#log.lastDigests,
       voters: this.#log.voters,
     };
   }
 
-  #greeted(key: string, greeting: Greeting): void {
+  #greeted(sender: Member, greeting: Greeting): void {
     if (greeting.round !== this.#round) return;
-    this.#members.set(key, greeting.id);
+    sender.id = greeting.id;
+    this.#setMembers(this.#members);
     this.#greetings.set(greeting.id, greeting);
     // It was sent in this ring, so nothing was left out before it.
     if (greeting.id === this.id) this.#log.certain = greeting.last;
@@ -368,24 +380,10 @@ export class Replica<State, Command, Result> implements Kept {
     else if (isSameLog(greeting, this.#plan!.base)) this.#holders.add(greeting.id);
   }
 
-  /** A majority of those who count: no other side can have one. */
   #chooseLog(): void {
-    const greetings = [...this.#greetings.values()];
-    const candidates: Greeting[] = [];
-    for (const history of new Set(greetings.map((greeting) => greeting.history))) {
-      const its = greetings.filter((greeting) => greeting.history === history);
-      // A longer log may have voters that never came to count, so each is judged by its own list.
-      const able = its.filter((one) =>
-        isMajority(one.voters, (id) => its.some((other) => other.id === id && !isLonger(other, one))),
-      );
-      if (able.length > 0) candidates.push(longestOf(able));
-    }
-    if (candidates.length === 0) this.#considerResuming();
-    else {
-      // Two at once are only possible where a node was called dead that was not.
-      const base = candidates.reduce((one, other) => (other.last > one.last ? other : one));
-      this.#vote(base, base.voters, false);
-    }
+    const base = logOfMajority([...this.#greetings.values()]);
+    if (base === null) this.#considerResuming();
+    else this.#vote(base, base.voters, false);
   }
 
   /**
@@ -403,13 +401,13 @@ export class Replica<State, Command, Result> implements Kept {
   }
 
   get #haveAllGreeted(): boolean {
-    return [...this.#members.values()].every((id) => id !== null && this.#greetings.has(id));
+    return this.#members.every(({ id }) => id !== null && this.#greetings.has(id));
   }
 
   #resume(round: string): void {
     if (this.#phase !== "greeting" || round !== this.#round || !this.#haveAllGreeted) return;
     const greetings = [...this.#greetings.values()];
-    const base = longestOf(greetings);
+    const base = longestLog(greetings);
     const voters = greetings.filter((greeting) => isSameLog(greeting, base)).map(({ id }) => id);
     this.#vote(base, voters, true);
   }
@@ -448,17 +446,15 @@ export class Replica<State, Command, Result> implements Kept {
 
   #beginTerm({ term, base, voters, branches }: Plan): void {
     this.#phase = "open";
-    this.#haves.clear();
+    this.#confirmations = new Confirmations(term, this.id, this.#log, this.#host, this.#diskName !== null);
     this.#holders.clear();
-    this.#saidToHave = 0;
-    this.#saidToKeep = 0;
     for (const greeting of this.#greetings.values())
       if (isSameLog(greeting, base)) this.#holders.add(greeting.id);
-    const isOfBase = this.#log.history === base.history;
+    const hasBase = isSameLog(this.#greeting(), base);
     // All that is applied here is in the longest log, so a member that lacks some of that belongs to the new history
     // as well.
-    if (isOfBase && branches) this.#log.branch(this.#round);
-    if (!isOfBase || this.#log.lastTerm !== base.term || this.#log.last !== base.last) {
+    if (branches && this.#log.history === base.history) this.#log.branch(this.#round);
+    if (!hasBase) {
       this.#isUpToDate = false;
       this.#tellChange();
       // One that is under way brings the state, if not all that came since.
@@ -499,34 +495,27 @@ export class Replica<State, Command, Result> implements Kept {
   #order(from: string, message: Message): void {
     const { term } = this.#plan!;
     if (message.kind === "commands") {
-      this.#acknowledge(from, "have", message.has);
+      if (message.has > 0) this.#acknowledge(from, "have", message.has);
       if (from === this.id) this.#proposals.delivered();
       // A member that does not count any more sends it again when it does, and nobody else remembers what it had
       // sent.
       if (!this.#log.voters.includes(from)) return;
       const { first, timeMs, commands } = message;
       this.#append({ term, voters: null, from, first, timeMs, commands });
-    } else if (message.kind === "have" || message.kind === "kept")
+    } else if (message.kind === "have" || message.kind === "seen")
       this.#acknowledge(from, message.kind, message.place);
     else if (message.kind === "change") this.#changeVoters(message.add === from ? from : "", message.remove);
     else if (message.kind === "compare")
-      this.#append({ term, voters: null, from: "compare", first: 0, timeMs: 0, commands: "" });
+      this.#append({ term, voters: null, from: "compare", first: message.item, timeMs: 0, commands: "" });
     else if (message.kind === "fetch") this.#give(from, message);
   }
 
-  /** A member has the log up to a place, or keeps it on its disk. Applies what a majority has. */
-  #acknowledge(from: string, kind: "have" | "kept", last: number): void {
-    const { voters } = this.#log;
+  /** A member has seen the log up to a place, or promises to keep it. Applies what a majority has. */
+  #acknowledge(from: string, kind: "have" | "seen", last: number): void {
     const place = Math.min(last, this.#log.last);
     this.#holders.add(from);
-    // Where a ring parts, its words are left out with what is missing here of what they speak of.
     this.#log.certain = Math.max(this.#log.certain, place);
-    if (kind === "have" && this.#diskName !== null) return;
-    this.#haves.set(from, Math.max(place, this.#haves.get(from) ?? 0));
-    const haves = voters.map((id) => this.#haves.get(id) ?? 0);
-    // Without disks this member need not wait for its own word.
-    if (this.#diskName === null && this.#isVoter) haves[voters.indexOf(this.id)] = this.#log.certain;
-    this.#agree(haves.sort((a, b) => b - a)[Math.floor(voters.length / 2)] ?? 0);
+    if (kind === "have") this.#agree(this.#confirmations.hear(from, place));
   }
 
   #agree(place: number): void {
@@ -541,8 +530,7 @@ export class Replica<State, Command, Result> implements Kept {
     while (log.applied < log.agreed) {
       const entry = log.at(++log.applied);
       this.#application.apply(entry, log.applied, entry.from === this.id ? settle : null);
-      if (entry.from === "compare" && this.#phase === "open")
-        this.#comparison.tell(log.applied, this.#application);
+      if (entry.from === "compare" && this.#phase === "open") this.#tellChecksum(entry.first);
       votersChanged ||= entry.voters !== null;
     }
     // What the disk lacks stays.
@@ -570,8 +558,7 @@ export class Replica<State, Command, Result> implements Kept {
   /** One at a time, so that a majority of the old list and one of the new always have a member in common. */
   #changeVoters(add: string, remove: string): void {
     const { voters, votersAt } = this.#log;
-    // By what was said in the order alone, which is the same at every member.
-    if (!isMajority(voters, (id) => (this.#haves.get(id) ?? 0) >= votersAt)) return;
+    if (!this.#confirmations.isPromised(votersAt)) return;
     let next = voters;
     if (add !== "" && !voters.includes(add)) next = [...voters, add];
     else if (remove !== "" && voters.includes(remove) && voters.length > 1)
@@ -605,56 +592,76 @@ export class Replica<State, Command, Result> implements Kept {
     const number = ++this.#transfers;
     this.#transfer = new Transfer(number, this.#host.nowMs());
     const [term, history, applied] = [this.#term, this.#log.history, this.#log.applied];
-    this.#host.send(encodeJson({ kind: "fetch", term, number, history, applied }));
+    const digest = this.#log.digestAt(applied)!;
+    this.#host.send(encodeJson({ kind: "fetch", term, number, history, applied, digest }));
   }
 
   /** All in step know the same holders, so one of them answers. */
-  #give(to: string, { number, history, applied }: Message & { readonly kind: "fetch" }): void {
+  #give(to: string, { number, history, applied, digest }: Message & { readonly kind: "fetch" }): void {
     const { present } = this;
     const able = [...this.#holders].filter((id) => id !== to && present.includes(id)).sort();
     if (able[number % able.length] !== this.id) return;
     const log = this.#log;
-    const continues = history === log.history && applied >= log.start && applied <= log.last;
+    const continues = history === log.history && digest === log.digestAt(applied);
     const from = continues ? applied : log.applied;
-    const { fromTerm, voters, entries } = log.part(from, log.last);
+    const { fromTerm, fromDigest, voters, entries } = log.part(from, log.last);
     const head: TransferHead = {
       history: log.history,
       ancestors: [...log.ancestors],
       continues,
       from,
       fromTerm,
+      fromDigest,
       voters: voters.ids,
       votersAt: voters.at,
       entries: entries.length,
       term: this.#term,
       agreed: log.agreed,
-      haves: [...this.#haves],
+      haves: [...this.#confirmations.haves],
     };
-    this.#lent++;
-    this.#host.stream(this.#piecesFor(to, number, head, entries.map(packEntry)));
+    this.#host.stream(this.#piecesFor(to, number, head, entries), to, number);
   }
 
-  /** The state as it is now: until it is taken, and as long as its receiver lives, no command is applied here. */
+  /** Makes the messages of a transfer. It ends early when the receiver has left. */
   *#piecesFor(
     to: string,
     number: number,
     head: TransferHead,
-    entries: readonly string[],
+    entries: readonly Entry[],
   ): Generator<Uint8Array, void, undefined> {
     let part = 0;
     const { state } = this.#application;
+    const first = [JSON.stringify(head)];
     try {
-      yield encodePiece(to, number, part++, JSON.stringify(head));
-      for (const text of head.continues ? [] : this.#application.pieces()) {
+      for (const text of head.continues ? first : this.#lendState(first)) {
         if (this.#application.state !== state || !this.present.includes(to)) return;
         yield encodePiece(to, number, part++, text);
       }
-    } finally {
-      this.#lent--;
-      this.#agree(0);
+    } catch (error) {
+      this.#fail(UNWRITABLE, error);
+      return;
     }
     yield encodePiece(to, number, part++, END_OF_STATE);
-    for (const text of entries) yield encodePiece(to, number, part++, text);
+    for (const entry of entries) yield encodePiece(to, number, part++, packEntry(entry));
+  }
+
+  /** Yields `first`, then the state as it was at the start. Commands wait meanwhile, unless the snapshot is stable. */
+  *#lendState(first: readonly string[]): Generator<string, void, undefined> {
+    const loan = this.#application.machine.stableSnapshot === true ? 0 : 1;
+    const pieces = this.#application.pieces();
+    this.#lent += loan;
+    try {
+      yield* first;
+      yield* pieces;
+    } finally {
+      this.#lent -= loan;
+      this.#agree(0);
+    }
+  }
+
+  #offered(sender: Member, offer: Offer): void {
+    const isRunning = offer.to === this.id && offer.number === this.#transfer?.number;
+    if (isRunning && sender.id === this.#transfer?.donor) this.#host.offered?.(sender, offer);
   }
 
   #take(from: string, { to, number, part, body }: Message & { readonly kind: "piece" }): void {
@@ -698,7 +705,7 @@ export class Replica<State, Command, Result> implements Kept {
       if (isOther && !isBehind && !this.#merges) this.#host.diverged(log.applied);
       log.history = history;
       log.ancestors = ancestors;
-      log.reset(from, head.fromTerm, { at: head.votersAt, ids: head.voters });
+      log.reset({ ...head, voters: { at: head.votersAt, ids: head.voters } });
       this.#proposals.settleSkipped((number) => this.#application.has(this.id, number));
     }
     if (!isCurrent) {
@@ -712,9 +719,8 @@ export class Replica<State, Command, Result> implements Kept {
     log.cut(known);
     for (const entry of latest.slice(known - from)) this.#append(entry);
     log.certain = log.last;
-    this.#haves.clear();
     for (const [id, place] of head.haves) {
-      this.#haves.set(id, place);
+      this.#confirmations.haves.set(id, place);
       this.#holders.add(id);
     }
     this.#agree(head.agreed);
@@ -722,16 +728,12 @@ export class Replica<State, Command, Result> implements Kept {
     for (const { from: sender, message } of held) this.#order(sender, message);
   }
 
-  /** The state of this side, at one of its members that have most of it: the others need not bring it, too. */
-  #ownSide(): string | null {
-    const its = [...this.#greetings.values()].filter(({ history }) => history === this.#log.history);
-    const best = longestOf([this.#greeting(), ...its]);
-    const ids = its.filter((greeting) => isSameLog(greeting, best)).map(({ id }) => id);
-    if (!isSameLog(this.#greeting(), best)) return null;
+  /** The state of this side, to be merged. Each of its members brings it, because any of them may die first. */
+  #ownSide(): string {
     // A majority of the side may have agreed on more than is known here.
     this.#log.agreed = this.#log.last;
     this.#applyAgreed();
-    return ids.every((id) => id >= this.id) ? this.#application.side() : null;
+    return this.#application.side();
   }
 
   // ---- What is kept on a disk ----
@@ -757,17 +759,10 @@ export class Replica<State, Command, Result> implements Kept {
     };
   }
 
-  /** Until all of it is taken, no command is applied here. */
   *snapshot(): Generator<string, void, undefined> {
     this.#log.isReplaced = false;
     this.#log.saved = this.#log.applied;
-    this.#lent++;
-    try {
-      yield* this.#application.pieces();
-    } finally {
-      this.#lent--;
-      this.#agree(0);
-    }
+    yield* this.#lendState([]);
   }
 
   #recover({ pieces, saves }: Saved): void {
@@ -787,6 +782,14 @@ export class Replica<State, Command, Result> implements Kept {
 
   // ---- Replicas that differ ----
 
+  #tellChecksum(firstItem: number): void {
+    try {
+      this.#comparison.tell(this.#log.applied, firstItem, this.#application);
+    } catch (error) {
+      this.#fail(UNWRITABLE, error);
+    }
+  }
+
   #compare(from: string, { place, sum }: Message & { readonly kind: "checksum" }): void {
     if (!this.#comparison.hear(from, place, sum, this.id, this.#log.voters)) return;
     this.#host.diverged(place);
@@ -798,7 +801,7 @@ export class Replica<State, Command, Result> implements Kept {
     this.#proposals.giveUpSent();
     this.#inStep = false;
     this.#isUpToDate = false;
-    this.#log.reset(0, 0, { at: 0, ids: [] });
+    this.#log.reset({ from: 0, fromTerm: 0, fromDigest: 0, voters: { at: 0, ids: [] } });
     this.#log.history = "";
     this.id = this.#newId();
     this.#requestRound();
@@ -820,27 +823,4 @@ export class Replica<State, Command, Result> implements Kept {
     this.#wasWritable = !this.#wasWritable;
     this.#host.changed();
   }
-}
-
-function keyOf({ nodeId, pid }: Process): string {
-  return `${nodeId}/${pid}`;
-}
-
-function isMajority(voters: readonly string[], has: (id: string) => boolean): boolean {
-  return voters.filter(has).length * 2 > voters.length;
-}
-
-/** Whether the log of one goes further: a later term has all that a majority had before it. */
-function isLonger(one: Greeting, other: Greeting): boolean {
-  return one.term > other.term || (one.term === other.term && one.last > other.last);
-}
-
-/** @returns the first of the longest ones */
-function longestOf(greetings: readonly Greeting[]): Greeting {
-  return greetings.reduce((one, other) => (isLonger(other, one) ? other : one));
-}
-
-/** Logs of one history that end with the same term at the same place are the same. */
-function isSameLog(one: Greeting, other: Greeting): boolean {
-  return one.history === other.history && one.term === other.term && one.last === other.last;
 }

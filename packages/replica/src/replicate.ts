@@ -13,6 +13,7 @@ import { Keeper } from "./keeper.ts";
 import type { LevelDisk, Owner } from "./level-disk.ts";
 import { Replica } from "./replica.ts";
 import type { Proposal } from "./replica-host.ts";
+import { StateCourier } from "./state-courier.ts";
 
 /** How a state is shared. */
 export interface ReplicateOptions {
@@ -33,6 +34,12 @@ export interface ReplicateOptions {
    * members must have one. Not for states with `merge`. Default: the state is in memory, and ends with the last member.
    */
   readonly storage?: string;
+  /**
+   * The TCP port on which this member hands a state of more than 1 MB to one that joins. It is open only until that
+   * member has connected. With `false`, or when no connection can be made, the state goes through the ring, which is
+   * slower. Default: any free port.
+   */
+  readonly transferPort?: number | false;
   /** Ends the wait for the state. */
   readonly signal?: AbortSignal;
 }
@@ -41,6 +48,8 @@ export interface ReplicateOptions {
 export type ReplicatedEvent = { readonly type: "writable" | "readOnly" | "replaced" };
 
 const TICK_MS = 250;
+/** How long a confirmation that is probably not needed is held back. A write waits so long if it was needed. */
+const HOLD_BACK_MS = 10;
 /** Beyond the longest pause between two attempts: to connect and to join. */
 const JOIN_MS = 3000;
 /** When a program that waits is told what for. */
@@ -48,13 +57,14 @@ const PATIENCE_MS = 4000;
 /** How long `close` waits for the others to know that this member does not count any more. */
 const LEAVE_MS = 1000;
 
-interface Waiting {
+/** A proposal with the promise that waits for it. */
+interface Waiting extends Proposal {
   readonly resolve: (result: never) => void;
   readonly reject: (error: unknown) => void;
-  /** No more looks at the signal. */
-  readonly forget: () => void;
-  /** The end by the clock that only goes forward. */
-  readonly untilMs: number;
+  /** Stops listening to the signal. */
+  readonly forget: (() => void) | undefined;
+  /** When it stops waiting for a majority, by the monotonic clock. Null: it has no limit, or has been given up. */
+  untilMs: number | null;
 }
 
 /** A state that members of a group have in common. `replicate` makes it. */
@@ -65,14 +75,14 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
   readonly #replica: Replica<State, Command, Result>;
   readonly #disk: LevelDisk | null;
   readonly #keeper: Keeper | null;
+  readonly #courier: StateCourier;
   #deadNodes: readonly number[];
   readonly #listeners = new Listeners<ReplicatedEvent>();
-  readonly #waiting = new Map<Proposal, Waiting>();
   /** Until the group is joined, what is to be sent waits here. */
   #early: Uint8Array[] = [];
   #group: CpgGroup | null = null;
   #flushing = false;
-  #takesEvents = false;
+  #holdsBack = false;
   #error: CsError | null = null;
   #timer: NodeJS.Timeout | null = null;
   #resolveReady!: () => void;
@@ -97,14 +107,25 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
     this.#deadNodes = options.deadNodes ?? [];
     this.#ready.catch(() => undefined);
     const { longestPauseMs } = cluster;
+    this.#courier = new StateCourier(
+      nodeId,
+      options.transferPort ?? 0,
+      async (message) => this.#group?.multicast(message),
+      (text) => process.emitWarning(`${name} ${text}`, "ReplicaWarning"),
+    );
     this.#replica = new Replica(
       machine,
       { nodeId, pid: process.pid },
       {
         send: (message) => this.#send(message),
         promise: (message) => (this.#keeper === null ? this.#send(message) : this.#keeper.promise(message)),
-        stream: (messages) => void this.#stream(messages),
-        settled: (proposal, outcome) => this.#settled(proposal, outcome),
+        stream: (messages, to, number) =>
+          void this.#courier.send(to, number, messages).then(() => this.#flushSoon()),
+        offered: (sender, offer) =>
+          this.#courier.receive(sender.nodeId, offer, (bytes) =>
+            this.#take(sender.nodeId, sender.pid, bytes),
+          ),
+        settled: (proposal, outcome) => this.#settled(proposal as Waiting, outcome),
         changed: () => this.#changed(),
         diverged: () => this.#listeners.tell({ type: "replaced" }),
         failed: (reason, cause) => this.#fail(reason, cause),
@@ -198,13 +219,14 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted();
       if (this.#error !== null) throw this.#error;
-      const { waitMs = Number.POSITIVE_INFINITY } = this.#options;
+      const { waitMs } = this.#options;
       if (waitMs === 0 && this.#replica.obstacle !== null) throw this.#refusal();
       const text = JSON.stringify(command);
       if (text === undefined) throw new TypeError("propose: a command is what JSON can say");
-      const proposal = this.#replica.propose(text);
-      const forget = whenAborted(signal, () => this.#giveUp(proposal, () => signal?.reason));
-      this.#waiting.set(proposal, { resolve, reject, forget, untilMs: performance.now() + waitMs });
+      const forget = signal && whenAborted(signal, () => this.#giveUp(waiting, () => signal.reason));
+      const untilMs = waitMs === undefined ? null : performance.now() + waitMs;
+      const waiting: Waiting = { text, resolve, reject, forget, untilMs };
+      this.#replica.propose(waiting);
       this.#flushSoon();
     });
   }
@@ -245,9 +267,10 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
         });
       });
     }
+    this.#courier.close();
     await group?.close();
     await this.#letGoOfDisk();
-    for (const proposal of this.#waiting.keys()) this.#giveUp(proposal, () => this.#error);
+    for (const waiting of this.#waiting) this.#giveUp(waiting, () => this.#error);
   }
 
   /** Leaves the group at the end of an `await using` block. */
@@ -262,16 +285,13 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
     const take = <E>(work: (event: E) => void) => {
       return (event: E) => {
         work(event);
-        this.#flushAfterEvents();
+        this.#flushSoon();
       };
     };
     const group = await this.#cluster.cpg.join(`replica:${this.#name}`, {
       ...(signal === undefined ? {} : { signal }),
       receiver: {
-        message: (nodeId, pid, data) => {
-          replica.message(nodeId, pid, data.subarray());
-          this.#flushAfterEvents();
-        },
+        message: (nodeId, pid, data) => this.#take(nodeId, pid, data.subarray()),
         membership: take(({ members }) => replica.membership(members)),
         configuration: take(({ ringId, members }) => {
           replica.configuration(`${ringId.representative}.${ringId.sequence}`, members);
@@ -287,6 +307,8 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
       replica.disconnected();
       const ended = new CsError("CS_ERR_LIBRARY", this.#name, error === null ? {} : { cause: error });
       this.#end(ended);
+      this.#courier.close();
+      if (this.#timer !== null) clearInterval(this.#timer);
       void this.#letGoOfDisk();
     });
     this.#timer = setInterval(() => this.#tick(), TICK_MS);
@@ -303,40 +325,53 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
 
   /** The nodes that the cluster's configuration lists: any of them may have a newer state. */
   async #readNodes(): Promise<void> {
-    const nodes: number[] = [];
+    const keys = new Map<string, string>();
     for await (const [key, { value }] of this.#cluster.cmap.entries("nodelist.node."))
-      if (key.endsWith(".nodeid")) nodes.push(Number(value));
+      keys.set(key, `${value}`);
+    const nodes: number[] = [];
+    const addresses = new Map<number, string>();
+    for (const [key, nodeId] of keys) {
+      if (!key.endsWith(".nodeid")) continue;
+      nodes.push(Number(nodeId));
+      const links = key.replace("nodeid", "ring");
+      const link = [...keys.keys()].find((other) => other.startsWith(links));
+      if (link !== undefined) addresses.set(Number(nodeId), keys.get(link)!);
+    }
+    this.#courier.addresses = addresses;
     this.#replica.setNodes(nodes, this.#deadNodes);
+  }
+
+  #take(nodeId: number, pid: number, message: Uint8Array): void {
+    this.#replica.message(nodeId, pid, message);
+    this.#flushSoon();
   }
 
   #tick(): void {
     const nowMs = performance.now();
     this.#replica.tick();
     // Where a majority is, a command is under way and does not wait for one.
-    for (const [proposal, { untilMs }] of this.#waiting)
-      if (untilMs < nowMs && !this.#replica.writable) this.#giveUp(proposal, () => this.#refusal());
+    if (!this.#replica.writable)
+      for (const waiting of this.#waiting)
+        if (waiting.untilMs !== null && waiting.untilMs < nowMs) this.#giveUp(waiting, () => this.#refusal());
     this.#flushSoon();
   }
 
-  /** When all that is proposed together has been proposed. */
+  /** Flushes after all pending promise callbacks, so that the commands which they propose share one message. */
   #flushSoon(): void {
     if (this.#flushing) return;
     this.#flushing = true;
-    queueMicrotask(() => {
-      this.#flushing = false;
-      this.#replica.flush();
-    });
+    void Promise.resolve().then(() => process.nextTick(this.#flush));
   }
 
-  /** When all events that came together have been taken, and the program has proposed what follows from them. */
-  #flushAfterEvents(): void {
-    if (this.#takesEvents) return;
-    this.#takesEvents = true;
-    setImmediate(() => {
-      this.#takesEvents = false;
-      this.#replica.flush();
-    });
-  }
+  readonly #flush = (): void => {
+    this.#flushing = false;
+    if (!this.#replica.flush() || this.#holdsBack) return;
+    this.#holdsBack = true;
+    setTimeout(() => {
+      this.#holdsBack = false;
+      this.#replica.flush(true);
+    }, HOLD_BACK_MS);
+  };
 
   #send(message: Uint8Array): void {
     if (this.#group === null) this.#early.push(message);
@@ -345,32 +380,22 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
     else this.#group.multicast(message).catch(() => undefined);
   }
 
-  async #stream(messages: Iterable<Uint8Array>): Promise<void> {
-    try {
-      for (const message of messages) await this.#group?.multicast(message);
-      this.#flushSoon();
-    } catch {
-      // The engine is lost. A member that waits for the rest asks another one.
-    }
+  get #waiting(): readonly Waiting[] {
+    return this.#replica.unsettled as readonly Waiting[];
   }
 
-  #settled(proposal: Proposal, outcome: Outcome): void {
-    const waiting = this.#waiting.get(proposal);
-    if (waiting === undefined) return;
-    this.#waiting.delete(proposal);
-    waiting.forget();
+  #settled(waiting: Waiting, outcome: Outcome): void {
+    waiting.forget?.();
     if (outcome === "unknown") waiting.reject(this.#doubt());
     else if ("error" in outcome) waiting.reject(outcome.error);
     else waiting.resolve(outcome.value as never);
   }
 
-  /** @param reason for a command that was not sent, or null where nobody knows */
-  #giveUp(proposal: Proposal, reason: () => unknown): void {
-    const waiting = this.#waiting.get(proposal);
-    if (waiting === undefined) return;
-    this.#waiting.delete(proposal);
-    waiting.forget();
-    waiting.reject(this.#replica.withdraw(proposal) ? reason() : this.#doubt());
+  /** @param reason the error for a command that has not been sent */
+  #giveUp(waiting: Waiting, reason: () => unknown): void {
+    waiting.forget?.();
+    waiting.untilMs = null;
+    waiting.reject(this.#replica.withdraw(waiting) ? reason() : this.#doubt());
   }
 
   #doubt(): CsError {
@@ -394,7 +419,8 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
   }
 
   #fail(reason: string, cause: unknown): void {
-    this.#stop(new CsError("CS_ERR_VERSION", this.#name, { advice: `${reason}.`, cause }));
+    const advice = cause instanceof Error ? `${reason}: ${cause.message}.` : `${reason}.`;
+    this.#stop(new CsError("CS_ERR_VERSION", this.#name, { advice, cause }));
   }
 
   #stop(error: CsError): void {
@@ -411,7 +437,7 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
   #end(error: CsError): void {
     this.#error ??= error;
     this.#rejectReady(error);
-    for (const proposal of this.#waiting.keys()) this.#giveUp(proposal, () => error);
+    for (const waiting of this.#waiting) this.#giveUp(waiting, () => error);
   }
 
   #warn(): void {

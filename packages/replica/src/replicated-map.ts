@@ -1,6 +1,6 @@
 import type { Cluster } from "@corosync/client";
 import { CsError, EventStream } from "@corosync/service";
-import { type MapChange, type MapState, type MapUpdate, mapMachine } from "./map-state.ts";
+import { type MapChange, type MapCommand, type MapState, type MapUpdate, mapMachine } from "./map-state.ts";
 import { type Replicated, type ReplicateOptions, replicate } from "./replicate.ts";
 
 /** How often the member that does it looks whether entries have ended. */
@@ -17,12 +17,12 @@ export interface ChangesOptions {
 /** A map that all members have a copy of. `replicatedMap` makes it. Do not change the values that it gives. */
 export class ReplicatedMap<Value> implements AsyncDisposable {
   /** The state beneath: whether it is writable, and its events. */
-  readonly replicated: Replicated<MapState<Value>, MapUpdate<Value>, boolean>;
+  readonly replicated: Replicated<MapState<Value>, MapCommand<Value>, boolean>;
   readonly #watches: Map<EventStream<MapChange<Value>>, string>;
   readonly #expiry: NodeJS.Timeout;
 
   private constructor(
-    replicated: Replicated<MapState<Value>, MapUpdate<Value>, boolean>,
+    replicated: Replicated<MapState<Value>, MapCommand<Value>, boolean>,
     watches: Map<EventStream<MapChange<Value>>, string>,
   ) {
     this.replicated = replicated;
@@ -70,10 +70,13 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
   /**
    * Sets a key, and resolves when a majority has it.
    * @param options `ttlMs`: the entry ends after so many milliseconds, unless it is set again
-   * @throws like `propose`
+   * @throws TypeError for the value undefined; otherwise like `propose`
    */
-  async set(key: string, value: Value, options: { readonly ttlMs?: number } = {}): Promise<void> {
-    await this.update({ set: { [key]: value }, ...options });
+  async set(key: string, value: Value, options?: { readonly ttlMs?: number }): Promise<void> {
+    if (value === undefined) throw new TypeError(`set "${key}": JSON has no undefined; use delete`);
+    await this.replicated.propose(
+      options === undefined ? [`${key}`, value] : { set: { [key]: value }, ...options },
+    );
   }
 
   /** Deletes a key, if it is there. @throws like `propose` */

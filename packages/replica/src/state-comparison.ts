@@ -2,33 +2,43 @@ import type { Application } from "./application.ts";
 import { encodeJson } from "./messages.ts";
 import type { ReplicaHost } from "./replica-host.ts";
 
-/** How often the states are compared, unless that would take more than this part of the time. */
+/** How often the states are compared, unless that would take more than this share of the time. */
 const COMPARISON_MS = 10_000;
-const COMPARISON_SHARE = 0.001;
-/** Comparisons of states that may be under way. */
+const COMPARISON_SHARE = 0.01;
+/** The number of comparisons that may be under way. */
 const COMPARISONS = 8;
 
-/** Finds members whose state is not the others': all tell what theirs comes to at the same place of the order. */
+/**
+ * Finds members whose state differs: all send a checksum of theirs at the same place of the order. Each comparison
+ * covers the next section of a large state, since reading all of it would stop every member for seconds.
+ */
 export class StateComparison {
   #nextMs = 0;
+  /** The item of the snapshot at which the next comparison begins. */
+  #nextItem = 0;
   /** By place, the checksum of each member's state. */
   readonly #sums = new Map<number, Map<string, string>>();
 
   constructor(readonly host: ReplicaHost) {}
 
-  /** Has all members compare their states, when it is time to. */
+  /** Asks all members to compare their states, if that is due. */
   ask(term: number): void {
     const nowMs = this.host.nowMs();
     if (nowMs < this.#nextMs) return;
     this.#nextMs = nowMs + COMPARISON_MS;
-    this.host.send(encodeJson({ kind: "compare", term }));
+    this.host.send(encodeJson({ kind: "compare", term, item: this.#nextItem }));
   }
 
-  /** Tells all members what the state here comes to. */
-  tell(place: number, application: Pick<Application<unknown, unknown, unknown>, "checksum">): void {
+  /** Sends the checksum of the section that begins at `item`. */
+  tell(
+    place: number,
+    item: number,
+    application: Pick<Application<unknown, unknown, unknown>, "checksum">,
+  ): void {
     const startMs = this.host.nowMs();
-    const sum = application.checksum();
+    const { sum, next } = application.checksum(item);
     const endMs = this.host.nowMs();
+    this.#nextItem = next;
     this.#nextMs = endMs + Math.max(COMPARISON_MS, (endMs - startMs) / COMPARISON_SHARE);
     this.host.send(encodeJson({ kind: "checksum", place, sum }));
   }

@@ -57,5 +57,6 @@ export function decodeSave(text: string): Save {
     if (entry === null) throw new SyntaxError(`"${line.slice(0, 100)}" is no entry of a log`);
     return entry;
   });
-  return { ...JSON.parse(first!), entries };
+  // Older records have no digest.
+  return { fromDigest: 0, ...JSON.parse(first!), entries };
 }

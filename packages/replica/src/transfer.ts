@@ -2,7 +2,7 @@ import { decodeHead, type Message, type TransferHead, textOf } from "./messages.
 
 /** The piece between state and entries. */
 export const END_OF_STATE = "";
-/** Bytes of messages that are held while older ones are being transferred. */
+/** Messages that arrive during a transfer are held up to this many bytes, plus as many as it has brought. */
 const HELD_BYTES = 64 * 1024 * 1024;
 
 /** What a member lacks, as it comes from another one in pieces: a head, the state if it is needed, and entries. */
@@ -22,7 +22,7 @@ export class Transfer {
    * more.
    */
   held: { readonly from: string; readonly message: Message }[] | null = null;
-  #heldBytes = 0;
+  #roomBytes = HELD_BYTES;
 
   /** @param movedMs when it was asked for, and later when the last piece came */
   constructor(
@@ -33,8 +33,8 @@ export class Transfer {
   /** Keeps a message for the time when all before it is here. */
   hold(from: string, message: Message, length: number): void {
     if (this.held === null) return;
-    this.#heldBytes += length;
-    if (this.#heldBytes > HELD_BYTES) this.held = null;
+    this.#roomBytes -= length;
+    if (this.#roomBytes < 0) this.held = null;
     else this.held.push({ from, message });
   }
 
@@ -47,6 +47,7 @@ export class Transfer {
     if (part !== this.part || (part > 0 && from !== this.donor)) return null;
     this.donor = from;
     this.part++;
+    this.#roomBytes += body.length;
     this.movedMs = nowMs;
     const text = textOf(body);
     if (part === 0) this.#head = decodeHead(text);

@@ -45,8 +45,10 @@ export class MemoryCluster {
       },
     });
     const map = new Icmap();
-    for (const [i, member] of this.#members.entries())
+    for (const [i, member] of this.#members.entries()) {
       map.setNumber(`nodelist.node.${i}.nodeid`, "u32", member.nodeId);
+      map.setString(`nodelist.node.${i}.ring0_addr`, "127.0.0.1");
+    }
     const executive = createExecutive({
       totem: driver.totem.groups,
       services: [createCmapEngine(), createCpgEngine()],

@@ -34,7 +34,11 @@ function shake(seed: number, merges = false): { readonly group: ShakenGroup; rea
     if (chance < 6) {
       const left = group.nodes.filter(() => group.below(2) === 0);
       const sides = [left, group.nodes.filter((other) => !left.includes(other))];
-      group.form(group.below(2) === 0 ? [group.nodes] : sides.filter(({ length }) => length > 0));
+      const parts = group.below(2) === 0 ? [group.nodes] : sides.filter(({ length }) => length > 0);
+      group.install(parts);
+      // These engines die after the old ring's last messages, before they can tell that some were left out.
+      for (const each of group.nodes) if (group.returnMs > 0 && group.below(4) === 0) group.loseEngine(each);
+      group.tell(parts);
     } else if (chance < 8 && node.ring !== null) {
       if (group.returnMs > 0 || node.program === null || isSpare(group, node.program.pid))
         group.loseEngine(node);
@@ -73,6 +77,40 @@ it("lets every side write where states can be merged, and has all of it when the
   }
 });
 
+/** A busy group splits, and some engines die before they can report the messages that they left out. */
+function dieAtHole(seed: number): ShakenGroup {
+  const group = new ShakenGroup(3 + (seed % 3), seed, RETURN_MS);
+  const run = (steps: number, proposes: boolean) => {
+    for (let i = 0; i < steps; i++) {
+      group.step();
+      if (proposes && group.below(8) === 0) group.propose(group.pick(group.programs));
+    }
+  };
+  for (const node of group.nodes) group.startProgram(node);
+  for (let split = 0; split < 4; split++) {
+    run(2500, false);
+    run(group.below(100), true);
+    const sides = group.nodes.map((node) => [node]);
+    group.install(sides);
+    for (const node of group.nodes) if (group.below(2) === 0) group.loseEngine(node);
+    group.tell(sides);
+    group.form([group.nodes]);
+  }
+  settle(group);
+  return group;
+}
+
+it("does not go on with a log that has a hole, though its member cannot know of the hole", () => {
+  for (let seed = 1; seed <= 60; seed++) {
+    const group = dieAtHole(seed);
+    const lists = group.programs.map(({ replica }) => replica.state);
+    for (const list of lists) expect(list, `seed ${seed}`).toEqual(lists[0]);
+    expect(lists[0], `seed ${seed}`).toEqual(expect.arrayContaining([...group.acknowledged]));
+    expect(group.acknowledged.size, `seed ${seed}`).toBeGreaterThan(0);
+    expect(group.diverged, `seed ${seed}`).toBe(0);
+  }
+});
+
 it("has a replica that differs take the state of the others", () => {
   const group = new ShakenGroup(3, 1, 0);
   for (const node of group.nodes) group.startProgram(node);
@@ -88,6 +126,27 @@ it("has a replica that differs take the state of the others", () => {
   expect(first).not.toContain(-1);
   for (const list of others) expect(list).toEqual(first);
   expect(wrong!.replica.writable).toBe(true);
+});
+
+it("merges a side though one of its members dies as the sides meet", () => {
+  for (let steps = 0; steps < 600; steps += 25) {
+    const group = new ShakenGroup(4, 1, 0, true);
+    const run = (count: number) => {
+      for (let i = 0; i < count; i++) group.step();
+    };
+    for (const node of group.nodes) group.startProgram(node);
+    run(2000);
+    group.form([group.nodes.slice(0, 2), group.nodes.slice(2)]);
+    run(1000);
+    for (const program of group.programs) group.propose(program);
+    run(1000);
+    group.form([group.nodes]);
+    run(steps);
+    for (const index of [0, 2]) group.endProgram(group.nodes[index]!);
+    run(3000);
+    for (const { replica } of group.programs)
+      expect(replica.state.toSorted(), `${steps}`).toEqual([1, 2, 3, 4]);
+  }
 });
 
 it("counts a member no more that leaves, though its engine goes on", () => {

@@ -49,6 +49,30 @@ describe("a replicated state", () => {
     await one.close();
   });
 
+  it("takes a large state from another member when the first one dies half-way", async () => {
+    const item = "x".repeat(100_000);
+    let restart: Promise<unknown> | null = null;
+    const list = (node: MemoryNode): StateMachine<string[], number, void> => ({
+      initial: () => [],
+      apply: (items, count) => void items.push(...Array<string>(count).fill(item)),
+      *snapshot(items) {
+        for (const [i, each] of items.entries()) {
+          // A comparison of states does not read this far.
+          if (i === 100) restart ??= node.die().then(() => ring.start(nodes.indexOf(node) + 1));
+          yield each;
+        }
+      },
+      restore: (items) => [...items],
+    });
+    const [one] = await Promise.all(
+      nodes.slice(0, 2).map((node) => replicate(node.cluster, "list", list(node))),
+    );
+    await one!.propose(500);
+    const joining = replicate(nodes[2]!.cluster, "list", list(nodes[2]!));
+    expect((await joining).state).toHaveLength(500);
+    expect(await restart).not.toBeNull();
+  });
+
   it("refuses a command at once where there is no majority, if that was chosen", async () => {
     const impatient = { waitMs: 0 };
     const one = await replicate(nodes[0]!.cluster, "sum", counter, impatient);
@@ -140,22 +164,25 @@ describe("a replicated map", () => {
     await one.close();
   });
 
-  it("gives a large state to who joins, while writes go on", async () => {
-    const one = await replicatedMap<string>(nodes[0]!.cluster, "large");
-    const value = "x".repeat(1000);
-    for (let batch = 0; batch < 8; batch++) {
-      const keys = Array.from({ length: 1000 }, (_, i) => `${batch}.${i}`);
-      await one.update({ set: Object.fromEntries(keys.map((key) => [key, value])) });
-    }
-    const joining = replicatedMap<string>(nodes[1]!.cluster, "large");
-    let writes = 0;
-    const joined = joining.then(() => true);
-    while (!(await Promise.race([joined, one.set("writes", `${++writes}`)])));
-    const two = await joining;
-    await two.set("writes", "last");
-    expect(two.size).toBe(8001);
-    expect(writes).toBeGreaterThan(1);
-  });
+  it.each([0, false] as const)(
+    "hands over a large state while writes go on, with transferPort %s",
+    async (transferPort) => {
+      const one = await replicatedMap<string>(nodes[0]!.cluster, "large", { transferPort });
+      const value = "x".repeat(1000);
+      for (let batch = 0; batch < 8; batch++) {
+        const keys = Array.from({ length: 1000 }, (_, i) => `${batch}.${i}`);
+        await one.update({ set: Object.fromEntries(keys.map((key) => [key, value])) });
+      }
+      const joining = replicatedMap<string>(nodes[1]!.cluster, "large");
+      let writes = 0;
+      const joined = joining.then(() => true);
+      while (!(await Promise.race([joined, one.set("writes", `${++writes}`)])));
+      const two = await joining;
+      await two.set("writes", "last");
+      expect(two.size).toBe(8001);
+      expect(writes).toBeGreaterThan(1);
+    },
+  );
 
   it("lets entries end by the time of the order", async () => {
     const map = await replicatedMap<string>(nodes[0]!.cluster, "sessions");

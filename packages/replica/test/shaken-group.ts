@@ -20,6 +20,8 @@ const LIST: StateMachine<number[], number, number> = {
 
 /** How often replicas are told the time. */
 const TICK_MS = 250;
+/** A ring goes on for at most this long after one of its engines has died. */
+const TOKEN_MS = 1000;
 /** So little that the state is written now and then. */
 const LOG_CHARACTERS = 4000;
 
@@ -113,10 +115,11 @@ export class ShakenGroup {
   readonly #writes: (() => void)[] = [];
   /** Large messages that wait for room. */
   #streams: { readonly program: Program; readonly rest: Iterator<Uint8Array> }[] = [];
+  /** When each ring that has lost an engine notices it. */
+  readonly #tokenLossMs = new Map<OrderedRing<Message> | null, number>();
   #nowMs = 0;
   #pids = 100;
   #commands = 0;
-  readonly #proposals = new Map<Proposal, number>();
   #seed: number;
 
   /**
@@ -234,6 +237,7 @@ export class ShakenGroup {
   /** The engine ends. Its program lives on, and joins again when the engine is back, if programs do that. */
   loseEngine(node: Node): void {
     if (this.returnMs === 0) node.program = null;
+    if (!this.#tokenLossMs.has(node.ring)) this.#tokenLossMs.set(node.ring, this.#nowMs + TOKEN_MS);
     node.ring = null;
     node.delivered = 0;
     node.queue = [];
@@ -246,8 +250,7 @@ export class ShakenGroup {
   }
 
   propose(program: Program): void {
-    const command = ++this.#commands;
-    this.#proposals.set(program.replica.propose(`${command}`), command);
+    program.replica.propose({ text: `${++this.#commands}` });
     if (this.below(2) === 0) program.replica.flush();
   }
 
@@ -257,10 +260,12 @@ export class ShakenGroup {
     const node = this.pick(this.nodes);
     if (this.below(4) === 0) this.pass(this.below(20));
     if (node.ring === null) return;
+    if (this.#nowMs > (this.#tokenLossMs.get(node.ring) ?? this.#nowMs))
+      this.form([this.nodes.filter(({ ring }) => ring === node.ring)]);
     if (this.below(3) === 0) {
       const message = node.queue.shift();
       if (message !== undefined) node.ring.log.push({ sender: node.nodeId, message });
-    } else if (!this.#order.catchUp(node, 1)) node.program?.replica.flush();
+    } else if (!this.#order.catchUp(node, 1)) node.program?.replica.flush(this.below(4) === 0);
     this.#compare(node.program);
   }
 
@@ -313,7 +318,7 @@ export class ShakenGroup {
 
   #settled(proposal: Proposal, outcome: Outcome): void {
     if (outcome === "unknown") this.unknown++;
-    else this.acknowledged.add(this.#proposals.get(proposal)!);
+    else this.acknowledged.add(Number(proposal.text));
   }
 
   /** Equal places have equal lists. */

@@ -297,15 +297,15 @@ export const plantedFaults = [
   ),
   fault(
     "replica: half is a majority",
-    `${replica}/replica.ts`,
-    "return voters.filter(has).length * 2 > voters.length;",
-    "return voters.filter(has).length * 2 >= voters.length;",
+    `${replica}/log-choice.ts`,
+    "return count * 2 > voters.length;",
+    "return count * 2 >= voters.length;",
   ),
   fault(
     "replica: sent again, applied again",
     `${replica}/application.ts`,
-    '      if (first + i <= done) told?.(first + i, "unknown");\n      else if',
-    "      if",
+    "first + i <= (this.#done.get(from) ?? 0)",
+    "false",
   ),
   fault(
     "replica: state without what tells repeats",
@@ -315,7 +315,7 @@ export const plantedFaults = [
   ),
   fault(
     "replica: shortest log goes on",
-    `${replica}/replica.ts`,
+    `${replica}/log-choice.ts`,
     "one.term > other.term || (one.term === other.term && one.last > other.last)",
     "one.last < other.last",
   ),
@@ -352,8 +352,8 @@ export const plantedFaults = [
   fault(
     "replica: counts what is in memory only",
     `${replica}/replica.ts`,
-    '    if (kind === "have" && this.#diskName !== null) return;\n',
-    "",
+    "this.#host, this.#diskName !== null)",
+    "this.#host, false)",
   ),
   fault(
     "replica: goes on without the other disks",

@@ -94,7 +94,12 @@ function nodeSection(nodeId: number, links: number, votes: number | undefined): 
   return section("node", votes === undefined ? lines : [...lines, `quorum_votes: ${votes}`]);
 }
 
-function quorumLines({ switches, expectedVotes, tieBreakerNode }: QuorumSettings): readonly string[] {
+function quorumLines({
+  switches,
+  expectedVotes,
+  tieBreakerNode,
+  deviceVotes,
+}: QuorumSettings): readonly string[] {
   const window = switches.has("last_man_standing")
     ? [`last_man_standing_window: ${LAST_MAN_STANDING_WINDOW_MS}`]
     : [];
@@ -102,6 +107,7 @@ function quorumLines({ switches, expectedVotes, tieBreakerNode }: QuorumSettings
     "provider: corosync_votequorum",
     ...[...switches].map((name) => `${name}: 1`),
     ...window,
+    ...(deviceVotes === undefined ? [] : section("device", ["model: net", `votes: ${deviceVotes}`])),
     ...(expectedVotes > 0 ? [`expected_votes: ${expectedVotes}`] : []),
     ...(tieBreakerNode === null ? [] : [`auto_tie_breaker_node: ${tieBreakerNode}`]),
   ];

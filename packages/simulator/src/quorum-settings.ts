@@ -10,6 +10,8 @@ export interface QuorumSettings {
   readonly expectedVotes: number;
   /** The side that wins a tie, when the tie breaker is on: `lowest`, `highest` or a list of node ids. */
   readonly tieBreakerNode: string | null;
+  /** The votes of a quorum device, for a trial that runs one beside each node. */
+  readonly deviceVotes?: number;
 }
 
 export type QuorumSwitch =

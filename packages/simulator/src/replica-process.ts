@@ -53,7 +53,6 @@ export class ReplicaProcess implements ReplicaHost {
   state: Shared | null = null;
   history = "";
   #killed = false;
-  readonly #writes = new Map<Proposal, number>();
   #early: Uint8Array[] = [];
   #connection: ClientConnection | null = null;
   #group: CpgGroup | null = null;
@@ -100,7 +99,7 @@ export class ReplicaProcess implements ReplicaHost {
   }
 
   write(id: number, update: MapUpdate<number>): void {
-    this.#writes.set(this.replica.propose(JSON.stringify({ id, update })), id);
+    this.replica.propose({ text: JSON.stringify({ id, update }) });
     this.replica.flush();
   }
 
@@ -126,7 +125,7 @@ export class ReplicaProcess implements ReplicaHost {
   settled(proposal: Proposal, outcome: Outcome): void {
     if (outcome === "unknown") return;
     if ("error" in outcome) this.world.failed(outcome.error);
-    else this.world.written(this.#writes.get(proposal)!, outcome.value as boolean);
+    else this.world.written((JSON.parse(proposal.text) as SharedWrite).id, outcome.value as boolean);
   }
 
   changed(): void {}

@@ -49,6 +49,13 @@ export class ReplicaTrial implements ServiceTrial, ReplicaWorld {
     return this.#cluster.ids;
   }
 
+  /** The nodes whose replica takes writes now. */
+  get writableNodes(): readonly number[] {
+    return this.nodeIds.filter((id) =>
+      this.#living().some(({ node, replica }) => node.nodeId === id && replica.writable),
+    );
+  }
+
   start(cluster: Cluster): void {
     this.#cluster = cluster;
     this.#next();
@@ -174,10 +181,10 @@ export class ReplicaTrial implements ServiceTrial, ReplicaWorld {
       if (this.#ended)
         for (const node of this.#cluster.nodes) if (node.alive && !node.paused) this.#come(node);
       for (const { replica, node } of this.#living()) {
+        if (node.paused) continue;
         // A member without anything to do would compare its state with the others', and an idle ring is to be quiet.
-        if (node.paused || (this.#ended && replica.writable)) continue;
-        replica.tick();
-        replica.flush();
+        if (!this.#ended || !replica.writable) replica.tick();
+        replica.flush(true);
       }
       this.#compare();
       this.#tick();

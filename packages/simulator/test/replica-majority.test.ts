@@ -1,0 +1,75 @@
+import { soleConnection } from "@corosync/service";
+import { QuorumDevice } from "@corosync/votequorum";
+import { expect, it } from "vitest";
+import type { Cluster } from "../src/cluster.ts";
+import {
+  type Fault,
+  PLAIN_QUORUM,
+  PROFILES,
+  type QuorumSettings,
+  ReplicaTrial,
+  runSimulation,
+} from "../src/index.ts";
+
+const SPLIT_MS = 3000;
+const LOOK_MS = 8000;
+const END_MS = 10_000;
+
+/** Notes which nodes are quorate and which replicas are writable, well after the network has split. */
+class WatchedTrial extends ReplicaTrial {
+  seen = {};
+
+  override start(cluster: Cluster): void {
+    super.start(cluster);
+    const { scheduler, settings } = cluster.surroundings;
+    if (settings.quorum.deviceVotes !== undefined)
+      for (const nodeId of cluster.ids) runDevice(cluster, nodeId).catch((error) => this.failed(error));
+    scheduler.queue.after(LOOK_MS, () => {
+      const quorate = cluster.ids.filter((id) => cluster.node(id).executive.quorum.quorate);
+      this.seen = { quorate, writable: this.writableNodes };
+    });
+  }
+}
+
+/** A quorum device that gives its votes to the side of node 1. */
+async function runDevice(cluster: Cluster, nodeId: number): Promise<void> {
+  const { scheduler } = cluster.surroundings;
+  const node = cluster.node(nodeId);
+  const pause = (ms: number) =>
+    new Promise<void>((resolve) => {
+      scheduler.queue.after(ms, () => {
+        scheduler.settlePromises();
+        resolve();
+      });
+    });
+  await pause(SPLIT_MS / 2);
+  const device = await QuorumDevice.register(soleConnection(await node.open("votequorum")), "arbiter");
+  for await (const event of device.events)
+    if (event.type === "members") await device.poll(event.members.includes(1), event.ringId);
+}
+
+it.each<[string, number, Partial<QuorumSettings>, number[], number[]]>([
+  ["three nodes", 3, {}, [2, 3], [2, 3]],
+  ["two nodes with two_node", 2, { switches: new Set(["two_node"]) }, [1, 2], []],
+  ["two nodes with a quorum device", 2, { deviceVotes: 1 }, [1], []],
+  ["three nodes with a quorum device that prefers the minority", 3, { deviceVotes: 2 }, [1], [2, 3]],
+])(
+  "counts members and not votes when node 1 is cut off: %s",
+  async (_, nodeCount, settings, quorate, writable) => {
+    const trial = new WatchedTrial(1, 30, { deaths: 0 });
+    const split: Fault = { kind: "partition", atMs: SPLIT_MS, sides: [[1]], forMs: LOOK_MS + 500 - SPLIT_MS };
+    const { violation } = await runSimulation({
+      seed: 1,
+      nodeCount,
+      durationMs: END_MS,
+      profile: { ...PROFILES.calm, tokenTimeoutMs: 1000 },
+      quorum: { ...PLAIN_QUORUM, ...settings },
+      faults: [split],
+      trial,
+    });
+    expect(violation).toBeNull();
+    expect(trial.seen).toEqual({ quorate, writable });
+    expect(trial.checker.acknowledged).toBeGreaterThan(100);
+    expect(trial.checker.excused).toBe(0);
+  },
+);
