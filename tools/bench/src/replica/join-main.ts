@@ -1,26 +1,75 @@
 #!/usr/bin/env node
-import { labProgram, number, runProgram } from "@corosync/lab";
-import { formatTable } from "../sample-table.ts";
-import { measureStateTransfer } from "./state-transfer.ts";
+import { join } from "node:path";
+import { setTimeout as pause } from "node:timers/promises";
+import { createLab, type Lab, type LabProcess, labProgram, number, runProgram, whole } from "@corosync/lab";
+import { formatTable, type Sample, sampleCells } from "../sample-table.ts";
+
+const BENCH = join(import.meta.dirname, "../../dist/replica/state-bench.js");
+const NODES = [1, 2, 3];
+const LIMIT = { timeoutMs: 300_000 };
+const CALM_MS = 2000;
+
+type Figures = Record<string, number>;
+
+function start(lab: Lab, host: number, ...words: string[]): LabProcess {
+  return lab.host(host).spawn([process.execPath, "--max-old-space-size=8192", BENCH, ...words], words[0]);
+}
+
+async function nextFigures(program: LabProcess): Promise<Figures> {
+  const from = program.log.lines.length;
+  program.write("");
+  return JSON.parse(await program.waitForLog(/^\{/, { from, ...LIMIT }));
+}
+
+/** Copies a file from host 3 to host 2, and then lets a program on host 2 join while the one on host 1 writes. */
+async function measure(lab: Lab, writer: LabProcess, megabytes: number): Promise<Figures> {
+  const { copyMs } = await nextFigures(start(lab, 2, "copy", `${megabytes}`, lab.host(3).address));
+  await nextFigures(writer);
+  await pause(CALM_MS);
+  const calm = await nextFigures(writer);
+  const joiner = start(lab, 2, "join", `${megabytes}`);
+  const { joinMs, pauseMs, residentMegabytes } = await nextFigures(joiner);
+  const meanwhile = await nextFigures(writer);
+  await joiner.exited;
+  return {
+    "copying a file, s": copyMs! / 1000,
+    "joining the map, s": joinMs! / 1000,
+    "joining : copying": joinMs! / copyMs!,
+    "longest pause of the program that joins, ms": pauseMs!,
+    "its memory at most, MB": residentMegabytes!,
+    "writes a second of another member, before": calm["rate"]!,
+    "writes a second of another member, meanwhile": meanwhile["rate"]!,
+    "longest write before, ms": calm["longestMs"]!,
+    "longest write meanwhile, ms": meanwhile["longestMs"]!,
+  };
+}
 
 const program = labProgram("npm run bench:join --")
-  .description("A program that joins a large replicated map on three daemons, beside a copy over TCP")
-  .option("--megabytes <count>", "size of the map", number(1, 4000), 300)
+  .description(
+    "A program that joins a large replicated map on three daemons, beside a file copy over the same link",
+  )
+  .option("--megabytes <count>", "size of the map", number(1, 4000), 1000)
+  .option("--rounds <count>", "measurements on each link", whole(1, 100), 3)
+  .option("--c-daemons", "run on C Corosync", false)
   .option("--markdown", "print a table for a document", false)
-  .action(async ({ megabytes, markdown }) => {
-    const { copyMs, joinMs, pauseMs, residentMegabytes, calm, meanwhile } =
-      await measureStateTransfer(megabytes);
-    const rows = [
-      [`${megabytes} MB`, ""],
-      ["a copy over TCP, s", (copyMs / 1000).toFixed(1)],
-      ["joining the map, s", (joinMs / 1000).toFixed(1)],
-      ["longest pause of the program that joins, ms", pauseMs.toFixed(0)],
-      ["its memory at most, MB", residentMegabytes.toFixed(0)],
-      ["writes a second of another member, before", calm.writes.toFixed(0)],
-      ["writes a second of another member, meanwhile", meanwhile.writes.toFixed(0)],
-      ["longest write before, ms", calm.longestMs.toFixed(0)],
-      ["longest write meanwhile, ms", meanwhile.longestMs.toFixed(0)],
-    ];
-    console.log(formatTable(rows, markdown));
+  .action(async ({ megabytes, rounds, cDaemons, markdown }) => {
+    await using lab = await createLab(undefined, { hostCount: NODES.length });
+    lab.writeConfig();
+    for (const host of lab.hosts) host.start(cDaemons ? "c" : "ts");
+    for (const host of lab.hosts) await host.node.waitForMembers(NODES);
+    const writer = start(lab, 1, "write");
+    await start(lab, 3, "fill", `${megabytes}`).waitForLog(/^ready/, LIMIT);
+    const samples: Sample[] = [];
+    const measureLink = async (column: string) => {
+      for (let round = 0; round < rounds; round++)
+        for (const [row, value] of Object.entries(await measure(lab, writer, megabytes)))
+          samples.push({ row, column, value });
+    };
+    await measureLink("link without a limit");
+    for (const host of lab.hosts)
+      await host.run("tc qdisc add dev eth0 root tbf rate 1gbit burst 256k latency 10ms".split(" "));
+    await measureLink("1 Gbit/s");
+    const withoutRatios = sampleCells(`${megabytes} MB`, samples).map((row) => row.slice(0, -1));
+    console.log(formatTable(withoutRatios, markdown));
   });
 await runProgram(program);

@@ -1,7 +1,16 @@
 #!/usr/bin/env node
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
-import { createLab, type Host, type Lab, type LabProcess, labProgram, number, runProgram, whole } from "@corosync/lab";
+import {
+  createLab,
+  type Host,
+  type Lab,
+  type LabProcess,
+  labProgram,
+  number,
+  runProgram,
+  whole,
+} from "@corosync/lab";
 import { formatTable, type Sample, sampleCells } from "../sample-table.ts";
 import type { WriteRate } from "./write-load.ts";
 
@@ -85,7 +94,9 @@ async function measureRound(stores: ReadonlyMap<string, LabProcess[]>, seconds: 
 }
 
 const program = labProgram("npm run bench:replica --")
-  .description("Writes of 64 bytes to a replicated map on three daemons, beside NATS KV and etcd on the same hosts")
+  .description(
+    "Writes of 64 bytes to a replicated map on three daemons, beside NATS KV and etcd on the same hosts",
+  )
   .option("--seconds <count>", "length of one measurement", number(0.1, 50), 1)
   .option("--rounds <count>", "measurements from each host", whole(1, 100), 2)
   .option("--storage", "also with a map that is kept on disk", false)

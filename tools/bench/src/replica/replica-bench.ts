@@ -17,7 +17,9 @@ async function open(): Promise<SharedStore> {
   if (kind === "nats") return openNatsStore();
   if (kind === "etcd") return new EtcdStore();
   const cluster = await connect();
-  return storage === undefined ? replicatedMap(cluster, "memory") : replicatedMap(cluster, "disk", { storage });
+  return storage === undefined
+    ? replicatedMap(cluster, "memory")
+    : replicatedMap(cluster, "disk", { storage });
 }
 
 const store = await open();

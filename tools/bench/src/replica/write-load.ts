@@ -15,7 +15,11 @@ const VALUE = "x".repeat(64);
 const KEYS = Array.from({ length: 1000 }, (_, i) => `key${i}`);
 
 /** Runs a number of writers, each of which writes again as soon as its last write is acknowledged. */
-export async function measureWrites(store: SharedStore, writers: number, seconds: number): Promise<WriteRate> {
+export async function measureWrites(
+  store: SharedStore,
+  writers: number,
+  seconds: number,
+): Promise<WriteRate> {
   const startMs = performance.now();
   const tookMs: number[] = [];
   const write = async (writer: number): Promise<void> => {
@@ -28,5 +32,8 @@ export async function measureWrites(store: SharedStore, writers: number, seconds
     }
   };
   await Promise.all(Array.from({ length: writers }, (_, writer) => write(writer)));
-  return { writesPerSecond: (tookMs.length * 1000) / (performance.now() - startMs), medianMs: median(tookMs) };
+  return {
+    writesPerSecond: (tookMs.length * 1000) / (performance.now() - startMs),
+    medianMs: median(tookMs),
+  };
 }
