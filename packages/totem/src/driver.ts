@@ -10,25 +10,25 @@ import type { TotemBehaviour } from "./totem-behaviour.ts";
 import type { Member, OpenTransport, Transport, TransportReceiver } from "./transport/transport.ts";
 import { introduces, PacketType, TYPE_AT } from "./wire/header.ts";
 
-/** Tokens that wait for their turn; more are copies of each other. */
+/** The most tokens that are queued. Any more would be duplicates. */
 const WAITING_TOKENS_MAX = 8;
-/** Between two looks whether the system has taken what was sent, in milliseconds. */
+/** The interval at which a congested transport is checked, in milliseconds. */
 const CONGESTION_LOOK_MS = 1;
 /**
- * The rest before a visit that could send more. A token that comes back at once finds a message or two, and costs
- * every node the same as one that finds thirty; meanwhile the programs that multicast wait for a processor.
+ * The pause before a visit that has room for more messages. A token that returns at once finds only a message or two,
+ * yet costs every node as much as one that finds thirty, and takes CPU time from the programs that multicast.
  */
 const REST_MS = 0.05;
 
-/** Clock, timers and chance: the system's, or those of a simulation. */
+/** The clock, timers and random numbers, either real or simulated. */
 export interface EventLoop {
   /** Milliseconds of a monotonic clock. */
   now(): number;
-  /** Runs `task` in a later turn, behind what was scheduled before. */
+  /** Runs `task` in a later turn, after the tasks that are already scheduled. */
   schedule(task: () => void): void;
-  /** Runs `task` when so much time has passed, or a little later. Returns what cancels it. */
+  /** Runs `task` after `delayMs`, or a little later. Returns a function that cancels it. */
   setTimer(delayMs: number, task: () => void): () => void;
-  /** A whole number in 0..limit-1. */
+  /** Returns a random integer in 0..limit-1. */
   random(limit: number): number;
 }
 
@@ -42,39 +42,39 @@ const SYSTEM: EventLoop = {
   random: (limit) => randomInt(limit),
 };
 
-/** Where the sequence of the last ring is kept, so that none is used twice: a `RingIdFile`. */
+/** Stores the last ring sequence, so that none is used twice. Usually a `RingIdFile`. */
 export interface RingIdStore {
   /** The stored sequence, 0 when there is none. */
   load(): number;
-  /** Returns when the sequence would survive a crash. @throws when it can not be kept */
+  /** Stores the sequence, and returns once it would survive a crash. @throws when it cannot be stored */
   store(sequence: number): void;
 }
 
 /** The parts and settings of a ring member, besides its transport. */
 export interface TotemDriverOptions {
-  /** This node: 1 to 2^32 - 1, unique. */
+  /** The id of this node: 1 to 2^32 - 1, unique in the cluster. */
   readonly nodeId: number;
   /** All configured nodes, this one included. */
   readonly members: readonly Member[];
   /**
-   * For clusters without a list of nodes: nodes that are heard become members, and members whose ids turn
-   * out to be others get these. Default false.
+   * Whether to discover members, for clusters without a node list. A node becomes a member when its join is heard, and
+   * a member's id is corrected if its joins carry a different one. Default false.
    */
   readonly discoverMembers?: boolean;
   readonly config: TotemConfig;
-  /** What ends a transition. Default "synchronized". */
+  /** How a transition ends. Default "synchronized". */
   readonly transitions?: TransitionPolicy;
-  /** Where it differs from C. */
+  /** The switches for behaviour that differs from C Corosync. */
   readonly behaviour?: TotemBehaviour;
   readonly ringIds: RingIdStore;
-  /** Takes what happens to the ring, in the words of the C daemon. */
+  /** Receives the ring's log lines, which are worded as in the C daemon. */
   readonly log: (level: LogLevel, text: string) => void;
-  /** The ring sequence could not be kept; the ring has stopped. */
+  /** Called when the ring has stopped because its sequence could not be stored. */
   readonly onFatal: (error: Error) => void;
-  /** Default: the system's. */
+  /** Defaults to the real clock and event loop. */
   readonly loop?: EventLoop;
   /**
-   * Sleeps for `ms` milliseconds, in which other programs queue more messages. Left out when the programs that
+   * Sleeps for `ms` milliseconds, so that other programs can queue more messages. Omit it when the programs that
    * multicast run in this process.
    */
   readonly rest?: (ms: number) => void;
@@ -86,8 +86,8 @@ export interface OpenTotemOptions extends TotemDriverOptions {
 }
 
 /**
- * Opens a transport and puts a ring member on it, which looks for others from `start` on.
- * @throws RangeError for a wrong member list; what the transport throws when it can not be opened
+ * Opens a transport and creates a ring member on it. Call `start` to make it look for other nodes.
+ * @throws RangeError for an invalid member list; the transport's error when it cannot be opened
  */
 export async function openTotem(options: OpenTotemOptions): Promise<TotemDriver> {
   const { nodeId, config, log } = options;
@@ -97,15 +97,15 @@ export async function openTotem(options: OpenTotemOptions): Promise<TotemDriver>
 }
 
 /**
- * Runs a `Totem`: gives it clock, timers, transport and a place for the ring id, and its packets one after
- * another. What it sends to itself comes back in a later turn of the event loop, never within the call that
- * sent it (spec totem 6.2).
+ * Runs a `Totem`: provides its clock, timers, transport and ring id store, and passes it packets one at a time. A
+ * packet that the node sends to itself arrives in a later turn of the event loop, never within the call that sent it
+ * (spec totem 6.2).
  *
- * At most one ORF token a turn is let through, and the packets behind it before the next: a saturated ring
- * would otherwise visit a node up to 32 times in one turn, and timers and clients would starve. None passes
- * while packets of the last visit still wait to be taken by the system: that is the back-pressure of the
- * network, and what is sent after a token must leave before the next (spec totem 20). And while others multicast
- * one small message after the other, the driver rests before it lets a token through.
+ * At most one ORF token is handled per turn, and the packets that follow it are handled before the next token.
+ * Otherwise a saturated ring would visit a node up to 32 times in one turn, starving timers and clients. Tokens also
+ * wait until the kernel has accepted the packets of the last visit. This applies the network's back-pressure, and makes
+ * packets sent after a token leave before the next token (spec totem 20). While other programs multicast a stream of
+ * small messages, the driver pauses briefly before each token.
  */
 export class TotemDriver implements RingEnvironment, TransportReceiver {
   /** The protocol: groups to join, the state of the ring, its counters. */
@@ -133,7 +133,7 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
     this.totem = new Totem(nodeId, config, this, { packetBytes, transitions, behaviour });
   }
 
-  /** Loads the ring id and looks for others. @throws what the store of the ring id throws */
+  /** Loads the ring id and starts looking for other nodes. @throws the error of the ring id store */
   start(): void {
     const storedSequence = this.options.ringIds.load();
     this.transport.start(this);
@@ -152,20 +152,20 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
    * number of members change by `totem.reconfigure`.
    *
    * Resolves when the new members can be sent to.
-   * @throws RangeError for a wrong list; the system's error when a socket can not be had
+   * @throws RangeError for an invalid list; the system's error when a socket cannot be opened
    */
   async setMemberList(members: readonly Member[]): Promise<void> {
     this.listed = memberList(this.options.nodeId, members);
     await this.transport.setMemberList(this.listed);
   }
 
-  /** Says good-bye, so that the others need not wait for a timeout, and closes the transport. */
+  /** Sends a leave message, so that the others need not wait for a timeout, and closes the transport. */
   async leave(): Promise<void> {
     this.totem.leave();
     await this.close();
   }
 
-  /** Stops without a word, as if the process had died, and closes the transport. */
+  /** Stops without telling the others, as if the process had died, and closes the transport. */
   async close(): Promise<void> {
     this.totem.stop();
     this.cancelWake();
@@ -177,7 +177,7 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
   receive(packet: ByteSpan, from: string): void {
     const { nodeId } = this.options;
     if (introduces(packet, nodeId)) {
-      // Two nodes of one id do not hear each other, and would run alone without a word.
+      // Two nodes with the same id ignore each other. Without this warning each would silently run alone.
       this.refused(from, `its node id is ${nodeId}, as that of this node: each node needs one of its own`);
       return;
     }
@@ -259,7 +259,7 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
     if (line !== null) this.log("warning", line);
   }
 
-  /** Looks for timers that are due: their time has come, or the clock has been changed. */
+  /** Runs the timers that are due. Called at a deadline, or after the clock has been changed. */
   readonly wake = (): void => {
     this.cancelWake();
     this.wakeAtMs = Number.POSITIVE_INFINITY;
@@ -286,7 +286,7 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
     } else this.handOver(packet, from);
   }
 
-  /** Whether a token may pass now; if not, `nextToken` follows. */
+  /** Whether a token may be handled now. If not, `nextToken` tries again later. */
   private letThrough(): boolean {
     if (this.tokensWait) return false;
     this.tokensWait = true;
@@ -297,7 +297,7 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
     this.rested = !this.rested && this.options.rest !== undefined && this.totem.couldSendMore;
     if (this.rested) {
       this.options.rest!(REST_MS);
-      // The next turn reads what programs have sent meanwhile, and the one after that begins behind it.
+      // Wait two turns: the first reads the messages that programs sent during the pause.
       this.loop.schedule(() => this.loop.schedule(this.nextToken));
     } else this.loop.schedule(this.nextToken);
     return !this.rested;
@@ -310,7 +310,7 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
     this.handOver(packet, from);
   };
 
-  /** For simulations that watch what comes of a packet. */
+  /** Passes a packet to the ring. Simulations override this to observe the packet's effects. */
   protected handOver(packet: ByteSpan, from: string): void {
     this.totem.receive(packet, from);
   }

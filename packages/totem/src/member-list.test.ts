@@ -30,7 +30,7 @@ describe("the members with the sender of a packet", () => {
   });
 
   it("stay for other packets, for this node's own, and for who speaks from its address", () => {
-    // A message that another node sends again has its first sender's id.
+    // A retransmitted message carries the id of its original sender.
     expect(heard([SELF], packet(2, PacketType.mcast), "192.0.2.2")).toBeNull();
     expect(heard([SELF], packet(1), "192.0.2.2")).toBeNull();
     expect(heard([SELF], packet(0), "192.0.2.2")).toBeNull();

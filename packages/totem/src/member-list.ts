@@ -5,9 +5,9 @@ import { checkHeader, NODE_ID_AT, PacketType } from "./wire/header.ts";
 import { PROCESSOR_COUNT_MAX } from "./wire/join.ts";
 
 /**
- * The members with addresses as the kernel writes them, so that they can be compared with those of received packets.
- * @throws RangeError when there are more than the protocol can name, ids are out of range or occur twice, or this
- *   node is not among them
+ * Returns the members with their addresses in the kernel's notation, for comparison with those of received packets.
+ * @throws RangeError when there are too many members, an id is out of range or occurs twice, or this node is not among
+ *   them
  */
 export function memberList(nodeId: number, members: readonly Member[]): readonly Member[] {
   if (members.length > PROCESSOR_COUNT_MAX) {
@@ -28,8 +28,8 @@ export function memberList(nodeId: number, members: readonly Member[]): readonly
 }
 
 /**
- * Refuses two members with the same address, because a packet is recognized by its address alone. Texts that
- * are no address, as in a memory network, are not compared.
+ * Refuses two members with the same address, because a packet is recognized by its address alone. Strings that are not
+ * IP addresses, as in a memory network, are not compared.
  * @throws RangeError naming the two nodes
  */
 export function requireDistinctAddresses(members: readonly Member[]): void {
@@ -48,12 +48,11 @@ export function requireDistinctAddresses(members: readonly Member[]): void {
 }
 
 /**
- * Adds the sender of a packet to the members, for clusters without a list of nodes. A node that looks for others
- * sends joins from its own address. As in Corosync 2, every node whose packets the envelope opens can become a
- * member.
- * @param self this node, which is among the members
- * @param packet as it comes from the network, opened if it was sealed
- * @returns null when the packet brings no news
+ * Adds the sender of a join to the members, for clusters without a node list. Joins always come from their sender's own
+ * address. As in Corosync 2, any node whose packets the envelope accepts can become a member.
+ * @param self the id of this node, which is among the members
+ * @param packet the received packet, after decryption
+ * @returns the new member list, or null when it is unchanged
  */
 export function withSender(
   members: readonly Member[],

@@ -1,17 +1,17 @@
-/** A reason, with the nodes and the time that belong to it. */
+/** A reason, with the nodes and the duration involved. */
 export interface Reason<Kind extends string> {
   readonly kind: Kind;
-  /** Other nodes that had a part in it; empty when none had. */
+  /** The other nodes involved, if any. */
   readonly by: readonly number[];
-  /** How long it had lasted, in whole milliseconds; 0 when time plays no part. */
+  /** How long the condition had lasted, in whole milliseconds; 0 when no duration applies. */
   readonly ms: number;
-  /** The reason in words for people. Other nodes are called `node 3`; the nodes that it is about are not named. */
+  /** The reason as readable text. It names other nodes as `node 3`, but not the nodes that it is about. */
   readonly text: string;
 }
 
-/** A reason that several nodes share which left or joined. */
+/** The reason why one or more nodes left or joined. */
 export interface NodesReason<Kind extends string> extends Reason<Kind> {
-  /** Ascending. */
+  /** The ids of those nodes, in ascending order. */
   readonly nodeIds: readonly number[];
 }
 
@@ -22,8 +22,8 @@ export interface NodesReason<Kind extends string> extends Reason<Kind> {
  * |---|---|---|---|
  * | `started` | this node has just started | | |
  * | `tokenLost` | no token came | the member that passed on the last one | since then |
- * | `paused` | this process stood still, as when it is stopped or its machine suspended | | for so long |
- * | `shutDown` | a member said that it leaves | that member | |
+ * | `paused` | this process was paused, as when it is stopped or its machine suspended | | the duration |
+ * | `shutDown` | a member announced that it was leaving | that member | |
  * | `heard` | a node was heard that was not in the ring | that node | |
  * | `called` | a member looked for a new ring | that member | since the last token |
  * | `failedToReceive` | this node could not get a message that others had | | |
@@ -44,18 +44,18 @@ export type CauseKind =
   | "forced";
 
 /**
- * Why a node is not in the ring any more, or has not come along with this node.
+ * Why a node is not in the ring any more, or did not move to the new ring together with this node.
  *
  * | kind | what this node knows | `by` | `ms` |
  * |---|---|---|---|
- * | `shutDown` | it said that it leaves | | |
- * | `silent` | it was not heard any more | | for so long |
+ * | `shutDown` | it announced that it was leaving | | |
+ * | `silent` | it was not heard any more | | the duration |
  * | `deaf` | it was heard and does not hear this node | | |
  * | `apart` | it was heard, but it and another member do not hear each other | that member, if it is known | |
  * | `unlisted` | the nodelist of this node does not have it any more | | |
- * | `elsewhere` | it comes from another ring: it went on without this node, or has started anew | | |
+ * | `elsewhere` | it comes from another ring: it went on without this node, or has restarted | | |
  * | `failedToReceive` | it could not get a message that others had, and gave up | | |
- * | `leftBehind` | this node did so, and goes on alone | | |
+ * | `leftBehind` | this node failed to receive, and continues alone | | |
  */
 export type LeftKind =
   | "shutDown"
@@ -68,12 +68,12 @@ export type LeftKind =
   | "leftBehind";
 
 /**
- * How a node came into the ring. `started` is this node itself. All others come from another ring (`merged`), even if
- * they have just started: they were alone in one.
+ * How a node came into the ring. `started` applies only to this node. All others are `merged`, because even a node that
+ * has just started comes from a ring of its own.
  */
 export type JoinedKind = "started" | "merged";
 
-/** Why a ring was formed, and why nodes left it or came, as one member knows it. */
+/** Why a ring was formed and why nodes left or joined, as far as one member knows. */
 export interface MembershipReason {
   readonly cause: Reason<CauseKind>;
   readonly left: readonly NodesReason<LeftKind>[];

@@ -13,7 +13,7 @@ import type {
  * message is delivered and to whom, and so defines the order.
  */
 export abstract class MemoryGroups implements ProcessGroups {
-  /** As on a real ring. */
+  /** The same limit as on a real ring. */
   readonly maxMessageBytes = 1024 * 1024;
   queueLevel: QueueLevel = "low";
   readonly #receivers = new Map<string, GroupReceiver[]>();
@@ -48,15 +48,15 @@ export abstract class MemoryGroups implements ProcessGroups {
     this.#listeners.push(listener);
   }
 
-  /** Takes a message that this node multicasts; false when there is no room. */
+  /** Queues a message that this node multicasts. Returns false when there is no room. */
   protected abstract queue(group: string, bytes: Uint8Array): boolean;
 
-  /** How many works wait for a token. */
+  /** The number of callbacks that are waiting for a token. */
   get waitingWorks(): number {
     return this.#works.length;
   }
 
-  /** A token has passed: runs the work that waited for it. */
+  /** Runs the callbacks that were waiting for a token. */
   protected tokenPassed(): void {
     const works = this.#works;
     this.#works = [];
@@ -64,14 +64,14 @@ export abstract class MemoryGroups implements ProcessGroups {
     this.#works = [...again, ...this.#works];
   }
 
-  /** Hands a message to all that have joined its group here. */
+  /** Delivers a message to all local receivers of its group. */
   protected hand(group: string, sender: number, bytes: Uint8Array): void {
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     for (const receiver of this.#receivers.get(group) ?? [])
       receiver.deliver(sender, this.#lent.pointAt(bytes, view, 0, bytes.length));
   }
 
-  /** Tells all that have joined a group here of a change. */
+  /** Reports a configuration change to the local receivers of all groups. */
   protected tell(change: ConfigurationChange): void {
     for (const receivers of this.#receivers.values())
       for (const receiver of receivers) receiver.configurationChanged?.(change);

@@ -4,7 +4,7 @@ import type { MembershipReason } from "./membership-reason.ts";
 /** Identity of a ring: its representative's node id and a sequence that only grows. Compared as a pair. */
 export interface RingId {
   readonly representative: number;
-  /** Below 2^53. */
+  /** The ring sequence, which is below 2^53. */
   readonly sequence: number;
 }
 
@@ -18,7 +18,7 @@ export interface ConfigurationChange {
    * them.
    */
   readonly left: readonly number[];
-  /** Nodes that are new; named by the regular change. */
+  /** The nodes that are new. Only the regular change names them. */
   readonly joined: readonly number[];
   /** The ring being installed; both changes of a pair carry the same one. */
   readonly ringId: RingId;
@@ -31,9 +31,9 @@ export type QueueLevel = "low" | "good" | "high" | "critical";
 
 /** Gets the messages and changes of a group, in the one order that all nodes share. Calls are synchronous. */
 export interface GroupReceiver {
-  /** A message of the group; `message` is lent for the duration of the call. */
+  /** Receives a message of the group. `message` is valid only during the call. */
   deliver(nodeId: number, message: ByteSpan): void;
-  /** The ring has changed: first the transitional configuration, then the regular one. */
+  /** Called twice when the ring changes: with the transitional configuration, then with the regular one. */
   configurationChanged?(change: ConfigurationChange): void;
 }
 
@@ -45,16 +45,14 @@ export interface ProcessGroups {
   readonly queueLevel: QueueLevel;
   /** Joins a group. Group names are at most 65535 bytes; the daemon uses `a` and `sync`. */
   join(group: string, receiver: GroupReceiver): TotemGroup;
-  /**
-   * Tells that the services have synchronized. Messages that were queued before the change may be sent again.
-   */
+  /** Reports that the services have synchronized, which releases the messages queued before the change. */
   acknowledgeTransition(): void;
   /**
    * Runs `work` after each token that this node sends, until `work` returns true.
    * @returns a function that cancels it
    */
   afterToken(work: () => boolean): () => void;
-  /** Called whenever `queueLevel` changes. */
+  /** Calls `listener` whenever `queueLevel` changes. */
   onQueueLevel(listener: (level: QueueLevel) => void): void;
 }
 

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { RING_SEQUENCE_MAX } from "./wire/ring-id-field.ts";
 
 const FILE_BYTES = 8;
-/** Not truncated first: if the disk is full or the machine crashes, the old sequence must still be there. */
+/** The file is not truncated first, so that the old sequence survives a full disk or a crash. */
 const WRITE_IN_PLACE = constants.O_WRONLY | constants.O_CREAT;
 
 /** The ring sequence could not be read from or written to stable storage; the process must end with exit code 21. */
@@ -23,15 +23,15 @@ export class RingIdFile {
   }
 
   /**
-   * The stored sequence; 0, which is written, when there is none yet.
-   * @throws RingIdFileError when the file can not be created
+   * Returns the stored sequence. If there is none yet, stores and returns 0.
+   * @throws RingIdFileError when the file cannot be created
    */
   load(): number {
     try {
       const bytes = readFileSync(this.path);
       if (bytes.length >= FILE_BYTES) {
         const sequence = bytes.readBigUInt64LE();
-        // The next sequence must be one that the other nodes believe.
+        // The next sequence must be within the range that other nodes accept.
         if (sequence < BigInt(RING_SEQUENCE_MAX)) return Number(sequence);
       }
     } catch {

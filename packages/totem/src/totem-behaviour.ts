@@ -1,73 +1,73 @@
 /**
- * Where this ring chooses other than corosync 3.1.7 does in what honest nodes can meet, and both choices
- * speak the same protocol (spec totem section 17). True is what we do. The behaviour of C is there for
- * simulations and replays that compare.
+ * Switches for the cases in which this ring behaves differently from corosync 3.1.7 among correct nodes. Both settings
+ * speak the same protocol (spec totem section 17). True selects our behaviour; false selects C's, for comparison in
+ * simulations and replays.
  *
- * Has no switch:
- * - the checks of every field before it is used, which make no difference between honest nodes (Q4);
- * - lists of members of any size (Q15), and a delay that holds up nothing but its join (Q18);
- * - what belongs to sockets, interfaces, files, log and statistics (Q1, Q17).
+ * These differences have no switch:
+ * - every field is checked before it is used, which makes no difference between correct nodes (Q4);
+ * - member lists may have any size (Q15), and the delay of a join holds up nothing else (Q18);
+ * - the handling of sockets, interfaces, files, log and statistics (Q1, Q17).
  */
 export interface TotemBehaviour {
   /** Q5: the ring sequence is stored before the commit token that announces it leaves; C stores it after. */
   readonly persistBeforeSend: boolean;
   /**
-   * Q7: in recovery a member does not send again what it has heard from another member on the new ring.
-   * In C every member that comes from the old ring sends everything.
+   * Q7: in recovery a member does not resend messages that another member has already sent on the new ring. In C every
+   * member that comes from the old ring sends everything.
    */
   readonly skipRecoveredMessages: boolean;
-  /** Q8: each recovery counts its rotations from zero; in C the counts of an abandoned one live on. */
+  /** Q8: each recovery counts its rotations from zero; C keeps the counts of an abandoned recovery. */
   readonly resetRecoveryCounts: boolean;
   /**
    * Q9: a normal mcast of a ring that is still being formed is dropped, and asked for later; C files it
    * with the messages of the old ring.
    */
   readonly fileByRing: boolean;
-  /** Q10: what waits when the synchronization ends is sent next; in C it waits for the next change. */
+  /** Q10: messages left queued when the synchronization ends are sent next; in C they wait for the next change. */
   readonly sendLeftoversAfterSync: boolean;
   /** Q11: only tokens that are accepted count as idle rotations and free messages; in C any token does. */
   readonly judgeAcceptedTokensOnly: boolean;
-  /** Q12: a window that is overdrawn lets nothing through; in C the room wraps to a huge number. */
+  /** Q12: nothing is sent when the window is exceeded; in C the remaining room wraps to a huge number. */
   readonly clampWindow: boolean;
   /**
-   * Q13: after a sender's broken message everything up to its next packet that ends with a whole message
-   * is left out; in C a packet that ends with fragment 1 may end this early.
+   * Q13: after a broken message, its sender is ignored up to the next packet that ends with a whole message. In C a
+   * packet that ends with fragment 1 may end the skipping early.
    */
   readonly skipToWholePacket: boolean;
   /**
-   * Q14: a message that has partly left when the configuration changes goes on in its queue. In C its
-   * tail goes out among the messages of the synchronization, where nobody can assemble it.
+   * Q14: a message that is partly sent when the configuration changes stays in its queue. In C its tail is sent among
+   * the messages of the synchronization, where nobody can assemble it.
    */
   readonly keepMessageInItsQueue: boolean;
   /**
-   * A join that changes no list of this node is not answered, and the gather timers go on (spec totem
-   * 6.3). C starts them anew and answers at once.
+   * A join that changes none of this node's lists is not answered, and the gather timers keep running (spec totem 6.3).
+   * C restarts them and answers at once.
    */
   readonly answerOnlyNews: boolean;
   /**
-   * A join that packets of its sender's next ring have overtaken is dropped. C takes its failed list for
-   * news: two nodes that just went on alone then hold each other for failed once more, and again after
-   * the next consensus timeout, for as long as their joins arrive late.
+   * A join is dropped if it arrives after packets of its sender's next ring. C treats its failed list as current, so
+   * two nodes that have just separated count each other as failed again. That repeats after every consensus timeout for
+   * as long as their joins arrive late.
    */
   readonly dropOvertakenJoins: boolean;
   /**
-   * A node that counts as failed because its join counted this one so is taken back when its joins do so no
-   * more, once a consensus timeout. In C it stays failed until the next ring.
+   * A node that counts as failed because its join listed this node as failed is taken back when its joins stop doing
+   * so, at most once per consensus timeout. In C it stays failed until the next ring.
    */
   readonly takeBackFailed: boolean;
   /**
-   * A node is kept out of the ring that a member does not list or does not hear, or that does not hear a member. C
-   * forms the ring anew whenever it hears such a node.
+   * A node is kept out of the ring if a member does not list or hear it, or if it does not hear a member. C forms a new
+   * ring whenever it hears such a node.
    */
   readonly keepOutApart: boolean;
   /**
-   * A representative that holds the idle token sends what it has at once, before the token leaves; in C the token
+   * A representative that holds the idle token sends its queued messages before it releases the token. In C the token
    * goes round first (spec totem 10.2).
    */
   readonly sendFromHeldToken: boolean;
   /**
-   * In a ring of our nodes alone the token rests as soon as everybody has everything, and who wants it tells the
-   * representative alone. In C it goes round 31 times more, and all members are told (spec totem 10.2).
+   * In a ring of only our nodes, the token is held as soon as all members have all messages, and a hold cancel goes
+   * only to the representative. In C the token makes 31 more rotations, and all get the cancel (spec totem 10.2).
    */
   readonly restSoon: boolean;
 }

@@ -1,15 +1,15 @@
 import type { RingCore } from "./ring/ring-core.ts";
 import { type RingObservation, type RingSizes, RingView } from "./ring/ring-observation.ts";
 
-/** The inside of a `Totem`, for simulations: its ring, and how much both layers hold. */
+/** The internal state of a `Totem`, for simulations: its ring, and the sizes of both layers. */
 export interface TotemObservation extends RingObservation {
   readonly sizes: TotemSizes;
 }
 
-/** How much a node holds in its queues, lists and maps, by their names. */
+/** The sizes of a node's queues, lists and maps. */
 export interface TotemSizes extends RingSizes, GroupSizes {}
 
-/** How much the process-group layer holds. */
+/** The sizes of the process-group layer's queues and assemblies. */
 export interface GroupSizes {
   /** Bytes in each of the two queues; at most 4 MiB. */
   readonly normalQueueBytes: number;
@@ -17,7 +17,7 @@ export interface GroupSizes {
   /** Senders whose messages are assembled, in each of the two families; at most 384. */
   readonly normalAssemblies: number;
   readonly transitionalAssemblies: number;
-  /** Longest unfinished message; at most 1 MiB and 64 KiB. */
+  /** The length of the longest unfinished message; at most 1 MiB plus 64 KiB. */
   readonly assemblyBytes: number;
 }
 
@@ -31,7 +31,7 @@ export class TotemView extends RingView implements TotemObservation {
   }
 
   override get sizes(): TotemSizes {
-    // A spread of both costs ten times as much, and a simulation asks often.
+    // Spreading both objects is ten times slower, and simulations call this often.
     return Object.assign(super.sizes, this.groups.sizes);
   }
 }

@@ -9,7 +9,7 @@ import { type TotemObservation, TotemView } from "./totem-observation.ts";
 export interface TotemOptions {
   /** Longest packet that the transport takes. Default: the configured netmtu. */
   readonly packetBytes?: number | undefined;
-  /** What ends a transition. Default "synchronized". */
+  /** How a transition ends. Default "synchronized". */
   readonly transitions?: TransitionPolicy | undefined;
   readonly behaviour?: TotemBehaviour | undefined;
 }
@@ -42,17 +42,14 @@ export class Totem extends Ring {
     return this.groups.counters;
   }
 
-  /** Whether several messages wait, so that their senders seem to go on, and a visit could send more than these. */
+  /** Whether several messages are queued, which suggests that more will follow, and a visit has room for more. */
   get couldSendMore(): boolean {
     return (
       this.groups.queuedMessages > 1 && this.groups.backlogPackets() < this.core.config.maxMessagesPackets
     );
   }
 
-  /**
-   * Whether every member has all that this node has multicast: what is still queued is not safe, nor is what
-   * a ring has only begun to recover.
-   */
+  /** Whether every member has all of this node's multicasts. False while any are queued or being recovered. */
   override get multicastsSafe(): boolean {
     return this.groups.nothingQueued && super.multicastsSafe;
   }

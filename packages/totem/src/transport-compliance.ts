@@ -12,14 +12,14 @@ export interface TransportNetwork {
   until(condition: () => boolean): Promise<void>;
 }
 
-/** One promise of `Transport`, as a test of any framework. */
+/** A test of one guarantee of `Transport`, usable with any test framework. */
 export interface TransportCase {
   readonly name: string;
-  /** @throws when the transport does not keep it */
+  /** @throws when the transport breaks the guarantee */
   run(network: TransportNetwork): Promise<void>;
 }
 
-/** A node on the network, and what it heard. */
+/** A node on the network, and the packets that it received. */
 interface End {
   readonly transport: Transport;
   readonly heard: string[];
@@ -29,7 +29,7 @@ const CONTROL = 3;
 const TOKEN = 0;
 const MCAST = 1;
 
-/** A packet with the first bytes of a ring's, a text, and as many more bytes as asked for. */
+/** Builds a packet from a Totem header and a text, padded to `length` bytes. */
 function packet(type: number, text: string, length = 0): Uint8Array {
   const bytes = new Uint8Array(Math.max(length, 14 + text.length));
   bytes.set([0x70, 0xc0, 3, type, 2, 1, 0, 0, 0]);
@@ -76,7 +76,7 @@ async function connected(network: TransportNetwork, count: number): Promise<read
   return ends;
 }
 
-/** Resolves when each of `from` is heard by all others of `to`; what was heard so far is forgotten. */
+/** Waits until each node of `from` is heard by all other nodes of `to`, then clears their received packets. */
 async function reach(network: TransportNetwork, from: readonly End[], to: readonly End[]): Promise<void> {
   for (const sender of from) {
     const others = to.filter((end) => end !== sender);
@@ -89,7 +89,7 @@ async function reach(network: TransportNetwork, from: readonly End[], to: readon
   await flush(network, to);
 }
 
-/** Lets everything arrive that is under way, and forgets it. */
+/** Waits for all packets in flight, then clears the received packets. */
 async function flush(network: TransportNetwork, ends: readonly End[]): Promise<void> {
   const last = ends.map((_, i) => `last ${i}`);
   ends.forEach(({ transport }, i) => void transport.multicastControl(packet(CONTROL, last[i]!)));
@@ -103,7 +103,7 @@ async function close(ends: readonly End[]): Promise<void> {
   await Promise.all(ends.map(({ transport }) => transport.close()));
 }
 
-/** The duties of every transport, whatever it is made of: a test runs each case on a network of its own. */
+/** The cases that every transport must pass. Run each on a network of its own. */
 export const transportCases: readonly TransportCase[] = [
   {
     name: "brings a batch to every other member whole and in order, and not to its sender",
@@ -207,7 +207,7 @@ export const transportCases: readonly TransportCase[] = [
   },
 ];
 
-/** Checks that a message of `sender` now comes to `witness`, but not to `deaf`. */
+/** Checks that a message from `sender` now reaches `witness`, but not `deaf`. */
 async function notHeard(network: TransportNetwork, sender: End, deaf: End, witness: End): Promise<void> {
   sender.transport.multicastControl(packet(CONTROL, "unheard"));
   await network.until(() => witness.heard.some((text) => text.startsWith("unheard")));

@@ -101,7 +101,7 @@ describe("a node that one member does not list (spec totem 6.7)", () => {
   });
 });
 
-/** For which part of the time these nodes, and no others, are in one ring. */
+/** The fraction of the time for which exactly these nodes form a ring. */
 function shareOfRing(network: VirtualNetwork, ids: readonly number[], forMs: number): number {
   let togetherMs = 0;
   for (let ms = 0; ms < forMs; ms += 10) {
@@ -113,13 +113,13 @@ function shareOfRing(network: VirtualNetwork, ids: readonly number[], forMs: num
 
 type Hears = (nodeId: number, sender: number) => boolean;
 
-/** Nodes that find each other first, and then hear each other as told. */
+/** Forms a ring, then lets `hears` decide which nodes hear each other. */
 function hardOfHearing(count: number, hears: Hears, likeC: readonly number[] = []): VirtualNetwork {
   const ids = Array.from({ length: count }, (_, i) => i + 1);
   const network = new VirtualNetwork(1);
   network.jitterMs = 0.3;
   network.behaviourOf = (id) => (likeC.includes(id) ? C_TOTEM_BEHAVIOUR : TOTEM_BEHAVIOUR);
-  // Whose timeout ends first speaks for all.
+  // Stagger the timeouts: the node whose timeout expires first decides for all.
   for (const id of ids) network.add(id, ids, { consensusMs: 6000 + 30 * ((id * 2) % 5) }).start();
   network.runUntil(() => network.isRing(ids));
   network.filter = ({ from, to }) => hears(to, from);

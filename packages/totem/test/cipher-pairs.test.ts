@@ -12,7 +12,7 @@ import { expect, it } from "vitest";
 import { cleanups, type Node, openNodes, until } from "./socket-ring.ts";
 
 const TOKEN_MS = 200;
-/** Bits that are turned, one in each copy: the first, the last, and some between. */
+/** The number of bits to flip, one in each copy: the first, the last, and some in between. */
 const TURNED = 9;
 const pairs = CIPHER_NAMES.filter((cipher) => cipher !== "none").flatMap((cipher) =>
   HASH_NAMES.filter((hash) => hash !== "none").map((hash) => ({ cipher, hash })),
@@ -23,14 +23,14 @@ function sealedBy({ cipher, hash }: (typeof pairs)[number]): PacketEnvelope {
   return createEnvelope({ cipher, hash, key, fillRandom: fillSystemRandom })!;
 }
 
-/** A copy with one bit turned. */
+/** Returns a copy with one bit flipped. */
 function altered(packet: Buffer, bit: number): Buffer {
   const copy = Buffer.from(packet);
   copy[bit >> 3]! ^= 1 << (bit & 7);
   return copy;
 }
 
-/** A member's address that runs no node: it hears what the nodes send to all members. */
+/** Opens a bare socket at a member's address, which receives the packets sent to all members. */
 async function listener(address: string, port: number): Promise<Socket> {
   const socket = createSocket("udp4");
   cleanups.push(() => void socket.close());
@@ -56,14 +56,14 @@ it.each(pairs)("$cipher with $hash: forms a ring, and refuses a packet with one 
   const socket = await listener(`${network}.3`, port);
   const [packet] = (await once(socket, "message")) as [Buffer];
   const refusedBefore = two.totem.counters.malformed_rx;
-  // As it is it passes, from wherever it comes.
+  // The unaltered packet is accepted, whichever member it comes from.
   socket.send(packet, port, `${network}.2`);
   for (let n = 0; n < TURNED; n++) {
     const bit = Math.floor((n * (packet.length * 8 - 1)) / (TURNED - 1));
     socket.send(altered(packet, bit), port, `${network}.2`);
   }
   await until(() => two.totem.counters.malformed_rx >= refusedBefore + TURNED, "refusals");
-  // What follows comes through the same socket: nothing is left in it that would count.
+  // This message arrives on the same socket, so once it is delivered all altered packets have been counted.
   one.send("after");
   await until(() => nodes.every(({ messages }) => messages.length === 2), "delivery");
   expect(two.totem.counters.malformed_rx).toBe(refusedBefore + TURNED);

@@ -16,7 +16,7 @@ describe("counters (spec totem section 18)", () => {
   it("count the states entered, the tokens and the joins of a formation", () => {
     const network = ring([1, 2, 3]);
     const first = countersOf(network, 1);
-    // First alone, then with the others.
+    // The node forms a ring alone first, then one with the others.
     expect(first.operational_entered).toBe(2);
     expect(first.commit_entered).toBe(2);
     expect(first.recovery_entered).toBe(2);
@@ -44,7 +44,7 @@ describe("counters (spec totem section 18)", () => {
     network.nodes.get(2)!.send("hello");
     network.runUntil(() => network.nodes.get(3)!.messages.length === 1, 5000);
     expect(countersOf(network, 2)).toMatchObject({ mcast_tx: 1, token_hold_cancel_tx: 1 });
-    // The message, and the own copy of the retransmission.
+    // The node counts the message and its own copy of the retransmission.
     expect(countersOf(network, 1)).toMatchObject({ mcast_rx: 2, mcast_retx: 1 });
     expect(countersOf(network, 1).token_hold_cancel_rx).toBe(1);
     expect(countersOf(network, 1).mcast_retx + countersOf(network, 2).mcast_retx).toBe(1);

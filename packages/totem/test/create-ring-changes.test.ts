@@ -26,7 +26,7 @@ async function open(
   return ring;
 }
 
-/** What a ring delivers, in order. */
+/** Collects the messages that a ring delivers, in order. */
 function texts(ring: JoinedRing): string[] {
   const seen: string[] = [];
   ring.on("message", ({ data }) => seen.push(Buffer.from(data).toString()));

@@ -81,7 +81,7 @@ describe("a node that leaves a ring", () => {
     two.block([1]);
     await one.multicast(text("to whoever is left"));
     await one.leave();
-    // In this order, unless the token has come by once more.
+    // Sorted, because one more token visit can swap the two events.
     expect(seen.slice(-2).sort()).toEqual(["[1]", "to whoever is left"]);
   });
 

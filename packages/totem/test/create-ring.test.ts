@@ -28,7 +28,7 @@ async function until(condition: () => boolean, what: string): Promise<void> {
   }
 }
 
-/** Collects what a ring yields, in one line an event. */
+/** Collects a ring's events, one line per event. */
 function record(ring: JoinedRing): string[] {
   const seen: string[] = [];
   ring.on("message", ({ nodeId, data }) =>
@@ -117,7 +117,7 @@ describe("createRing", () => {
     expect((await slow!.closed)?.code).toBe("CS_ERR_NO_MEMORY");
     await until(() => fast!.members.length === 1, "a ring of one");
     const messages = (): number => seen.filter((line) => /^[12]:/.test(line)).length;
-    // The last ones may be multicast in the ring of one only.
+    // The last messages may not be sent until the single-node ring has formed.
     await until(() => messages() >= 10, "ten messages");
     expect(messages()).toBe(10);
     let taken = 0;

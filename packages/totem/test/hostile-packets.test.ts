@@ -14,10 +14,10 @@ const ORF_TOKEN = 0;
 const MCAST = 1;
 const JOIN = 3;
 const COMMIT_TOKEN = 4;
-/** The least length of each type of packet (spec totem 2.3 to 2.7). */
+/** The minimum length of each type of packet (spec totem 2.3 to 2.7). */
 const FIXED_BYTES = [57, 45, 29, 33, 41, 25];
 
-/** Type and place of every count, and how long the packet is without what it counts. */
+/** The packet type and offset of every count field, and the packet's length without the counted entries. */
 const COUNTS: [string, string, number, number, number][] = [
   ["token", "rtr_list_entries", ORF_TOKEN, 53, 57],
   ["join", "proc_list_entries", JOIN, 17, 33],
@@ -171,8 +171,8 @@ describe("the receive path", () => {
   });
 
   /**
-   * Two nodes of one ring, of which the second has a message that the first missed. In RECOVERY it sends
-   * it encapsulated, with something else inside than it should be.
+   * Sets up a ring of two nodes in which the first has missed a message. The second resends it in RECOVERY, with the
+   * encapsulated packet altered by `change`.
    */
   function recoverWith(change: (inner: Uint8Array) => Uint8Array) {
     const network = new VirtualNetwork();
@@ -218,7 +218,7 @@ describe("the receive path", () => {
       new DataView(inner.buffer).setUint16(Mcast.payloadAt + 8, inner.length + below(60_000), true);
       return inner;
     });
-    // Found when it is delivered, which may be long after it came and from whom: the sender is named.
+    // The fault is found at delivery, possibly long after the packet arrived, so the report names its original sender.
     expect(node.refused).toEqual([
       expect.stringMatching(/^node 2: totempg\.msg_len: lengths add up to \d+, the packet has \d+ bytes$/),
     ]);

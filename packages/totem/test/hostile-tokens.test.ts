@@ -16,7 +16,7 @@ const FIELDS = [
   OrfToken.retransFlgAt,
 ];
 
-/** A token of the node's ring in which some fields, drawn at random, hold any numbers, and so may its requests. */
+/** Returns a token of the node's ring with random values in randomly chosen fields and requests. */
 function drawToken(node: VirtualNode, random: () => number, tokenSeq: number): ByteSpan {
   const below = (limit: number): number => Math.floor(random() * limit);
   const any = (): number => below(random() < 0.6 ? 100 : 2 ** 32);
@@ -37,8 +37,8 @@ function drawToken(node: VirtualNode, random: () => number, tokenSeq: number): B
 }
 
 /**
- * Every node is heard by all again, in one order, and room is made for more. What a node sends while it
- * believes the token may be lost, so each goes on until it is heard.
+ * Checks that all nodes deliver each other's messages again, in one order, and free them. Messages sent while a node
+ * trusts the forged token may be lost, so each node keeps sending until it is heard.
  */
 function expectSound(network: VirtualNetwork, members: readonly number[]): void {
   const nodes = [...network.nodes.values()];
@@ -83,7 +83,7 @@ describe("a token that nobody of the ring has sent", () => {
     const random = seededRandom(4);
     for (let trial = 0; trial < TRIALS; trial++) {
       const { network, node } = stopAt("recovery");
-      // Below 0x10000, or it would count as older than none.
+      // The token_seq must be below 0x10000, or it would compare as older than the initial value.
       node.totem.receive(drawToken(node, random, 1000), STRANGER);
       expectSound(network, [1, 2]);
     }

@@ -21,7 +21,7 @@ describe.each(TRANSPORTS)("the member list of a live ring on sockets, %s", (tran
     rest[0]!.send("without");
     await until(() => rest.every(({ messages }) => messages.includes("without")), "delivery");
 
-    // Node 3 looks for the others all the while. If they heard that, they would form a ring with it.
+    // Node 3 keeps looking for the others. If they heard it, they would form a ring with it.
     const { counters } = nodes[2]!.totem;
     const searches = (): number => counters.memb_merge_detect_tx + counters.memb_join_tx;
     const before = searches();

@@ -22,7 +22,7 @@ function reasonOf(network: VirtualNetwork, id: number): MembershipReason {
   return network.nodes.get(id)!.reasons.at(-1)!;
 }
 
-/** Lets these nodes form a ring and answers why each of them did so. */
+/** Lets these nodes form a ring, and returns each node's reason. */
 function reasons(network: VirtualNetwork, ids: readonly number[]): MembershipReason[] {
   network.runUntil(() => network.isRing(ids));
   return ids.map((id) => reasonOf(network, id));
@@ -60,7 +60,7 @@ describe("the reason of a membership", () => {
     network.nodes.get(3)!.crash();
     const diedMs = network.nowMs;
     for (const { cause, left, joined } of reasons(network, [1, 2])) {
-      // Whose timer expires first calls the other.
+      // The node whose timer expires first calls the other.
       expect(["tokenLost", "called"]).toContain(cause.kind);
       // An idle token takes a retransmission timeout for a rotation.
       expect(cause.ms).toBeGreaterThan(3650 - 869);
@@ -164,7 +164,7 @@ describe("a process that stood still (spec totem 13.3)", () => {
     scripted.wakeNext();
     scripted.agree([1, 2, 3, 7], [3, 7]).commit().recover().install();
     const { kind, ms } = scripted.reason!.cause;
-    // It looks at the time in every fifth of the token timeout.
+    // The pause timer runs every fifth of the token timeout.
     expect([kind, ms - 10_000 >= 0 && ms - 10_000 <= 730]).toEqual(["paused", true]);
   });
 });

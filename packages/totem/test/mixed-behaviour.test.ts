@@ -21,7 +21,7 @@ function cluster(seed: number, likeC: readonly number[]): VirtualNetwork {
   return network;
 }
 
-/** Every node says something short, so that no message is cut by the change that follows (spec totem Q14). */
+/** Every node sends a short message, so that the change that follows cuts none in two (spec totem Q14). */
 function talk(network: VirtualNetwork, round: number): void {
   for (const node of network.nodes.values()) if (node.alive) node.send(`${node.nodeId}:${round}`);
 }
@@ -30,7 +30,7 @@ function messagesOf(network: VirtualNetwork, id: number): string[] {
   return network.nodes.get(id)!.messages;
 }
 
-/** Messages that both have are in the same order. */
+/** Checks that the messages common to both lists are in the same order. */
 function expectOneOrder(a: readonly string[], b: readonly string[]): void {
   const [ofA, ofB] = [new Set(a), new Set(b)];
   expect(a.filter((text) => ofB.has(text))).toEqual(b.filter((text) => ofA.has(text)));

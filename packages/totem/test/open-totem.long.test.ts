@@ -156,7 +156,7 @@ describe("openTotem", () => {
   });
 
   it("counts multicasts that the system refuses, and says what that means (spec totem 15.2)", async () => {
-    // Without leave to broadcast a socket may not send there.
+    // A socket may not send to this address unless broadcasting is enabled on it.
     const strangers = [{ nodeId: 9, addresses: ["255.255.255.255"] }];
     const settings = () => ({ tokenTimeoutMs: 300 });
     const { nodes, members, network } = await openNodes(1, () => null, { strangers, settings });

@@ -12,7 +12,7 @@ interface Life {
   readonly node: VirtualNode;
 }
 
-/** What was delivered between one regular configuration and the next, under that ring's name. */
+/** The messages delivered between one regular configuration and the next, with the name of that ring. */
 interface Stretch {
   readonly ring: string;
   readonly next: string | null;
@@ -29,9 +29,9 @@ function nameOf(text: string): string {
 const senderOf = (name: string): string => name.slice(0, name.indexOf(":"));
 
 /**
- * A message that a configuration change cut reaches only those who heard its beginning. It is the
- * first that its sender says in the new ring, so of each sender's messages only the first may be
- * missing at the other node (spec totem 14.5, and 19, deviation 8).
+ * A message that a configuration change cut in two reaches only the nodes that received its beginning. It is its
+ * sender's first message in the new ring, so only each sender's first message may be missing at the other node
+ * (spec totem 14.5, and 19, deviation 8).
  */
 function heardByBoth(names: readonly string[], other: readonly string[]): string[] {
   const known = new Set(other);
@@ -70,7 +70,7 @@ function stretches(seen: readonly Seen[]): Stretch[] {
   return result;
 }
 
-/** C1, C4: configurations alternate and ring ids grow. M1: nothing twice. */
+/** C1, C4: configurations alternate and ring ids grow. M1: no message is delivered twice. */
 function checkLife({ node, nodeId }: Life): void {
   let previous = -1;
   for (const change of node.changes) {
@@ -83,7 +83,7 @@ function checkLife({ node, nodeId }: Life): void {
   expect(new Set(node.messages).size).toBe(node.messages.length);
 }
 
-/** M5: who goes together from one ring to the next has delivered the same, in the same two parts. */
+/** M5: nodes that move from one ring to the next together deliver the same messages, in the same two parts. */
 function checkVirtualSynchrony(lives: readonly Life[]): void {
   const bySteps = new Map<string, { nodeId: number; stretch: Stretch }>();
   for (const { nodeId, node } of lives) {
@@ -105,7 +105,7 @@ function checkVirtualSynchrony(lives: readonly Life[]): void {
   }
 }
 
-/** M2: any two nodes deliver what both deliver in the same order. */
+/** M2: any two nodes deliver their common messages in the same order. */
 function checkOrder(lives: readonly Life[]): void {
   for (const a of lives) {
     const position = new Map(a.node.messages.map((text, i) => [nameOf(text), i]));

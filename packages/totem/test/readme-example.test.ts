@@ -8,7 +8,7 @@ import { expect, it, vi } from "vitest";
 
 const README = new URL("../README.md", import.meta.url);
 
-/** The example as it stands, but for addresses and a port that no other program uses. */
+/** Returns the README's example, changed only to use free addresses and a free port. */
 async function exampleOnFreePort(): Promise<{ source: string; lines: number }> {
   const example = /```ts example\n(.*?)```/s.exec(readFileSync(README, "utf8"))?.[1] ?? "";
   const network = `127.${20 + (process.pid % 200)}.${Math.floor(Math.random() * 250)}`;

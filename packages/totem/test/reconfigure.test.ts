@@ -42,7 +42,7 @@ describe("a live change of values (spec totem section 5)", () => {
     expect(network.nowMs - since).toBeGreaterThan(2000);
   });
 
-  /** Whether the crash of node 3 shows by the heartbeat of another one, not by the token timeout. */
+  /** Whether the crash of node 3 is detected by the heartbeat rather than the token timeout. */
   const heartbeatTells = (network: VirtualNetwork): boolean => {
     failover(network);
     return network.nodes.get(2)!.logs.some((line) => line.includes("HeartBeat Timer expired"));

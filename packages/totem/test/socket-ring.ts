@@ -51,7 +51,7 @@ export interface Node {
   send(text: string): boolean;
 }
 
-/** Null where Node's own sockets are all there is. */
+/** Null when only Node's own sockets are available. */
 export const openDatagramSocket = (await loadNative())?.openDatagramSocket ?? null;
 
 /** Both transports over plain UDP. */
@@ -62,7 +62,7 @@ export function openTransport(name: TransportName, settings: SocketSettings): Op
   return name === "udpu" ? udpu(settings) : udp({ ...settings, group: MULTICAST_GROUP });
 }
 
-/** Sockets of Node, sockets of `@corosync/native`, or the two in turn, so that they meet. */
+/** Node's sockets, those of `@corosync/native`, or both on alternate nodes to test them against each other. */
 export type SocketKind = "node" | "native" | "both";
 
 /** The kinds that this machine has. */
@@ -71,7 +71,7 @@ export const SOCKET_KINDS: readonly SocketKind[] = openDatagramSocket ? ["node",
 interface NodesOptions {
   /** Default "both". */
   readonly sockets?: SocketKind;
-  /** Default: as many as are opened. */
+  /** The number of configured nodes. Default: as many as are opened. */
   readonly configured?: number;
   /** Members that no test opens. */
   readonly strangers?: readonly Member[];
@@ -100,7 +100,7 @@ export async function openNodes(
   const directory = mkdtempSync(join(tmpdir(), "totem-"));
   cleanups.push(() => rmSync(directory, { recursive: true }));
   const batches = (i: number) => sockets === "native" || (sockets === "both" && i % 2 === 0);
-  /** Opens node `i + 1`, with a member list of its own if it is to have one. */
+  /** Opens node `i + 1`, optionally with a member list of its own. */
   const openNode = async (i: number, list: readonly Member[] = [...members, ...strangers]): Promise<Node> => {
     const messages: string[] = [];
     const logs: string[] = [];

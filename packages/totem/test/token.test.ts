@@ -11,7 +11,7 @@ function ring(ids: readonly number[], settings = {}, seed = 1): VirtualNetwork {
   return network;
 }
 
-/** Watches what is sent without changing it. */
+/** Records the sent packets of one type without changing them. */
 function watch(network: VirtualNetwork, type: number): SentPacket[] {
   const seen: SentPacket[] = [];
   const { filter } = network;
@@ -220,7 +220,7 @@ describe("recovery", () => {
   it("delivers behind a hole nobody can fill only what those who stay have sent", () => {
     const ids = [1, 2, 3];
     const network = ring(ids, { tokenTimeoutMs: 500 });
-    // Node 3's first mcast reaches nobody; what 1 and 2 send after it does.
+    // Node 3's first mcast reaches nobody, but the later mcasts of nodes 1 and 2 arrive.
     network.filter = ({ from, bytes }) => !(from === 3 && bytes[TYPE_AT] === PacketType.mcast);
     network.nodes.get(3)!.send("lost with its sender");
     network.runUntil(() => network.nodes.get(3)!.messages.length === 1, 1000);

@@ -4,7 +4,7 @@ import { describe, expect, it } from "vitest";
 import { PacketType, TYPE_AT } from "../src/wire/header.ts";
 import { cleanups, envelope, openNodes, SOCKET_KINDS, until } from "./socket-ring.ts";
 
-/** A bare socket on the address of a configured node that does not run; `types` of what it gets. */
+/** Opens a bare socket in place of a configured node. `types` lists the types of the packets that it receives. */
 async function silentMember(address: string, port: number) {
   const types: number[] = [];
   const socket = createSocket("udp4");

@@ -1,34 +1,34 @@
 /**
- * Where the C implementation has a defect that a choice can avoid and that others can see (spec
- * services-quorum-cmap-cfg section 11). True is what we do. The C behaviour is there for simulations that compare.
+ * Switches that avoid observable defects of the C implementation (spec services-quorum-cmap-cfg section 11). True
+ * selects our behaviour; false selects C's, for comparison in simulations.
  */
 export interface VotequorumBehaviour {
   /** Defect 8: expected votes tracking survives a restart; C loads the file but never writes it again. */
   readonly storeExpectedVotes: boolean;
-  /** A node speaks for itself only: what it says of another one is ignored. */
+  /** A nodeinfo about a node other than its sender is ignored. */
   readonly ignoreForeignNodeInfo: boolean;
   /** A registration whose client is gone is not carried out; in C the device stays registered. */
   readonly dropOrphanedRegistration: boolean;
   /**
-   * This node always reports the state of its quorum device that it knows itself. In C its own earlier message comes
-   * back and overwrites that state: a device that has just registered is unknown again, and stays so when another
-   * message was sent meanwhile.
+   * This node always reports its own knowledge of its quorum device. In C, the delivery of the node's own earlier
+   * message overwrites that state: a device that has just registered becomes unknown again, and stays unknown if
+   * another message was sent meanwhile.
    */
   readonly keepOwnDeviceFlags: boolean;
   /**
-   * A tie is only broken for this half when those that are gone have too few votes to be quorate by themselves; C
-   * counts the nodes that are gone, not their votes, so with unequal votes both sides of a partition can be quorate.
+   * This half wins a tie only if the departed nodes have too few votes to be quorate by themselves. C counts those
+   * nodes instead of their votes, so with unequal votes both sides of a partition can be quorate.
    */
   readonly weighTheOtherHalf: boolean;
   /**
-   * After a reload a node says how many votes are expected even when that is as before: so all forget what they
-   * knew of the time when some nodes had new votes and others old ones, or another file. In C they keep the higher
-   * sum, or the quorum, of such a time.
+   * After a reload, a node announces its expected votes even if they have not changed. This clears values from the
+   * period in which some nodes had the new votes or file and others the old. C nodes keep the higher sum, or the
+   * quorum, from that period.
    */
   readonly restateExpectedVotes: boolean;
   /**
-   * The members of a ring decide about quorum from what all have said, and so alike, when all do it; in C each goes by
-   * what it has seen before, and one may be quorate and its neighbour not.
+   * If all members of a ring support it, they decide about quorum from the same messages and therefore agree. In C each
+   * node decides from its own past, so one member may be quorate while another is not.
    */
   readonly decideTogether: boolean;
 }

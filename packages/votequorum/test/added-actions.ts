@@ -25,7 +25,7 @@ export type RecordedAction =
   | ["lms_timer_expires_everywhere"]
   | ["later nodes start without the file"];
 
-/** What an administrator or a quorum device does while the nodes run. */
+/** An action of an administrator or a quorum device while the nodes run. */
 type RunTimeAction =
   | ["set_key", number, string, IcmapNumberType, number]
   | ["delete_key", number, string]
@@ -41,7 +41,7 @@ export type Action = RecordedAction | RunTimeAction;
 
 const PLAIN = { votes: null, qdevice_votes: null };
 
-/** How the steps are played for which the record has no actions: by scenario, then by step. */
+/** The actions for the steps that have none in the record, by scenario and then by step. */
 const ADDED: Readonly<Record<string, Readonly<Record<string, readonly Action[]>>>> = {
   "S9: bad ATB node string": {
     n1: [
@@ -85,8 +85,8 @@ const ADDED: Readonly<Record<string, Readonly<Record<string, readonly Action[]>>
     "n1 after quorum.foo": [["set_key", 1, "quorum.foo", "u8", 1]],
     "n1 two_node=1": [["set_key", 1, "quorum.two_node", "u8", 1]],
     "n1 two_node deleted": [["delete_key", 1, "quorum.two_node"]],
-    // Two_node is off in the record from here on. Its deletion does not do that (the step before), nor do
-    // expected votes: only the next change of a key in the section does, and one must have come before.
+    // The record shows two_node off from here on. Neither deleting it (the previous step) nor setting expected votes
+    // does that. Only the next change of a key in the section does, so the recorded run must have made one.
     "e 4": [
       ["delete_key", 1, "quorum.foo"],
       ["set_expected_votes", 1, 4],
@@ -95,7 +95,7 @@ const ADDED: Readonly<Record<string, Readonly<Record<string, readonly Action[]>>
   },
 };
 
-/** @throws Error when nothing says how the step is played */
+/** @throws Error when no actions are defined for the step */
 export function addedActions(scenario: string, step: string): readonly Action[] {
   const actions = ADDED[scenario]?.[step];
   if (actions === undefined) throw new Error(`${scenario}: nothing says how the step "${step}" is played`);

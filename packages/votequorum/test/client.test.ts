@@ -6,7 +6,7 @@ import { QuorumDevice, Votequorum } from "@corosync/votequorum";
 import { describe, expect, it } from "vitest";
 import { VoteCluster } from "./vote-cluster.ts";
 
-/** Two nodes that vote once each, with a device that is allowed one vote. */
+/** Two nodes with one vote each, and a device that is allowed one vote. */
 function pair() {
   const cluster = new VoteCluster();
   for (const nodeId of [1, 2])

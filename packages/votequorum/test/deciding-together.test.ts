@@ -46,7 +46,7 @@ class Cluster extends VoteCluster {
 
 const FOUR = [1, 2, 3, 4];
 
-/** Four nodes part in the middle, and one of the half that goes on starts anew. */
+/** Splits four nodes into halves, then restarts a node of the quorate half. */
 function halvesAndRestart(optionsOf?: (nodeId: number) => VotequorumEngineOptions): Cluster {
   const cluster = new Cluster(FOUR, { auto_tie_breaker: 1 }, optionsOf);
   cluster.boot(...FOUR);

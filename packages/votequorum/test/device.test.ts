@@ -12,7 +12,7 @@ const NOT_EXIST = 12;
 const EXIST = 14;
 const MESSAGE_ERROR = 22;
 
-/** Two nodes with a device of one vote each can register, in a ring. */
+/** A ring of two nodes, each of which can register a device with one vote. */
 function pair(device: Readonly<Record<string, number>> = {}) {
   const cluster = new VoteCluster();
   for (const nodeId of [1, 2])
@@ -84,7 +84,7 @@ describe("a quorum device (spec services-quorum-cmap-cfg 3.11)", () => {
     const { cluster, one, two } = pair();
     const client = one.client();
     register(client, "QD");
-    // Said before the registration is delivered, and delivered after it.
+    // This nodeinfo is sent before the registration is delivered, and is delivered after it.
     one.map.setNumber("quorum.device.timeout", "u32", 500);
     for (const message of one.sent.splice(0)) one.deliver(1, message);
     one.map.setNumber("quorum.device.timeout", "u32", 600);
@@ -244,13 +244,13 @@ describe("a quorum device (spec services-quorum-cmap-cfg 3.11)", () => {
 
 describe("a node that is new to others (spec services-quorum-cmap-cfg 3.4)", () => {
   const ring = { transitional: [1, 2], members: [1, 2, 3], ringId: { representative: 1, sequence: 99 } };
-  /** Of whom the node spoke since the last call; 0 is the device. */
+  /** The ids that the node has sent a nodeinfo about since the last call; 0 is the device. */
   const spokenOf = (node: VoteNode) =>
     node.sent
       .splice(0)
       .flatMap(({ fn, bytes }) => (fn === 0 ? [protocol.nodeInfo.decode(bytes).nodeId] : []));
 
-  /** Node 1, and what delivers the registration of its device. */
+  /** Returns node 1 and a function that delivers the registration of its device. */
   function registering() {
     const { one } = pair();
     const client = one.client();
@@ -298,7 +298,7 @@ describe("a node that is new to others (spec services-quorum-cmap-cfg 3.4)", () 
     deliver();
     one.engine.sync!.init(ring);
     one.engine.sync!.process();
-    // Said again while it waits: that must not put it behind the device.
+    // Sending the nodeinfo again while it is queued must not move it after the device's.
     poll(client, "QD", 1, ring.ringId.sequence);
     one.room = 10;
     one.token();

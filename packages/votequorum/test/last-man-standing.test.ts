@@ -15,7 +15,7 @@ function four({ tieBreaker = false } = {}): VoteCluster {
   return cluster;
 }
 
-/** What a node expects when the window of last_man_standing, if it is open, is over. */
+/** Returns node 1's expected votes after any open window of last_man_standing has expired. */
 function expectedAfterWindow(cluster: VoteCluster): number {
   const node = cluster.nodes.get(1)!;
   node.expireTimers();

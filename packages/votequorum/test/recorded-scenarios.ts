@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import type { Icmap } from "@corosync/icmap";
 import { addedActions, type RecordedAction, type RecordedSettings } from "./added-actions.ts";
 
-/** What a node showed at a step, by the tools of the C daemon. */
+/** The state of a node at one step, as the C daemon's tools showed it. */
 export interface RecordedNode {
   readonly quorate: boolean;
   readonly expected_votes: number;
@@ -31,7 +31,7 @@ const scenarios: readonly RecordedScenario[] = JSON.parse(
   readFileSync(new URL("vectors/scenarios.json", import.meta.url), "utf8"),
 ).scenarios;
 
-/** All of them; steps without actions of their own have ours. */
+/** All scenarios, with our added actions for the steps that have none. */
 export const playable = scenarios.map(({ scenario, steps }) => ({
   scenario,
   steps: steps.map(({ step, actions, nodes }) => ({
@@ -42,7 +42,7 @@ export const playable = scenarios.map(({ scenario, steps }) => ({
   })),
 }));
 
-/** Node ids by host number, from 1. One scenario has others, to tell how ids are compared. */
+/** Node ids by host number, from 1. One scenario uses other ids, to show how ids are compared. */
 export function nodeIdsOf(scenario: string, hosts: number): readonly number[] {
   if (scenario.includes("nodeids 5 and 3000000000")) return [5, 3_000_000_000];
   return Array.from({ length: hosts }, (_, i) => i + 1);

@@ -10,7 +10,7 @@ import type { VoteClient, VoteNode } from "./vote-node.ts";
 const DEVICE = "QD";
 const { INFO_FLAG, REQUEST_ID } = protocol;
 
-/** As corosync-quorumtool names them, in its order. */
+/** The flags, with the names and order of corosync-quorumtool. */
 const FLAG_WORDS = [
   ["2Node", INFO_FLAG.twoNode],
   ["Quorate", INFO_FLAG.quorate],
@@ -30,7 +30,7 @@ class Player {
   /** Clients that are quorum devices, by node id. */
   readonly #devices = new Map<number, VoteClient>();
 
-  /** @param decideTogether whether the nodes do; else each goes by its own count, as in C */
+  /** @param decideTogether false to let each node decide by its own count, as in C */
   constructor(
     readonly scenario: string,
     readonly decideTogether: boolean,
@@ -123,7 +123,7 @@ class Player {
     expect(device.request(masterWins)).toBe(1);
   }
 
-  /** Casts the vote in the ring that the device was told of last. */
+  /** Casts the vote in the latest ring that was reported to the device. */
   #poll(device: VoteClient): void {
     const lists = device
       .takeEvents()
@@ -135,7 +135,7 @@ class Player {
   }
 }
 
-/** The values that the record counts, and the others that it has, as our node shows them. */
+/** Reads from our node all the values that the record has. */
 function shown(node: VoteNode): RecordedNode {
   const client = node.client();
   const info = client.info();
@@ -165,7 +165,7 @@ function shown(node: VoteNode): RecordedNode {
   };
 }
 
-/** Values of the count: five a node and step, and the status of wait_for_all where there is one. */
+/** The values that are counted: five per node and step, plus the status of wait_for_all if there is one. */
 const COUNTED = ["quorate", "expected_votes", "highest_expected", "total_votes", "quorum"] as const;
 
 describe("recorded scenarios of C (spec services-quorum-cmap-cfg 8)", () => {
@@ -206,7 +206,7 @@ describe("recorded scenarios of C (spec services-quorum-cmap-cfg 8)", () => {
   });
 });
 
-/** What a node shows, without what the record derives from it. */
+/** The values that a node shows, without those that the record derives from them. */
 function pick(recorded: RecordedNode): RecordedNode {
   const { quorate, expected_votes, highest_expected, total_votes, quorum, flags, members_votes } = recorded;
   return {

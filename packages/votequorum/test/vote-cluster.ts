@@ -16,7 +16,7 @@ export class VoteCluster {
     return node;
   }
 
-  /** A node is gone without a word; the others have not noticed yet. */
+  /** Removes a node as if it had crashed. The others have not noticed yet. */
   kill(nodeId: number): void {
     this.#ring.remove(nodeId);
   }
@@ -28,7 +28,7 @@ export class VoteCluster {
     this.kill(nodeId);
   }
 
-  /** Those members form a ring and synchronize. @returns the members that wait before they go on */
+  /** Forms a ring of these members and synchronizes. @returns the members whose synchronization is waiting */
   form(members: readonly number[]): readonly number[] {
     this.#change = this.#ring.change(...members);
     const { waiting } = this.#change.next().value!;
@@ -36,7 +36,7 @@ export class VoteCluster {
     return waiting;
   }
 
-  /** Nothing is waited for any more: every member goes on. */
+  /** Finishes the synchronization on every member, once none has to wait. */
   activate(): void {
     for (const _ of this.#change);
   }

@@ -9,7 +9,7 @@ import {
 } from "@corosync/votequorum";
 
 export class VoteClient extends TestClient {
-  /** What `getinfo` answers; 0 asks for the node itself. */
+  /** Returns the response to `getinfo`; 0 asks about the node itself. */
   info(nodeId = 0): protocol.GetInfoResponse {
     const request = encodeRequest(protocol.REQUEST_ID.getInfo, protocol.getInfoRequest, { nodeId });
     const response = this.ask(request);

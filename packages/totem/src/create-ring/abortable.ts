@@ -16,14 +16,14 @@ export async function abortable<T>(promise: Promise<T>, signal: AbortSignal | un
 const waiting = new WeakMap<EventTarget, Set<() => void>>();
 
 /**
- * Calls back when the signal aborts. However many wait for a signal, it has one listener: Node takes more than
- * ten for a leak, and says so.
- * @returns what takes the callback away
+ * Runs `callback` when the signal aborts. All callbacks of a signal share one listener, because Node warns of a leak
+ * when there are more than ten.
+ * @returns a function that removes the callback
  */
 export function onAbort(signal: AbortSignal, callback: () => void): () => void {
   const callbacks = waiting.get(signal) ?? new Set();
   waiting.set(signal, callbacks.add(callback));
-  // A function that listens already is not added again.
+  // Adding the same listener twice has no effect.
   signal.addEventListener("abort", callAll);
   return () => {
     callbacks.delete(callback);

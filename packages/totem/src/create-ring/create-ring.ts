@@ -14,26 +14,26 @@ const FROM_THE_CLOCK = { load: () => Date.now(), store: () => undefined };
 
 /** Options of `createRing`. */
 export interface CreateRingOptions {
-  /** This node: 1 to 2^32 - 1, unique. */
+  /** The id of this node: 1 to 2^32 - 1, unique in the cluster. */
   readonly nodeId: number;
   /** All nodes that may be in the ring, this one included: at most 384, each with an address of its own. */
   readonly members: readonly Member[];
   readonly transport: OpenTransport;
-  /** Timeouts, window and so on; Corosync's defaults for the rest. */
+  /** Timeouts, window size and other settings. Omitted ones get Corosync's defaults. */
   readonly settings?: TotemSettings;
   /**
-   * Keeps the ring's last sequence number, so that none is used twice. Without it, numbers start from the
+   * The directory that stores the last ring sequence, so that none is used twice. Without it, sequences start from the
    * wall clock in milliseconds, which must then not be set back between two runs.
    */
   readonly ringIdDirectory?: string;
   /**
-   * Bytes of events that may wait to be read. The ring does not wait for slow readers: a node that falls
-   * further behind leaves, and its iteration throws after the last event. Default 64 MiB.
+   * The most bytes of unread events to queue. The ring does not wait for slow readers: a node that falls further behind
+   * leaves, and its iteration throws after the last event. Default 64 MiB.
    */
   readonly maxQueuedBytes?: number;
-  /** Ends the wait for the first ring. */
+  /** Aborts the wait for the first ring. */
   readonly signal?: AbortSignal;
-  /** Takes what happens to the ring, in Corosync's words. */
+  /** Receives the ring's log lines, which are worded as in Corosync. */
   readonly log?: (level: LogLevel, text: string) => void;
 }
 
@@ -42,7 +42,7 @@ export interface CreateRingOptions {
  * processes. Resolves when the first ring, perhaps of this node alone, is formed. All members must
  * use `createRing`: nothing here answers the services of a Corosync daemon.
  *
- * @throws RangeError for a wrong option, RingIdFileError, the transport's error when it can not be
+ * @throws RangeError for an invalid option, RingIdFileError, the transport's error when it cannot be
  *   opened, or the signal's reason
  */
 export async function createRing(options: CreateRingOptions): Promise<JoinedRing> {

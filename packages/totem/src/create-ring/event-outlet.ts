@@ -3,10 +3,7 @@ import { RingError } from "./ring-error.ts";
 
 type Listener = (event: RingEvent) => void;
 
-/**
- * Where events go: they wait for the iteration until the first listener is added, and to the
- * listeners from then on.
- */
+/** Queues events for iteration until the first listener is added, then passes them to the listeners. */
 export class EventOutlet {
   readonly #queue: EventQueue;
   readonly #listeners = { message: new Set<Listener>(), membership: new Set<Listener>() };
@@ -16,7 +13,7 @@ export class EventOutlet {
     this.#queue = new EventQueue(maxQueuedBytes);
   }
 
-  /** False when too much waits. */
+  /** Passes on or queues an event. Returns false when the queue is over its limit. */
   push(event: RingEvent): boolean {
     if (this.#mode !== "listened") return this.#queue.push(event);
     this.#emit(event);
@@ -38,7 +35,7 @@ export class EventOutlet {
     this.#listeners[type].add(take);
     if (this.#mode === "waiting") {
       this.#mode = "flushing";
-      // Later, so that listeners of both types added together see all that waits.
+      // Flush later, so that listeners of both types that are added together see all queued events.
       queueMicrotask(() => this.#flush());
     }
     return () => {
@@ -61,7 +58,7 @@ export class EventOutlet {
     for (const event of this.#queue.takeAll()) this.#emit(event);
   }
 
-  /** A listener that throws does so outside the protocol, as from any other callback of the system. */
+  /** A listener's exception is rethrown on the next tick, so that it cannot interrupt the protocol. */
   #emit(event: RingEvent): void {
     for (const listener of this.#listeners[event.type]) {
       try {

@@ -27,7 +27,7 @@ export interface RingMembership {
 /** An event of a ring, in the one order that all members share. */
 export type RingEvent = RingMessage | RingMembership;
 
-/** Events by the name under which `JoinedRing.on` takes listeners. */
+/** The event types, by the name that `JoinedRing.on` takes. */
 export interface RingEvents {
   readonly message: RingMessage;
   readonly membership: RingMembership;
@@ -36,7 +36,7 @@ export interface RingEvents {
 /** The size of an event besides its data. */
 const EVENT_BYTES = 128;
 
-/** @throws RangeError when the bound is no number, or so low that not even the first event could wait */
+/** @throws RangeError when the limit is not an integer, or is too low for even one event */
 export function checkQueuedBytes(maxQueuedBytes: number): void {
   if (Number.isSafeInteger(maxQueuedBytes) && maxQueuedBytes >= EVENT_BYTES) return;
   throw new RangeError(
@@ -47,7 +47,7 @@ export function checkQueuedBytes(maxQueuedBytes: number): void {
 /** Events that wait to be read. The ring cannot wait for the reader, so the queue ends when it is full. */
 export class EventQueue {
   #events: RingEvent[] = [];
-  /** Events of the list that were taken already. */
+  /** The number of events at the start of the list that have been read. */
   #taken = 0;
   #bytes = 0;
   #end: { readonly error: RingError | null } | null = null;
@@ -71,7 +71,7 @@ export class EventQueue {
     this.#wake();
   }
 
-  /** All events that wait, which are then taken. */
+  /** Removes and returns all queued events. */
   takeAll(): RingEvent[] {
     const events = this.#events.slice(this.#taken);
     this.#events = [];
@@ -81,9 +81,9 @@ export class EventQueue {
   }
 
   /**
-   * The next event; null at the end.
-   * @throws the error of the end; the signal's reason when it aborts; RingError CS_ERR_BUSY while another
-   *   call waits: events would go to the one or the other by chance
+   * Returns the next event, or null when the queue has ended.
+   * @throws the error that ended the queue; the signal's reason when it aborts; RingError CS_ERR_BUSY while another
+   *   call is waiting, because it would be unpredictable which call gets an event
    */
   async next(signal: AbortSignal | undefined): Promise<RingEvent | null> {
     signal?.throwIfAborted();
@@ -115,7 +115,7 @@ export class EventQueue {
     return event;
   }
 
-  /** One promise for all that wait. */
+  /** Resolves at the next event or the end of the queue. All callers share one promise. */
   #nextArrival(): Promise<void> {
     if (this.#arrival === null) {
       let resolve: () => void = () => undefined;

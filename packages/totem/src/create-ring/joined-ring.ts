@@ -13,21 +13,21 @@ import { RingError } from "./ring-error.ts";
 import { ringConfig } from "./ring-settings.ts";
 
 const DEFAULT_QUEUED_BYTES = 64 * 1024 * 1024;
-/** Outlasts a lost token and the new ring that follows, with Corosync's defaults and a few nodes. */
+/** Long enough to detect a lost token and form a new ring, with Corosync's defaults and a few nodes. */
 const LEAVE_TIMEOUT_MS = 5000;
 
 /**
- * This node's place in a ring. Iterate it, or add listeners, to get messages and memberships in the one order
- * that all members share. The first event is the membership of the first ring.
+ * This node's membership in a ring. Iterate it, or add listeners, to get messages and memberships in the one order that
+ * all members share. The first event is the membership of the first ring.
  *
- * When the members change, everything sent in the old ring is delivered before the membership event, to every
- * node that comes along. Messages that still wait then, and long ones that have left only in part, are sent
- * in the new ring and delivered after the event to all its members. So members that stay together see the
- * same events, and new members miss nothing that follows their first event.
+ * When the members change, every node that moves on to the new ring gets all messages of the old ring before the
+ * membership event. Messages that are still queued or only partly sent are sent in the new ring, and delivered to all
+ * its members after the event. So members that stay together see the same events, and new members miss nothing that
+ * follows their first event.
  */
 export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
   readonly nodeId: number;
-  /** Resolves when the node has left the ring, with the error if that was the reason. */
+  /** Resolves when the node has left the ring: with the error that made it leave, or else with null. */
   readonly closed: Promise<RingError | null>;
   readonly #running: TotemDriver;
   readonly #outlet: EventOutlet;
@@ -39,7 +39,7 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
 
   #settings: TotemSettings;
 
-  /** For `createRing`. */
+  /** Use `createRing` instead of calling this. */
   constructor(running: TotemDriver, settings: TotemSettings, maxQueuedBytes = DEFAULT_QUEUED_BYTES) {
     const { groups } = running.totem;
     this.nodeId = groups.nodeId;
@@ -56,7 +56,7 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
     });
   }
 
-  /** Resolves at the first membership; for `createRing`. */
+  /** Resolves at the first membership event. Used by `createRing`. */
   formed(): Promise<void> {
     return new Promise((resolve, reject) => {
       this.#onFormed = resolve;
@@ -64,7 +64,7 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
     });
   }
 
-  /** The present members. The membership event of this ring may still wait to be read. */
+  /** The current members. Their membership event may not have been read yet. */
   get members(): readonly number[] {
     return this.#running.totem.members;
   }
@@ -78,12 +78,12 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
   }
 
   /**
-   * Multicasts a message to every member, this node included. Resolves when the message is queued; waits
-   * while 3 of the queue's 4 MiB are full. A queued message is delivered unless this node dies or is closed
-   * first; `leave` waits for it. Do not change `bytes` before the promise resolves.
+   * Multicasts a message to every member, this node included. Resolves when the message is queued; waits while 3 of the
+   * queue's 4 MiB are full. A queued message is delivered unless this node dies or is closed first; `leave` waits for
+   * it. Do not change `bytes` before the promise resolves.
    * @param bytes at most 1 MiB
-   * @throws RingError when it is too long, the ring was left, or 10,000 calls wait already; TypeError when it
-   *   is no Uint8Array; the signal's reason when it aborts, and then the message is not sent
+   * @throws RingError when it is too long, the ring was left, or 10,000 calls are already waiting; TypeError when it is
+   *   not a Uint8Array; the signal's reason when it aborts, and then the message is not sent
    */
   multicast(bytes: Uint8Array, options?: { readonly signal?: AbortSignal }): Promise<void> {
     return this.#multicasts.send(bytes, options?.signal);
@@ -99,8 +99,8 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
   }
 
   /**
-   * Calls `listener` for each event of a type, while the event is delivered, so keep it quick. Listeners
-   * added in the same turn of the event loop also get the events that wait.
+   * Calls `listener` for each event of a type. It runs during delivery, so keep it quick. Listeners added in the same
+   * turn of the event loop as the first one also get the events that are already queued.
    * @returns a function that removes the listener
    * @throws RingError when the ring is being iterated: use either listeners or iteration
    */
@@ -126,7 +126,7 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
    * Replaces the member list while the ring runs. Do this on all members at about the same time. Nodes that
    * are no longer listed are cut off; if one of them is in the ring, the ring forms anew without it. New
    * nodes can join. Resolves when messages can be sent to the new members.
-   * @throws RangeError for a wrong list, or one in which this node is missing or has moved; RingError when
+   * @throws RangeError for an invalid list, or one in which this node is missing or has moved; RingError when
    *   the ring was left; the transport's error when a new member cannot be sent to
    */
   async setMemberList(members: readonly Member[]): Promise<void> {
@@ -139,28 +139,27 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
   /**
    * Replaces the settings while the ring runs. Settings that are not given get Corosync's defaults, except
    * `netMtuBytes`, which stays. A running timer keeps its old value until it is set again.
-   * @throws RangeError for a wrong setting; RingError when the ring was left
+   * @throws RangeError for an invalid setting; RingError when the ring was left
    */
   reconfigure(settings: TotemSettings): void {
     if (this.#ended !== null) throw wasClosed();
     const config = ringConfig(this.#running.members.length, settings);
     this.#settings = settings;
-    // Not within a delivery, where a listener may call this.
+    // Deferred, because a listener may call this during a delivery, when the ring must not be reconfigured.
     queueMicrotask(() => this.#running.totem.reconfigure(config));
   }
 
-  /** Drops packets from and to these nodes, until called again with others: for tests of partitions. */
+  /** Drops packets from and to these nodes, to test partitions. Each call replaces the previous list. */
   block(nodeIds: readonly number[]): void {
     this.#running.transport.block(nodeIds);
   }
 
   /**
-   * Leaves the ring, and tells the others so that they need not wait for a timeout. First waits until every
-   * member has the messages whose `multicast` has resolved, or until `timeoutMs` have passed; with 0 it
-   * leaves at once and drops what is still queued. Calls of `multicast` fail from now on. Events go on until
-   * the node has left.
-   * @param options.timeoutMs default 5000: a ring that forms anew delivers nothing for a while
-   * @throws RangeError for a wrong `timeoutMs`
+   * Leaves the ring, and tells the others so that they need not wait for a timeout. First waits until every member has
+   * the messages whose `multicast` has resolved, or until `timeoutMs` have passed; with 0 it leaves at once and drops
+   * what is still queued. Calls of `multicast` fail from now on. Events go on until the node has left.
+   * @param options.timeoutMs default 5000, because nothing is delivered while a new ring forms
+   * @throws RangeError for an invalid `timeoutMs`
    */
   async leave(options: { readonly timeoutMs?: number } = {}): Promise<void> {
     const timeoutMs = options.timeoutMs ?? LEAVE_TIMEOUT_MS;
@@ -170,7 +169,7 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
     await this.#end(null, true);
   }
 
-  /** Ends at once without telling the others, as if the process had died. Works also while `leave` waits. */
+  /** Stops at once without telling the others, as if the process had died. Also works while `leave` waits. */
   close(): Promise<void> {
     return this.#end(null, false);
   }
@@ -180,7 +179,7 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
     return this.leave();
   }
 
-  /** The ring can not go on. For `createRing`. */
+  /** Leaves the ring because of a fatal error. Used by `createRing`. */
   fail(error: RingError): void {
     void this.#end(error, true);
   }
@@ -193,7 +192,7 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
   async #finish(error: RingError | null, goodBye: boolean): Promise<void> {
     this.#multicasts.close(error ?? wasClosed());
     this.#outlet.end(error);
-    // A failure is found within a token visit, which goes on until it returns.
+    // Failures are detected during a token visit, so let the visit finish first.
     if (error !== null) await null;
     if (goodBye) this.#running.totem.leave();
     await this.#running.close();
@@ -223,16 +222,16 @@ function wasClosed(): RingError {
   return new RingError("CS_ERR_BAD_HANDLE", "the ring was left");
 }
 
-/** The longest wait of a system timer. */
+/** The longest delay that `setTimeout` accepts. */
 const TIMEOUT_MAX_MS = 2 ** 31 - 1;
 
-/** @throws RangeError when no timer can wait so long */
+/** @throws RangeError when the timeout is outside the range of a timer */
 function checkTimeout(timeoutMs: number): void {
   if (timeoutMs >= 0 && timeoutMs <= TIMEOUT_MAX_MS) return;
   throw new RangeError(`timeoutMs is ${timeoutMs}, which is no number from 0 to ${TIMEOUT_MAX_MS}`);
 }
 
-/** Resolves when every member has what this node has multicast, when the ring has ended or the time is up. */
+/** Resolves when every member has this node's multicasts, the ring has ended, or the timeout expires. */
 async function whenMulticastsAreSafe(
   totem: Totem,
   ended: Promise<unknown>,

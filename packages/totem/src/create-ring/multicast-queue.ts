@@ -3,7 +3,7 @@ import type { ProcessGroups, TotemGroup } from "../process-group.ts";
 import { onAbort } from "./abortable.ts";
 import { RingError } from "./ring-error.ts";
 
-/** Calls that may wait for room at a time. */
+/** The most calls that may wait for room at a time. */
 const WAITING_MAX = 10_000;
 
 interface Waiting {
@@ -12,7 +12,7 @@ interface Waiting {
   readonly reject: (reason: unknown) => void;
 }
 
-/** Multicasts in the order of the calls; they wait while the ring's queue is critically full. */
+/** Multicasts messages in call order. Calls wait while the ring's queue is critically full. */
 export class MulticastQueue {
   readonly #waiting = new Set<Waiting>();
   #closed: RingError | null = null;
@@ -47,7 +47,7 @@ export class MulticastQueue {
     await this.#wait(bytes, signal);
   }
 
-  /** Calls fail from here on, those that wait included. */
+  /** Rejects all waiting and future calls. */
   close(error: RingError): void {
     this.#closed ??= error;
     for (const waiting of this.#waiting) waiting.reject(error);
@@ -62,7 +62,7 @@ export class MulticastQueue {
         this.#waiting.add(waiting);
         if (signal === undefined) return;
         forget = onAbort(signal, () => {
-          // Taken out at once: what is aborted is not sent.
+          // Remove it at once, so that an aborted message is never sent.
           if (this.#waiting.delete(waiting)) reject(signal.reason);
         });
       });
@@ -75,7 +75,7 @@ export class MulticastQueue {
     return this.groups.queueLevel !== "critical" && this.group.multicast(new ByteSpan(bytes));
   }
 
-  /** The level changes within a token visit: the queue is not filled while it is being packed. */
+  /** Drains in a microtask: the level changes during a token visit, while the queue is being packed. */
   #drainSoon(): void {
     if (this.#drainScheduled) return;
     this.#drainScheduled = true;

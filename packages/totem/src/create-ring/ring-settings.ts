@@ -1,10 +1,10 @@
 import { type TotemConfig, type TotemSettings, totemConfig } from "../ring/totem-config.ts";
 
 const U32_MAX = 0xffffffff;
-/** Corosync's least timeout (spec totem section 5). */
+/** Corosync's minimum timeout (spec totem section 5). */
 const TIMEOUT_MIN_MS = 30;
 
-/** Least and greatest of each setting that is a number. */
+/** The minimum and maximum of each numeric setting. */
 const LIMITS: {
   readonly [K in keyof TotemConfig as TotemConfig[K] extends number ? K : never]: readonly [number, number];
 } = {

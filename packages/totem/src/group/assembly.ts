@@ -5,7 +5,7 @@ import { TotempgHeader } from "./packer.ts";
 const ASSEMBLY_BYTES_MAX = 1_048_576 + 65_536;
 const FIRST_BYTES = 16 * 1024;
 
-/** Checks a totempg packet (spec totem 14.1). Returns what is wrong with it, or null. */
+/** Checks a totempg packet (spec totem 14.1). Returns a description of the fault, or null. */
 export function totempgFault(view: DataView, offset: number, length: number): string | null {
   if (length < TotempgHeader.lengthsAt)
     return `totempg: ${length} bytes, at least ${TotempgHeader.lengthsAt} needed`;
@@ -32,7 +32,7 @@ export class Assembly {
   private lastFragment = 0;
   private throwAway = false;
 
-  /** @param skipToWholePacket whether C's corner of spec totem Q13 is avoided */
+  /** @param skipToWholePacket whether to avoid C's corner case, spec totem Q13 */
   constructor(private readonly skipToWholePacket: boolean) {}
 
   /** Bytes of the message that is not complete yet. */
@@ -56,7 +56,7 @@ export class Assembly {
     }
   }
 
-  /** Keeps the last piece although its beginning is unknown, and trusts fragment 1 to begin a message. */
+  /** Keeps the last piece although its beginning is unknown, and assumes that fragment 1 begins a message. */
   private skipAsC({ bytes, view, offset, length }: ByteSpan, fragmented: number): void {
     this.throwAway = !(this.throwAway && fragmented === 1);
     const count = view.getUint16(offset + TotempgHeader.countAt, true);
@@ -87,7 +87,7 @@ export class Assembly {
     }
   }
 
-  /** Appends a piece. Gives the message up when it is longer than any message may be. */
+  /** Appends a piece. Discards the message and returns false when it exceeds the maximum length. */
   private keep(source: Uint8Array, offset: number, length: number): boolean {
     const needed = this.keptBytes + length;
     if (needed > ASSEMBLY_BYTES_MAX) {

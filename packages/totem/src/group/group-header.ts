@@ -1,6 +1,6 @@
 import type { ByteSpan } from "@corosync/codec";
 
-/** Groups that one message may name (spec totem 14.2). */
+/** The most groups that one message may name (spec totem 14.2). */
 const GROUPS_MAX = 32;
 
 /** The group list that starts a message to one group: count u16, length u16, name. */

@@ -5,7 +5,7 @@ import { MessageFifo } from "./packer.ts";
 
 const NOTHING = new Uint8Array(0);
 
-/** A part of an endless stream in which no two places look alike. */
+/** Returns a slice of an endless byte stream whose content differs from offset to offset. */
 function stream(from: number, length: number): Uint8Array {
   const bytes = new Uint8Array(length);
   for (let i = 0; i < length; i++) bytes[i] = ((from + i) * 2_654_435_761) >>> 24;

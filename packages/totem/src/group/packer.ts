@@ -8,7 +8,7 @@ export const TotempgHeader = {
   lengthsAt: 8,
 } as const;
 
-/** Fragment numbers run from 1 to 255; 0 means that nothing goes on. */
+/** Fragment numbers run from 1 to 255; 0 means that no message continues. */
 const FRAGMENT_MAX = 255;
 
 /** The part of a message that is still to be sent, and the number of the fragment that it continues. */
@@ -17,7 +17,7 @@ interface MessageRest {
   readonly continuation: number;
 }
 
-/** Judges a message by its bytes and by the room that is left in the packet. */
+/** Decides whether a message may begin in this packet, given its length and the room that is left. */
 type MayBegin = (messageBytes: number, roomBytes: number) => boolean;
 const always: MayBegin = () => true;
 
@@ -33,21 +33,21 @@ export class Packer {
   /** The message being continued was begun before the last configuration change. */
   private continuesOldMessage = false;
 
-  /** Whether the first message of the FIFO has partly left. */
+  /** Whether the first message of the FIFO is partly sent. */
   get midMessage(): boolean {
     return this.continuation !== 0;
   }
 
   /**
-   * Must be called when the configuration changes. New members cannot assemble a message that has partly
-   * left, and ignore this node up to a packet that ends with a whole message (spec totem 14.5). Such a packet
-   * must follow directly, or they would lose more.
+   * Must be called when the configuration changes. New members cannot assemble a partly sent message, and ignore this
+   * node up to a packet that ends with a whole message (spec totem 14.5). Such a packet must follow directly, or they
+   * would lose further messages.
    */
   configurationChanged(): void {
     this.continuesOldMessage = this.midMessage;
   }
 
-  /** Takes away the rest of a message that has partly left. */
+  /** Removes and returns the rest of a partly sent message. */
   takeRest(): MessageRest | null {
     if (!this.midMessage) return null;
     const bytes = new Uint8Array(this.fifo.lengthOf(0));
@@ -58,13 +58,13 @@ export class Packer {
     return rest;
   }
 
-  /** Sends this rest next. Must not be called while a message of this queue has partly left. */
+  /** Sends the rest of a message next. Must not be called while a message of this queue is partly sent. */
   sendRest({ bytes, continuation }: MessageRest): void {
     this.fifo.insertAt(0, [{ bytes, whole: false }]);
     this.continuation = continuation;
   }
 
-  /** The message that has partly left is sent again from its beginning. */
+  /** Sends the partly sent message again from its beginning. */
   beginAgain(): void {
     this.fifo.restoreFirst();
     this.continuation = 0;
@@ -95,7 +95,7 @@ export class Packer {
       const length = fifo.lengthOf(count);
       const room = budget - used - 2;
       if (room <= 0) break;
-      // In a packet of its own if need be; only what exceeds a packet is ever split.
+      // A message that must stay whole waits for the next packet. It is split only if no packet can hold it.
       if (length > room && count > 0 && fifo.isWhole(count) && length <= budget - 2) break;
       if (length > room && !(count === 0 && this.midMessage) && !canBegin(length, room)) break;
       const piece = Math.min(length, room);
@@ -122,14 +122,14 @@ export class Packer {
 
 const FIRST_BYTES = 64 * 1024;
 const FIRST_MESSAGES = 1024;
-/** Stands in the length of a message that is not to be split. */
+/** The bit in a length entry that marks a message that should not be split. */
 const WHOLE = 0x8000_0000;
 const LENGTH = 0x7fff_ffff;
 
 /** A message taken out of its FIFO. */
 export interface WaitingMessage {
   readonly bytes: Uint8Array;
-  /** Not to be split over packets without need. */
+  /** Whether the message may be split only if it exceeds a packet. */
   readonly whole: boolean;
 }
 
@@ -147,17 +147,17 @@ export class MessageFifo {
   /** Bytes of the first message that are taken but kept, right before `byteHead`. */
   private takenBytes = 0;
 
-  /** Bytes waiting. */
+  /** The number of queued bytes. */
   get byteLength(): number {
     return this.usedBytes;
   }
 
-  /** Messages waiting, one that is partly taken included. */
+  /** The number of queued messages, including a partly taken one. */
   get count(): number {
     return this.messageCount;
   }
 
-  /** Length of the `index`-th message as far as it is not taken yet. */
+  /** The remaining length of the `index`-th message. */
   lengthOf(index: number): number {
     return this.entry(index) & LENGTH;
   }
@@ -181,7 +181,7 @@ export class MessageFifo {
     if (payload) this.append(payload.bytes, payload.offset, payload.length);
   }
 
-  /** Copies the first `length` bytes to `target` and takes them away; messages taken whole are forgotten. */
+  /** Moves the first `length` bytes to `target`, and removes the messages that are now completely taken. */
   take(target: Uint8Array, offset: number, length: number): void {
     const first = Math.min(length, this.bytes.length - this.byteHead);
     target.set(this.bytes.subarray(this.byteHead, this.byteHead + first), offset);
@@ -191,7 +191,7 @@ export class MessageFifo {
     this.forget(length);
   }
 
-  /** Makes the first message whole again if it is partly taken. Not after `removeFrom` or `insertAt`. */
+  /** Makes a partly taken first message whole again. Does not work after `removeFrom` or `insertAt`. */
   restoreFirst(): void {
     const { takenBytes } = this;
     if (takenBytes === 0) return;

@@ -18,7 +18,7 @@ const QUEUE_BYTES = 4 * 1024 * 1024;
 /** MESSAGE_SIZE_MAX. */
 const MESSAGE_BYTES_MAX = 1_048_576;
 
-/** Senders whose messages are assembled: PROCESSOR_COUNT_MAX. */
+/** The most senders whose messages are assembled: PROCESSOR_COUNT_MAX. */
 const SENDERS_MAX = 384;
 
 /** The ring below, as the process-group layer uses it. */
@@ -26,31 +26,31 @@ export interface RingPort {
   readonly waitingTransAck: boolean;
   /** Largest totempg packet. */
   readonly netMtuBytes: number;
-  /** Something was queued: an idle token must move. */
+  /** Restarts an idle token, because a message was queued. */
   wakeHeldToken(): void;
   acknowledgeTransition(): void;
   onTokenSent(work: () => void): () => void;
-  /** A message was dropped because of what is in it. */
+  /** Reports that a malformed message was dropped. */
   malformed(from: string, reason: string): void;
 }
 
 /**
- * What ends the transition that begins with a transitional configuration. `synchronized`: the service layer, by
- * `acknowledgeTransition`, as in Corosync. `immediate`: the regular configuration itself. Then all packets of a ring
- * belong to one queue and one family of assemblies, and a message that had partly left is begun again in the new ring
- * while receivers forget what they have of it: every member of the new ring, joined or not, gets it after the change.
- * C nodes do not do this.
+ * How the transition that begins with a transitional configuration ends. With `synchronized`, the service layer ends it
+ * by calling `acknowledgeTransition`, as in Corosync. With `immediate`, which C nodes lack, the regular configuration
+ * ends it, so all packets of a ring belong to one queue and one family of assemblies. A partly sent message then starts
+ * over in the new ring, and receivers discard its fragments. Every member of the new ring, including those that have
+ * just joined, gets it after the change.
  */
 export type TransitionPolicy = "synchronized" | "immediate";
 
 /**
- * Counters of the process-group layer, named as `stats.pg.*` (spec totem section 18). A multicast takes its room at
- * once, so the reserved packets are those that wait.
+ * Counters of the process-group layer, named as `stats.pg.*` (spec totem section 18). A multicast is queued without a
+ * separate reservation, so "reserved" counts the queued packets.
  */
 export interface GroupCounters {
-  /** Packets that the waiting messages take. */
+  /** The number of packets that the queued messages fill. */
   readonly msg_reserved: number;
-  /** Packets that still fit the queue. */
+  /** The number of packets that still fit into the queue. */
   readonly msg_queue_avail: number;
 }
 
@@ -69,7 +69,7 @@ interface JoinedGroup {
  * packets.
  */
 export class TotemGroups implements ProcessGroups, UpperLayer {
-  /** Set before anything else is done with the groups. */
+  /** Must be set before the groups are used. */
   ring!: RingPort;
   readonly maxMessageBytes = MESSAGE_BYTES_MAX;
   private level: QueueLevel = "good";
@@ -134,9 +134,9 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
   }
 
   /**
-   * Messages that were not sent during the synchronization come next; in C they wait for the next configuration
-   * change (spec totem Q10). A message that has partly left must stay: its head lies in the assemblies of the
-   * synchronization.
+   * Sends the messages left over from the synchronization next; in C they wait for the next configuration change
+   * (spec totem Q10). A partly sent message must stay in its queue, because receivers hold its beginning in the
+   * assemblies of the synchronization.
    */
   private sendLeftovers(): void {
     const left = this.transitional.fifo.removeFrom(this.transitional.midMessage ? 1 : 0);
@@ -186,12 +186,12 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
 
   // Calls from the token visit
 
-  /** Asked at every visit of a token; mostly the answer is yes. */
+  /** A fast path: this is checked at every token visit, and is usually true. */
   get nothingQueued(): boolean {
     return this.normal.fifo.count + this.transitional.fifo.count === 0;
   }
 
-  /** Messages that the next visit can take; none while services synchronize. */
+  /** The number of messages available to the next visit; 0 while services synchronize. */
   get queuedMessages(): number {
     return this.ring.waitingTransAck ? 0 : this.normal.fifo.count;
   }
@@ -225,8 +225,8 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
   }
 
   /**
-   * The end of a synchronization must not find a message half sent: its tail would be assembled in the other family.
-   * So a message is begun only if this visit can finish it, or if it is too long for any visit.
+   * Begins a message only if this visit can finish it, or if it is too long for any visit. If the synchronization ended
+   * with the message half sent, its tail would go to the other family of assemblies.
    */
   private readonly mayBeginInTransition = (messageBytes: number, roomBytes: number): boolean =>
     this.firstOfVisit ||
@@ -235,8 +235,8 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
   // Calls from the ring's delivery
 
   /**
-   * The payload of a mcast.
-   * @returns what is wrong with it, or null
+   * Handles the payload of a mcast.
+   * @returns a description of the fault if it is malformed, or null
    */
   receive(nodeId: number, packet: ByteSpan): string | null {
     const fault = totempgFault(packet.view, packet.offset, packet.length);
@@ -284,7 +284,7 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
     }
   }
 
-  /** Misplaces a message of which a part is staged when the configuration changes, as C does (spec totem Q14). */
+  /** Moves the rest of a partly sent message to the wrong queue, as C does at a change (spec totem Q14). */
   private misplaceRest(): void {
     if (this.transitional.midMessage) return;
     const rest = this.normal.takeRest();

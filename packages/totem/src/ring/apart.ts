@@ -4,18 +4,18 @@ import type { Apart, Peer } from "./peer.ts";
 import type { RingCore } from "./ring-core.ts";
 
 /**
- * Two nodes are apart when one does not list or does not hear the other: no ring can have both. C forms the ring anew
- * for every node that a member hears, again and again if that can not work.
+ * Two nodes are apart when one does not list or does not hear the other: no ring can have both. C forms a new ring for
+ * every node that a member hears, and keeps trying even if that cannot succeed.
  *
- * Here each node learns from the first attempt which nodes it is apart from, and names them in its joins. From then
- * on a ring ignores nodes that are apart from a member. When candidates are apart from each other, all nodes leave
- * out the same ones (spec totem 6.7).
+ * Here each node learns from the first attempt which nodes it is apart from, and names them in its joins. From then on
+ * a ring ignores nodes that are apart from a member. When candidates are apart from each other, all nodes leave out the
+ * same ones (spec totem 6.7).
  */
 
-/** Joins of a candidate that may be lost before it counts as gone. */
+/** The number of a candidate's joins that may be lost before it counts as gone. */
 const JOINS_LOST_MAX = 4;
 
-/** A node was heard, by a join or as a member of another ring. */
+/** Records that a node was heard, through a join or a packet of another ring. */
 export function noteHeard(core: RingCore, nodeId: number, ringSequence: number, join: Join | null): void {
   if (!core.behaviour.keepOutApart || nodeId === core.nodeId) return;
   const peer = peerOf(core, nodeId);
@@ -24,10 +24,9 @@ export function noteHeard(core: RingCore, nodeId: number, ringSequence: number, 
   if (join !== null) noteWord(core, peer, join);
   const apart = core.apart.get(nodeId);
   if (apart === undefined || !isListed(core, nodeId)) return;
-  // A fault that was mended for one node may have been mended for all.
+  // If one unheard node is back, the fault may be fixed for all of them.
   if (apart.cause === "unheard") askAnew(core, (id) => core.apart.get(id)?.cause === "unheard");
-  // A node that hears nothing stays in its ring, so it is asked again only when its ring has changed, or when it has
-  // answered.
+  // A deaf node stays in its ring, so it is tried again only when its ring has changed or it has answered.
   else if (
     apart.cause === "unlisted" ||
     peer.answeredMs === core.nowMs ||
@@ -39,7 +38,7 @@ export function noteHeard(core: RingCore, nodeId: number, ringSequence: number, 
 function peerOf(core: RingCore, nodeId: number): Peer {
   const known = core.peers.get(nodeId);
   if (known !== undefined) return known;
-  // Node ids come from packets: there may be any number of them.
+  // Limit the map, because packets can carry any number of different node ids.
   if (core.peers.size >= 2 * PROCESSOR_COUNT_MAX)
     for (const id of core.peers.keys()) if (!core.members.includes(id)) core.peers.delete(id);
   const peer = {
@@ -67,21 +66,21 @@ function noteWord(core: RingCore, peer: Peer, join: Join): void {
   peer.unlisted = unlisted;
   peer.unheard = unheard;
   peer.gaveUp = !leave && failed.includes(systemFrom);
-  // One of ours says so itself; for a C node it follows from the ring that it wants.
+  // Our nodes list the nodes that they do not hear. For a C node, the failed list serves instead.
   const deafTo = unlisted === null ? failed : unheard;
   const answers = !leave && processors.includes(core.nodeId) && !deafTo.includes(core.nodeId);
   peer.answeredMs = answers ? core.nowMs : 0;
   if (answers && core.toldDeaf.delete(systemFrom)) core.log("notice", `Node ${systemFrom} hears us.`);
 }
 
-/** A member calls these nodes into the ring: one of ours does so only when something has changed. */
+/** Retries the nodes that a member's join proposes. Our nodes propose them only when something has changed. */
 export function noteCall(core: RingCore, { processors, failed, unlisted }: Join): void {
   if (unlisted === null) return;
   const called = without(processors, [...failed, ...core.members]);
   if (called.length > 0) askAnew(core, (id) => called.includes(id));
 }
 
-/** Forgets which nodes are apart from these: the next joins show it. */
+/** Forgets which nodes are apart from the selected ones, to learn it again from the next joins. */
 function askAnew(core: RingCore, isAsked: (nodeId: number) => boolean): void {
   const asked = [...new Set([...core.apart.keys(), ...core.peers.keys()])].filter(isAsked);
   for (const id of asked) core.apart.delete(id);
@@ -92,11 +91,11 @@ function askAnew(core: RingCore, isAsked: (nodeId: number) => boolean): void {
   }
 }
 
-/** With these nodes there was no agreement for a consensus timeout, of this node or of another member. */
+/** Records the nodes that had not agreed when the consensus timeout expired, here or at another member. */
 export function noteSilent(core: RingCore, silent: readonly number[]): void {
   if (!core.behaviour.keepOutApart) return;
   const { holdMs, mergeMs, consensusMs } = core.config;
-  // Nodes in different rings hear each other only now and then, and such a message may have begun this.
+  // Look back further: other rings are heard only occasionally, and such a packet may have started this GATHER.
   const sinceMs = Math.min(
     core.gatheringSinceMs - 1,
     core.nowMs - Math.max(consensusMs, 2 * (holdMs + mergeMs)),
@@ -104,13 +103,13 @@ export function noteSilent(core: RingCore, silent: readonly number[]): void {
   for (const id of silent) {
     const { heardMs, answeredMs, ringSequence, unheard } = peerOf(core, id);
     if (core.apart.has(id) || core.leavers.has(id) || answeredMs > sinceMs) continue;
-    // It says itself that it does not hear this node, which counts for longer than a conclusion drawn here.
+    // The node itself reports that it does not hear this one. That report stays valid longer than a local guess.
     if (heardMs > sinceMs && unheard.includes(core.nodeId)) continue;
     core.apart.set(id, { cause: heardMs > sinceMs ? "deaf" : "unheard", ringSequence });
   }
 }
 
-/** Counts those candidates as failed that can not be in the next ring. */
+/** Marks the candidates that cannot be in the next ring as failed. */
 export function leaveOut(core: RingCore): void {
   if (!core.behaviour.keepOutApart) return;
   for (const id of core.processors) {
@@ -128,9 +127,9 @@ export function leaveOut(core: RingCore): void {
 }
 
 /**
- * Chooses which candidates to leave out until none are apart from each other. First go nodes that are gone, then
- * those that are apart from the most others, then those from the smaller ring, then those with the higher id. All
- * nodes that hear the same joins choose the same.
+ * Chooses candidates to leave out until no two are apart. It first drops nodes that are gone, then those that are apart
+ * from the most others, then those from the smaller ring, then those with the higher id. All nodes that hear the same
+ * joins make the same choice.
  */
 export function leavers(core: RingCore): readonly number[] {
   const { peers, members } = core;
@@ -159,7 +158,7 @@ export function leavers(core: RingCore): readonly number[] {
   return found;
 }
 
-/** Whether a candidate still sends joins; members have had no reason to in the ring, nor while they tried one. */
+/** Whether a candidate still sends joins. Members get a grace period, because they send none outside GATHER. */
 function isThere({ peers, members, config, nowMs, listeningSinceMs }: RingCore, nodeId: number): boolean {
   const sinceMs = nowMs - JOINS_LOST_MAX * config.joinMs - config.sendJoinMs;
   return (
@@ -171,11 +170,11 @@ function apartFrom(peer: Peer | undefined): readonly number[] {
   return peer === undefined ? [] : [...(peer.unlisted ?? []), ...peer.unheard];
 }
 
-/** Whether a ring is not to be formed anew for this node: it can not have it, or a C member is to call it. */
+/** Whether to ignore a node instead of forming a new ring: it cannot join, or a C member must propose it. */
 export function isKeptOut(core: RingCore, nodeId: number): boolean {
   if (core.members.includes(nodeId)) return false;
   if (!isListed(core, nodeId) || core.apart.has(nodeId)) return true;
-  // The others may keep it out because of this node, and this node because of them: one of them has to take it back.
+  // Break a deadlock: the others may keep the node out because of this node, and this node because of them.
   if (core.saidApart.includes(nodeId)) return false;
   if (core.state === "operational" && isLeftToOthers(core, nodeId)) return true;
   const apart = apartFrom(core.peers.get(nodeId));
@@ -185,8 +184,8 @@ export function isKeptOut(core: RingCore, nodeId: number): boolean {
 }
 
 /**
- * Whether this node can leave it to others to call a node into the ring. A C member does not say which nodes it can
- * not hear, but calls those that it hears by itself.
+ * Whether this node can leave it to the C members to propose a node. A C member does not report the nodes that it
+ * cannot hear, but it proposes every node that it does hear.
  */
 function isLeftToOthers(core: RingCore, nodeId: number): boolean {
   const others = core.members.filter((id) => core.peers.get(id)?.unlisted === null);
@@ -203,7 +202,7 @@ function isLeftToOthers(core: RingCore, nodeId: number): boolean {
   return true;
 }
 
-/** Whether somebody outside of the ring does not hear this node, which therefore has to show itself. */
+/** Whether a node outside the ring does not hear this node, which must then announce itself. */
 export function isMissed({ peers, members, nodeId }: RingCore): boolean {
   for (const [id, peer] of peers) if (!members.includes(id) && apartFrom(peer).includes(nodeId)) return true;
   return false;
@@ -214,7 +213,7 @@ export function isOfOurs({ members, nodeId, peers }: RingCore): boolean {
   return members.every((id) => id === nodeId || (peers.get(id)?.unlisted ?? null) !== null);
 }
 
-/** The nodes that a join names as apart. Deaf nodes are left out: each node hears them, and judges them itself. */
+/** The nodes that a join names as apart. Deaf nodes are omitted, because each node can detect them itself. */
 export function sayApart(core: RingCore): Pick<Join, "unlisted" | "unheard"> {
   if (!core.behaviour.keepOutApart) return { unlisted: null, unheard: [] };
   const entries = [...core.apart];
@@ -225,7 +224,7 @@ export function sayApart(core: RingCore): Pick<Join, "unlisted" | "unheard"> {
   return { unlisted, unheard };
 }
 
-/** A ring was formed: tells once of each node that is heard and does not hear this one. */
+/** After a ring has formed, logs one warning for each node that is heard but does not hear this one. */
 export function tellDeaf(core: RingCore): void {
   const { members, environment, toldDeaf } = core;
   for (const id of members) peerOf(core, id).leftToOthersMs = 0;
@@ -235,7 +234,7 @@ export function tellDeaf(core: RingCore): void {
     if (members.includes(id) || toldDeaf.has(id) || !(saysSo || core.apart.get(id)?.cause === "deaf"))
       continue;
     toldDeaf.add(id);
-    // To a node that is alone, a ring that keeps it out looks the same.
+    // A node that is alone cannot tell a deaf node from a ring that keeps it out.
     const what =
       saysSo || members.length > 1
         ? `does not hear us: is ${port} open there?`

@@ -14,7 +14,7 @@ import { sequenceLessThan } from "./sequence.ts";
 
 /** COMMIT: the commit token collects the old ring of every member (spec totem section 7). */
 
-/** A commit token, in any state (spec totem 7.3). */
+/** Handles a commit token in any state (spec totem 7.3). */
 export function receiveCommitToken(core: RingCore, packet: ByteSpan): void {
   const token = decodeCommitToken(packet);
   core.log("debug", "got commit token");
@@ -57,7 +57,7 @@ export function enterCommit(core: RingCore, token: CommitToken): void {
   core.deadlines.cancel(Timer.consensus);
   core.ringId = token.ringId;
   core.tokenRingSequence = token.ringId.sequence;
-  // Before the token leaves, so that a crash can not reuse the sequence (spec totem Q5).
+  // Store the sequence before sending the token, so that it is not reused after a crash (spec totem Q5).
   if (core.behaviour.persistBeforeSend) core.environment.persistRingSequence(token.ringId.sequence);
   if (!core.started) return;
   core.log("debug", "entering COMMIT state.");
@@ -83,7 +83,7 @@ export function forwardCommitToken(core: RingCore, token: CommitToken): void {
   core.armTokenRetransmit();
 }
 
-/** The old ring as this node leaves it; survives failed attempts, dropped on entering OPERATIONAL. */
+/** Saves the state of the old ring. It is kept across failed attempts, until OPERATIONAL is entered. */
 function saveOldRing(core: RingCore): void {
   if (core.oldRingSaved) return;
   core.oldRingSaved = true;
@@ -96,9 +96,7 @@ function saveOldRing(core: RingCore): void {
   );
 }
 
-/**
- * Fills this node's entry, and clears the received flag of members that have less than the best of the same old ring.
- */
+/** Fills this node's entry, and clears the received flag of members whose aru lags in the same old ring. */
 function fillEntry(core: RingCore, token: CommitToken): void {
   const own: CommitEntry = {
     ringId: core.oldRingId,

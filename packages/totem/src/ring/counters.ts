@@ -1,4 +1,4 @@
-/** Counters of a ring, named as `stats.srp.*` (spec totem section 18). The last seven are not counts but states. */
+/** Counters of a ring, named as `stats.srp.*` (spec totem section 18). The last seven are gauges. */
 export interface RingCounters {
   orf_token_tx: number;
   orf_token_rx: number;
@@ -25,13 +25,13 @@ export interface RingCounters {
   rx_msg_dropped: number;
   /** Malformed packets, and packets of the other byte order: dropped without effect. */
   malformed_rx: number;
-  /** Returns to GATHER since a ring was last formed, because the members did not agree. */
+  /** How often GATHER was re-entered for lack of consensus since a ring was last formed. */
   continuous_gather: number;
   /** Multicasts in a row that the transport could not send. */
   continuous_sendmsg_failures: number;
-  /** 1 when this node finds nobody and something local is the likely cause. */
+  /** 1 when this node cannot form a ring and a local fault is the likely cause. */
   firewall_enabled_or_nic_failure: number;
-  /** Milliseconds, as the next three of the last measurement, over up to 100 tokens. */
+  /** Milliseconds, as of the last measurement. That also computes the next three means, over up to 100 tokens. */
   time_since_token_last_received: number;
   /** Mean milliseconds from token to token. */
   mtt_rx_token: number;
@@ -80,7 +80,7 @@ export function newRingCounters(): RingCounters {
 /** The number of tokens from which the means are computed (spec totem section 18). */
 const TOKENS = 100;
 
-/** When the last tokens came and went, and the backlog at each; the source of the mean values. */
+/** Records the timing and backlog of the latest token visits, from which the means are computed. */
 export class TokenTimes {
   private readonly receivedMs = new Float64Array(TOKENS);
   /** Negative for a token that was held. */
@@ -96,7 +96,7 @@ export class TokenTimes {
     this.count++;
   }
 
-  /** The token last received was sent on. */
+  /** Records that the latest token was forwarded. */
   sent(nowMs: number): void {
     const slot = (this.count - 1) % TOKENS;
     this.heldForMs[slot] = nowMs - this.receivedMs[slot]!;

@@ -17,12 +17,12 @@ export type TimerId = (typeof Timer)[keyof typeof Timer];
 const TIMER_COUNT = 11;
 
 /**
- * Deadlines in fields. Arming one is a store, not a system timer: the token timers are re-armed at
- * every token visit. One wake-up at or before the earliest deadline is all that the edge provides.
+ * The deadlines of a ring's timers. Arming one only writes a number, because the token timers are re-armed at every
+ * token visit. The environment provides a single wake-up, at or before the earliest deadline.
  */
 export class Deadlines {
   private readonly at = new Float64Array(TIMER_COUNT).fill(Number.POSITIVE_INFINITY);
-  /** The wake-up that the edge was asked for. */
+  /** The time of the wake-up that was requested from the environment. */
   private wakeAtMs = Number.POSITIVE_INFINITY;
 
   constructor(private readonly requestWake: (deadlineMs: number) => void) {}

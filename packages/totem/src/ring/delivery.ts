@@ -13,7 +13,7 @@ import { sequenceLessThan } from "./sequence.ts";
 /** Reused for every payload that is handed up. */
 const payload = new ByteSpan(new Uint8Array(0));
 
-/** A mcast, in any state (spec totem 11.1). Answers what is wrong with a malformed one. */
+/** Handles a mcast in any state (spec totem 11.1). Returns a description of the fault, or null. */
 export function receiveMcast(core: RingCore, packet: ByteSpan): string | null {
   const { view, bytes, offset, length } = packet;
   const fault = mcastFault(view, offset, length);
@@ -27,7 +27,7 @@ export function receiveMcast(core: RingCore, packet: ByteSpan): string | null {
   if (view.getInt8(offset + 4) === Encapsulated.recovery) {
     return core.state === "recovery" ? receiveRecovered(core, seq, packet) : null;
   }
-  // A mcast of a ring that is only being formed comes again once it is installed (spec totem Q9).
+  // Drop a mcast of a ring that is still forming. It is retransmitted once the ring is installed (spec totem Q9).
   if (core.behaviour.fileByRing && !sameRing(core.regularRingId, core.ringId)) return null;
   if (core.regular.add(seq, bytes, offset, length) && sequenceLessThan(core.highSeqReceived, seq)) {
     core.highSeqReceived = seq;
@@ -37,7 +37,7 @@ export function receiveMcast(core: RingCore, packet: ByteSpan): string | null {
   return null;
 }
 
-/** A mcast of another ring, whose nodes might join this one. */
+/** Handles a mcast of another ring, whose nodes might join this one. */
 function heardForeign(core: RingCore, { view, offset }: ByteSpan): void {
   const systemFrom = view.getUint32(offset + Mcast.systemFromAt, true);
   const { sequence } = readRingId(view, offset + Mcast.ringIdAt, "mcast");
@@ -45,8 +45,8 @@ function heardForeign(core: RingCore, { view, offset }: ByteSpan): void {
 }
 
 /**
- * A mcast of recovery. One without a whole mcast inside is not used, and still keeps its place: the ring would ask for
- * it for ever.
+ * Handles a recovery mcast. If it does not contain a whole mcast, it is never delivered but still fills its slot,
+ * because the node would otherwise request it for ever.
  */
 function receiveRecovered(core: RingCore, seq: number, packet: ByteSpan): string | null {
   const isNew = core.recovery.add(seq, packet.bytes, packet.offset, packet.length);
@@ -61,7 +61,7 @@ function receiveRecovered(core: RingCore, seq: number, packet: ByteSpan): string
     : null;
 }
 
-/** Delivers what follows the last delivered message without a hole (spec totem 11.3). */
+/** Delivers the received messages up to the next hole (spec totem 11.3). */
 export function deliverReceived(core: RingCore): void {
   const { regular } = core;
   while (core.highDelivered !== core.highSeqReceived) {
@@ -82,8 +82,8 @@ function handUp(core: RingCore, { bytes, view, offset, length }: ByteSpan): void
 }
 
 /**
- * Delivers the old ring's messages behind its first hole, in order and skipping holes, of those
- * senders that came along (spec totem section 9 step 7).
+ * Delivers the old ring's messages after its first hole, in order and skipping holes, but only from senders that have
+ * moved on to the new ring with this node (spec totem section 9 step 7).
  */
 export function deliverBehindHoles(core: RingCore): void {
   const { regular } = core;

@@ -1,7 +1,7 @@
 import type { ByteSpan } from "@corosync/codec";
 import type { ConfigurationChange } from "../process-group.ts";
 
-/** Packets that leave together: slices of one buffer. Reused; valid until the call it is passed to returns. */
+/** Packets that are sent together, as slices of one buffer. A batch is reused, so it is valid only during a call. */
 export class PacketBatch {
   bytes: Uint8Array = new Uint8Array(0);
   readonly offsets: Uint32Array;
@@ -38,11 +38,11 @@ export type LogLevel =
   | "trace";
 
 /**
- * The world as a ring sees it. All calls are synchronous; what they hand over is lent for the call.
+ * A ring's interface to the outside world. All calls are synchronous, and arguments are valid only during the call.
  *
- * Order is part of the protocol, and the ring calls in this order: the ring sequence is persisted
- * before the commit token that announces it leaves (spec totem Q5); within a token visit mcasts leave
- * before the token (but for an accelerated window), and the token before messages are delivered.
+ * The order of calls is part of the protocol. The ring sequence is persisted before the commit token that announces it
+ * is sent (spec totem Q5). Within a token visit, mcasts are sent before the token (except for an accelerated window),
+ * and the token is sent before messages are delivered.
  *
  * A packet to this node itself comes back as a later input, never within the call (spec totem 6.2).
  */
@@ -51,27 +51,27 @@ export interface RingEnvironment {
   multicast(batch: PacketBatch): void;
   /** Sends a join, leave, merge detect or, in a ring with C nodes, hold cancel to all members, this node included. */
   multicastControl(packet: Uint8Array): void;
-  /** Sends an ORF or commit token, or the wish for one, to one node, possibly this one. False: not a configured member. */
+  /** Sends an ORF token, commit token or hold cancel to one node, possibly this one. False if it is not configured. */
   sendToken(nodeId: number, token: Uint8Array, length: number): boolean;
   /** Milliseconds of a monotonic clock. */
   now(): number;
-  /** The UDP port of the members, for the log; left out where there is none. */
+  /** The UDP port of the members, if they have one. Used in log messages. */
   readonly port?: number | undefined;
   /** Whether the member list has a node, so that it may join. */
   isListed(nodeId: number): boolean;
-  /** Whether the transport hears a node that does not hear this one, though the ring hears nothing of it. */
+  /** Whether the transport hears a node that does not hear this one, even if no ring packets arrive from it. */
   isDeaf?(nodeId: number): boolean;
   /** Calls `Ring.wake` at this time or a little later; an earlier request still stands. */
   wakeAt(deadlineMs: number): void;
   /** Stores the ring sequence durably enough to survive a crash of this process. */
   persistRingSequence(sequence: number): void;
-  /** The process was stopped for long: throws away the packets that wait on the sockets (spec totem 13.3). */
+  /** Discards the packets queued on the sockets, after a long pause of the process (spec totem 13.3). */
   discardPending(): void;
-  /** A whole number in 0..limit-1. */
+  /** Returns a random integer in 0..limit-1. */
   random(limit: number): number;
-  /** Takes a line of the log. */
+  /** Writes a log line. */
   log(level: LogLevel, text: string): void;
-  /** A packet was dropped because it is malformed; `reason` names type and field. */
+  /** Reports that a malformed packet was dropped. `reason` names the packet type and the field. */
   malformed(from: string, reason: string): void;
 }
 
@@ -79,7 +79,7 @@ export interface RingEnvironment {
 export interface PacketSource {
   /** Packets waiting, for the backlog of the token (spec totem 10.1); an estimate for messages not yet packed. */
   backlogPackets(): number;
-  /** A visit begins in which at most `packets` can be taken. */
+  /** Begins a visit that can send at most `packets` packets. */
   beginVisit(packets: number): void;
   /**
    * Writes the next totempg packet, at most `limitBytes` long, at `offset`, and returns its length;
@@ -90,7 +90,7 @@ export interface PacketSource {
 
 /** The layer above a ring: the process groups. */
 export interface UpperLayer extends PacketSource {
-  /** Takes the payload of a mcast, in the one total order. Answers what is wrong with it, or null. */
+  /** Receives the payload of a mcast, in total order. Returns a description of the fault, or null. */
   receive(nodeId: number, payload: ByteSpan): string | null;
   configurationChanged(change: ConfigurationChange): void;
 }

@@ -3,17 +3,14 @@ import { SORT_QUEUE_SLOTS } from "./packet-store.ts";
 import type { RingCore } from "./ring-core.ts";
 import { sequenceLessThan } from "./sequence.ts";
 
-/**
- * Flow control by the sums in the token, which are about the whole ring (spec totem 10.1). Packets count, not bytes.
- */
+/** Flow control uses the ring-wide sums in the token (spec totem 10.1). It counts packets, not bytes. */
 
-/** After this many rotations without a message and without a hole no member counts anything any more. */
+/** After this many rotations without a message or a hole, every member's share of `fcc` is 0. */
 const QUIET_ROTATIONS = 3;
 
 /**
- * Corrects a sum in the token that counts packets which nobody has sent. Members only add to `fcc` and take their own
- * away again, so that a wrong value would stay until the next ring, and one of a whole window would stop all sending.
- * In a ring that has been quiet for long enough it is known to be 0.
+ * Resets a wrong `fcc` once the ring has been quiet for so long that it must be 0. Members only add and subtract their
+ * own shares, so an error would last until the next ring, and an error of a whole window would stop all sending.
  */
 export function mendFlowControl(core: RingCore, token: DataView): void {
   const complete = token.getUint32(OrfToken.aruAt, true) === token.getUint32(OrfToken.seqAt, true);
@@ -23,7 +20,7 @@ export function mendFlowControl(core: RingCore, token: DataView): void {
   if (core.wrongCounts > QUIET_ROTATIONS) token.setUint32(OrfToken.fccAt, 0, true);
 }
 
-/** Packets that this visit may send, retransmissions included. Measures the backlog. */
+/** Returns how many packets this visit may send, including retransmissions. Also records the backlog. */
 export function allowedPackets(core: RingCore, token: DataView, backlog: number): number {
   const { maxMessagesPackets, windowSizePackets } = core.config;
   const fcc = token.getUint32(OrfToken.fccAt, true);
@@ -43,7 +40,7 @@ function windowRoom(core: RingCore, difference: number): number {
   return core.behaviour.clampWindow ? 0 : difference >>> 0;
 }
 
-/** 0 when the ring is so far ahead of what is freed that new packets could not be held (step 11). */
+/** Returns `allowed`, or 0 when too many packets are not yet freed for new ones to be stored (step 11). */
 export function guardWindow(core: RingCore, tokenSeq: number, allowed: number): number {
   const limit = (core.lastReleased + SORT_QUEUE_SLOTS - allowed - core.config.windowSizePackets) >>> 0;
   return sequenceLessThan(limit, tokenSeq) ? 0 : allowed;

@@ -34,7 +34,7 @@ export function enterGather(core: RingCore, reason: GatherReason, by: number): v
   if (reason === GatherReason.consensusTimeoutExpired) core.counters.continuous_gather++;
 }
 
-/** Notes why and when the ring ends, before its state is left. @param by the node that gave occasion */
+/** Records why and when the ring ends, before the state changes. @param by the node that caused it */
 function endRing(core: RingCore, reason: GatherReason, by: number): void {
   core.gatheringSinceMs = core.nowMs;
   core.cause ??= causeOf(core, reason, by);
@@ -77,14 +77,14 @@ function agreed(core: RingCore): boolean {
   return candidates.every((id) => core.consensus.has(id));
 }
 
-/** The consensus timer, and the first half of the token timer, in GATHER (spec totem 6.4). */
+/** Handles the consensus timeout. Also the first step of a token timeout in GATHER (spec totem 6.4). */
 export function consensusExpired(core: RingCore): void {
   core.counters.consensus_timeouts++;
-  // A node that lost its ring sequence counts from the start again, and must be heard in the end.
+  // A node that lost its ring sequence counts from the start again, and must not be ignored for ever.
   core.heardSequences.clear();
   core.takenBack.clear();
   if (agreed(core)) {
-    // Another node is to make the commit token: give it the time of a token.
+    // Another node has to create the commit token, so wait one token timeout for it.
     core.consensus.clear();
     core.consensus.add(core.nodeId);
     core.armTokenTimers();
@@ -96,7 +96,7 @@ export function consensusExpired(core: RingCore): void {
   core.transitions.gather(GatherReason.consensusTimeout);
 }
 
-/** A join or leave message, in any state (spec totem 6.3). */
+/** Handles a join or leave message in any state (spec totem 6.3). */
 export function receiveJoin(core: RingCore, packet: ByteSpan): void {
   const join = decodeJoin(packet);
   if (pausedLately(core)) return;
@@ -139,10 +139,10 @@ function isOvertaken(core: RingCore, { systemFrom, ringSequence, leave }: Join):
 }
 
 /**
- * The sender of a join no longer counts this node among the failed, so this node takes the sender back as well.
- * Failed lists only grow otherwise, and a join that was late keeps two nodes apart that both want each other again.
- * Once until the consensus timer: of three nodes each may have a reason to exclude the one that was just taken back,
- * and they would answer each other at once and for ever.
+ * Removes the sender of a join from the failed list when it no longer counts this node as failed. Otherwise failed
+ * lists only grow, and one late join would keep two nodes apart that both want to rejoin. This happens only once per
+ * node and consensus timeout: among three nodes, each may have a reason to exclude the one that was just taken back,
+ * and they would exchange joins without end.
  */
 function takeBack(core: RingCore, { systemFrom, ringSequence, failed, leave }: Join): void {
   const excludedIn = core.excluders.get(systemFrom);
@@ -169,7 +169,7 @@ function processJoin(core: RingCore, join: Join): void {
     if (before === "operational") endRing(core, GatherReason.joinInOperational, systemFrom);
     if (before === "gather" || before === "operational") formRingIfAgreed(core);
   } else if (isSubset(processors, core.processors) && isSubset(failed, core.failed)) {
-    // The join is older than what is known already.
+    // The join is outdated and adds nothing.
   } else if (!core.failed.includes(systemFrom)) {
     news = learn(core, join) || !core.behaviour.answerOnlyNews;
     if (news) core.transitions.gather(GatherReason.mergeDuringJoin, systemFrom);
@@ -179,12 +179,12 @@ function processJoin(core: RingCore, join: Join): void {
 }
 
 /**
- * Takes over what a join says; false when nothing was new for this node. C enters GATHER again even
- * then: two nodes of different rings, whose failed lists neither adopts from the other, answer each
- * other's joins at once and for ever, and no consensus timer ends it. Here the timers go on.
+ * Merges the lists of a join into this node's, and returns whether they changed. If not, the timers keep running. C
+ * re-enters GATHER even then, so two nodes of different rings, which do not adopt each other's failed lists, answer
+ * each other's joins for ever and the consensus timer never expires.
  */
 function learn(core: RingCore, { processors, failed, systemFrom, ringSequence }: Join): boolean {
-  // A forged join in this node's name must not bring it to count itself among the failed.
+  // A forged join with this node's id must not make the node count itself as failed.
   if (systemFrom === core.nodeId) return false;
   if (!fits(core.processors, processors)) return false;
   const newProcessors = addAll(core.processors, processors);
@@ -205,7 +205,7 @@ function fits(list: readonly number[], added: readonly number[]): boolean {
 function formRingIfAgreed(core: RingCore): void {
   if (!agreed(core)) return;
   if (core.failedToReceive) {
-    // This node gave itself up (spec totem 13.2); now that all know, it goes on alone.
+    // This node declared itself failed (spec totem 13.2). Now that all know, it continues alone.
     core.failedToReceive = false;
     core.processors = [core.nodeId];
     core.failed = [];
@@ -217,7 +217,7 @@ function formRingIfAgreed(core: RingCore): void {
   core.transitions.commit(newCommitToken(ringId, members));
 }
 
-/** Forgets what an unfinished recovery brought (spec totem 8.5) and returns to GATHER. */
+/** Discards the progress of an unfinished recovery (spec totem 8.5) and returns to GATHER. */
 export function abandonRecovery(core: RingCore): void {
   restoreOldRing(core);
   core.transitions.gather(GatherReason.tokenLostInRecovery);
@@ -233,7 +233,7 @@ function restoreOldRing(core: RingCore): void {
   );
 }
 
-/** The interface went down or came up (spec totem 4.2): the ring has to find out anew which nodes can be reached. */
+/** Enters GATHER to find the reachable nodes, after the interface went down or came up (spec totem 4.2). */
 export function interfaceChanged(core: RingCore): void {
   if (core.state === "recovery") restoreOldRing(core);
   core.transitions.gather(GatherReason.interfaceChange);
@@ -252,7 +252,7 @@ function pausedLately(core: RingCore): boolean {
   return true;
 }
 
-/** A mcast or merge detect of another ring (spec totem 6.6): its sender may be a member to be. */
+/** Handles a mcast or merge detect of another ring (spec totem 6.6), whose sender may become a member. */
 export function foreignTraffic(
   core: RingCore,
   systemFrom: number,
@@ -276,7 +276,7 @@ export function foreignTraffic(
   }
 }
 
-/** Tells the others that this node goes away, so that none waits for a timeout (spec totem 13.1). */
+/** Tells the others that this node is leaving, so that they need not wait for a timeout (spec totem 13.1). */
 export function sendLeave(core: RingCore): void {
   addAll(core.failed, [core.nodeId]);
   core.counters.memb_join_tx++;

@@ -3,9 +3,9 @@ import type { PacketStore } from "./packet-store.ts";
 import { encapsulateNext } from "./recovery.ts";
 import type { RingCore } from "./ring-core.ts";
 
-/** Mcasts get their sequence numbers, which are their place in the one order, and leave (spec totem 10.4). */
+/** Gives mcasts their sequence numbers, which define the total order, and sends them (spec totem 10.4). */
 
-/** Packs, stamps and sends new packets (spec totem 10.4). All but an accelerated window leave at once. */
+/** Packs, numbers and sends new packets (spec totem 10.4). Those of an accelerated window are held back. */
 export function multicastNew(core: RingCore, store: PacketStore, tokenSeq: number, allowed: number): number {
   if (allowed === 0 || !store.ensure((tokenSeq + allowed) >>> 0)) return 0;
   const { batch, upper, netMtuBytes, nodeId, ringId } = core;
@@ -32,7 +32,7 @@ export function multicastNew(core: RingCore, store: PacketStore, tokenSeq: numbe
   return count;
 }
 
-/** The packets of an accelerated window, which follow the token (spec totem 20). */
+/** Sends the packets of an accelerated window, which follow the token (spec totem 20). */
 export function sendLatePackets(core: RingCore): void {
   if (core.latePackets === 0) return;
   const { batch } = core;
@@ -63,8 +63,8 @@ export function multicastRecovered(core: RingCore, tokenSeq: number, allowed: nu
 }
 
 /**
- * Sends the packets of the batch to all others. In C each of them comes back to its sender, retransmissions
- * included, and counts there as received (spec totem 18); here the ring has its own copies already.
+ * Sends the batch to all other members. Its packets also count as received, because in C every packet, even a
+ * retransmission, loops back to its sender (spec totem 18). Here the ring already has its own copies.
  */
 export function multicastBatch({ batch, counters, environment }: RingCore): void {
   counters.mcast_rx += batch.count;

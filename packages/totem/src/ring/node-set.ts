@@ -1,10 +1,10 @@
-/** Small sets of node ids as lists: their order is kept, and at most 384 nodes are in one. */
+/** Sets of up to 384 node ids, stored as lists that keep their order. */
 
 export function isSubset(inner: readonly number[], outer: readonly number[]): boolean {
   return inner.every((id) => outer.includes(id));
 }
 
-/** Compares in both directions, so that a list of a peer that repeats a node does not pass for another one. */
+/** Compares in both directions, because a list from a peer may contain duplicates. */
 export function sameNodes(a: readonly number[], b: readonly number[]): boolean {
   return a.length === b.length && isSubset(a, b) && isSubset(b, a);
 }
@@ -13,7 +13,7 @@ export function without(list: readonly number[], removed: readonly number[]): nu
   return list.filter((id) => !removed.includes(id));
 }
 
-/** Appends the missing nodes; answers whether there were any. */
+/** Appends the missing nodes, and returns whether there were any. */
 export function addAll(list: number[], added: readonly number[]): boolean {
   const before = list.length;
   for (const id of added) if (!list.includes(id)) list.push(id);

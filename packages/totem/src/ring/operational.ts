@@ -11,8 +11,8 @@ import { sequenceLessThan } from "./sequence.ts";
 import { USUAL_SEQNO_UNCHANGED_CONST } from "./totem-config.ts";
 
 /**
- * Installs the new ring: what is left of the old one is delivered around the transitional
- * configuration, then the regular configuration follows (spec totem section 9, whose steps these are).
+ * Installs the new ring, following the steps of spec totem section 9. The old ring's remaining messages are delivered
+ * before and after the transitional configuration. The regular configuration comes last.
  */
 export function enterOperational(core: RingCore): void {
   const { upper, deadlines } = core;
@@ -89,7 +89,7 @@ function takeRecoveredMessages(core: RingCore): void {
     if (view.getInt8(offset + 4) !== Encapsulated.recovery) continue;
     const inner = offset + Mcast.payloadAt;
     const innerLength = length - Mcast.payloadAt;
-    // It was reported when it came.
+    // The malformed packet was reported when it arrived.
     if (innerLength < Mcast.payloadAt) continue;
     if (!isRingIdAt(view, inner + Mcast.ringIdAt, core.oldRingId)) continue;
     const oldSeq = view.getUint32(inner + Mcast.seqAt, true);
@@ -100,9 +100,9 @@ function takeRecoveredMessages(core: RingCore): void {
 }
 
 /**
- * The new ring's queue takes the old one's place; its messages were recovered and count as delivered (step 10). The
- * whole ring has agreed on the aru, so no honest message lies behind it. Forged ones there are removed: they would
- * take the place of messages that the ring is still to send.
+ * Replaces the old ring's queue with the new one, whose recovered messages count as delivered (step 10). The whole ring
+ * has agreed on the aru, so any message beyond it is forged. Such messages are removed, because they would take the
+ * place of messages that the ring has yet to send.
  */
 function recoveryBecomesRegular(core: RingCore): void {
   const old = core.regular;
@@ -135,8 +135,8 @@ function logMembership(core: RingCore, joined: readonly number[], left: readonly
 }
 
 /**
- * The merge timer: the representative of an idle ring shows itself to other rings (spec totem section 5), and so does
- * a node that is not heard there.
+ * Sends a merge detect, with which the representative of an idle ring announces it to other rings
+ * (spec totem section 5). A member that another ring does not hear sends one too.
  */
 export function mergeTimerExpired(core: RingCore): void {
   if (core.state !== "operational" || !(core.isRepresentative || isMissed(core))) return;

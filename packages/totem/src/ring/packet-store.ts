@@ -1,18 +1,18 @@
 import { ByteSpan } from "@corosync/codec";
 
-/** Slots of a sort queue in C (spec totem 3.2): how far a sequence may run ahead of what is freed. */
+/** The slots of a sort queue in C (spec totem 3.2), which limit how many packets can be unfreed. */
 export const SORT_QUEUE_SLOTS = 16_384;
-/** Memory of the first slots, and their number; a ring of long packets seldom needs more than 128. */
+/** The limits on the initial memory and number of slots. A ring with long packets seldom needs more than 128. */
 const FIRST_BYTES = 2 ** 21;
 const FIRST_SLOTS_MAX = 256;
 
 /**
- * The sort queue: packets of one ring by sequence number, in slots of fixed stride inside one slab,
- * with columns for what must be known of a slot. Grows by doubling up to `SORT_QUEUE_SLOTS`; a packet
- * longer than the stride (a peer may use a larger netmtu) gets memory of its own.
+ * The sort queue, which holds the packets of one ring by sequence number. Packets lie in fixed-size slots of one slab,
+ * and parallel arrays hold their metadata. It grows by doubling, up to `SORT_QUEUE_SLOTS`. A packet that exceeds a slot
+ * (a peer may use a larger netmtu) is allocated separately.
  */
 export class PacketStore {
-  /** The packet found by the last successful `locate`; lent until the next call of any method. */
+  /** The packet found by the last successful `locate`; valid until the next call of any method. */
   readonly packet = new ByteSpan(new Uint8Array(0));
 
   readonly strideBytes: number;
@@ -54,17 +54,17 @@ export class PacketStore {
     return this.slabView;
   }
 
-  /** Slots that have memory; at most `SORT_QUEUE_SLOTS`. */
+  /** The number of allocated slots; at most `SORT_QUEUE_SLOTS`. */
   get slotCount(): number {
     return this.slots;
   }
 
-  /** Packets with memory of their own. */
+  /** The number of packets that are allocated separately. */
   get oversizeCount(): number {
     return this.oversize.size;
   }
 
-  /** Forgets everything; the next sequence is the first again. Memory beyond the first slots is given back. */
+  /** Empties the store, restarts at the first sequence, and shrinks it to its initial size. */
   reset(): void {
     if (this.slots !== this.firstSlots) this.allocate(this.firstSlots);
     this.seqColumn.fill(0);
@@ -126,7 +126,7 @@ export class PacketStore {
     if (length > this.strideBytes) {
       this.oversize.set(seq, new ByteSpan(bytes.slice(offset, offset + length)));
     } else {
-      // A packet from a socket of Node's is alone in its bytes.
+      // A packet from a Node socket fills its whole buffer, so it needs no subarray.
       const alone = offset === 0 && length === bytes.length;
       this.slabBytes.set(alone ? bytes : bytes.subarray(offset, offset + length), this.slotOffset(seq));
     }
@@ -134,7 +134,7 @@ export class PacketStore {
     return true;
   }
 
-  /** Frees everything up to and including `seq`, which must not lie before what is freed already. */
+  /** Frees all packets up to and including `seq`, which must not precede the last freed sequence. */
   release(seq: number): void {
     if (this.oversize.size > 0) {
       const count = (seq + 1 - this.head) >>> 0;
@@ -143,10 +143,10 @@ export class PacketStore {
     this.head = (seq + 1) >>> 0;
   }
 
-  /** Forgets every packet behind `seq`. */
+  /** Removes every packet after `seq`. */
   forgetBehind(seq: number): void {
     const kept = this.distance(seq);
-    // A sequence before the window is far away, not behind: `seq` itself may just have been released.
+    // A sequence before the window has a huge distance. That includes `seq` itself, if it was just released.
     const isBehind = (other: number): boolean => {
       const distance = this.distance(other);
       return distance < SORT_QUEUE_SLOTS && (kept >= SORT_QUEUE_SLOTS || distance > kept);

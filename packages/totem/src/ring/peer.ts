@@ -1,22 +1,22 @@
-/** Another node, as its joins and its packets in other rings show it. */
+/** The state of another node, as learnt from its joins and from its packets in other rings. */
 export interface Peer {
   heardMs: number;
   ringSequence: number;
-  /** When a join last showed that it hears this node; 0: its latest does not. */
+  /** When a join last showed that the peer hears this node; 0 if its latest join does not show that. */
   answeredMs: number;
-  /** Whether it counts itself as failed by its latest join: it could not get a message. */
+  /** Whether the peer's latest join lists itself as failed, because it could not get a message. */
   gaveUp: boolean;
-  /** The nodes that it is apart from by its latest join; `unlisted` is null for a C node, which does not say. */
+  /** The nodes that the peer's latest join names as apart. `unlisted` is null for a C node, which names none. */
   unlisted: readonly number[] | null;
   unheard: readonly number[];
-  /** The time since which a C member is to call it, 0 if none is; infinite when the log has told of it. */
+  /** When this node began to wait for a C member to propose the peer; 0 if it has not, infinite once logged. */
   leftToOthersMs: number;
 }
 
 /** Why this node is apart from another. */
 export interface Apart {
-  /** It is not in the member list here, it is not heard, or it is heard and does not answer. */
+  /** The other node is not in this node's member list, is not heard, or is heard but does not answer. */
   readonly cause: "unlisted" | "unheard" | "deaf";
-  /** The ring that it was heard in. */
+  /** The sequence of the ring in which the other node was heard. */
   readonly ringSequence: number;
 }

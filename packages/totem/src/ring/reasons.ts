@@ -11,11 +11,11 @@ import { ascending } from "./node-set.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
 
 /**
- * Why the membership changed, from what this node has seen itself: why it began to look for a new ring, and why each
- * node left or came. The log and the clients get these reasons.
+ * Explains a membership change from this node's own observations: why it began to look for a new ring, and why each
+ * node left or joined. The log and the clients get these reasons.
  */
 
-/** Why this node looks for a new ring. @param by the node that gave occasion */
+/** Returns why this node looks for a new ring. @param by the node that caused it */
 export function causeOf(core: RingCore, reason: GatherReason, by: number): Reason<CauseKind> {
   if (core.members.length === 0) return cause("started", "this node has started");
   const pausedMs = pauseSinceToken(core);
@@ -41,7 +41,7 @@ export function causeOf(core: RingCore, reason: GatherReason, by: number): Reaso
   return cause("called", `node ${by} began to look for a new ring ${when}`, [by], silentMs);
 }
 
-/** Somebody asked for a new ring. */
+/** The cause when a new ring was explicitly requested. */
 export const FORCED = cause("forced", "somebody asked for a new ring");
 
 function cause(kind: CauseKind, text: string, by: readonly number[] = [], ms = 0): Reason<CauseKind> {
@@ -53,21 +53,21 @@ function predecessor({ members, nodeId }: RingCore): number {
   return members.at(members.indexOf(nodeId) - 1)!;
 }
 
-/** Notes how long ago this process last looked at the time: far too long means that it stood still. */
+/** Records a pause of this process if far too much time has passed since the last check. */
 export function notePause(core: RingCore): void {
   const pausedMs = core.nowMs - core.lastPauseCheckMs;
   if (pausedMs > core.config.tokenTimeoutMs / 2) core.pause = { ms: pausedMs, endMs: core.nowMs };
   core.lastPauseCheckMs = core.nowMs;
 }
 
-/** How long this process stood still since it had the token last; 0 when it did not. */
+/** How long this process was paused since it last had the token; 0 if it was not. */
 function pauseSinceToken({ nowMs, lastPauseCheckMs, pause, lastTokenReceivedMs, config }: RingCore): number {
   const unnoticedMs = nowMs - lastPauseCheckMs;
   if (unnoticedMs > config.tokenTimeoutMs / 2) return unnoticedMs;
   return pause.endMs > lastTokenReceivedMs ? pause.ms : 0;
 }
 
-/** Why the ring that is being installed has other members than the last one. */
+/** Returns why the members of the ring being installed differ from those of the last one. */
 export function membershipReason(
   core: RingCore,
   left: readonly number[],
@@ -86,7 +86,7 @@ export function membershipReason(
 
 type Finding<Kind extends string> = Omit<Reason<Kind>, "text">;
 
-/** One reason for all nodes of a kind: in a large cluster many leave at once. */
+/** Groups nodes by the kind of reason, because in a large cluster many leave at once. */
 function together<Kind extends string>(
   ids: readonly number[],
   find: (id: number) => Finding<Kind>,
@@ -116,9 +116,9 @@ function whyLeft(core: RingCore, id: number): Finding<LeftKind> {
   const peer = peers.get(id);
   if (peer?.gaveUp === true) return because("failedToReceive");
   if (core.cause!.kind === "failedToReceive") return because("leftBehind");
-  // Members show that they are there by passing on the token; joins and the like are heard from each by itself.
+  // A token shows that all members were alive; a join or similar packet shows it for its sender only.
   const heardMs = Math.max(core.lastTokenOfRingMs, peer?.heardMs ?? 0);
-  // While a ring is tried nobody sends joins.
+  // Count only from the start of GATHER, because nobody sends joins in COMMIT or RECOVERY.
   const missedMs = nowMs - Math.max(core.listeningSinceMs, heardMs);
   if (peer === undefined || apart.get(id)?.cause === "unheard" || missedMs > config.consensusMs / 2)
     return because("silent", [], nowMs - heardMs);
@@ -129,7 +129,7 @@ function whyLeft(core: RingCore, id: number): Finding<LeftKind> {
   );
 }
 
-/** Whether a node has said that it can be in no ring with another. */
+/** Whether a node has reported that it cannot share a ring with another. */
 function isApart({ peers }: RingCore, id: number, other: number): boolean {
   const peer = peers.get(id);
   return peer !== undefined && (peer.unheard.includes(other) || peer.unlisted?.includes(other) === true);

@@ -10,9 +10,9 @@ import { sequenceAtMost, sequenceLessThan } from "./sequence.ts";
 /** Rotations without a message after which no member of a ring in RECOVERY has one left to send. */
 const IDLE_ROTATIONS = 10;
 
-/** RECOVERY: members that come from the same ring even out what each of them has (spec totem section 8). */
+/** RECOVERY: members from the same old ring exchange the messages that some of them lack (spec totem section 8). */
 
-/** Prepares RECOVERY with a full commit token; the caller forwards it first (spec totem 8.1). */
+/** Enters RECOVERY with a full commit token, which it first passes to `forward` (spec totem 8.1). */
 export function enterRecovery(
   core: RingCore,
   token: CommitToken,
@@ -43,7 +43,7 @@ export function enterRecovery(
   core.wrongCounts = 0;
   core.lastSentTokenSeq = sequenceOrigin;
   if (core.behaviour.resetRecoveryCounts) {
-    // Left over in C from an abandoned recovery; starting anew only delays OPERATIONAL (spec totem Q8).
+    // C keeps these from an abandoned recovery. Resetting them can only delay OPERATIONAL (spec totem Q8).
     core.retransFlgCount = 0;
     core.rotationCounter = 0;
     core.setRetransFlg = false;
@@ -69,7 +69,7 @@ function logPositions(core: RingCore, token: CommitToken): void {
   });
 }
 
-/** Queues for multicast everything of the old ring that some transitional member may miss. */
+/** Queues for multicast every message of the old ring that a transitional member may lack. */
 function queueOldMessages(core: RingCore, token: CommitToken): void {
   core.deliverMembers = core.transitionalMembers;
   const entries = token.entries.filter((_, i) => core.transitionalMembers.includes(token.members[i]!));
@@ -81,7 +81,7 @@ function queueOldMessages(core: RingCore, token: CommitToken): void {
   for (const { aru } of entries) if (sequenceLessThan(aru, low)) low = aru;
   const range = (core.oldHighSeqReceived - low) >>> 0;
   if (range >= SORT_QUEUE_SLOTS) {
-    // No honest member is that far behind: its aru bounds what the ring frees and sends.
+    // A correct member is never that far behind, because its aru limits how far the ring can advance.
     core.log("error", `Recovery of ${range} messages refused: more than the sort queue holds`);
     return;
   }
@@ -112,8 +112,8 @@ export function sendInitialToken(core: RingCore): void {
 }
 
 /**
- * Takes a message that another member has sent on the new ring out of what this one is to send: the
- * new ring brings it to everybody, this node's request list included (spec totem Q7).
+ * Removes from the recovery queue the messages that another member has already sent on the new ring. The new ring gets
+ * them to every member, by retransmission if necessary (spec totem Q7).
  */
 export function dropRecovered(core: RingCore): void {
   const { recoveredSeqs } = core;
@@ -123,7 +123,7 @@ export function dropRecovered(core: RingCore): void {
   recoveredSeqs.clear();
 }
 
-/** Remembers which old message a packet carries that just arrived encapsulated. */
+/** Records which old message a newly received recovery packet carries. */
 export function noteRecovered(core: RingCore, { view, offset, length }: ByteSpan): void {
   if (!core.behaviour.skipRecoveredMessages || core.retransQueueLength === 0) return;
   const inner = offset + Mcast.payloadAt;
@@ -131,7 +131,7 @@ export function noteRecovered(core: RingCore, { view, offset, length }: ByteSpan
   core.recoveredSeqs.add(view.getUint32(inner + Mcast.seqAt, true));
 }
 
-/** Writes the next queued old-ring packet, encapsulated, into the recovery store as `seq`. False when nothing is left. */
+/** Encapsulates the next queued old-ring packet into the recovery store as `seq`. False when none is left. */
 export function encapsulateNext(core: RingCore, seq: number): boolean {
   do {
     if (core.retransQueueLength === 0) return false;
@@ -152,9 +152,9 @@ export function encapsulateNext(core: RingCore, seq: number): boolean {
 }
 
 /**
- * Whether the token says that a member has still to retransmit, and no member does. Only the node that has raised the
- * flag lowers it, so a forged flag would keep the ring in RECOVERY for ever. This is the longest of all waits here:
- * nodes that a wrong window holds up have gone on before.
+ * Whether the token's retransmission flag is set although no member is retransmitting. Only the node that set the flag
+ * clears it, so a forged flag would keep the ring in RECOVERY for ever. This check waits longer than the others, so
+ * that nodes blocked by a wrong flow control count can resume first.
  */
 function isNobodysFlag(core: RingCore, token: DataView): boolean {
   return (
@@ -165,7 +165,7 @@ function isNobodysFlag(core: RingCore, token: DataView): boolean {
   );
 }
 
-/** The end game of a token visit in RECOVERY (spec totem 8.3). @returns whether the new ring is to be installed */
+/** Finishes a token visit in RECOVERY (spec totem 8.3). @returns whether to install the new ring */
 export function recoveryTokenVisit(core: RingCore, token: DataView): boolean {
   const flgAt = OrfToken.retransFlgAt;
   if (isNobodysFlag(core, token)) token.setInt32(flgAt, 0, true);
@@ -175,7 +175,7 @@ export function recoveryTokenVisit(core: RingCore, token: DataView): boolean {
       core.setRetransFlg = true;
     }
   } else if (token.getInt32(flgAt, true) !== 0 && core.setRetransFlg) {
-    // The flag is this node's to lower, whatever has become of it on its way.
+    // This node set the flag, so it clears it, even if the value has changed on the way.
     token.setInt32(flgAt, 0, true);
     core.setRetransFlg = false;
   }

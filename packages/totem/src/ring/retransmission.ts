@@ -7,7 +7,7 @@ import { sequenceAtMost, sequenceLessThan } from "./sequence.ts";
 
 /** Retransmission requests in the token (spec totem 10.3). */
 
-/** Answers requests that this node can, at most `allowed`, and removes them. Returns how many. */
+/** Retransmits up to `allowed` requested packets and removes their requests. Returns how many it sent. */
 export function answerRequests(core: RingCore, token: DataView, store: PacketStore, allowed: number): number {
   const entries = token.getInt32(OrfToken.rtrEntriesAt, true);
   if (entries === 0) return 0;
@@ -32,8 +32,8 @@ export function answerRequests(core: RingCore, token: DataView, store: PacketSto
 }
 
 /**
- * Whether a request can still be answered. One of another ring, of what everybody has or of what nobody
- * has sent, which no node makes, would stay in the token for ever and crowd out the true ones.
+ * Whether a request can still be answered. A correct node never requests a packet of another ring, one that all have,
+ * or one that was never sent. Such a request would stay in the token for ever and crowd out real ones.
  */
 function isOpen(core: RingCore, token: DataView, at: number, seq: number): boolean {
   return (
@@ -43,19 +43,19 @@ function isOpen(core: RingCore, token: DataView, at: number, seq: number): boole
   );
 }
 
-/** Rotations in which everybody could have answered a request, and nobody has sent anything. */
+/** The number of rotations to wait for a retransmission while no other node sends anything. */
 const SILENT_ROTATIONS = 5;
 /**
- * How long a request may stay while the token counts packets that others send. Nodes that have the message may send
- * it again and again, while a path that loses many packets lets none of this length through. But the count may be
- * wrong.
+ * How long a request may stay open while the token shows that others are sending. The wait is long because they may be
+ * retransmitting the message over a lossy path that drops every packet of its length. It is limited because the token's
+ * count may be wrong.
  */
 const ANSWERED_IN_VAIN_MS = 15_000;
 
 /**
- * Whether the token counts the first message that this node lacks, though nobody has it. The sender keeps its
- * messages until all have them, so no honest ring comes to that. Everybody would wait for it until all have failed to
- * receive, which takes an idle ring 20 minutes (spec totem 13.2).
+ * Whether no member has the first message that this node lacks, although the token counts it. This never happens among
+ * correct nodes, because a sender keeps its messages until all have them. Without this check, the members would wait
+ * until all have failed to receive, which takes an idle ring 20 minutes (spec totem 13.2).
  */
 export function isHeldByNobody(core: RingCore, token: DataView): boolean {
   const entries = token.getInt32(OrfToken.rtrEntriesAt, true);
@@ -64,7 +64,7 @@ export function isHeldByNobody(core: RingCore, token: DataView): boolean {
   if (!asked || missing !== core.unansweredSeq) core.unansweredSinceMs = core.nowMs;
   core.unansweredSeq = missing;
   const othersSend = token.getUint32(OrfToken.fccAt, true) !== core.transmitCount;
-  // Where messages were sent, the window may have had no room for an answer.
+  // A rotation with new messages does not count: the window may have had no room for a retransmission.
   core.silentRotations = asked && core.seqUnchanged > 0 && !othersSend ? core.silentRotations + 1 : 0;
   return (
     core.silentRotations > SILENT_ROTATIONS || core.nowMs - core.unansweredSinceMs >= ANSWERED_IN_VAIN_MS
@@ -85,10 +85,10 @@ function moveEntry(token: DataView, from: number, to: number): void {
   for (let i = 0; i < RTR_ENTRY_BYTES; i += 4) token.setUint32(to + i, token.getUint32(from + i, true), true);
 }
 
-/** Requests what has been missing for `missCountConst` visits, up to `upTo`. */
+/** Requests the packets up to `upTo` that have been missing for `missCountConst` visits. */
 export function requestMissing(core: RingCore, token: DataView, store: PacketStore, upTo: number): void {
   let entries = token.getInt32(OrfToken.rtrEntriesAt, true);
-  // Further ahead nothing has arrived yet, and the store would count two messages in one slot.
+  // Stop at the store's capacity. Nothing beyond it has arrived, and two messages would share one miss counter.
   const countable = (core.aru + store.slotCount) >>> 0;
   const last = sequenceLessThan(countable, upTo) ? countable : upTo;
   for (let seq = (core.aru + 1) >>> 0; sequenceAtMost(seq, last); seq = (seq + 1) >>> 0) {

@@ -11,10 +11,10 @@ import { PacketStore, SORT_QUEUE_SLOTS } from "./packet-store.ts";
 import type { Apart, Peer } from "./peer.ts";
 import type { TotemConfig } from "./totem-config.ts";
 
-/** Where a node is between two rings (spec totem section 4). */
+/** The state of a node in the membership protocol (spec totem section 4). */
 export type MembershipState = "operational" | "gather" | "commit" | "recovery";
 
-/** Why GATHER is entered: the number and the words of the log (spec totem 4.3). */
+/** The reasons for entering GATHER, each with its number and text for the log (spec totem 4.3). */
 export const GatherReason = {
   consensusTimeout: [0, "consensus timeout"],
   tokenLostInOperational: [2, "The token was lost in the OPERATIONAL state."],
@@ -37,7 +37,7 @@ export type GatherReason = (typeof GatherReason)[keyof typeof GatherReason];
 
 /** The changes of state, so that the modules of the states need not import each other. */
 export interface Transitions {
-  /** @param by the node that gave occasion; this one unless given */
+  /** @param by the node that caused it; by default this node */
   gather(reason: GatherReason, by?: number): void;
   commit(token: CommitToken): void;
   recovery(token: CommitToken): void;
@@ -68,35 +68,35 @@ export class RingCore {
   failed: number[] = [];
   readonly consensus = new Set<number>();
   newMembers: readonly number[] = [];
-  /** The rings that they come from, in the same order. */
+  /** The old ring of each node in `newMembers`, in the same order. */
   newMemberRings: readonly RingId[] = [];
   transitionalMembers: readonly number[] = [];
   deliverMembers: readonly number[] = [];
-  /** Ring sequences that nodes of other rings were heard in while this node looks for a ring. */
+  /** The highest ring sequence heard from each node of another ring, while this node looks for a ring. */
   readonly heardSequences = new Map<number, number>();
-  /** Nodes that count as failed since they counted this one so, with the ring sequence of their joins. */
+  /** Nodes that count as failed because their joins listed this node as failed, with those joins' ring sequence. */
   readonly excluders = new Map<number, number>();
-  /** Those of them that were taken back since the consensus timer expired last. */
+  /** The excluders that were taken back since the consensus timer last expired. */
   readonly takenBack = new Set<number>();
-  /** Other nodes as they were heard last, and those that can be in no ring with this one. */
+  /** The last known state of other nodes, and the nodes that cannot share a ring with this one. */
   readonly peers = new Map<number, Peer>();
   readonly apart = new Map<number, Apart>();
-  /** The nodes that this one was apart from by its latest join, which is what the others go by. */
+  /** The nodes that this node's latest join named as apart. The other nodes still act on that list. */
   saidApart: readonly number[] = [];
   /** When this node left its ring to look for the next. */
   gatheringSinceMs = 0;
-  /** When it began to send and hear joins last, after the ring or an attempt at one. */
+  /** When this node last entered GATHER from another state. */
   listeningSinceMs = 0;
-  /** Those that the log has told of. */
+  /** The deaf nodes that have been logged. */
   readonly toldDeaf = new Set<number>();
   /** Nodes whose leave message was heard, for the log of the next membership. */
   readonly leavers = new Set<number>();
   /** Why this node left its ring; null while it has one. */
   cause: Reason<CauseKind> | null = null;
-  /** When it had the token of that ring last. */
+  /** When this node last had the token of the ring that it left. */
   lastTokenOfRingMs = 0;
 
-  /** The sequence before a ring's first message, and its first token's. */
+  /** The sequence before a ring's first message, which is also the sequence of its first token. */
   readonly sequenceOrigin: number;
   aru: number;
   highSeqReceived: number;
@@ -109,17 +109,17 @@ export class RingCore {
   tokenSeq: number;
   lastSeq = 0;
   seqUnchanged = 0;
-  /** Visits in a row with nothing new, nothing missing and no request, and yet packets counted as sent. */
+  /** Consecutive visits at which `fcc` was not 0, although nothing was new, missing or requested. */
   wrongCounts = 0;
   /** The first message that this node lacked at the last visit, and since when the token has asked for it. */
   unansweredSeq = 0;
   unansweredSinceMs = 0;
-  /** Visits in a row at which the token asked for it and nobody else had sent anything. */
+  /** Consecutive visits at which the token requested that message and no other node had sent anything. */
   silentRotations = 0;
   tokenHeld = false;
-  /** Whether every member of the ring is one of ours, and lets an idle token rest soon. */
+  /** Whether an idle token is held early, which requires that every member is one of our nodes. */
   restsSoon = false;
-  /** No copy of the saved token has left yet. */
+  /** Whether the saved token is held and no copy of it has been sent yet. */
   tokenRests = false;
   receivedFlg = true;
   /** Packets sent in the last visit (my_trc), previous and current backlog (my_pbl, my_cbl). */
@@ -159,7 +159,7 @@ export class RingCore {
   savedTokenLength = 0;
   lastTokenReceivedMs = 0;
   lastPauseCheckMs = 0;
-  /** The latest time for which this process stood still, and when that ended. */
+  /** The length and end time of the latest pause of this process. */
   pause = { ms: 0, endMs: 0 };
 
   regular: PacketStore;
@@ -204,7 +204,7 @@ export class RingCore {
     this.deadlines = new Deadlines((deadlineMs) => environment.wakeAt(deadlineMs));
   }
 
-  /** Values for the time from now on; timers that run keep their deadlines. netmtu stays. */
+  /** Applies a new configuration. Running timers keep their deadlines, and netmtu does not change. */
   reconfigure(config: TotemConfig): void {
     const { missCountConst, acceleratedWindowPackets } = this.config;
     this.config = config;
@@ -218,7 +218,7 @@ export class RingCore {
     }
   }
 
-  /** Says, once for each configuration, that `accelerated_window` has no effect. */
+  /** Logs a warning if `accelerated_window` has no effect. Called once for each configuration. */
   logIgnoredAcceleration(): void {
     const { missCountConst, acceleratedWindowPackets } = this.config;
     if (this.acceleratedWindowPackets === acceleratedWindowPackets) return;
@@ -251,9 +251,9 @@ export class RingCore {
   }
 
   /**
-   * 0 when the heartbeat is off: unless allowed, and when it would not beat the token timeout (spec totem
-   * section 5). It follows from the present configuration: next to a longer token timeout that of the start
-   * would take each pause of the token for its loss.
+   * The heartbeat timeout, or 0 when it is disabled or not shorter than the token timeout (spec totem section 5). It
+   * follows the current configuration: after the token timeout is raised, the value from startup would mistake every
+   * pause of the token for a loss.
    */
   get heartbeatMs(): number {
     const { heartbeatFailuresAllowed, tokenRetransmitMs, maxNetworkDelayMs, tokenTimeoutMs } = this.config;
@@ -282,7 +282,7 @@ export class RingCore {
     return this.environment.sendToken(this.tokenTarget, this.savedToken, this.savedTokenLength);
   }
 
-  /** Advances aru over what is present without a hole. */
+  /** Advances aru up to the next hole. */
   advanceAru(store: PacketStore): void {
     while (this.aru !== this.highSeqReceived) {
       const next = (this.aru + 1) >>> 0;
@@ -297,8 +297,8 @@ function packetBatch({ maxMessagesPackets }: TotemConfig): PacketBatch {
 }
 
 /**
- * Members of one cluster share `miss_count_const` through their configuration, and one that asks for a
- * message after fewer visits takes late packets for lost ones (measured: spec totem section 20).
+ * The lowest `miss_count_const` that allows acceleration. With less, members mistake late packets for lost ones
+ * (measured: spec totem section 20). The local value is enough to check, because members share their configuration.
  */
 const ACCELERATION_MISS_COUNT_MIN = 3;
 

@@ -2,22 +2,22 @@ import type { RingId } from "../process-group.ts";
 import type { RingCore } from "./ring-core.ts";
 
 /**
- * The inside of a ring member, for simulations that check what cannot be seen from outside (spec totem 19, "white
- * box"). Nothing else has a use for it, and nothing can be changed through it.
+ * A read-only view of a ring member's internal state, meant only for the checks of simulations (spec totem 19, "white
+ * box").
  */
 export interface RingObservation {
   /** The ring that `aru` counts in: the one being recovered, or else the one whose messages are held. */
   readonly ring: RingId;
-  /** Everything up to this sequence is here. */
+  /** All packets up to this sequence have been received. */
   readonly aru: number;
-  /** Everything up to this sequence is freed; of the installed ring. */
+  /** All packets of the installed ring up to this sequence have been freed. */
   readonly freedTo: number;
-  /** While a configuration changes: sequences of the old ring that are here and not delivered, in order. */
+  /** During a configuration change, returns the old ring's received but undelivered sequences, in order. */
   undeliveredOldPackets(): number[];
   readonly sizes: RingSizes;
 }
 
-/** How much a ring member holds, each below a bound that does not grow with time. */
+/** The sizes of a ring member's data structures. Each has a fixed upper bound. */
 export interface RingSizes {
   /** Slots of the two sort queues; at most 16384 each (spec totem 3.2). */
   readonly regularSlots: number;
@@ -26,13 +26,13 @@ export interface RingSizes {
   readonly oversizePackets: number;
   /** Old-ring packets to send in recovery; at most 16384. */
   readonly recoveryQueue: number;
-  /** Longest of the lists of nodes; at most 384. */
+  /** The length of the longest node list; at most 384. */
   readonly nodes: number;
   /** Callbacks that run after a token. */
   readonly callbacks: number;
 }
 
-/** A live view: a class, so that those who look often find its members alike in every ring. */
+/** A live view. It is a class so that all views have the same shape, which keeps frequent reads fast. */
 export class RingView implements RingObservation {
   constructor(private readonly core: RingCore) {}
 

@@ -22,11 +22,10 @@ import { receiveOrfToken, releaseToken } from "./token-visit.ts";
 import type { TotemConfig } from "./totem-config.ts";
 
 /**
- * The Totem single-ring protocol as a machine: packets, time and timers in; packets, deliveries and
- * configuration changes out, through `RingEnvironment`. After Amir, Moser, Melliar-Smith, Agarwal and
- * Ciarfella, "The Totem Single-Ring Ordering and Membership Protocol", ACM TOCS 13(4), 1995, as
- * Corosync 3.1.7 speaks it.
- * docs/protocol/totem.md describes it.
+ * The Totem single-ring protocol as a state machine. Its inputs are packets, time and timers. Its outputs are packets,
+ * deliveries and configuration changes, through `RingEnvironment` and `UpperLayer`. It follows Amir, Moser,
+ * Melliar-Smith, Agarwal and Ciarfella, "The Totem Single-Ring Ordering and Membership Protocol", ACM TOCS 13(4), 1995,
+ * as Corosync 3.1.7 implements it. docs/protocol/totem.md describes it.
  */
 export class Ring {
   protected readonly core: RingCore;
@@ -50,7 +49,7 @@ export class Ring {
     this.core = core;
   }
 
-  /** For simulations that check what cannot be seen from outside; a live view. */
+  /** Returns a live view of the internal state, for simulations. */
   observe(): RingObservation {
     return new RingView(this.core);
   }
@@ -93,7 +92,7 @@ export class Ring {
   }
 
   /**
-   * The first interface is up: the node starts to look for others (spec totem 4.2).
+   * Starts looking for other nodes. Call it once the first interface is up (spec totem 4.2).
    * @param storedSequence ring sequence of the last run, 0 if none is known
    */
   start(storedSequence: number): void {
@@ -109,7 +108,7 @@ export class Ring {
     core.transitions.gather(GatherReason.interfaceChange);
   }
 
-  /** The interface went down or came up; the transport has its members again (spec totem 4.2). */
+  /** Reports that the interface went down or came up, once the transport has its members again (spec totem 4.2). */
   interfaceChanged(): void {
     const { core } = this;
     if (!core.started) return;
@@ -126,7 +125,7 @@ export class Ring {
     tokenLost(core);
   }
 
-  /** Says good-bye and stops: the others need not wait for a timeout (spec totem 13.1). */
+  /** Sends a leave message and stops, so that the others need not wait for a timeout (spec totem 13.1). */
   leave(): void {
     const { core } = this;
     if (!core.started) return;
@@ -136,15 +135,15 @@ export class Ring {
   }
 
   /**
-   * Replaces the configuration of a live ring. Each timer uses the new values when it is armed next,
-   * the next token visit the new window (spec totem section 5). `netMtuBytes` stays.
-   * Not to be called from within `receive` or `wake`.
+   * Replaces the configuration of a live ring, except for `netMtuBytes`. Each timer uses the new values when it is next
+   * armed, and the next token visit uses the new window (spec totem section 5). Do not call this from within `receive`
+   * or `wake`.
    */
   reconfigure(config: TotemConfig): void {
     this.core.reconfigure(config);
   }
 
-  /** The transport could, or could not, hand a multicast to the system (spec totem 15.2). */
+  /** Records whether the transport could pass a multicast to the kernel (spec totem 15.2). */
   multicastSent(ok: boolean): void {
     const { counters } = this.core;
     counters.continuous_sendmsg_failures = ok ? 0 : counters.continuous_sendmsg_failures + 1;
@@ -155,15 +154,15 @@ export class Ring {
     clearCounters(this.core);
   }
 
-  /** Ignores all further input, without a word to the others. */
+  /** Ignores all further input, without telling the other nodes. */
   stop(): void {
     this.core.started = false;
     this.core.deadlines.cancelAll();
   }
 
   /**
-   * A packet from the network, or this node's own copy of one. Never throws for what is in it.
-   * @param from who sent it, for the log
+   * Handles a packet from the network, or this node's own copy of one. A malformed packet never makes it throw.
+   * @param from the sender, for the log
    */
   receive(packet: ByteSpan, from: string): void {
     const { core } = this;
@@ -184,7 +183,7 @@ export class Ring {
     if (fault !== null) this.malformed(from, fault);
   }
 
-  /** Counts and reports something that was dropped because of what is in it. */
+  /** Counts and reports a packet or message that was dropped as malformed. */
   malformed(from: string, reason: string): void {
     this.core.counters.malformed_rx++;
     this.core.environment.malformed(from, reason);
@@ -226,22 +225,22 @@ export class Ring {
     this.malformed(from, describeHeaderFault(fault, packet));
   }
 
-  /** Somebody has something to send: the idle token moves again (spec totem 10.2). */
+  /** Restarts the idle token, because a member has something to send (spec totem 10.2). */
   private receiveHoldCancel(ringId: RingId): void {
     const { core } = this;
     if (!sameRing(ringId, core.ringId)) return;
     core.seqUnchanged = 0;
-    // A token that is under way needs no copy.
+    // If the token is already circulating, there is no need to resend it.
     if (core.restsSoon && !core.tokenRests) return;
     if (core.isRepresentative && core.state !== "gather" && core.savedTokenLength > 0) releaseToken(core);
   }
 
-  /** Whether the ring is idle and its token rests with the representative. */
+  /** Whether the ring is idle and the representative holds its token. */
   get tokenHeld(): boolean {
     return this.core.tokenHeld;
   }
 
-  /** Something waits to be sent: wakes a held ring (spec totem 10.2). */
+  /** Requests the token if it is held, because this node has something to send (spec totem 10.2). */
   wakeHeldToken(): void {
     const { core } = this;
     if (!core.tokenHeld || !core.started) return;
@@ -253,7 +252,7 @@ export class Ring {
     else core.environment.multicastControl(cancel);
   }
 
-  /** The service layer has synchronized (spec totem section 9, end). */
+  /** Reports that the service layer has synchronized (spec totem section 9, end). */
   acknowledgeTransition(): void {
     this.core.waitingTransAck = false;
   }
@@ -268,7 +267,7 @@ export class Ring {
     };
   }
 
-  /** The time asked for by `wakeAt` has come. Early calls are harmless. */
+  /** Runs the timers that are due. Call it at the time requested by `wakeAt`; early calls are harmless. */
   wake(): void {
     const { core } = this;
     if (!core.started) return;

@@ -4,7 +4,7 @@ import type { RingCore } from "./ring-core.ts";
 
 /** How often the means are computed (spec totem section 18). */
 export const STATISTICS_INTERVAL_MS = 1500;
-/** More of these in a row mean that something local keeps this node alone (spec totem 15.2). */
+/** More consecutive failures or gathers than these suggest that a local fault isolates this node (spec totem 15.2). */
 const SEND_FAILURES_MAX = 30;
 const CONTINUOUS_GATHERS_MAX = 3;
 
@@ -26,7 +26,7 @@ export function statisticsTimerExpired(core: RingCore): void {
   core.deadlines.arm(Timer.statistics, core.nowMs + STATISTICS_INTERVAL_MS);
 }
 
-/** Begins all counters anew. */
+/** Resets all counters. */
 export function clearCounters(core: RingCore): void {
   Object.assign(core.counters, newRingCounters());
   core.tokenTimes.clear();

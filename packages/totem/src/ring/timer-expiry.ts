@@ -47,8 +47,8 @@ export function timerExpired(core: RingCore, timer: TimerId): void {
       statisticsTimerExpired(core);
       break;
     case Timer.pause:
-      // The token is lost, as this process stood still. What has come meanwhile tells how the others gave it up: if it
-      // heard that now, it would give them up in turn and go on alone.
+      // The process was paused beyond the token timeout, so the queued joins list this node as failed. If it handled
+      // them now, it would count their senders as failed in turn and continue alone.
       if (core.nowMs - core.lastPauseCheckMs > core.config.tokenTimeoutMs) core.environment.discardPending();
       notePause(core);
       core.deadlines.arm(Timer.pause, core.nowMs + core.config.tokenTimeoutMs / 5);
@@ -56,7 +56,7 @@ export function timerExpired(core: RingCore, timer: TimerId): void {
   }
 }
 
-/** The token timer, in any state (spec totem section 12). */
+/** Handles the token timeout in any state (spec totem section 12). */
 export function tokenLost(core: RingCore): void {
   const { config, counters, transitions } = core;
   switch (core.state) {

@@ -13,14 +13,14 @@ import { answerRequests, isHeldByNobody, requestMissing } from "./retransmission
 import { GatherReason, type RingCore } from "./ring-core.ts";
 import { sequenceAtMost, sequenceLessThan } from "./sequence.ts";
 
-/** Idle rotations after which a token rests in a ring of our nodes, as after `seqnoUnchangedConst` in C. */
+/** The idle rotations after which a ring of only our nodes holds the token. C waits for `seqnoUnchangedConst`. */
 const SOON = 1;
-/** How long it rests then; a hold cancel that is lost costs so much. */
+/** How long such an early hold lasts, which is also the delay that a lost hold cancel causes. */
 const REST_MS = 10;
 
 /**
- * The visit of the ORF token (spec totem section 10, whose steps are named here). Idle bookkeeping and
- * freeing come after the checks for duplicates and foreign rings; in C before them (spec totem Q11).
+ * Handles a visit of the ORF token; step numbers refer to spec totem section 10. Idle bookkeeping and freeing come
+ * after the checks for duplicates and foreign rings, whereas C does them first (spec totem Q11).
  */
 export function receiveOrfToken(core: RingCore, packet: ByteSpan): string | null {
   const fault = orfTokenFault(packet.view, packet.offset, packet.length);
@@ -35,11 +35,11 @@ export function receiveOrfToken(core: RingCore, packet: ByteSpan): string | null
   if (sequenceAtMost(packet.u32(OrfToken.tokenSeqAt), core.tokenSeq)) return null;
   const seq = packet.u32(OrfToken.seqAt);
   if (sequenceLessThan(seq, core.lastSentTokenSeq)) {
-    // Packets numbered anew from there would never be delivered.
+    // New packets would reuse sequence numbers and never be delivered.
     return `orf_token.seq: ${seq} lies before ${core.lastSentTokenSeq}, which this node has sent on`;
   }
   if (sequenceLessThan((core.aru + SORT_QUEUE_SLOTS) >>> 0, seq)) {
-    // Members send no more than all can hold; nothing could be sent or delivered any more.
+    // Members never send more than all can store. Accepting this token would stop all sending and delivery.
     return `orf_token.seq: ${seq} lies further beyond ${core.aru}, which this node has, than a ring can send`;
   }
   if (judgeAcceptedTokensOnly) judgeToken(core, packet);
@@ -49,11 +49,11 @@ export function receiveOrfToken(core: RingCore, packet: ByteSpan): string | null
 }
 
 /**
- * The representative lets the idle token go (spec totem 10.2). What it has to send itself goes first: the visit at
- * which it kept the token goes on. In C it has to wait until the token comes back.
+ * Releases the token that the representative holds (spec totem 10.2). If the representative has messages queued, it
+ * resumes its visit and sends them first. In C they wait until the token comes back.
  */
 export function releaseToken(core: RingCore): void {
-  // A copy may have left, and a second one must be the same.
+  // Once a copy of the token has been sent, it must not change.
   const rests = core.state === "operational" && core.tokenRests && core.transmitCount === 0;
   if (core.behaviour.sendFromHeldToken && rests && core.upper.backlogPackets() > 0) {
     core.tokenHeld = false;
@@ -91,7 +91,7 @@ function visit(core: RingCore, token: DataView): void {
   if (core.isRepresentative && mayRest(core, token)) core.tokenHeld = true;
   const forward = !(core.isRepresentative && core.tokenHeld);
   passToken(core, token, forward);
-  // After the token, as C does it before: otherwise all members install the ring one after the other.
+  // Install after sending the token, so that members install in parallel. C installs first, one member at a time.
   if (installs) core.transitions.operational();
   sendLatePackets(core);
   if (core.state === "operational") deliverReceived(core);
@@ -99,7 +99,7 @@ function visit(core: RingCore, token: DataView): void {
   for (let i = core.tokenSent.length - 1; i >= 0; i--) core.tokenSent[i]!();
 }
 
-/** Copies the token to where it is patched, kept for retransmission and sent from. */
+/** Copies the token to the buffer in which it is updated, sent and kept for retransmission. */
 function adoptToken(core: RingCore, packet: ByteSpan): DataView {
   packet.copyTo(core.savedTokenView, orfTokenLength(packet.view, packet.offset));
   return core.savedTokenView;
@@ -169,15 +169,15 @@ function sendPackets(core: RingCore, token: DataView): typeof sent {
   return sent;
 }
 
-/** An accelerating ring may not yet have sent what the token announces (spec totem 20, rules 3 and 5). */
+/** The highest seq to request: with acceleration, the token runs ahead of packets (spec totem 20, rules 3 and 5). */
 function requestLimit(core: RingCore, tokenSeq: number): number {
   if (core.acceleratedWindowPackets === 0 || core.state === "recovery") return tokenSeq;
   return sequenceLessThan(core.lastSentTokenSeq, tokenSeq) ? core.lastSentTokenSeq : tokenSeq;
 }
 
 /**
- * Step 14: the token's aru is the lowest that a rotation has seen (spec totem 10.6). An aru set for a node outside of
- * the ring would stay for ever, as only that node could raise it: it counts as nobody's.
+ * Step 14: sets the token's aru to the lowest of a rotation (spec totem 10.6). Only the node that lowered the aru may
+ * raise it. If that node is not in the ring, any member may, or the aru would never move again.
  */
 function updateAru(core: RingCore, token: DataView, lastAru: number): void {
   const aruAddr = token.getUint32(OrfToken.aruAddrAt, true);
@@ -197,7 +197,7 @@ function updateAru(core: RingCore, token: DataView, lastAru: number): void {
   core.aruCount = stuck ? core.aruCount + 1 : 0;
 }
 
-/** A node whose own aru has not moved for too long leaves the ring to the others (spec totem 13.2). */
+/** Makes this node leave the ring if its own aru has not moved for too long (spec totem 13.2). */
 function hasFailedToReceive(core: RingCore, token: DataView): boolean {
   if (core.aruCount <= core.config.failRecvConst) return false;
   if (token.getUint32(OrfToken.aruAddrAt, true) !== core.nodeId) return false;
@@ -209,16 +209,16 @@ function hasFailedToReceive(core: RingCore, token: DataView): boolean {
   return true;
 }
 
-/** Messages that no node has are forgotten together with the ring that counts them; all members come along. */
+/** Forms a new ring with the same members, to get past messages that no node has. */
 function formRingAnew(core: RingCore): void {
   core.log("error", `Nobody has message ${((core.aru + 1) >>> 0).toString(16)}, forming new configuration.`);
   if (core.state === "recovery") abandonRecovery(core);
   else core.transitions.gather(GatherReason.failedToReceive);
 }
 
-/** Step 17: the token goes on, or stays here saved while the ring is idle. */
+/** Step 17: forwards the token, or holds it while the ring is idle. */
 function passToken(core: RingCore, token: DataView, forward: boolean): void {
-  // Whole, so that what others left unset in it does not travel on (spec totem Q2).
+  // Rewrite the whole header, so that other nodes' uninitialized bytes are not forwarded (spec totem Q2).
   writeHeader(token, 0, PacketType.orfToken, 0, core.nodeId);
   core.savedTokenLength = orfTokenLength(token, 0);
   core.lastSentTokenSeq = token.getUint32(OrfToken.seqAt, true);

@@ -10,16 +10,16 @@ export interface TotemConfig {
   readonly tokenRetransmitsBeforeLossConst: number;
   readonly holdMs: number;
   readonly joinMs: number;
-  /** Most milliseconds that a join is delayed, at random; 0 is none. */
+  /** The longest random delay before a join is sent, in milliseconds; 0 for no delay. */
   readonly sendJoinMs: number;
   readonly consensusMs: number;
   readonly mergeMs: number;
   readonly downcheckMs: number;
-  /** Rotations. */
+  /** The number of rotations without receiving a missing message after which a node leaves the ring. */
   readonly failRecvConst: number;
-  /** Rotations without a message before the representative holds the token. Unless it is set, that may be earlier. */
+  /** Idle rotations before the representative holds the token. With the default value it may hold it earlier. */
   readonly seqnoUnchangedConst: number;
-  /** Token visits with a hole before it is requested again. */
+  /** The number of token visits for which a packet must be missing before it is requested. */
   readonly missCountConst: number;
   readonly windowSizePackets: number;
   readonly maxMessagesPackets: number;
@@ -33,8 +33,8 @@ export interface TotemConfig {
   /** Packets of a token visit that are sent after the token; 0 is off (spec totem section 20). */
   readonly acceleratedWindowPackets: number;
   /**
-   * Where each new ring begins to count messages and tokens. 0 when left out, and always in a cluster:
-   * all members must have the same. Simulations set it close to 2^32, to see the numbers wrap.
+   * The number from which each new ring counts messages and tokens; all members must agree on it. It is 0 by default
+   * and in every real cluster. Simulations set it close to 2^32 to test wraparound.
    */
   readonly sequenceOrigin?: number;
 }

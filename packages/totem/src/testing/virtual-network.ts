@@ -37,7 +37,7 @@ export interface SentPacket {
 /** The name under which a node receives its own packets. */
 export const OWN = "this node";
 
-/** Far more than a ring of a few nodes causes, loaded or not. */
+/** Far more events than a ring of a few nodes causes, even under load. */
 const EVENTS_A_SECOND_MAX = 400_000;
 
 /**
@@ -46,16 +46,16 @@ const EVENTS_A_SECOND_MAX = 400_000;
  */
 export class VirtualNetwork {
   nowMs = 1000;
-  /** Chance that a packet between two different nodes is lost. */
+  /** The probability that a packet between two different nodes is lost. */
   loss = 0;
   delayMs = 0.1;
   jitterMs = 0;
-  /** How long a packet takes that a node sends to itself. */
+  /** The delay of a packet that a node sends to itself. */
   ownDelayMs = 0.001;
   readonly nodes = new Map<number, VirtualNode>();
-  /** Which choices a node makes where C makes others. */
+  /** Selects each node's behaviour where ours differs from C's. */
   behaviourOf: (nodeId: number) => TotemBehaviour = () => TOTEM_BEHAVIOUR;
-  /** Sees every packet that leaves a node; answers false to drop it. */
+  /** Sees every packet that leaves a node, and returns false to drop it. */
   filter: (packet: SentPacket) => boolean = () => true;
   /** How many events have run: packets that arrived, and timers. */
   events = 0;
@@ -113,7 +113,7 @@ export class VirtualNetwork {
     });
   }
 
-  /** Runs the next event, if there is one until then. */
+  /** Runs the next event if it is due by `untilMs`. */
   step(untilMs = Number.POSITIVE_INFINITY): boolean {
     const [event] = this.queue;
     if (event === undefined || event.atMs > untilMs) return false;
@@ -179,7 +179,7 @@ export class VirtualNode implements RingEnvironment {
   constructor(
     readonly network: VirtualNetwork,
     readonly nodeId: number,
-    /** The nodes that it sends to and hears; may change at any time. */
+    /** The nodes that this one sends to and hears. The list may change at any time. */
     public memberIds: readonly number[],
     settings: TotemSettings = {},
     public storedSequence = 0,
@@ -214,7 +214,7 @@ export class VirtualNode implements RingEnvironment {
     this.totem.wake();
   }
 
-  /** Dies without a word. */
+  /** Stops without telling the other nodes. */
   crash(): void {
     this.alive = false;
     this.totem.stop();

@@ -3,23 +3,23 @@ import type { LocalEnd } from "./local-end.ts";
 import { SOCKET_BUFFER_BYTES } from "./node-sockets.ts";
 import type { DatagramTaker, MemberSockets, Peer, SendOutcome, UdpOptions } from "./udp-options.ts";
 
-/** A UDP socket that takes and gives many datagrams in one call of the system. */
+/** A UDP socket that sends and receives many datagrams per system call. */
 export interface DatagramSocket {
-  /** Whether datagrams wait until the system has room for them. */
+  /** Whether datagrams are waiting for room in the kernel's send buffer. */
   readonly congested: boolean;
-  /** Replaces those whom `multicast` sends to; numeric addresses, all with one port. */
+  /** Sets the destinations of `multicast`: numeric addresses, all with the same port. */
   setDestinations(addresses: readonly string[], port: number): void;
   /** Sends all packets to all destinations. */
   multicast(packets: Pick<PacketBatch, "bytes" | "offsets" | "lengths" | "count">): void;
-  /** Sends one packet to one destination, by its index. Answers the system's error, or null. */
+  /** Sends one packet to the destination with this index. Returns the system's error, or null. */
   send(destination: number, packet: Uint8Array): NodeJS.ErrnoException | null;
   /** Frees the port at once; nothing is received or reported any more. */
   close(): void;
 }
 
 /**
- * Opens such a socket: `openDatagramSocket` of `@corosync/native`.
- * @throws the system's error when the address or port can not be had
+ * Opens a `DatagramSocket`, as `openDatagramSocket` of `@corosync/native` does.
+ * @throws the system's error when the address or port cannot be bound
  */
 export type OpenDatagramSocket = (options: {
   readonly address: string;

@@ -1,7 +1,7 @@
 import type { LogLevel } from "../ring/environment.ts";
 import type { SendOutcome } from "./udp-options.ts";
 
-/** Errors of a machine that has no way out, whatever the destination is. */
+/** Errors that mean that the local network is down, whatever the destination. */
 const DOWN_CODES: ReadonlySet<string> = new Set([
   "ENETUNREACH",
   "ENETDOWN",
@@ -10,7 +10,7 @@ const DOWN_CODES: ReadonlySet<string> = new Set([
   "EADDRNOTAVAIL",
   "EINVAL",
 ]);
-/** Errors of a connected socket that are about an earlier packet, which had got out. */
+/** Errors that a connected socket reports for an earlier packet, which did leave the machine. */
 const ANSWER_CODES: ReadonlySet<string> = new Set(["ECONNREFUSED", "EHOSTUNREACH", "EHOSTDOWN"]);
 
 /**
@@ -23,9 +23,9 @@ export class InterfaceWatch {
   private up = true;
 
   /**
-   * @param address of the interface, for the log
-   * @param multicastSent whether the system took a packet for everybody; not told while the interface is down
-   * @param refresh does what sockets need to work on an interface that is new
+   * @param address the address of the interface, for the log
+   * @param multicastSent reports whether the kernel accepted a multicast; not called while the interface is down
+   * @param refresh sets the sockets up again, in case the interface was recreated
    */
   constructor(
     private readonly address: string,
@@ -34,7 +34,7 @@ export class InterfaceWatch {
     private readonly refresh: () => void = () => undefined,
   ) {}
 
-  /** Takes the outcomes of `sends` packets that left together: down is when none got out. */
+  /** Returns a callback for the results of `sends` packets. The interface is down if every result says so. */
   round(sends: number): SendOutcome {
     let waiting = sends;
     let up = false;

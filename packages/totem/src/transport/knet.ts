@@ -5,26 +5,26 @@ import { HEADER_BYTES, TARGET_NODE_ID_AT } from "../wire/header.ts";
 import { PendingDiscard } from "./packet-inlet.ts";
 import type { LinkStatus, Member, Transport, TransportInput, TransportReceiver } from "./transport.ts";
 
-/** The links of a ring, by number; where the members are on them is in the member list. */
+/** The links of a ring, by number. The members' addresses on them come from the member list. */
 export type KnetLinks = Omit<KnetNetwork, "hosts">;
 
-/** How packets travel on links of knet. */
+/** The settings of the knet transport. */
 export interface KnetSettings
   extends KnetLinks,
     Omit<KnetOptions, keyof KnetNetwork | "hostId" | "received" | "reachable" | "deaf" | "log"> {
-  /** Takes the lines of knet itself. Default: the ring's log. */
+  /** Receives knet's own log lines. Default: the ring's log. */
   readonly log?: (level: LogLevel, text: string) => void;
 }
 
 /**
- * Encrypted links, up to eight to each member, as kronosnet has them. Node ids are at most 65535.
- * @returns what opens the transport, and rejects as `openKnet` of `@corosync/knet`
+ * The kronosnet transport, with up to eight encrypted links to each member. Node ids are at most 65535.
+ * @returns a function that opens the transport, and rejects with the errors of `openKnet` of `@corosync/knet`
  */
 export function knet(settings: KnetSettings): (input: TransportInput) => Promise<KnetTransport> {
   return (input) => KnetTransport.open(settings, input);
 }
 
-/** The packets of a ring as messages between hosts (spec knet 10). */
+/** Carries the packets of a ring as knet messages between hosts (spec knet 10). */
 export class KnetTransport implements Transport {
   readonly packetBytes: number;
   /** The links under the ring, with their counters. */
@@ -49,7 +49,7 @@ export class KnetTransport implements Transport {
     this.#log = log;
   }
 
-  /** Use `knet`. */
+  /** Use `knet` instead of calling this. */
   static async open(settings: KnetSettings, input: TransportInput): Promise<KnetTransport> {
     let transport: KnetTransport | null = null;
     const opened = await openKnet({
@@ -91,7 +91,7 @@ export class KnetTransport implements Transport {
   }
 
   sendToken(nodeId: number, token: Uint8Array, length: number): boolean {
-    // C receivers look for their id in what is for them alone.
+    // C receivers expect their own id in the header of a unicast packet.
     const packet = token.slice(0, length);
     for (let i = 0; i < 4; i++) packet[TARGET_NODE_ID_AT + i] = nodeId >>> (8 * i);
     this.knet.send(nodeId, packet);
@@ -105,7 +105,7 @@ export class KnetTransport implements Transport {
     this.#receiver.receive(packet, this.#nameOf(from));
   }
 
-  /** In the words of the ring over udpu, which hears such a node itself. */
+  /** Logs a deaf node with the same wording as the ring uses over udpu, where it detects such nodes itself. */
   private tellDeaf(nodeId: number, link: number, deaf: boolean): void {
     const { links } = this.#links;
     const where = links.filter((one) => one !== null).length > 1 ? ` on link ${link}` : "";
@@ -135,7 +135,7 @@ export class KnetTransport implements Transport {
     this.changed();
   }
 
-  /** Other links from the next member list on. */
+  /** Replaces the links. The change takes effect at the next `setMemberList`. */
   setLinks(links: KnetLinks): void {
     this.#links = links;
   }

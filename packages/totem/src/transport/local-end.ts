@@ -1,18 +1,18 @@
 import { isIPv6 } from "node:net";
 import { type NetworkInterfaceInfo, networkInterfaces } from "node:os";
 
-/** The local address that a transport is bound to, as sockets want it. */
+/** The local address that a transport is bound to, in the forms that sockets need. */
 export interface LocalEnd {
   readonly type: "udp4" | "udp6";
-  /** In numbers; a link-local address of IPv6 with its zone. */
+  /** The numeric address. A link-local IPv6 address includes its zone. */
   readonly address: string;
-  /** Selects the interface for multicast: its address, or of IPv6 its zone. */
+  /** Selects the interface for multicast: by address for IPv4, by zone for IPv6. */
   readonly multicastInterface: string;
-  /** An address to send to: of IPv6, one of link-local scope gets the zone of this end. */
+  /** Adds this end's zone to a link-local IPv6 destination. Other addresses are returned unchanged. */
   zoned(address: string): string;
 }
 
-/** @param interfaces the machine's, as `networkInterfaces` of node:os tells them */
+/** @param interfaces the machine's interfaces, as `networkInterfaces` of node:os returns them */
 export function localEnd(
   address: string,
   interfaces: NodeJS.Dict<NetworkInterfaceInfo[]> = networkInterfaces(),
@@ -30,7 +30,7 @@ export function localEnd(
   return { type: "udp6", address: zoned(address), multicastInterface: `::${zone}`, zoned };
 }
 
-/** The address as the configuration has it: the kernel shows link-local addresses with their zone. */
+/** Removes the zone that the kernel adds to link-local addresses, so that they match the configuration. */
 export function withoutZone(address: string): string {
   const end = address.indexOf("%");
   return end < 0 ? address : address.slice(0, end);

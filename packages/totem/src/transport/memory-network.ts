@@ -2,12 +2,12 @@ import { ByteSpan } from "@corosync/codec";
 import type { PacketBatch } from "../ring/environment.ts";
 import type { Member, OpenTransport, Transport, TransportInput, TransportReceiver } from "./transport.ts";
 
-/** Packets that wait for one node; more are lost, as in the buffer of a socket. */
+/** The most packets queued for one node. Any more are lost, as with a full socket buffer. */
 const WAITING_MAX = 4096;
 
 /** A network in memory, for tests and examples. All rings that use it reach each other. */
 export interface MemoryNetwork {
-  /** The `transport` of `createRing`; addresses of members are not looked at. */
+  /** The `transport` option for `createRing`. It ignores the members' addresses. */
   readonly transport: OpenTransport;
 }
 

@@ -1,8 +1,8 @@
 import type { RemoteInfo } from "node:dgram";
 
-/** Turns of the event loop that a token waits at most. */
+/** The most turns of the event loop that a token waits. */
 const TURNS_MAX = 4;
-/** Tokens that wait; more are copies of each other. */
+/** The most tokens that are queued. Any more would be duplicates. */
 const WAITING_MAX = 8;
 
 /**
@@ -21,7 +21,7 @@ export class MulticastFirst {
     this.multicastSeen = true;
   }
 
-  /** @param token must not change any more */
+  /** @param token must not be modified after the call */
   hold(token: Uint8Array, from: RemoteInfo): void {
     if (this.waiting.length === WAITING_MAX) return;
     this.waiting.push({ bytes: token, from });

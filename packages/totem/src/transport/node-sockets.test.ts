@@ -14,7 +14,7 @@ afterAll(() => {
 
 it("tells why there is no way, keeps its socket, and sends within the call once connected", async () => {
   const { port } = receiver.address();
-  // A socket of loopback has no way out of the machine.
+  // A socket bound to loopback has no route out of the machine.
   const outside = await ConnectedSocket.open(sender, "192.0.2.1", port);
   const error = await new Promise<NodeJS.ErrnoException | null>((resolve) =>
     outside.sendReporting(Uint8Array.of(1), resolve),

@@ -4,14 +4,14 @@ import type { PacketBatch } from "../ring/environment.ts";
 import { type LocalEnd, withoutZone } from "./local-end.ts";
 import type { DatagramTaker, MemberSockets, Peer, SendOutcome, UdpOptions } from "./udp-options.ts";
 
-/** Node's own sockets: one call of the system for each datagram. */
+/** Node's own sockets, which make one system call per datagram. */
 export class NodeMemberSockets implements MemberSockets {
   private constructor(
     private readonly receiver: Socket,
     private readonly peers: PeerSockets,
   ) {}
 
-  /** Binds the sockets. @throws the system's error when the address or port can not be had */
+  /** Binds the sockets. @throws the system's error when the address or port cannot be bound */
   static async open(local: LocalEnd, options: UdpOptions, take: DatagramTaker): Promise<NodeMemberSockets> {
     const { nodeId, port, log } = options;
     const receiver = await boundSocket(local, local.address, port);
@@ -75,7 +75,7 @@ interface Reached {
 
 /** The sockets to the other members, one each, kept in step with the peer list of a live ring. */
 export class PeerSockets {
-  /** For loops over all peers, which are hot. */
+  /** The sockets as an array, for the hot loops over all peers. */
   sockets: readonly ConnectedSocket[] = [];
   private reached: ReadonlyMap<number, Reached> = new Map();
   private peers: readonly Peer[] = [];
@@ -93,15 +93,15 @@ export class PeerSockets {
     return this.reached.get(nodeId)?.socket;
   }
 
-  /** Whether any of the sockets is. */
+  /** Whether any of the sockets is congested. */
   get congested(): boolean {
     for (let i = 0; i < this.sockets.length; i++) if (this.sockets[i]!.congested) return true;
     return false;
   }
 
   /**
-   * Closes the sockets to who is not listed any more, within the call, and opens those to new members.
-   * @throws the system's first error when sockets can not be had; the others are there
+   * Closes the sockets to removed members at once, and opens sockets to new members.
+   * @throws the system's first error when some sockets cannot be opened; the others are still opened
    */
   async setPeers(peers: readonly Peer[]): Promise<void> {
     this.peers = peers;
@@ -113,7 +113,7 @@ export class PeerSockets {
     await Promise.all([opened, ...gone.map(({ socket }) => socket.close())]);
   }
 
-  /** Sends nothing to these nodes, until called again with others. */
+  /** Stops sending to these nodes. Each call replaces the previous list. */
   block(nodeIds: readonly number[]): void {
     this.blocked = nodeIds;
     for (const { peer, socket } of this.reached.values()) socket.blocked = nodeIds.includes(peer.nodeId);
@@ -124,7 +124,7 @@ export class PeerSockets {
     await Promise.all(this.sockets.map((socket) => socket.close()));
   }
 
-  /** One change at a time: none opens a second socket to a peer. */
+  /** Calls must not overlap, or they could open two sockets to one peer. */
   private async openMissing(): Promise<void> {
     const errors: unknown[] = [];
     for (const peer of this.peers) {
@@ -138,7 +138,7 @@ export class PeerSockets {
     if (errors.length > 0) throw errors[0];
   }
 
-  /** Unless the list has changed meanwhile. */
+  /** Adds the socket, or closes it if the peer was removed while it was being opened. */
   private async add(peer: Peer, socket: ConnectedSocket): Promise<void> {
     if (!this.wants(peer)) return socket.close();
     socket.blocked = this.blocked.includes(peer.nodeId);
@@ -157,12 +157,12 @@ export class PeerSockets {
 }
 
 /**
- * A bound socket with one destination. Only a connected socket hands a datagram to the kernel within
- * the call, and tokens must not overtake the mcasts before them. While there is no way
- * to the destination the socket stays, and connects when there is.
+ * A bound socket with one destination. It is connected because only then does Node pass a datagram to the kernel within
+ * the call, and tokens must not overtake earlier mcasts. If there is no route to the destination, the socket stays open
+ * and connects later.
  */
 export class ConnectedSocket {
-  /** Drops what is sent. */
+  /** Whether outgoing packets are dropped. */
   blocked = false;
   private closed = false;
   private state: "idle" | "connecting" | "connected" = "idle";
@@ -173,24 +173,24 @@ export class ConnectedSocket {
     private readonly port: number,
   ) {
     socket.setSendBufferSize(SOCKET_BUFFER_BYTES);
-    // A dead peer answers with ICMP, which a connected socket reports: the ring's timers judge that.
+    // Ignore the ICMP errors that a connected socket reports for a dead peer. The ring's timers detect failures.
     socket.on("error", () => {});
   }
 
-  /** @param socket a bound one; connected when this resolves, unless there is no way now */
+  /** @param socket a bound socket; it is connected when this resolves, unless there is no route */
   static async open(socket: Socket, address: string, port: number): Promise<ConnectedSocket> {
     const connected = new ConnectedSocket(socket, address, port);
     await new Promise<unknown>((resolve) => connected.connect(resolve));
     return connected;
   }
 
-  /** Sends a slice; what can not be sent is lost. */
+  /** Sends a slice of `bytes`. A packet that cannot be sent is dropped. */
   send(bytes: Uint8Array, offset: number, length: number): void {
     if (this.blocked || this.state !== "connected") return;
     this.socket.send(bytes, offset, length);
   }
 
-  /** Sends and tells how it went. */
+  /** Sends a packet and reports the result to `outcome`. */
   sendReporting(bytes: Uint8Array, outcome: SendOutcome): void {
     if (this.blocked) outcome(null);
     else if (this.state === "connected") this.socket.send(bytes, outcome);
@@ -201,26 +201,26 @@ export class ConnectedSocket {
       });
   }
 
-  /** Whether the system has not taken all yet that was sent. */
+  /** Whether sent packets are still waiting for the kernel to accept them. */
   get congested(): boolean {
     return !this.closed && this.socket.getSendQueueCount() > 0;
   }
 
-  /** Closes the sockets. Packets that are sent from now on are lost. */
+  /** Closes the socket. Packets that are sent from now on are lost. */
   close(): Promise<void> {
     this.closed = true;
     this.blocked = true;
     return new Promise((resolve) => this.socket.close(() => resolve()));
   }
 
-  /** Looks for a way to the destination unless it has one; there may be none now. */
+  /** Tries to connect, unless already connected or connecting. This fails while there is no route. */
   connect(outcome: SendOutcome = () => {}): void {
     if (this.state !== "idle") {
       outcome(null);
       return;
     }
     this.state = "connecting";
-    // Node calls back with the error, although its types know of success only.
+    // Node passes an error to the callback, although its types do not declare one.
     this.socket.connect(this.port, this.address, (...[error]: (NodeJS.ErrnoException | undefined)[]) => {
       this.state = error ? "idle" : "connected";
       outcome(error ?? null);
@@ -228,13 +228,12 @@ export class ConnectedSocket {
   }
 }
 
-/** Buffers asked of the kernel, which grants at most net.core.rmem_max (and doubles it for its own use). */
+/** The buffer size to request. The kernel grants at most net.core.rmem_max (and doubles it for its own use). */
 export const SOCKET_BUFFER_BYTES = 4 * 1024 * 1024;
 
 /**
- * A bound UDP socket. Addresses are always numbers, which need no resolver and no later turn of the
- * event loop.
- * @throws the system's error when the address or port can not be had
+ * Creates and binds a UDP socket. Addresses are always numeric, so lookups are synchronous and skip the resolver.
+ * @throws the system's error when the address or port cannot be bound
  */
 export async function boundSocket(
   { type }: LocalEnd,

@@ -2,7 +2,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect, it } from "vitest";
 import { PendingDiscard } from "./packet-inlet.ts";
 
-/** Packets of so many turns, one in each; how many are thrown away. */
+/** Offers one packet in each of `turns` turns, and returns how many are discarded. */
 async function thrownAway(discard: PendingDiscard, turns: number): Promise<number> {
   let count = 0;
   for (let turn = 0; turn < turns; turn++) {

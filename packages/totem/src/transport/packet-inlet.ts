@@ -4,7 +4,7 @@ import { FRAME_BYTES_MAX } from "../wire/mcast.ts";
 import type { TransportReceiver } from "./transport.ts";
 import type { Peer } from "./udp-options.ts";
 
-/** Addresses of former members that are remembered. */
+/** The most addresses of former members that are remembered. */
 const REMOVED_MAX = 1024;
 
 /**
@@ -18,7 +18,7 @@ export class PacketInlet {
   private readonly removed = new Set<string>();
   private unheard: ReadonlySet<string> = new Set();
   private closed = false;
-  /** Takes the packets; those that come before it is set are lost. */
+  /** The receiver of the packets. Packets that arrive before it is set are lost. */
   receiver: TransportReceiver | null = null;
 
   constructor(
@@ -28,13 +28,13 @@ export class PacketInlet {
     this.opened = envelope ? new ByteSpan(new Uint8Array(FRAME_BYTES_MAX)) : null;
   }
 
-  /** Drops what these nodes send, until called again with others. */
+  /** Drops packets from these nodes. Each call replaces the previous list. */
   block(nodeIds: readonly number[]): void {
     this.blocked = nodeIds;
     this.refilter();
   }
 
-  /** Drops what former members send, until they are listed again. */
+  /** Replaces the peers. Packets from former members are dropped until they are listed again. */
   setPeers(peers: readonly Peer[]): void {
     for (const { address } of this.peers) this.removed.add(address);
     for (const { address } of peers) this.removed.delete(address);
@@ -55,7 +55,7 @@ export class PacketInlet {
     this.closed = true;
   }
 
-  /** A packet came in, in `length` bytes from `offset` on, which are lent for the call. */
+  /** Handles a received packet of `length` bytes at `offset`. The bytes are valid only during the call. */
   take(bytes: Uint8Array, offset: number, length: number, from: string): void {
     const { receiver } = this;
     if (receiver === null || this.closed || (this.unheard.size > 0 && this.unheard.has(from))) return;
@@ -75,14 +75,14 @@ export class PacketInlet {
   }
 }
 
-/** Turns of the event loop in which nothing came: then nothing waits any more. */
+/** After this many turns of the event loop without a packet, the sockets count as empty. */
 const QUIET_TURNS = 2;
-/** Turns for which a ring that goes on sending is not heard, at most; each brings some 32 packets. */
+/** The most turns to discard for when packets keep arriving. Each turn reads about 32 packets. */
 const TURNS_MAX = 256;
 
 /**
- * Throws away what waited on sockets at a moment (spec totem 13.3): nobody can read them empty at once,
- * but what waits is handed over turn by turn.
+ * Discards the packets that are queued on the sockets (spec totem 13.3). Sockets cannot be drained synchronously, so
+ * the packets are dropped as they are read over the next turns of the event loop.
  */
 export class PendingDiscard {
   private turnsLeft = 0;

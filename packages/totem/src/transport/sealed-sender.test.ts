@@ -26,7 +26,7 @@ describe("the seal of a batch", () => {
     const seal = packetSeal(changing, 2, PACKET_BYTES);
     const plain = [1, 2].map((byte) => new Uint8Array(PACKET_BYTES).fill(byte));
     const check = (hash: HashName) => {
-      // More often than there are buffers, so that each of them is used.
+      // There are more rounds than buffers, so that every buffer is used.
       for (let round = 0; round < 5; round++) {
         const { bytes, offsets, lengths, count } = seal.sealBatch(batchOf(...plain));
         expect(count).toBe(2);

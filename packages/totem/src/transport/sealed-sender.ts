@@ -1,11 +1,11 @@
 import type { PacketEnvelope } from "@corosync/crypto";
 import { PacketBatch } from "../ring/environment.ts";
 
-/** Makes of a ring's packets what travels. */
+/** Converts a ring's packets to their form on the wire. */
 export interface PacketSeal {
-  /** The batch as it travels; valid until three more have been sealed. */
+  /** Returns the sealed batch, which is valid until three more have been sealed. */
   sealBatch(plain: PacketBatch): PacketBatch;
-  /** One packet as it travels, in memory of its own. */
+  /** Returns one sealed packet in a new buffer. */
   seal(packet: Uint8Array, length: number): Uint8Array;
 }
 
@@ -15,7 +15,7 @@ const BARE: PacketSeal = {
   seal: (packet, length) => packet.slice(0, length),
 };
 
-/** @param capacity and packetBytes as `SealedSender` takes them */
+/** @param capacity see `SealedSender`, also for `packetBytes` */
 export function packetSeal(
   envelope: PacketEnvelope | null,
   capacity: number,
@@ -31,7 +31,7 @@ export function packetSeal(
 class SealedSender implements PacketSeal {
   private readonly buffers: PacketBatch[];
   private next = 0;
-  /** Room for a sealed packet; another after a change of cipher or hash. */
+  /** The room for one sealed packet. It changes with the cipher or hash. */
   private slotBytes: number;
 
   /**
@@ -72,7 +72,7 @@ class SealedSender implements PacketSeal {
     return slots;
   }
 
-  /** A packet of a peer with a larger netmtu travels alone (retransmission, recovery). */
+  /** Makes room for a packet from a peer with a larger netmtu. Retransmission and recovery send those singly. */
   private roomFor(plainLength: number, sealed: PacketBatch): PacketBatch {
     const length = this.envelope.sealedLength(plainLength);
     if (length <= this.slotBytes) return sealed;

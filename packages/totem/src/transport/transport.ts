@@ -6,8 +6,8 @@ import type { TotemConfig } from "../ring/totem-config.ts";
 export interface Member {
   readonly nodeId: number;
   /**
-   * Numeric addresses, by the number of the link; null where it has none. udp and udpu have link 0 alone,
-   * others up to eight.
+   * The numeric addresses by link number, with null for a link that the node is not on. udp and udpu use only link 0;
+   * other transports use up to eight links.
    */
   readonly addresses: readonly (string | null)[];
 }
@@ -18,31 +18,31 @@ export interface TransportInput {
   /** All nodes that may be in the ring, this one included. */
   readonly members: readonly Member[];
   readonly config: TotemConfig;
-  /** Takes the transport's part of the log. */
+  /** Receives the transport's log lines. */
   readonly log: (level: LogLevel, text: string) => void;
 }
 
 /**
- * How the packets of a ring travel: `udpu(…)`, `udp(…)`, what a memory network gives, or your own.
- * Rejects with RangeError for wrong addresses, and with the system's error when a socket can not be had.
+ * Opens a transport. Use `udpu(…)`, `udp(…)`, the `transport` of a memory network, or your own function. Rejects with
+ * RangeError for invalid addresses, and with the system's error when a socket cannot be opened.
  */
 export type OpenTransport = (input: TransportInput) => Promise<Transport>;
 
-/** Takes what a transport has to tell. Not within a call of the transport: always in a later turn. */
+/** The callbacks of a transport. They always run in a later turn, never within a call to the transport. */
 export interface TransportReceiver {
-  /** A packet came, lent for the call. `from` names its sender in the log. */
+  /** Receives a packet, which is valid only during the call. `from` names its sender in the log. */
   receive(packet: ByteSpan, from: string): void;
-  /** A packet was refused before the ring saw it, because of what is in it. */
+  /** Reports that the transport refused an invalid packet before the ring saw it. */
   refused(from: string, reason: string): void;
-  /** Whether the system took a packet for everybody (spec totem 15.2). */
+  /** Reports whether the kernel accepted a multicast (spec totem 15.2). */
   multicastSent(ok: boolean): void;
 }
 
-/** The way to another node over one link. */
+/** The status of one link to another node. */
 export interface LinkStatus {
   readonly enabled: boolean;
   readonly connected: boolean;
-  /** Its address was learnt from its packets. */
+  /** Whether the other node's address was learnt from its packets. */
   readonly dynamicallyConnected: boolean;
   /** Bytes of data that a packet carries. */
   readonly mtuBytes: number;
@@ -51,45 +51,45 @@ export interface LinkStatus {
 }
 
 /**
- * Carries packets to other nodes. What a node sends to itself does not come here. Sending is immediate
- * or queued in order; a packet that cannot be sent is lost, as on any network. What is particular to a
- * transport, such as its keys, is changed through what its caller has of it.
+ * Carries packets to other nodes; a node's packets to itself bypass it. Packets are sent at once or queued in order,
+ * and one that cannot be sent is lost, as on any network. Settings specific to a transport, such as its keys, are
+ * changed through that transport's own objects.
  */
 export interface Transport {
-  /** The UDP port of the members, for the log; left out where there is none. */
+  /** The UDP port of the members, if they have one. Used in log messages. */
   readonly port?: number | undefined;
-  /** Longest packet that it takes, in bytes; the ring fills its packets up to that. */
+  /** The longest packet that the transport accepts, in bytes. The ring fills its packets up to this length. */
   readonly packetBytes: number;
-  /** Whether packets that were sent still wait to be taken by the system. */
+  /** Whether sent packets are still waiting for the kernel to accept them. */
   readonly congested: boolean;
-  /** Hands over what comes from now on; what came before is lost. */
+  /** Starts passing packets to `receiver`. Packets that arrived earlier are lost. */
   start(receiver: TransportReceiver): void;
   /**
-   * Sends every packet of the batch to every other member. The batch is lent for the call; the bytes that it
-   * points to stay as they are until all members have them.
+   * Sends every packet of the batch to every other member. The batch is valid only during the call, but the bytes that
+   * it points to stay unchanged until all members have them.
    */
   multicast(batch: PacketBatch): void;
-  /** Sends one packet, which does not change any more, to every other member. */
+  /** Sends one packet to every other member. The caller does not modify it afterwards. */
   multicastControl(packet: Uint8Array): void;
-  /** Sends a token, which is lent for the call, to another member; false when that is not configured. */
+  /** Sends a token, valid only during the call, to another member. Returns false if that node is not configured. */
   sendToken(nodeId: number, token: Uint8Array, length: number): boolean;
   /**
-   * Replaces the member list, in which this node stays as it is. A node that is no longer listed is neither sent to
-   * nor heard from the call on; new members are sent to when the promise resolves.
-   * @throws RangeError for an address of another family; the system's error when a socket can not be had
+   * Replaces the member list; this node's own entry must not change. Traffic to and from removed nodes stops at once.
+   * New members can be sent to when the promise resolves.
+   * @throws RangeError for an address of another family; the system's error when a socket cannot be opened
    */
   setMemberList(members: readonly Member[]): Promise<void>;
-  /** The links to a member, by number. Left out by a transport with one link, which knows nothing of its state. */
+  /** The links to a member, by number. A transport with a single, unmonitored link omits this method. */
   links?(nodeId: number): readonly LinkStatus[];
   /**
-   * Whether a node is heard below the ring, and shows that it does not hear this one. Left out by a transport that
-   * hears nothing but the packets of the ring.
+   * Whether the transport's own traffic shows that a node is heard but does not hear this one. A transport that carries
+   * only the ring's packets omits this method.
    */
   isDeaf?(nodeId: number): boolean;
-  /** Drops packets from and to these nodes, until called again with others: for tests of partitions. */
+  /** Drops packets from and to these nodes, to test partitions. Each call replaces the previous list. */
   block(nodeIds: readonly number[]): void;
-  /** Throws away what waits in the receive buffers (spec totem 13.3). */
+  /** Discards the packets in the receive buffers (spec totem 13.3). */
   discardPending(): void;
-  /** Closes the sockets; what is sent afterwards is lost. */
+  /** Closes the sockets. Packets that are sent afterwards are lost. */
   close(): Promise<void>;
 }

@@ -6,9 +6,9 @@ import type { Member, TransportInput } from "./transport.ts";
 /** IP and UDP headers, which C counts against netmtu only with encryption (spec totem 16). */
 const IP_UDP_BYTES = { 4: 28, 6: 48 } as const;
 
-/** Where the sockets of a node are. */
+/** The settings of a node's sockets. */
 export interface SocketSettings {
-  /** The same at all members. */
+  /** The UDP port, which must be the same at all members. */
   readonly port: number;
   /** This node's numeric address. Default: the one that the member list has for it. */
   readonly bindAddress?: string;
@@ -19,7 +19,7 @@ export interface SocketSettings {
 /** Another node, or this one, on the one link that udp and udpu have. */
 export interface Peer {
   readonly nodeId: number;
-  /** Numeric. */
+  /** The numeric IP address. */
   readonly address: string;
 }
 
@@ -39,9 +39,9 @@ export interface UdpOptions {
 }
 
 /**
- * The members as peers. A cluster is of one family of addresses, as its sockets are.
- * @param own address of this node
- * @throws RangeError naming the member that is not
+ * Converts members to peers. All addresses must be of one family, because a socket supports only one.
+ * @param own the address of this node
+ * @throws RangeError naming the member whose address is not of that family
  */
 function peersOf(own: string, members: readonly Member[]): readonly Peer[] {
   const family = isIP(own);
@@ -56,8 +56,8 @@ function peersOf(own: string, members: readonly Member[]): readonly Peer[] {
 }
 
 /**
- * The peers of a running transport with another member list.
- * @throws RangeError as `peersOf`, or when this node moves: its sockets are bound
+ * Returns the peers for a running transport's new member list.
+ * @throws RangeError as `peersOf` does, or when this node's address changes, because its sockets are already bound
  */
 export function nextPeers(
   { nodeId, bindAddress, peers }: UdpOptions,
@@ -86,7 +86,7 @@ export function udpOptions(
   const own = bindAddress ?? members.find((member) => member.nodeId === nodeId)?.addresses[0] ?? "";
   const peers = peersOf(own, members);
   const outerBytes = IP_UDP_BYTES[isIPv6(own) ? 6 : 4];
-  // Without it what C leaves is enough for the headers of IPv4: with those of IPv6 full packets would be split.
+  // Without encryption, C leaves room only for IPv4 headers, so full IPv6 packets would be fragmented.
   const lostBytes = envelope ? envelope.overheadBytes + outerBytes : outerBytes - IP_UDP_BYTES[4];
   return {
     nodeId,
@@ -107,28 +107,28 @@ export function checkPort(port: number, least: number): void {
   }
 }
 
-/** Told how a send ended: an error of the system, or null. */
+/** Receives the result of a send: the system's error, or null. */
 export type SendOutcome = (error: NodeJS.ErrnoException | null) => void;
 
-/** Takes a packet, lent for the call, and its sender's numeric address. */
+/** Receives a packet, valid only during the call, and its sender's numeric address. */
 export type DatagramTaker = (bytes: Uint8Array, offset: number, length: number, from: string) => void;
 
 /**
- * The sockets between this node and the other members: Node's own, one to each member, or one that takes and
- * gives many datagrams in one call of the system.
+ * The sockets between this node and the other members: either one Node socket per member, or a single socket that sends
+ * and receives many datagrams per system call.
  */
 export interface MemberSockets {
-  /** Whether packets that were sent still wait to be taken by the system. */
+  /** Whether sent packets are still waiting for the kernel to accept them. */
   readonly congested: boolean;
   /** Sends every packet to every other member. */
   multicast(batch: PacketBatch): void;
-  /** Sends a packet to every other member, and tells of each how it went. `outcomes` gets their number. */
+  /** Sends a packet to every other member. `outcomes` gets the number of sends and returns their result callback. */
   multicastReporting(packet: Uint8Array, outcomes: (sends: number) => SendOutcome): void;
-  /** Sends a packet that does not change any more; false when that node is not configured. */
+  /** Sends a packet, which must not be modified afterwards. Returns false if the node is not configured. */
   send(nodeId: number, packet: Uint8Array): boolean;
-  /** @throws the system's error when a socket can not be had */
+  /** @throws the system's error when a socket cannot be opened */
   setPeers(peers: readonly Peer[]): Promise<void>;
-  /** Sends nothing to these nodes, until called again with others. */
+  /** Stops sending to these nodes. Each call replaces the previous list. */
   block(nodeIds: readonly number[]): void;
   close(): Promise<void>;
 }

@@ -18,18 +18,18 @@ import { checkPort, nextPeers, type SocketSettings, type UdpOptions, udpOptions 
 
 const BROADCAST_ADDRESS = "255.255.255.255";
 
-/** Where the sockets of a node are, and how it reaches all others at once; the same at all members. */
+/** The settings of the udp transport. All members must use the same group and port. */
 export interface UdpSettings extends SocketSettings {
   /** Numeric address of a multicast group, of the members' family; or "broadcast", IPv4 only. */
   readonly group: string;
-  /** Networks that multicasts may cross, 0 to 255: 1, the default, stays in this one. */
+  /** The time to live of multicasts, 0 to 255. The default, 1, keeps them in the local network. */
   readonly ttl?: number;
 }
 
 /**
  * Multicast or broadcast UDP: one datagram for all members, tokens by unicast. The port below
  * `port` is used too. Opening throws RangeError as `udpu` does, and for a group of another family.
- * @throws RangeError for a wrong port, group or ttl
+ * @throws RangeError for an invalid port, group or ttl
  */
 export function udp(settings: UdpSettings): OpenTransport {
   const { group, ttl = 1, port } = settings;
@@ -58,14 +58,14 @@ function isMulticastAddress(address: string): boolean {
 }
 
 interface GroupOptions extends UdpOptions {
-  /** Address of the group, or the one of broadcasts. */
+  /** The address of the multicast group, or the broadcast address. */
   readonly group: string;
   readonly ttl: number;
   readonly broadcast: boolean;
 }
 
 interface UdpSockets {
-  /** Receives what is for everybody. */
+  /** Receives multicasts or broadcasts. */
   readonly group: Socket;
   /** Receives tokens. */
   readonly token: Socket;
@@ -74,8 +74,8 @@ interface UdpSockets {
 }
 
 /**
- * Multicast or broadcast UDP (spec totem 15.2): what is for everybody goes once to a group, tokens go
- * to the successor's own address. Any host of the group is heard, configured or not, as in C.
+ * Multicast or broadcast UDP (spec totem 15.2): packets for all members are sent once to a group, and tokens go to the
+ * successor's own address. Any host of the group is heard, configured or not, as in C.
  */
 class UdpTransport implements Transport {
   readonly port: number;
@@ -154,7 +154,7 @@ class UdpTransport implements Transport {
     return true;
   }
 
-  /** The group still carries what this node sends: a removed node should stop, or remove this node too. */
+  /** A removed node still receives this node's multicasts. It should stop, or remove this node too. */
   async setMemberList(members: readonly Member[]): Promise<void> {
     if (this.closed) return;
     const peers = nextPeers(this.options, members);
@@ -162,13 +162,13 @@ class UdpTransport implements Transport {
     await this.sockets.toPeers.setPeers(peers);
   }
 
-  /** The group still carries what this node sends: the others must block this node too. */
+  /** Blocked nodes still receive this node's multicasts, so they must block this node too. */
   block(nodeIds: readonly number[]): void {
     this.sockets.toPeers.block(nodeIds);
     this.inlet.block(nodeIds);
   }
 
-  /** Tokens stay (spec totem 13.3). */
+  /** Discards multicasts only, not tokens (spec totem 13.3). */
   discardPending(): void {
     this.discard.start();
   }
@@ -223,19 +223,19 @@ class UdpLayout {
     }
   }
 
-  /** An interface that was away may have come back as another one, which knows nothing of the group. */
+  /** Joins the group again, because an interface that was down may have been recreated without the membership. */
   refresh({ group, toGroup }: UdpSockets): void {
     if (this.options.broadcast) return;
     for (const apply of [() => this.joinGroup(group), () => this.selectInterface(toGroup.socket)]) {
       try {
         apply();
       } catch {
-        // Still away, or still a member (EADDRINUSE).
+        // The interface is still down, or the socket is still in the group (EADDRINUSE).
       }
     }
   }
 
-  /** Sends from the port before the ring's, as C does; connected, for the sake of order. */
+  /** Opens a socket that sends from the ring's port minus 1, as C does. It is connected to keep packets in order. */
   private async sender(address: string): Promise<ConnectedSocket> {
     const socket = await boundSocket(this.local, this.local.address, this.options.port - 1, true);
     const { broadcast, ttl } = this.options;

@@ -17,11 +17,11 @@ import {
   unlisted,
 } from "./udp-options.ts";
 
-/** Where the sockets of a node are, and what they are made with. */
+/** The settings of the udpu transport. */
 export interface UdpuSettings extends SocketSettings {
   /**
-   * Opens a socket that takes and gives many datagrams in one call of the system: `openDatagramSocket` of
-   * `@corosync/native`. Without it Node's own sockets are used, which take one call for each datagram.
+   * Opens a socket that sends and receives many datagrams per system call: pass `openDatagramSocket` of
+   * `@corosync/native`. By default Node's own sockets are used, which make one system call per datagram.
    */
   readonly openDatagramSocket?: OpenDatagramSocket | null;
 }
@@ -29,7 +29,7 @@ export interface UdpuSettings extends SocketSettings {
 /**
  * Unicast UDP: one datagram to each member. Opening throws RangeError for addresses that are not
  * numeric or not of one family.
- * @throws RangeError for a wrong port
+ * @throws RangeError for an invalid port
  */
 export function udpu(settings: UdpuSettings): OpenTransport {
   checkPort(settings.port, 1);
@@ -42,12 +42,12 @@ export function udpu(settings: UdpuSettings): OpenTransport {
 }
 
 interface UdpuOptions extends UdpOptions {
-  /** Drop datagrams whose source address is no member's (spec totem 15.1). */
+  /** Whether to drop datagrams that do not come from a member's address (spec totem 15.1). */
   readonly blockUnlistedIps: boolean;
   readonly openDatagramSocket: OpenDatagramSocket | null;
 }
 
-/** Unicast UDP (spec totem 15): every packet goes to every configured member on its own. */
+/** Unicast UDP (spec totem 15): every packet is sent separately to each configured member. */
 class UdpuTransport implements Transport {
   readonly port: number;
   readonly packetBytes: number;
@@ -73,7 +73,7 @@ class UdpuTransport implements Transport {
     );
   }
 
-  /** Binds the sockets. @throws the system's error when the address or port can not be had */
+  /** Binds the sockets. @throws the system's error when the address or port cannot be bound */
   static async open(options: UdpuOptions): Promise<UdpuTransport> {
     const transport = new UdpuTransport(options);
     const local = localEnd(options.bindAddress);

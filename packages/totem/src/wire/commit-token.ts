@@ -51,7 +51,7 @@ export function decodeCommitToken({ view, offset, length }: ByteSpan): CommitTok
   const entries: CommitEntry[] = [];
   for (let i = 0; i < count; i++) {
     const nodeId = view.getUint32(offset + ADDRESSES_AT + ADDRESS_BYTES * i, true);
-    // The order of the list is the token's way round the ring, and its first node the representative.
+    // The list must ascend: it gives the token's route round the ring, starting with the representative.
     if (i > 0 && nodeId <= members[i - 1]!) fault("addr", `${nodeId} follows ${members[i - 1]}`);
     members.push(nodeId);
     const at = offset + ADDRESSES_AT + ADDRESS_BYTES * count + ENTRY_BYTES * i;
@@ -72,7 +72,7 @@ export function decodeCommitToken({ view, offset, length }: ByteSpan): CommitTok
   };
 }
 
-/** @param nodeId the node that sends it on */
+/** @param nodeId the node that forwards the token */
 export function encodeCommitToken(token: CommitToken, nodeId: number): Uint8Array {
   const count = token.members.length;
   const bytes = new Uint8Array(ADDRESSES_AT + count * (ADDRESS_BYTES + ENTRY_BYTES));

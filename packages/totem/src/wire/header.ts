@@ -13,7 +13,7 @@ const VERSION = 3;
 export const TYPE_AT = 3;
 const ENCAPSULATED_AT = 4;
 export const NODE_ID_AT = 5;
-/** The node that a packet is for, written by knet alone; 0 is everybody. */
+/** The offset of the receiver's node id, which only knet sets; 0 means all nodes. */
 export const TARGET_NODE_ID_AT = 9;
 
 export const PacketType = {
@@ -44,7 +44,7 @@ export function checkHeader(view: DataView, offset: number, length: number): num
   return type >= PacketType.orfToken && type <= PacketType.holdCancel ? type : HeaderFault.badType;
 }
 
-/** Whether a node shows itself to others in a packet: a join or merge detect, which no other sends for it. */
+/** Whether the packet is a join or merge detect from `nodeId`. No other node ever relays these. */
 export function introduces({ view, offset, length }: ByteSpan, nodeId: number): boolean {
   if (length < HEADER_BYTES) return false;
   const type = view.getInt8(offset + TYPE_AT);
@@ -71,7 +71,7 @@ export function writeHeader(
   view.setUint32(offset + TARGET_NODE_ID_AT, 0, true);
 }
 
-/** In the words of C for what C checks too (spec totem 2.1). */
+/** Describes a header fault, with C's wording for the faults that C also detects (spec totem 2.1). */
 export function describeHeaderFault(fault: number, packet: ByteSpan): string {
   switch (fault) {
     case HeaderFault.tooShort:
@@ -87,7 +87,7 @@ export function describeHeaderFault(fault: number, packet: ByteSpan): string {
   }
 }
 
-/** Names the program that sends such first bytes (spec totem 2.1). */
+/** Guesses from a packet's first bytes which program sent it (spec totem 2.1). */
 function guessSender(packet: ByteSpan): string {
   const first = packet.view.getUint8(packet.offset);
   const second = packet.view.getUint8(packet.offset + 1);

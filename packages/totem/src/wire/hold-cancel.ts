@@ -5,7 +5,7 @@ import { RING_ID_BYTES, readRingId, writeRingId } from "./ring-id-field.ts";
 
 const LENGTH = HEADER_BYTES + RING_ID_BYTES;
 
-/** The ring whose idle token is wanted (spec totem 2.7). @throws CodecError naming the field at fault */
+/** Returns the ring whose token is requested (spec totem 2.7). @throws CodecError naming the field at fault */
 export function decodeHoldCancel({ view, offset, length }: ByteSpan): RingId {
   if (length < LENGTH)
     throw new CodecError("token_hold_cancel", "length", `${length} bytes, ${LENGTH} needed`);

@@ -2,7 +2,7 @@ import { type ByteSpan, CodecError } from "@corosync/codec";
 import { HEADER_BYTES, NODE_ID_AT, PacketType, writeHeader } from "./header.ts";
 import { readRingSequence, writeRingSequence } from "./ring-id-field.ts";
 
-/** PROCESSOR_COUNT_MAX: members of a ring, entries of each list. */
+/** The most members of a ring, and the most entries in each list of a join. */
 export const PROCESSOR_COUNT_MAX = 384;
 
 const LISTS_AT = 33;
@@ -19,11 +19,11 @@ export interface Join {
   /** Sequence of the sender's current ring id. */
   readonly ringSequence: number;
   /**
-   * Nodes that the sender has heard of and can be in no ring with, as its member list does not have them. These and
-   * the next stand behind the lists, where C nodes do not look; null in a join of theirs.
+   * Nodes that the sender has heard of but cannot share a ring with, because they are not in its member list. This list
+   * and `unheard` follow the standard lists, where C nodes ignore them. Null in a join from a C node.
    */
   readonly unlisted: readonly number[] | null;
-  /** Nodes that it can be in no ring with, as it does not hear them, or they do not hear it. */
+  /** Nodes that the sender cannot share a ring with, because it does not hear them. */
   readonly unheard: readonly number[];
 }
 
@@ -54,7 +54,7 @@ export function decodeJoin({ view, offset, length }: ByteSpan): Join {
     );
   }
   const listsEnd = LISTS_AT + 4 * (processors + failed);
-  // The number of the unlisted, then they, then the unheard.
+  // The extension holds the number of unlisted nodes, their ids, and then the ids of the unheard nodes.
   const apart = ((length - listsEnd) >> 2) - 1;
   const unlisted =
     apart < 0 ? 0 : Math.min(view.getUint32(offset + listsEnd, true), apart, PROCESSOR_COUNT_MAX);

@@ -18,7 +18,7 @@ export const Encapsulated = { recovery: 1, normal: 2 } as const;
 /** Largest packet of any kind (FRAME_SIZE_MAX). */
 export const FRAME_BYTES_MAX = 65_536;
 
-/** Checks a mcast. Returns what is wrong with it, or null. */
+/** Checks a mcast. Returns a description of the fault, or null. */
 export function mcastFault(view: DataView, offset: number, length: number): string | null {
   if (length < Mcast.payloadAt) return `mcast: ${length} bytes, at least ${Mcast.payloadAt} needed`;
   if (length > FRAME_BYTES_MAX) return `mcast: ${length} bytes exceed ${FRAME_BYTES_MAX}`;

@@ -5,7 +5,7 @@ import { readRingId, writeRingId } from "./ring-id-field.ts";
 
 const LENGTH = 29;
 
-/** Announces a ring to whoever is not in it (spec totem 2.5). */
+/** Announces a ring to the nodes outside it (spec totem 2.5). */
 export interface MergeDetect {
   readonly systemFrom: number;
   readonly ringId: RingId;

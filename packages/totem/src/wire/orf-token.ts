@@ -24,7 +24,7 @@ export const RTR_ENTRY_BYTES = RING_ID_BYTES + 4;
 export const RTR_ENTRIES_MAX = 30;
 export const ORF_TOKEN_BYTES_MAX = OrfToken.rtrListAt + RTR_ENTRIES_MAX * RTR_ENTRY_BYTES;
 
-/** Checks a token, so that every later read stays inside of it. Returns what is wrong, or null. */
+/** Checks a token, so that every later read stays in bounds. Returns a description of the fault, or null. */
 export function orfTokenFault(view: DataView, offset: number, length: number): string | null {
   if (length < OrfToken.rtrListAt) return `orf_token: ${length} bytes, at least ${OrfToken.rtrListAt} needed`;
   const entries = view.getInt32(offset + OrfToken.rtrEntriesAt, true);
@@ -41,8 +41,8 @@ export function orfTokenLength(view: DataView, offset: number): number {
 }
 
 /**
- * Writes the token that starts a ring (spec totem 8.2): until the representative lowers it, aru lies one
- * before the origin, from which the ring counts; that is all ones when it counts from 0.
+ * Writes the token that starts a ring (spec totem 8.2). Until the representative updates it, aru is one less than the
+ * sequence origin, which makes it all ones when the origin is 0.
  */
 export function writeInitialOrfToken(
   view: DataView,

@@ -5,8 +5,8 @@ import type { RingId } from "../process-group.ts";
 export const RING_ID_BYTES = 12;
 
 /**
- * The largest ring sequence that is believed: far above what a cluster can reach, and below 2^53, so that it is exact.
- * No ring can follow the one with this number, so it is no power of two, which a single wrong bit could make.
+ * The largest accepted ring sequence: far above any that a cluster can reach, and below 2^53, so that it is exact. No
+ * ring can follow this one, so it is not a power of two, which a single flipped bit could produce.
  */
 export const RING_SEQUENCE_MAX = 5e15;
 
@@ -48,12 +48,12 @@ export function isRingIdAt(view: DataView, offset: number, ringId: RingId): bool
   );
 }
 
-/** Whether two ids name one ring. */
+/** Whether two ids name the same ring. */
 export function sameRing(a: RingId, b: RingId): boolean {
   return a.sequence === b.sequence && a.representative === b.representative;
 }
 
-/** As the C daemon prints it: both halves hexadecimal. */
+/** Formats a ring id as the C daemon does, with both parts in hexadecimal. */
 export function formatRingId(ringId: RingId): string {
   return `${ringId.representative.toString(16)}.${ringId.sequence.toString(16)}`;
 }

@@ -5,7 +5,7 @@ const RING_13 = { sequence: 13, members: ABC, messages: 21 };
 const RING_47 = { sequence: 47, members: ABC, messages: 35 };
 const RING_60 = { sequence: 60, members: ABC, messages: 22 };
 const FAIL_20 = { failRecvConst: 20 };
-/** What node 3 asks for in the captures with loss. */
+/** The sequences that node 3 requests in the captures with packet loss. */
 const LOST_UDPU = [145, 151, 160, 162, 169, 174, 179, 181, 184, 187, 188, 191, 196, 198];
 const LOST_UDP = [
   149, 150, 155, 160, 161, 163, 165, 167, 170, 173, 176, 180, 183, 184, 187, 189, 192, 196, 202, 203,
@@ -13,7 +13,7 @@ const LOST_UDP = [
 const LOST_47 = [24, 25, 27, 28, 30, 31];
 const RING_22 = { sequence: 22, members: ABC, messages: 21 };
 
-/** Which nodes of which captures are replayed, and how they came to where the capture begins. */
+/** The captures and nodes to replay, each with the node's state at the start of the capture. */
 export const CAPTURE_CASES: readonly (readonly [name: string, options: ReplayOptions])[] = [
   ["udpu-singleton-formation", { node: 1 }],
   ["udpu-join-2", { node: 1, ring: { sequence: 5, members: [1], messages: 8 }, lastVisitMs: 6667.498 }],

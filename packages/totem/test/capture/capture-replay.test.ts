@@ -5,8 +5,8 @@ import { CapturedNode } from "./captured-node.ts";
 import { captureNames } from "./captures.ts";
 
 /**
- * Captures whose packets a ring cannot be made to send again. That every packet of them decodes, and
- * encodes to the same bytes, is tested with those of all captures (wire.test.ts).
+ * Captures that a ring cannot replay. wire.test.ts still checks that each of their packets decodes, and encodes to the
+ * same bytes.
  */
 const NOT_REPLAYED: Readonly<Record<string, string>> = {
   "udp-mcast": "shows no token: when the nodes had their visits is not known",
@@ -14,8 +14,8 @@ const NOT_REPLAYED: Readonly<Record<string, string>> = {
 };
 
 /**
- * A C node's part in a capture is played by our ring with the behaviour of C: it hears what the C node
- * heard, has the same to say at each token visit, and must send the same bytes.
+ * Our ring, set to C's behaviour, replaces a C node in a capture. It receives the same packets, has the same messages
+ * queued at each token visit, and must send the same bytes.
  */
 describe("captures of the C daemon, replayed (spec totem 22)", () => {
   for (const [name, options] of CAPTURE_CASES) {
@@ -23,7 +23,7 @@ describe("captures of the C daemon, replayed (spec totem 22)", () => {
     it(`${name}: our ring sends what node ${options.node} sent${part}`, () => {
       const { ours, theirs } = new CapturedNode(name, options).replay();
       expect(theirs.length).toBeGreaterThan(0);
-      // The capture may end before the C node has answered what it heard last.
+      // The capture may end before the C node has answered the last packet.
       expect(ours.length - theirs.length).toBeLessThanOrEqual(1);
       expect(ours.slice(0, theirs.length)).toEqual(theirs);
     });

@@ -10,9 +10,9 @@ import type { ReplayOptions } from "./replay-options.ts";
 
 /** A packet to this node itself takes this long. */
 const SELF_MS = 0.08;
-/** Timers of C fire a little late, those of ours on time or, after many packets to itself, later. */
+/** C's timers fire a little late. Ours fire on time, or later after the node has sent itself many packets. */
 const LATE_MS = 10;
-/** Before the last visit the ring has been idle for so long: more than a merge timeout, less than a hold. */
+/** How long the ring has been idle before the last visit: more than a merge timeout, less than a hold. */
 const IDLE_MS = 600;
 /** Rotations after which every member of an idle ring knows that the token is held. */
 const IDLE_VISITS = 40;
@@ -60,7 +60,7 @@ export class CapturedNode {
     return packet.src === this.address;
   }
 
-  /** What the C node sent, and what our ring sent in its place, as comparable texts. */
+  /** Returns the packets that the C node sent and those that our ring sent in its place, as comparable texts. */
   replay(): { theirs: string[]; ours: string[] } {
     this.prepare();
     const lost = lossesOf({ ...this.capture, packets: this.packets }, this.options.node);
@@ -87,7 +87,7 @@ export class CapturedNode {
     return dst.includes(this.address) || !dst.some((to) => Object.values(this.capture.nodes).includes(to));
   }
 
-  /** Brings the ring to where the part begins. */
+  /** Brings the ring into its state at the start of the replay. */
   private prepare(): void {
     const { ring, options, packets } = this;
     if (!options.ring) {
@@ -128,7 +128,7 @@ export class CapturedNode {
     this.ours.length = 0;
   }
 
-  /** Messages from before the part: the captured bytes where a later packet repeats them. */
+  /** Feeds in the messages from before the replay, with their captured bytes if a later packet repeats them. */
   private hearMessages(from: number, to: number): void {
     const { ringId } = this.ring.ring;
     for (let seq = from; seq <= to; seq++) {
@@ -139,7 +139,7 @@ export class CapturedNode {
     this.highest = Math.max(this.highest, to);
   }
 
-  /** token_seq of the visit before the first one of the part, from what is captured of it. */
+  /** Derives from the capture the token_seq of the last visit before the replay. */
   private tokenBefore(memberCount: number): number | undefined {
     const { ringId } = this.ring.ring;
     const name = `${ringId.representative}.${ringId.sequence}`;
@@ -150,12 +150,12 @@ export class CapturedNode {
     );
     if (!token) return undefined;
     const tokenSeq = token.decoded["token_seq"] as number;
-    // A token that is sent first was received before; one that is received first is yet to be visited.
+    // If the first token is outgoing, its visit has already begun. If it is incoming, the visit is still to come.
     if (!this.isMine(token)) return tokenSeq - memberCount;
     return this.options.leftOut === "idle tokens" ? tokenSeq - 1 - memberCount : tokenSeq - 1;
   }
 
-  /** What made the C node send this packet, if it was not a packet: its application or its operator. */
+  /** Reproduces the action of the application or operator, if any, that made the C node send this packet. */
   private cause({ t_ms, decoded }: CapturedPacket, index: number): void {
     const { ring } = this.ring;
     if (decoded.msg === "token_hold_cancel") {
@@ -171,7 +171,7 @@ export class CapturedNode {
     this.collect();
   }
 
-  /** token_seq of the first visit behind a packet. */
+  /** The token_seq of the first visit after a packet. */
   private nextVisit(index: number): number {
     for (const packet of this.packets.slice(index + 1)) {
       if (packet.decoded.msg !== "orf_token") continue;
@@ -218,7 +218,7 @@ export class CapturedNode {
     );
   }
 
-  /** Visits up to `lastTokenSeq` whose tokens the capture leaves out because nothing was new in them. */
+  /** Plays the visits up to `lastTokenSeq` that the capture omits because their tokens carried nothing new. */
   private fillIdleRotations(lastTokenSeq: number): void {
     const { options, ring } = this;
     if (options.leftOut !== "idle tokens") return;
@@ -252,7 +252,7 @@ export class CapturedNode {
     this.ring.nowMs = Math.max(this.ring.nowMs, untilMs);
   }
 
-  /** Takes over what the ring has just sent. */
+  /** Collects the packets that the ring has just sent. */
   private collect(): void {
     const { ring, toSelf, options } = this;
     const atMs = ring.nowMs + SELF_MS;
@@ -269,7 +269,7 @@ export class CapturedNode {
   }
 }
 
-/** By time, each packet once: captures from several windows overlap. */
+/** Sorts packets by time and removes duplicates, because the windows of a capture overlap. */
 function inOrder(packets: readonly CapturedPacket[]): CapturedPacket[] {
   const seen = new Set<string>();
   return packets

@@ -18,7 +18,7 @@ export function ringName(packet: CapturedPacket): string {
   return id ? `${id.rep}.${id.seq}` : "";
 }
 
-/** Every mcast of a capture by ring and sequence, those that others carry included. */
+/** Every mcast of a capture by ring and sequence, including encapsulated ones. */
 export function messagesOf(capture: Capture): Map<string, Uint8Array> {
   const messages = new Map<string, Uint8Array>();
   for (const packet of capture.packets) {
@@ -37,13 +37,13 @@ function addMcast(messages: Map<string, Uint8Array>, bytes: Uint8Array): void {
   messages.set(`${representative}.${sequence}/${view.getUint32(Mcast.seqAt, true)}`, bytes);
 }
 
-/** What is sent in place of a payload that the capture does not hold. */
+/** The substitute for a payload that the capture does not hold. */
 const UNKNOWN_PAYLOAD = new Uint8Array([0]);
 
 /**
- * What the application of a captured node had to send: at each token visit as many packets as the
- * node added to the token's backlog, with the payloads that followed. How many of them the visit may
- * send is up to the ring (spec totem 10.1).
+ * Reconstructs the send queue of a captured node. At each token visit it offers as many packets as the node added to
+ * the token's backlog, with the payloads that followed. The ring decides how many of them the visit may send
+ * (spec totem 10.1).
  */
 export class CapturedSends implements PacketSource {
   /** Payloads by ring and sequence. */
@@ -51,7 +51,7 @@ export class CapturedSends implements PacketSource {
   /** The token this node sent, by ring and token_seq. */
   private readonly tokens = new Map<string, { backlog: number }>();
   private readonly lastSent = new Map<string, number>();
-  /** Rings of which no token was captured: those of one node. */
+  /** Single-node rings, of which no token was captured. */
   private readonly tokenless = new Map<string, number>();
   private previousBacklog = 0;
   private ringNow = "";
@@ -102,7 +102,7 @@ export class CapturedSends implements PacketSource {
     return tokenSeq >= (this.lastSent.get(ring) ?? Number.POSITIVE_INFINITY);
   }
 
-  /** What a capture that ends in mid-visit shows of it. */
+  /** Counts the captured payloads of a visit during which the capture ends. */
   private payloadsFrom(first: number): number {
     let seq = first;
     while (this.payloads.has(`${this.arrived.ring}/${seq}`)) seq++;

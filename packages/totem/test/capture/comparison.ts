@@ -2,7 +2,7 @@ import { PacketType, TYPE_AT } from "../../src/wire/header.ts";
 import { Mcast } from "../../src/wire/mcast.ts";
 import { readToken } from "../protocol/scripted-packets.ts";
 
-/** What a capture does not show: tokens without news, or mcasts, which then count as received. */
+/** The packets that a capture omits: idle tokens, or mcasts, which then count as received. */
 export type LeftOut = "idle tokens" | "mcasts" | undefined;
 
 /** Whether the capture would have shown a packet that our ring sent. */
@@ -13,7 +13,7 @@ export function shownBy(captured: readonly Uint8Array[], leftOut: LeftOut): (sen
   const tokenSeqs = new Set(tokens.map((bytes) => readToken(bytes).tokenSeq));
   return (bytes) => {
     if (bytes[TYPE_AT] !== PacketType.orfToken) return bytes[TYPE_AT] !== PacketType.mergeDetect;
-    // Each once: copies of a token are left out too.
+    // Each token matches once, because the capture also omits duplicates.
     return tokenSeqs.delete(readToken(bytes).tokenSeq);
   };
 }
@@ -21,8 +21,8 @@ export function shownBy(captured: readonly Uint8Array[], leftOut: LeftOut): (sen
 const NAMES = ["orf_token", "mcast", "merge_detect", "join", "commit_token", "hold_cancel"];
 
 /**
- * Without what the protocol does not determine: what C leaves uninitialised (spec totem 2.1), where
- * this_seqno starts, and how often a join without news is repeated, which captures leave out.
+ * Converts packets to text, omitting details that the protocol leaves open: bytes that C does not initialise
+ * (spec totem 2.1), the start of this_seqno, and repeats of an unchanged join, which captures leave out.
  */
 export function comparable(packets: readonly Uint8Array[], node: number): string[] {
   let firstSeqno: number | undefined;

@@ -2,9 +2,9 @@ import { ringName } from "./captured-sends.ts";
 import type { Capture, CapturedPacket } from "./captures.ts";
 
 /**
- * The packets of a capture that were lost on their way into a node. A capture is taken where packets
- * leave, so that the loss shows only in what the node sent next: a mcast is lost if the node asks for
- * it before another copy has come, a token if the node passes none that follows from it.
+ * Finds the captured packets that never reached a node. Packets are captured at the sender, so a loss shows only in the
+ * node's reaction. A mcast was lost if the node requests it before another copy arrives. A token was lost if the node
+ * never forwards it.
  */
 export function lossesOf(capture: Capture, node: number): Set<CapturedPacket> {
   const address = capture.nodes[String(node)]!;
@@ -27,7 +27,7 @@ function isMcastLost(packet: CapturedPacket, later: readonly CapturedPacket[], a
   return false;
 }
 
-/** The node repeats an older token instead of passing this one. */
+/** Whether the node resends an older token instead of forwarding this one. */
 function isTokenLost(packet: CapturedPacket, later: readonly CapturedPacket[], address: string): boolean {
   const next = later.find(
     ({ src, decoded }) =>

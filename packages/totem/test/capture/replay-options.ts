@@ -7,24 +7,24 @@ export interface ReplayOptions {
   /** The part of the capture that is replayed, in its milliseconds; all of it if undefined. */
   readonly fromMs?: number;
   readonly toMs?: number;
-  /** The ring that the node is in when the part begins, idle; undefined for a node that starts in it. */
+  /** The node's idle ring at the start of the replay; undefined if the node starts during the replay. */
   readonly ring?: {
     readonly sequence: number;
     readonly members: readonly number[];
     readonly messages: number;
   };
-  /** When the token came last before the part begins; the idle ring's timers run from then. */
+  /** When the token last arrived before the replay. The idle ring's timers run from then. */
   readonly lastVisitMs?: number;
-  /** The token is already lost since then, and these others have been heard to be looking for a ring. */
+  /** When the node lost the token before the replay, and the nodes whose joins it has heard since. */
   readonly gatherSinceMs?: number;
   readonly heard?: readonly number[];
   /** Nodes that are cut off; the capture shows their packets all the same. */
   readonly cut?: readonly number[];
-  /** From then on packets stay on the socket: the process is about to leave. */
+  /** The time from which the process, about to leave, no longer reads its socket. */
   readonly deafFromMs?: number;
-  /** token.seq of the last visits before the part, the idle ring having ended at `ring.messages`. */
+  /** token.seq of the last visits before the replay, which follow the idle period at `ring.messages`. */
   readonly recent?: readonly number[];
-  /** Messages from before the part that the node has not received. */
+  /** Messages from before the replay that the node has not received. */
   readonly missing?: readonly number[];
   readonly settings?: TotemSettings;
   readonly leftOut?: LeftOut;

@@ -113,7 +113,7 @@ describe("the accelerated ring (spec totem 20)", () => {
     for (const id of ids) network.add(id, ids, { acceleratedWindowPackets: 17, tokenTimeoutMs: 500 }).start();
     network.runUntil(() => network.isRing(ids), 2000);
     const [one, two, three] = ids.map((id) => network.nodes.get(id)!);
-    // What node 3 sends behind its token never leaves it, and it dies.
+    // The packets that node 3 sends after its token are lost, and then it crashes.
     network.filter = ({ from, bytes }) => !(from === 3 && bytes[3] === 1);
     three!.send("stamped, and gone");
     network.runUntil(() => three!.messages.length === 1, 1000);

@@ -14,7 +14,7 @@ type State = "operational" | "gather" | "commit" | "recovery";
 
 interface CounterRow {
   readonly counter: keyof RingCounters;
-  /** What it counts, in the words of the table. */
+  /** The counted event, as worded in the specification's table. */
   readonly when: string;
   readonly in: State;
   readonly by?: number;

@@ -23,7 +23,7 @@ describe("leave (spec totem 13.1)", () => {
 });
 
 describe("failed to receive (spec totem 13.2)", () => {
-  /** Node 3, which asks in vain for message 1. */
+  /** Returns node 3 after it has requested message 1 without success. */
   const stuck = (visits: number, aruAddr = 3): ScriptedRing => {
     const ring = ringIn("operational", { nodeId: 3, settings: { failRecvConst: 10 } });
     for (let i = 0; i < visits; i++) ring.token({ seq: 1, aru: 0, aruAddr });
@@ -61,7 +61,7 @@ describe("failed to receive (spec totem 13.2)", () => {
 });
 
 describe("a pause of the process (spec totem 13.3)", () => {
-  /** A join that arrives when no timer has run for so long. */
+  /** Delivers a join after no timer has run for `pausedMs`. */
   const joinAfterPause = (pausedMs: number): ScriptedRing => {
     const ring = ringIn("operational").token().pass(730).forget();
     ring.nowMs += pausedMs;

@@ -10,7 +10,7 @@ export interface EventRow {
   readonly next: string;
   readonly options?: ScriptedRingOptions;
   when(ring: ScriptedRing): void;
-  /** What the action is seen by; "ignored" is checked by itself: nothing happened. */
+  /** Checks the effects of the action. For "ignored", the table itself checks that nothing happened. */
   expected?(ring: ScriptedRing): void;
 }
 
@@ -38,7 +38,7 @@ export function eventTable(section: string, state: State, rows: readonly EventRo
   });
 }
 
-/** The states entered, as the log tells. */
+/** The states entered, according to the log. */
 function enteredStates(ring: ScriptedRing): string {
   return ring.logs
     .flatMap((line) => {

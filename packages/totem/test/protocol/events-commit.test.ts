@@ -18,7 +18,7 @@ eventTable("12.3", "commit", [
   },
   {
     event: "mcast, ring id == my_ring_id (new ring)",
-    // In C filed by its encapsulated flag, a normal one with the old ring's (Q9).
+    // C stores it according to its encapsulated flag, so a normal mcast goes into the old ring's queue (Q9).
     action: "ignored",
     next: "same",
     when: (ring) => {
@@ -55,7 +55,7 @@ eventTable("12.3", "commit", [
     next: "GATHER(11) GATHER(13)",
     when: (ring) => ring.receive(join(2, [1, 2, 3, 4], [], ring.ring.ringId.sequence)),
     expected: (ring) => {
-      // Each entry sends a join.
+      // Each entry into GATHER sends a join.
       expect(ring.trace).toEqual(["join", "join"]);
       expect(ring.ring.processors).toEqual([1, 2, 3, 4]);
     },

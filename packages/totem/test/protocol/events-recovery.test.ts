@@ -7,7 +7,7 @@ import type { ScriptedRing } from "./scripted-ring.ts";
 
 const FOREIGN = { representative: 7, sequence: 99 };
 
-/** Lets the state be that of a representative whose commit token has gone round once only. */
+/** Makes the node a representative whose commit token has gone round only once. */
 function notYetOriginated(ring: ScriptedRing): ScriptedRing {
   ring.ring.forceGather();
   ring.agree([1, 2, 3]).receive(commitToken(ring.ring.ringId, [1, 2, 3], 3, 3));
@@ -54,7 +54,7 @@ eventTable("12.4", "recovery", [
   },
   {
     event: "mcast, own (new) ring, normal",
-    // In C filed with the old ring's (Q9).
+    // C stores it in the old ring's queue (Q9).
     action: "ignored",
     next: "same",
     when: (ring) => ring.receive(mcast(2, ring.ring.ringId, 1, "early")),

@@ -136,7 +136,7 @@ describe("joins (spec totem 6.2)", () => {
 describe("a received join (spec totem 6.3)", () => {
   it("raises the ring sequence that a new ring starts from, in every state, even where it is ignored", () => {
     for (const state of ["commit", "recovery", "operational"] as const) {
-      // From a stranger that calls this node failed.
+      // The join comes from a non-member that lists this node as failed.
       const ring = ringIn(state).receive(join(9, [9, 1], [1], 1000));
       ring.ring.forceGather();
       ring.agree([1, 2, 3]);

@@ -5,7 +5,7 @@ import { TOTEM_BEHAVIOUR, type TotemBehaviour } from "../../src/index.ts";
 /** Largest totempg packet with the default netmtu. */
 const NET_MTU_BYTES = 1410;
 
-/** The process-group layer of one node over a ring that a test plays. */
+/** The process-group layer of one node, over a ring that the test simulates. */
 export class GroupEnd {
   readonly groups: TotemGroups;
   readonly delivered: string[] = [];
@@ -53,7 +53,7 @@ export class GroupEnd {
     return this;
   }
 
-  /** Packets of a token visit that may take `allowed`. */
+  /** Returns the packets of a token visit that may send `allowed` packets. */
   visit(allowed = 17): ByteSpan[] {
     const packets: ByteSpan[] = [];
     this.groups.beginVisit(allowed);

@@ -35,7 +35,7 @@ describe("the switches of the process-group layer", () => {
     };
     expect(sentAfterSync(ours)).toBe(1);
     expect(sentAfterSync(c)).toBe(0);
-    // In C the next configuration change sets it free.
+    // In C the next configuration change releases the message.
     const end = new GroupEnd(1, c);
     end.send("waiting");
     end.groups.acknowledgeTransition();
@@ -49,8 +49,8 @@ describe("the switches of the process-group layer", () => {
       const end = new GroupEnd(1, behaviour);
       const packets = [
         packet(1, 0, [`${A}begin `]), // begins a message: `last` is 1
-        packet(2, 9, ["unrelated "]), // does not continue it: the sender is left out
-        packet(1, 2, ["more "]), // in C this ends the leaving out, with `last` still 1
+        packet(2, 9, ["unrelated "]), // does not continue it: the sender is skipped
+        packet(1, 2, ["more "]), // in C this ends the skipping, with `last` still 1
         packet(0, 1, ["end"]),
         packet(0, 0, [`${A}whole`]),
       ];
@@ -96,8 +96,8 @@ describe("the switches of the process-group layer", () => {
       return receiver.delivered.map((text) => text.replaceAll("L", "").concat(`${text.length}`));
     };
     expect(arrive(ours)).toEqual(["of the synchronization22", "2000", "after it8", "and on6"]);
-    // In C the rest goes out where its head is not known, takes along what is packed behind it, and
-    // leaves a head behind that what comes after the synchronization does not continue.
+    // In C the tail is sent in the queue whose assembly lacks the head, so the messages packed after it are lost too.
+    // The orphaned head then breaks the first packet after the synchronization.
     expect(arrive(c)).toEqual(["and on6"]);
   });
 });

@@ -27,7 +27,7 @@ describe("entering OPERATIONAL (spec totem 9)", () => {
         r.receive(mcast(from, OLD_RING, seq, `m${seq}`));
       }
     });
-    // m1 came at once; m4 is of a node that did not come along.
+    // m1 was delivered at once; m4 is from a node that is not in the new ring.
     expect(ring.trace.filter((line) => /deliver|transitional|regular/.test(line))).toEqual([
       "transitional 2,3",
       "deliver m3 from 3",

@@ -5,12 +5,12 @@ import { encodeHoldCancel } from "../../src/wire/hold-cancel.ts";
 import { commitToken, join, mcast, mcastSeq, orfToken, readToken } from "./scripted-packets.ts";
 import { ringIn, ScriptedRing, type ScriptedRingOptions, WITH_C_NODES } from "./scripted-ring.ts";
 
-/** Ours, and the same with one switch in the position of C. */
+/** Returns our behaviour, and a copy with one switch set as in C. */
 function positions(name: keyof TotemBehaviour): [ours: TotemBehaviour, c: TotemBehaviour] {
   return [WITH_C_NODES, { ...WITH_C_NODES, [name]: false }];
 }
 
-/** Node 2 of a ring that lost node 1: `here` is what it has of the old ring, all sent by node 3. */
+/** Node 2 of a ring that lost node 1. `here` lists the old ring's messages that it has, all sent by node 3. */
 function recoveringWith(here: readonly number[], options: ScriptedRingOptions = {}): ScriptedRing {
   const ring = ringIn("operational", { nodeId: 2, ...options });
   const oldRing = ring.ring.ringId;
@@ -146,7 +146,7 @@ describe("the switches", () => {
     const [ours, c] = positions("answerOnlyNews");
     const answers = (behaviour: TotemBehaviour) => {
       const ring = ringIn("gather", { behaviour });
-      // A stranger's failed list is not adopted: its second join says nothing new.
+      // A non-member's failed list is not adopted, so its second join adds nothing.
       for (let i = 0; i < 3; i++) ring.receive(join(2, [1, 2, 9], [9], 1));
       return ring.gatherReasons;
     };
@@ -158,12 +158,12 @@ describe("the switches", () => {
     const [ours, c] = positions("dropOvertakenJoins");
     const heard = (behaviour: TotemBehaviour) => {
       const ring = ringIn("operational", { nodeId: 2, behaviour });
-      // Node 9 gave this one up, went on alone in ring 108, and its join comes behind a message of that.
+      // Node 9 counted this node as failed and formed ring 108 alone. Its join arrives after a message of that ring.
       ring.receive(mcast(9, { representative: 9, sequence: 108 }, 1, "alone"));
       ring.receive(join(9, [2, 9], [2], 104));
       return ring;
     };
-    // 7: its message, 11: news of a join.
+    // Reason 7 is the foreign message; 11 is a join with new information.
     expect(heard(ours).gatherReasons).toEqual([7]);
     expect(heard(c).gatherReasons).toEqual([7, 11]);
     const later = heard(ours);
@@ -176,13 +176,13 @@ describe("the switches", () => {
     const joins = (behaviour: TotemBehaviour) => {
       const ring = ringIn("operational", { nodeId: 2, behaviour });
       ring.receive(mcast(9, { representative: 9, sequence: 104 }, 1, "foreign"));
-      // Late: from before its present ring. Then what it wants now, twice.
+      // First comes a late join from before node 9's current ring, then its current join, twice.
       ring.receive(join(9, [2, 9], [2], 104));
       ring.receive(join(9, [2, 9], [], 108));
       ring.receive(join(9, [2, 9], [], 108));
       return ring.gatherReasons;
     };
-    // 7: its message, 11: news of a join.
+    // Reason 7 is the foreign message; 11 is a join with new information.
     expect(joins(ours)).toEqual([7, 11, 11]);
     expect(joins(c)).toEqual([7, 11]);
   });
@@ -195,7 +195,7 @@ describe("the switches", () => {
       ring.receive(join(9, [2, 9], [], 108));
     };
     for (let i = 0; i < 20; i++) changeOfMind();
-    // Failed, taken back, failed again.
+    // Node 9 is marked as failed, taken back, and marked as failed again.
     expect(ring.gatherReasons).toEqual([7, 11, 11, 11]);
   });
 });
@@ -267,7 +267,7 @@ describe("quirks without a switch", () => {
     const ring = new ScriptedRing({ nodeId: 2, nodeCount: 100 }).start();
     ring.agree(ids).commit().recover().install();
     const oldRing = ring.ring.ringId;
-    // Sequence 1 is lost for good; what follows it counts if its sender comes along.
+    // Sequence 1 is lost for good. Later messages are delivered only if their sender is in the new ring.
     for (const [i, from] of [1, 3, 99, 100].entries())
       ring.receive(mcast(from, oldRing, 2 + i, `of ${from}`));
     const entry = () => ({ ringId: oldRing, received: false });

@@ -5,8 +5,8 @@ import { ringIn, ScriptedRing, type ScriptedRingOptions } from "./scripted-ring.
 const OLD_RING = { representative: 1, sequence: 5 };
 
 /**
- * Node 2 after node 1 died: has `here` of the old ring, while node 3 has everything up to `aruOf3`.
- * It comes up to RECOVERY as the representative of a ring of 2 and 3.
+ * Returns node 2 in RECOVERY after node 1 died, as the representative of a ring of 2 and 3. It has the old ring's
+ * messages in `here`, while node 3 has everything up to `aruOf3`.
  */
 function recovering(
   here: readonly number[],
@@ -114,7 +114,7 @@ describe("token visits in RECOVERY (spec totem 8.3)", () => {
     const flags: number[] = [];
     for (let i = 0; i < 3; i++)
       flags.push(readToken(ring.token({ retransFlg: 1 }).tokens.at(-1)!).retransFlg);
-    // 17 packets a visit: 40 are gone after the third.
+    // At 17 packets per visit, all 40 are sent after the third.
     expect(flags).toEqual([1, 1, 0]);
     const other = ringIn("recovery", { nodeId: 2 }).token({ retransFlg: 1 });
     expect(readToken(other.tokens.at(-1)!).retransFlg).toBe(1);

@@ -22,7 +22,7 @@ export interface Sent {
 
 export interface ScriptedRingOptions {
   readonly nodeId?: number;
-  /** For the defaults that depend on it. */
+  /** The number of nodes, on which some defaults depend. */
   readonly nodeCount?: number;
   readonly settings?: TotemSettings;
   readonly behaviour?: TotemBehaviour;
@@ -32,7 +32,7 @@ export interface ScriptedRingOptions {
   readonly source?: PacketSource;
 }
 
-/** Ours in a ring with C nodes, which count idle rotations as the tests of these tables do. */
+/** Our behaviour in a ring with C nodes, where idle rotations are counted as these tests expect. */
 export const WITH_C_NODES: TotemBehaviour = { ...TOTEM_BEHAVIOUR, restSoon: false };
 
 /** One ring whose peers, clock and packets a test plays by hand. */
@@ -40,19 +40,19 @@ export class ScriptedRing implements PacketSource {
   readonly ring: Ring;
   readonly nodeId: number;
   nowMs = 1000;
-  /** What left, in order; a test empties it at will. */
+  /** The packets sent, in order. A test may clear the list. */
   readonly sent: Sent[] = [];
   /** Control packets that come back to this node when the test says so. */
   readonly looped: Uint8Array[] = [];
-  /** What the ring did, in order: "persist 5", "commit_token", "mcast", "deliver x", "transitional 1,2". */
+  /** The ring's actions, in order: "persist 5", "commit_token", "mcast", "deliver x", "transitional 1,2". */
   readonly trace: string[] = [];
   readonly changes: ConfigurationChange[] = [];
-  /** Of the latest of them. */
+  /** The reason for the latest change. */
   reason: MembershipReason | null = null;
   readonly logs: string[] = [];
   readonly malformed: string[] = [];
   discarded = 0;
-  /** Payloads to be multicast, one a packet. */
+  /** Payloads to be multicast, one per packet. */
   readonly waiting: string[] = [];
   private wakeAtMs = Number.POSITIVE_INFINITY;
   private lastTokenSeq = -1;
@@ -145,13 +145,13 @@ export class ScriptedRing implements PacketSource {
     return this;
   }
 
-  /** Lets own control packets arrive, those they cause included. */
+  /** Loops back this node's control packets, including any that they trigger. */
   loopBack(): this {
     for (let packet = this.looped.shift(); packet; packet = this.looped.shift()) this.receive(packet);
     return this;
   }
 
-  /** Lets time pass, and the timers with it. */
+  /** Advances the clock and runs the timers that become due. */
   pass(ms: number): this {
     const end = this.nowMs + ms;
     while (this.wakeAtMs <= end) this.wakeNext();
@@ -170,19 +170,19 @@ export class ScriptedRing implements PacketSource {
     this.ring.wake();
   }
 
-  /** The next token of the present ring: what this node sent last, seen and received by all. */
+  /** Delivers the next token. By default it shows that all members have everything that this node sent. */
   token(fields: Partial<TokenFields> = {}): this {
     this.lastTokenSeq += this.members.length;
     return this.duplicateToken(fields);
   }
 
-  /** The token that this node has accepted last, once more. */
+  /** Delivers the last accepted token again. */
   duplicateToken(fields: Partial<TokenFields> = {}): this {
     const { lastSeq: seq, lastTokenSeq: tokenSeq } = this;
     return this.receive(orfToken({ ringId: this.ring.ringId, seq, tokenSeq, ...fields }));
   }
 
-  // The way to a ring, in steps
+  // The steps of forming a ring
 
   start(storedSequence = 0): this {
     this.ring.start(storedSequence);
@@ -215,7 +215,7 @@ export class ScriptedRing implements PacketSource {
     return this;
   }
 
-  /** The commit token comes round for the second time, and as the representative's for the third. */
+  /** The commit token comes round a second time, and a third time if this node is the representative. */
   recover(entry?: (nodeId: number) => Partial<CommitEntry>): this {
     const { members } = this;
     const index = members.indexOf(this.nodeId);
@@ -268,7 +268,7 @@ export class ScriptedRing implements PacketSource {
   }
 }
 
-/** A ring of 1, 2 and 3 in the given state, as node `nodeId`; what led there is forgotten. */
+/** A ring of 1, 2 and 3 in the given state, as node `nodeId`, with its recorded output cleared. */
 export function ringIn(
   state: "gather" | "commit" | "recovery" | "operational",
   options: ScriptedRingOptions = {},

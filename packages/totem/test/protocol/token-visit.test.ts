@@ -94,7 +94,7 @@ describe("hold and cancel (spec totem 10.2)", () => {
     const ring = ringIn("operational");
     while (!ring.ring.tokenHeld) ring.token();
     const { tokenSeq } = readToken(ring.forget().pass(685).tokens[0]!);
-    // It left with token_seq already counted up.
+    // The token was sent with token_seq already incremented.
     expect(tokenSeq % 3).toBe(0);
   });
 

@@ -1,7 +1,7 @@
 import { CsError } from "@corosync/service";
 import { DEVICE_NAME_MAX_BYTES } from "../protocol/device-name.ts";
 
-/** A device's name as requests carry it: its UTF-8, one character a byte. @throws CsError CS_ERR_INVALID_PARAM */
+/** Encodes a device name for requests: UTF-8, one character per byte. @throws CsError CS_ERR_INVALID_PARAM */
 export function deviceNameToWire(name: string, operation: string): string {
   const bytes = new TextEncoder().encode(name);
   if (bytes.length === 0 || bytes.length > DEVICE_NAME_MAX_BYTES || bytes.includes(0))
@@ -9,7 +9,7 @@ export function deviceNameToWire(name: string, operation: string): string {
   return String.fromCharCode(...bytes);
 }
 
-/** A device's name as people read it. */
+/** Decodes a device name from its wire form. */
 export function deviceNameFromWire(name: string): string {
   return new TextDecoder().decode(Uint8Array.from(name, (character) => character.charCodeAt(0)));
 }

@@ -20,21 +20,20 @@ import {
 import { deviceNameToWire } from "./device-name-text.ts";
 import { decodeEvent, startTracking, type VotequorumEvent, type VoteRingId } from "./votequorum-event.ts";
 
-/** The events of a quorum device. It has to poll again at each `members`. */
+/** The events of a quorum device. The device must poll again after each `members` event. */
 export type DeviceEvents = Subscription<SubscriptionEvent<VotequorumEvent>>;
 
 /**
- * Makes this process the quorum device of its node. It has to poll within `quorum.device.timeout`, and after
- * each change of membership at once: the synchronization of the whole ring waits for that, up to
- * `quorum.device.sync_timeout`. After a reconnect the device is registered again; its vote is not cast before
- * it polls.
+ * Makes this process the quorum device of its node. It must poll within `quorum.device.timeout`, and immediately after
+ * each membership change, because the whole ring's synchronization waits for that poll for up to
+ * `quorum.device.sync_timeout`. After a reconnect the device is registered again, but casts no vote until it polls.
  */
 export class QuorumDevice implements AsyncDisposable {
   #name: string;
   #events!: DeviceEvents;
   #connection: ClientConnection | null = null;
   #ringId: VoteRingId | null = null;
-  /** Polls that wait for the ring of a new connection. */
+  /** Polls that are waiting for the first ring id on a new connection. */
   #awaitingRing: ((ringId: VoteRingId) => void)[] = [];
 
   private constructor(name: string) {
@@ -42,10 +41,10 @@ export class QuorumDevice implements AsyncDisposable {
   }
 
   /**
-   * Registers a device. All nodes' devices have one name.
-   * @throws CsError CS_ERR_EXIST when there is a device of another name, CS_ERR_ACCESS when the
-   *   configuration does not allow one, CS_ERR_TRY_AGAIN while another one registers,
-   *   CS_ERR_INVALID_PARAM for a name that has not 1 to 254 bytes
+   * Registers a device. The devices of all nodes must have the same name.
+   * @throws CsError CS_ERR_EXIST when a device with a different name exists, CS_ERR_ACCESS when the configuration does
+   *   not allow a device, CS_ERR_TRY_AGAIN while another one is registering, CS_ERR_INVALID_PARAM for a name that is
+   *   not 1 to 254 bytes long
    */
   static async register(link: ServiceLink, name: string, signal?: AbortSignal): Promise<QuorumDevice> {
     const device = new QuorumDevice(deviceNameToWire(name, "votequorum qdevice_register"));
@@ -62,17 +61,17 @@ export class QuorumDevice implements AsyncDisposable {
     return this.#events;
   }
 
-  /** The ring that the last `members` event named, also one that nobody has taken yet. */
+  /** The ring of the latest `members` event, even if that event has not been read yet. */
   get ringId(): VoteRingId | null {
     return this.#ringId;
   }
 
   /**
-   * Tells that the device is alive, and whether it casts its votes for this node.
-   * @param ringId the ring that the device has decided about; default the latest one, which a new connection
-   *   is told soon
-   * @throws CsError CS_ERR_MESSAGE_ERROR when the ring is another one by now, CS_ERR_NOT_EXIST when the
-   *   device is not registered any more, CS_ERR_ACCESS when the configuration does not allow it any more
+   * Reports that the device is alive, and whether it casts its votes for this node.
+   * @param ringId the ring that the decision applies to. Defaults to the latest ring; on a new connection the call
+   *   waits until that is known
+   * @throws CsError CS_ERR_MESSAGE_ERROR when the ring has changed, CS_ERR_NOT_EXIST when the device is no longer
+   *   registered, CS_ERR_ACCESS when the configuration no longer allows it
    */
   async poll(
     castsVote: boolean,
@@ -100,7 +99,7 @@ export class QuorumDevice implements AsyncDisposable {
     await this.#ask(request, "votequorum qdevice_master_wins", signal);
   }
 
-  /** Gives the device another name, on all nodes. @throws CsError */
+  /** Renames the device on all nodes. @throws CsError */
   async rename(name: string, signal?: AbortSignal): Promise<void> {
     const operation = "votequorum qdevice_update";
     const newName = deviceNameToWire(name, operation);
@@ -111,7 +110,7 @@ export class QuorumDevice implements AsyncDisposable {
 
   /**
    * Unregisters the device, and closes the connection.
-   * @throws CsError; it is closed then, too
+   * @throws CsError; the connection is closed even then
    */
   async unregister(signal?: AbortSignal): Promise<void> {
     try {
@@ -122,7 +121,7 @@ export class QuorumDevice implements AsyncDisposable {
     }
   }
 
-  /** Closes the connection. The device stays registered, but its votes stop to count when nobody polls. */
+  /** Closes the connection. The device stays registered, but its votes stop counting when nobody polls. */
   close(): Promise<void> {
     return this.#events.close();
   }
@@ -149,7 +148,7 @@ export class QuorumDevice implements AsyncDisposable {
     return event;
   }
 
-  /** @throws CsError when the device is closed before a ring is told */
+  /** @throws CsError when the device is closed before a ring id arrives */
   async #nextRing(operation: string): Promise<VoteRingId> {
     const told = new Promise<VoteRingId>((resolve) => {
       this.#awaitingRing.push(resolve);

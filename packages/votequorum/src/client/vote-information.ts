@@ -11,11 +11,11 @@ export interface VoteInformation {
   readonly expectedVotes: number;
   /** Highest expected votes of a member. */
   readonly highestExpected: number;
-  /** Votes of the members, and of the device if the node asked about casts them. */
+  /** The votes of the members, plus those of the queried node's device if it casts them. */
   readonly totalVotes: number;
-  /** Votes needed. */
+  /** The number of votes needed for quorum. */
   readonly quorum: number;
-  /** This and the options that follow are the answering node's own. */
+  /** Whether the answering node is quorate. The options below are also those of the answering node. */
   readonly quorate: boolean;
   readonly twoNode: boolean;
   readonly waitForAll: boolean;
@@ -25,7 +25,7 @@ export interface VoteInformation {
   readonly device: DeviceInformation;
 }
 
-/** The quorum device of the node asked about. */
+/** The quorum device of the queried node. */
 export interface DeviceInformation {
   /** The name that all nodes' devices have; empty when there is none. */
   readonly name: string;
@@ -36,7 +36,7 @@ export interface DeviceInformation {
   readonly masterWins: boolean;
 }
 
-/** The fields of a getinfo response as a program reads them. */
+/** Converts a getinfo response to the form that programs use. */
 export function voteInformation(response: GetInfoResponse): VoteInformation {
   const { nodeId, votes, expectedVotes, highestExpected, totalVotes, quorum, flags } = response;
   const has = (flag: number) => (flags & flag) !== 0;

@@ -5,13 +5,13 @@ import { decodeExpectedVotesEvent, decodeNodeListEvent, decodeQuorumEvent } from
 import { EVENT_ID, NODE_STATE, REQUEST_ID, TRACK } from "../protocol/message-ids.ts";
 import { trackStartRequest } from "../protocol/requests.ts";
 
-/** A ring, by the node that represents it and its sequence number. */
+/** The id of a ring: its representative and its sequence number. */
 export interface VoteRingId {
   readonly representative: number;
   readonly sequence: number;
 }
 
-/** `none` is the quorum device's; a node that leaves cleanly with allow_downscale is `leaving` for a moment. */
+/** A node's state. The quorum device has `none`; a node that shuts down with allow_downscale is briefly `leaving`. */
 export type VoterState = keyof typeof NODE_STATE;
 
 /** Whether this node is quorate, and the state of every node it knows. Node id 0 is its quorum device. */
@@ -41,19 +41,19 @@ const STATE_NAMES = new Map<number, VoterState>(
   Object.entries(NODE_STATE).map(([name, number]) => [number, name as VoterState]),
 );
 
-/** The name of a state; `none` for a number that means nothing. */
+/** The name of a state; `none` for an unknown number. */
 export function stateName(state: number): VoterState {
   return STATE_NAMES.get(state) ?? "none";
 }
 
-/** Asks for what is the case and for each change. */
+/** Subscribes to the current state and to every change. */
 export async function startTracking(connection: ClientConnection, signal: AbortSignal): Promise<void> {
   const fields = { context: new Uint8Array(8), flags: TRACK.changes };
   const request = encodeRequest(REQUEST_ID.trackStart, trackStartRequest, fields);
   await ask(connection, request, "votequorum trackstart", signal);
 }
 
-/** @throws CodecError when it makes no sense */
+/** @throws CodecError when the event is malformed */
 export function decodeEvent(event: ByteSpan): VotequorumEvent | null {
   const bytes = event.copy();
   const { id } = responseHeader.decode(bytes);

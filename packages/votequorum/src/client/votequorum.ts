@@ -31,7 +31,7 @@ export class Votequorum {
 
   /**
    * Returns the votes of a node, and what the cluster needs for quorum.
-   * @param nodeId 0 for its own node
+   * @param nodeId 0 for the local node
    * @throws CsError CS_ERR_NOT_EXIST for a node that was never seen
    */
   async information(nodeId = 0, signal?: AbortSignal): Promise<VoteInformation> {
@@ -71,7 +71,7 @@ export class Votequorum {
     return subscribe<VotequorumEvent>(this.#link, { ...options, start: startTracking, decode: decodeEvent });
   }
 
-  /** Makes this process the quorum device of its node. @throws what `QuorumDevice.register` throws */
+  /** Makes this process the quorum device of its node. @throws the errors of `QuorumDevice.register` */
   registerDevice(name: string, signal?: AbortSignal): Promise<QuorumDevice> {
     return QuorumDevice.register(this.#link, name, signal);
   }

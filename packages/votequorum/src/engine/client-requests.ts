@@ -73,7 +73,7 @@ export class ClientRequests {
     ];
   }
 
-  /** A request on a connection whose registration is under way waits: answers come in the order of requests. */
+  /** Defers a request while its connection is registering a device, so that responses keep the order of requests. */
   #handler(handle: (server: ServerConnection, request: ByteSpan) => void): RequestHandler {
     return {
       flowControl: false,
@@ -85,7 +85,7 @@ export class ClientRequests {
     };
   }
 
-  /** For a request that is answered with a status alone. */
+  /** Creates a handler for a request whose response is only a status. */
   #status<T>(layout: Struct<T>, handle: (fields: T, server: ServerConnection) => Status): RequestHandler {
     return this.#handler((server, request) => {
       const fields = decode(layout, request);
@@ -122,7 +122,7 @@ export class ClientRequests {
     return null;
   }
 
-  /** The new votes count from now on, even before the message is back. */
+  /** The new votes count at once, even before the ring delivers the message. */
   #setVotes(nodeId: number, votes: number): Status {
     const { state, sender } = this.#parts;
     const node = state.find(nodeId);
@@ -138,7 +138,7 @@ export class ClientRequests {
     return null;
   }
 
-  /** A client that tracks already is told the present state nevertheless, as in C. */
+  /** As in C, the current state is sent even to a client that is already tracking. */
   #trackStart(server: ServerConnection, context: Uint8Array, flags: number): Status {
     const { notifications } = this.#parts;
     const tracker = { server, context };

@@ -40,12 +40,12 @@ export function signedId(nodeId: number): number {
   return nodeId | 0;
 }
 
-/** Nodes known at most: those of the largest ring, and the dead ones among them stay. */
+/** The most nodes that are remembered, dead ones included. It is enough for the largest ring. */
 const MAX_NODES = 385;
 
 /**
- * All nodes that were ever seen. Their order is that of C, which clients see in events: a new node goes
- * before the first one with a larger id; without any it goes before the last one.
+ * All nodes that were ever seen, in the same order as in C, because clients see the order in events. A new node goes
+ * before the first one with a larger id or, if there is none, before the last one.
  */
 export class NodeList implements Iterable<ClusterNode> {
   readonly #nodes: ClusterNode[];
@@ -66,7 +66,7 @@ export class NodeList implements Iterable<ClusterNode> {
     return this.#nodes.find(({ id }) => id === nodeId) ?? null;
   }
 
-  /** Adds a node. Answers null when the list is full of living ones. */
+  /** Adds a node. Returns null when the list is full and has no dead node to replace. */
   add(nodeId: number): ClusterNode | null {
     if (this.#nodes.length >= MAX_NODES && !this.#removeDead()) return null;
     const node = new ClusterNode(nodeId);
@@ -75,7 +75,7 @@ export class NodeList implements Iterable<ClusterNode> {
     return node;
   }
 
-  /** Nodes that take part. */
+  /** The nodes whose state is `member`. */
   members(): ClusterNode[] {
     return this.#nodes.filter((node) => node.isMember);
   }

@@ -29,7 +29,7 @@ export function readNodeListVotes(map: Icmap): NodeListVotes | null {
   for (const key of map.keys("nodelist.node.")) {
     const match = /^nodelist\.node\.(\d+)\../.exec(key);
     const position = match === null ? null : Number(match[1]) >>> 0;
-    // The keys are in order, so each node's stand together.
+    // The keys are sorted, so the keys of one node are adjacent.
     if (position === null || position === last) continue;
     last = position;
     nodeCount++;

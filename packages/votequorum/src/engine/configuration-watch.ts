@@ -20,8 +20,8 @@ const READ_ONLY = [
 ];
 
 /**
- * Follows the configuration at run time (spec services-quorum-cmap-cfg 3.10). It acts within the call that tells of a
- * change: nested changes must take effect in their order.
+ * Applies configuration changes at run time (spec services-quorum-cmap-cfg 3.10). It acts synchronously in the
+ * tracker's callback, because nested changes must take effect in order.
  */
 export class ConfigurationWatch {
   readonly #ends: (() => void)[];
@@ -59,7 +59,7 @@ export class ConfigurationWatch {
     this.#readAgain(this.restateExpectedVotes && key === RELOADING);
   }
 
-  /** @param restates whether the others are told of expected votes that are as before, too */
+  /** @param restates whether to announce the expected votes even if they have not changed */
   #readAgain(restates: boolean): void {
     const { us } = this.state;
     const { votes, expectedVotes } = us;

@@ -9,7 +9,7 @@ import { NO_TIE_BREAKER, parseTieBreakerNode, TIE_BREAKER } from "./tie-breaker.
 import { DEFAULT_LAST_MAN_STANDING_WINDOW_MS } from "./vote-options.ts";
 import type { VoteState } from "./vote-state.ts";
 
-/** Device votes that are not configured, as the number that C has for them. */
+/** The value that C uses for device votes that are not configured. */
 const UNSET = 0xffff_ffff;
 
 /** A configuration that votequorum refuses to start with; the message is C's reason. */
@@ -18,9 +18,8 @@ export class QuorumConfigurationError extends Error {
 }
 
 /**
- * Reads what the map says of votes and acts on it (spec services-quorum-cmap-cfg 3.3), in C's order.
- * @throws QuorumConfigurationError at the start; at run time faults are logged, and what is refused keeps
- *   its value
+ * Reads and applies the vote settings of the map, in the same order as C (spec services-quorum-cmap-cfg 3.3).
+ * @throws QuorumConfigurationError at startup; at run time errors are logged, and a refused setting keeps its old value
  */
 export function readConfiguration(state: VoteState, when: "start" | "runtime"): void {
   new ConfigurationReader(state, when === "runtime").read();
@@ -92,7 +91,7 @@ class ConfigurationReader {
     }
   }
 
-  /** Reads the options that hold from the start on. */
+  /** Reads the options that cannot change after startup. */
   #readFixedOptions(): void {
     const { options, host, store } = this.state;
     const { map } = host;
@@ -132,7 +131,7 @@ class ConfigurationReader {
     options.initialTieBreaker = options.tieBreaker;
   }
 
-  /** False when there is nothing more to read. */
+  /** Returns false when the rest of the configuration must not be applied. */
   #checkTieBreaker(): boolean {
     const { options, host } = this.state;
     if (options.tieBreaker.type === TIE_BREAKER.none) return true;

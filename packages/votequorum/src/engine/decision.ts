@@ -5,11 +5,11 @@ import { hasTieBreaker, TIE_BREAKER } from "./tie-breaker.ts";
 import { calculateQuorum, possibleVotes } from "./vote-calculation.ts";
 import type { VoteState } from "./vote-state.ts";
 
-/** How a recalculation departs from the usual. */
+/** The options of a recalculation. */
 export interface Recalculation {
-  /** Quorum may fall. */
+  /** Whether quorum may decrease. */
   readonly allowDecrease?: boolean;
-  /** Expected votes become the number of nodes that are there. */
+  /** Whether to set expected votes to the number of nodes present. */
   readonly byCurrentNodes?: boolean;
 }
 
@@ -38,7 +38,7 @@ export class Decision {
     this.conclude();
   }
 
-  /** Takes the decision of the ring, or without one this node's own. */
+  /** Adopts the ring's shared decision or, if there is none, this node's own. */
   conclude(): void {
     const { state } = this;
     if (state.forming.waits) return;
@@ -54,14 +54,14 @@ export class Decision {
     if (changed && !state.synchronizing) this.report();
   }
 
-  /** Tells the quorum service, then the clients of this one. */
+  /** Reports the decision to the quorum service, then to votequorum's clients. */
   report(): void {
     const { host, members, quorate, ringId } = this.state;
     host.quorum.report(members, quorate, ringId);
     this.notifications.tellQuorum();
   }
 
-  /** This node's own count. */
+  /** Decides whether this node is quorate by its own count. */
   #count(totalVotes: number): void {
     const { state } = this;
     const { options, us, host } = state;
@@ -102,7 +102,7 @@ export class Decision {
     });
   }
 
-  /** Votes of the members of the ring before that are not in this one. */
+  /** The votes of the previous ring's members that are not in this ring. */
   #votesGone(): number {
     const { nodes, members, previousMembers } = this.state;
     const gone = previousMembers.filter((id) => !members.includes(id));

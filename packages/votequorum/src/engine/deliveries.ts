@@ -130,7 +130,7 @@ export class Deliveries {
       before.state !== node.state;
     if (known === null || node === state.us || node.has(NODE_FLAG.first) || changed)
       decision.recalculate({ allowDecrease: leaving || adopted, byCurrentNodes: leaving });
-    // A quorate node that does not wait tells a waiting one that all nodes have been there.
+    // A quorate node that is no longer waiting proves that all nodes have been seen, so stop waiting too.
     if (state.options.waitForAll && quorate && !node.has(NODE_FLAG.waitForAllStatus))
       state.setWaitForAllStatus(false);
   }
@@ -146,7 +146,7 @@ export class Deliveries {
     return leaving;
   }
 
-  /** A node that is not quorate follows one that is. @returns whether it does */
+  /** Adopts a quorate node's expected votes if this node is not quorate. @returns whether it did */
   #adopt({ flags, expectedVotes }: NodeInfo): boolean {
     const { state } = this.#parts;
     if (state.counted || (flags & NODE_FLAG.quorate) === 0) return false;
@@ -162,7 +162,7 @@ export class Deliveries {
     synchronization.closeWindow();
   }
 
-  /** Votes of the sender's quorum device, which count once the sender has sent its own state. */
+  /** Handles the votes of the sender's quorum device. They count only if the sender has sent its own state. */
   #deviceInfo(sender: number, votes: number): void {
     const { state, decision } = this.#parts;
     const node = state.find(sender);
@@ -216,7 +216,7 @@ export class Deliveries {
     } else this.#ignored(sender, `quorum device operation ${operation}, which does not exist`);
   }
 
-  /** C says nothing of it. */
+  /** Logs an ignored message. C ignores it silently. */
   #ignored(sender: number, what: string): void {
     const text = `from node ${sender}: ${what}: ignored`;
     this.#parts.state.host.logRarely("warning", `message ${sender}`, text);

@@ -20,7 +20,7 @@ export interface Tracker {
 
 /** Sends the events of votequorum to the clients that track them (spec services-quorum-cmap-cfg 3.11). */
 export class Notifications {
-  /** The latest client first: that is the order in which they are told. */
+  /** The clients in the order in which they are notified, newest first. */
   #trackers: Tracker[] = [];
 
   constructor(readonly state: VoteState) {}
@@ -37,7 +37,7 @@ export class Notifications {
     this.#trackers.unshift(tracker);
   }
 
-  /** @returns whether it was there */
+  /** @returns whether the client was tracking */
   remove(server: ServerConnection): boolean {
     const before = this.#trackers.length;
     this.#trackers = this.#trackers.filter((tracker) => tracker.server !== server);

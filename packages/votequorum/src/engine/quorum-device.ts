@@ -12,7 +12,7 @@ export type Answer = (server: ServerConnection, error: CsErrorName | null) => vo
 export class QuorumDevice {
   #registering: { readonly server: ServerConnection; readonly name: string } | null = null;
   #cancelTimer: (() => void) | null = null;
-  /** A synchronization waits for the device to poll. */
+  /** Whether a synchronization is waiting for the device to poll. */
   awaitsPoll = false;
 
   constructor(
@@ -31,7 +31,7 @@ export class QuorumDevice {
     return this.#registering?.server === server;
   }
 
-  /** Starts a registration, which is answered when it is delivered. "pending" then, else what to answer. */
+  /** Starts a registration. Returns the response status, or "pending" if the response follows on delivery. */
   register(server: ServerConnection, name: string): CsErrorName | null | "pending" {
     const { host, deviceCanOperate, deviceName } = this.state;
     if (!deviceCanOperate) {
@@ -52,7 +52,7 @@ export class QuorumDevice {
     return "pending";
   }
 
-  /** The own registration has come back. */
+  /** Handles the delivery of this node's own registration. */
   registrationDelivered(name: string): void {
     if (this.registered) return;
     const { state } = this;
@@ -67,14 +67,14 @@ export class QuorumDevice {
     const same = name === state.deviceName;
     if (same) {
       state.us.setFlag(NODE_FLAG.deviceRegistered, true);
-      // A synchronization tells the device's votes anyway, and in the right order for nodes that are new.
+      // A synchronization sends the device's votes anyway, and in the order that new nodes need.
       if (!state.host.synchronizing) this.sender.deviceNodeInfo();
       this.sender.ownNodeInfo();
     } else state.host.log("warning", otherName(name, state.deviceName, "register"));
     this.answer(registering.server, same ? null : "CS_ERR_EXIST");
   }
 
-  /** The client is gone. Its registration is on the ring already, but nobody will poll: the name is free again. */
+  /** Frees the device name if the client disconnects while its registration is on the ring, as nobody will poll. */
   connectionClosed(server: ServerConnection): void {
     const registering = this.#registering;
     if (registering?.server !== server || !this.behaviour.dropOrphanedRegistration) return;
@@ -126,7 +126,7 @@ export class QuorumDevice {
     return null;
   }
 
-  /** A synchronization waits for a device that is alive, for a while. */
+  /** Makes the synchronization wait for a live device to poll, up to the sync timeout. */
   syncStarted(): void {
     this.awaitsPoll = false;
     const { us, host, options, deviceName } = this.state;

@@ -13,15 +13,15 @@ interface Waiting {
   readonly fn: number;
   /** Of two waiting messages with the same subject only one is sent, see `#wait`. */
   readonly subject: string;
-  /** Written anew at each attempt to send it. */
+  /** Encodes the message. Called again at each attempt to send it. */
   encode(): Uint8Array;
 }
 
 const DEVICE = "device";
 
 /**
- * Multicasts to votequorum on every node. Messages that find no room on the ring wait in their order, and leave after
- * the next token; C loses them (spec services-quorum-cmap-cfg 3.7).
+ * Multicasts to votequorum on every node. When the ring has no room, messages are queued in order and retried after the
+ * next token; C loses them (spec services-quorum-cmap-cfg 3.7).
  */
 export class RingSender {
   #waiting: Waiting[] = [];
@@ -31,14 +31,14 @@ export class RingSender {
 
   constructor(readonly state: VoteState) {}
 
-  /** Nothing waits. */
+  /** Whether no message is queued. */
   get isEmpty(): boolean {
     return this.#waiting.length === 0;
   }
 
   /**
-   * The ring changes. C nodes end when they hear of the device of a node that they do not know (spec 3.4), so
-   * nothing is said of it before `introduce`.
+   * Suppresses messages about the device until `introduce` is called in the new ring. C nodes exit when they hear of
+   * the device of a node that they do not know (spec 3.4).
    */
   ringChanged(): void {
     this.#introduced = false;
@@ -69,7 +69,7 @@ export class RingSender {
     });
   }
 
-  /** Votes of the device, unless `introduce` is to come and will tell them. */
+  /** Sends the device's votes, unless `introduce` is still to come and will send them. */
   deviceNodeInfo(): void {
     if (!this.#introduced) return;
     const { device } = this.state;
@@ -107,9 +107,9 @@ export class RingSender {
   }
 
   /**
-   * The later of two messages with one subject replaces the earlier one. Messages about this node and its device keep
-   * their places, as they are written when they leave: the one about this node must come before the one about its
-   * device.
+   * Queues a message, replacing an earlier one with the same subject. Messages about this node and its device keep
+   * their places instead, because the node's must come before the device's. They are encoded when they are sent, so
+   * they are still up to date.
    */
   #wait(message: Waiting): void {
     const others = this.#waiting.filter(({ subject }) => subject !== message.subject);
@@ -117,7 +117,7 @@ export class RingSender {
     this.#waiting = [...others, message];
   }
 
-  /** Sends waiting messages as far as there is room. False when some still wait. */
+  /** Sends queued messages while there is room. Returns false if some remain. */
   #flush(): boolean {
     for (let next = this.#waiting[0]; next !== undefined; next = this.#waiting[0]) {
       if (!this.state.host.multicast(next.fn, new ByteSpan(next.encode()))) return false;

@@ -11,30 +11,30 @@ interface Statement {
 }
 
 /**
- * Decides whether a ring is quorate from nothing but the messages of its members in it, so that all come to the same
- * answer. This is the rule among nodes of this implementation, each of which adds its history to the message about
- * itself. With a member that does not, a C node or one with a quorum device, each node goes by its own count as in C.
+ * Decides whether a ring is quorate using only the messages that its members sent in it, so that all reach the same
+ * answer. This works among nodes of this implementation, which add their history to their nodeinfo. If a member adds
+ * none (a C node, or one with a quorum device), each node decides by its own count, as in C.
  *
- * Of all rings at most one is quorate (with `two_node`, which gives that up, two):
+ * These rules keep at most one ring quorate (or two with `two_node`, which gives up that guarantee):
  *
- * - A ring needs more than half of the expected votes. With `auto_tie_breaker` half of them suffices where the tie
- *   breaker is: the lowest or highest id of the node list, or the first of `auto_tie_breaker_node` that is in it. It
- *   is the same node for ever; in C it is the one of the last quorate moment, which differs between nodes.
- * - Where less than half may go on, a majority of all could stand against it. That is so with `last_man_standing`,
- *   and with `auto_tie_breaker` and `wait_for_all` among an odd number of votes. There a ring descends from the last
- *   quorate one that any member remembers: it has more than half of its votes, or half of them and its tie breaker. A
- *   node that has restarted remembers none and does not count. All nodes together need no descent.
+ * - A ring needs more than half of the expected votes. With `auto_tie_breaker`, half is enough for the ring that has
+ *   the tie breaker: the lowest or highest id in the node list, or the first node of `auto_tie_breaker_node` that is in
+ *   that list. This is always the same node; in C it depends on each node's last quorate moment.
+ * - Some options let less than half continue, so the other nodes could form a rival majority: `last_man_standing`, and
+ *   `auto_tie_breaker` with `wait_for_all` and an odd number of votes. A ring must then descend from the last quorate
+ *   ring that any member remembers: it needs more than half of that ring's votes, or half and its tie breaker. A
+ *   restarted node remembers no ring and does not count. A ring of all nodes is exempt from this rule.
  */
 export class SharedVerdict {
   #members: readonly number[] = [];
   readonly #said = new Map<number, Statement>();
-  /** An administrator has ended the wait for all. */
+  /** Whether an administrator has cancelled `wait_for_all`. */
   #released = false;
   #quorate = false;
 
   constructor(readonly options: VoteOptions) {}
 
-  /** A ring begins to form: no member has sent its state yet. */
+  /** Starts over for a new ring, in which no member has sent its state yet. */
   begin(members: readonly number[]): void {
     this.#members = members;
     this.#said.clear();
@@ -51,7 +51,7 @@ export class SharedVerdict {
     }
   }
 
-  /** A member leaves in order: it has no part any more. */
+  /** Removes a member that is leaving cleanly from the decision. */
   left(nodeId: number): void {
     this.#members = this.#members.filter((id) => id !== nodeId);
   }
@@ -65,12 +65,12 @@ export class SharedVerdict {
     for (const statement of this.#said.values()) statement.expectedVotes = expectedVotes;
   }
 
-  /** Ends the wait for all in this ring: a majority suffices from now on. */
+  /** Cancels `wait_for_all` in this ring, so that a majority is enough from now on. */
   release(): void {
     this.#released = true;
   }
 
-  /** Null until every member has sent its state and its history. */
+  /** Returns whether the ring is quorate, or null until every member has sent its state and history. */
   decide(): boolean | null {
     const { goesByDescent, nodeIds } = this.options;
     const members = this.#members;
@@ -94,7 +94,7 @@ export class SharedVerdict {
     const { twoNode, tieBreaker, nodeIds } = this.options;
     if (twoNode && this.#members.length <= 2) return votes > 0;
     if (votes * 2 !== expected) return votes * 2 > expected;
-    // A half that has only just started does not go on, unless its tie breaker has a name, as in C.
+    // As in C, a half that has only just started is not quorate, unless the tie breaker is configured by node id.
     const goesOn = tieBreaker.type === TIE_BREAKER.list || this.#histories.some(({ last }) => last !== null);
     return goesOn && this.#members.includes(tieWinner(tieBreaker, nodeIds));
   }
@@ -114,14 +114,14 @@ export class SharedVerdict {
     return [last, ...attempts].every((ring) => this.#outweighs(ring));
   }
 
-  /** Whether nothing came of that ring: one of its members is here that has not taken part, or knows the outcome. */
+  /** Whether an attempted ring can be ignored: one of its members is here and never took part, or knows the outcome. */
   #isVoid({ sequence, members }: RememberedRing): boolean {
     return this.#witnesses(members).some(({ attempts }) =>
       attempts.every((ring) => ring.sequence !== sequence),
     );
   }
 
-  /** Whether the members of that ring that are not here cannot go on without these. */
+  /** Whether this ring has so many votes of the remembered ring that the absent members cannot be quorate. */
   #outweighs({ members, expectedVotes }: RememberedRing): boolean {
     const along = this.#members.filter(
       (id) => members.includes(id) && this.#said.get(id)!.history.last !== null,
@@ -131,7 +131,7 @@ export class SharedVerdict {
     return along.includes(tieWinner(this.options.tieBreaker, members));
   }
 
-  /** The histories of those among these nodes that are here and have not restarted. */
+  /** The histories of the given nodes that are in this ring and have not restarted. */
   #witnesses(nodeIds: readonly number[]): QuorumHistory[] {
     return this.#members
       .filter((id) => nodeIds.includes(id))
@@ -148,7 +148,7 @@ export class SharedVerdict {
   }
 }
 
-/** The node whose half goes on; without a tie breaker 0, which is no node's id. */
+/** The node whose half wins a tie. Without a tie breaker it is 0, which is not a valid node id. */
 function tieWinner({ type, nodeIds: listed }: TieBreaker, nodeIds: readonly number[]): number {
   if (type === TIE_BREAKER.none) return 0;
   if (type === TIE_BREAKER.list) return listed.find((id) => nodeIds.includes(id)) ?? 0;

@@ -72,13 +72,13 @@ export class Synchronization implements SyncCallbacks {
     this.#stateSent = false;
   }
 
-  /** last_man_standing is not possible any more. */
+  /** Cancels the timer of last_man_standing. */
   closeWindow(): void {
     this.#cancelWindow?.();
     this.#cancelWindow = null;
   }
 
-  /** The window is not closed when a node comes back; it is opened anew when the condition holds again. */
+  /** Starts or restarts the timer of last_man_standing if its condition holds. A returning node does not cancel it. */
   #openWindow(memberCount: number, someLeft: boolean): void {
     const { state, decision } = this.#parts;
     const { options, quorum, nodes, lowestId } = state;

@@ -10,12 +10,12 @@ export interface TieBreaker {
   readonly nodeIds: readonly number[];
 }
 
-/** No half is. */
+/** Neither half is quorate. */
 export const NO_TIE_BREAKER: TieBreaker = { type: TIE_BREAKER.none, nodeIds: [] };
 
 /**
- * Reads `quorum.auto_tie_breaker_node`: `lowest`, `highest`, or node ids with blanks between them, up to
- * the first word that is no number. Null when it is none of these.
+ * Parses `quorum.auto_tie_breaker_node`: `lowest`, `highest`, or node ids separated by spaces, up to the first word
+ * that is not a number. Returns null for anything else.
  */
 export function parseTieBreakerNode(text: string): TieBreaker | null {
   if (text === "lowest") return { type: TIE_BREAKER.lowest, nodeIds: [] };
@@ -37,7 +37,7 @@ export interface Split {
   /** Members of this ring and of the one before. */
   readonly ring: readonly number[];
   readonly previousRing: readonly number[];
-  /** Ids of the last moment with enough votes, signed; -1 before the first. */
+  /** The lowest and highest member ids, signed, when there were last enough votes; -1 if there never were. */
   readonly lowestId: number;
   readonly highestId: number;
 }
@@ -53,7 +53,7 @@ export function hasTieBreaker({ type, nodeIds }: TieBreaker, split: Split): bool
   return !nodeIds.slice(0, first).some((nodeId) => split.previousRing.includes(nodeId));
 }
 
-/** Whether a node with this id, as a signed number, is among them. */
+/** Whether `nodeIds` contains an id that is given as a signed number. */
 export function includesSigned(nodeIds: readonly number[], signed: number): boolean {
   return nodeIds.some((nodeId) => signedId(nodeId) === signed);
 }

@@ -1,5 +1,5 @@
-// The arithmetic of quorum (spec services-quorum-cmap-cfg 3.5). Numbers are unsigned and have 32 bits, as in C: what
-// exceeds them wraps on every node alike.
+// The arithmetic of quorum (spec services-quorum-cmap-cfg 3.5). Numbers are unsigned 32-bit integers, as in C, so that
+// an overflow wraps the same way on every node.
 
 /** A node's part in the calculation. */
 export interface Voter {
@@ -19,25 +19,25 @@ export interface VoteCount {
   readonly allowDownscale: boolean;
   /** Expected votes below which a downscale does not go. */
   readonly expectedVotesBarrier: number;
-  /** Quorum until now. */
+  /** The quorum before this calculation. */
   readonly quorum: number;
 }
 
-/** How a calculation departs from the usual. */
+/** The options of a calculation. */
 export interface CalculationOptions {
-  /** Quorum may fall. */
+  /** Whether quorum may decrease. */
   readonly allowDecrease: boolean;
   /** Expected votes to calculate with; 0 for the highest that a member has. */
   readonly maxExpected: number;
 }
 
-/** Quorum, and the votes that are there. */
+/** The votes needed and the votes present. */
 export interface Quorum {
   readonly quorum: number;
   readonly totalVotes: number;
 }
 
-/** Calculates the votes needed and present. Stored quorum has 8 bits, but this result has not. */
+/** Calculates the votes needed and present. Unlike the stored quorum, the result is not truncated to 8 bits. */
 export function calculateQuorum(count: VoteCount, options: CalculationOptions): Quorum {
   const { allowDecrease } = options;
   let { maxExpected } = options;
@@ -65,7 +65,7 @@ function majority(votes: number): number {
   return ((votes + 2) >>> 0) >>> 1;
 }
 
-/** Votes of the members and of the device, cast or not, and how many they are. */
+/** Returns the votes of the members and the device, cast or not, and the number of voters. */
 export function possibleVotes({ members, deviceVotes }: VoteCount): { votes: number; voters: number } {
   const votes = members.reduce((sum, member) => (sum + member.votes) >>> 0, deviceVotes);
   return { votes, voters: members.length + (deviceVotes > 0 ? 1 : 0) };

@@ -1,6 +1,6 @@
 import { NO_TIE_BREAKER, TIE_BREAKER, type TieBreaker } from "./tie-breaker.ts";
 
-/** Milliseconds until a quorum device that does not poll is given up, and in a synchronization. */
+/** The poll timeouts of a quorum device in milliseconds: in normal operation, and during a synchronization. */
 export const DEFAULT_DEVICE_TIMEOUT_MS = 10_000;
 export const DEFAULT_DEVICE_SYNC_TIMEOUT_MS = 30_000;
 /** Milliseconds that last_man_standing waits before it lowers expected votes. */
@@ -13,7 +13,7 @@ export class VoteOptions {
   /** `wait_for_all` is not configured, so it follows `two_node`. */
   waitForAllFollows = false;
   tieBreaker: TieBreaker = NO_TIE_BREAKER;
-  /** As the configuration had it at the start; a reading at run time starts from it again. */
+  /** The tie breaker configured at startup. It is restored whenever the configuration is read again. */
   initialTieBreaker: TieBreaker = NO_TIE_BREAKER;
   lastManStanding = false;
   lastManStandingWindowMs = DEFAULT_LAST_MAN_STANDING_WINDOW_MS;
@@ -21,14 +21,14 @@ export class VoteOptions {
   trackExpectedVotes = false;
   /** The ids in the node list; empty without one. */
   nodeIds: readonly number[] = [];
-  /** The votes of the node list are odd in number. */
+  /** Whether the votes in the node list add up to an odd number. */
   hasOddVotes = false;
   /** A quorum device is configured. */
   hasDevice = false;
   deviceTimeoutMs = DEFAULT_DEVICE_TIMEOUT_MS;
   deviceSyncTimeoutMs = DEFAULT_DEVICE_SYNC_TIMEOUT_MS;
 
-  /** Less than half of the votes may go on, but not both nodes of two: for that there is `two_node`. */
+  /** Whether less than half of the votes can be quorate, so that rings must show descent. Never with `two_node`. */
   get goesByDescent(): boolean {
     const breaksOddTies = this.tieBreaker.type !== TIE_BREAKER.none && this.waitForAll && this.hasOddVotes;
     return !this.twoNode && (this.lastManStanding || breaksOddTies);

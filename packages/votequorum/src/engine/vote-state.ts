@@ -7,17 +7,17 @@ import { SharedVerdict } from "./shared-verdict.ts";
 import type { VoteCount } from "./vote-calculation.ts";
 import { VoteOptions } from "./vote-options.ts";
 
-/** Where expected votes outlive the node (spec services-quorum-cmap-cfg 3.12). */
+/** Keeps the expected votes across restarts (spec services-quorum-cmap-cfg 3.12). */
 export interface ExpectedVotesStore {
-  /** Expected votes of the last run, 0 before the first. @throws when they cannot be read nor started */
+  /** Returns the expected votes of the last run, or 0. @throws when the store can be neither read nor created */
   load(): number;
-  /** Keeps them; what goes wrong is the store's to report. */
+  /** Stores the expected votes. The store must report any failure itself. */
   save(expectedVotes: number): void;
 }
 
 const RUNTIME = "runtime.votequorum.";
 
-/** A node's knowledge of the votes of all (spec services-quorum-cmap-cfg 3.2). */
+/** A node's knowledge of the cluster's votes (spec services-quorum-cmap-cfg 3.2). */
 export class VoteState {
   readonly options = new VoteOptions();
   readonly us: ClusterNode;
@@ -27,7 +27,7 @@ export class VoteState {
   /** The quorum device. Only its votes are used: it has no state and no flags. */
   readonly device = new ClusterNode(0, NODE_STATE.none);
   readonly nodes: NodeList;
-  /** Eight bits: more wraps, as in C. */
+  /** The votes needed, truncated to eight bits as in C. */
   quorum = 0;
   /** Whether this node's own count makes it quorate, as in C. */
   counted = false;
@@ -62,7 +62,7 @@ export class VoteState {
     this.publish("this_node_id", "u32", host.nodeId);
   }
 
-  /** A node by id, and with 0 the device. */
+  /** Finds a node by id. Id 0 is the device. */
   find(nodeId: number): ClusterNode | null {
     if (nodeId === this.us.id) return this.us;
     return nodeId === 0 ? this.device : this.nodes.find(nodeId);
@@ -77,7 +77,7 @@ export class VoteState {
     return { quorate: this.quorate, leastExpectedVotes, last, attempts };
   }
 
-  /** The present ring begins to form: it has to be reckoned with as one that may become quorate. */
+  /** Records the ring that is forming as an attempt, if it could become quorate. */
   attemptRing(): void {
     const { last } = this.#memory;
     if (last === null || !this.options.goesByDescent) return;
@@ -87,7 +87,7 @@ export class VoteState {
     this.#memory.attempt({ sequence: ringId.sequence, expectedVotes: this.#votesOf(members), members });
   }
 
-  /** Keeps the decision about the present ring. */
+  /** Records the decision about the current ring. */
   rememberRing(): void {
     const { ringId, us, options } = this;
     const members = options.goesByDescent ? this.members : [];
@@ -96,10 +96,7 @@ export class VoteState {
     this.#memory.decided({ sequence: ringId.sequence, expectedVotes, members }, this.quorate);
   }
 
-  /**
-   * The votes of some nodes together. Unknown nodes count one each, and the sum is no more than a message has room
-   * for.
-   */
+  /** Sums the votes of these nodes, capped to fit a message field. An unknown node counts as one vote. */
   #votesOf(nodeIds: readonly number[]): number {
     const votes = nodeIds.reduce((sum, id) => sum + (this.find(id)?.votes ?? 1), 0);
     return Math.min(votes, 2 ** 32 - 1);
@@ -117,7 +114,7 @@ export class VoteState {
     };
   }
 
-  /** Expected votes of every member; 0 changes nothing. */
+  /** Sets the expected votes of every member; 0 changes nothing. */
   setExpectedOfMembers(expectedVotes: number): void {
     if (expectedVotes === 0) return;
     for (const node of this.nodes) if (node.isMember) node.expectedVotes = expectedVotes;
@@ -171,18 +168,18 @@ export class VoteState {
   }
 }
 
-/** The most rings in a row that came to nothing and that a node remembers. */
+/** The most consecutive unfinished rings that a node remembers. */
 const ATTEMPTS_MAX = 32;
 
 /**
- * A node's memory of quorate rings, for as long as it runs (see `SharedVerdict`). A ring that was broken off while it
- * formed may have become quorate for others: it counts until somebody knows better.
+ * The quorate rings that a node remembers until it stops (see `SharedVerdict`). A ring that was aborted here while
+ * forming may have become quorate on other nodes, so it counts until a member knows otherwise.
  */
 class QuorumMemory {
   last: RememberedRing | null = null;
   attempts: readonly RememberedRing[] = [];
 
-  /** A ring begins to form that may become quorate. */
+  /** Records a forming ring that may become quorate. */
   attempt(ring: RememberedRing): void {
     this.attempts = [...this.attempts, ring];
     // A node that cannot remember so many attempts counts as one that has restarted.
@@ -191,7 +188,7 @@ class QuorumMemory {
     this.attempts = [];
   }
 
-  /** A ring has formed, or its expected votes have changed. */
+  /** Records the decision after a ring has formed or its expected votes have changed. */
   decided(ring: RememberedRing, quorate: boolean): void {
     if (quorate) {
       this.last = ring;

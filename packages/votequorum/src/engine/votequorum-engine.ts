@@ -15,9 +15,9 @@ import { type ExpectedVotesStore, VoteState } from "./vote-state.ts";
 
 /** Options of the engine. */
 export interface VotequorumEngineOptions {
-  /** Where tracked expected votes are kept; without one they end with the engine. */
+  /** The store for tracked expected votes. Without one, they are lost when the engine stops. */
   readonly expectedVotesStore?: ExpectedVotesStore;
-  /** Which of C's defects to avoid; all of them unless said otherwise. */
+  /** Which of C's defects to avoid; by default all of them. */
   readonly behaviour?: VotequorumBehaviour;
 }
 
@@ -28,20 +28,20 @@ export interface VotequorumView {
   readonly expectedVotes: number;
   readonly waitForAllStatus: boolean;
   readonly members: readonly number[];
-  /** Nodes that were ever seen. */
+  /** The number of nodes that were ever seen. */
   readonly knownNodes: number;
   readonly trackers: number;
 }
 
-/** The votequorum service as its host sees it, and a simulation that checks it. */
+/** The votequorum service engine, with a view of its state for simulations. */
 export interface VotequorumServiceEngine extends ServiceEngine {
-  /** Null before the start. */
+  /** The current state, or null before the engine has started. */
   readonly view: VotequorumView | null;
 }
 
 /**
- * The votequorum service: whether this node is quorate, by the votes of those that are there.
- * docs/protocol/services-quorum-cmap-cfg.md, section 3, has its rules.
+ * Creates the votequorum service, which decides from the votes of the nodes present whether this node is quorate. Its
+ * rules are in docs/protocol/services-quorum-cmap-cfg.md, section 3.
  */
 export function createVotequorumEngine(options: VotequorumEngineOptions = {}): VotequorumServiceEngine {
   return new VotequorumEngine(options);
@@ -94,7 +94,7 @@ class VotequorumEngine implements VotequorumServiceEngine {
     sender.ownNodeInfo();
   }
 
-  /** Says good-bye when those that stay are to do without this node's votes at once. */
+  /** With allow_downscale, announces that this node is leaving, so that the others stop expecting its votes. */
   stop(): void {
     if (this.#parts === null) return;
     const { state, sender, watch } = this.#parts;

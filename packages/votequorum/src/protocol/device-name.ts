@@ -6,8 +6,8 @@ const FIELD_BYTES = 255;
 export const DEVICE_NAME_MAX_BYTES = 254;
 
 /**
- * The name of a quorum device: 255 bytes, ended by a NUL. As a string it has one character a byte, so that
- * any name survives. What follows the NUL is whatever the sender's memory held.
+ * The name of a quorum device: a NUL-terminated field of 255 bytes. The string has one character per byte, so that any
+ * name is preserved. The bytes after the NUL may be uninitialized.
  */
 export const deviceName: Field<string> = {
   size: FIELD_BYTES,

@@ -9,7 +9,7 @@ export interface NodeState {
   readonly state: number;
 }
 
-/** Whether this node is quorate, and what it knows of all nodes, the dead ones too. */
+/** Whether this node is quorate, and the state of every node that it knows, including dead ones. */
 export interface QuorumEvent {
   readonly quorate: boolean;
   readonly nodes: readonly NodeState[];
@@ -113,7 +113,7 @@ export function decodeNodeListEvent(event: Uint8Array): NodeListEvent & { readon
   return { context, ringId: { representative: ringNodeId, sequence: ringSequence }, nodeIds };
 }
 
-/** Writes the fixed part and leaves the header as it is; what follows the fixed part becomes zero. */
+/** Writes the fixed part, keeps the header, and zeroes the rest. */
 function write<T>(target: Uint8Array, layout: Struct<T>, value: T): void {
   const header = target.slice(0, HEADER_BYTES);
   layout.encodeInto(value, target);

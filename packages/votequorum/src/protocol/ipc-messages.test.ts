@@ -77,7 +77,7 @@ const recorded = sets.flatMap(({ name, messages }) =>
 const bytesOf = (hex: string) => Uint8Array.from(Buffer.from(hex, "hex"));
 const hexOf = (bytes: Uint8Array) => Buffer.from(bytes).toString("hex");
 
-/** Reads the bytes as they were seen, and answers what we write for the same. */
+/** Decodes the captured bytes, and returns our encoding of the same message. */
 type Check = (seen: Uint8Array, decoded: Decoded) => Uint8Array;
 
 function request<T>(id: number, layout: Struct<T>, fields: (decoded: Decoded) => T): Check {
@@ -189,7 +189,7 @@ describe("IPC messages of votequorum, as the C daemon and its library wrote them
     const header = dir === "request" ? requestHeader : responseHeader;
     expect(header.decode(seen)).toMatchObject({ id: decoded.id, size: decoded.size });
     if (dir === "response" && decoded.error !== 1) {
-      // The body of a refused getinfo is whatever memory held.
+      // The body of a refused getinfo is uninitialized memory.
       expect(hexOf(seen.subarray(16, 20))).toBe(hexOf(Uint8Array.of(decoded.error, 0, 0, 0)));
       if (message === "getinfo") return;
     }

@@ -29,7 +29,7 @@ export const REQUEST_ID = {
   deviceMasterWins: 9,
 } as const;
 
-/** Responses: all but one are a mere status. */
+/** The ids of responses. Every request but getinfo is answered with just a status. */
 export const RESPONSE_ID = { status: 0, getInfo: 1 } as const;
 
 /** Events that clients get without asking. */
@@ -56,11 +56,11 @@ export const NODE_FLAG = {
   deviceMasterWins: 128,
 } as const;
 
-/** All flags that tell of the node's quorum device. */
+/** All flags that describe the node's quorum device. */
 export const DEVICE_FLAGS =
   NODE_FLAG.deviceRegistered | NODE_FLAG.deviceAlive | NODE_FLAG.deviceCastsVote | NODE_FLAG.deviceMasterWins;
 
-/** Flags that `getinfo` answers; bits. */
+/** The flag bits of a `getinfo` response. */
 export const INFO_FLAG = {
   twoNode: 1,
   quorate: 2,

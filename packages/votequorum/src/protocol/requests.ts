@@ -6,10 +6,10 @@ import { deviceName } from "./device-name.ts";
 /** Asks about a node; 0 is the node itself. */
 export const getInfoRequest = struct("votequorum getinfo", 24, { nodeId: [16, u32] });
 
-/** Asks for other expected votes of the cluster. */
+/** Sets the expected votes of the cluster. */
 export const setExpectedRequest = struct("votequorum setexpected", 24, { expectedVotes: [16, u32] });
 
-/** Asks for other votes of a node. */
+/** Sets the votes of a node. */
 export const setVotesRequest = struct("votequorum setvotes", 24, { votes: [16, u32], nodeId: [20, u32] });
 
 /** Asks for events; each carries the context, whose 8 bytes mean something only to the client. */
@@ -21,7 +21,7 @@ export const trackStartRequest = struct("votequorum trackstart", 32, {
 /** qdevice_register and qdevice_unregister. */
 export const deviceNameRequest = struct("votequorum qdevice", 272, { name: [16, deviceName] });
 
-/** Asks for another name of the device. */
+/** Renames the device. */
 export const deviceUpdateRequest = struct("votequorum qdevice_update", 528, {
   oldName: [16, deviceName],
   newName: [271, deviceName],
@@ -35,7 +35,7 @@ export const devicePollRequest = struct("votequorum qdevice_poll", 296, {
   ringSequence: [288, u64Bits],
 });
 
-/** Asks that the partition with the device's master is quorate. */
+/** Sets whether the partition with the device's master is quorate. */
 export const deviceMasterWinsRequest = struct("votequorum qdevice_master_wins", 280, {
   name: [16, deviceName],
   allow: [272, u32],

@@ -21,7 +21,7 @@ const recorded = captures
 
 const bytesOf = (hex: string) => Uint8Array.from(Buffer.from(hex, "hex"));
 
-/** Writes what the fields say, header included. */
+/** Encodes a message, including its header. */
 function encode<T>(fn: number, layout: Struct<T>, fields: T): string {
   const bytes = layout.encode(fields);
   requestHeader.encodeInto({ id: messageId(VOTEQUORUM_SERVICE_ID, fn), size: bytes.length }, bytes);

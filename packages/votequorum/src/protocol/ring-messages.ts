@@ -22,28 +22,28 @@ export interface NodeInfo {
 /** A ring that a node remembers. */
 export interface RememberedRing {
   readonly sequence: number;
-  /** A ring that descends from this one needs more than half of these. */
+  /** A ring that descends from this one needs more than half of these votes. */
   readonly expectedVotes: number;
-  /** Empty where no descent is asked for. */
+  /** The ring's members; empty when the configuration does not require descent. */
   readonly members: readonly number[];
 }
 
 /**
- * Added to the nodeinfo by nodes of this implementation, so that a ring of them comes to one decision. C nodes read
- * the nodeinfo and leave it.
+ * The history that nodes of this implementation append to their nodeinfo, so that a ring of them reaches one decision.
+ * C nodes read the nodeinfo and ignore the history.
  */
 export interface QuorumHistory {
-  /** The ring that the node comes from was quorate. */
+  /** Whether the node's previous ring was quorate. */
   readonly quorate: boolean;
-  /** Expected votes below which the node does not go; 0 when it may. */
+  /** The lower limit of the node's expected votes; 0 for no limit. */
   readonly leastExpectedVotes: number;
   /** The last quorate ring since the node has started. */
   readonly last: RememberedRing | null;
-  /** Rings after it of which the node does not know whether they were. */
+  /** The rings after `last` that may have become quorate without this node learning of it. */
   readonly attempts: readonly RememberedRing[];
 }
 
-/** A nodeinfo and what follows it. */
+/** A nodeinfo and the history that may follow it. */
 export interface NodeStatement extends NodeInfo {
   readonly history: QuorumHistory | null;
 }
@@ -60,7 +60,7 @@ const ringLayout = struct("remembered ring", 16, {
   memberCount: [12, u32],
 });
 
-/** The last quorate ring comes before the attempts. */
+/** Encodes a nodeinfo and its history. The last quorate ring comes before the attempts. */
 export function encodeNodeStatement({ history, ...info }: NodeStatement): Uint8Array {
   if (history === null) return nodeInfo.encode(info);
   const { last, attempts, quorate, leastExpectedVotes } = history;
@@ -81,7 +81,7 @@ export function encodeNodeStatement({ history, ...info }: NodeStatement): Uint8A
   return bytes;
 }
 
-/** @throws CodecError when it ends early */
+/** @throws CodecError when the message is truncated */
 export function decodeNodeStatement(message: ByteSpan): NodeStatement {
   const info = nodeInfo.decodeSpan(message);
   if (message.length <= nodeInfo.size) return { ...info, history: null };
@@ -107,13 +107,13 @@ export const reconfigure = struct("reconfigure", 32, {
   parameter: [24, u8],
 });
 
-/** A device comes or goes. */
+/** Registers or unregisters a device. */
 export const deviceRegistration = struct("qdevice_reg", 280, {
   operation: [16, u32],
   name: [20, deviceName],
 });
 
-/** A device gets another name. */
+/** Renames a device. */
 export const deviceReconfigure = struct("qdevice_reconfigure", 528, {
   oldName: [16, deviceName],
   newName: [271, deviceName],
