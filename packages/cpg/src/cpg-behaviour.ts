@@ -1,16 +1,16 @@
 /**
- * Where the C implementation has a defect that a choice can avoid (spec services-cpg-sam section 11).
- * True is what we do. The C behaviour is there for simulations that compare. No switch turns off the checks of
- * what clients and other nodes send (D6, D7), nor that a fragment without room is sent again (D8).
+ * Switches for avoidable defects of the C implementation (spec services-cpg-sam section 11). True selects our
+ * behaviour; the C behaviour exists for comparison in simulations. There is no switch for validating input from clients
+ * and other nodes (D6, D7), nor for retrying a fragment when the queue is full (D8).
  */
 export interface CpgBehaviour {
   /** D1: a connection that left may join again; in C it stays half joined until it is closed. */
   readonly leaveResetsConnection: boolean;
   /** D2: only the joined group can be left; C takes the group that the request names. */
   readonly leaveOnlyJoinedGroup: boolean;
-  /** D3, D4: a process that dies while a synchronization runs leaves when it is complete. */
+  /** D3, D4: if a process dies during a synchronization, its leave is sent after the synchronization. */
   readonly holdLeavesWhileSynchronizing: boolean;
-  /** D3: a leave that follows the leaver's joinlist in one synchronization takes it out of that list. */
+  /** D3: a leave that arrives after its node's joinlist removes the process from that joinlist. */
   readonly leaveDropsJoinlistEntry: boolean;
   /** D5: each synchronization starts with an empty joinlist, also after an aborted one. */
   readonly clearJoinlistAtSyncStart: boolean;

@@ -25,7 +25,7 @@ const rows: Row[] = steps.flatMap(({ step, events }) =>
   ),
 );
 
-/** Decided in libcpg, before or after anything reaches a daemon; ours has other words for it, or none. */
+/** Calls whose result libcpg decides, not the daemon. Our client has a different API for them, or none. */
 const IN_LIBRARY = [
   "cpg_model_initialize", // flags and models: there is one way to join
   "cpg_membership_get(list NULL)",
@@ -42,7 +42,7 @@ const IN_LIBRARY = [
 
 const used = new Set<Row>();
 
-/** What C answered to that call in that step. */
+/** The result that C returned for that call in that step. */
 function recorded(step: string, call: string): number | null {
   const row = rows.find((one) => one.step.startsWith(step) && one.call === call);
   if (row === undefined) throw new Error(`no row "${call}" in "${step}"`);
@@ -62,7 +62,7 @@ describe("what C answers, ours answers", () => {
   it("on a fresh connection", () => {
     const client = new CpgNode().client(5);
     expect(client.leave("g")).toBe(recorded("fresh", "cpg_leave"));
-    expect(client.mcast(nameBytes("x"))).toBeNull(); // accepted, and dropped with a word in the log
+    expect(client.mcast(nameBytes("x"))).toBeNull(); // accepted, then logged and dropped
     expect(recorded("fresh", "cpg_mcast_joined")).toBe(1);
     const request = encodeRequest(REQUEST_ID.membershipGet, protocol.membershipGetRequest, {
       name: nameBytes("h"),
@@ -107,7 +107,7 @@ describe("what C answers, ours answers", () => {
       if (behaviour === CPG_BEHAVIOUR) expect(client.join("g")).toBe(1);
       else {
         expect(client.join("g")).toBe(recorded(after, "cpg_join(g)"));
-        expect(client.join("h")).toBe(10); // at which libcpg asks again for ever
+        expect(client.join("h")).toBe(10); // libcpg retries forever on this error
         expect(recorded(after, "cpg_join(h)")).toBeNull();
       }
     }

@@ -180,7 +180,7 @@ describe("multicast", () => {
     const { first, last } = PARTIAL_TYPE;
     const long = new Uint8Array(protocol.MAX_ATOMIC_MESSAGE_BYTES + 1);
     for (const [abortedAt, isSent, sent] of [
-      // Receivers drop what they have when the next message begins, here an empty one.
+      // Receivers drop an incomplete message when the next one begins, here an empty one.
       [1, false, [`${first} of ${long.length}`, `${first} of 0`]],
       [2, true, [`${first} of ${long.length}`, `${last} of ${long.length}`]],
     ] as const) {
@@ -264,7 +264,7 @@ describe("events", () => {
     const { connection, group } = await joined();
     await take(group, 1);
     const { first, continued, last } = PARTIAL_TYPE;
-    connection.fragment(100, continued, 3, bytes("x")); // its beginning was before our join
+    connection.fragment(100, continued, 3, bytes("x")); // the message began before our join
     connection.fragment(100, first, 4, bytes("a"));
     connection.fragment(101, first, 2, bytes("A"));
     connection.fragment(100, continued, 4, bytes("bc"));

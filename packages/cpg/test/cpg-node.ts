@@ -4,7 +4,7 @@ import { TestClient, TestNode } from "@corosync/service/testing";
 
 export const nameBytes = (text: string) => Uint8Array.from(Buffer.from(text));
 
-/** A client with words for the requests of cpg. Each returns what `request` does. */
+/** A client with a method for each CPG request. Each method returns the result of `request`. */
 export class CpgTestClient extends TestClient {
   override readonly credentials = { pid: 4, uid: 1000, gid: 1000 };
   declare readonly clientLibrary?: "libqb";
@@ -46,7 +46,7 @@ export class CpgTestClient extends TestClient {
     return responseHeader.decode(this.responses.at(-1)!.copy());
   }
 
-  /** What the latest event says; the lists as text. */
+  /** Describes the latest event, with its lists as text. */
   lastEvent(): string {
     const bytes = this.events.at(-1)!.copy();
     const { id, size } = responseHeader.decode(bytes);

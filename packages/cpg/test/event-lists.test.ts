@@ -19,7 +19,7 @@ function changes(client: CpgTestClient, from: number) {
   return client.events.slice(from, -1).map((event) => protocol.decodeConfchg(event.copy()));
 }
 
-/** One synchronization with that ring; the members list nobody. */
+/** Runs one synchronization for that ring, in which no member sends a joinlist. */
 function synchronize(node: CpgNode, members: number[], sequence: number): void {
   const sync = node.engine.sync!;
   sync.init({ transitional: members, members, ringId: { representative: 1, sequence } });

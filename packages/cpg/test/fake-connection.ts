@@ -3,7 +3,7 @@ import { protocol } from "@corosync/cpg";
 import type { ClientConnection } from "@corosync/ipc";
 import { requestHeader, responseHeader } from "@corosync/service";
 
-/** The executive's end of a client, in the hands of the test. */
+/** A client connection for which the test plays the executive. */
 export class FakeConnection implements ClientConnection {
   readonly maxMessageBytes = 1024 * 1024;
   /** Payloads of mcast requests, in order. */
@@ -18,7 +18,7 @@ export class FakeConnection implements ClientConnection {
   closing = false;
   onEvent: ((event: ByteSpan) => void) | null = null;
   readonly closed: Promise<Error | null>;
-  /** What `joinGroup` joined as, for events. */
+  /** The group name and pid of the join, for use in events. */
   joinedAs: { name: Uint8Array; pid: number } | null = null;
   #resolveClosed!: (error: Error | null) => void;
   #drains: (() => void)[] = [];
@@ -51,7 +51,7 @@ export class FakeConnection implements ClientConnection {
     return this.#spans.at(-1)!;
   }
 
-  /** Takes in what was sent. */
+  /** Decodes the messages that the client has sent. */
   read(): string[] {
     for (const span of this.#spans.splice(0)) {
       const bytes = span.copy();
@@ -99,7 +99,7 @@ export class FakeConnection implements ClientConnection {
     const lent = new Uint8Array(bytes.length + 9);
     lent.set(bytes, 9);
     this.onEvent!(new ByteSpan(lent, 9));
-    lent.fill(0xdd); // the loan is over
+    lent.fill(0xdd); // the bytes were valid only during the call
   }
 
   message(nodeId: number, pid: number, data: Uint8Array): void {

@@ -4,7 +4,7 @@ import { describe, expect, it } from "vitest";
 import { CpgNode, type CpgTestClient } from "./cpg-node.ts";
 import { FakeConnection } from "./fake-connection.ts";
 
-/** More than a connection may have open. */
+/** More iterations than a connection may have open. */
 const MANY = 150;
 
 /** A connection whose requests an engine answers. */

@@ -14,7 +14,7 @@ const NO_RESOURCES = 18;
 const NOT_SUPPORTED = 19;
 const TOO_BIG = 26;
 
-/** A request of that many bytes, all 0xff behind its header. */
+/** A request of `size` bytes, filled with 0xff after its header. */
 function raw(id: number, size: number, fields: Record<number, number> = {}): Uint8Array {
   const bytes = new Uint8Array(size).fill(0xff);
   requestHeader.encodeInto({ id, size }, bytes);
@@ -30,7 +30,7 @@ function member(node: CpgNode, pid = 5): CpgTestClient {
   return client;
 }
 
-/** Id of the response and error, after a request that has one. */
+/** Sends a request and returns the id and error of its response. */
 function answer(client: CpgTestClient, request: Uint8Array): [number, number] {
   const before = client.responses.length;
   client.request(request);

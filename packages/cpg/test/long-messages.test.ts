@@ -8,7 +8,7 @@ const { MAX_MESSAGE_BYTES, PARTIAL_TYPE, REQUEST_ID } = protocol;
 const OK = 1;
 const TOO_BIG = 26;
 
-/** A group that has heard of its own join. */
+/** A group whose join has been delivered. */
 async function joined(maxAssemblyBytes?: number) {
   const connection = new FakeConnection();
   const options = { pid: 5, ...(maxAssemblyBytes === undefined ? {} : { maxAssemblyBytes }) };

@@ -6,7 +6,7 @@ import { CpgNode, nameBytes } from "./cpg-node.ts";
 const { encodeJoinlist, membershipGetRequest, REQUEST_ID, RING_FN } = protocol;
 const name = nameBytes("g");
 
-/** Who is in the group on node 1 after node 2 named its process 7 and died before the synchronization ended. */
+/** The members that node 1 sees after node 2 listed its process 7 and died before the synchronization ended. */
 function membersAfterAbort(behaviour: CpgBehaviour): string[] {
   const node = new CpgNode(behaviour);
   const client = node.client(5);
@@ -15,7 +15,7 @@ function membersAfterAbort(behaviour: CpgBehaviour): string[] {
   const sync = node.engine.sync!;
   sync.init({ transitional: [1], members: [1, 2], ringId: { representative: 1, sequence: 4 } });
   node.receive(2, RING_FN.joinlist, encodeJoinlist([{ pid: 7, name }]));
-  // No `abort` in between: C forgets it while barriers are awaited (spec services-cpg-sam 2.2).
+  // `abort` is not called in between, because C omits it while waiting for barriers (spec services-cpg-sam 2.2).
   sync.init({ transitional: [1], members: [1], ringId: { representative: 1, sequence: 8 } });
   sync.activate();
   client.request(encodeRequest(REQUEST_ID.membershipGet, membershipGetRequest, { name }));

@@ -30,14 +30,14 @@ function recorded(file: string): Recorded[] {
   return JSON.parse(readFileSync(url, "utf8")).messages;
 }
 
-/** The recorded bytes; in a downlist without what C's memory held behind the nodes that left. */
+/** The recorded bytes. In a downlist, the uninitialized memory after the node ids is zeroed. */
 function hexOf({ hex, expect: { msg, nodeids } }: Recorded): string {
   const bytes = Buffer.from(hex, "hex").subarray(GROUP_A_BYTES);
   if (msg === "downlist") bytes.fill(0, LEFT_NODES_AT + 4 * nodeids.length);
   return bytes.toString("hex");
 }
 
-/** What our engine multicasts as that node, with its processes and the members that its last ring had. */
+/** The messages that our engine multicasts as that node, given its processes and its previous ring's members. */
 function sent({ ring, from_node: nodeId, expect: downlist }: Recorded, members: number[], own: Recorded[]) {
   const node = new CpgNode(undefined, nodeId);
   for (const { pid, cpg_group } of own.flatMap(({ expect }) => expect.entries ?? []).reverse())

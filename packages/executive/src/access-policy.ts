@@ -3,12 +3,12 @@ import type { PeerCredentials } from "@corosync/ipc";
 /** Decides whether a client may connect. */
 export type AccessPolicy = (credentials: PeerCredentials | null) => boolean;
 
-/** Users or groups. */
+/** A set of user ids or group ids. */
 export type IdSet = Pick<ReadonlySet<number>, "has">;
 
 /** The users and groups that may connect. */
 export interface AccessRules {
-  /** User of the daemon itself; its own programs may connect. */
+  /** The user that the daemon runs as. This user's programs may connect. */
   readonly daemonUid: number;
   /** Users and groups that the configuration lets in (`uidgid`). Only a client's primary group counts. */
   readonly uids?: IdSet;

@@ -36,22 +36,22 @@ const TURN_SHARES = { low: 1, good: 1 / 2, high: 1 / 4, critical: 1 / 4 } as con
 /** Options of `createExecutive`. */
 export interface ExecutiveOptions {
   readonly totem: ProcessGroups;
-  /** In the order in which they are started. */
+  /** The services, in the order in which they are started. */
   readonly services: readonly ServiceEngine[];
   readonly log: ExecutiveLog;
-  /** Random 32 bits. */
+  /** Returns 32 random bits. */
   readonly random: () => number;
-  /** A clock that only grows, in ms. */
+  /** A monotonic clock, in ms. */
   readonly nowMs: () => number;
   /** The timers of the same clock: `setTimeout`, or a simulator's. */
   readonly setTimer: SetTimer;
-  /** The node's configuration map; an empty one when it is left out. */
+  /** The node's configuration map. Default: an empty map. */
   readonly map?: Icmap;
   /** Decides which clients may connect. Default: all. */
   readonly access?: AccessPolicy;
-  /** Addresses of a node, for `runtime.members.N.ip`: `r(0) ip(192.0.2.1) `; nothing when it is left out. */
+  /** Formats a node's addresses for `runtime.members.N.ip`, such as `r(0) ip(192.0.2.1) `. Default: empty. */
   readonly interfaces?: (nodeId: number) => string;
-  /** Is told of the clients. */
+  /** Notified when clients connect and disconnect. */
   readonly clients?: ClientObserver;
 }
 
@@ -69,13 +69,13 @@ export interface Executive {
   readonly synchronizing: boolean;
   /** Lets clients of all services connect through one more carrier. */
   serve(listen: Listen): Promise<void>;
-  /** Calls `listener` after each completed synchronization. Returns a function that ends that. */
+  /** Calls `listener` after each completed synchronization. Returns a function that removes the listener. */
   onSynchronized(listener: (ring: ConfigurationChange) => void): () => void;
   /** Resolves after the first synchronization. From then on clients may connect. */
   readonly ready: Promise<void>;
   /**
-   * Unloads all services, which disconnects their clients. Resolves when the other nodes are certain to learn
-   * that these have left, or when `signal` aborts. Leave the ring after that.
+   * Unloads all services, which disconnects their clients. Resolves when the other nodes are certain to learn that
+   * these clients have left, or when `signal` aborts. Leave the ring after that.
    */
   close(signal?: AbortSignal): Promise<void>;
 }
@@ -99,16 +99,16 @@ class RunningExecutive implements Executive {
   readonly #members: MemberKeys;
   readonly #router: MessageRouter;
   readonly #sync: SyncEngine;
-  /** By id. */
+  /** The loaded engines, sorted by id. */
   readonly #engines: ServiceEngine[] = [];
   readonly #endpoints: ServiceEndpoint[] = [];
   readonly #listeners = new Set<(ring: ConfigurationChange) => void>();
   #synchronizing = true;
   #admitting = false;
   #ring: ConfigurationChange | null = null;
-  /** A request waits for room on the ring. */
+  /** Whether a request is waiting for room on the ring. */
   #requestWaits = false;
-  /** Waiting requests are being offered, as after each token. */
+  /** Whether waiting requests are scheduled to be offered again after the next token. */
   #offering = false;
   #becomeReady!: () => void;
   #closed: Promise<void> | null = null;
@@ -217,7 +217,7 @@ class RunningExecutive implements Executive {
     };
   }
 
-  /** Whether a client may connect to the service (spec ipc 3.4). */
+  /** Returns 0 if a client may connect, or a negative errno (spec ipc 3.4). */
   #accept(credentials: PeerCredentials | null): number {
     if (!this.#admitting) return -EAGAIN;
     if (this.#options.access?.(credentials) ?? true) return 0;

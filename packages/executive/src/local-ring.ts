@@ -10,8 +10,8 @@ export interface LocalRingOptions {
 }
 
 /**
- * A ring of this node alone, without a network: for programs that want the services on one host only,
- * and to try them. It has the order of events of a real ring, but no peer can ever join.
+ * A single-node ring without a network, for running or trying out the services on one host. Events occur in the same
+ * order as on a real ring, but no other node can join.
  */
 export class LocalRing extends MemoryGroups {
   readonly #schedule: LocalRingOptions["schedule"];
@@ -34,7 +34,7 @@ export class LocalRing extends MemoryGroups {
     return super.afterToken(work);
   }
 
-  /** From now on nothing is delivered. */
+  /** Leaves the ring. Nothing is delivered afterwards. */
   leave(): void {
     this.#left = true;
     this.#queue = [];

@@ -2,7 +2,7 @@ import type { Icmap, IcmapCounter } from "@corosync/icmap";
 import type { ServiceEngine } from "@corosync/service";
 import type { ConfigurationChange } from "@corosync/totem";
 
-/** The keys of one service (spec quorum 5.1): what it is, and its messages of each function. */
+/** The map keys of one service (spec quorum 5.1): its name, its id, and message counters for each function. */
 export class ServiceKeys {
   /** Messages delivered to the service, by function. */
   readonly received: readonly IcmapCounter[];
@@ -19,16 +19,13 @@ export class ServiceKeys {
   }
 }
 
-/** A service's name as it stands in keys: `cpg` for `corosync_cpg`. */
+/** A service's name as it appears in keys: `cpg` for `corosync_cpg`. */
 function keyWord(name: string): string {
   const word = name.slice(name.lastIndexOf("_") + 1);
   return word.replace(/[^a-zA-Z0-9._/:-]/g, "-");
 }
 
-/**
- * Keeps the map's keys about the ring's members up to date (spec quorum 5.1): which nodes are there, how often each
- * came, and its address.
- */
+/** Maintains the map keys for each member of the ring (spec quorum 5.1): its status, join count and addresses. */
 export class MemberKeys {
   /** @param interfaces addresses of a node, as C prints them: `r(0) ip(192.0.2.1) ` */
   constructor(
@@ -36,7 +33,6 @@ export class MemberKeys {
     private readonly interfaces: (nodeId: number) => string,
   ) {}
 
-  /** The ring has changed. */
   configurationChanged({ left, joined }: ConfigurationChange): void {
     for (const nodeId of left) this.#left(nodeId);
     for (const nodeId of joined) this.#joined(nodeId);

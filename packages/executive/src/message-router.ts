@@ -9,15 +9,15 @@ import type { RareLog } from "./rare-log.ts";
 const MAX_SERVICES = 64;
 /** C Corosync has the services 0..7; which of them a node runs is a matter of its configuration. */
 const SERVICES_OF_C = 8;
-/** Ids of absent services that are remembered; more than that are made up by a peer. */
+/** The most ids of absent services to remember. Only a peer that invents ids can exceed it. */
 const MAX_ABSENT = 64;
 
-/** Messages of the services on the ring, in the group `a` (spec services-cpg-sam 1.4, 1.5). */
+/** Routes the services' messages to and from the ring's group `a` (spec services-cpg-sam 1.4, 1.5). */
 export class MessageRouter {
   readonly #engines: (ServiceEngine | null)[] = new Array<ServiceEngine | null>(MAX_SERVICES).fill(null);
   /** Counters of all services that were ever loaded. */
   readonly #keys: (ServiceKeys | null)[] = new Array<ServiceKeys | null>(MAX_SERVICES).fill(null);
-  /** Services that only other nodes have, and that the log has named. */
+  /** The services that only other nodes have and that were already logged. */
   readonly #absent = new Set<number>();
   readonly #group: TotemGroup;
   #sent = 0;
@@ -43,7 +43,7 @@ export class MessageRouter {
     this.#engines[engine.id] = engine;
   }
 
-  /** Registers the functions of a service that has started. */
+  /** Creates the message counters of a service that has started. */
   count(engine: ServiceEngine): void {
     this.#keys[engine.id] = new ServiceKeys(this.map, engine);
   }
@@ -66,7 +66,7 @@ export class MessageRouter {
     return true;
   }
 
-  /** Delivers a message to its service. A message for a service that only other nodes have is passed over. */
+  /** Delivers a message to its service, or ignores it if this node does not have the service. */
   deliver(nodeId: number, message: ByteSpan): void {
     if (nodeId === this.totem.nodeId) this.#countReturned();
     if (message.length < requestHeader.size) {
@@ -90,10 +90,7 @@ export class MessageRouter {
     handler(nodeId, message);
   }
 
-  /**
-   * Logs once that a service is absent here. That is normal in a ring whose nodes have different services, and C says
-   * nothing.
-   */
+  /** Logs once that this node lacks a service. That is normal when nodes run different services; C logs nothing. */
   #passOver(nodeId: number, service: number): void {
     const wasHere = (this.#keys[service] ?? null) !== null;
     if (service < SERVICES_OF_C || wasHere || this.#absent.has(service)) return;

@@ -1,13 +1,13 @@
 import type { LogLevel } from "@corosync/service";
 
-/** Writes a line for people. `subsystem` is what the C daemon's log has in brackets, e.g. `MAIN`. */
+/** Writes a log line. `subsystem` is the name that the C daemon's log shows in brackets, e.g. `MAIN`. */
 export type ExecutiveLog = (subsystem: string, level: LogLevel, text: string) => void;
 
 const WINDOW_MS = 1000;
-/** Subjects that are remembered; more than that at once means that they are made up by a peer. */
+/** The most subjects to track at once, so that a peer cannot make the table grow without limit. */
 const MAX_SUBJECTS = 256;
 
-/** Lines that bad input can cause at any rate: one a second for each subject, and how many were left out. */
+/** Limits log lines caused by bad input to one per second and subject, and reports how many were suppressed. */
 export class RareLog {
   readonly #subjects = new Map<string, { until: number; leftOut: number }>();
 

@@ -8,11 +8,11 @@ import type {
 } from "@corosync/ipc";
 import { csErrorCode, responseHeader, type ServiceEngine } from "@corosync/service";
 
-/** Is told of the clients of every service, for statistics. */
+/** Observes the clients of all services, for statistics. */
 export interface ClientObserver {
-  /** A client was let in. */
+  /** A client was accepted. */
   opened(service: ServiceEngine, connection: ServerConnection): void;
-  /** A client is gone, and the service knows it. */
+  /** A client has disconnected, and the service has been notified. */
   closed(service: ServiceEngine, connection: ServerConnection): void;
 }
 
@@ -95,12 +95,12 @@ export class ServiceEndpoint implements ConnectionHandler {
     for (const server of this.#servers) server.setTurnShare(share);
   }
 
-  /** Makes the carriers offer the requests again that were put off. */
+  /** Makes the carriers offer the deferred requests again. */
   offerAgain(): void {
     for (const server of this.#servers) server.resume();
   }
 
-  /** Ends every connection, newest first, for the engine at once (spec services-cpg-sam 1.2). */
+  /** Closes all connections. The engine is notified at once, newest connection first (spec services-cpg-sam 1.2). */
   close(): Promise<unknown> {
     this.#closed = true;
     for (const connection of [...this.#connections].reverse()) this.connectionClosed(connection);
@@ -108,7 +108,7 @@ export class ServiceEndpoint implements ConnectionHandler {
   }
 }
 
-/** The answer to a request that the service does not have: id 0 and the bare header. */
+/** Answers a request that the service does not know with a bare header with id 0. */
 function refuse(connection: ServerConnection): void {
   if (connection.counters !== undefined) connection.counters.invalidRequests++;
   const response = connection.respond(responseHeader.size);

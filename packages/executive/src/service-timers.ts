@@ -1,13 +1,13 @@
-/** Calls `expired` once after `ms`; returns what cancels it. */
+/** Calls `expired` once after `ms`. Returns a function that cancels the timer. */
 export type SetTimer = (ms: number, expired: () => void) => () => void;
 
 /**
- * Longest time that Node's timers take; longer ones expire at once. Times of the configuration go up to 49 days;
- * after 24 it makes no difference to anybody.
+ * The longest delay that Node's timers support, about 24 days; longer ones fire at once. The configuration allows up to
+ * 49 days, but capping such delays makes no practical difference.
  */
 const MS_MAX = 2 ** 31 - 1;
 
-/** The timers of one service: none fires once it is unloaded. */
+/** The timers of one service. None of them fires after the service is unloaded. */
 export class ServiceTimers {
   readonly #setTimer: SetTimer;
   readonly #running = new Set<() => void>();

@@ -41,7 +41,7 @@ const bytesOf = (m: Recorded) => Uint8Array.from(Buffer.from(m.hex, "hex").subar
 const ringOf = ({ rep, seq }: Recorded["ring"]): RingId => ({ representative: rep, sequence: seq });
 const ring = (sequence: number): RingId => ({ representative: 1, sequence });
 
-/** A node's engine, what it multicast and what it called, in order. */
+/** A node's engine, with a record of its multicasts and callbacks in order. */
 class Harness {
   readonly sent: Uint8Array[] = [];
   readonly calls: string[] = [];
@@ -229,7 +229,7 @@ describe("the synchronization", () => {
 
   it("names a node that starts as coming along from its first ring, although that was given up", () => {
     const harness = new Harness([2]);
-    // It comes from no ring, and meets others before it has synchronized with itself.
+    // The node has no previous ring, and meets others before it finishes its first synchronization.
     harness.install([2], ring(4), []);
     harness.install([1, 2], ring(8), [2]);
     harness.install([1, 2], ring(12), [1, 2]);

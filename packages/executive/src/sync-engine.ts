@@ -3,17 +3,17 @@ import type { SyncCallbacks } from "@corosync/service";
 import type { RingId } from "@corosync/totem";
 import { decodeSyncMessage, encodeBarrier, encodeServiceBuild } from "./sync-messages.ts";
 
-/** Services of all nodes together, at most. */
+/** The maximum number of distinct services across all nodes. */
 const MAX_SERVICES = 64;
 
 export interface SyncEnvironment {
-  /** Multicasts to the group `sync`. False: no room. */
+  /** Multicasts to the group `sync`. Returns false if the queue is full. */
   multicast(message: ByteSpan): boolean;
   /** Runs `work` after each token this node sends, until it returns true. */
   afterToken(work: () => boolean): void;
   /** Every service of every member has synchronized. */
   completed(): void;
-  /** A message of that node makes no sense. */
+  /** Reports a malformed message from that node. */
   complain(nodeId: number, reason: string): void;
 }
 
@@ -33,9 +33,9 @@ export class SyncEngine {
   readonly #heard = new Set<number>();
   #services: number[] = [];
   #round = 0;
-  /** By service: the members of every transitional configuration since it was last activated. */
+  /** For each service, the nodes that were in every transitional configuration since its last activation. */
   readonly #transitional = new Map<number, readonly number[]>();
-  /** Numbers the work that is to be done after tokens; a higher number cancels the earlier work. */
+  /** The generation of the work that runs after tokens. Incrementing it cancels earlier work. */
   #workTurn = 0;
 
   /** @param local the synchronizing services of this node by id */
@@ -44,19 +44,18 @@ export class SyncEngine {
     readonly local: ReadonlyMap<number, SyncCallbacks>,
   ) {}
 
-  /** A ring is left: these members come along. Call `abort` first. */
+  /** Records the members that move to the new ring together with this node. Call `abort` first. */
   transitionalConfiguration(members: readonly number[]): void {
-    // The lists are intersected, not overwritten as in C: a node that was away in between did not come along (spec
-    // 2.2).
+    // C overwrites the lists. We intersect them, to exclude a node that was absent in between (spec 2.2).
     for (const service of this.local.keys()) {
       const before = this.#transitional.get(service) ?? [];
-      // The list is empty only when the node starts, as it comes from no ring then. Later it has at least this node.
+      // An empty list means startup or a completed activation. Otherwise it contains at least this node.
       const cameAlong = before.length === 0 ? members : before.filter((id) => members.includes(id));
       this.#transitional.set(service, cameAlong);
     }
   }
 
-  /** A ring is installed. */
+  /** Starts the synchronization for a newly installed ring. */
   regularConfiguration(members: readonly number[], ringId: RingId): void {
     this.abort();
     this.#ringId = ringId;
@@ -74,7 +73,7 @@ export class SyncEngine {
     }
   }
 
-  /** The configuration changes again: cancels the synchronization under way. */
+  /** Cancels the running synchronization when the configuration changes again. */
   abort(): void {
     this.#workTurn++;
     if (this.#phase === "process" || this.#phase === "barrier") this.#current?.abort();
@@ -83,7 +82,7 @@ export class SyncEngine {
     this.#heard.clear();
   }
 
-  /** A message of the group `sync`. */
+  /** Handles a message of the group `sync`. */
   deliver(nodeId: number, message: ByteSpan): void {
     try {
       const decoded = decodeSyncMessage(message);
@@ -109,7 +108,7 @@ export class SyncEngine {
     if (this.#heardFromAll(nodeId)) this.#enterRound();
   }
 
-  /** Services that only other nodes have. */
+  /** Adds services that only other nodes have. */
   #addServices(services: readonly number[]): void {
     const union = new Set([...this.#services, ...services]);
     if (union.size > MAX_SERVICES)
@@ -121,7 +120,7 @@ export class SyncEngine {
     if (this.#phase !== "barrier" && this.#phase !== "process") return;
     if (!this.#heardFromAll(nodeId)) return;
     this.#current?.activate();
-    // This is done even if the services after it are given up, as this one has completed.
+    // This service has completed, even if the synchronization is aborted during a later service.
     this.#transitional.delete(this.#services[this.#round]!);
     this.#round++;
     this.#enterRound();
@@ -148,8 +147,8 @@ export class SyncEngine {
   }
 
   /**
-   * Runs `work`, and again after tokens until it returns true or other work takes its place. C begins after
-   * the token that follows, so that what it multicasts waits for another rotation in every round.
+   * Runs `work` at once, and again after each token until it returns true or is replaced. C starts only after the next
+   * token, which delays its multicasts by one rotation in every round.
    */
   #work(work: () => boolean): void {
     const turn = ++this.#workTurn;

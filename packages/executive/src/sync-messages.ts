@@ -6,7 +6,7 @@ import type { RingId } from "@corosync/totem";
 
 const SYNC_MESSAGE_ID = { barrier: 0, serviceBuild: 1 } as const;
 
-/** Entries that a service build has room for. */
+/** The number of service ids that fit into a service build message. */
 const MAX_LISTED_SERVICES = 128;
 
 const ringIdField = struct("ring id", 12, { representative: [0, u32], sequence: [4, u64] });
@@ -17,14 +17,14 @@ const barrierLayout = struct("sync barrier", 32, { ringId: [16, ringIdField] });
 const serviceBuildLayout = struct("sync service build", 552, { ringId: [16, ringIdField], count: [32, i32] });
 const SERVICES_AT = 40;
 
-/** "I am done with this service's round"; which one follows from the order. */
+/** Encodes a barrier, which ends this node's part in a round. The total order implies which service it is for. */
 export function encodeBarrier(ringId: RingId): Uint8Array {
   const bytes = barrierLayout.encode({ ringId });
   requestHeader.encodeInto({ id: SYNC_MESSAGE_ID.barrier, size: bytes.length }, bytes);
   return bytes;
 }
 
-/** "These are my services that synchronize", ids ascending. */
+/** Encodes the list of this node's synchronizing services, in ascending order of id. */
 export function encodeServiceBuild(ringId: RingId, services: readonly number[]): Uint8Array {
   const bytes = serviceBuildLayout.encode({ ringId, count: services.length });
   const view = new DataView(bytes.buffer);

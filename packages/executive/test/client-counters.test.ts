@@ -27,7 +27,7 @@ function requestHandlers(bus: TotalOrderBus): RequestHandler[] {
   handlers[PUT_OFF_ONCE] = (connection) => {
     if (room) return answer(connection);
     room = true;
-    // The token that has the request offered again must not come before it was put off.
+    // The token that triggers the retry must not arrive before the request has been deferred.
     queueMicrotask(() => bus.settle());
     return "later";
   };

@@ -30,11 +30,11 @@ const action: fc.Arbitrary<Action> = fc.oneof(
   { weight: 1, arbitrary: fc.record({ kind: fc.constant("heal" as const), safe }) },
 );
 
-/** Six clients, two a node, that come and go under pids of their own. */
+/** Six clients, two per node, that connect and disconnect, each with its own pid. */
 class Run {
   readonly cluster = new TestCluster();
   #incarnation = 0;
-  /** Events of everyone since the last heal that settled. */
+  /** The clients, each with its name, its node and the number of messages it has sent. */
   readonly clients = new Map<number, { name: string; nodeId: number; sent: number }>();
 
   async start(): Promise<void> {
@@ -76,7 +76,7 @@ class Run {
   }
 }
 
-/** Events in the notation of the test clients from the last ring of all nodes on. */
+/** The events since the last ring of all nodes formed, in the notation of the test clients. */
 function sinceLastMerge(events: readonly string[]): string[] {
   return events.slice(events.lastIndexOf(`totem ${NODES}`) + 1);
 }
@@ -91,7 +91,7 @@ describe("whatever happens to the ring and its clients", () => {
         run.cluster.bus.install(NODES);
         run.cluster.settle();
         run.cluster.take();
-        // A quiet start for the comparison: one client a node that stays, then the same chaos without splits.
+        // For the comparison, add one permanent client per node, then repeat the actions without partitions.
         for (const id of NODES) run.cluster.connect(`watch${id}`, id).join("g");
         run.cluster.settle();
         run.cluster.take();

@@ -6,10 +6,10 @@ import { StackCluster } from "./stack-cluster.ts";
 
 const LIMIT_BYTES = 1024 * 1024;
 const MESSAGE_BYTES = 10_000;
-/** More than may wait for a client. */
+/** More messages than may be queued for a client. */
 const MESSAGES = 600;
 
-/** What a member sees, in short words; messages by their number. */
+/** Records a member's events in short form, with messages shown by their number. */
 class Member {
   readonly seen: string[] = [];
   messages = 0;
@@ -33,7 +33,7 @@ function numbered(number: number, bytes = MESSAGE_BYTES): Uint8Array {
   return message;
 }
 
-/** Two nodes in one ring whose daemons let 1 MiB wait for a client. */
+/** Two nodes in one ring, whose daemons queue up to 1 MiB per client. */
 async function pair(): Promise<StackCluster> {
   const cluster = new StackCluster({
     limits: { queuedBytes: LIMIT_BYTES, totalQueuedBytes: 4 * LIMIT_BYTES },
@@ -45,7 +45,7 @@ async function pair(): Promise<StackCluster> {
   return cluster;
 }
 
-/** A member on node 1 that does not read from its connection once it is in. */
+/** A member on node 1 that stops reading from its connection once it has joined. */
 async function sleeper(cluster: StackCluster, pid: number): Promise<void> {
   const connection = await cluster.carrier(1).connect();
   const joining = CpgGroup.join(soleConnection(connection), "g", { pid });
@@ -54,14 +54,14 @@ async function sleeper(cluster: StackCluster, pid: number): Promise<void> {
 }
 
 /**
- * Sends from node 2 to a reader on node 1; how many rounds of the ring it takes.
- * @param others makes the clients beside which that happens, and may leave them at work
+ * Sends from node 2 to a reader on node 1, and counts the rotations that this takes.
+ * @param others creates the other clients, which may stay active during the transfer
  */
 async function send(messages: number, others: (cluster: StackCluster) => Promise<void> = async () => {}) {
   const cluster = await pair();
   const reader = new Member(await cluster.join(1, "g", { pid: 1 }));
   const sender = await cluster.join(2, "g", { pid: 2 });
-  sender.on("message", () => undefined); // or its own requests would wait for its own reading
+  sender.on("message", () => undefined); // unread events would throttle its requests
   await others(cluster);
   const before = cluster.rounds;
   const sending = sender.multicastBatch(Array.from({ length: messages }, (_, number) => numbered(number)));
@@ -76,7 +76,7 @@ describe("clients that never read", () => {
     const crowded = await send(MESSAGES, async (ring) => {
       for (let i = 0; i < 10; i++) await sleeper(ring, 100 + i);
     });
-    // The ring's own pace, in its rounds: the same with ten clients that take nothing.
+    // Ten clients that read nothing must not slow down the ring, measured in rotations.
     expect(crowded.rounds / alone.rounds).toBeLessThan(1.1);
     const { cluster, reader } = crowded;
     const numbers = reader.seen.filter((line) => line.startsWith("2 ") && line !== "2 join");
@@ -210,7 +210,7 @@ describe("while the ring's queue is nearly full", () => {
   it("requests wait in order, and go on when it has drained", async () => {
     const cluster = await pair();
     const member = new Member(await cluster.join(1, "g", { pid: 1 }));
-    // More than the queue of the ring and the connection take together; the ring stands still.
+    // This is more than the ring's queue and the connection can hold while the token is stopped.
     const total = 900;
     const sending = member.group.multicastBatch(Array.from({ length: total }, (_, i) => numbered(i)));
     while (!member.group.flowControlled) await nextTurn();

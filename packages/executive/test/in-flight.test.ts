@@ -5,14 +5,14 @@ import { type TestClient, TestCluster } from "./test-cluster.ts";
 const NAMES = ["A", "B", "C", "D"];
 const MESSAGES = 1200;
 
-/** By sender: first number, last number, and how many came; between configuration events. */
+/** For each sender, the first number, last number and count of its messages between two configuration events. */
 type Segment = Record<string, [number, number, number]>;
 
 const recorded: { segments: Record<string, (Segment | string)[]> } = JSON.parse(
   readFileSync(new URL("./vectors/scenario-inflight.json", import.meta.url), "utf8"),
 );
 
-/** What a member saw, in the form of the recording. */
+/** Converts a member's events to the format of the recording. */
 function segments(events: readonly string[]): (Segment | string)[] {
   const found: (Segment | string)[] = [];
   let segment: Segment = {};
@@ -33,7 +33,7 @@ function segments(events: readonly string[]): (Segment | string)[] {
   return found;
 }
 
-/** `confchg[g] m[A,B] l[C/NODEDOWN] j[]` in the words of the recording, without its ring ids. */
+/** Converts `confchg[g] m[A,B] l[C/NODEDOWN] j[]` to the notation of the recording, without ring ids. */
 function inRecordedWords(event: string): string {
   const parts = /^confchg\[g\] m\[(.*)\] l\[(.*)\] j\[(.*)\]$/.exec(event);
   if (parts === null) return event.replace(/^totem /, "totem ").replaceAll(",", ", ");
@@ -43,7 +43,7 @@ function inRecordedWords(event: string): string {
 const withoutRingIds = (line: string) =>
   line.replace(/^totem ring=\(\d+,\d+\) members=\[(.*)\]$/, "totem $1");
 
-/** Four nodes with a sender each: some messages in the whole ring, more in two halves, the rest after. */
+/** Four nodes with one sender each send before, during and after a partition into two halves. */
 async function run(): Promise<Map<string, string[]>> {
   const cluster = new TestCluster();
   await cluster.start(1, 2, 3, 4);
@@ -87,10 +87,10 @@ describe("messages in flight while a ring of four parts and heals (8.4)", () => 
       );
     const after = (name: string) => logs.get(name)!.slice(logs.get(name)!.indexOf("totem 1,2,3,4"));
 
-    // Those that stay together see the same, the place of the changes included.
+    // Members that stay together see the same events, with the changes at the same positions.
     expect(logs.get("B")).toEqual(logs.get("A"));
     expect(logs.get("D")).toEqual(logs.get("C"));
-    // All see the same before the parting and after the merge.
+    // All members see the same events before the partition and after the merge.
     expect(before("C")).toEqual(before("A"));
     expect(after("C")).toEqual(after("A"));
     expect(before("A").length).toBeGreaterThan(0);
@@ -112,7 +112,7 @@ describe("messages in flight while a ring of four parts and heals (8.4)", () => 
         expect(first).toBe(index === 0 ? 0 : own[index - 1]![1] + 1);
       }
     }
-    // What one half sent meanwhile never reaches the other.
+    // Messages sent in one half during the partition never reach the other half.
     const halves = seen.get("A")!.filter((item) => typeof item !== "string");
     expect(Object.keys(halves[1]!).sort()).toEqual(["A", "B"]);
     expect(Object.keys(halves[2]!).sort()).toEqual(NAMES);

@@ -7,7 +7,7 @@ import { expect, it } from "vitest";
 import { silentService } from "./test-cluster.ts";
 
 const HEADER_BYTES = 16;
-/** Of the queue's bytes each message takes a packet's worth. */
+/** A queue size that holds two messages, since each counts as a full packet. */
 const ROOM_FOR_TWO = 3000;
 
 it("messages of a service are counted by function when they are sent, and when they come", () => {

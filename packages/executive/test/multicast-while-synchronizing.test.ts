@@ -2,7 +2,7 @@ import { CPG_BEHAVIOUR, type CpgBehaviour } from "@corosync/cpg";
 import { describe, expect, it } from "vitest";
 import { TestCluster } from "./test-cluster.ts";
 
-/** What a member sees of a synchronization during which the daemon reads a multicast of its own. */
+/** The events that a member sees when the daemon reads its multicast during a synchronization. */
 async function eventsOfSender(behaviour: CpgBehaviour): Promise<string[] | undefined> {
   const cluster = new TestCluster({ behaviour });
   await cluster.start(1);
@@ -13,7 +13,7 @@ async function eventsOfSender(behaviour: CpgBehaviour): Promise<string[] | undef
   cluster.settle();
   cluster.take();
   cluster.bus.install([1]);
-  // C lets a connection send that has not been told of the synchronization (spec services-cpg-sam 1.7).
+  // In C, a connection that has not been told of the synchronization can still send (spec services-cpg-sam 1.7).
   sender.server.word = 0;
   sender.send("hello");
   cluster.settle();

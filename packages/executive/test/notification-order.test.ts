@@ -36,7 +36,7 @@ const runs: readonly { readonly run: string; readonly events: readonly RecordedC
 /** The connections that a callback can come from; C defines the order only within one. */
 const CONNECTIONS = ["quorum.v0", "quorum.v1", "votequorum"] as const;
 
-/** A callback as the test writes it: without the ring, whose numbers are those of the run. */
+/** Formats a callback in the test's notation. The ring id is omitted, because it differs between runs. */
 function recordedText(event: RecordedCallback): string {
   const { cb, members, joined, left, quorate, view, nodes, node_states } = event;
   if (cb === "quorum.v1.nodelist") return `members [${members}] +[${joined}] -[${left}]`;
@@ -158,7 +158,7 @@ class QuorumCluster {
     this.executives.delete(nodeId);
   }
 
-  /** The node ends in order, and says so. */
+  /** Shuts a node down cleanly, so that it announces its leave. */
   async leave(nodeId: number): Promise<void> {
     const closed = this.executives.get(nodeId)!.close();
     this.bus.settle();
@@ -175,7 +175,7 @@ class QuorumCluster {
     return new LoggingClient(this.handlers.get(service)!, describe, this.#log);
   }
 
-  /** What was written to all clients since the last call, in order. */
+  /** Returns the events written to all clients since the last call, in order. */
   take(): string[] {
     return this.#log.splice(0).map((text) => text());
   }
@@ -191,7 +191,7 @@ const trackVotes = (client: LoggingClient) => {
   client.ask(encodeRequest(votes.REQUEST_ID.trackStart, votes.trackStartRequest, fields));
 };
 
-/** Of node 1: one for each model of quorum, and one of votequorum. Those that ask twice are told twice, as in C. */
+/** Adds trackers on node 1 for both quorum models and votequorum. Asking twice gives two notifications, as in C. */
 function trackAll(cluster: QuorumCluster): LoggingClient {
   const old = cluster.client("quorum", quorumText);
   const voter = cluster.client("votequorum", votesText);
@@ -221,7 +221,7 @@ async function* firstRun(cluster: QuorumCluster): AsyncGenerator<void> {
   yield cluster.form([1, 2, 3]);
 }
 
-/** What happened in the recorded runs, in their order. The last one, with a quorum device, has timers. */
+/** Replays of the recorded runs, in order. The last run, with a quorum device, involves timers. */
 const RUNS: readonly (() => Promise<QuorumCluster>)[] = [
   async () => {
     const cluster = new QuorumCluster();
@@ -344,7 +344,7 @@ describe("notifications of one change (spec services-quorum-cmap-cfg 2.5)", () =
   });
 });
 
-/** More than what is written takes to be read. */
+/** Waits enough turns for all written data to be read. */
 async function turnsOfTheLoop(): Promise<void> {
   for (let turn = 0; turn < 20; turn++) await nextTurn();
 }

@@ -25,7 +25,7 @@ export class RecordedScenario {
     this.#steps = JSON.parse(readFileSync(url, "utf8")).steps;
   }
 
-  /** The events of the next step, whose description must start so. */
+  /** The events of the next step, whose description must begin with `start`. */
   step(start: string): Record<string, string[]> {
     const { step, events } = this.#steps[this.#next++]!;
     if (!step.startsWith(start)) throw new Error(`the next step is "${step}", not "${start}"`);
@@ -37,7 +37,7 @@ export class RecordedScenario {
     return expected;
   }
 
-  /** The events of the last step, whose description must start so. */
+  /** The events of the last step, whose description must begin with `start`. */
   last(start: string): Record<string, string[]> {
     this.#next = this.#steps.length - 1;
     return this.step(start);

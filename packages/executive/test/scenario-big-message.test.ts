@@ -14,10 +14,10 @@ const MAX_ATOMIC = 1_047_552;
 const TWO_MIB = 2_097_152;
 const MCAST_DATA = 184;
 const PARTIAL_DATA = 200;
-/** The recorded sender's. */
+/** The pid of the sender in the recording. */
 const PID = 5300;
 
-/** A message on the ring, in the words of the recording. */
+/** A message on the ring, with the field names of the recording. */
 interface RingMessage {
   readonly msg: "mcast" | "partial_mcast";
   readonly size: number;
@@ -38,7 +38,7 @@ const recorded: readonly RingMessage[] = JSON.parse(
 
 const ofLength = (bytes: number) => recorded.filter(({ msglen }) => msglen === bytes);
 
-/** The recording's body. */
+/** The message body that the recording used. */
 function body(bytes: number): Uint8Array {
   return new Uint8Array(bytes).map((_, i) => 7 * i + 3);
 }
@@ -46,7 +46,7 @@ function body(bytes: number): Uint8Array {
 const sha256 = (bytes: Uint8Array) => createHash("sha256").update(bytes).digest("hex");
 const delivery = (bytes: Uint8Array) => `1:${PID} ${bytes.length} ${sha256(bytes)}`;
 
-/** A member, and what it saw. */
+/** A member that records its events. */
 class Member {
   readonly lines: string[] = [];
   group!: CpgGroup;
@@ -67,7 +67,7 @@ class Member {
   }
 }
 
-/** A libcpg program on node 1 that cuts its messages by itself, as `cpg_mcast_joined` does. */
+/** A libcpg program on node 1 that fragments its own messages, as `cpg_mcast_joined` does. */
 class Program {
   constructor(
     readonly cluster: StackCluster,
@@ -93,7 +93,7 @@ class Program {
   }
 }
 
-/** What carries data on the present ring. */
+/** The data messages on the current ring. */
 function onRing(cluster: StackCluster): RingMessage[] {
   return cluster.bus.nodes.get(1)!.ring!.log.flatMap(({ message: { bytes } }): RingMessage[] => {
     const { id, size } = requestHeader.decode(bytes);
@@ -188,7 +188,7 @@ describe("big messages (8.6)", { timeout: 30_000 }, () => {
     const sender = await Member.join(cluster, 1, PID);
     const members = [sender, await Member.join(cluster, 2)];
     await cluster.turns(5);
-    // More fragments than the queue takes: it is under way still when the join comes.
+    // The fragments do not all fit into the queue, so the message is still being sent when the join arrives.
     const bytes = body(12 * MAX_ATOMIC);
     const sent = sender.group.multicast(bytes);
     const node = cluster.bus.nodes.get(1)!;

@@ -43,7 +43,7 @@ describe("a process dies while two partitions merge (8.5)", () => {
       cluster.settle(1);
       const { A, C } = cluster.take();
       const late = recorded().late;
-      // Which node's joinlist came first was recorded once; the lists are compared as sets.
+      // The recording shows only one possible order of the joinlists, so the comparison ignores order.
       const sorted = (lines: string[] | undefined) => lines?.map((line) => [...line].sort().join(""));
       expect([sorted(A), sorted(C)], `after ${rotations} rotations`).toEqual([
         sorted(late["A"]),

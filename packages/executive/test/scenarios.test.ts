@@ -160,7 +160,7 @@ describe("recorded scenarios", () => {
 });
 
 describe("a process dies while a synchronization runs (8.5)", () => {
-  /** Nodes 1 and 2 with A, B and X, when node 3 with C is lost; stops once `point` is reached. */
+  /** Nodes 1 and 2 with A, B and X lose node 3 with C. Stops after the first rotation of the synchronization. */
   async function lose3(cluster: TestCluster, messages?: () => void) {
     await cluster.start(1, 2, 3);
     cluster.bus.install([1, 2, 3]);

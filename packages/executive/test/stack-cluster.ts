@@ -58,7 +58,7 @@ export class StackCluster {
     return this.during(CpgGroup.join(soleConnection(connection), name, { pid: this.#nextPid++, ...options }));
   }
 
-  /** Turns the rings until `promise` settles. */
+  /** Rotates the tokens until `promise` settles. */
   async during<T>(promise: Promise<T>): Promise<T> {
     let settled = false;
     const settle = () => {

@@ -102,7 +102,7 @@ export class TestClient implements ServerConnection {
     return this.#waiting.length;
   }
 
-  /** Takes in what the engine wrote. */
+  /** Decodes the responses and events that the engine has written. */
   read(): void {
     for (const { kind, span } of this.#reserved.splice(0)) {
       const bytes = span.copy();
@@ -205,7 +205,7 @@ export interface TestClusterOptions {
   readonly behaviour?: CpgBehaviour;
   /** More services of a node, besides CPG. */
   readonly services?: (nodeId: number) => readonly ServiceEngine[];
-  /** Bytes that a node's queue takes. */
+  /** The size of a node's send queue, in bytes. */
   readonly queueBytes?: number;
 }
 
@@ -250,7 +250,7 @@ export class TestCluster {
     this.nodes.delete(id);
   }
 
-  /** Connects a client; pids grow unless given. */
+  /** Connects a client, by default with the next pid. */
   connect(name: string, nodeId: number, pid = this.#nextPid++): TestClient {
     this.names.set(pid, name);
     const client = new TestClient(this.nodes.get(nodeId)!.server, pid, this.names);

@@ -11,7 +11,7 @@ async function alone(options?: ConstructorParameters<typeof TestCluster>[0]) {
   return cluster;
 }
 
-/** The transport's view of what the daemon multicasts to group `a` under another sender's name. */
+/** Puts raw bytes on the ring as a message from node 1 to group `a`, and delivers them. */
 function inject(cluster: TestCluster, bytes: Uint8Array): void {
   const totem = cluster.nodes.get(1)!.totem;
   totem.ring!.log.push({ sender: 1, message: { group: "a", bytes } });

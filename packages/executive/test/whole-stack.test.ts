@@ -3,7 +3,7 @@ import type { CpgGroup } from "@corosync/cpg";
 import { describe, expect, it } from "vitest";
 import { StackCluster } from "./stack-cluster.ts";
 
-/** Sizes from one byte to what needs three fragments. */
+/** Message sizes from one byte up to three fragments. */
 const SIZES = [1, 64, 1600, 8192, 70_000, 900_000, 2_500_000];
 
 function message(sender: string, number: number): Uint8Array {
@@ -13,7 +13,7 @@ function message(sender: string, number: number): Uint8Array {
   return bytes;
 }
 
-/** Records what a member sees, one line an event. */
+/** Records a member's events, one line each. */
 class Recorder {
   readonly lines: string[] = [];
   readonly done: Promise<void>;
@@ -39,7 +39,7 @@ class Recorder {
     }
   }
 
-  /** What was seen from the given line on. */
+  /** The lines recorded after the last occurrence of `line`. */
   after(line: string): string[] {
     return this.lines.slice(this.lines.lastIndexOf(line) + 1);
   }
@@ -90,7 +90,7 @@ describe("three executives with CPG", () => {
     await allSee(members, ["a 21", "b 21", "c 21", "d 21"]);
     for (const recorder of members) expect(recorder.after("ring of 1,2,3")).toEqual(a.after("ring of 1,2,3"));
 
-    // A process goes without a word, then a whole node.
+    // A process disconnects without leaving, and then a whole node dies.
     await cluster.during(d.group.close());
     await cluster.during(d.done);
     await cluster.until(() => a.lines.at(-1)!.includes(`left 2:${d.group.pid}`));
@@ -101,7 +101,7 @@ describe("three executives with CPG", () => {
     await allSee([a, b], ["a 24", "b 24"]);
     expect(b.after(joined)).toEqual(a.after(joined));
     expect(a.lines).toContain(`members 1:${a.group.pid},2:${b.group.pid} left 3:${c.group.pid} joined `);
-    // Each own message came exactly once.
+    // Each member received each of its own messages exactly once.
     for (const recorder of [a, b]) {
       const own = recorder.lines.filter((line) => line.startsWith(`${recorder.label} `));
       expect(own.map((line) => Number(line.split(" ")[1]))).toEqual(Array.from({ length: 25 }, (_, n) => n));

@@ -22,21 +22,21 @@ import {
 } from "./handshake.ts";
 import type { Admitted } from "./served-connection.ts";
 
-/** Files that a client of libqb needs beside its socket. */
+/** The number of open files that a libqb client needs in addition to its socket. */
 const LIBQB_FILES = 6;
 
-/** The proof has no body; nothing longer is read from someone unknown. */
+/** The longest frame body accepted from an unidentified peer. The proof itself has no body. */
 const MAX_PROOF_BYTES = 64;
 
 /**
- * `hello`: waits for its first bytes; `proof`: waits for the client to show who it is; `checking`: checks the proof;
- * `over`: the client was let in or refused.
+ * `hello`: waiting for the client's first bytes; `proof`: waiting for its proof of identity; `checking`: checking the
+ * proof or creating the rings; `over`: the client was admitted or refused.
  */
 type State = "hello" | "proof" | "checking" | "over";
 
 type StreamHello = Extract<Hello, { kind: "stream" }>;
 
-/** The server end that lets peers in. */
+/** The parts of the server end that the handshake uses. */
 interface Door {
   readonly loop: EventLoop;
   readonly limits: { readonly maxMessageBytes: number; readonly helloTimeoutMs: number };
@@ -50,14 +50,14 @@ interface Door {
 }
 
 /**
- * Handles a new connection until it is that of a client: finds out which kind of client it is and who it
- * belongs to, asks the handler whether it may come in, and answers (spec ipc 3, 10.2, 10.5).
+ * The server's side of the handshake. It determines the kind of client and its user, asks the handler whether to accept
+ * it, and sends the answer (spec ipc 3, 10.2, 10.5).
  */
 export class Admission implements ByteSink, Stranger {
   readonly #server: Door;
   readonly #channel: ByteChannel;
   readonly #id: number;
-  /** Null until the client has shown them. */
+  /** Null when the client has to prove its identity. */
   readonly #credentials: PeerCredentials | null;
   readonly #hello = new Uint8Array(HELLO_BYTES);
   #helloLength = 0;
@@ -98,7 +98,7 @@ export class Admission implements ByteSink, Stranger {
     this.break();
   }
 
-  /** Breaks off, whatever the state. */
+  /** Aborts the connection, whatever the state. */
   break(): void {
     this.#state = "over";
     this.#channel.destroy();
@@ -118,7 +118,7 @@ export class Admission implements ByteSink, Stranger {
     else this.#offend(`its first bytes are no hello (id ${hello.id})`);
   }
 
-  /** Programs that use libqb get rings in shared memory, where there is a way to it. */
+  /** Gives a libqb client its rings, or refuses it if shared memory is not available. */
   #greetLibqb(maxMessageBytes: number): void {
     const credentials = this.#credentials;
     const { libqb, limits } = this.#server;
@@ -228,7 +228,7 @@ export class Admission implements ByteSink, Stranger {
     });
   }
 
-  /** The peer has until the time-out to take its answer and go. */
+  /** Sends a refusal. The peer has until the handshake timeout to read it and disconnect. */
   #refuse(answer: Uint8Array): void {
     this.#state = "over";
     this.#channel.write(answer);

@@ -16,7 +16,7 @@ export class AnswerQueue {
     this.#waiters.push({ resolve, reject });
   }
 
-  /** Resolves the oldest call. False when none waits. */
+  /** Resolves the oldest call. Returns false if no call is waiting. */
   answer(response: Uint8Array): boolean {
     const waiter = this.#waiters[this.#next];
     if (waiter === undefined) return false;

@@ -1,16 +1,16 @@
 import type { PeerCredentials } from "./connection.ts";
 
-/** Takes the bytes and events of a channel. */
+/** Receives the bytes and events of a channel. */
 export interface ByteSink {
   /** `bytes` belong to the sink from now on. */
   received(bytes: Uint8Array): void;
-  /** The oldest bytes given to `write` have left and may be reused. */
+  /** The bytes of the oldest `write` have been sent, and their memory may be reused. */
   written(): void;
-  /** The other end has gone: the sink must take everything that it has sent now, paused or not. */
+  /** The peer has disconnected. The sink must now read all remaining data, even if it is paused. */
   readOn?(): void;
-  /** Nothing more will be received: the other end closed (null), or the channel broke. Told once. */
+  /** Called once when nothing more will be received: the peer closed (`error` is null), or the channel broke. */
   ended(error: Error | null): void;
-  /** Both directions are gone. The last call. */
+  /** Both directions are closed. This is the last call to the sink. */
   gone(): void;
 }
 
@@ -19,17 +19,17 @@ export const NO_SINK: ByteSink = { received() {}, written() {}, ended() {}, gone
 
 /** A two-way stream of bytes: a socket, or a pipe within the process. */
 export interface ByteChannel {
-  /** Is told what happens; set before the channel's owner returns to the event loop. */
+  /** Receives the channel's data and events. The owner must set it before returning to the event loop. */
   sink: ByteSink;
-  /** Sends bytes, which stay as they are until `written` tells so. */
+  /** Sends bytes. The caller must not change them until the sink's `written` is called. */
   write(bytes: Uint8Array): void;
-  /** Sends answers past what waits in `write`, at once; where it is missing, both go one way. */
+  /** Sends responses at once, ahead of data queued by `write`. Without this method, they go through `write` too. */
   writeAnswers?(bytes: Uint8Array): void;
-  /** The server's flow-control word, where it can be looked up; else frames tell of it. */
+  /** The server's flow-control word, if the channel can read it directly. Otherwise it arrives in frames. */
   readonly flowControl?: number;
-  /** Announces that an answer will be needed, for channels that nobody else watches for it. */
+  /** Announces that a response is expected, for channels that have to poll for it. */
   expectAnswer?(): void;
-  /** Stops `received` soon; a little that is under way may still come. */
+  /** Stops the calls of `received`. Data that is already in flight may still arrive. */
   pause(): void;
   resume(): void;
   /** Ends the stream after all that was written. */
@@ -44,41 +44,41 @@ export interface EventLoop {
   schedule(task: () => void): void;
   /** Runs `task` once after `delayMs` unless the returned function was called before. */
   setTimer(delayMs: number, task: () => void): () => void;
-  /** Runs `task` after the present one and its promises; without it, in a later turn. */
+  /** Runs `task` after the current task and its promises. If this method is absent, `schedule` is used. */
   soon?(task: () => void): void;
-  /** An answer may come at any moment: going to sleep now would cost more than it saves. */
+  /** Hints that a response is imminent, so that polling is cheaper than going to sleep. */
   answerExpected?(): void;
 }
 
-/** A client that uses libqb and was found to have the right to come in. */
+/** A libqb client that has passed the access check. */
 export interface LibqbClient {
   readonly id: number;
   readonly credentials: PeerCredentials;
   readonly maxMessageBytes: number;
 }
 
-/** The parts that a client of libqb needs beside its socket. */
+/** The resources that a libqb client needs in addition to its socket. */
 export interface LibqbEntrance {
-  /** The answer that tells the client where to go. */
+  /** The handshake reply, which tells the client where its rings are. */
   readonly reply: Uint8Array;
-  /** Makes the channel for its messages, once it has the answer. */
+  /** Creates the channel for the client's messages. Call it after sending the reply. */
   attach(socket: ByteChannel): ByteChannel;
   /** Called instead of `attach` when the client has left. */
   close(): void;
 }
 
-/** Gives clients that use libqb a way in; it rejects with the system's error. */
+/** Creates the rings for a libqb client. If that fails, it rejects with the system error. */
 export type LibqbDoor = (client: LibqbClient) => Promise<LibqbEntrance>;
 
-/** How the server finds out who a client is; null when a client proved nothing. */
+/** The server's check of a client's identity. */
 export interface IdentityCheck {
   /** 16 random bytes that name the directory a client has to own. */
   challenge(): Uint8Array;
-  /** Looks the directory up and removes it. */
+  /** Removes the directory and returns its owner, or null if there is no such directory. */
   owner(challenge: Uint8Array): Promise<PeerCredentials | null>;
 }
 
-/** Shows who a client is. Neither call fails: a client without a proof goes on without one. */
+/** Proves a client's identity. Neither call fails: a client that cannot create a proof continues without one. */
 export interface IdentityProof {
   show(challenge: Uint8Array): Promise<void>;
   withdraw(challenge: Uint8Array): Promise<void>;

@@ -5,7 +5,7 @@ export type CarrierLog = (level: "error" | "warning" | "notice" | "info" | "debu
 
 const WINDOW_MS = 1000;
 
-/** Passes on at most `linesPerSecond` lines about clients at fault, and then how many were left out. */
+/** Logs at most `linesPerSecond` lines about misbehaving clients, and then the number of suppressed lines. */
 export class OffenceLog {
   #passed = 0;
   #leftOut = 0;

@@ -1,4 +1,4 @@
-/** Output bytes on their way to one write. */
+/** A buffer that collects the output for one write. */
 export interface Chunk {
   readonly bytes: Uint8Array;
   readonly view: DataView;
@@ -6,10 +6,10 @@ export interface Chunk {
   used: number;
 }
 
-/** Frames of more than this get a chunk of their own: copying them together gains nothing. */
+/** A larger frame gets a chunk of its own, because combining it with other frames gains nothing. */
 export const LARGE_FRAME_BYTES = 32 * 1024;
 
-/** Chunks for large frames come in powers of two, so that they can be used again. */
+/** The size of the largest chunk that the pool keeps. Sizes are powers of two, so that chunks can be reused. */
 const LARGEST_KEPT_BYTES = 2 * 1024 * 1024;
 
 function newChunk(lengthBytes: number): Chunk {
@@ -18,8 +18,8 @@ function newChunk(lengthBytes: number): Chunk {
 }
 
 /**
- * Chunks for reuse by all connections of one end. Bytes handed out are always zero: what one client
- * was sent must not show in the padding of another one's messages.
+ * A pool of chunks shared by all connections of one end. Chunks are always handed out zeroed, so that data sent to one
+ * client cannot leak into the padding of another client's messages.
  */
 export class ChunkPool {
   /** Free chunks by the binary logarithm of their length. */
@@ -33,7 +33,7 @@ export class ChunkPool {
     this.#maxFreeBytes = maxFreeBytes;
   }
 
-  /** An empty chunk of at least `leastBytes`, and of no less than `usualBytes`. */
+  /** Returns an empty chunk that is at least as large as both `leastBytes` and `usualBytes`. */
   take(leastBytes: number, usualBytes = this.#chunkBytes): Chunk {
     const bits = 32 - Math.clz32(Math.max(leastBytes, usualBytes) - 1);
     const chunk = this.#free[bits]!.pop();

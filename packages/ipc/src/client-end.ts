@@ -12,22 +12,22 @@ import { checkMessage, REQUEST_HEADER_BYTES, RESPONSE_HEADER_BYTES } from "./mes
 import { OutputBuffer } from "./output-buffer.ts";
 import { ProtocolError } from "./protocol-error.ts";
 
-/** Bounds of one client connection. */
+/** The limits of one client connection. */
 export interface ClientLimits {
   /** `drained` waits until no more than this is pending, in bytes. Default 256 KiB. */
   readonly lowWaterBytes: number;
   /** Beyond this many pending bytes `send` fails with CS_ERR_TRY_AGAIN. Default 64 MiB. */
   readonly pendingBytes: number;
-  /** Requests that may be without an answer at a time. Default 65536. */
+  /** The maximum number of unanswered requests. Default 65536. */
   readonly outstandingRequests: number;
-  /** Events kept while paused, for the sake of an answer behind them or of `drained`, in bytes. Default 64 MiB. */
+  /** The most bytes of events to buffer while paused and waiting for a response or `drained`. Default 64 MiB. */
   readonly heldBytes: number;
-  /** How long `close` waits for the end of a server that has taken everything, in ms. Default 2 s. */
+  /** How long `close` waits for the server to disconnect after all data was sent, in ms. Default 2 s. */
   readonly lingerMs: number;
   /**
-   * How long the connection may stand still, in ms, before it is given up: while the server takes nothing of the data
-   * that `close` still sends, or while the program takes no events although the answer that it waits for lies behind
-   * them. Default 30 s.
+   * How long the connection may stall before it is aborted, in ms. It stalls when the server reads none of the data
+   * that `close` is still sending, or when the program waits for a response without reading the events that precede it.
+   * Default 30 s.
    */
   readonly patienceMs: number;
 }
@@ -70,7 +70,7 @@ export class ClientEnd implements ClientConnection, ByteSink {
   #awake = false;
   #error: Error | null = null;
   #resolveClosed!: (error: Error | null) => void;
-  /** Cancels the only timer: at first it waits for the server, later for the program. */
+  /** Cancels the timer that waits either for the program to read events or, after `close`, for the server. */
   #cancelTimer: (() => void) | null = null;
   readonly #turn = (): void => {
     this.#awake = false;
@@ -146,7 +146,7 @@ export class ClientEnd implements ClientConnection, ByteSink {
     this.#wake();
   }
 
-  /** Then comes the end. */
+  /** Reads the remaining data even while paused, so that the end of the connection is reached. */
   readOn(): void {
     this.#serverGone = true;
     this.#wake();
@@ -165,7 +165,7 @@ export class ClientEnd implements ClientConnection, ByteSink {
     await this.closed;
   }
 
-  /** Waits for an answer, and ends the connection when the server does nothing for too long. */
+  /** Sends a last request and waits for the response. Aborts the connection if the server stalls for too long. */
   async #askLast(request: Uint8Array): Promise<void> {
     const answer = this.request(request);
     let cancel: () => void;
@@ -185,7 +185,7 @@ export class ClientEnd implements ClientConnection, ByteSink {
     cancel!();
   }
 
-  /** Waits for the server while `close` still sends the gathered data. */
+  /** Aborts a closing connection when the server neither reads the remaining data nor disconnects in time. */
   #linger(): void {
     const before = this.pendingBytes;
     const { lingerMs, patienceMs } = this.#limits;
@@ -239,7 +239,7 @@ export class ClientEnd implements ClientConnection, ByteSink {
     this.#loop.schedule(this.#turn);
   }
 
-  /** Messages that a program sends before it waits for something go out together, and at once. */
+  /** Sends the buffered messages in one batch as soon as the program yields. */
   #sendSoon(): void {
     if (this.#loop.soon === undefined) this.#wake();
     else if (!this.#sending) {
@@ -275,7 +275,7 @@ export class ClientEnd implements ClientConnection, ByteSink {
         return true;
       }
     }
-    // A program may wait until the server has taken something, while the server waits for the client to read.
+    // Keep reading during `drained`: the server may not read requests until this client has read its events.
     const wanted = !this.#holdsBack || this.#answers.length > 0 || this.#drains.length > 0;
     if (wanted && this.#reader.peek()) {
       if (this.#take()) return true;
@@ -286,7 +286,7 @@ export class ClientEnd implements ClientConnection, ByteSink {
     return false;
   }
 
-  /** Takes the frame that the reader shows. False when it must wait until `resume`. */
+  /** Consumes the reader's current frame. Returns false if the frame must wait until `resume`. */
   #take(): boolean {
     const { type, body } = this.#reader;
     if (type === FrameType.event) {
@@ -308,7 +308,7 @@ export class ClientEnd implements ClientConnection, ByteSink {
     return true;
   }
 
-  /** No more events can be kept, and the answer that is waited for lies behind others. */
+  /** Starts the timeout for a program whose event buffer is full while more events precede its response. */
   #awaitProgram(): void {
     this.#cancelTimer ??= this.#loop.setTimer(this.#limits.patienceMs, () => {
       this.#cancelTimer = null;

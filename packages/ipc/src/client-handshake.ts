@@ -18,21 +18,21 @@ import { ProtocolError } from "./protocol-error.ts";
 
 const CHALLENGE_BYTES = 16;
 
-/** A connection that the server agreed to, before its first message. */
+/** A connection that the server has accepted, before its first message. */
 export interface Greeted {
   readonly maxMessageBytes: number;
-  /** Holds the bytes that came after the server's last word. */
+  /** Holds any bytes that arrived after the handshake. */
   readonly reader: FrameReader;
-  /** The channel of messages from now on, when the server is a C daemon. */
+  /** The rings that carry all further messages. Present only when the server is a C daemon. */
   readonly rings?: RingPaths;
 }
 
 export interface ClientHandshakeOptions {
-  /** For messages: `"connect to cpg"`. */
+  /** The name of the operation in error messages, such as `"connect to cpg"`. */
   readonly operation: string;
   /** Longest message this client wants to exchange, in bytes. */
   readonly maxMessageBytes: number;
-  /** Shows who this client is; null when it cannot. */
+  /** Proves this client's identity; null if it cannot be proved. */
   readonly proof: IdentityProof | null;
   /** Called once; a client that is refused gets a `CsError`. */
   readonly done: (outcome: Greeted | Error) => void;
@@ -55,7 +55,7 @@ export class ClientHandshake implements ByteSink {
     this.#options = options;
   }
 
-  /** Says hello. */
+  /** Sends the hello. */
   start(): void {
     this.#channel.write(
       encodeHello(this.#options.maxMessageBytes, this.#options.proof === null ? 0 : FEATURE_PROVE_IDENTITY),

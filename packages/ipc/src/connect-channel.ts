@@ -3,16 +3,16 @@ import { ClientEnd, type ClientLimits } from "./client-end.ts";
 import { ClientHandshake } from "./client-handshake.ts";
 import type { ClientConnection } from "./connection.ts";
 
-/** How a client comes in over a channel within its own process. */
+/** Options for connecting over a channel within the process. */
 export interface ConnectChannelOptions {
-  /** For messages: `"connect to cpg"`. */
+  /** The name of the operation in error messages, such as `"connect to cpg"`. */
   readonly operation: string;
   readonly maxMessageBytes: number;
   readonly loop: EventLoop;
   readonly limits?: Partial<ClientLimits> | undefined;
 }
 
-/** Greets the server at the other end of a channel. @throws CsError when it refuses, or is gone */
+/** Performs the handshake over a channel. @throws CsError when the server refuses or is gone */
 export function connectChannel(
   channel: ByteChannel,
   { operation, maxMessageBytes, loop, limits }: ConnectChannelOptions,

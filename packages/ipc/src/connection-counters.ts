@@ -3,20 +3,20 @@ export interface ConnectionCounters {
   requests: number;
   responses: number;
   events: number;
-  /** Requests that the service does not have. */
+  /** Requests that the service does not know. */
   invalidRequests: number;
-  /** Times that a request was put off because the ring had no room. */
+  /** How often a request was deferred because the ring's send queue was full. */
   putOff: number;
-  /** Events that the client's end may not have taken yet. */
+  /** Events that the client may not have received yet. */
   eventsWaiting: number;
-  /** Events that it has taken. */
+  /** Events that the client has received. */
   eventsTaken: number;
   /** The flow-control word, and how often it was set. */
   flowControl: number;
   flowControlCount: number;
 }
 
-/** Counters that begin anew. */
+/** Returns new counters, all zero. */
 export function newConnectionCounters(): ConnectionCounters {
   return {
     requests: 0,

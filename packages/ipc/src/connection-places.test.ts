@@ -4,7 +4,7 @@ import { ConnectionPlaces } from "./connection-places.ts";
 const USER = { pid: 1, uid: 1000, gid: 1000 };
 const ROOT = { pid: 2, uid: 0, gid: 0 };
 
-/** Peers that connect to places, and the names of those who made room. */
+/** Connects peers to a set of places, and records the names of those that were evicted. */
 function visited(limit: number) {
   const places = new ConnectionPlaces(limit);
   const gone: string[] = [];

@@ -1,20 +1,18 @@
 import type { PeerCredentials } from "./connection.ts";
 
-/**
- * Further places for programs of root alone, so that an administrator's tools work when all others are taken.
- */
+/** Extra places reserved for root, so that an administrator's tools still work when all other places are taken. */
 export const ROOT_PLACES = 64;
 const ROOT_UID = 0;
 
-/** A peer that has not been let in yet. */
+/** A peer that has not finished its handshake. */
 export interface Stranger {
   /** Closes this connection at once, to make room for a new client. */
   makeRoom(): void;
 }
 
 /**
- * Counts the open files that the connections of all services take: one for each, or some more. When all
- * places are taken, a new client replaces the one that has waited longest without finishing its handshake.
+ * Counts the open files used by the connections of all services. Each file takes one place. When all places are taken,
+ * a new client replaces the one that has waited longest without finishing its handshake.
  */
 export class ConnectionPlaces {
   readonly #limit: number;
@@ -27,7 +25,7 @@ export class ConnectionPlaces {
     this.#limit = limit;
   }
 
-  /** The number of places that are taken by all together. */
+  /** The total number of places in use. */
   get taken(): number {
     return this.#takenCount;
   }
@@ -58,7 +56,7 @@ export class ConnectionPlaces {
     return true;
   }
 
-  /** The handshake is over: the place belongs to this client from now on. */
+  /** Transfers a peer's places to `client` when the handshake has finished. */
   letIn(stranger: Stranger, client: object): void {
     const count = this.#takenBy.get(stranger) ?? 1;
     this.leave(stranger);

@@ -9,9 +9,9 @@ export interface PeerCredentials {
 }
 
 /**
- * The executive's end of one client connection. `respond` and `event` reserve the bytes of one
- * message in the connection's output; the caller fills them before it returns to the event loop and
- * before its next call on this connection. The carrier sends what was gathered once a turn.
+ * The executive's end of one client connection. `respond` and `event` reserve the bytes of one message in the
+ * connection's output. The caller must fill them before it returns to the event loop and before its next call on this
+ * connection. The carrier sends the buffered output once per turn.
  */
 export interface ServerConnection {
   /** Unique among all connections of the process. */
@@ -21,7 +21,7 @@ export interface ServerConnection {
   readonly clientLibrary?: "libqb";
   /** False once closed; `respond` and `event` then hand out scratch bytes that go nowhere. */
   readonly open: boolean;
-  /** Left out by carriers that do not count. */
+  /** The connection's statistics, if the carrier keeps any. */
   readonly counters?: ConnectionCounters;
   /** Reserves a response of `length` bytes (24-byte header included), zero-filled up to byte 24. */
   respond(length: number): ByteSpan;
@@ -39,11 +39,11 @@ export type RequestOutcome = "done" | "later";
 
 /** Handles the clients of a service. A carrier calls it. */
 export interface ConnectionHandler {
-  /** Answers 0 to accept, or a negative errno that the client is told (spec ipc 3.4). */
+  /** Returns 0 to accept a client, or a negative errno that is sent to it as a refusal (spec ipc 3.4). */
   accept(credentials: PeerCredentials | null): number;
   /** A client was accepted. */
   connectionOpened(connection: ServerConnection): void;
-  /** `request` is lent for the call. Its header is checked: id >= 0, size equals length. */
+  /** Handles a request, which is valid only during the call. Its header was checked: id >= 0, size equals length. */
   request(connection: ServerConnection, request: ByteSpan): RequestOutcome;
   /** The connection is gone; nothing more comes from it. */
   connectionClosed(connection: ServerConnection): void;
@@ -52,17 +52,17 @@ export interface ConnectionHandler {
 /** The server end of a carrier for one service name. */
 export interface CarrierServer {
   /**
-   * The flow-control word of spec ipc 5.6 (0 open, 1 off, 2 off for bulk senders).
-   * @param serving whether requests are handled; those that wait meanwhile are put off by the handler.
-   *   Default: only while the word is 0
+   * Sets the flow-control word of spec ipc 5.6 (0 open, 1 off, 2 off for bulk senders).
+   * @param serving whether requests are passed to the handler, which defers those that have to wait. By default they
+   *   are passed only while the word is 0.
    */
   setFlowControl(word: 0 | 1 | 2, serving?: boolean): void;
   /**
-   * How much of its usual turn each client gets, above 0 and up to 1: the fuller the queue behind the service,
-   * the less is read for it (spec services-cpg-sam 1.7).
+   * Scales the number of requests and bytes handled per client and turn by `share`, above 0 and up to 1. This lets a
+   * service read less as its send queue fills (spec services-cpg-sam 1.7).
    */
   setTurnShare(share: number): void;
-  /** Offers requests that were put off again. */
+  /** Offers the deferred requests to the handler again. */
   resume(): void;
   /** Disconnects every client and stops listening. */
   close(): Promise<void>;
@@ -73,11 +73,11 @@ export interface ClientConnection {
   /** Length of the longest message in either direction, in bytes. */
   readonly maxMessageBytes: number;
   /**
-   * The server's flow-control word (spec ipc 5.6), as last told: 0 open, 1 off, 2 off for bulk senders.
-   * While it is not 0 requests are taken, but wait.
+   * The latest flow-control word from the server (spec ipc 5.6): 0 open, 1 off, 2 off for bulk senders. While it is not
+   * 0, requests are accepted but delayed.
    */
   readonly flowControl: number;
-  /** Resolves with the response's own copy of bytes. Requests are answered in order; pipelining is allowed. */
+  /** Sends a request and resolves with a copy of the response. Requests may be pipelined; responses keep the order. */
   request(bytes: Uint8Array): Promise<Uint8Array>;
   /**
    * Reserves `length` bytes for a request without a response. Fill them before the next call; they are sent
@@ -88,21 +88,21 @@ export interface ClientConnection {
   readonly pendingBytes: number;
   /** Resolves when `pendingBytes` has fallen below the low-water mark. Rejects when the connection closes. */
   drained(): Promise<void>;
-  /** Events in order; the span is lent for the call. Set once, before the first event matters. */
+  /** Called for each event, in order. The span is valid only during the call. Set it once, before events are due. */
   onEvent: ((event: ByteSpan) => void) | null;
   /**
-   * Stops events; they wait at the other end, as far as possible. Responses still come: events that
-   * lie before one are kept here, and so are those that come while `drained` is waited for.
+   * Stops the delivery of events, which then wait at the server as far as possible. Responses still arrive. Events that
+   * precede a response, or that arrive while `drained` is pending, are buffered here.
    */
   pause(): void;
-  /** Lets events come again after `pause`. */
+  /** Resumes the delivery of events after `pause`. */
   resume(): void;
-  /** Resolves when the connection is gone; with the error if it was not closed by `close`. */
+  /** Resolves when the connection has ended: with null after `close`, otherwise with the error. */
   readonly closed: Promise<Error | null>;
   /**
-   * Sends what waits, and disconnects when the server has taken it. `closed` then resolves with null.
-   * @param lastRequest a request whose answer is waited for first; a server that does nothing for half a minute is
-   *   given up
+   * Sends the pending data and disconnects once the server has read it. `closed` then resolves with null.
+   * @param lastRequest a request to send and await first. If the server stalls for `patienceMs` (30 s by default), the
+   *   connection is aborted.
    */
   close(lastRequest?: Uint8Array): Promise<void>;
 }

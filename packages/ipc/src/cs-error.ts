@@ -36,7 +36,7 @@ export type CsErrorCode = keyof typeof CS_ERROR_NAMES;
 /** The name of an error. */
 export type CsErrorName = (typeof CS_ERROR_NAMES)[CsErrorCode];
 
-/** Success, as responses carry it. */
+/** The code for success in a response. */
 export const CS_OK = 1;
 
 const CODES = new Map<CsErrorName, CsErrorCode>(
@@ -57,14 +57,14 @@ export class CsError extends Error {
   readonly code: CsErrorName;
   readonly number: number;
 
-  /** Accepts errors of any copy of this package: a program may have one with each library that brings its own. */
+  /** Also matches errors from other copies of this package, since a program's libraries may each bring one. */
   static override [Symbol.hasInstance](value: unknown): value is CsError {
     return value instanceof Error && value.name === "CsError";
   }
 
   /**
-   * @param operation what was attempted, for the message: `"cpg join"`
-   * @param options with `advice`, what to do about it, for the message, too
+   * @param operation the operation that failed, for the message, such as `"cpg join"`
+   * @param options may include `advice` on fixing the problem, which is appended to the message
    */
   constructor(
     error: CsErrorName | number,

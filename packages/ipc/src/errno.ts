@@ -64,13 +64,13 @@ export function csErrorOfErrno(errno: string | number): CsErrorName {
   return (name === undefined ? undefined : CS_ERRORS[name]) ?? "CS_ERR_LIBRARY";
 }
 
-/** The negative errno of a system's error; that of one that has none is EINVAL. */
+/** Returns the negative errno of a system error, or -EINVAL if it has none. */
 export function errnoOf(error: unknown): number {
   const errno = error instanceof Error ? (error as NodeJS.ErrnoException).errno : undefined;
   return errno !== undefined && errno < 0 ? errno : -Errno.EINVAL;
 }
 
-/** `-11 (EAGAIN)` for messages. */
+/** Formats an errno for messages, such as `-11 (EAGAIN)`. */
 export function describeErrno(negativeErrno: number): string {
   return `${negativeErrno} (${NAMES.get(-negativeErrno) ?? "unknown"})`;
 }

@@ -8,9 +8,8 @@ const CARRY_START_BYTES = 4096;
 const CARRY_KEEP_BYTES = 128 * 1024;
 
 /**
- * Cuts a byte stream into frames. Frames are read where they lie in the chunks that were pushed; only
- * a frame that crosses a chunk's end is copied together. `peek` shows the next frame until `advance`
- * takes it, so that a request can be put off and shown again.
+ * Splits a byte stream into frames. Frames are read in place from the pushed chunks; only a frame that spans chunks is
+ * copied. `peek` shows the same frame until `advance` consumes it, so that a request can be deferred and offered again.
  */
 export class FrameReader {
   /** Body of the frame that `peek` found; valid until the next `peek`. */
@@ -68,7 +67,7 @@ export class FrameReader {
     return this.#peekCarried();
   }
 
-  /** Takes the frame that `peek` found. */
+  /** Consumes the frame that `peek` found. */
   advance(): void {
     if (this.#carryLength === 0) {
       this.#at += FRAME_HEADER_BYTES + this.body.length;
@@ -107,7 +106,7 @@ export class FrameReader {
     this.#at += count;
   }
 
-  /** Grows with the bytes that came, not with the length that was claimed. */
+  /** Grows the carry buffer according to the bytes received, not to the length that the header claims. */
   #growCarry(lengthBytes: number): void {
     const most = FRAME_HEADER_BYTES + this.#maxBodyBytes;
     const grown = new Uint8Array(Math.min(most, Math.max(CARRY_START_BYTES, 2 * lengthBytes)));
@@ -133,7 +132,7 @@ export class FrameReader {
     this.#at = 0;
   }
 
-  /** Goes on to the next chunk, or lets go of the last one. */
+  /** Moves to the next chunk. If there is none, releases the current chunk and returns false. */
   #enterNext(): boolean {
     const next = this.#queue.shift();
     if (next !== undefined) {

@@ -32,7 +32,7 @@ export function isFrameType(type: number): type is FrameType {
   return NAMES[type] !== undefined;
 }
 
-/** For log lines: `request`, or the number of a type that has no name. */
+/** Names a frame type for the log, such as `request`. An unknown type is shown by its number. */
 export function frameTypeName(type: number): string {
   return NAMES[type] ?? `type ${type}`;
 }
@@ -43,7 +43,7 @@ export function writeFrameHeader(view: DataView, at: number, type: FrameType, le
   view.setUint32(at + 4, type, true);
 }
 
-/** A whole frame in memory of its own, for the few that are not messages. */
+/** Encodes a frame into a new array. Used for the few frames that are not messages. */
 export function encodeFrame(type: FrameType, body: Uint8Array): Uint8Array {
   const frame = new Uint8Array(FRAME_HEADER_BYTES + body.length);
   writeFrameHeader(new DataView(frame.buffer), 0, type, body.length);

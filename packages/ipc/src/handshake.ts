@@ -9,10 +9,10 @@ export const LIBQB_REPLY_BYTES = 12328;
 export const ANSWER_HEAD_BYTES = 16;
 
 const STREAM_VERSION = 1;
-/** The client can prove who it is by owning a directory; in an answer: prove it now. */
+/** In a hello, the client offers to prove its identity with a directory. In an answer, the server demands that. */
 export const FEATURE_PROVE_IDENTITY = 1;
 
-/** libqb raises every client's wish to this. */
+/** libqb raises the message limit that a client requests to at least this value. */
 const LEAST_MAX_MESSAGE_BYTES = 12328;
 
 const AUTHENTICATE = -1;
@@ -23,7 +23,7 @@ export const SHARED_MEMORY_CONNECTION_TYPE = 1;
 const LIBQB_PATHS_AT = 40;
 const LIBQB_PATH_BYTES = 4096;
 
-/** The first bytes of a peer: one of ours, a program that uses libqb, or neither. */
+/** The first bytes from a peer, which is one of our clients, a libqb client, or neither. */
 export type Hello =
   | {
       readonly kind: "stream";
@@ -90,7 +90,7 @@ export function encodeLibqbRefusal(error: number): Uint8Array {
   return libqbAnswer(error).bytes;
 }
 
-/** The rings of a client, each by what its two files' names begin with; up to 255 bytes. */
+/** The rings of a client. Each is given as the common prefix of its two file names, up to 255 bytes long. */
 export interface RingPaths {
   readonly request: string;
   readonly response: string;
@@ -104,7 +104,7 @@ export interface LibqbReply {
   readonly paths: RingPaths;
 }
 
-/** libqb's answer that lets a client in. */
+/** libqb's answer that accepts a client. */
 export function encodeLibqbReply({ maxMessageBytes, connectionNumber, paths }: LibqbReply): Uint8Array {
   const { bytes, view } = libqbAnswer(0);
   view.setUint32(24, SHARED_MEMORY_CONNECTION_TYPE, true);
@@ -133,12 +133,12 @@ function libqbAnswer(error: number): { bytes: Uint8Array; view: DataView } {
   return { bytes, view };
 }
 
-/** The answer to a client: by one of our daemons, or by one that speaks libqb only. */
+/** The answer to a hello, either from one of our daemons or from one that only speaks libqb. */
 export type Answer =
   | ({ readonly kind: "stream" } & StreamAnswer)
   | ({ readonly kind: "libqb"; readonly error: number; readonly connectionType: number } & LibqbReply);
 
-/** The whole length of the answer that starts with these 16 bytes, or 0 when none starts so. */
+/** Returns the total length of the answer that starts with these 16 bytes, or 0 if they are invalid. */
 export function answerLength(head: Uint8Array): number {
   const view = new DataView(head.buffer, head.byteOffset, ANSWER_HEAD_BYTES);
   const size = view.getInt32(8, true);
@@ -147,7 +147,7 @@ export function answerLength(head: Uint8Array): number {
   return size === expected ? size : 0;
 }
 
-/** Reads a whole answer, of the length that `answerLength` told. */
+/** Decodes a complete answer, whose length is given by `answerLength`. */
 export function decodeAnswer(bytes: Uint8Array): Answer {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const error = view.getInt32(16, true);

@@ -1,6 +1,6 @@
 import { ByteSpan } from "@corosync/codec";
 
-/** Events that came while their receiver was paused, in order and in memory of their own. */
+/** Copies of the events that arrived while their receiver was paused, in order. */
 export class HeldEvents {
   #events: Uint8Array[] = [];
   #next = 0;
@@ -11,7 +11,7 @@ export class HeldEvents {
     this.#maxBytes = maxBytes;
   }
 
-  /** False, and nothing kept, when there is no room. */
+  /** Stores a copy of the event. Returns false and stores nothing if there is no room. */
   keep(event: ByteSpan): boolean {
     if (this.#bytes + event.length > this.#maxBytes) return false;
     this.#bytes += event.length;
@@ -19,7 +19,7 @@ export class HeldEvents {
     return true;
   }
 
-  /** Takes the oldest. */
+  /** Removes and returns the oldest event. */
   take(): ByteSpan | null {
     const event = this.#events[this.#next];
     if (event === undefined) return null;

@@ -11,16 +11,16 @@ import { ServerEnd } from "./server-end.ts";
 
 /** Options of a carrier in memory. */
 export interface MemoryCarrierOptions {
-  /** For log lines. */
+  /** The service's name, for log lines. */
   readonly service?: string;
-  /** Turns and timers; the process's own by default. A simulator injects its own. */
+  /** The event loop, by default Node's. A simulator injects its own. */
   readonly loop?: EventLoop;
   readonly log?: CarrierLog;
   readonly limits?: Partial<ServerLimits>;
   readonly clientLimits?: Partial<ClientLimits>;
   /** The credentials of every client, for the server. Default null. */
   readonly credentials?: PeerCredentials | null;
-  /** Gives ids that no other connection of the process has; counts by default. */
+  /** Returns connection ids that are unique within the process. The default is a counter. */
   readonly nextConnectionId?: () => number;
 }
 

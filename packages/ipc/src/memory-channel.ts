@@ -3,7 +3,7 @@ import { type ByteChannel, type ByteSink, type EventLoop, NO_SINK } from "./byte
 const SHORT_BYTES = 1024;
 const SLAB_BYTES = 8 * 1024;
 
-/** One end of a pipe within the process. What one end writes the other receives in a later turn. */
+/** One end of a pipe within the process. Bytes written at one end arrive at the other in a later turn. */
 export class MemoryChannel implements ByteChannel {
   sink: ByteSink = NO_SINK;
   #other: MemoryChannel = this;
@@ -14,7 +14,7 @@ export class MemoryChannel implements ByteChannel {
   #slabAt = 0;
   #paused = false;
   #scheduled = false;
-  /** Whether this end sent the end of the stream, or had it sent. */
+  /** Whether this end has sent the end of the stream, through `end` or `destroy`. */
   #endSent = false;
   #endReceived = false;
   #gone = false;
@@ -36,7 +36,7 @@ export class MemoryChannel implements ByteChannel {
     if (!this.#endSent) this.#other.#put(this.#copy(bytes));
   }
 
-  /** The other end owns what it receives. Short copies share an allocation, which is never used again. */
+  /** Copies bytes for the receiver to own. Short copies share an allocation, which is never reused. */
   #copy(bytes: Uint8Array): Uint8Array {
     const { length } = bytes;
     if (length > SHORT_BYTES) return bytes.slice();

@@ -1,9 +1,9 @@
 import type { ByteSpan } from "@corosync/codec";
 import { ProtocolError } from "./protocol-error.ts";
 
-/** Bytes of the header of requests: i32 id at 0, i32 size at 8 (spec ipc 4). */
+/** The size of a request header: i32 id at 0, i32 size at 8 (spec ipc 4). */
 export const REQUEST_HEADER_BYTES = 16;
-/** Bytes of the header of responses and events: as in requests, and i32 error at 16. */
+/** The size of a response or event header: the fields of a request header, and i32 error at 16. */
 export const RESPONSE_HEADER_BYTES = 24;
 
 /** The id of a request that asks to be disconnected; all other negative ids are reserved. */

@@ -2,20 +2,20 @@ import { ByteSpan } from "@corosync/codec";
 import { type Chunk, type ChunkPool, LARGE_FRAME_BYTES } from "./chunk-pool.ts";
 import { FRAME_HEADER_BYTES, type FrameType, writeFrameHeader } from "./frame.ts";
 
-/** How much is handed to a channel before its other end took any of it, in bytes (spec ipc 10.5). */
+/** No more data is passed to a channel while it holds this many unsent bytes (spec ipc 10.5). */
 const MAX_UNSENT_BYTES = 1024 * 1024;
 
-/** The first chunk of a turn: a thousand clients that get an event each would fill larger ones with air. */
+/** The size of a turn's first chunk. Larger chunks would waste memory when many clients get one event each. */
 const SMALL_CHUNK_BYTES = 2048;
 
-/** Bytes that wait in several buffers together. */
+/** The total number of bytes pending in several buffers. */
 export interface Backlog {
   bytes: number;
 }
 
 /**
- * Gathers frames into chunks, in order, and hands the chunks to a channel, one write each. What the
- * channel cannot take waits here.
+ * Collects frames into chunks, in order, and passes each chunk to a channel in one write. Chunks that the channel
+ * cannot accept yet are queued.
  */
 export class OutputBuffer {
   #queuedBytes = 0;
@@ -29,8 +29,8 @@ export class OutputBuffer {
   readonly #backlog: Backlog;
 
   /**
-   * @param write hands bytes to the channel; `written` follows for each call, in order
-   * @param backlog where what waits here is counted too
+   * @param write passes bytes to the channel; `written` follows for each call, in order
+   * @param backlog a shared total to which this buffer adds its pending bytes
    */
   constructor(pool: ChunkPool, write: (bytes: Uint8Array) => void, backlog: Backlog = { bytes: 0 }) {
     this.#pool = pool;
@@ -79,7 +79,7 @@ export class OutputBuffer {
     this.#pool.giveBack(chunk);
   }
 
-  /** Forgets everything; chunks that the channel may still read are left to it. */
+  /** Discards all data. Chunks are not returned to the pool, because the channel may still read them. */
   drop(): void {
     this.#backlog.bytes -= this.pendingBytes;
     this.#full.length = 0;

@@ -1,4 +1,4 @@
-/** The other end broke the rules of the carrier; the connection cannot go on. */
+/** The peer violated the carrier's protocol, so the connection cannot continue. */
 export class ProtocolError extends Error {
   override readonly name = "ProtocolError";
 }

@@ -3,7 +3,7 @@ import { type Reader, ReadingWatch } from "./reading-watch.ts";
 
 const LIMIT_BYTES = 1000;
 
-/** A watch over clients of which the test says what waits and who reads. */
+/** A watch over clients whose queue sizes and reading the test controls. */
 function watched(...waiting: number[]) {
   const timers: (() => void)[] = [];
   const given: string[] = [];

@@ -1,25 +1,25 @@
 import type { EventLoop } from "./byte-channel.ts";
 import type { Backlog } from "./output-buffer.ts";
 
-/** A client that has taken nothing for so long is not reading. */
+/** A client that has read nothing for this long counts as not reading. */
 const INTERVAL_MS = 200;
 
-/** When this many times the bound is reached, it no longer helps that the client reads. */
+/** Above this multiple of the limit, even clients that read are disconnected. */
 const READING_FACTOR = 2;
 
 /** A client as the watch sees it. */
 export interface Reader {
   /** Bytes that wait for the client. */
   readonly pendingBytes: number;
-  /** Whether it took anything since the last call. */
+  /** Whether the client has read anything since the last call. */
   hasRead(): boolean;
   giveUp(reason: string): void;
 }
 
 /**
- * Bounds what waits for all clients of a service together. Above the bound those are given up that took
- * nothing for a whole interval, most waiting first: a burst costs nobody the connection who reads. Above
- * twice the bound it does: a thousand clients that all read, but too slowly, would fill the memory.
+ * Limits the total output queued for all clients of a service. Above the limit, clients that read nothing for a whole
+ * interval are disconnected, longest queue first, so a client that reads survives a burst. Above twice the limit, any
+ * client may be disconnected, because a thousand slow readers would exhaust the memory.
  */
 export class ReadingWatch {
   readonly backlog: Backlog = { bytes: 0 };
@@ -31,14 +31,14 @@ export class ReadingWatch {
     readonly loop: EventLoop,
   ) {}
 
-  /** Looks whether too much waits; to be called once a turn. */
+  /** Enforces the limit. Call it once per turn. */
   check(): void {
     if (this.backlog.bytes <= this.limitBytes) return;
     this.#giveUp(this.readers, READING_FACTOR * this.limitBytes, "it reads too slowly");
     if (this.#watching || this.backlog.bytes <= this.limitBytes) return;
     this.#watching = true;
     for (const reader of this.readers) reader.hasRead();
-    // A turn later: after a pause of this process, what clients took meanwhile is heard of behind the timer.
+    // Wait one more turn: after this process was stalled, the timer fires before the clients' reads are reported.
     this.loop.setTimer(INTERVAL_MS, () => this.loop.schedule(() => this.#look()));
   }
 
@@ -49,7 +49,7 @@ export class ReadingWatch {
     this.check();
   }
 
-  /** Gives up clients, those with the most waiting bytes first, until no more than `limitBytes` wait for all. */
+  /** Disconnects clients, longest queue first, until the total is at most `limitBytes`. */
   #giveUp(readers: Iterable<Reader>, limitBytes: number, fault: string): void {
     if (this.backlog.bytes <= limitBytes) return;
     for (const reader of [...readers].sort((a, b) => b.pendingBytes - a.pendingBytes)) {

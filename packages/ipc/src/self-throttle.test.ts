@@ -3,7 +3,7 @@ import { SelfThrottle } from "./self-throttle.ts";
 
 const LIMIT_BYTES = 100;
 
-/** A throttle with the timer and the turns in the hands of the test. */
+/** A throttle whose timer and turns the test controls. */
 function throttled() {
   let timer: (() => void) | null = null;
   let released = 0;

@@ -1,45 +1,45 @@
 import type { EventLoop } from "./byte-channel.ts";
 
-/** A client that has taken nothing for so long may be waiting for its requests to be handled before it reads on. */
+/** A client that has read nothing for this long may be waiting for its requests to be handled first. */
 const PATIENCE_MS = 1000;
 
 /**
- * When many events wait for a client its requests wait too: what it asks for mostly makes more of them, and a
- * client that floods itself is to be slowed down, not disconnected. One that does not read at all is let go on,
- * because it may do so only when it has sent: then it reads again, or more waits for it than may.
+ * Delays a client's requests while many events are queued for it. Requests usually cause more events, and a client that
+ * floods itself should be slowed down, not disconnected. A client that does not read at all may continue, because it
+ * may read only after it has sent. It then either resumes reading or exceeds its queue limit.
  */
 export class SelfThrottle {
   readonly #limitBytes: number;
   readonly #loop: EventLoop;
   readonly #release: () => void;
-  /** Its requests wait. */
+  /** Whether the client's requests are being delayed. */
   #holding = false;
   #mayReadLater = false;
   #tookSome = false;
   #cancelTimer: (() => void) | null = null;
 
-  /** @param limitBytes of events from which on requests wait @param release has them handled in a next turn */
+  /** @param limitBytes the queue size above which requests wait @param release schedules the delayed requests */
   constructor(limitBytes: number, loop: EventLoop, release: () => void) {
     this.#limitBytes = limitBytes;
     this.#loop = loop;
     this.#release = release;
   }
 
-  /** Whether requests have to wait while this many bytes do. */
+  /** Whether requests must wait, given the number of bytes queued for the client. */
   holds(queuedBytes: number): boolean {
     this.#holding = queuedBytes > this.#limitBytes && !this.#mayReadLater;
     if (this.#holding) this.#watch();
     return this.#holding;
   }
 
-  /** The client took something. */
+  /** Records that the client has read some output. */
   taken(): void {
     this.#tookSome = true;
     this.#mayReadLater = false;
     if (this.#holding) this.#release();
   }
 
-  /** The client is gone. */
+  /** Cancels the timer when the client has disconnected. */
   end(): void {
     this.#cancelTimer?.();
     this.#cancelTimer = null;

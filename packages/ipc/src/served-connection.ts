@@ -18,7 +18,7 @@ import { type Output, outputTo } from "./split-output.ts";
  */
 type State = "open" | "draining" | "closing" | "closed";
 
-/** A client that was let in. */
+/** A client that has been accepted. */
 export interface Admitted {
   readonly id: number;
   readonly credentials: PeerCredentials | null;
@@ -46,7 +46,7 @@ interface Server {
   forget(peer: ByteSink): void;
 }
 
-/** The executive's end of one client. */
+/** The executive's end of one client connection. */
 export class ServedConnection implements ServerConnection, ByteSink, Reader {
   readonly id: number;
   readonly credentials: PeerCredentials | null;
@@ -59,14 +59,14 @@ export class ServedConnection implements ServerConnection, ByteSink, Reader {
   readonly #output: Output;
   #state: State = "open";
   #channelGone = false;
-  /** Whether a disconnected client still gets what was gathered for it. */
+  /** Whether the buffered output is still sent when the client is disconnected. */
   #flushLast = false;
   /** Whether the handler answered `later` and has not been asked again. */
   #putOff = false;
   #paused = false;
   readonly #throttle: SelfThrottle;
   #awake = false;
-  /** As the client knows it. */
+  /** The flow-control word that was last sent to the client. */
   #toldFlowControl = 0;
   #read = false;
   #requestsLeft: number;
@@ -92,14 +92,14 @@ export class ServedConnection implements ServerConnection, ByteSink, Reader {
     return this.#output.pendingBytes;
   }
 
-  /** Whether it took anything since the last call. */
+  /** Whether the client has read anything since the last call. */
   hasRead(): boolean {
     const read = this.#read;
     this.#read = false;
     return read;
   }
 
-  /** Disconnects a client that does not read, and drops what waits for it at once. */
+  /** Disconnects a client that does not read, and discards its queued output at once. */
   giveUp(reason: string): void {
     this.#output.drop();
     this.#offend(reason);
@@ -126,7 +126,7 @@ export class ServedConnection implements ServerConnection, ByteSink, Reader {
     this.dismiss();
   }
 
-  /** Disconnects without a word in the log, after what was gathered. */
+  /** Sends the buffered output and disconnects, without logging. */
   dismiss(): void {
     if (this.#state === "draining") this.#finish();
     if (this.#state !== "open") return;
@@ -135,21 +135,21 @@ export class ServedConnection implements ServerConnection, ByteSink, Reader {
     this.wake();
   }
 
-  /** Tells the client the flow-control word (spec ipc 5.6) in its next turn, if it is another one then. */
+  /** Sends the client the flow-control word (spec ipc 5.6) in its next turn, if it differs from the last one sent. */
   tellFlowControl(word: number): void {
     this.counters.flowControl = word;
     if (word !== 0) this.counters.flowControlCount++;
     this.wake();
   }
 
-  /** Has a request that was put off offered again, in the next turn. */
+  /** Offers a deferred request to the handler again in the next turn. */
   offerAgain(): void {
     if (!this.#putOff) return;
     this.#putOff = false;
     this.wake();
   }
 
-  /** Asks for a turn. */
+  /** Schedules a turn for this connection. */
   wake(): void {
     if (this.#awake) return;
     this.#awake = true;
@@ -232,7 +232,7 @@ export class ServedConnection implements ServerConnection, ByteSink, Reader {
     return new ByteSpan(new Uint8Array(length));
   }
 
-  /** The client's end has everything that was gathered for it. */
+  /** Records that the client has received all buffered output. */
   #allTaken(): void {
     const { counters } = this;
     counters.eventsTaken += counters.eventsWaiting;
@@ -255,7 +255,7 @@ export class ServedConnection implements ServerConnection, ByteSink, Reader {
     else this.#setPaused(false);
   }
 
-  /** @returns what is left over: requests for the next turn, or such that wait for something */
+  /** @returns whether requests remain: `more` for the next turn, `waiting` if they are blocked, or `none` */
   #handleRequests(): "none" | "more" | "waiting" {
     const server = this.#server;
     const reader = this.#reader;
@@ -287,7 +287,7 @@ export class ServedConnection implements ServerConnection, ByteSink, Reader {
     if (id < 0) throw new ProtocolError(`request has the reserved id ${id}`);
   }
 
-  /** The client broke the rules, or its handler failed: out with it, others go on. */
+  /** Logs the reason and disconnects a client that broke the rules or whose handler failed. */
   #offend(reason: string): void {
     if (this.#state === "closing" || this.#state === "closed") return;
     this.#server.offences.report(`client ${this.id} disconnected: ${reason}`);

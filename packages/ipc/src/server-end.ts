@@ -15,15 +15,15 @@ export interface ServerEndOptions {
   readonly loop: EventLoop;
   readonly log: CarrierLog;
   readonly limits?: Partial<ServerLimits> | undefined;
-  /** Which services may share. Default as many as the limits say. */
+  /** A connection limit that services may share. By default `limits.connections` applies to this service alone. */
   readonly places?: ConnectionPlaces | undefined;
-  /** How clients show who they are when nothing else tells. */
+  /** Checks the identity of clients whose credentials are not known otherwise. */
   readonly identity?: IdentityCheck | null;
-  /** How clients that use libqb get in; else they are refused. */
+  /** Creates rings for libqb clients. Without it they are refused. */
   readonly libqb?: LibqbDoor | null;
   /** The credentials of clients that come without any of their own. */
   readonly knownCredentials?: PeerCredentials | null;
-  /** Gives ids that no other connection of the process has. */
+  /** Returns connection ids that are unique within the process. */
   readonly nextConnectionId: () => number;
 }
 
@@ -41,9 +41,9 @@ export class ServerEnd implements CarrierServer {
   readonly offences: OffenceLog;
   readonly pool = new ChunkPool();
   readonly readingWatch: ReadingWatch;
-  /** Word of spec ipc 5.6. */
+  /** The flow-control word (spec ipc 5.6). */
   flowControl: 0 | 1 | 2 = 0;
-  /** Requests wait while it is false. */
+  /** Whether requests are passed to the handler. Otherwise they wait. */
   serving = true;
   /** The share of its limits that a client may use in a turn. */
   turnShare = 1;
@@ -56,7 +56,7 @@ export class ServerEnd implements CarrierServer {
   #awake: ServedConnection[] = [];
   #turning: ServedConnection[] = [];
   readonly #runTurns = (): void => this.#turns();
-  /** Set while events wait; ends that time-out. */
+  /** Resolves the promise of `close` when the last peer has gone. */
   #allGone: (() => void) | null = null;
   #closed: Promise<void> | null = null;
 
@@ -76,7 +76,7 @@ export class ServerEnd implements CarrierServer {
 
   /**
    * Takes over a channel that a client opened.
-   * @param credentials who that is; null when the client has to show it
+   * @param credentials the client's identity; null if the client has to prove it
    */
   accept(channel: ByteChannel, credentials: PeerCredentials | null = this.knownCredentials): void {
     if (this.closing) {
@@ -91,12 +91,12 @@ export class ServerEnd implements CarrierServer {
     admission.break();
   }
 
-  /** Takes `count` more places for a peer that was not let in yet. Returns whether there are so many. */
+  /** Takes `count` more places for a peer in the handshake. Returns false if too few are free. */
   takeMorePlaces(admission: Admission, count: number, credentials: PeerCredentials): boolean {
     return this.#places.takeMore(admission, count, credentials);
   }
 
-  /** Makes a client of a peer that was let in. */
+  /** Creates the connection for a peer that has finished its handshake. */
   admit(admission: Admission, channel: ByteChannel, client: Admitted): void {
     this.#admissions.delete(admission);
     const connection = new ServedConnection(this, channel, client);

@@ -4,7 +4,7 @@ import { ChunkPool } from "./chunk-pool.ts";
 import { FRAME_HEADER_BYTES, FrameType } from "./frame.ts";
 import { outputTo } from "./split-output.ts";
 
-/** A channel that names what is written, and takes no event. */
+/** A channel that records each write, and never reports an event as written. */
 function channelOf(seen: string[]): ByteChannel {
   const take = (way: string) => (bytes: Uint8Array) => {
     for (let at = 0; at < bytes.length; at += FRAME_HEADER_BYTES + 4)
@@ -22,7 +22,7 @@ function channelOf(seen: string[]): ByteChannel {
   };
 }
 
-// A C program asks, and then looks for the events that belong to the answer without waiting for them.
+// After a response, a C program checks for the related events without waiting for them.
 it("writes events before answers, and answers although events wait", () => {
   const seen: string[] = [];
   const output = outputTo(channelOf(seen), new ChunkPool(), { bytes: 0 });

@@ -4,18 +4,18 @@ import type { ChunkPool } from "./chunk-pool.ts";
 import { FrameType } from "./frame.ts";
 import { type Backlog, OutputBuffer } from "./output-buffer.ts";
 
-/** The output of a connection: everything in order, or answers past the events. */
+/** The output of a connection. It either keeps all frames in order, or lets responses overtake events. */
 export type Output = Pick<
   OutputBuffer,
   "queuedBytes" | "pendingBytes" | "reserve" | "flush" | "flushAll" | "written" | "drop"
 >;
 
-/** @param backlog where what waits is counted too */
+/** @param backlog a shared total to which the queued bytes are added */
 export function outputTo(channel: ByteChannel, pool: ChunkPool, backlog: Backlog): Output {
   const events = new OutputBuffer(pool, (bytes) => channel.write(bytes), backlog);
   if (channel.writeAnswers === undefined) return events;
   const answers = new OutputBuffer(pool, (bytes) => {
-    // When a client has its answer, it also finds the events that its request caused.
+    // Flush events first, so that a client that has its response also finds the events that its request caused.
     events.flush();
     channel.writeAnswers!(bytes);
     answers.written();
@@ -23,7 +23,7 @@ export function outputTo(channel: ByteChannel, pool: ChunkPool, backlog: Backlog
   return new SplitOutput(events, answers);
 }
 
-/** For a client that waits for its answer without reading events: whatever waits of those, answers go out. */
+/** Sends responses however many events are queued, because a client may await one without reading events. */
 class SplitOutput implements Output {
   readonly #events: OutputBuffer;
   readonly #answers: OutputBuffer;

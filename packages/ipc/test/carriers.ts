@@ -33,7 +33,7 @@ export interface OpenOptions {
 
 export interface CarrierKind {
   readonly name: string;
-  /** Whether clients are shown what they were sent before the server closed. libqb looks for the end first. */
+  /** Whether clients still receive data sent before the server closed. libqb checks for the close first. */
   readonly readsAfterTheEnd: boolean;
   open(handler: ConnectionHandler, options?: OpenOptions): Promise<CarrierUnderTest>;
 }
@@ -81,15 +81,15 @@ function stream(name: string, address: (directory: string) => string): CarrierKi
   };
 }
 
-/** Each client takes so many places. */
+/** The number of places that each libqb client takes. */
 const FILES_OF_LIBQB = 7;
 
-/** The limit at which this process gets in with so many clients. */
+/** The connection limit that admits this many clients from this process. */
 function placesOf(clients: number): number {
   return FILES_OF_LIBQB * clients - (process.geteuid!() === 0 ? ROOT_PLACES : 0);
 }
 
-/** What C programs use. */
+/** The carrier that C programs use. */
 const libqb: CarrierKind = {
   name: "rings of libqb",
   readsAfterTheEnd: false,

@@ -23,7 +23,7 @@ function events(client: ClientConnection, count: number): Promise<number[]> {
   });
 }
 
-/** Enough turns of the event loop for what is not awaited to have happened if it ever would. */
+/** Waits enough turns of the event loop for any pending work to finish. */
 async function someTurns(): Promise<void> {
   for (let turn = 0; turn < 30; turn++) await new Promise((resolve) => setImmediate(resolve));
 }

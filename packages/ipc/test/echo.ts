@@ -6,15 +6,15 @@ import { fillReply } from "./messages.ts";
 export const ASK = 3;
 export const POST = 2;
 
-/** Answers requests with a response of 8 bytes more and the same number, and a `POST` with nothing. */
+/** Answers each request with the same number, in a response that is 8 bytes longer. A `POST` gets no response. */
 export class Echo implements ConnectionHandler {
   readonly opened: ServerConnection[] = [];
   readonly closed: ServerConnection[] = [];
   /** Numbers of all requests taken, in order. */
   readonly taken: number[] = [];
-  /** What `accept` answers. */
+  /** The return value of `accept`. */
   verdict = 0;
-  /** Called before a request is taken; `later` puts it off. */
+  /** Called before a request is handled. Returning `later` defers the request. */
   before: (connection: ServerConnection, request: ByteSpan) => RequestOutcome = () => "done";
   #waiting: { readonly met: () => boolean; readonly resolve: () => void }[] = [];
 

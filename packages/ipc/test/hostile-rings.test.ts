@@ -44,7 +44,7 @@ function ringFolders(): number {
   return readdirSync("/dev/shm").filter((name) => name.startsWith(`qb-${process.pid}-`)).length;
 }
 
-/** A client of libqb that was let in, and does what it likes. */
+/** An accepted libqb client that is free to break the protocol. */
 async function intruder(): Promise<{ socket: Socket; paths: LibqbReply["paths"] }> {
   const socket = connect(serviceAddress("test", directory));
   socket.on("error", () => undefined);

@@ -13,7 +13,7 @@ import { request } from "./messages.ts";
 const HELLO = encodeHello(1_048_576, 0);
 const ANSWER_BYTES = 40;
 
-/** A peer that sends what it likes and keeps what it is sent. */
+/** A peer that sends arbitrary bytes and records the bytes it receives. */
 class RawPeer implements ByteSink {
   readonly channel: MemoryChannel;
   got = Buffer.alloc(0);

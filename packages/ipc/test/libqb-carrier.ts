@@ -10,7 +10,7 @@ import {
   type SharedMemory,
 } from "../src/index.ts";
 
-/** Within one process nothing comes between reading a word and writing it, and nobody waits for it asleep. */
+/** Within one process, updates of a word need not be atomic, and there is no sleeping process to wake. */
 export const memoryOfFiles: SharedMemory = {
   pageBytes: 4096,
   touchable: false,
@@ -41,14 +41,14 @@ export const askOwnProcess: AskPeer = () => ({
   gid: process.getegid!(),
 });
 
-/** Makes the first bytes of one of our clients those of a program that uses libqb, which says nothing in padding. */
+/** Turns our client's hello into that of a libqb client by zeroing the fields in libqb's padding. */
 export function withoutMagic(hello: Uint8Array): Uint8Array {
   const plain = hello.slice();
   for (const padding of [4, 12, 20]) plain.fill(0, padding, padding + 4);
   return plain;
 }
 
-/** Connects as a program does that uses libqb. */
+/** Connects the way a libqb client does. */
 export async function connectLibqb(
   address: string,
   limits: Partial<ClientLimits> = {},

@@ -1,6 +1,6 @@
 import type { EventLoop } from "../src/index.ts";
 
-/** An event loop whose turns and time pass when told. */
+/** An event loop whose turns and clock the test advances. */
 export class ManualLoop implements EventLoop {
   #tasks: (() => void)[] = [];
   readonly #timers = new Map<object, { readonly at: number; readonly task: () => void }>();

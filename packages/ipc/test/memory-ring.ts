@@ -37,7 +37,7 @@ export class MemoryRing implements IncomingRing, RingToWrite {
   }
 
   release(nextWord: number, count: number): void {
-    // Nobody needs the marks of libqb: a message is looked for only after it was told of.
+    // Our reader does not need libqb's marks, because it only reads messages that were announced.
     if (count === 1) this.write(Uint8Array.of(0, 0, 0, 0, 0xd0, 0xd0, 0xd0, 0xd0), this.releasedWord);
     this.releasedWord = nextWord;
     this.messages -= count;

@@ -1,6 +1,6 @@
 import type { ByteSpan } from "@corosync/codec";
 
-/** A request of `length` bytes with a number at 16 and bytes that follow from it. */
+/** A request of `length` bytes, with a number at offset 16 and further bytes derived from that number. */
 export function request(id: number, length: number, number = 0): Uint8Array {
   const bytes = new Uint8Array(length);
   fillRequest(new DataView(bytes.buffer), 0, id, length, number);

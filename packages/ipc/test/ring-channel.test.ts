@@ -20,11 +20,11 @@ const QUIET: Omit<ByteChannel, "sink"> = {
   destroy: () => undefined,
 };
 
-/** A program that uses libqb, and a service that makes an event of each of its requests, as long and 2 ms later. */
+/** A libqb client, and a service that answers each request 2 ms later with an event of the same length. */
 class Program {
   sent = 0;
   read = 0;
-  /** Requests that the service has got. */
+  /** The number of requests that the service has received. */
   taken = 0;
   readonly loop = new ManualLoop();
   readonly #request = new MemoryRing(WORDS);
@@ -65,12 +65,12 @@ class Program {
     this.#channel.sink = { ...NO_SINK, received };
   }
 
-  /** Sends one request if there is room, and reads what is there if it does so in turn. */
+  /** Sends one request if there is room. With `inTurn`, it then reads the available events. */
   send(inTurn: boolean): void {
     if (this.#requests.write(this.#frame.slice(), 0).count === 0) return;
     this.sent++;
     const there = inTurn ? this.#told : 0;
-    // The service hears of it while the program still reads, whose room is free only afterwards.
+    // The service sees the request while the program is still reading, before the event ring has room again.
     this.#channel.received(Uint8Array.of(0));
     this.readEvents(there);
   }
@@ -136,7 +136,7 @@ describe("the rings of a program that uses libqb", () => {
     let asked = 0;
     let answered = 0;
     channel.sink = { ...NO_SINK, received: () => void asked++ };
-    /** A turn of the event loop, in which the socket tells of requests. */
+    /** Runs a turn of the event loop in which the socket announces `told` requests. */
     const turn = (told: number) => {
       channel.received(new Uint8Array(told));
       for (; answered < asked; answered++)

@@ -13,7 +13,7 @@ const WORDS = 1024;
 const nothing = openSync("/dev/null", "r+");
 afterAll(() => closeSync(nothing));
 
-/** A ring in memory, and how many were woken in it. */
+/** A ring in memory, with a record of its wake-up calls. */
 function newRing() {
   const header = new ArrayBuffer(RING_HEADER_BYTES);
   const woken: number[] = [];

@@ -12,7 +12,7 @@ import { MemoryRing } from "./memory-ring.ts";
 interface Step {
   readonly op: string;
   readonly len: number;
-  /** What libqb answered: a length, or a negative errno. */
+  /** libqb's return value: a length, or a negative errno. */
   readonly rc: number;
   readonly write_pt: number;
   readonly read_pt: number;
@@ -25,7 +25,7 @@ const recorded: readonly Step[] = JSON.parse(
   readFileSync(new URL("./vectors/ring.json", import.meta.url), "utf8"),
 ).steps;
 
-/** What the recording program wrote as its n-th message. */
+/** The n-th message that the recording program wrote. */
 function payload(n: number, lengthBytes: number): Uint8Array {
   return Uint8Array.from({ length: lengthBytes }, (_, i) => 0x10 + n + i);
 }

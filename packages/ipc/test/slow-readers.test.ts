@@ -9,7 +9,7 @@ const TOLD_A_ROUND = 20;
 const READ_A_ROUND = 10;
 const LIMIT_BYTES = 500_000;
 
-/** Clients of one service that take half of what they are told, round by round. */
+/** Clients of one service that read only half of the events sent to them in each round. */
 async function slowReaders(count: number) {
   const loop = new ManualLoop();
   const echo = new Echo();
@@ -55,7 +55,7 @@ it("clients that all read, but too slowly, leave no more than twice the bound wa
   for (const reader of readers) reader.slow = false;
   readOn();
   const [left, given] = [true, false].map((open) => readers.filter(({ served }) => served.open === open));
-  // Nothing is dropped in silence: who stays gets all, the others and the log are told.
+  // Nothing is dropped silently: remaining clients get every event, and each disconnect is reported and logged.
   expect(left!.length).toBeGreaterThan(0);
   for (const { told, read } of left!) expect(read).toBe(told);
   for (const { client } of given!) expect(await client.closed).toMatchObject({ code: "CS_ERR_LIBRARY" });

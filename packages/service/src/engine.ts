@@ -20,7 +20,7 @@ export type MessageHandler = (nodeId: number, message: ByteSpan) => void;
 
 /** The ring for which a synchronization starts (spec services-cpg-sam 2.2). */
 export interface SyncStart {
-  /** Members that came along from the previous ring, in the order of the transitional configuration. */
+  /** The members that come from this node's previous ring, in the order of the transitional configuration. */
   readonly transitional: readonly number[];
   readonly members: readonly number[];
   readonly ringId: RingId;
@@ -28,30 +28,30 @@ export interface SyncStart {
 
 /** The callbacks of a service that synchronizes its state when the membership changes. */
 export interface SyncCallbacks {
-  /** A synchronization begins; one that was under way was aborted before. */
+  /** Starts a synchronization. Any synchronization that was in progress has been aborted. */
   init(start: SyncStart): void;
-  /** Multicasts this node's state. False: the queue is full, call again after the next token. */
+  /** Multicasts this node's state. Returns false if the queue is full, to be called again after the next token. */
   process(): boolean;
   /** Every member's state has been delivered: make it the new state. */
   activate(): void;
-  /** The membership has changed again: the synchronization is given up. */
+  /** Cancels the synchronization, because the membership has changed again. */
   abort(): void;
 }
 
 /**
- * A service that runs on every node. Its messages have ids `id << 16 | fn`; `messages[fn]` handles them,
- * `requests[fn]` handles what clients ask for. Nothing in an engine touches sockets, clocks or files.
+ * A service that runs on every node. Its ring messages have the ids `id << 16 | fn` and are handled by `messages[fn]`;
+ * client requests are handled by `requests[fn]`. An engine never touches sockets, clocks or files.
  */
 export interface ServiceEngine {
-  /** 0..63; ids below 8 belong to Corosync's own services. */
+  /** The service id, 0..63. Ids below 8 belong to Corosync's own services. */
   readonly id: number;
   /** Engine name, e.g. `corosync_cpg`. */
   readonly name: string;
-  /** The words of the log, e.g. `corosync cluster closed process group service v1.01`. */
+  /** The description in the log, e.g. `corosync cluster closed process group service v1.01`. */
   readonly description: string;
-  /** The subsystem that the log names for it, e.g. `CPG`. */
+  /** The service's subsystem name in the log, e.g. `CPG`. */
   readonly subsystem: string;
-  /** The listening name for clients, or null for a service without any. */
+  /** The name that clients connect to, or null for a service without clients. */
   readonly ipcName: string | null;
   /** Services of higher priority are unloaded first. */
   readonly unloadPriority: number;
@@ -60,7 +60,7 @@ export interface ServiceEngine {
   readonly sync: SyncCallbacks | null;
 
   /**
-   * Starts the service; the first call of all.
+   * Starts the service. It is called before any other method.
    * @throws when the service cannot start; the message is the reason
    */
   start(host: ServiceHost): void;
@@ -70,13 +70,13 @@ export interface ServiceEngine {
   connectionOpened?(connection: ServerConnection): void;
   /** A client is gone. */
   connectionClosed?(connection: ServerConnection): void;
-  /** The ring has changed, before any synchronization. */
+  /** Called when the ring has changed, before the synchronization starts. */
   configurationChanged?(change: ConfigurationChange): void;
   /** The synchronization of all services is complete; normal multicasts flow again. */
   synchronized?(): void;
 }
 
-/** The world of a service: the ring, timers, the configuration map and the log. */
+/** Gives a service access to the ring, timers, the configuration map and the log. */
 export interface ServiceHost {
   readonly nodeId: number;
   /** True from a configuration change until the end of the synchronization it causes. */
@@ -84,8 +84,8 @@ export interface ServiceHost {
   /** Largest message that `multicast` takes, header and payload together, in bytes. */
   readonly maxMessageBytes: number;
   /**
-   * Multicasts to this service on every node, this one included: `header` starts with 16 bytes left
-   * to the host (id and size), then come its own fields, then the payload. False: no room, nothing sent.
+   * Multicasts to this service on every node, including this one. The host fills in the first 16 bytes of `header` (id
+   * and size); the service's own fields follow. Returns false and sends nothing if the queue is full.
    * @throws RangeError when the message is longer than `maxMessageBytes`
    */
   multicast(fn: number, header: ByteSpan, payload?: ByteSpan): boolean;
@@ -95,19 +95,19 @@ export interface ServiceHost {
    */
   afterToken(work: () => boolean): () => void;
   /**
-   * Starts another service, on which this one stands; only while this one starts itself.
-   * @throws what that service throws when it starts
+   * Starts another service that this one depends on. Call it only during `start`.
+   * @throws any error from that service's `start`
    */
   load(engine: ServiceEngine): void;
-  /** This node's configuration map: the configuration, and what services keep there. */
+  /** This node's configuration map, which holds the configuration and the keys that services add. */
   readonly map: Icmap;
-  /** Whether this node is quorate, and who says so. */
+  /** Whether this node is quorate, and whether it has a quorum provider. */
   readonly quorum: QuorumState;
-  /** Time in ms, by a clock that never goes back. */
+  /** The time of a monotonic clock, in ms. */
   nowMs(): number;
-  /** Calls `expired` once after `ms`, unless the service is unloaded before. Returns what cancels it. */
+  /** Calls `expired` once after `ms`, unless the service is unloaded first. Returns a function that cancels it. */
   setTimer(ms: number, expired: () => void): () => void;
-  /** Random 32 bits, from the edge. */
+  /** Returns 32 random bits. */
   random(): number;
   /** Writes a line to the log. */
   log(level: LogLevel, text: string): void;

@@ -11,7 +11,7 @@ import {
   sendEvent,
 } from "./index.ts";
 
-/** A connection that shows what was written, over bytes that were used before. */
+/** A connection that records its output, in memory that is filled with stale bytes. */
 function connection() {
   const written: ByteSpan[] = [];
   const reserve = (length: number) => {

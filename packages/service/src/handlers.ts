@@ -4,18 +4,19 @@ import type { MessageHandler, RequestHandler, ServiceHost } from "./engine.ts";
 import { responseHeader } from "./message-header.ts";
 
 /**
- * The result of a request: success, an error, or a response with fields of its own. `later`: it waits for room.
- * `pending`: the ring decides, and the engine answers with `sendAnswer` then; it puts off with `later` what the same
- * connection asks meanwhile and would be answered before, for answers come in the order of requests.
+ * The result of a request: success, an error, or a response with fields of its own. `later` means that the request
+ * waits for room on the ring. `pending` means that the result depends on the ring, and the engine will call
+ * `sendAnswer`. Responses must keep the order of the requests, so until then the engine must return `later` for any
+ * request of that connection whose response would come first.
  */
 export type Answer = "CS_OK" | CsErrorName | Uint8Array | "later" | "pending";
 
 /**
- * A handler that writes the response, or its header when it has fields of its own. A request whose bytes
- * do not decode is answered with `CS_ERR_INVALID_PARAM`.
+ * Creates a request handler that sends the result of `answer` as the response, and fills in the header. A request that
+ * cannot be decoded is answered with `CS_ERR_INVALID_PARAM`.
  *
  * @param flowControl see `RequestHandler`
- * @param answer gets the request's bytes for the call
+ * @param answer receives the request's bytes, which are valid only during the call
  */
 export function answering(
   flowControl: boolean,
@@ -33,9 +34,9 @@ export function answering(
 }
 
 /**
- * Answers a request that was `pending`; a client that is gone is no error.
- * @param id that of the request
- * @param answer the header of a response, its first 24 bytes, is written here
+ * Answers a request that was `pending`. It is not an error if the client has disconnected.
+ * @param id the id of the request
+ * @param answer the result; if it is a response, this function supplies its header (the first 24 bytes)
  */
 export function sendAnswer(
   connection: ServerConnection,
@@ -51,11 +52,11 @@ export function sendAnswer(
 }
 
 /**
- * A handler of messages of the ring. One whose bytes do not decode is left out, the same on all nodes, and
- * logged with its sender.
+ * Creates a handler for ring messages. A message that cannot be decoded is skipped on all nodes alike, and logged with
+ * its sender.
  *
- * @param engine it has its host when the first message comes, but not yet when it names its handlers
- * @param heard gets the message's bytes for the call
+ * @param engine its `host` is read only when a message arrives, so it need not be set yet
+ * @param heard receives the message's bytes, which are valid only during the call
  */
 export function hearing(
   engine: { readonly host: ServiceHost },
@@ -69,14 +70,14 @@ export function hearing(
   };
 }
 
-/** Sends an event; its header, the first 24 bytes, is written here. */
+/** Sends an event, and supplies its header (the first 24 bytes). */
 export function sendEvent(connection: ServerConnection, id: number, event: Uint8Array): void {
   const span = connection.event(event.length);
   span.write(0, event);
   span.write(0, responseHeader.encode({ id, size: event.length, error: CS_OK }));
 }
 
-/** Returns the result of `work`; undefined when bytes did not decode in it. */
+/** Returns the result of `work`, or undefined if it throws a CodecError. */
 function decoded<T>(work: () => T, complain: (reason: string) => void = () => undefined): T | undefined {
   try {
     return work();

@@ -10,7 +10,7 @@ export const responseHeader = struct("response header", 24, {
   error: [16, i32],
 });
 
-/** Writes the header of a request whose other fields are there. */
+/** Fills in the id and size of an encoded request. */
 export function writeRequestHeader(request: Uint8Array, id: number): void {
   writeI32(request, 0, id);
   writeI32(request, 8, request.length);
@@ -30,7 +30,7 @@ export function responseError(response: Uint8Array): number {
   return response[16]! | (response[17]! << 8) | (response[18]! << 16) | (response[19]! << 24);
 }
 
-/** Byte by byte: every question has a header, and a `DataView` for each would cost more than the rest. */
+/** Writes byte by byte, because creating a `DataView` for each request would cost more than encoding it. */
 function writeI32(bytes: Uint8Array, at: number, value: number): void {
   bytes[at] = value;
   bytes[at + 1] = value >> 8;

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { multicastAll, Outbox, type OutgoingMessage, type ServiceHost } from "./index.ts";
 
-/** A host whose ring has room or not. */
+/** A host in which the test decides whether the ring has room. */
 class Ring {
   readonly sent: number[] = [];
   works: (() => boolean)[] = [];

@@ -4,15 +4,15 @@ import type { ServiceHost } from "./engine.ts";
 /** A message on its way to the ring. */
 export interface OutgoingMessage {
   readonly fn: number;
-  /** Makes it when it can go, its first 16 bytes left to the host. */
+  /** Builds the message just before it is sent. The host fills in the first 16 bytes. */
   readonly message: () => Uint8Array;
 }
 
 /**
- * Multicasts what waits, in its order, and takes it off the list: what a synchronization needs for the state
- * of a node that is more than one message.
+ * Multicasts the waiting messages in order, and removes each sent message from the list. Use it in a synchronization
+ * when a node's state takes more than one message.
  *
- * @returns false when the ring has no room for the next one
+ * @returns false when the ring has no room for the next message
  */
 export function multicastAll(host: ServiceHost, waiting: OutgoingMessage[]): boolean {
   for (let next = waiting[0]; next !== undefined; next = waiting[0]) {
@@ -23,13 +23,13 @@ export function multicastAll(host: ServiceHost, waiting: OutgoingMessage[]): boo
 }
 
 /**
- * Messages that go out in their order, as soon as the ring has room and no synchronization runs: for what
- * no client can be asked to repeat, such as the end of a client. The engine bounds what it posts.
+ * A queue of messages that are sent in order as soon as the ring has room and no synchronization runs. Use it for
+ * messages that no client can retry, such as the notice that a client died. The engine must limit its length.
  */
 export class Outbox {
   readonly #host: ServiceHost;
   readonly #waiting: OutgoingMessage[] = [];
-  /** Something is sent after the next token. */
+  /** Whether a retry is scheduled for after the next token. */
   #armed = false;
 
   constructor(host: ServiceHost) {
@@ -40,13 +40,13 @@ export class Outbox {
     return this.#waiting.length;
   }
 
-  /** Takes in a message; `message` makes it when it can go, its first 16 bytes left to the host. */
+  /** Queues a message. `message` builds it just before sending; the host fills in the first 16 bytes. */
   post(fn: number, message: () => Uint8Array): void {
     this.#waiting.push({ fn, message });
     if (this.#waiting.length === 1) this.flush();
   }
 
-  /** Sends what waits; to be called by `synchronized`. */
+  /** Sends the queued messages. The engine must call this from `synchronized`. */
   flush(): void {
     if (this.#send() || this.#armed) return;
     this.#armed = true;
@@ -56,7 +56,7 @@ export class Outbox {
     });
   }
 
-  /** @returns whether there is nothing to be tried after a token */
+  /** @returns false if sending must be retried after the next token */
   #send(): boolean {
     return this.#host.synchronizing || multicastAll(this.#host, this.#waiting);
   }

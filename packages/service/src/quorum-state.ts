@@ -3,9 +3,9 @@ import type { RingId } from "@corosync/totem";
 const NO_RING: RingId = { representative: 0, sequence: 0 };
 
 /**
- * Whether this node is quorate, as its quorum provider last said (spec services-quorum-cmap-cfg 2.1).
- * Without a provider it is so for ever, with an empty view. The executive keeps one for all services: the
- * quorum service tells clients of it, a provider (votequorum) reports to it, any service may ask it.
+ * Whether this node is quorate, as last reported by its quorum provider (spec services-quorum-cmap-cfg 2.1). Without a
+ * provider, the node is always quorate and the view is empty. All services share one instance: a provider (votequorum)
+ * reports to it, the quorum service passes it on to clients, and any service may read it.
  */
 export class QuorumState {
   #hasProvider = false;
@@ -32,14 +32,14 @@ export class QuorumState {
     return this.#ringId;
   }
 
-  /** A provider takes over: not quorate until it says so. @throws Error when there is one already */
+  /** Registers a provider. The node is inquorate until it reports otherwise. @throws Error if there already is one */
   provide(): void {
     if (this.#hasProvider) throw new Error("a quorum provider is at work already");
     this.#hasProvider = true;
     this.#quorate = false;
   }
 
-  /** The provider's word. Each one is passed on, also when nothing has changed. */
+  /** Records a report from the provider. Listeners are called even when nothing has changed. */
   report(view: readonly number[], quorate: boolean, ringId: RingId): void {
     this.#view = [...view];
     this.#quorate = quorate;
@@ -47,7 +47,7 @@ export class QuorumState {
     for (const listener of [...this.#listeners]) listener();
   }
 
-  /** Calls `listener` within each report, in the order of subscription. Returns what ends it. */
+  /** Calls `listener` during each report, in the order of subscription. Returns a function that unsubscribes. */
   subscribe(listener: () => void): () => void {
     const own = () => listener();
     this.#listeners.add(own);

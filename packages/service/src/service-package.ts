@@ -1,29 +1,29 @@
 import type { ServiceLink } from "./client/index.ts";
 import type { ServiceEngine } from "./engine.ts";
 
-/** The keys of a `service` section of corosync.conf but its name, by their paths within the section. */
+/** The keys of a `service` section of corosync.conf except `name`, by their paths within the section. */
 export type ServiceSettings = ReadonlyMap<string, string>;
 
 /**
- * The export `service` of a package that brings a service of its own. The daemon loads it when a section `service {
- * name: PACKAGE }` names the package.
+ * The `service` export of a package that provides a service. The daemon loads it when corosync.conf has a section
+ * `service { name: PACKAGE }`.
  */
 export interface ServicePackage {
   /**
-   * The engine for a node that starts; its id is one of 8 to 63 and the same on all nodes.
-   * @throws when the settings do not do; the message is the reason
+   * Creates the engine when a node starts. Its id must be from 8 to 63, and the same on all nodes.
+   * @throws when the settings are invalid; the message is the reason
    */
   createEngine(settings: ServiceSettings): ServiceEngine;
 }
 
-/** How programs reach a service: the same export `service` of its package. */
+/** The client side of a service. The package's `service` export implements this interface too. */
 export interface ServiceClient<Client> {
   /** The listening name, the engine's `ipcName`. */
   readonly ipcName: string;
   /**
-   * Makes the client that a program uses.
-   * @param link its connections close with the cluster object that hands the client out, and are made again when the
-   *   executive is restarted if that was asked for
+   * Creates the client that a program uses.
+   * @param link opens connections that close with the cluster object that owns the client. If reconnecting is enabled,
+   *   they are restored after a restart of the executive.
    */
   createClient(link: ServiceLink): Client;
 }

@@ -2,7 +2,7 @@ import type { ByteSpan } from "@corosync/codec";
 import { PARTIAL_TYPE } from "../protocol/message-ids.ts";
 import type { CpgMember } from "./cpg-event.ts";
 
-/** A fragment as its event describes it; the data stand at `dataAt` of the event. */
+/** The header fields of a fragment's event. The data starts at `dataAt` in the event. */
 export interface Fragment {
   readonly nodeId: number;
   readonly pid: number;
@@ -14,36 +14,36 @@ export interface Fragment {
 interface Assembly {
   /** The length that the sender announced. */
   readonly messageLength: number;
-  /** Has room for `length` bytes and more, never for more than were announced. */
+  /** The buffer, which holds at least `length` bytes and at most the announced length. */
   message: Uint8Array;
-  /** Bytes that have come. */
+  /** The number of bytes received so far. */
   length: number;
 }
 
-/** Senders whose messages may be under way at a time. */
+/** The maximum number of senders with an incomplete message. */
 const MAX_ASSEMBLIES = 65_536;
 /**
- * Memory is made for this many times the bytes that have come: messages of up to four full fragments are never
- * copied, and of longer ones no more than four thirds of their length.
+ * A buffer grows to this multiple of the bytes received. So a message of up to four full fragments is never
+ * reallocated, and reallocating a longer one copies at most four thirds of its length.
  */
 const ROOM_FACTOR = 4;
 
 /**
- * Long messages that arrive in fragments, one under way for each sender. Fragments that do not add up
- * are dropped with what came before them, and counted. An announced length is only believed as far as bytes
- * have come: anybody can announce gigabytes, and executives of C let it pass.
+ * Reassembles fragmented messages, one at a time per sender. An inconsistent fragment is counted as malformed and
+ * dropped with its message. Memory is allocated according to the bytes received, because any sender can announce
+ * gigabytes and C executives do not check the length.
  */
 export class Assemblies {
   readonly #underway = new Map<string, Assembly>();
   #bytes = 0;
   malformed = 0;
 
-  /** @param maxBytes bound of what has come of all messages under way together */
+  /** @param maxBytes the limit on the bytes received for all incomplete messages together */
   constructor(readonly maxBytes: number) {}
 
   /**
-   * Takes a fragment in.
-   * @returns the message when it is complete, else null; "tooBig" when it exceeds the bound
+   * Adds a fragment.
+   * @returns the message if it is complete, "tooBig" if a limit is exceeded, and otherwise null
    */
   take(fragment: Fragment, event: ByteSpan, dataAt: number): Uint8Array | null | "tooBig" {
     const { type, messageLength, fragmentLength } = fragment;
@@ -54,7 +54,7 @@ export class Assemblies {
       if (this.#underway.size >= MAX_ASSEMBLIES) return "tooBig";
       this.#underway.set(sender, { messageLength, message: new Uint8Array(0), length: 0 });
     }
-    // Without a first fragment: we joined, or a member left, in the middle of the message.
+    // There is no assembly if we joined, or the sender left, in the middle of the message.
     const assembly = this.#underway.get(sender);
     if (assembly === undefined) return null;
     const end = assembly.length + fragmentLength;
@@ -75,7 +75,7 @@ export class Assemblies {
     return assembly.message;
   }
 
-  /** A process left: drops its unfinished message. */
+  /** Drops the incomplete message of a process that has left. */
   forget(member: CpgMember): void {
     this.#drop(keyOf(member));
   }

@@ -15,7 +15,7 @@ export interface CpgChange extends CpgMember {
   readonly reason: ChangeReason;
 }
 
-/** A message of a member. */
+/** A message from a member. */
 export interface CpgMessage {
   readonly type: "message";
   readonly nodeId: number;
@@ -31,7 +31,7 @@ export interface CpgMembership {
   readonly joined: readonly CpgChange[];
 }
 
-/** The nodes of the cluster changed. `members` has all of them, also those without processes in the group. */
+/** The ring's nodes changed. `members` lists all of them, including those with no process in the group. */
 export interface CpgConfiguration {
   readonly type: "configuration";
   readonly ringId: { readonly representative: number; readonly sequence: number };
@@ -39,9 +39,9 @@ export interface CpgConfiguration {
 }
 
 /**
- * The events of a group. Messages, memberships and configurations come in the same order at every member. With the
- * option `reconnect`, `disconnected` and `reconnected` tell when the executive of this node was away. In between this
- * process is no member, and misses what the group did.
+ * The events of a group. Messages, memberships and configurations arrive in the same order at every member. With the
+ * option `reconnect`, `disconnected` and `reconnected` mark a period in which the local executive was unavailable.
+ * During that period this process is not a member, and misses the group's events.
  */
 export type CpgEvent = CpgMessage | CpgMembership | CpgConfiguration | Disconnected | Reconnected;
 

@@ -25,19 +25,19 @@ import { requestJoin } from "./join-request.ts";
 import { type GroupName, groupNameBytes, readLocalNodeId } from "./queries.ts";
 import { Sender } from "./sender.ts";
 
-/** `joining` until the first own join, `in` from then on, `away` while the executive is, `over` at the end. */
+/** `joining` until this process's first join is delivered, then `in`; `away` while disconnected; `over` at the end. */
 type State = "joining" | "in" | "away" | "over";
 
 /**
- * Membership in a closed process group. Iterating it yields its events, the own join first; every
- * member sees the same messages and changes in the same order.
+ * Membership in a closed process group. Iterating it yields the group's events, starting with this process's own join.
+ * Every member sees the same messages and changes in the same order.
  */
 export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
   readonly name: Uint8Array;
   readonly pid: number;
   /**
-   * Resolves when the group was left or closed: with null, or with the error if the connection broke. Take
-   * the events that wait first, since leaving is the last of them.
+   * Resolves with null when the group has been left or closed, or with the error if the connection broke. Read the
+   * pending events before awaiting it, because the leave is the last of them.
    */
   readonly closed: Promise<Error | null>;
   readonly #options: JoinOptions;
@@ -72,11 +72,11 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
   }
 
   /**
-   * Joins a group on a connection of its own, which closes with the group. Resolves when the own join
-   * has been delivered; that event is the first one.
+   * Joins a group on a dedicated connection, which closes with the group. Resolves when this process's join has been
+   * delivered, which is the group's first event.
    *
-   * @throws CsError CS_ERR_EXIST when the pid is in the group already, CS_ERR_NAME_TOO_LONG, and what the
-   *   link fails with; the signal's reason when it aborts
+   * @throws CsError CS_ERR_EXIST when the pid is already in the group, CS_ERR_NAME_TOO_LONG, or any error of the link;
+   *   the signal's reason when it aborts
    */
   static async join(link: ServiceLink, name: GroupName, options: JoinOptions): Promise<CpgGroup> {
     const group = new CpgGroup(groupNameBytes(name, "cpg join"), options);
@@ -97,22 +97,22 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
   }
 
   /**
-   * True while multicasts have to wait, because a synchronization runs or the queue of the executive is nearly
-   * full; also true while the executive is away, when they are refused.
+   * True while multicasts have to wait, because a synchronization runs or the executive's queue is nearly full. It is
+   * also true while the executive is unavailable, in which case multicasts are refused.
    */
   get flowControlled(): boolean {
     return this.#connection === null || this.#connection.flowControl !== 0;
   }
 
   /**
-   * Sends a message to every member of the group, this one included. Resolves when the message is on its way
-   * to the executive; do not change `bytes` before that. It is lost only if the executive or this process
-   * dies at that moment, which `close` prevents by waiting. Messages above 1 MiB - 1024 go in fragments and
-   * are begun again when the group changes meanwhile.
-   * @throws CsError when the group is closed, CS_ERR_TOO_BIG above 256 MiB, CS_ERR_LIBRARY when the executive
-   *   is lost before it took the message, CS_ERR_TRY_AGAIN while it is away, CS_ERR_INTERRUPT when the group
-   *   changed in the midst of 16 attempts; the signal's reason when it aborts before the whole was sent, and
-   *   nobody gets the message then; TypeError for what is no Uint8Array
+   * Sends a message to every member of the group, including this one. Resolves when the message is on its way to the
+   * executive; do not change `bytes` before that. The message is lost only if the executive or this process dies before
+   * the executive has read it; `close` waits for that read. Messages above 1 MiB - 1024 bytes are sent in fragments,
+   * and are restarted if the group changes in between.
+   * @throws CsError when the group is closed, CS_ERR_TOO_BIG above 256 MiB, CS_ERR_LIBRARY when the connection is lost
+   *   before the executive has read the message, CS_ERR_TRY_AGAIN while disconnected, CS_ERR_INTERRUPT when group
+   *   changes interrupted 16 attempts; the signal's reason when it aborts before the whole message is sent, in which
+   *   case no member receives it; TypeError if `bytes` is not a Uint8Array
    */
   multicast(bytes: Uint8Array, options?: { readonly signal?: AbortSignal }): Promise<void> {
     if (this.#sender === null) return Promise.reject(this.#refusal);
@@ -129,9 +129,9 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
   }
 
   /**
-   * Sends a message only if that is possible at once.
+   * Sends a message only if that is possible without waiting.
    * @returns false when it was not sent
-   * @throws CsError CS_ERR_TOO_BIG for what needs fragments; when the group is closed or the executive away
+   * @throws CsError CS_ERR_TOO_BIG if the message needs fragments; also when the group is closed or disconnected
    */
   tryMulticast(bytes: Uint8Array): boolean {
     if (this.#sender === null) throw this.#refusal;
@@ -168,8 +168,8 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
   }
 
   /**
-   * Leaves the group, and resolves when the executive has accepted that. Events up to the own departure still
-   * arrive; then the iteration ends. If `signal` aborts, only the wait ends: the process leaves all the same.
+   * Leaves the group, and resolves when the executive has accepted the request. Events still arrive up to this
+   * process's own leave; then the iteration ends. Aborting `signal` only ends the wait: the process still leaves.
    */
   async leave(options?: { readonly signal?: AbortSignal }): Promise<void> {
     options?.signal?.throwIfAborted();
@@ -205,7 +205,7 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
     return this.#stream;
   }
 
-  /** Joins on a connection, the first or a later one. */
+  /** Joins the group on a new connection, initially or after a reconnect. */
   async #resume(connection: ClientConnection, signal: AbortSignal): Promise<void> {
     this.#connection = connection;
     this.#nodeId = await readLocalNodeId(connection, signal);
@@ -292,7 +292,7 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
     this.#stream.push({ type: "disconnected", error });
   }
 
-  /** No more events and multicasts. */
+  /** Ends the event stream and refuses further multicasts. */
   #finish(error: CsError): void {
     this.#state = "over";
     this.#refuse(error);
@@ -324,7 +324,7 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
     this.#resolveClosed(failure);
   }
 
-  /** A message cannot be delivered, so the order ends here. */
+  /** Ends the group when a message cannot be delivered, because continuing would leave a gap in the order. */
   #fail(error: CsError): void {
     this.#failure = error;
     this.#refuse(error);

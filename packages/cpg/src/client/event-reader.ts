@@ -7,24 +7,24 @@ import { type CpgConfiguration, type CpgMember, type CpgMembership, changeOf } f
 const DELIVER_DATA = 184;
 const PARTIAL_DELIVER_DATA = 200;
 
-/** Is told what a reader has read. */
+/** Receives the events that an `EventReader` has decoded. */
 export interface GroupObserver {
-  /** `data` is lent for the call; `owned` is a copy that the receiver may keep, or null. */
+  /** `data` is valid only during the call; `owned` is a copy that the receiver may keep, or null. */
   message(nodeId: number, pid: number, data: ByteSpan, owned: Uint8Array | null): void;
   membership(event: CpgMembership): void;
   configuration(event: CpgConfiguration): void;
-  /** The membership that follows names this process as joined. */
+  /** Called just before the membership event in which this process joins. */
   ownJoin(): void;
-  /** The membership before named this process as one that left. */
+  /** Called just after the membership event in which this process leaves. */
   ownLeave(): void;
-  /** A long message exceeds the bound, so the order ends here. */
+  /** A fragmented message exceeds the assembly limit, so delivery cannot continue. */
   tooBig(): void;
 }
 
 export interface EventReaderOptions {
-  /** Bound of long messages under way, in bytes. */
+  /** The limit on all incomplete fragmented messages together, in bytes. */
   readonly maxAssemblyBytes: number;
-  /** Whether the ring's configuration follows the own join. */
+  /** Whether to deliver the ring's configuration after this process's join. */
   readonly initialConfiguration: boolean;
 }
 
@@ -35,9 +35,9 @@ export class EventReader {
   readonly #assemblies: Assemblies;
   readonly #wantsInitialConfiguration: boolean;
   readonly #lent = new ByteSpan(new Uint8Array(0));
-  /** The own join was delivered. */
+  /** Whether this process's join has been delivered. */
   #isIn = false;
-  /** The latest configuration from before the own join, as the executive may not send it again after it. */
+  /** The latest configuration received before the join. It is kept because the executive may not send it again. */
   #earlyConfiguration: CpgConfiguration | null = null;
   #malformed = 0;
 
@@ -48,7 +48,7 @@ export class EventReader {
     this.#wantsInitialConfiguration = options.initialConfiguration;
   }
 
-  /** Events that made no sense and were dropped. */
+  /** The number of malformed events that were dropped. */
   get malformed(): number {
     return this.#malformed + this.#assemblies.malformed;
   }
@@ -106,7 +106,7 @@ export class EventReader {
     if (membership.left.some((member) => this.#isMe(member))) this.#observer.ownLeave();
   }
 
-  /** Every connection gets configurations, joined or not; events begin with the own join. */
+  /** The executive sends configurations even before the join, but the group's first event must be the join. */
   #takeConfiguration(event: ByteSpan): void {
     const { ringId, members } = decodeTotemConfchg(event.subarray());
     const configuration: CpgConfiguration = { type: "configuration", ringId, members };

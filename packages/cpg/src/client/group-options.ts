@@ -3,8 +3,8 @@ import type { CsError } from "@corosync/service";
 import type { CpgConfiguration, CpgMembership } from "./cpg-event.ts";
 
 /**
- * Takes events by method calls, which is the fastest way. `data` is valid during the call only. An exception
- * ends the group.
+ * Receives events through method calls, which is the fastest way. `data` is valid only during the call. If a method
+ * throws, the group is closed.
  */
 export interface CpgReceiver {
   /** A message, from a process on a node. */
@@ -13,34 +13,32 @@ export interface CpgReceiver {
   membership?(event: CpgMembership): void;
   /** The ring has changed. */
   configuration?(event: CpgConfiguration): void;
-  /**
-   * The executive is away, and the others have seen this process leave. The client tries to connect again.
-   */
+  /** The connection to the executive was lost, so this process has left the group. The client is reconnecting. */
   disconnected?(error: CsError): void;
-  /** The executive is back and the group joined again. The own join is the next event. */
+  /** The client has reconnected and rejoined the group. Its own join is the next event. */
   reconnected?(): void;
 }
 
-/** How to take the events of a group, and how much may wait. */
+/** Options for receiving a group's events, and the limits of its buffers. */
 export interface CpgGroupOptions {
-  /** Takes all events, instead of an iteration. Use it for throughput. */
+  /** Receives all events, in place of an iteration. Use it for high throughput. */
   readonly receiver?: CpgReceiver;
   /** Bytes of events that may wait to be iterated before the executive is asked to pause. Default 4 MiB. */
   readonly maxQueuedBytes?: number;
   /** Bytes that may be on their way to the executive before `multicast` waits. Default 1 MiB. */
   readonly maxPendingBytes?: number;
   /**
-   * Bytes of long messages that may be incomplete at a time. More end the group. Default 1 GiB, which is four
-   * of the longest messages.
+   * The most bytes to hold for incomplete fragmented messages. Exceeding it closes the group. Default 1 GiB, which is
+   * enough for four messages of the maximum length.
    */
   readonly maxAssemblyBytes?: number;
-  /** Also deliver the ring's configuration once after the own join. Default true. */
+  /** Whether to deliver the ring's configuration once after this process's join. Default true. */
   readonly initialConfiguration?: boolean;
 }
 
-/** How a group is joined on a link. */
+/** Options of `CpgGroup.join`. */
 export interface JoinOptions extends CpgGroupOptions {
-  /** The process to be in the group; a pid can be in a group once on each node. */
+  /** The process id to join with. On each node, a pid can be in a group only once. */
   readonly pid: number;
   readonly signal?: AbortSignal;
 }

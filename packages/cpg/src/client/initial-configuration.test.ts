@@ -8,7 +8,7 @@ import { EventReader } from "./event-reader.ts";
 const NAME = new TextEncoder().encode("orders");
 const SELF = { nodeId: 2, pid: 77, reason: REASON.join };
 
-/** A reader of node 2 and the way to have it read events. */
+/** A reader on node 2, with helpers that feed it events. */
 function group(initialConfiguration = true) {
   const events: string[] = [];
   const reader = new EventReader(

@@ -13,7 +13,7 @@ export interface Joiner {
   readonly initialConfiguration?: boolean;
 }
 
-/** Resolves when the join is accepted. @throws CsError CS_ERR_EXIST, and what the connection fails with */
+/** Resolves when the join is accepted. @throws CsError CS_ERR_EXIST, or any error of the connection */
 export async function requestJoin(
   connection: ClientConnection,
   name: Uint8Array,

@@ -21,7 +21,7 @@ import {
 } from "../protocol/responses.ts";
 import type { CpgMember } from "./cpg-event.ts";
 
-/** A group's name: text goes as UTF-8. At most 128 bytes. */
+/** A group's name, at most 128 bytes long. A string is encoded as UTF-8. */
 export type GroupName = string | Uint8Array;
 
 /** @throws CsError CS_ERR_NAME_TOO_LONG */
@@ -37,7 +37,7 @@ export async function readLocalNodeId(connection: ClientConnection, signal?: Abo
   return decodeResponse(response, localGetResponse, "cpg local_get").nodeId;
 }
 
-/** The members of any group, joined or not, by node id and pid. Beyond 384 of them each is asked for. */
+/** Lists the members of any group, sorted by node id and pid. With 384 or more, it takes one request per member. */
 export async function readMembership(
   connection: ClientConnection,
   name: GroupName,
@@ -48,7 +48,7 @@ export async function readMembership(
   const response = await abortable(connection.request(request), signal);
   requireOk(response, "cpg membership_get");
   const members = decodeMembership(response).map(({ nodeId, pid }) => ({ nodeId, pid }));
-  // A full list may leave members out, and does not say so; an iteration has no such end.
+  // A full response may have been silently truncated. An iteration has no such limit.
   return members.length < MEMBERSHIP_GET_MAX_ENTRIES ? members : iterateMembers(connection, name, signal);
 }
 
@@ -63,21 +63,21 @@ async function iterateMembers(
   return members.sort((a, b) => a.nodeId - b.nodeId || a.pid - b.pid);
 }
 
-/** A process as an iteration names it; node id and pid are 0 when only names are asked for. */
+/** One entry of a group iteration. With `namesOnly`, node id and pid are 0. */
 export interface GroupEntry extends CpgMember {
   readonly name: Uint8Array;
 }
 
 /** Which groups are listed. */
 export interface GroupIterationOptions {
-  /** Only this group's processes. */
+  /** Lists only the processes of this group. */
   readonly group?: GroupName;
-  /** Each group once. Not together with `group`. */
+  /** Lists each group once, without its processes. Ignored when `group` is set. */
   readonly namesOnly?: boolean;
   readonly signal?: AbortSignal;
 }
 
-/** All groups and processes of the cluster, as they are at the first step, newest group first. */
+/** Yields the cluster's groups and processes in C's order, from a snapshot taken at the first step. */
 export async function* iterateGroups(
   connection: ClientConnection,
   options: GroupIterationOptions = {},

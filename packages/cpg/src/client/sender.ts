@@ -9,14 +9,14 @@ import {
 import { encodePartialMcastRequest } from "../protocol/requests.ts";
 
 const REQUEST_DATA = 40;
-/** The guarantee asked for; every one of them is agreed delivery. */
+/** The delivery guarantee to request. All guarantees result in agreed delivery. */
 const AGREED = 2;
-/** How libcpg repeats a fragment that finds no room (spec services-cpg-sam 6). */
+/** The retries of a fragment that finds the queue full, as in libcpg (spec services-cpg-sam 6). */
 const FRAGMENT_ATTEMPTS = 100;
 const FRAGMENT_RETRY_MS = 10;
-/** How often a long message is begun again because the group changed in its midst. */
+/** The most attempts to send a fragmented message that changes of the group keep interrupting. */
 const MESSAGE_ATTEMPTS = 16;
-/** Calls that may wait for their turn. */
+/** The maximum number of queued calls. */
 const MAX_WAITING = 65_536;
 
 const DONE = Promise.resolve();
@@ -27,15 +27,15 @@ export interface SenderOptions {
   readonly maxPendingBytes: number;
 }
 
-/** Multicasts of one connection, in the order of the calls. */
+/** Sends the multicasts of one connection, in the order of the calls. */
 export class Sender {
-  /** Resolves when the last call that had to wait is through. */
+  /** Resolves when the last queued call has finished. */
   #tail: Promise<unknown> = DONE;
   #waiting = 0;
-  /** The receivers may hold the beginning of a message that was given up. */
+  /** Whether the receivers may hold the first fragments of an unfinished message. */
   #isUnfinished = false;
   #closed: CsError | null = null;
-  /** New calls fail with this; those that wait go on. */
+  /** The error with which new calls fail. Queued calls still proceed. */
   #stopped: CsError | null = null;
 
   constructor(
@@ -43,19 +43,19 @@ export class Sender {
     readonly options: SenderOptions,
   ) {}
 
-  /** Calls fail from here on, those that wait included. */
+  /** Makes all calls fail from now on, including the queued ones. */
   close(error: CsError): void {
     this.#closed ??= error;
     this.#stopped ??= error;
   }
 
-  /** New calls fail from here on. Resolves when those that wait are through. */
+  /** Makes new calls fail from now on. Resolves when the queued calls have finished. */
   async stop(error: CsError): Promise<void> {
     this.#stopped ??= error;
     await this.#tail;
   }
 
-  /** Sends at once if nothing is in the way. @throws CsError when it is too long or the group is closed */
+  /** Sends only if no waiting is needed. @throws CsError when the message is too long or the group is closed */
   trySend(bytes: Uint8Array): boolean {
     requireBytes(bytes);
     if (this.#stopped !== null) throw this.#stopped;
@@ -107,7 +107,7 @@ export class Sender {
     });
     this.#tail = turn.catch(() => this.#dropAtReceivers());
     await abortable(beginning, signal);
-    // Once a message is being sent, only the sending part knows whether an abort comes in time.
+    // Once sending has begun, only `work` knows whether an abort came in time to stop the message.
     await turn;
   }
 
@@ -130,7 +130,7 @@ export class Sender {
     span.bytes.set(bytes, offset + REQUEST_DATA);
   }
 
-  /** The executive ends a message when the group changes in its midst; the message is begun again then. */
+  /** Sends a message in fragments, and starts over if a change of the group interrupts it. */
   async #sendLong(bytes: Uint8Array, signal: AbortSignal | undefined): Promise<void> {
     for (let attempt = 1; ; attempt++) {
       try {
@@ -151,20 +151,18 @@ export class Sender {
       const last = at + data.length === bytes.length;
       const type = at === 0 ? PARTIAL_TYPE.first : last ? PARTIAL_TYPE.last : PARTIAL_TYPE.continued;
       const fields = { guarantee: AGREED, messageLength: bytes.length, type };
-      // The last fragment delivers the message, so its answer is waited for.
+      // The last fragment completes the message, so it cannot be aborted.
       await this.#sendFragment(encodePartialMcastRequest(fields, data), last ? undefined : signal);
     }
     this.#isUnfinished = false;
   }
 
-  /**
-   * Makes the receivers drop an unfinished message: the beginning of an empty one takes its place, in libcpg as well.
-   */
+  /** Makes receivers, including libcpg, drop an unfinished message, by sending the first fragment of an empty one. */
   async #dropAtReceivers(): Promise<void> {
     if (!this.#isUnfinished) return;
     this.#isUnfinished = false;
     const fields = { guarantee: AGREED, messageLength: 0, type: PARTIAL_TYPE.first };
-    // If this cannot be sent the process has left, and all is dropped.
+    // If this fails, the process has left the group, and receivers drop its fragments anyway.
     await this.#sendFragment(encodePartialMcastRequest(fields, NOTHING), undefined).catch(() => undefined);
   }
 
@@ -182,7 +180,7 @@ export class Sender {
   }
 }
 
-/** Other arrays, and texts, are refused: they would be sent as whatever bytes their items make. */
+/** Rejects strings and other arrays, whose elements would be silently coerced to bytes. */
 function requireBytes(bytes: Uint8Array): void {
   if (!(bytes instanceof Uint8Array)) throw new TypeError("multicast: a message is a Uint8Array");
 }

@@ -35,7 +35,7 @@ import { Snapshots } from "./process-list.ts";
 
 const BARE_RESPONSE_BYTES = responseHeader.size;
 
-/** Writes the header of a response and answers its bytes. */
+/** Reserves a zeroed response, writes its header and returns its bytes. */
 function respond(connection: GroupConnection, id: number, error: number, size: number): Uint8Array {
   const response = connection.server.respond(size).subarray();
   response.fill(0);
@@ -58,7 +58,7 @@ function decode<T>(layout: Struct<T>, request: ByteSpan): T | null {
   }
 }
 
-/** Why a request that has a name and only numbers besides could not be decoded. */
+/** The error for an undecodable request made of a name and numbers: it is too short, or the name is too long. */
 function nameError(layout: Struct<unknown>, request: ByteSpan): CsErrorName {
   return request.length >= layout.size ? "CS_ERR_NAME_TOO_LONG" : "CS_ERR_INVALID_PARAM";
 }
@@ -100,7 +100,7 @@ export class ClientRequests {
     flowControl: boolean,
     handle: (connection: GroupConnection, request: ByteSpan) => RequestOutcome,
   ): RequestHandler {
-    // The connection that spoke last mostly speaks next; this spares the look-up.
+    // Requests tend to come in runs from one connection, so caching the last one saves a lookup.
     let last: GroupConnection | null = null;
     return {
       flowControl,
@@ -242,14 +242,14 @@ export class ClientRequests {
     return zeroCopy(connection);
   }
 
-  /** No more events from here on; the leave follows when the connection closes. */
+  /** Stops the connection's events. Its leave is sent when it closes. */
   #finalize(connection: GroupConnection): RequestOutcome {
     this.membership.silence(connection);
     return respondError(connection, RESPONSE_ID.finalize, null);
   }
 }
 
-/** Zero copy hands addresses of the daemon's memory to clients; refused as newer versions do (5.4). */
+/** Refuses zero copy, as newer C versions do, because it exposes the daemon's memory addresses to clients (5.4). */
 function zeroCopy(connection: GroupConnection): RequestOutcome {
   return respondError(connection, RESPONSE_ID.zeroCopy, "CS_ERR_NOT_SUPPORTED");
 }

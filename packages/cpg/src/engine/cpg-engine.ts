@@ -16,16 +16,16 @@ export interface CpgEngineOptions {
   /** Which choices to make where C has defects. Default: `CPG_BEHAVIOUR`, which avoids all of them. */
   readonly behaviour?: CpgBehaviour;
   /**
-   * Removes the file of a buffer that a client wants to share and that is refused: libcpg leaves it. The path is the
-   * client's word, and may be anything.
+   * Removes the file of a refused zero-copy buffer, which libcpg leaves behind. The path comes from the client and must
+   * not be trusted.
    */
   readonly removeBuffer?: (path: string, client: PeerCredentials) => void;
 }
 
-/** How much the engine holds; nothing of it outlives what it stands for. */
+/** The sizes of the engine's tables, for checking that no entries leak. */
 export interface CpgSizes {
   readonly connections: number;
-  /** Processes of all nodes, one for each group it is in. */
+  /** The processes of all nodes, counted once for each group they are in. */
   readonly processes: number;
   readonly groups: number;
   /** Entries that wait for the end of a synchronization. */
@@ -34,7 +34,7 @@ export interface CpgSizes {
   readonly departures: number;
 }
 
-/** The engine as its host sees it, and a simulation that checks its bounds. */
+/** The CPG engine, which also exposes its sizes so that simulations can check them. */
 export interface CpgServiceEngine extends ServiceEngine {
   readonly sizes: CpgSizes;
 }
@@ -102,8 +102,8 @@ class CpgEngine implements CpgServiceEngine {
   }
 
   /**
-   * Drops the messages that wait for the end of a synchronization: the others see this node leave, and C nodes would
-   * take such a process back into their lists (spec services-cpg-sam 11, D3).
+   * Sends the pending leaves, except during a synchronization. Then they are dropped: the others see this node leave
+   * anyway, and C nodes would add such a process back to their lists (spec services-cpg-sam 11, D3).
    */
   stop(): void {
     this.#departures?.sendWaiting();
@@ -141,7 +141,7 @@ function procLeaveDelivered(
 ): void {
   const change = readChange(membership, nodeId, message);
   if (change === null) return;
-  // The reason goes to clients as it is, unlike that of a join, which nobody reads (spec services-cpg-sam 4.1).
+  // Check the reason, because it is passed to clients. A join's reason is never read (spec services-cpg-sam 4.1).
   if (change.reason !== REASON.leave && change.reason !== REASON.procDown) {
     const text = `leave for the reason ${change.reason} from node ${nodeId} is malformed`;
     membership.host.logRarely("warning", `change ${nodeId}`, text);

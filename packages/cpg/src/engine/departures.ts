@@ -10,9 +10,9 @@ interface Departure {
 }
 
 /**
- * Leaves of clients that went away without asking. They are multicast in order when nothing stands in
- * the way: no synchronization runs, so that the leave comes after everything the process sent and after
- * the joinlist that still names it (spec services-cpg-sam 11, D3 and D4), and the ring has room.
+ * Sends the leaves of clients that disconnected without leaving. They are multicast in order when the ring has room and
+ * no synchronization runs. That way a leave follows everything that the process sent, and the joinlist that still names
+ * it (spec services-cpg-sam 11, D3 and D4).
  */
 export class Departures {
   readonly #unsent: Departure[] = [];
@@ -37,7 +37,7 @@ export class Departures {
     return this.#unsent.some(same) || this.#underway.some(same);
   }
 
-  /** An own PROCLEAVE was delivered. */
+  /** Records that a PROCLEAVE from this node was delivered. */
   delivered(pid: number, name: Uint8Array): void {
     const group = this.membership.groups.findName(name);
     const index = this.#underway.findIndex((d) => d.pid === pid && d.group === group);
@@ -47,7 +47,7 @@ export class Departures {
     this.membership.groups.release(left);
   }
 
-  /** Sends what may be sent now. */
+  /** Sends as many pending leaves as possible. */
   sendWaiting(): void {
     if (!this.#sendWhileRoom()) this.#retry();
   }
@@ -56,7 +56,7 @@ export class Departures {
   #sendWhileRoom(): boolean {
     const { host, behaviour } = this.membership;
     while (this.#unsent.length > 0) {
-      // The end of the synchronization calls again.
+      // This method is called again when the synchronization ends.
       if (host.synchronizing && behaviour.holdLeavesWhileSynchronizing) return true;
       const departure = this.#unsent[0]!;
       const { pid, group } = departure;

@@ -9,11 +9,11 @@ export interface Process {
   readonly nodeId: number;
   readonly pid: number;
   readonly group: Group;
-  /** The last synchronization in which its node named it; 0 before that. */
+  /** The number of the last synchronization whose joinlists named this process, or 0 if none has. */
   listedIn: number;
 }
 
-/** Where a connection is on its way into and out of its group (spec services-cpg-sam 3.1). */
+/** The progress of a connection in joining and leaving its group (spec services-cpg-sam 3.1). */
 export type JoinState = "unjoined" | "joinStarted" | "joinCompleted" | "leaveStarted";
 
 /** A client of the CPG service. It can be in one group. */
@@ -22,7 +22,7 @@ export class GroupConnection {
   /** The group of the last join; null before the first and after a leave. */
   group: Group | null = null;
   pid = 0;
-  /** Membership events sent to this connection; tells whether one came between two fragments. */
+  /** The number of membership events sent to this connection, used to detect a change between two fragments. */
   transitions = 0;
   transitionsAtFirstFragment = 0;
   iterations: Iterations | null = null;
@@ -37,7 +37,7 @@ export class GroupConnection {
     return this.state === "joinStarted" || this.state === "joinCompleted";
   }
 
-  /** Starts the way into a group. */
+  /** Starts joining a group, and prepares the message headers. */
   enter(group: Group, pid: number, nodeId: number): void {
     this.state = "joinStarted";
     this.group = group;
@@ -53,7 +53,7 @@ export class GroupConnection {
 
 /** A group that some process of the cluster or some local connection is in. */
 export class Group {
-  /** The name as it stands in messages: 136 bytes, zeros after the name. */
+  /** The name in its wire format: 136 bytes, padded with zeros. */
   readonly encodedName: Uint8Array;
   readonly name: Uint8Array;
   /** The group's part of the process list, in its order. */
@@ -62,7 +62,7 @@ export class Group {
   readonly processesOfNode = new Map<number, number>();
   /** Local connections that get the group's events. */
   receivers: GroupConnection[] = [];
-  /** Connections that hold the group without being in its lists yet or any more. */
+  /** The number of connections and pending leaves that refer to the group and keep it from being released. */
   holders = 0;
 
   constructor(
@@ -80,14 +80,14 @@ export class Group {
 }
 
 /**
- * All groups, found by the bytes of a name where they lie: nothing is allocated to look one up. The
- * group found last is tried first, since messages come in runs.
+ * The table of all groups. A lookup compares the name in place and allocates nothing. The most recently found group is
+ * tried first, since messages come in runs.
  */
 export class GroupTable {
   readonly #buckets = new Map<number, Group[]>();
   #last: Group | null = null;
 
-  /** The group whose `cpg_name` stands at `at` of the span, or null: unknown, or longer than a name is. */
+  /** Finds the group whose `cpg_name` is at offset `at`. Returns null if it is unknown or the name is too long. */
   find(span: ByteSpan, at: number): Group | null {
     const length = span.u32(at);
     if (length > CPG_NAME_MAX_BYTES) return null;
@@ -110,7 +110,7 @@ export class GroupTable {
     return bucket?.find((group) => equals(group.name, name, 0, name.length)) ?? null;
   }
 
-  /** The group of that name, made if it is new. */
+  /** Returns the group of that name, and creates it if necessary. */
   obtain(name: Uint8Array): Group {
     const known = this.findName(name);
     if (known !== null) return known;
@@ -121,7 +121,7 @@ export class GroupTable {
     return group;
   }
 
-  /** The group whose `cpg_name` stands at `at` of the span, made if it is new. */
+  /** Returns the group whose `cpg_name` is at offset `at`, and creates it if necessary. */
   obtainAt(span: ByteSpan, at: number): Group {
     return this.find(span, at) ?? this.obtain(span.copy(at + 8, at + 8 + span.u32(at)));
   }

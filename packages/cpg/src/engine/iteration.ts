@@ -5,14 +5,14 @@ export interface IterationEntry {
   readonly pid: number;
 }
 
-/** Iterations that one connection may have open. */
+/** The maximum number of open iterations per connection. */
 const MAX_ITERATIONS = 64;
 
 /** The open iterations of one connection. A handle is a slot and 32 random bits that must match. */
 export class Iterations {
   readonly #slots: ({ check: number; entries: readonly IterationEntry[]; next: number } | null)[] = [];
 
-  /** Answers the handle, or null when the connection has too many open. */
+  /** Opens an iteration and returns its handle, or null if the connection has too many open. */
   open(entries: readonly IterationEntry[], check: number): bigint | null {
     let slot = this.#slots.indexOf(null);
     if (slot < 0) {
@@ -30,7 +30,7 @@ export class Iterations {
     return open.entries[open.next++] ?? "end";
   }
 
-  /** Answers whether there was one to close. */
+  /** Closes an iteration. Returns false if the handle was not open. */
   close(handle: bigint): boolean {
     if (this.#open(handle) === null) return false;
     this.#slots[Number(handle & 0xffffffffn)] = null;

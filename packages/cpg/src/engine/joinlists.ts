@@ -1,27 +1,27 @@
 import { ByteSpan } from "@corosync/codec";
 import { joinlistEntryAt, joinlistLength } from "../protocol/ring-messages.ts";
 
-/** Entries of all joinlists of one synchronization, at most, and processes that leave in it. */
+/** The limit per synchronization on joinlist entries, and also on recorded leaves. */
 const MAX_ENTRIES = 100_000;
 
 /** Each byte is one character. */
 const latin1 = new TextDecoder("latin1");
 
-/** The place of an entry: its `cpg_name` is at `nameAt` of the message. */
+/** Receives one joinlist entry, whose `cpg_name` is at offset `nameAt` of the message. */
 export type TakeEntry = (nodeId: number, pid: number, message: ByteSpan, nameAt: number) => void;
 
 /**
- * The joinlists of one synchronization, kept as they came: with a thousand processes in the cluster an
- * object for each would be most of what a synchronization costs.
+ * The joinlists of one synchronization, stored undecoded. With a thousand processes in the cluster, creating an object
+ * for each entry would dominate the cost of a synchronization.
  */
 export class Joinlists {
   #messages: { readonly nodeId: number; readonly message: ByteSpan }[] = [];
-  /** Processes by `keyOf`. */
+  /** The processes that left during this synchronization, by `keyOf`. */
   readonly #departed = new Set<string>();
-  /** Entries that are kept. */
+  /** The number of stored entries. */
   length = 0;
 
-  /** Keeps a copy of its entries; false when there is no room. @throws CodecError when it makes no sense */
+  /** Stores a copy of a joinlist. Returns false if there is no room. @throws CodecError when it is malformed */
   add(nodeId: number, message: ByteSpan): boolean {
     const entries = joinlistLength(message);
     if (this.length + entries > MAX_ENTRIES) return false;
@@ -31,7 +31,7 @@ export class Joinlists {
     return true;
   }
 
-  /** Leaves out a process that has left meanwhile. */
+  /** Excludes a process that has left in the meantime. */
   drop(nodeId: number, pid: number, name: Uint8Array): void {
     if (this.length > 0 && this.#departed.size < MAX_ENTRIES) this.#departed.add(keyOf(nodeId, pid, name));
   }
@@ -42,7 +42,7 @@ export class Joinlists {
     this.length = 0;
   }
 
-  /** All entries of other nodes, the latest first (spec services-cpg-sam 4.6). */
+  /** Calls `take` for each entry from another node, the latest first (spec services-cpg-sam 4.6). */
   backwards(ownNodeId: number, take: TakeEntry): void {
     for (const { nodeId, message } of this.#messages.reverse()) {
       if (nodeId === ownNodeId) continue;

@@ -15,9 +15,9 @@ import { EVENT_ID, REASON } from "../protocol/message-ids.ts";
 import { type Group, type GroupConnection, GroupTable, type Process } from "./group.ts";
 import { ProcessList } from "./process-list.ts";
 
-/** Entries in one list of a membership event: three full ones fit into a message of 1 MiB. */
+/** The most entries in one list of a membership event. Three full lists fit into a message of 1 MiB. */
 const MAX_EVENT_ENTRIES = 14_000;
-/** libcpg copies lists into arrays of this many. */
+/** The size of the arrays into which libcpg copies the lists. */
 const MAX_LIBCPG_ENTRIES = 128;
 
 /** Knows the members of each group, and tells local connections about them. */
@@ -25,9 +25,9 @@ export class Membership {
   readonly groups = new GroupTable();
   readonly processes = new ProcessList();
   readonly connections = new Map<number, GroupConnection>();
-  /** Connections that get no events any more although they are not closed yet. */
+  /** Connections that are still open but no longer receive events. */
   readonly #finalized = new Set<GroupConnection>();
-  /** Connections that are told of the ring together with the next event of any group (spec 4.7). */
+  /** Connections that get the ring's configuration after the next membership event of any group (spec 4.7). */
   readonly #awaitingConfiguration = new Set<GroupConnection>();
   /** Members of the ring at the last completed activation. */
   viewMembers: readonly number[] = [];
@@ -38,7 +38,7 @@ export class Membership {
     readonly behaviour: CpgBehaviour,
   ) {}
 
-  /** Gives the connection a group; it gets events from its own join on. */
+  /** Assigns a group to the connection, which receives events once its join is delivered. */
   enter(connection: GroupConnection, group: Group, pid: number, wantsTotemConfiguration: boolean): void {
     this.letGo(connection);
     group.holders++;
@@ -47,7 +47,7 @@ export class Membership {
     else this.#awaitingConfiguration.delete(connection);
   }
 
-  /** Takes the connection out of its group's lists, and the group from the connection. */
+  /** Detaches the connection from its group. */
   letGo(connection: GroupConnection): void {
     const group = connection.group;
     connection.state = "unjoined";
@@ -58,7 +58,7 @@ export class Membership {
     this.groups.release(group);
   }
 
-  /** No more events for this connection; it still counts as a process until it is closed. */
+  /** Stops the connection's events. Its process stays in the group until the connection closes. */
   silence(connection: GroupConnection): void {
     this.#finalized.add(connection);
     this.#awaitingConfiguration.delete(connection);
@@ -86,7 +86,7 @@ export class Membership {
     return null;
   }
 
-  /** PROCJOIN delivered: a known process is ignored. */
+  /** Handles a delivered PROCJOIN. A process that is already known is ignored. */
   processJoined(nodeId: number, pid: number, name: Uint8Array): void {
     const group = this.groups.obtain(name);
     if (this.processes.find(nodeId, pid, group) !== null) return;
@@ -94,7 +94,7 @@ export class Membership {
     this.announce(group, [], [{ nodeId, pid, reason: REASON.join }]);
   }
 
-  /** PROCLEAVE delivered: told to the group even when the process is unknown (spec 4.1). */
+  /** Handles a delivered PROCLEAVE. The group is notified even if the process is unknown (spec 4.1). */
   processLeft(nodeId: number, pid: number, name: Uint8Array, reason: number): void {
     const group = this.groups.findName(name);
     if (group === null) return;
@@ -103,18 +103,18 @@ export class Membership {
     this.announce(group, [{ nodeId, pid, reason }], []);
   }
 
-  /** Removes processes and tells each group once, groups in byte order of their names. */
+  /** Removes processes and notifies each affected group once, in byte order of the group names. */
   removeTogether(processes: readonly Process[], reason: number): void {
     this.processes.removeAll(processes);
     for (const [group, left] of byGroup(processes, reason)) this.announce(group, left, []);
   }
 
-  /** Tells each group of its new processes, groups in byte order; they are in the list already. */
+  /** Announces processes that were already added to the list, once per group, in byte order of the group names. */
   announceTogether(processes: readonly Process[], reason: number): void {
     for (const [group, joined] of byGroup(processes, reason)) this.announce(group, [], joined);
   }
 
-  /** A membership event to every local connection of the group (spec services-cpg-sam 4.7). */
+  /** Sends a membership event to every local connection of the group (spec services-cpg-sam 4.7). */
   announce(group: Group, left: readonly ProcessAddress[], joined: readonly ProcessAddress[]): void {
     this.#completeJoins(group, joined);
     const change = { name: group.name, members: group.processes, left, joined };
@@ -126,10 +126,10 @@ export class Membership {
   }
 
   /**
-   * One event, or several when the lists of what changed are longer than an event's may be.
+   * Sends a change to one connection, split into several events if its lists are too long for one.
    *
-   * @param shared the whole change in bytes when more than one connection is told; a single one's, the usual
-   * case when the ring changes, is written in place
+   * @param shared the encoded change if several connections receive it. With a single connection, which is usual when
+   *   the ring changes, it is null and the event is encoded in place.
    */
   #tell(connection: GroupConnection, change: MembershipChange, shared: Uint8Array | null): void {
     const { server } = connection;
@@ -169,7 +169,7 @@ export class Membership {
     }
   }
 
-  /** The ring's id and members, to every connection, joined or not. */
+  /** Sends the ring's id and members to every connection, whether or not it has joined a group. */
   sendConfigurationToAll(): void {
     this.#sendConfiguration(this.connections.values());
   }
@@ -186,7 +186,7 @@ export class Membership {
   }
 }
 
-/** Events whose lists have `maxEntries` at most; a change that fits is its own part. */
+/** Splits a change into parts with at most `maxEntries` per list. A change that fits is returned as it is. */
 function partsOf(change: MembershipChange, maxEntries: number): MembershipChange[] {
   const { members, left, joined } = change;
   const changed = Math.max(left.length, joined.length);

@@ -25,12 +25,12 @@ const LOOP_COPY_BYTES = 48;
 
 /** Messages from local clients to the ring, and from the ring to local clients. */
 export class Multicast {
-  /** Lent to the host for each message. */
+  /** A reusable span that passes each payload to the host. */
   readonly #payload = new ByteSpan(new Uint8Array(0));
 
   constructor(readonly membership: Membership) {}
 
-  /** The mcast request has no response: what cannot be sent is logged and dropped, as C does. */
+  /** Handles an mcast request. It has no response, so an invalid message is logged and dropped, as in C. */
   request(connection: GroupConnection, request: ByteSpan): RequestOutcome {
     const { host, behaviour } = this.membership;
     const length = request.length < REQUEST_DATA ? -1 : request.u32(32);
@@ -56,8 +56,8 @@ export class Multicast {
   }
 
   /**
-   * One fragment of a long message.
-   * @returns the error to respond, `CS_OK` once it is multicast, or null: no room, ask again
+   * Multicasts one fragment of a long message.
+   * @returns `CS_OK` or the error for the response, or null if the queue is full and the request must be retried
    */
   partialRequest(connection: GroupConnection, request: ByteSpan): number | null {
     const { host } = this.membership;
@@ -93,7 +93,7 @@ export class Multicast {
     return connection.transitions === connection.transitionsAtFirstFragment ? null : "CS_ERR_INTERRUPT";
   }
 
-  /** MCAST delivered: a deliver event for every local connection of the group. */
+  /** Handles a delivered MCAST by sending a deliver event to every local connection of the group. */
   delivered(nodeId: number, message: ByteSpan): void {
     if (message.length < DATA) {
       this.#malformed(nodeId, message);
@@ -126,7 +126,7 @@ export class Multicast {
     }
   }
 
-  /** PARTIAL_MCAST delivered; putting the fragments together is the client's work. */
+  /** Passes a delivered PARTIAL_MCAST to the local clients, which reassemble the fragments themselves. */
   partialDelivered(nodeId: number, message: ByteSpan): void {
     if (message.length < PARTIAL_DATA) {
       this.#malformed(nodeId, message);
@@ -157,7 +157,7 @@ export class Multicast {
     }
   }
 
-  /** The group that a message is for, or null when nobody here knows it. */
+  /** Returns the group that a message is for, or null if this node does not know it. */
   #groupOf(nodeId: number, message: ByteSpan): Group | null {
     const group = this.membership.groups.find(message, NAME);
     if (group === null && message.u32(NAME) > CPG_NAME_MAX_BYTES) this.#malformed(nodeId, message);

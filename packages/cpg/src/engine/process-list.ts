@@ -3,15 +3,15 @@ import type { Group, Process } from "./group.ts";
 import type { IterationEntry } from "./iteration.ts";
 
 /**
- * All processes of all groups and nodes, sorted by node id and pid, equal ones as they came. The order
- * of every member list comes from here (spec services-cpg-sam 3). Each group's own list is kept along.
+ * The processes of all groups and nodes, sorted by node id, pid and order of arrival. This determines the order of
+ * every member list (spec services-cpg-sam 3). The class also maintains each group's own list.
  */
 export class ProcessList {
   #all: Process[] = [];
-  /** Grows with each change, so that what was made of the list can be kept as long as it holds. */
+  /** Increases with each change, so that data derived from the list can be cached. */
   version = 0;
 
-  /** In the list's order; not to be changed. */
+  /** All processes, in order. The caller must not change the array. */
   get all(): readonly Process[] {
     return this.#all;
   }
@@ -58,7 +58,7 @@ export class ProcessList {
   }
 }
 
-/** Index behind the last entry that does not sort after (nodeId, pid). */
+/** Returns the index of the first entry that sorts after (nodeId, pid), or the list's length. */
 function positionAfter(list: readonly Process[], nodeId: number, pid: number): number {
   let low = 0;
   let high = list.length;
@@ -98,8 +98,8 @@ function snapshot(
 }
 
 /**
- * Snapshots of the process list, one for each kind of iteration until the list changes. So a client that opens many
- * iterations holds many references and not many lists.
+ * Caches one snapshot of the process list for each kind of iteration, until the list changes. So a client that opens
+ * many iterations does not cause many copies of the list.
  */
 export class Snapshots {
   readonly #kept = new Map<Group | number, readonly IterationEntry[]>();
@@ -107,7 +107,7 @@ export class Snapshots {
 
   constructor(readonly processes: ProcessList) {}
 
-  /** @param group the one group to list, for that type; null when it is unknown */
+  /** @param group the group to list if `type` is `oneGroup`; null if it is unknown */
   of(type: number, group: Group | null): readonly IterationEntry[] {
     const { all, version } = this.processes;
     if (version !== this.#version) this.#kept.clear();

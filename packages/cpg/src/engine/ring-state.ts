@@ -44,7 +44,7 @@ export class RingState implements SyncCallbacks {
     return multicastAll(this.membership.host, this.#unsent);
   }
 
-  /** Downlist always, joinlist unless there is no local process; a very long one in several messages. */
+  /** Builds the downlist and, if there are local processes, the joinlist, which may take several messages. */
   #state(): OutgoingMessage[] {
     const { host, viewMembers, processes } = this.membership;
     const downlist = encodeDownlist({ oldMembers: viewMembers.length, left: this.#leftNodes });
@@ -103,7 +103,7 @@ export class RingState implements SyncCallbacks {
       this.membership.host.logRarely("warning", "joinlist", `too many joinlist entries from node ${nodeId}`);
   }
 
-  /** The list is for logs only: every node goes by its own. */
+  /** Only logs the downlist, because every node works out for itself which nodes have left. */
   downlistDelivered(nodeId: number, message: ByteSpan): void {
     const downlist = this.#decode(nodeId, () => decodeDownlist(message));
     if (downlist === null) return;
@@ -114,7 +114,7 @@ export class RingState implements SyncCallbacks {
     );
   }
 
-  /** A process that left after its node sent the joinlist must not come back with it. */
+  /** Keeps a joinlist from restoring a process that left after the list was sent. */
   dropFromJoinlist(nodeId: number, pid: number, name: Uint8Array): void {
     if (this.membership.behaviour.leaveDropsJoinlistEntry) this.#joinlists.drop(nodeId, pid, name);
   }

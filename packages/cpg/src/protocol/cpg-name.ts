@@ -4,8 +4,8 @@ import { CodecError, type Field } from "@corosync/codec";
 export const CPG_NAME_MAX_BYTES = 128;
 
 /**
- * `cpg_name`, 136 bytes: u32 length, pad, 128 bytes. What follows the name's own bytes is whatever the
- * sender's memory held, so it is neither read nor compared.
+ * A `cpg_name` of 136 bytes: u32 length, padding, and 128 bytes for the name. The bytes after the name may be
+ * uninitialized memory of the sender, so they are neither read nor compared.
  */
 export const cpgName: Field<Uint8Array> = {
   size: 136,
@@ -24,12 +24,12 @@ export const cpgName: Field<Uint8Array> = {
   },
 };
 
-/** A group name as text for logs and people: UTF-8 where it is, replacement characters where not. */
+/** Decodes a group name as UTF-8 for display. Invalid bytes become replacement characters. */
 export function groupText(name: Uint8Array): string {
   return new TextDecoder().decode(name);
 }
 
-/** Orders names as `memcmp` does, a prefix before what it starts. */
+/** Orders names as `memcmp` does. A prefix sorts before the longer name. */
 export function compareNames(a: Uint8Array, b: Uint8Array): number {
   const shared = Math.min(a.length, b.length);
   for (let i = 0; i < shared; i++) {

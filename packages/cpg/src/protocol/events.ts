@@ -21,7 +21,7 @@ export interface Confchg {
   readonly joined: readonly ProcessAddress[];
 }
 
-/** Bytes of the event for a change. */
+/** The size of the event for a change, in bytes. */
 export function confchgLength(change: MembershipChange): number {
   const entries = change.members.length + change.left.length + change.joined.length;
   return confchgHeader.size + entries * addressEntry.size;
@@ -32,7 +32,7 @@ export interface MembershipChange extends Omit<Confchg, "members"> {
   readonly members: readonly Pick<ProcessAddress, "nodeId" | "pid">[];
 }
 
-/** Writes all but the 24-byte header. Counts are member, joined, left; lists are members, left, joined. */
+/** Writes all but the 24-byte header. The counts are ordered members, joined, left; the lists members, left, joined. */
 export function writeConfchg(event: ByteSpan, change: MembershipChange): void {
   const { name, members, left, joined } = change;
   clearBody(event);
@@ -51,7 +51,7 @@ export function writeConfchg(event: ByteSpan, change: MembershipChange): void {
   writeChanged(event, at + left.length * addressEntry.size, joined);
 }
 
-/** The event in bytes of its own, its header still zero. */
+/** Encodes the event into a new array, and leaves its header zero. */
 export function encodeConfchg(change: MembershipChange): Uint8Array {
   const event = new Uint8Array(confchgLength(change));
   writeConfchg(new ByteSpan(event), change);
@@ -88,7 +88,7 @@ export function decodeConfchg(event: Uint8Array): Confchg {
   };
 }
 
-/** The data follow at 184, where the ring's MCAST has them too. */
+/** The header of a deliver event. The data follows at offset 184, as in the ring's MCAST. */
 export const deliverHeader = struct("cpg deliver", 184, {
   name: [24, cpgName],
   messageLength: [160, u32],
@@ -96,7 +96,7 @@ export const deliverHeader = struct("cpg deliver", 184, {
   pid: [176, u32],
 });
 
-/** The data follow at 200, where the ring's PARTIAL_MCAST has them too. */
+/** The header of a partial deliver event. The data follows at offset 200, as in the ring's PARTIAL_MCAST. */
 export const partialDeliverHeader = struct("cpg partial deliver", 200, {
   name: [24, cpgName],
   messageLength: [160, u32],
@@ -118,7 +118,7 @@ export interface TotemConfchg {
   readonly members: readonly number[];
 }
 
-/** The list starts at 44 although the size counts it from 48: the last 4 bytes carry nothing. */
+/** The event's size. It counts the list from offset 48 although it starts at 44, so the last 4 bytes are unused. */
 export function totemConfchgLength(members: number): number {
   return 48 + 4 * members;
 }

@@ -78,7 +78,7 @@ const name = (group: string) => Uint8Array.from(Buffer.from(group));
 const handle = (hex: string) => Buffer.from(hex, "hex").readBigUInt64LE();
 const address = ([nodeId, pid, reason = 0]: number[]) => ({ nodeId, pid, reason });
 
-/** Bytes of the message that its fields cover; the rest is padding. */
+/** Checks a recorded message against its expected fields. */
 type Check = (bytes: Uint8Array, e: Expectation) => void;
 
 const requests: Record<string, Check> = {
@@ -188,7 +188,7 @@ const events: Record<string, Check> = {
   },
 };
 
-/** Our numbers by the recording's names. Zero-copy requests are answered unlike C's. */
+/** Our ids, by the names in the recording. Our responses to zero-copy requests differ from C's. */
 const IDS: Readonly<Record<string, Readonly<Record<string, number>>>> = {
   request: REQUEST_ID,
   response: RESPONSE_ID,

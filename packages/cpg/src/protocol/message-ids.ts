@@ -12,7 +12,7 @@ export const RING_FN = {
   partialMcast: 6,
 } as const;
 
-/** Requests of clients. */
+/** The ids of client requests. */
 export const REQUEST_ID = {
   join: 0,
   leave: 1,
@@ -29,7 +29,7 @@ export const REQUEST_ID = {
   partialMcast: 12,
 } as const;
 
-/** Responses; they do not share the numbers of their requests. */
+/** The ids of responses, which may differ from the ids of their requests. */
 export const RESPONSE_ID = {
   join: 0,
   leave: 1,
@@ -68,17 +68,17 @@ export const PARTIAL_TYPE = { first: 1, continued: 2, last: 3 } as const;
 /** The contents of an iteration: names, the processes of one group, or all processes. */
 export const ITERATION_TYPE = { nameOnly: 1, oneGroup: 2, all: 3 } as const;
 
-/** Join flag: send the ring's configuration once, after the own join. */
+/** A join flag that requests the ring's configuration once, after the client's own join. */
 export const DELIVER_INITIAL_TOTEM_CONF = 1;
 
-/** Messages above this go in fragments of at most this many bytes: 1 MiB - 1024. */
+/** The longest unfragmented message, and the longest fragment: 1 MiB - 1024 bytes. */
 export const MAX_ATOMIC_MESSAGE_BYTES = 1_047_552;
 
 /**
- * The longest message; fragments that announce more are refused. Clients of ours hold four such by default, so
- * that a few senders at a time do not end a group.
+ * The maximum message length. Fragments that announce more are refused. By default our clients can reassemble four such
+ * messages at once, so that a few concurrent senders do not exceed their limit.
  */
 export const MAX_MESSAGE_BYTES = 256 * 1024 * 1024;
 
-/** Nodes of a cluster, at most. */
+/** The maximum number of nodes in a cluster. */
 export const MAX_NODES = 384;

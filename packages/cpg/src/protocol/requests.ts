@@ -15,10 +15,10 @@ export const joinRequest = struct("cpg join", 168, {
 /** Asks to leave the group. */
 export const leaveRequest = struct("cpg leave", 160, { name: [16, cpgName], pid: [152, u32] });
 
-/** A 24-byte header, then these; the data follow at 40. */
+/** Asks to multicast a message. The header has 24 bytes, and the data follows at offset 40. */
 export const mcastRequest = struct("cpg mcast", 40, { guarantee: [24, u32], messageLength: [32, u32] });
 
-/** A 24-byte header, then these; the data follow at 56. */
+/** Asks to multicast a fragment. The header has 24 bytes, and the data follows at offset 56. */
 export const partialMcastRequest = struct("cpg partial mcast", 56, {
   guarantee: [24, u32],
   messageLength: [32, u32],
@@ -29,18 +29,18 @@ export const partialMcastRequest = struct("cpg partial mcast", 56, {
 /** Asks for the members of a group. */
 export const membershipGetRequest = struct("cpg membership_get", 152, { name: [16, cpgName] });
 
-/** The name is defined only for an iteration over one group, so it is read apart. */
+/** Opens an iteration. This layout omits the name, which is defined only for an iteration over one group. */
 export const iterationInitializeRequest = struct("cpg iteration_initialize", 160, { type: [152, u32] });
-/** The same with the name of the group. */
+/** The layout of `iterationInitializeRequest` including the group's name. */
 export const iterationInitializeName = struct("cpg iteration_initialize", 160, {
   name: [16, cpgName],
   type: [152, u32],
 });
 
-/** Names the file of a zero-copy buffer; its text ends at the first byte 0. */
+/** Names the file of a zero-copy buffer. The path is NUL-terminated. */
 export const zeroCopyAllocRequest = struct("cpg zc_alloc", 152, { path: [24, bytes(128)] });
 
-/** iteration_next and iteration_finalize. */
+/** The layout of the requests iteration_next and iteration_finalize. */
 export const iterationRequest = struct("cpg iteration", 24, { handle: [16, u64Bits] });
 
 /** A fragment of a message that is too long for one request; `data` is the fragment. */

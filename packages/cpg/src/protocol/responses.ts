@@ -22,7 +22,7 @@ export const iterationNextResponse = struct("cpg iteration_next response", 168, 
 /** Length of a membership_get response, whatever its count. */
 export const MEMBERSHIP_GET_RESPONSE_BYTES = 9248;
 const MEMBERSHIP_ENTRIES_AT = 32;
-/** Processes that it has room for. */
+/** The number of processes that fit into a membership_get response. */
 export const MEMBERSHIP_GET_MAX_ENTRIES =
   (MEMBERSHIP_GET_RESPONSE_BYTES - MEMBERSHIP_ENTRIES_AT) / addressEntry.size;
 

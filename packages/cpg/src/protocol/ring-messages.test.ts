@@ -69,7 +69,7 @@ function decodeJoinlist(bytes: Uint8Array): JoinlistEntry[] {
   });
 }
 
-/** What the host puts in front of an engine's message. */
+/** Fills in the header of an engine's message, as the host does. */
 function headed(fn: number, message: Uint8Array): Uint8Array {
   requestHeader.encodeInto({ id: messageId(CPG_SERVICE_ID, fn), size: message.length }, message);
   return message;

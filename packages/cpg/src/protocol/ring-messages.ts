@@ -3,8 +3,8 @@ import { messageId, responseHeader } from "@corosync/service";
 import { CPG_NAME_MAX_BYTES, cpgName } from "./cpg-name.ts";
 import { CPG_SERVICE_ID, MAX_NODES, RING_FN } from "./message-ids.ts";
 
-// Layouts of spec services-cpg-sam section 4. The 16-byte header in front is the host's to fill, except
-// for the joinlist, which has a 24-byte one.
+// The layouts of spec services-cpg-sam section 4. Each starts with a 16-byte header that the host fills in. Only the
+// joinlist has a 24-byte header.
 
 /** PROCJOIN and PROCLEAVE. */
 export const procChange = struct("procjoin/procleave", 168, {
@@ -41,7 +41,7 @@ export interface Downlist {
   readonly left: readonly number[];
 }
 
-/** A downlist as it is multicast. */
+/** Encodes a downlist message. */
 export function encodeDownlist({ oldMembers, left }: Downlist): Uint8Array {
   const bytes = downlistLayout.encode({ oldMembers, leftCount: left.length });
   const view = new DataView(bytes.buffer);
@@ -73,7 +73,7 @@ export function joinlistCapacity(maxMessageBytes: number): number {
   return Math.floor((maxMessageBytes - JOINLIST_HEADER_BYTES) / joinlistEntry.size);
 }
 
-/** A joinlist as it is multicast; at most `joinlistCapacity` entries. */
+/** Encodes a joinlist message with at most `joinlistCapacity` entries. */
 export function encodeJoinlist(entries: readonly JoinlistEntry[]): Uint8Array {
   const size = JOINLIST_HEADER_BYTES + entries.length * joinlistEntry.size;
   const message = new Uint8Array(size);
@@ -85,8 +85,8 @@ export function encodeJoinlist(entries: readonly JoinlistEntry[]): Uint8Array {
 }
 
 /**
- * How many entries a joinlist has that are there in full: the header's size is the sender's claim, the
- * length what was delivered, and the smaller one counts.
+ * Returns the number of complete entries in a joinlist. It uses the smaller of the size that the header claims and the
+ * length that was delivered.
  * @throws CodecError when the header is missing or an entry's name is too long
  */
 export function joinlistLength(message: ByteSpan): number {

@@ -1,11 +1,11 @@
 import { connect } from "node:net";
 
-/** The errors of a connect where nobody listens. */
+/** The errors of `connect` that mean that no process is listening. */
 const NOBODY = new Set(["ECONNREFUSED", "ENOENT", "ENOTDIR"]);
 
 /**
- * Whether a process listens on an address of `serviceAddress`. This is also true when it refuses this user: its
- * address cannot be had either.
+ * Whether a process listens on an address from `serviceAddress`. The result is also true when this user is denied
+ * access, because the address is unavailable in that case too.
  */
 export function isAddressServed(address: string): Promise<boolean> {
   return new Promise((resolve) => {

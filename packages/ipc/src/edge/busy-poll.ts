@@ -5,9 +5,9 @@
 const POLL_MS = 0.1;
 
 /**
- * Keeps the event loop from going to sleep while an answer is about to come. The system needs 30 to 50 µs to wake a
- * process on an idle processor, and its caches are cold then: that is more than a short call takes in all
- * (docs/performance.md, "Asking the configuration map").
+ * Keeps the event loop from sleeping while a response is imminent. The kernel needs 30 to 50 µs to wake a process on an
+ * idle CPU, whose caches are then cold. That is longer than a whole short call takes (docs/performance.md, "Asking the
+ * configuration map").
  */
 export class BusyPoll {
   readonly #nextTurn: (task: () => void) => void;
@@ -19,13 +19,13 @@ export class BusyPoll {
     else this.#polling = false;
   };
 
-  /** @param nextTurn runs a task in the next turn of the event loop, which does not sleep before */
+  /** @param nextTurn runs a task in the next turn of the event loop, without sleeping first */
   constructor(nextTurn: (task: () => void) => void, nowMs: () => number) {
     this.#nextTurn = nextTurn;
     this.#nowMs = nowMs;
   }
 
-  /** Something was asked. */
+  /** Starts or extends the polling. Call it when a request is sent. */
   begin(): void {
     this.#untilMs = this.#nowMs() + POLL_MS;
     if (this.#polling) return;

@@ -13,9 +13,9 @@ import { describeAddress } from "./service-address.ts";
 import { canProveIdentity, shmIdentityProof } from "./shm-identity.ts";
 import { SocketChannel } from "./socket-channel.ts";
 
-/** The address that a client connects to, and its bounds. */
+/** The address that a client connects to, and the limits of the connection. */
 export interface ConnectStreamOptions {
-  /** From `serviceAddress`. */
+  /** An address returned by `serviceAddress`. */
   readonly address: string;
   /** The name of the attempt, for error messages. Default `connect to @cpg`. */
   readonly operation?: string;
@@ -57,9 +57,9 @@ export function connectStream(options: ConnectStreamOptions): Promise<ClientConn
   });
 }
 
-/** Explains why there is no connection. Mostly no engine runs, which is the first error of every program. */
+/** Builds the error for a failed connect. It gives advice for the most common cause: no engine is running. */
 function unreached({ code = "", errno }: NodeJS.ErrnoException, operation: string, address: string): CsError {
-  // Node's own error has the whole name in it, which is mostly NUL bytes.
+  // Node's own error contains the padded socket name, which is mostly NUL bytes.
   const cause = Object.assign(new Error(`connect ${code} ${address}`), { code, errno, syscall: "connect" });
   const nobody = code === "ECONNREFUSED" || code === "ENOENT";
   const advice = `Nobody answers at ${address}. Start a Corosync engine, by "systemctl start corosync" or "corosync -f"; one that runs does not have this service.`;
@@ -82,7 +82,7 @@ function wayOf(
   }
 }
 
-/** Makes a client of a connected socket. */
+/** Performs the client's handshake on a connected socket. */
 export function greet(
   socket: Socket,
   operation: string,

@@ -3,8 +3,8 @@ import { Errno } from "../errno.ts";
 import type { SharedMemory } from "./shared-memory.ts";
 
 /**
- * Lets clients in that use libqb.
- * @param shareMemory null where the system cannot be asked for it; it answers null where it does not know how
+ * Returns the function that creates rings for libqb clients, or null if they cannot be served.
+ * @param shareMemory null if the system calls are unavailable; it returns null on an unsupported processor
  */
 export function libqbDoor(
   service: string,
@@ -15,7 +15,7 @@ export function libqbDoor(
     const memory = shareMemory();
     if (memory === null)
       throw Object.assign(new Error("not made for this processor"), { errno: -Errno.ENOTSUP });
-    // Many daemons never meet such a client.
+    // Loaded on demand, because many daemons never see a libqb client.
     const { createEntrance } = await import("./libqb-entrance.ts");
     return createEntrance(memory, service, client);
   };

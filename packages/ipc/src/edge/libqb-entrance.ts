@@ -5,7 +5,7 @@ import { nodeLoop } from "./node-loop.ts";
 import { createRingFiles } from "./ring-files.ts";
 import type { SharedMemory } from "./shared-memory.ts";
 
-/** Rings in shared memory for a client that uses libqb. @throws the system's error */
+/** Creates the shared-memory rings for a libqb client. @throws the system error */
 export function createEntrance(
   memory: SharedMemory,
   service: string,

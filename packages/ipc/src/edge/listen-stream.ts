@@ -22,18 +22,18 @@ const BACKLOG = 128;
 export interface ListenStreamOptions {
   /** The service's name, for log lines. */
   readonly service: string;
-  /** From `serviceAddress`. */
+  /** An address returned by `serviceAddress`. */
   readonly address: string;
   readonly handler: ConnectionHandler;
   readonly log?: CarrierLog;
-  /** Asks the system who the clients are. Without it they show it themselves, without their process ids. */
+  /** Asks the kernel for a client's credentials. Without it, clients prove their user, and their pid is unknown. */
   readonly askPeer?: AskPeer | null;
-  /** Serves programs that use libqb, together with `askPeer`; without it they are refused. */
+  /** Provides shared memory. Programs that use libqb are refused unless both this and `askPeer` are given. */
   readonly sharedMemory?: (() => SharedMemory | null) | null;
   /** Longest message, header included, in bytes. Default 1 MiB. */
   readonly maxMessageBytes?: number;
   readonly limits?: Partial<ServerLimits>;
-  /** Places for clients that this service shares with others; else it has its own. */
+  /** A connection limit shared with other services. By default the service has its own. */
   readonly places?: ConnectionPlaces;
 }
 
@@ -47,10 +47,9 @@ export class AddressInUseError extends Error {
 }
 
 /**
- * Serves one service on a unix stream socket. A socket's file that is left over from a process that
- * died is removed; one that somebody answers on is not.
+ * Serves one service on a Unix stream socket. A socket file left behind by a dead process is removed first.
  *
- * @throws AddressInUseError when somebody listens there already
+ * @throws AddressInUseError when another process already listens on the address
  */
 export async function listenStream(options: ListenStreamOptions): Promise<CarrierServer> {
   const log = options.log ?? (() => undefined);
@@ -118,7 +117,7 @@ async function listenOn(listener: Server, address: string): Promise<void> {
     if ((error as NodeJS.ErrnoException).code !== "EADDRINUSE") throw error;
     if (!isFile || !lstatSync(address).isSocket() || (await isAddressServed(address)))
       throw new AddressInUseError(address);
-    // It may have gone meanwhile.
+    // The file may have been removed in the meantime.
     rmSync(address, { force: true });
     await tryListen(listener, address);
   }

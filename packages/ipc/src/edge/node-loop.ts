@@ -18,10 +18,10 @@ const poll = new BusyPoll(
   (task) => void setImmediate(task),
   () => performance.now(),
 );
-/** On a single processor a client that stays awake only keeps the executive from its answer. */
+/** On a single CPU, a polling client only delays the executive's response. */
 const canPoll = availableParallelism() > 1;
 
-/** Node's event loop for a client of another process. */
+/** Node's event loop, tuned for a client whose server is in another process. */
 export const clientLoop: EventLoop = {
   ...nodeLoop,
   soon(task) {
@@ -34,7 +34,7 @@ export const clientLoop: EventLoop = {
 
 let lastConnectionId = 0;
 
-/** Counts the connections of the process. */
+/** Returns a connection id that is unique within the process. */
 export function nextConnectionId(): number {
   return ++lastConnectionId;
 }

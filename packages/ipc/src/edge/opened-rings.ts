@@ -8,9 +8,9 @@ import { checkedRings, checkRingFile, removeLeftovers } from "./told-rings.ts";
 const READ_AND_WRITE = constants.O_RDWR | constants.O_NOFOLLOW;
 
 /**
- * Opens the rings that a daemon has made for this client, with nothing but Node's own calls (spec ipc 10.4).
- * @param told by the daemon
- * @throws ProtocolError for rings that are none of this client's; the system's error
+ * Opens the rings that a daemon has created for this client, using only Node's own API (spec ipc 10.4).
+ * @param told the paths that the daemon sent
+ * @throws ProtocolError if the rings do not belong to this client, or the system error
  */
 export function openRings(told: RingPaths): ClientRings {
   const paths = checkedRings(told);
@@ -41,8 +41,8 @@ export function openRings(told: RingPaths): ClientRings {
 }
 
 /**
- * A ring whose other end is a C daemon. The daemon counts messages with atomic operations, for which Node has no
- * call. So numbers are written here only at moments when a change by the daemon can do no harm.
+ * A ring whose other end is a C daemon. The daemon counts messages with atomic operations, which Node cannot perform on
+ * a file. So this class writes header words only when a concurrent change by the daemon is harmless.
  */
 class OpenedRing {
   readonly wordCount: number;
@@ -69,7 +69,7 @@ class OpenedRing {
     if (tillEnd < bytes.length) writeSync(this.#data, bytes, tillEnd, bytes.length - tillEnd, 0);
   }
 
-  /** Whether the daemon has written nothing behind. Its number is read byte by byte, and may change meanwhile. */
+  /** Whether the daemon's write position is `word`. It is read twice, because a read is not atomic. */
   protected isWrittenUpTo(word: number): boolean {
     return this.headerWord(RingHeader.writeWord) === word && this.headerWord(RingHeader.writeWord) === word;
   }
@@ -79,7 +79,7 @@ class OpenedRing {
     return this.#number.getUint32(0, true);
   }
 
-  /** Writes a number that the daemon may read half written, as it may go out byte by byte. */
+  /** Writes a header word. The write is not atomic, so the daemon may see it half done. */
   protected setHeaderWord(at: number, value: number): void {
     this.#number.setUint32(0, value, true);
     writeSync(this.#header, this.#number, 0, 4, at);
@@ -109,16 +109,16 @@ class RequestRing extends OpenedRing implements OutgoingRing {
     return this.headerWord(RingHeader.readWord);
   }
 
-  /** Only when the daemon has taken all that was posted before: then it leaves the count alone. */
+  /** Call this only after the daemon has read all earlier messages, because only then is the count stable. */
   post(nextWord: number, count: number): void {
     this.setHeaderWord(RingHeader.writeWord, nextWord);
     this.setHeaderWord(RingHeader.messageCount, count);
   }
 }
 
-/** A ring that is read here. The daemon may look at any moment for the end of its room. */
+/** A ring that this client reads. The daemon may check the read position at any moment. */
 class IncomingRing extends OpenedRing {
-  /** The last value that it was told. */
+  /** The read position that was last published to the daemon. */
   #released = 0;
 
   protected releaseAll(nextWord: number): void {
@@ -126,7 +126,7 @@ class IncomingRing extends OpenedRing {
     this.#released = nextWord;
   }
 
-  /** Changes one byte of the number, if the result lies between the old word and the new one. */
+  /** Advances the read position by changing a single byte, if the result lies between the old and new positions. */
   protected releaseSome(nextWord: number): void {
     const stepsMost = (nextWord - this.#released + this.wordCount) % this.wordCount;
     for (const byte of [2, 1]) {
@@ -143,8 +143,8 @@ class IncomingRing extends OpenedRing {
 
 class EventRing extends IncomingRing implements RingToRead {
   /**
-   * The daemon looks at the count when the ring is empty, and takes it for full unless it is 0 then. Counts that it
-   * adds meanwhile may get lost: it tells of each event on the socket as well.
+   * When the ring is empty, the daemon checks the count and treats the ring as full unless it is 0. Resetting the count
+   * may lose concurrent increments. That is harmless, because each event is also announced on the socket.
    */
   release(nextWord: number): void {
     this.setHeaderWord(RingHeader.messageCount, 0);
@@ -155,14 +155,14 @@ class EventRing extends IncomingRing implements RingToRead {
 }
 
 /**
- * The ring of answers. The daemon does not signal them, and counts each only after it can be seen. It looks at the
- * count only when the ring is empty. So the ring is shown as empty only when all answers were counted; until then the
- * last answer keeps its room.
+ * The response ring. The daemon does not signal responses, and counts each one only after it has become visible. It
+ * checks the count only when the ring is empty. So the ring is marked empty only when all responses have been counted;
+ * until then, the space of the last response is not released.
  */
 class AnswersRing extends IncomingRing implements AnswerRing {
   readonly #nextHeader = new DataView(new ArrayBuffer(MESSAGE_HEADER_BYTES));
   #lastWord = 0;
-  /** Answers since the count was 0. */
+  /** The number of responses read since the count was last reset. */
   #taken = 0;
 
   holdsMessage(atWord: number): boolean {

@@ -6,9 +6,9 @@ const INTERVAL_MS = 1000;
 const NOTHING = new Uint8Array(0);
 
 /**
- * Notices that the peer of a socket has gone although nothing is read from it. Node reports the end of a connection
- * only after everything was read. But a write of no bytes fails then; done past Node, it leaves the socket as it is,
- * so that the rest of the data can still be read.
+ * Detects that the peer of a paused socket has disconnected. Node reports the end of a connection only after all data
+ * has been read, but a zero-length write fails at once. Writing directly to the file descriptor leaves Node's socket
+ * intact, so the remaining data can still be read.
  */
 export function noticeLossWhilePaused(socket: Socket, lost: () => void): void {
   const descriptor = socketDescriptor(socket);

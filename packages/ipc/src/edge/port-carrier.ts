@@ -8,9 +8,9 @@ import { ServerEnd } from "../server-end.ts";
 import { nextConnectionId, nodeLoop } from "./node-loop.ts";
 import { PortChannel } from "./port-channel.ts";
 
-/** What the server end of a service may be told, when its clients are in other threads. */
+/** Options for serving clients in other threads. */
 export interface PortServerOptions {
-  /** For log lines. */
+  /** The service's name, for log lines. */
   readonly service: string;
   readonly handler: ConnectionHandler;
   readonly log?: CarrierLog;
@@ -20,7 +20,7 @@ export interface PortServerOptions {
 /** A service for clients in other threads of the program. */
 export interface PortServer {
   readonly server: CarrierServer;
-  /** Takes a client: the other end of the port goes to `connectPort`. */
+  /** Accepts a client, which passes the other end of the port to `connectPort`. */
   accept(port: MessagePort): void;
 }
 

@@ -1,20 +1,20 @@
 import type { MessagePort } from "node:worker_threads";
 import { type ByteChannel, type ByteSink, NO_SINK } from "../byte-channel.ts";
 
-/** Bytes, the end of them (null), or how many pieces the other end has taken. */
+/** Data, the end of the stream (null), or the number of writes that the other end has received. */
 type PortMessage = Uint8Array | null | number;
 
 /** A message port as a byte channel, for two threads of one program. */
 export class PortChannel implements ByteChannel {
   sink: ByteSink = NO_SINK;
   readonly #port: MessagePort;
-  /** What came while it was paused. */
+  /** Messages that arrived while the channel was paused. */
   #inbox: (Uint8Array | null)[] = [];
   #paused = false;
   #endSent = false;
   #endReceived = false;
   #closed = false;
-  /** Pieces taken in this turn, which the other end is told of together. */
+  /** The number of writes received in this turn. They are acknowledged together. */
   #taken = 0;
 
   constructor(port: MessagePort) {
@@ -29,7 +29,7 @@ export class PortChannel implements ByteChannel {
     port.on("close", () => {
       this.#closed = true;
       this.#paused = false;
-      // The other thread may have ended without a word.
+      // The other thread may have exited without ending the stream.
       if (!this.#endReceived) this.#inbox.push(null);
       this.#deliver();
       this.sink.gone();

@@ -5,9 +5,9 @@ import type { RingPaths } from "../handshake.ts";
 const FOLDER_ITSELF = constants.O_RDONLY | constants.O_DIRECTORY | constants.O_NOFOLLOW;
 
 /**
- * Removes the files of a client's rings, and their folder. The folder belongs to the client, which may have put
- * anything there: so it is not listed, and files with other names stay. The client may also have put a link in the
- * folder's place at any moment: files are removed only from the folder that was opened.
+ * Removes the files of a client's rings, and their folder. The client owns the folder and may have put anything in it,
+ * so only files with the known names are removed. The client may also replace the folder with a symbolic link at any
+ * moment, so the files are removed through the descriptor of the opened folder.
  */
 export function removeRings(paths: RingPaths): void {
   const folder = dirname(paths.request);
@@ -25,6 +25,6 @@ function attempt(remove: () => void): void {
   try {
     remove();
   } catch {
-    // The other end was faster, or the client keeps something there.
+    // The peer removed it first, or the client keeps other files in the folder.
   }
 }

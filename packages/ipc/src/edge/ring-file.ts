@@ -5,8 +5,8 @@ import { ProtocolError } from "../protocol-error.ts";
 import type { SharedWords } from "./shared-memory.ts";
 
 /**
- * The two files of a ring. They are read and written, not mapped: a client may cut them off at any moment, which
- * would end a process that touches the lost part of a mapping.
+ * The two files of a ring, accessed with read and write calls. A client may truncate them at any moment, which would
+ * kill a process that touches the lost part of a mapping.
  */
 export class RingFile implements IncomingRing, RingToWrite {
   readonly wordCount: number;
@@ -15,7 +15,7 @@ export class RingFile implements IncomingRing, RingToWrite {
   readonly #words: SharedWords;
   readonly #number = new DataView(new ArrayBuffer(4));
   #lastReadWord = 0;
-  /** The end of the client's room, as it was last told. */
+  /** The read position that was last published to the client. */
   #released = 0;
 
   constructor(header: number, data: number, words: SharedWords, wordCount: number) {
@@ -25,7 +25,7 @@ export class RingFile implements IncomingRing, RingToWrite {
     this.wordCount = wordCount;
   }
 
-  /** Reads a number byte by byte. As the client may change it meanwhile, it counts only when it is the same twice. */
+  /** Returns the client's read position. Reads are not atomic, so a new value counts only if two reads agree. */
   readWord(): number {
     const word = this.#headerWord(RingHeader.readWord);
     if (this.#headerWord(RingHeader.readWord) === word) this.#lastReadWord = word;
@@ -42,8 +42,8 @@ export class RingFile implements IncomingRing, RingToWrite {
   }
 
   /**
-   * The client may look at any moment for the end of its room, and must never see a word too far ahead. So the number
-   * only grows, in whole steps, up to the end of the ring, and starts anew from there.
+   * The client may check the read position at any moment, and must never see it too far ahead. So the position grows in
+   * atomic steps up to the end of the ring, and then restarts at 0.
    */
   release(nextWord: number, count: number): void {
     this.#words.add(RingHeader.messageCount, -count);
@@ -65,7 +65,7 @@ export class RingFile implements IncomingRing, RingToWrite {
     return this.#number.getUint32(0, true);
   }
 
-  /** Reads a number that the client does not change. */
+  /** Writes a header word that the client never changes. */
   #setWord(at: number, value: number): void {
     this.#number.setUint32(0, value, true);
     writeSync(this.#header, this.#number, 0, 4, at);
@@ -85,12 +85,12 @@ export class RingFile implements IncomingRing, RingToWrite {
     if (tillEnd < bytes.length) writeWhole(this.#data, bytes, tillEnd, bytes.length - tillEnd, 0);
   }
 
-  /** A client that has not heard of the end yet sees by the count that the daemon has left. */
+  /** Clears the reference count, which shows the client that the daemon has left, and unmaps the header. */
   leave(): void {
     try {
       this.#words.clear(RingHeader.referenceCount);
     } catch {
-      // The client has cut the file off, and sees nothing there.
+      // The client has truncated the file, so it cannot read the count anyway.
     }
     this.#words.unmap();
   }

@@ -28,8 +28,8 @@ export interface RingFiles extends Rings {
 }
 
 /**
- * Makes the files of a client's rings, which it alone may open (spec ipc 5.1).
- * @throws the system's error
+ * Creates the files of a client's rings, which only its user may open (spec ipc 5.1).
+ * @throws the system error
  */
 export function createRingFiles(
   memory: SharedMemory,
@@ -54,7 +54,7 @@ export function createRingFiles(
     removeRings(paths);
   };
   const createFile = (path: string, lengthBytes: number) => {
-    // The client allocates the memory of the file later, and only the client would learn that there is none.
+    // Check for space now: the client allocates the file later, and the daemon would not learn of a failure.
     if (lengthBytes > freeBytes) throw noRoom(path, lengthBytes, freeBytes);
     freeBytes -= lengthBytes;
     const descriptor = openSync(path, "wx+", 0o600);
@@ -79,7 +79,7 @@ export function createRingFiles(
     const request = create(paths.request);
     const response = create(paths.response);
     const event = create(paths.event);
-    // The folder changes hands only now: its owner can put a link in its place, and would have files made elsewhere.
+    // Change the owner last: an owner could replace the folder with a link and have the files created elsewhere.
     chmodSync(directory, 0o770);
     giveTo(client, (uid, gid) => chownSync(directory, uid, gid));
     return {
@@ -96,14 +96,14 @@ export function createRingFiles(
   }
 }
 
-/** Whether a client may end this process anyway: root can, and so can the user that it runs as. */
+/** Whether the client could kill this process anyway, because it runs as root or as the same user. */
 function mayEndThisProcess({ uid }: PeerCredentials): boolean {
   return uid === 0 || uid === process.geteuid?.();
 }
 
 function freeBytesOf(place: string): number {
   const { blocks, bavail, bsize } = statfsSync(place);
-  // A file system in memory that was given no limit has no blocks at all.
+  // A tmpfs without a size limit reports zero blocks.
   return blocks === 0 ? Number.POSITIVE_INFINITY : bavail * bsize;
 }
 
@@ -112,7 +112,7 @@ function noRoom(path: string, lengthBytes: number, freeBytes: number): Error {
   return Object.assign(new Error(text), { errno: -Errno.ENOSPC });
 }
 
-/** Writes what libqb finds in a new ring. */
+/** Initializes a new ring the way libqb expects. */
 function writeRing(
   header: number,
   data: number,
@@ -128,7 +128,7 @@ function writeRing(
   writeSync(header, `${path}-data`, RingHeader.dataPath);
 }
 
-/** An executive without root's rights can serve only its own user, who has the files already. */
+/** Makes the client the owner. A non-root executive serves only its own user, who already owns the files. */
 function giveTo(client: PeerCredentials, change: (uid: number, gid: number) => void): void {
   if (process.geteuid?.() === 0) change(client.uid, client.gid);
 }

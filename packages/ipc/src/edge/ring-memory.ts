@@ -7,30 +7,30 @@ import type { SharedWords } from "./shared-memory.ts";
 const WRITE_WORD = RingHeader.writeWord / 4;
 const READ_WORD = RingHeader.readWord / 4;
 const MESSAGE_COUNT = RingHeader.messageCount / 4;
-/** The number of processes that wait for a semaphore stands behind its value. */
+/** A semaphore stores the number of waiting processes in the word after its value. */
 const WAITERS = MESSAGE_COUNT + 1;
 const FLOW_CONTROL = RingHeader.flowControl / 4;
 const NOTHING = new Uint8Array(0);
 /**
- * How long to look for a client's next request before sleeping, in ms: mostly it comes sooner, unless it has to wait
- * for this processor.
+ * How long to poll for a client's next request before sleeping, in ms. The request usually arrives sooner, unless the
+ * client has to wait for this CPU.
  */
 const AWAIT_MS = availableParallelism() > 1 ? 0.01 : 0;
 
 /**
- * A ring in the memory of this process: the system is called only to wake the client. A client that cuts the files
- * off ends this process, so it is only for clients that may end it anyway.
+ * A ring mapped into this process, which needs a system call only to wake the client. A client that truncates the files
+ * kills this process, so this class is only for clients that have the right to kill it anyway.
  */
 export class RingMemory extends RingFile {
   readonly #words: SharedWords;
   readonly #dataFile: number;
   readonly #mapData: () => SharedWords;
   #numbers: Int32Array;
-  /** Mapped with the first message. */
+  /** The data file, which is mapped when the first message passes. */
   #data: SharedWords | null = null;
   #bytes = NOTHING;
 
-  /** @param mapData maps the file of the data */
+  /** @param mapData maps the data file */
   constructor(
     header: number,
     data: number,
@@ -99,15 +99,15 @@ export class RingMemory extends RingFile {
 
   override leave(): void {
     super.leave();
-    // The memory is no longer mapped: touching it would end the process.
+    // The memory is no longer mapped, and touching it would crash the process.
     this.#numbers = new Int32Array(0);
     this.#bytes = NOTHING;
     this.#data?.unmap();
   }
 
   /**
-   * libqb allocates the file when it opens it. If a library has not done so, the file is read and written instead:
-   * touching a page without room on the disk would end the process as well.
+   * Whether the mapped data is safe to use. libqb allocates the file when it opens it. If the client has not done so,
+   * read and write calls are used, because touching an unallocated page on a full file system kills the process.
    */
   #hasData(): boolean {
     if (this.#data !== null) return this.#bytes !== NOTHING;

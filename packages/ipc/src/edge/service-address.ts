@@ -1,14 +1,14 @@
 import { join } from "node:path";
 
-/** Bytes of a unix socket's name. */
+/** The size of a Unix socket's name, in bytes. */
 const SUN_PATH_BYTES = 108;
 
 /**
- * The address of a service's clients on this host: libqb's abstract name, or with a directory the
- * socket's file (spec ipc 2.2). Trailing NULs are part of an abstract name, and Node before and after
- * version 22 disagree on who adds them, so the name is padded to its full length here.
+ * Returns the address on which a service listens: libqb's abstract name or, given a directory, the path of the socket
+ * file (spec ipc 2.2). Trailing NULs are part of an abstract name, and Node's handling of them changed in version 22,
+ * so the name is padded to its full length here.
  *
- * @throws RangeError when the name does not fit a unix address
+ * @throws RangeError when the name does not fit a Unix address
  */
 export function serviceAddress(service: string, directory?: string): string {
   const lengthBytes = Buffer.byteLength(service);
@@ -24,7 +24,7 @@ export function serviceAddress(service: string, directory?: string): string {
   return path;
 }
 
-/** An address for people: `@cpg` for an abstract name, or the path. */
+/** Formats an address for display: `@cpg` for an abstract name, or the path. */
 export function describeAddress(address: string): string {
   return address.startsWith("\0") ? `@${address.replaceAll("\0", "")}` : address;
 }

@@ -4,8 +4,8 @@ import type { IdentityCheck, IdentityProof } from "../byte-channel.ts";
 import type { PeerCredentials } from "../connection.ts";
 
 /**
- * The user of a client, shown by the directory that it can make (spec ipc 10.5). A directory, because a file of
- * someone else can be borrowed with a hard link. The process id stays unknown (0).
+ * A client proves its user by creating a directory here (spec ipc 10.5). A file would prove nothing, because the client
+ * could hard-link another user's file. The process id stays unknown (0).
  */
 const PLACE = "/dev/shm";
 
@@ -13,7 +13,7 @@ function proofPath(challenge: Uint8Array): string {
   return `${PLACE}/.cs-id-${Buffer.from(challenge).toString("hex")}`;
 }
 
-/** Whether this host has the place where proofs are made. */
+/** Whether this process may create proofs in /dev/shm. */
 export function canProveIdentity(): boolean {
   try {
     accessSync(PLACE, constants.W_OK | constants.X_OK);
@@ -33,7 +33,7 @@ export const shmIdentityProof: IdentityProof = {
 };
 
 export const shmIdentityCheck: IdentityCheck = {
-  // Not of node:crypto, which every client would load.
+  // Using the global `crypto` spares every client from loading node:crypto.
   challenge: () => crypto.getRandomValues(new Uint8Array(16)),
   async owner(challenge): Promise<PeerCredentials | null> {
     const path = proofPath(challenge);

@@ -14,7 +14,7 @@ export class SocketChannel implements ByteChannel {
   constructor(socket: Socket, sink: ByteSink) {
     this.#socket = socket;
     this.sink = sink;
-    // Node's buffers have methods that differ from those of other arrays, and what is copied of one is one.
+    // Pass on a plain Uint8Array: some methods of a Buffer behave differently, and its copies are Buffers too.
     socket.on("data", ({ buffer, byteOffset, byteLength }: Uint8Array) =>
       this.sink.received(new Uint8Array(buffer, byteOffset, byteLength)),
     );

@@ -2,8 +2,8 @@ import type { Socket } from "node:net";
 import type { PeerCredentials } from "../connection.ts";
 
 /**
- * Asks the system who opened the other end of a socket.
- * @param descriptor the socket's number in this process
+ * Asks the kernel for the credentials of a socket's peer.
+ * @param descriptor the socket's file descriptor
  */
 export type AskPeer = (descriptor: number) => PeerCredentials;
 
@@ -18,7 +18,7 @@ export function socketPeer(socket: Socket, ask: AskPeer | null): PeerCredentials
   }
 }
 
-/** The socket's number in this process. Node has it in a field of its own, which another version may name or fill otherwise: then null. */
+/** The socket's file descriptor, read from an internal field of Node. Null if this version of Node lacks it. */
 export function socketDescriptor(socket: Socket): number | null {
   const handle: unknown = Reflect.get(socket, "_handle");
   if (typeof handle !== "object" || handle === null) return null;

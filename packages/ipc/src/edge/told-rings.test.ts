@@ -21,7 +21,7 @@ function ringsIn(folder: string): RingPaths {
   return { request: request!, response: response!, event: event! };
 }
 
-/** As if the files of this process were somebody else's. */
+/** Pretends that this process's files belong to another user. */
 function beSomebodyElse(): void {
   const uid = process.geteuid!();
   vi.spyOn(process as Required<typeof process>, "geteuid").mockReturnValue(uid + 1);
@@ -65,7 +65,7 @@ it("removes what a daemon has left that is dead, also before its parent knows", 
   removeLeftovers(ringsIn(FOLDER));
   expect(existsSync(header)).toBe(true);
 
-  // What runs at last never asks for the child that the shell has started.
+  // `sleep` never reaps the child that the shell started, so the child stays a zombie.
   const parent = spawn("sh", ["-c", "true & echo $!; exec sleep 60"]);
   const [dead] = await once(parent.stdout, "data");
   const folder = `/dev/shm/qb-${Number(dead)}-1-2-test`;

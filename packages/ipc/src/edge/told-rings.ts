@@ -5,18 +5,18 @@ import { ProtocolError } from "../protocol-error.ts";
 import { removeRings } from "./remove-rings.ts";
 
 const FOLDER = /^\/dev\/shm\/qb-(\d+)-[^/]+$/;
-/** The flag of a process that is on its way out (`PF_EXITING` of the kernel's `sched.h`). */
+/** The flag of a process that is exiting (`PF_EXITING` in the kernel's `sched.h`). */
 const EXITING = 4;
 
 /**
- * Checks the paths of the ring files that a daemon has told this client (spec ipc 5.1). While there is no daemon,
- * anybody can listen in its place, and could make a client of root's write to or remove the files of others. So the
- * names must look like libqb's, and the files must belong to this client, as a daemon would have given them to it.
- * @throws ProtocolError, or the system's error
+ * Checks the ring paths that a daemon has sent to this client (spec ipc 5.1). While no daemon runs, anyone can listen
+ * on its address and could trick a root client into overwriting or removing other users' files. So the names must look
+ * like libqb's, and this client must own the files, as it would with a real daemon.
+ * @throws ProtocolError, or the system error
  */
 export function checkedRings(told: RingPaths): RingPaths {
   const folder = dirname(told.request);
-  // Older daemons tell names without a folder.
+  // Older daemons send names without a folder.
   if (folder === ".")
     return { request: named(told.request), response: named(told.response), event: named(told.event) };
   for (const ring of ["request", "response", "event"] as const) {
@@ -36,18 +36,18 @@ export function checkRingFile(descriptor: number, path: string): void {
 }
 
 /**
- * A daemon removes the files itself, but one that was killed cannot. Its process id is in the folder's name.
- * @param rings as `checkedRings` gave them
+ * Removes the ring files if the daemon was killed and could not do so. Its process id is in the folder's name.
+ * @param rings the result of `checkedRings`
  */
 export function removeLeftovers(rings: RingPaths): void {
   const pid = FOLDER.exec(dirname(rings.request))?.[1];
   if (pid !== undefined && !isRunning(Number(pid))) removeRings(rings);
 }
 
-/** A process that dies closes its connections before it is gone, and stays until its parent has asked for it. */
+/** Whether a process is alive. One that is exiting or a zombie still exists, but does not count. */
 function isRunning(pid: number): boolean {
   try {
-    // The name may hold anything, and ends with the last parenthesis.
+    // The command name may contain any character, and ends at the last parenthesis.
     const words = readFileSync(`/proc/${pid}/stat`, "latin1").split(") ").at(-1)!.split(" ");
     return words[0] !== "Z" && (Number(words[6]) & EXITING) === 0;
   } catch {
@@ -55,7 +55,7 @@ function isRunning(pid: number): boolean {
   }
 }
 
-/** For processes that are hidden from other users. */
+/** Whether a process exists. This works even when /proc hides the processes of other users. */
 function isThere(pid: number): boolean {
   try {
     process.kill(pid, 0);

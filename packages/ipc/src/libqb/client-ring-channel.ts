@@ -4,17 +4,17 @@ import type { RingToRead, RingToWrite } from "./ring.ts";
 import { RingReader } from "./ring-reader.ts";
 import { RingWriter } from "./ring-writer.ts";
 
-/** The ring of requests, whose daemon tells more about it. */
+/** The request ring, with the state that the daemon publishes in its header. */
 export interface OutgoingRing extends RingToWrite {
   /** Messages that the daemon has not taken yet. */
   readonly messageCount: number;
-  /** Spec ipc 5.6. */
+  /** The flow-control word (spec ipc 5.6). */
   readonly flowControl: number;
 }
 
-/** The ring of answers, which come without a word on the socket. */
+/** The response ring. Responses are not announced on the socket. */
 export interface AnswerRing extends RingToRead {
-  /** Whether there is a whole message at a word, where the next one has to be. */
+  /** Whether a complete message starts at `atWord`, which must be the position of the next message. */
   holdsMessage(atWord: number): boolean;
 }
 
@@ -26,19 +26,19 @@ export interface ClientRings {
   close(): void;
 }
 
-/** Requests under way at a time: the answers to all have to find room, or a C daemon drops some. */
+/** The most requests in flight. All their responses must fit into the ring, or a C daemon drops some. */
 const REQUESTS_MOST = 12;
 const NOTICES = new Uint8Array(REQUESTS_MOST);
 /**
- * A daemon does not signal that it has done something, so the memory is polled: so many times in the next turn, then
- * every ms, and more seldom when it takes more than a second.
+ * The daemon does not signal its progress, so the rings are polled: first this many times in consecutive turns, then
+ * every millisecond, and less often after about a second.
  */
 const LOOKS_AT_ONCE = 100;
 const FREQUENT_LOOKS = 1000;
 const LOOK_MS = 1;
 const SELDOM_LOOK_MS = 10;
 
-/** The rings of a C daemon as a channel of frames, for a client of ours (spec ipc 10.4). */
+/** Presents the rings of a C daemon to our client as a channel of frames (spec ipc 10.4). */
 export class ClientRingChannel implements ByteChannel, ByteSink {
   sink: ByteSink = NO_SINK;
   readonly #socket: ByteChannel;
@@ -49,9 +49,9 @@ export class ClientRingChannel implements ByteChannel, ByteSink {
   readonly #events: RingReader;
   readonly #chunks: Uint8Array[] = [];
   #chunkAt = 0;
-  /** Answers that are to come. */
+  /** The number of responses still expected. */
   #due = 0;
-  /** Events that the daemon has told of. */
+  /** The number of announced events that have not been read yet. */
   #waiting = 0;
   #paused = false;
   #ending = false;
@@ -96,7 +96,7 @@ export class ClientRingChannel implements ByteChannel, ByteSink {
     this.#lookSoon();
   }
 
-  /** After the daemon has taken all: what is in the ring when the socket closes, a C daemon drops. */
+  /** Closes once the daemon has read all requests, because a C daemon drops unread ones when the socket closes. */
   end(): void {
     this.#ending = true;
     this.#lookSoon();
@@ -126,7 +126,7 @@ export class ClientRingChannel implements ByteChannel, ByteSink {
     this.sink.gone();
   }
 
-  /** Asks for another look, unless nothing is waited for. */
+  /** Schedules a poll, and returns to the fastest polling rate. */
   #lookSoon(): void {
     this.#looks = 0;
     this.#lookLater();
@@ -140,7 +140,7 @@ export class ClientRingChannel implements ByteChannel, ByteSink {
     else this.#loop.setTimer(looks < FREQUENT_LOOKS ? LOOK_MS : SELDOM_LOOK_MS, this.#look);
   }
 
-  /** Does what can be done now. */
+  /** Reads and sends as much as possible, and polls again if work remains. */
   #attempt(): void {
     if (this.#gone) return;
     try {
@@ -178,7 +178,7 @@ export class ClientRingChannel implements ByteChannel, ByteSink {
     return taken;
   }
 
-  /** The next requests go out when the daemon has taken those before, and only then have those left. */
+  /** Sends more requests once the daemon has read the previous ones, which only then count as written. */
   #send(): number {
     const { request } = this.#rings;
     if (this.#chunks.length === 0 || request.messageCount > 0) return 0;

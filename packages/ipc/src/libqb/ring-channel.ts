@@ -9,13 +9,13 @@ import { TurnTaking } from "./turn-taking.ts";
 
 /** The ring of requests. */
 export interface IncomingRing extends RingToRead {
-  /** Messages whose room was not given back, those included that the client has not told of yet. */
+  /** The number of messages not released yet, including those that the client has not announced. */
   messageCount(): number;
-  /** The same, or as many as come in the next few µs. Left out where it takes calls of the system to see them. */
+  /** Like `messageCount`, but polls for a few µs while it is 0. Absent if polling would need system calls. */
   awaitMessages?(): number;
 }
 
-/** The three rings of a client, and how they are given back. */
+/** The three rings of a client. */
 export interface Rings {
   readonly request: IncomingRing;
   readonly response: RingToWrite;
@@ -25,19 +25,19 @@ export interface Rings {
   close(): void;
 }
 
-/** Each event is told of with a byte that means nothing. */
+/** Each event is announced on the socket with one byte, whose value does not matter. */
 const NOTICES = new Uint8Array(64 * 1024);
-/** Requests that are taken before the client has told of them, until others have their turn. */
+/** After this many unannounced requests, polling stops so that other clients get their turn. */
 const UNTOLD_MOST = 8;
-/** Answers after which no request is waited for, when one was waited for in vain. */
+/** After a poll that found no request, polling is skipped for this many responses. */
 const ANSWERS_IN_VAIN = 16;
-/** So long to wait before looking again whether there is room, in ms. */
+/** The shortest and longest delay before checking a full ring for room again, in ms. */
 const FIRST_LOOK_MS = 1;
 const LAST_LOOK_MS = 64;
 
 /**
- * Rings of shared memory, and the socket that tells of their messages, as a channel of frames (spec ipc 5). So a
- * program that uses libqb is served by what serves every other client.
+ * Presents shared-memory rings, and the socket that announces their messages, as a channel of frames (spec ipc 5). This
+ * lets the same code serve libqb clients and all others.
  */
 export class RingChannel implements ByteChannel, ByteSink {
   sink: ByteSink = NO_SINK;
@@ -51,17 +51,14 @@ export class RingChannel implements ByteChannel, ByteSink {
   #open = true;
   #paused = false;
   #scheduled = false;
-  /**
-   * Requests that the client has told of and that are not taken yet. Below 0: taken ones that it has still to tell
-   * of.
-   */
+  /** The number of announced requests not read yet. It is negative when requests were read before being announced. */
   #waiting = 0;
-  /** As the client knows it. */
+  /** The flow-control word that was last published to the client. */
   #flowControl = 0;
   #lookMs = FIRST_LOOK_MS;
   #inVain = 0;
   #cancelLook: (() => void) | null = null;
-  /** Events that the client has not been told of, because the last notices have not left yet. */
+  /** The number of events not announced yet, because the previous write to the socket is still pending. */
   #untold = 0;
   #telling = false;
   #socketEnded = false;
@@ -78,7 +75,7 @@ export class RingChannel implements ByteChannel, ByteSink {
     socket.sink = this;
   }
 
-  /** Events: what finds no room waits here, and `written` follows when it found some. */
+  /** Writes events. Those that do not fit are queued, and `written` is called once they are in the ring. */
   write(bytes: Uint8Array): void {
     if (!this.#open) return;
     this.#events.push(bytes);
@@ -107,7 +104,7 @@ export class RingChannel implements ByteChannel, ByteSink {
     this.destroy();
   }
 
-  /** Bytes that the client has not read stay in its memory; libqb does not look there any more. */
+  /** Closes the channel. Unread messages stay in the client's memory, but libqb no longer reads them. */
   destroy(): void {
     if (!this.#open) return;
     this.#open = false;
@@ -124,7 +121,7 @@ export class RingChannel implements ByteChannel, ByteSink {
     this.#attempt(() => {
       if (this.#waiting > ringMessagesMax(this.#rings.request.wordCount))
         throw new ProtocolError(`it told of ${this.#waiting} requests, more than its ring can hold`);
-      // Many a client has read before it sent, and will again.
+      // Many clients alternate between reading and sending, so the event ring may have room now.
       if (!this.#events.isEmpty) this.#lookSoon();
       this.#takeRequests();
     });
@@ -145,7 +142,7 @@ export class RingChannel implements ByteChannel, ByteSink {
     if (!this.#open || this.#endTold) this.sink.gone();
   }
 
-  /** A client that breaks the rules, or cuts its files off, is given up; its own connection ends, nothing else. */
+  /** Runs `action`. If the client violates the protocol or truncates its files, only its own connection ends. */
   #attempt(action: () => void): void {
     if (!this.#open) return;
     try {
@@ -158,7 +155,7 @@ export class RingChannel implements ByteChannel, ByteSink {
 
   #takeRequests(there = this.#waiting): void {
     let taken = 0;
-    // A client that takes no answers gets no more of them.
+    // Stop reading requests while the client does not read its responses.
     while (taken < there && !this.#paused && this.#open && this.#responses.isEmpty) {
       const { count, frames } = this.#requests.take(there - taken);
       this.#waiting -= count;
@@ -172,8 +169,8 @@ export class RingChannel implements ByteChannel, ByteSink {
   }
 
   /**
-   * A client that sends one request after the other sends the next as soon as it has its answer. That is sooner than
-   * this process could go to sleep and be woken.
+   * Polls briefly for the next request. A client that sends requests back to back sends the next one as soon as it has
+   * its response, which is sooner than this process could go to sleep and wake up.
    */
   #takeNext(): void {
     if (this.#waiting > 0 || this.#waiting <= -UNTOLD_MOST) return;
@@ -187,7 +184,7 @@ export class RingChannel implements ByteChannel, ByteSink {
     this.#takeRequests(count);
   }
 
-  /** Room for more requests; while events wait that found none, only when it is the client's turn. */
+  /** Releases space in the request ring. While events are queued, `TurnTaking` decides when. */
   #giveRoom(): void {
     if (this.#events.isEmpty || this.#turns.maySend) this.#requests.release();
   }
@@ -218,7 +215,7 @@ export class RingChannel implements ByteChannel, ByteSink {
     this.#rings.setFlowControl(word);
   }
 
-  /** Writes into the rings what finds room, and only then gives the client some for its requests. */
+  /** Writes the queued messages that fit into the rings, and only then releases space for requests. */
   #fill(): void {
     const answers = this.#responses.move();
     const events = this.#events.move();
@@ -238,14 +235,14 @@ export class RingChannel implements ByteChannel, ByteSink {
     this.#fill();
   }
 
-  /** A client does not say when it has made room. @param moved messages that just found some */
+  /** Schedules a check for room, which clients do not signal. @param moved the number of messages just written */
   #lookLater(moved: number): void {
     if (this.#cancelLook !== null || (this.#responses.isEmpty && this.#events.isEmpty)) return;
     this.#lookMs = moved > 0 ? FIRST_LOOK_MS : Math.min(2 * this.#lookMs || FIRST_LOOK_MS, LAST_LOOK_MS);
     this.#cancelLook = this.#loop.setTimer(this.#lookMs, () => {
       this.#cancelLook = null;
       this.#attempt(() => {
-        // While the ring is busy the client may not send, and so it does not come to reading.
+        // Time under flow control does not count: the client is stuck sending, so it never gets to read.
         if (this.#flowControl === 0) this.#turns.waited(this.#lookMs);
         this.#fill();
         this.#giveRoom();
@@ -253,7 +250,7 @@ export class RingChannel implements ByteChannel, ByteSink {
     });
   }
 
-  /** Many notices go in one write: each that the client has not read takes a buffer of the kernel. */
+  /** Announces events in batches, because each unread write occupies a kernel buffer. */
   #tell(events: number): void {
     this.#untold += events;
     if (this.#telling || this.#untold === 0 || !this.#open) return;

@@ -1,6 +1,6 @@
 import type { RingWriter } from "./ring-writer.ts";
 
-/** Frames on their way into a ring; what finds no room waits here. */
+/** A queue of frames that wait for room in a ring. */
 export class RingQueue {
   readonly #writer: RingWriter;
   readonly #written: () => void;
@@ -8,7 +8,7 @@ export class RingQueue {
   /** How far the first chunk was written. */
   #at = 0;
 
-  /** @param written told of each chunk, in order, when all of it is in the ring */
+  /** @param written called for each chunk, in order, once all of it is in the ring */
   constructor(writer: RingWriter, written: () => void) {
     this.#writer = writer;
     this.#written = written;
@@ -18,12 +18,12 @@ export class RingQueue {
     return this.#chunks.length === 0;
   }
 
-  /** @param frames whole ones, which stay as they are until they were written */
+  /** @param frames complete frames, which the caller must not change until they have been written */
   push(frames: Uint8Array): void {
     this.#chunks.push(frames);
   }
 
-  /** Writes what finds room. @returns how many messages that is */
+  /** Writes as many frames as fit. @returns the number of messages written */
   move(): number {
     let moved = 0;
     while (this.#chunks.length > 0) {
@@ -39,7 +39,7 @@ export class RingQueue {
     return moved;
   }
 
-  /** Keeps what waits in memory of its own: that of the frames is used again. */
+  /** Copies the queued frames, so that the caller can reuse their memory. */
   detach(): void {
     this.#chunks.forEach((chunk, index) => {
       this.#chunks[index] = chunk.slice();

@@ -2,21 +2,21 @@ import { FRAME_HEADER_BYTES, type FrameType, writeFrameHeader } from "../frame.t
 import { ProtocolError } from "../protocol-error.ts";
 import { COMMITTED, MESSAGE_HEADER_BYTES, messageWords, type RingToRead } from "./ring.ts";
 
-/** Read at once for each message; most requests are shorter. */
+/** The number of bytes to read ahead per message. Most requests are shorter. */
 const SHORT_BYTES = 512;
-/** And for many. */
+/** The most bytes to read ahead for several messages together. */
 const LONG_BYTES = 16 * 1024;
 
-/** Takes messages out of a ring. Where it reads is known here alone, and only told to others. */
+/** Reads messages from a ring. It publishes its read position, but relies only on its private copy. */
 export class RingReader {
   readonly #ring: RingToRead;
   readonly #type: FrameType;
   readonly #maxMessageBytes: number;
   #readWord = 0;
-  /** Messages that were taken, and whose room the writer has not got back yet. */
+  /** The number of messages that were read but whose space has not been released. */
   #unreleased = 0;
 
-  /** @param type of the frames that messages become */
+  /** @param type the frame type to give to the messages */
   constructor(ring: RingToRead, type: FrameType, maxMessageBytes: number) {
     this.#ring = ring;
     this.#type = type;
@@ -29,10 +29,10 @@ export class RingReader {
   }
 
   /**
-   * Takes messages that the writer has told of, one at least; their room is given back by `release`.
-   * @param count how many there are
-   * @returns some of them, as frames in memory of their own
-   * @throws ProtocolError when there is none where the next one has to be
+   * Reads at least one of the messages that the writer has announced. `release` frees their space.
+   * @param count the number of messages available
+   * @returns copies of some of the messages as frames, and their number
+   * @throws ProtocolError when there is no valid message at the read position
    */
   take(count: number): { count: number; frames: Uint8Array } {
     let bytes = this.#read(Math.min(count * SHORT_BYTES, LONG_BYTES));
@@ -45,7 +45,7 @@ export class RingReader {
     while (taken < count && at + MESSAGE_HEADER_BYTES <= bytes.length) {
       const lengthBytes = this.#lengthAt(bytes, at);
       if (at + MESSAGE_HEADER_BYTES + lengthBytes > bytes.length) break;
-      // A ring's messages begin at whole words; frames do not.
+      // Messages in a ring are word-aligned; frames are not.
       if (end !== at) bytes.copyWithin(end, at, at + MESSAGE_HEADER_BYTES + lengthBytes);
       writeFrameHeader(view, end, this.#type, lengthBytes);
       end += FRAME_HEADER_BYTES + lengthBytes;
@@ -58,7 +58,7 @@ export class RingReader {
     return { count: taken, frames: bytes.subarray(0, end) };
   }
 
-  /** Gives the writer the room of all that was taken. */
+  /** Returns the space of all messages read so far to the writer. */
   release(): void {
     if (this.#unreleased === 0) return;
     this.#ring.release(this.#readWord, this.#unreleased);

@@ -2,11 +2,11 @@ import { FRAME_HEADER_BYTES } from "../frame.ts";
 import { ProtocolError } from "../protocol-error.ts";
 import { COMMITTED, messageWords, type RingToWrite } from "./ring.ts";
 
-/** Puts messages into a ring. Where it writes is known here alone, and only told to others. */
+/** Writes messages into a ring. It publishes its write position, but relies only on its private copy. */
 export class RingWriter {
   readonly #ring: RingToWrite;
   #writeWord = 0;
-  /** Where the reader was when it was looked up. */
+  /** The reader's position when it was last checked. */
   #readWord = 0;
 
   constructor(ring: RingToWrite) {
@@ -14,18 +14,18 @@ export class RingWriter {
   }
 
   /**
-   * Puts as many frames into the ring as there is room for. A frame's header is as long as a message's, and gets
-   * the mark of one, so that frames are written as they lie.
-   * @param frames whole ones, from `at` on
-   * @param most messages to write
+   * Writes as many frames as fit into the ring. A frame header is as long as a message header, so it is converted in
+   * place and the frames need no extra copy.
+   * @param frames complete frames, starting at `at`
+   * @param most the maximum number of messages to write
    * @returns how many messages were written, and where the rest begins
-   * @throws ProtocolError when the reader says that it is where it cannot be
+   * @throws ProtocolError when the reader's position is outside the ring
    */
   write(frames: Uint8Array, at: number, most = Number.POSITIVE_INFINITY): { count: number; next: number } {
     const view = new DataView(frames.buffer, frames.byteOffset, frames.byteLength);
     let count = 0;
     let next = at;
-    /** The bytes between `start` and `next` have the ring's form already, and are written at once. */
+    /** The bytes between `start` and `next` are already in the ring's format, and are written together. */
     let start = at;
     while (next < frames.length && count < most) {
       const lengthBytes = view.getUint32(next, true);
@@ -34,7 +34,7 @@ export class RingWriter {
       view.setUint32(next + 4, COMMITTED, true);
       next += FRAME_HEADER_BYTES + lengthBytes;
       count++;
-      // A ring's messages begin at whole words; frames do not.
+      // Messages in a ring are word-aligned; frames are not.
       if (lengthBytes % 4 !== 0) {
         this.#put(frames.subarray(start, next));
         start = next;
@@ -50,7 +50,7 @@ export class RingWriter {
     this.#writeWord = (this.#writeWord + ((messages.length + 3) >>> 2)) % this.#ring.wordCount;
   }
 
-  /** Whether a message fits in at a word, which may lie beyond the end of the data. */
+  /** Whether a message fits at position `word`, which may lie beyond the end of the data. */
   #hasRoom(word: number, lengthBytes: number): boolean {
     if (this.#fits(word, lengthBytes)) return true;
     const { wordCount } = this.#ring;

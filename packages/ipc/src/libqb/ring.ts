@@ -1,13 +1,13 @@
-/** Bytes that messages go round in: 32-bit words, after the last of which the first one follows (spec ipc 5.3). */
+/** A circular buffer of 32-bit words that holds messages (spec ipc 5.3). */
 interface RingWords {
   readonly wordCount: number;
 }
 
 /** A ring as its one writer sees it. */
 export interface RingToWrite extends RingWords {
-  /** Writes from a word on, round the end. */
+  /** Writes starting at `fromWord`, and wraps around at the end. */
   write(bytes: Uint8Array, fromWord: number): void;
-  /** Where the oldest message is that the reader still needs, by its own word. */
+  /** The position of the oldest message that the reader still needs, as reported by the reader. */
   readWord(): number;
   /** Tells the reader that `count` more messages are there. @param nextWord where the next one will be */
   post(nextWord: number, count: number): void;
@@ -15,13 +15,13 @@ export interface RingToWrite extends RingWords {
 
 /** A ring as its one reader sees it. */
 export interface RingToRead extends RingWords {
-  /** Reads from a word on, round the end. */
+  /** Reads starting at `fromWord`, and wraps around at the end. */
   read(into: Uint8Array, fromWord: number): void;
   /** Gives the room of `count` messages back to the writer. @param nextWord where the next one will be */
   release(nextWord: number, count: number): void;
 }
 
-/** Places in a ring's header file, in bytes (spec ipc 5.2). */
+/** Byte offsets in a ring's header file (spec ipc 5.2). */
 export const RingHeader = {
   /** Word where the next message goes. */
   writeWord: 0,
@@ -30,20 +30,20 @@ export const RingHeader = {
   wordCount: 8,
   headerPath: 12,
   dataPath: 4108,
-  /** How many processes have the ring. */
+  /** The number of processes that have the ring open. */
   referenceCount: 8204,
-  /** Value of a POSIX semaphore: how many messages are there. */
+  /** The number of messages in the ring, as the value of a POSIX semaphore. */
   messageCount: 8208,
-  /** Tells the semaphore that several processes use it. */
+  /** Marks the semaphore as shared between processes. */
   semaphoreShared: 8216,
   /** The flow-control word, in the ring of requests. */
   flowControl: 8240,
 } as const;
 
 export const RING_HEADER_BYTES = 8252;
-/** Before each message: its length and a mark. */
+/** The size of a message's header, which holds its length and a mark. */
 export const MESSAGE_HEADER_BYTES = 8;
-/** The mark of a message that is whole. */
+/** The mark of a completely written message. */
 export const COMMITTED = 0xa1a1a1a1;
 /** libqb adds this to the longest message, for its header and a free word. */
 const MARGIN_BYTES = 12;
@@ -53,12 +53,12 @@ export function messageWords(lengthBytes: number): number {
   return (MESSAGE_HEADER_BYTES + lengthBytes + 3) >>> 2;
 }
 
-/** More than the most messages that a ring of this size can hold: each has a header. */
+/** An upper bound on the number of messages in a ring of this size, since each needs at least a header. */
 export function ringMessagesMax(wordCount: number): number {
   return Math.ceil((wordCount * 4) / MESSAGE_HEADER_BYTES);
 }
 
-/** Length of the data file: the client works it out as well, and must come to the same (spec ipc 5.1). */
+/** The length of the data file. The client computes it too, and must get the same result (spec ipc 5.1). */
 export function ringDataBytes(maxMessageBytes: number, pageBytes: number): number {
   return Math.ceil((maxMessageBytes + MARGIN_BYTES + 1) / pageBytes) * pageBytes;
 }

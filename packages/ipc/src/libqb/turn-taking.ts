@@ -1,16 +1,16 @@
-/** A client that reads between its requests mostly does so at once. */
+/** The initial wait for a client to read. One that reads between requests usually does so at once. */
 const SHORT_PATIENCE_MS = 10;
-/** A client that seldom gets the processor may take so long. */
+/** The longest wait, which allows for a client that gets little CPU time. */
 const LONG_PATIENCE_MS = 250;
 
 /**
- * Decides when a client may send again while events for it find no room. A client that sends and reads in turn, as a
- * program of one thread does, gets room for its next request when it has read. Otherwise it would send twice and read
- * once, and what waits for it would grow until it is disconnected. A client that reads only after many requests is
- * not waited for.
+ * Decides when a client whose event ring is full may send again. A client that alternates between sending and reading,
+ * as a single-threaded program does, gets room for its next request once it has read. Otherwise it would send twice for
+ * each read, and its event queue would grow until it is disconnected. A client that reads only after many requests may
+ * continue after a timeout.
  */
 export class TurnTaking {
-  /** Requests that were sent before the last events came: the client may have looked for events since, in vain. */
+  /** The number of requests sent before the latest events arrived, when the client may have found nothing to read. */
   #sentBefore = 0;
   #patienceMs = SHORT_PATIENCE_MS;
   #waitedMs = 0;
@@ -20,21 +20,21 @@ export class TurnTaking {
     return this.#sentBefore > 0 || this.#waitedMs >= this.#patienceMs;
   }
 
-  /** So many requests were taken, and the client was given room for others if it might send. */
+  /** Records that `count` requests were read, and their space released if the client was allowed to send. */
   sent(count: number): void {
     this.#sentBefore = Math.max(0, this.#sentBefore - count);
   }
 
-  /** The client has read nothing for this time, in which it could have sent if it had room. */
+  /** Records time in which the client read nothing, and only the lack of room kept it from sending. */
   waited(ms: number): void {
     this.#waitedMs += ms;
   }
 
   /**
-   * The client has read, and got new events. If the wait for it had run out, and it has not read all events yet, the
-   * next wait is longer.
-   * @param all whether no more events wait
-   * @param requestCount requests that were not taken yet
+   * Records that the client has read and was given new events. If the wait had timed out and events are still queued,
+   * the next wait is longer.
+   * @param all whether the event queue is now empty
+   * @param requestCount the number of requests still in the ring
    */
   read(all: boolean, requestCount: number): void {
     if (all) this.#patienceMs = SHORT_PATIENCE_MS;

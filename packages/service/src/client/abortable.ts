@@ -3,9 +3,7 @@ export function abortable<T>(promise: Promise<T>, signal: AbortSignal | undefine
   return signal === undefined ? promise : race(promise, signal);
 }
 
-/**
- * As `abortable`, for things that have to be closed again: what opens after the signal has aborted is closed at once.
- */
+/** Like `abortable`, for a resource that must be closed. If it opens after the abort, it is closed at once. */
 export async function abortableOpening<T>(
   opening: Promise<T>,
   signal: AbortSignal | undefined,
@@ -41,9 +39,9 @@ interface Watch {
 const watches = new WeakMap<AbortSignal, Watch>();
 
 /**
- * Calls back when the signal aborts, at once if it has. However many wait for a signal, it has one listener:
- * Node takes more than ten for a leak, and says so.
- * @returns what takes the callback away
+ * Calls `callback` when the signal aborts, or at once if it already has. All callbacks of a signal share one listener,
+ * because Node warns of a leak when there are more than ten.
+ * @returns a function that removes the callback
  */
 export function whenAborted(signal: AbortSignal | undefined, callback: () => void): () => void {
   if (signal === undefined) return () => undefined;
@@ -71,7 +69,7 @@ function watch(signal: AbortSignal): Watch {
   return made;
 }
 
-/** Waits that many ms. @throws the signal's reason when it aborts */
+/** Waits for `ms` milliseconds. @throws the signal's reason when it aborts */
 export async function pause(ms: number, signal: AbortSignal | undefined): Promise<void> {
   let timer: ReturnType<typeof setTimeout> | undefined;
   try {

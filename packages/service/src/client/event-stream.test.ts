@@ -6,7 +6,7 @@ type Event =
   | { readonly type: "end"; readonly why: string };
 const number = (value: number): Event => ({ type: "number", value });
 
-/** A stream of which 3 events may wait, and whether its flow is paused. */
+/** A stream that queues up to 3 events, with a flow that records whether it is paused. */
 function bounded() {
   const flow = {
     paused: false,

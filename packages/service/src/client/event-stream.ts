@@ -2,23 +2,23 @@ import { CsError } from "@corosync/ipc";
 import { abortable, whenAborted } from "./abortable.ts";
 import { type EventOf, type EventType, Listeners, type ListenOptions, type TypedEvent } from "./listeners.ts";
 
-/** The size of an event that has none of its own: its object, in bytes. */
+/** The assumed size of an event object without a payload, in bytes. */
 export const EVENT_BYTES = 128;
 const DEFAULT_MAX_BYTES = 4 * 1024 * 1024;
-/** This many taken events are kept in the list before it is cut. */
+/** The list is compacted when this many of its events have been consumed. */
 const COMPACT_AT = 1024;
 /** How long listeners wait for a program that has left an iteration to begin the next. */
 const RETURN_MS = 1000;
 
-/** The source of the events, which is asked to wait while too many of them wait here. A connection is one. */
+/** A source of events, such as a connection. It is paused while too many events are queued. */
 export interface EventFlow {
-  /** No more events, as far as possible. */
+  /** Stops the events as far as possible. */
   pause(): void;
-  /** Events again. */
+  /** Resumes the events. */
   resume(): void;
 }
 
-/** The bound of an event stream. */
+/** The buffer limit of an event stream. */
 export interface EventStreamOptions<E> {
   /** Bytes of events that may wait before `flow` is paused. Default 4 MiB. */
   readonly maxBytes?: number;
@@ -26,18 +26,18 @@ export interface EventStreamOptions<E> {
   readonly sizeOf?: (event: E) => number;
 }
 
-/** How an iteration is ended from outside. */
+/** Options for cancelling an iteration. */
 export interface IterationOptions {
-  /** When it aborts, the iteration throws its reason. */
+  /** When this signal aborts, the iteration throws the signal's reason. */
   readonly signal?: AbortSignal;
 }
 
-/** Events as a program takes them: by iteration or by listeners. */
+/** Events that a program can receive by iterating or through listeners. */
 export interface Events<E extends TypedEvent> extends AsyncIterable<E> {
   /**
-   * Calls `listener` with each event of that type when it comes, until the function it returns is called or the
-   * signal aborts. Unless an iteration was begun, the listeners also get the events that wait, and while there is any
-   * listener none are kept for an iteration.
+   * Calls `listener` with each event of that type, until the returned function is called or the signal aborts. If no
+   * iteration has been started, the listeners also receive the events already queued, and no events are kept for an
+   * iteration as long as there is a listener.
    */
   on<T extends EventType<E>>(
     type: T,
@@ -45,18 +45,18 @@ export interface Events<E extends TypedEvent> extends AsyncIterable<E> {
     options?: ListenOptions,
   ): () => void;
   /**
-   * The events in their order, from where the last iteration stopped. Where listeners go on without one, no
-   * more than the bound is kept for the next.
-   * @throws CsError CS_ERR_BUSY while another iteration waits; CS_ERR_NO_SPACE, once, when events were not kept
+   * Yields the events in order, from where the last iteration stopped. If there are listeners and no iteration is
+   * running, events are kept for the next iteration only up to the buffer limit.
+   * @throws CsError CS_ERR_BUSY while another iteration waits; CS_ERR_NO_SPACE, once, when events were dropped
    */
   events(options?: IterationOptions): AsyncGenerator<E, void, undefined>;
-  /** The events in arrays of all that have arrived: fewer promises when there are many. */
+  /** Yields all queued events as one array at a time, which needs fewer promises under load. */
   batches(options?: IterationOptions): AsyncGenerator<E[], void, undefined>;
 }
 
 /**
- * Events between the connection they come from and the program that takes them. While more than
- * `maxBytes` wait, the flow is paused: they then wait at the executive, which has bounds of its own.
+ * Queues events between a connection and the program. When more than `maxBytes` are queued, the flow is paused. Further
+ * events then wait at the executive, which has its own limits.
  */
 export class EventStream<E extends TypedEvent> implements Events<E> {
   readonly #maxBytes: number;
@@ -64,7 +64,7 @@ export class EventStream<E extends TypedEvent> implements Events<E> {
   readonly #listeners = new Listeners<E>();
   #flow: EventFlow | null = null;
   #events: E[] = [];
-  /** Events of the list that were taken already. */
+  /** The number of events in the list that have been consumed. */
   #taken = 0;
   #bytes = 0;
   #paused = false;
@@ -72,14 +72,14 @@ export class EventStream<E extends TypedEvent> implements Events<E> {
   #error: Error | null = null;
   /** Wakes the iteration that waits. */
   #arrival: (() => void) | null = null;
-  /** Whether an iteration was begun, for whose successor events are kept. */
+  /** Whether an iteration has been started, in which case events are kept for the next one. */
   #iterated = false;
-  /** Iterations that were not left. */
+  /** The number of running iterations. */
   #iterations = 0;
   #relieving = false;
-  /** Events were not kept, which the next iteration is told. */
+  /** Whether events were dropped. The next iteration then throws. */
   #missed = false;
-  /** Waiting events are about to be told to the first listeners. */
+  /** Whether the queued events are about to be passed to the first listeners. */
   #handingOver = false;
 
   constructor(options: EventStreamOptions<E> = {}) {
@@ -87,13 +87,13 @@ export class EventStream<E extends TypedEvent> implements Events<E> {
     this.#sizeOf = options.sizeOf ?? (() => EVENT_BYTES);
   }
 
-  /** The connection that the events come from, which is paused from here on when too many wait. */
+  /** Sets the source of the events, which is paused whenever too many are queued. */
   set flow(flow: EventFlow | null) {
     this.#flow = flow;
     if (this.#paused) flow?.pause();
   }
 
-  /** An event has come; nothing happens after the end. */
+  /** Adds an event. Does nothing after `end`. */
   push(event: E): void {
     if (this.#ended) return;
     if (!this.#listeners.isEmpty && !this.#handingOver) {
@@ -110,7 +110,7 @@ export class EventStream<E extends TypedEvent> implements Events<E> {
     this.#wake();
   }
 
-  /** No more events; those that wait can still be taken, then `error` is thrown if there is one. */
+  /** Ends the stream. Queued events can still be read; after them, `error` is thrown if there is one. */
   end(error: Error | null): void {
     if (this.#ended) return;
     this.#ended = true;
@@ -176,8 +176,8 @@ export class EventStream<E extends TypedEvent> implements Events<E> {
   }
 
   /**
-   * Too many events wait, and nobody iterates. A program that reads them in several short iterations comes back soon;
-   * if it does not, listeners must not wait for it.
+   * Drops the queued events if the queue stays full and nobody iterates, so that listeners are not blocked. The delay
+   * gives a program that reads in several short iterations time to start the next one.
    */
   #relieveLater(): void {
     const isStuck = () => this.#paused && !this.#listeners.isEmpty && this.#iterations === 0;
@@ -192,7 +192,7 @@ export class EventStream<E extends TypedEvent> implements Events<E> {
     }, RETURN_MS).unref();
   }
 
-  /** Tells waiting events to the first listener, but only after all listeners that are added together are there. */
+  /** Passes the queued events to the listeners in a microtask, so that all listeners added together get them. */
   #handOver(): void {
     this.#handingOver = true;
     queueMicrotask(() => {
@@ -202,7 +202,7 @@ export class EventStream<E extends TypedEvent> implements Events<E> {
     });
   }
 
-  /** Whether an event is there, once that is certain. @throws the error of the end; the signal's reason */
+  /** Waits for an event (true) or the end (false). @throws the stream's error, or the signal's reason */
   async #arrived(signal: AbortSignal | undefined): Promise<boolean> {
     signal?.throwIfAborted();
     while (this.#taken === this.#events.length) {
@@ -223,7 +223,7 @@ export class EventStream<E extends TypedEvent> implements Events<E> {
     const leave = () => {
       if (this.#arrival === wake) this.#arrival = null;
     };
-    // At once, so that another iteration may begin in the same turn.
+    // Stop waiting synchronously, so that another iteration may begin in the same turn.
     const forget = whenAborted(signal, leave);
     try {
       await abortable(arrival, signal);

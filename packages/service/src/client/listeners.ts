@@ -9,13 +9,13 @@ export type EventType<E extends TypedEvent> = E extends TypedEvent ? E["type"] :
 /** The events of a union that have that type. */
 export type EventOf<E extends TypedEvent, T extends string> = Extract<E, { readonly type: T }>;
 
-/** How long a listener listens. */
+/** Options for adding a listener. */
 export interface ListenOptions {
-  /** The listener is taken off when it aborts. */
+  /** The listener is removed when this signal aborts. */
   readonly signal?: AbortSignal;
 }
 
-/** Listeners by type of event, called in the order in which they came. */
+/** Listeners by event type, called in the order in which they were added. */
 export class Listeners<E extends TypedEvent> {
   readonly #byType = new Map<string, Set<(event: never) => void>>();
 
@@ -23,7 +23,7 @@ export class Listeners<E extends TypedEvent> {
     return this.#byType.size === 0;
   }
 
-  /** Calls `listener` with each event of that type. Returns a function that ends that. */
+  /** Calls `listener` with each event of that type. Returns a function that removes the listener. */
   on<T extends EventType<E>>(
     type: T,
     listener: (event: EventOf<E, T>) => void,
@@ -31,7 +31,7 @@ export class Listeners<E extends TypedEvent> {
   ): () => void {
     const signal = options?.signal;
     if (signal?.aborted === true) return () => undefined;
-    // A listener that is added twice is called twice, and each of the two is removed by itself.
+    // A listener that is added twice is called twice, and each registration is removed separately.
     const own = (event: EventOf<E, T>) => listener(event);
     const listeners = this.#byType.get(type) ?? new Set();
     this.#byType.set(type, listeners.add(own));
@@ -43,7 +43,7 @@ export class Listeners<E extends TypedEvent> {
     return off;
   }
 
-  /** An exception of a listener is the program's and not the connection's: it surfaces as uncaught. */
+  /** Calls the event's listeners. Their exceptions surface as uncaught, and do not affect the connection. */
   tell(event: E): void {
     const listeners = this.#byType.get(event.type);
     if (listeners === undefined) return;

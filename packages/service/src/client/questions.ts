@@ -3,13 +3,13 @@ import { type ClientConnection, CS_OK, CsError } from "@corosync/ipc";
 import { requestHeader, responseError, writeRequestHeader } from "../message-header.ts";
 import { abortable } from "./abortable.ts";
 
-/** A request without fields of its own. */
+/** Encodes a request that consists of the header only. */
 export function encodeBareRequest(id: number): Uint8Array {
   return requestHeader.encode({ id, size: requestHeader.size });
 }
 
 /**
- * A request whose fields are all in its layout, header included.
+ * Encodes a fixed-size request. The size of `layout` includes the header.
  * @throws CodecError for a value that does not fit
  */
 export function encodeRequest<T>(id: number, layout: Struct<T>, value: T): Uint8Array {
@@ -19,8 +19,8 @@ export function encodeRequest<T>(id: number, layout: Struct<T>, value: T): Uint8
 }
 
 /**
- * Checks a response before anything else in it is read: a refused request is answered with id 0 and 24
- * bytes, whatever its own response would have been.
+ * Checks that a response reports success. Call it before reading any other field, because a refused request is answered
+ * with just a 24-byte header with id 0.
  * @throws CsError with the response's error
  */
 export function requireOk(response: Uint8Array, operation: string): void {
@@ -38,8 +38,8 @@ export function decodeResponse<T>(response: Uint8Array, layout: Struct<T>, opera
 }
 
 /**
- * Sends a request and resolves with its response, whose error is `CS_OK`.
- * @param operation for the message of an error: `"cmap get"`
+ * Sends a request and resolves with the response if it reports `CS_OK`.
+ * @param operation the name of the operation in error messages, such as `"cmap get"`
  * @throws CsError with the response's error, or when the connection breaks; the signal's reason when it aborts
  */
 export async function ask(

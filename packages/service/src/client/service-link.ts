@@ -1,54 +1,54 @@
 import type { ClientConnection, CsError } from "@corosync/ipc";
 
 /**
- * How the client of a service reaches its engine. `connect()` of `@corosync/client` makes one for each
- * service; `soleConnection` makes one of a connection that is there.
+ * Connects the client of a service to its engine. `connect()` of `@corosync/client` creates a link for each service;
+ * `soleConnection` creates one from an existing connection.
  */
 export interface ServiceLink {
   /**
-   * The connection for questions, shared by all that ask. Where reconnecting is asked for and the
-   * executive is away, waits until it is back.
+   * Returns the connection that all callers share for simple requests. If reconnecting is enabled and the executive is
+   * unavailable, it waits until the executive is back.
    *
    * @throws CsError when the service cannot be reached; the signal's reason when it aborts
    */
   shared(signal?: AbortSignal): Promise<ClientConnection>;
   /**
-   * Opens a connection that stands for something at the engine: a membership, a tracking. Resolves when
-   * `handler.resume` has.
+   * Opens a connection that holds state in the engine, such as a group membership or a tracker. Resolves after
+   * `handler.resume` has resolved.
    *
-   * @throws CsError when the service cannot be reached, and what `resume` throws; the connection is then closed
+   * @throws CsError when the service cannot be reached, or the error of `resume`; the connection is then closed
    */
   session(handler: SessionHandler, signal?: AbortSignal): Promise<Session>;
 }
 
-/** The user of a session, who is told when its connection is lost or made again. */
+/** Sets up a session, and is notified when its connection is lost or restored. */
 export interface SessionHandler {
   /**
-   * Asks the executive for what the session is for, on the first connection and on each later one. It
-   * sets `connection.onEvent` before its first request. The signal aborts when the session is closed.
+   * Sets up the session's state in the executive, on the first connection and after each reconnect. It must set
+   * `connection.onEvent` before its first request. The signal aborts when the session is closed.
    */
   resume(connection: ClientConnection, signal: AbortSignal): Promise<void>;
-  /** The connection was lost; it is sought again. */
+  /** The connection was lost, and the link is trying to reconnect. */
   disconnected?(error: CsError): void;
   /** `resume` has succeeded on a new connection. */
   reconnected?(): void;
-  /** No connection any more: null after `close`, else the error. The last call. */
+  /** The session has ended; `error` is null after `close`. This is the last call. */
   ended(error: Error | null): void;
 }
 
-/** One connection to a service, made again when it breaks if that is asked for. */
+/** One connection to a service. If reconnecting is enabled, it is restored when it breaks. */
 export interface Session {
-  /** Ends it; resolves when the connection is gone and `ended` was called. */
+  /** Ends the session. Resolves when the connection is closed and `ended` has been called. */
   close(): Promise<void>;
 }
 
-/** The executive is gone, or has closed this connection. What was tracked is unknown from here on. */
+/** The executive is gone or has closed this connection. The tracked state is unknown from now on. */
 export interface Disconnected {
   readonly type: "disconnected";
   readonly error: CsError;
 }
 
-/** The executive is back: what follows is told by it anew. */
+/** The connection was restored. The events that follow come from the new connection. */
 export interface Reconnected {
   readonly type: "reconnected";
 }

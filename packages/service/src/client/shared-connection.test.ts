@@ -7,11 +7,11 @@ const connection = (name: string) => ({ name }) as unknown as ClientConnection;
 const away = new CsError("CS_ERR_LIBRARY", "connection lost");
 const { signal } = new AbortController();
 
-/** A link whose sessions do what the test says. */
+/** A link whose sessions the test controls. */
 class Sessions {
   readonly handlers: SessionHandler[] = [];
   readonly seen: string[] = [];
-  /** What the link fails with. */
+  /** The error with which the link fails. */
   failure: Error | null = null;
   readonly shared = new SharedConnection(this, {
     resume: async (one) => void this.seen.push(`resumed ${(one as unknown as { name: string }).name}`),

@@ -4,15 +4,15 @@ import type { ServiceLink, SessionHandler } from "./service-link.ts";
 
 /** Options for the connections that a `SharedConnection` hands out. */
 export interface SharedConnectionOptions {
-  /** Prepares it before anybody gets it. The signal aborts when the session is closed. */
+  /** Prepares each new connection before any caller gets it. The signal aborts when the session is closed. */
   readonly resume?: (connection: ClientConnection, signal: AbortSignal) => Promise<void>;
-  /** It is gone, and with it what stood for it at the engine; also called when there was none. */
+  /** Called when the connection and its state in the engine are lost, and also when connecting fails. */
   readonly lost?: (error: CsError) => void;
 }
 
 /**
- * One connection that all callers share. It is opened for the first caller, and anew for the next one after it has
- * ended. While a lost connection is made again, callers wait for it.
+ * One connection that all callers share. It is opened on first use, and again on the next use after it has ended.
+ * During a reconnect, callers wait.
  */
 export class SharedConnection {
   readonly #link: Pick<ServiceLink, "session">;
@@ -35,13 +35,13 @@ export class SharedConnection {
       if (this.#session === session) this.#session = null;
     });
     this.#session = session;
-    // Not with the caller's signal: others wait for it too. Its failure is told to all who wait.
+    // The caller's signal is not passed, because other callers wait too. A failure is reported to all of them.
     this.#link.session(session).catch((error: Error) => session.ended(error));
     return session;
   }
 }
 
-/** From the first connection to the end, after which another session takes its place. */
+/** One session of a `SharedConnection`, including its reconnects. After it ends, a new session replaces it. */
 class SharedSession implements SessionHandler {
   connection: Promise<ClientConnection>;
   readonly #options: SharedConnectionOptions;
@@ -66,7 +66,7 @@ class SharedSession implements SessionHandler {
     this.#options.lost?.(error);
   }
 
-  /** Called twice when the first connection fails: by the link, and with what the link throws. */
+  /** Called twice when the first connection fails: by the link, and again with the error that the link throws. */
   ended(cause: Error | null): void {
     if (this.#isOver) return;
     this.#isOver = true;
@@ -83,7 +83,7 @@ class SharedSession implements SessionHandler {
       this.#resolve = resolve;
       this.#reject = reject;
     });
-    awaited.catch(() => undefined); // perhaps nobody asks
+    awaited.catch(() => undefined); // there may be no caller waiting
     return awaited;
   }
 }

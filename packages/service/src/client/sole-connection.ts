@@ -1,7 +1,7 @@
 import type { ClientConnection } from "@corosync/ipc";
 import type { ServiceLink, Session, SessionHandler } from "./service-link.ts";
 
-/** A link over one connection that is open already: for one session, and never made again. */
+/** Creates a link over an open connection. It supports one session and never reconnects. */
 export function soleConnection(connection: ClientConnection): ServiceLink {
   return {
     shared: () => Promise.resolve(connection),

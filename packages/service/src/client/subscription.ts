@@ -4,11 +4,11 @@ import { EventStream, type EventStreamOptions, type Events } from "./event-strea
 import type { TypedEvent } from "./listeners.ts";
 import type { Disconnected, Reconnected, ServiceLink, Session, SessionHandler } from "./service-link.ts";
 
-/** How a service is asked for events, and how these are read. */
+/** Describes how to request a service's events and how to decode them. */
 export interface SubscriptionOptions<E extends TypedEvent> extends EventStreamOptions<SubscriptionEvent<E>> {
   /** Asks the executive to send the events, on the first connection and on each later one. */
   start(connection: ClientConnection, signal: AbortSignal): Promise<void>;
-  /** Reads an event; null for one of no concern. A CodecError counts it as malformed and drops it. */
+  /** Decodes an event, or returns null to ignore it. On a CodecError, it is counted as malformed and dropped. */
   decode(event: ByteSpan): E | null;
   readonly signal?: AbortSignal;
 }
@@ -17,22 +17,22 @@ export interface SubscriptionOptions<E extends TypedEvent> extends EventStreamOp
 export type SubscriptionEvent<E extends TypedEvent> = E | Disconnected | Reconnected;
 
 /**
- * Events of a service on a connection of their own. After a reconnect the stream goes on: it yields
- * `disconnected`, then `reconnected` ahead of the first event of the new connection. Without one it
- * ends with the error.
+ * The events of a service, on a dedicated connection. If the link reconnects, the stream continues: it yields
+ * `disconnected`, and then `reconnected` before the first event of the new connection. Otherwise a lost connection ends
+ * the stream with the error.
  */
 export interface Subscription<E extends TypedEvent> extends Events<E>, AsyncDisposable {
-  /** Resolves at the end: null after `close`, else the error. */
+  /** Resolves when the subscription has ended: with null after `close`, otherwise with the error. */
   readonly closed: Promise<Error | null>;
-  /** Events that made no sense and were dropped. */
+  /** The number of events that could not be decoded and were dropped. */
   readonly malformedEvents: number;
   /** Ends the tracking and closes its connection. */
   close(): Promise<void>;
 }
 
 /**
- * Resolves when the executive sends the events.
- * @throws what `link.session` and `start` throw
+ * Subscribes to a service's events. Resolves once the executive has accepted the subscription.
+ * @throws any error of `link.session` or `start`
  */
 export async function subscribe<E extends TypedEvent>(
   link: ServiceLink,
@@ -70,7 +70,7 @@ class OpenSubscription<E extends TypedEvent>
   async resume(connection: ClientConnection, signal: AbortSignal): Promise<void> {
     this.#connection = connection;
     connection.onEvent = (event) => this.#take(event);
-    // Events that come before the answer are told after `reconnected`.
+    // Hold back events that arrive before the response, so that they follow `reconnected`.
     connection.pause();
     await this.#options.start(connection, signal);
   }

@@ -5,7 +5,7 @@ import { requestHeader, responseHeader } from "../message-header.ts";
 
 let connections = 0;
 
-/** A client of an engine without a carrier between them: requests in, responses and events out. */
+/** A client that calls an engine directly, without a carrier, and records its responses and events. */
 export class TestClient implements ServerConnection {
   readonly id = ++connections;
   readonly credentials: PeerCredentials | null = null;
@@ -36,7 +36,7 @@ export class TestClient implements ServerConnection {
     const lent = new ByteSpan(new Uint8Array(bytes.length + 3), 3);
     lent.write(0, bytes);
     const outcome = this.engine.requests[requestHeader.decode(bytes).id]!.handle(this, lent);
-    lent.bytes.fill(0xdd); // the loan is over
+    lent.bytes.fill(0xdd); // the bytes were valid only during the call
     if (outcome === "later") return "later";
     return this.responses.length === before ? null : this.responses.at(-1)!.copy();
   }
@@ -68,7 +68,7 @@ function checkedHeader(bytes: Uint8Array) {
   return header;
 }
 
-/** Recycled memory as a carrier hands it out: only the header is zeroed. */
+/** Reserves memory that looks recycled: only the header is zeroed, which is all that a carrier promises. */
 function reserve(written: ByteSpan[], length: number): ByteSpan {
   const span = new ByteSpan(new Uint8Array(length + 5).fill(0xee), 5, length);
   span.bytes.fill(0, 5, 29);

@@ -3,20 +3,20 @@ import type { ServiceLink, Session, SessionHandler } from "../client/service-lin
 import { soleConnection } from "../client/sole-connection.ts";
 import type { ServiceEngine } from "../engine.ts";
 
-/** The way of a client to an engine in the same process, whose connections the test can break. */
+/** A link to an engine in the same process. The test can break its connections. */
 export class TestLink implements ServiceLink {
   #engine: ServiceEngine;
   #handled: (requestId: number | null) => void;
   #carrier: MemoryCarrier;
   #shared: Promise<ClientConnection> | null = null;
   #connections: ClientConnection[] = [];
-  /** Opens a session once more. */
+  /** For each session, a function that reconnects it. */
   readonly #reopen = new Set<() => Promise<void>>();
   #breaking = false;
 
   /**
-   * @param handled is called with each request that the engine has handled, and with null when a client has gone:
-   *   the place to deliver what the engine multicasts
+   * @param handled is called after each request that the engine has handled, and with null when a client has
+   *   disconnected. Use it to deliver the engine's multicasts.
    */
   constructor(engine: ServiceEngine, handled: (requestId: number | null) => void = () => undefined) {
     this.#handled = handled;
@@ -53,7 +53,7 @@ export class TestLink implements ServiceLink {
     };
   }
 
-  /** Every connection is lost. New ones lead where `other` leads; resolves when sessions have theirs. */
+  /** Breaks all connections. New ones go to the engine of `other`. Resolves when all sessions have reconnected. */
   async break(other: TestLink = this): Promise<void> {
     const { server } = this.#carrier;
     const lost = this.#connections;

@@ -22,22 +22,22 @@ interface Timer {
   readonly expired: () => void;
 }
 
-/** A node whose ring, clock, configuration map and log are in the hands of a test. Start engines on it. */
+/** A host for engines in which the test controls the ring, clock, configuration map and log. */
 export class TestNode implements OrderedNode<RingMessage> {
   readonly map = new Icmap();
   readonly quorum = new QuorumState();
-  /** In the order in which they were started. */
+  /** The engines, in the order in which they were started. */
   readonly engines: ServiceEngine[] = [];
   /** The level and the text of each line. */
   readonly log: string[] = [];
   /** Messages that were multicast and are not delivered yet. */
   readonly sent: RingMessage[] = [];
-  /** How many more messages the ring takes. */
+  /** How many more messages the ring accepts. */
   room = Number.POSITIVE_INFINITY;
   synchronizing = false;
   ring: OrderedRing<RingMessage> | null = null;
   delivered = 0;
-  /** The members of its last ring that came along, itself included. */
+  /** The members of the latest transitional configuration, including this node. */
   transitional: readonly number[] = [];
   nowMs = 0;
   timers: Timer[] = [];
@@ -46,7 +46,7 @@ export class TestNode implements OrderedNode<RingMessage> {
 
   constructor(readonly nodeId = 1) {}
 
-  /** Starts an engine. What that one loads is started in turn. */
+  /** Starts an engine, and any engines that it loads. */
   start<Engine extends ServiceEngine>(engine: Engine): Engine {
     this.engines.push(engine);
     engine.start(this.#host(engine));
@@ -72,7 +72,7 @@ export class TestNode implements OrderedNode<RingMessage> {
     for (const engine of this.engines) engine.configurationChanged?.(change);
   }
 
-  /** Hands a message to its engine here, the first one unless it says, in memory that is not aligned. */
+  /** Delivers a message in unaligned memory to the engine that it names, or else to the first engine. */
   deliver(sender: number, { service, fn, bytes }: RingMessage): void {
     const engine = service === undefined ? this.engines[0] : this.engines.find(({ id }) => id === service);
     const span = new ByteSpan(new Uint8Array(bytes.length + 3), 3);
@@ -85,12 +85,12 @@ export class TestNode implements OrderedNode<RingMessage> {
     this.deliver(sender, { fn, bytes });
   }
 
-  /** Delivers what this node has multicast, as on a ring of its own. */
+  /** Delivers this node's multicasts to itself, as on a single-node ring. */
   flush(): void {
     for (const message of this.sent.splice(0)) this.deliver(this.nodeId, message);
   }
 
-  /** A token leaves this node. */
+  /** Runs the work that waits for this node to send a token. */
   token(): void {
     for (const work of this.works.splice(0)) if (!work()) this.works.push(work);
   }
@@ -113,7 +113,7 @@ export class TestNode implements OrderedNode<RingMessage> {
     this.nowMs = end;
   }
 
-  /** Lets the timers expire that are set now. */
+  /** Fires all timers that are currently set. */
   expireTimers(): void {
     for (const { expired } of this.timers.splice(0)) expired();
   }

@@ -1,21 +1,21 @@
 import type { RingMessage, TestNode } from "./test-node.ts";
 import { TotalOrder } from "./total-order.ts";
 
-/** Where a change of the ring stands: a service has exchanged its state, and does not use it yet. */
+/** A pause in a synchronization: a service has exchanged its state, but has not activated it yet. */
 export interface Exchanged {
   readonly service: string;
-  /** The nodes that are not ready to go on; asked once more before they do. */
+  /** The nodes whose `process` returned false. It is called once more before the activation. */
   readonly waiting: readonly number[];
 }
 
-/** Rings of nodes that synchronize as a test says. What a node multicasts comes to all members at once. */
+/** Rings of nodes that synchronize under a test's control. A multicast reaches all members at once. */
 export class TestRing<Node extends TestNode> extends TotalOrder<RingMessage, Node> {
   /** These nodes form a ring and synchronize, whatever rings they were in. */
   form(...members: readonly number[]): void {
     for (const _ of this.change(...members));
   }
 
-  /** As `form`, with a pause for each service. */
+  /** Like `form`, but pauses once for each service. */
   *change(...members: readonly number[]): Generator<Exchanged, void, undefined> {
     this.install(members);
     const nodes = members.map((nodeId) => this.nodes.get(nodeId)!);
@@ -41,7 +41,7 @@ export class TestRing<Node extends TestNode> extends TotalOrder<RingMessage, Nod
     this.settle();
   }
 
-  /** Delivers what was multicast, and what that leads to. */
+  /** Delivers all multicasts, including those that the deliveries cause. */
   settle(): void {
     for (let busy = true; busy; ) {
       busy = false;

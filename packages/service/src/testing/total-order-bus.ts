@@ -1,7 +1,7 @@
 import { type ConfigurationChange, MemoryGroups } from "@corosync/totem";
 import { type OrderedNode, type OrderedRing, TotalOrder } from "./total-order.ts";
 
-/** A message on its way: which group, and its bytes. */
+/** A message and the group that it is sent to. */
 export interface GroupMessage {
   readonly group: string;
   readonly bytes: Uint8Array;
@@ -19,7 +19,7 @@ const WINDOW = 50;
 /** Each queued message costs a packet's worth at least. */
 const PACKET_BYTES = 1500;
 
-/** A node's process groups on the bus, with the two send queues of a real one and works that wait for tokens. */
+/** A node's process groups on the bus. Like a real node, it has two send queues and runs work after tokens. */
 export class BusNode extends MemoryGroups implements OrderedNode<GroupMessage> {
   ring: OrderedRing<GroupMessage> | null = null;
   delivered = 0;
@@ -45,12 +45,12 @@ export class BusNode extends MemoryGroups implements OrderedNode<GroupMessage> {
     return this.ring !== null && (queued > 0 || this.ring.log.length > this.delivered);
   }
 
-  /** Hands a message of the ring to those who joined its group here. */
+  /** Delivers a ring message to the local receivers of its group. */
   deliver(sender: number, { group, bytes }: GroupMessage): void {
     this.hand(group, sender, bytes);
   }
 
-  /** Tells everybody who joined a group here of a change; until it is acknowledged, only the second queue is sent. */
+  /** Reports a change to all local groups. Until it is acknowledged, only the transitional queue is sent. */
   configurationChanged(change: ConfigurationChange): void {
     if (change.kind === "transitional") {
       this.#waitingForAcknowledge = true;
@@ -99,7 +99,7 @@ function cost(bytes: number): number {
   return (Math.floor(bytes / PACKET_BYTES) + 1) * PACKET_BYTES;
 }
 
-/** Rings of process groups whose tokens a test moves: for executives, and what else is above the groups. */
+/** Rings of process groups whose tokens the test moves. Use it to test executives and other users of groups. */
 export class TotalOrderBus<Node extends BusNode = BusNode> extends TotalOrder<GroupMessage, Node> {
   /** One rotation of every ring's token; a ring that has node `first` starts there. */
   rotate(first?: number): void {
@@ -121,7 +121,7 @@ export class TotalOrderBus<Node extends BusNode = BusNode> extends TotalOrder<Gr
     }
   }
 
-  /** The token is at a node: it delivers, sends, and runs what waits for it. */
+  /** Performs one token visit: the node delivers, sends, and runs the work that waits for the token. */
   visit(node: Node): void {
     this.catchUp(node);
     node.send();

@@ -8,12 +8,12 @@ export interface OrderedRing<Message> {
   readonly log: { readonly sender: number; readonly message: Message }[];
 }
 
-/** A node as the order of its ring sees it. */
+/** The interface that `TotalOrder` needs from a node. */
 export interface OrderedNode<Message> {
   readonly nodeId: number;
-  /** Null until it has formed one. */
+  /** The node's ring, or null before it has joined one. */
   ring: OrderedRing<Message> | null;
-  /** How many messages of the ring's log it has got. */
+  /** The number of messages in the ring's log that the node has processed. */
   delivered: number;
   /** Takes the next message of the ring. */
   deliver(sender: number, message: Message): void;
@@ -22,21 +22,21 @@ export interface OrderedNode<Message> {
 }
 
 /**
- * Extended virtual synchrony without packets: rings form when a test says so, and a member gets the next message
- * of its ring when the test says so. Subclasses decide when what a node multicasts gets its place in the order.
+ * Extended virtual synchrony without packets. The test decides when rings form and when a member receives its next
+ * message. Subclasses decide when a multicast gets its place in the order.
  */
 export class TotalOrder<Message, Node extends OrderedNode<Message>> {
   readonly nodes = new Map<number, Node>();
   /** The sequence number of each node's latest ring, as its disk would keep it. */
   readonly #sequences = new Map<number, number>();
 
-  /** A node begins a life, and is in no ring yet. */
+  /** Adds a newly started node, which is not in a ring yet. */
   add<Added extends Node>(node: Added): Added {
     this.nodes.set(node.nodeId, node);
     return node;
   }
 
-  /** The node is gone without a word; the others notice when they form a ring. */
+  /** Removes a node as if it had crashed. The others notice when they form their next ring. */
   remove(nodeId: number): void {
     this.nodes.delete(nodeId);
   }
@@ -49,8 +49,8 @@ export class TotalOrder<Message, Node extends OrderedNode<Message>> {
   }
 
   /**
-   * Makes a ring of these nodes. Messages of their old rings count as received by everyone up to
-   * `safe` entries (all, unless said); later ones only reach those who move along with the sender.
+   * Forms a ring of these nodes. The first `safe` messages of their old rings (by default all) count as received by
+   * everyone. Later messages reach only the nodes that move to the new ring together with the sender.
    */
   install(nodeIds: readonly number[], safe = Number.POSITIVE_INFINITY): void {
     const members = [...nodeIds].sort((a, b) => a - b);
@@ -83,7 +83,7 @@ function deliverNext<Message>(node: OrderedNode<Message>, from?: readonly number
   if (from === undefined || from.includes(sender)) node.deliver(sender, message);
 }
 
-/** Old-ring messages before the gap, transitional configuration, those after it of who comes along. */
+/** Delivers the messages before the gap, the transitional configuration, and then later messages from `along`. */
 function leaveRing(node: OrderedNode<unknown>, along: readonly number[], gap: number, ringId: RingId): void {
   while (node.delivered < gap) deliverNext(node);
   const left = (node.ring?.members ?? []).filter((nodeId) => !along.includes(nodeId));
