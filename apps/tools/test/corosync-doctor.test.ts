@@ -198,6 +198,18 @@ describe("a diagnosis", () => {
     expect(JSON.parse(line!).causes).toHaveLength(2);
   });
 
+  it.each([
+    ["5505", "5605", { "192.0.2.2": traffic(2, { ports: [5505] }), [OF_3]: traffic(3, { ports: [5605] }) }],
+    ["192.0.2.22", "192.0.2.33", { "192.0.2.22": traffic(2), "192.0.2.33": traffic(3) }],
+  ])("reports %s for one node and %s for the other", (of2, of3, peers) => {
+    const texts = diagnose(evidence({ missing: [2, 3], peers })).causes.map(({ text }) => text);
+    expect(texts).toEqual([
+      expect.stringMatching(`^Node 2 .*${of2}`),
+      expect.stringMatching(`^Node 3 .*${of3}`),
+    ]);
+    expect(texts.join()).not.toContain("All others agree");
+  });
+
   it("says that all others have another key when none can be read", () => {
     const unreadable = { kinds: [{ speaks: "unknown", sealed: "unreadable" }] } as const;
     const peers = { "192.0.2.2": traffic(2, unreadable), [OF_3]: traffic(3, unreadable) };

@@ -180,42 +180,56 @@ function whySilent(peer: PeerLink, { traffic, log }: Evidence): Found {
   );
 }
 
-/** Merges the same finding for several nodes and links into one cause. */
+/** Merges the findings of several nodes and links into one cause if they have the same description. */
 function together(found: readonly Found[], peers: readonly PeerLink[], settings: Settings): readonly Cause[] {
   const others = new Set(peers.map(({ nodeId }) => nodeId));
-  const names = [...new Set(found.map(({ name }) => name))];
-  return names.map((name): Cause => {
-    const same = found.filter((one) => one.name === name);
+  const isCutOff =
+    others.size > 1 &&
+    [...others].every((id) =>
+      found.some(({ name, peer }) => name === "host-unreachable" && peer.nodeId === id),
+    );
+  const groups = new Map<string, Found[]>();
+  for (const one of found) {
+    const key = isCutOff && one.name === "host-unreachable" ? "partition" : description(one, found, settings);
+    groups.set(key, [...(groups.get(key) ?? []), one]);
+  }
+  return [...groups].map(([text, same]): Cause => {
+    const { name } = same[0]!;
     const nodeIds = [...new Set(same.map(({ peer }) => peer.nodeId))];
-    const first = same[0]!;
     const evidence = same.flatMap((one) => one.evidence);
     const isHarmless = name === "coming-back" && same.every(({ peer }) => peer.isMember);
     const severity = name === "stopped-in-order" || isHarmless ? "advice" : "problem";
     const isEverybody = nodeIds.length === others.size && others.size > 1;
-    if (name === "host-unreachable" && isEverybody)
+    if (name === "host-unreachable" && isCutOff)
       return {
         ...{ name: "partition", severity, evidence },
         text: "None of the other nodes can be reached: this node is cut off from the network.",
         commands: [here("ip -statistics link; ip route")],
       };
-    const links = same.filter(({ peer }) => peer.nodeId === first.peer.nodeId).length;
-    const isOneLink = settings.links.length > 1 && links < settings.links.length;
     const who = nodeIds
       .map((id) => nodeName(same.find(({ peer }) => peer.nodeId === id)!.peer))
       .join(" and ");
-    const where = isOneLink ? ` on link ${first.peer.link}` : "";
     const odd =
       isEverybody && name.startsWith("other-") ? " All others agree: this node is the odd one." : "";
     const commands = same.flatMap((one) => one.commands);
     return {
       ...{ name, severity, evidence },
-      text: `${capital(first.text.replace("WHO", who + where))}${odd}`,
+      text: `${capital(text.replace("WHO", who))}${odd}`,
       commands: commands.filter(
         ({ node, line }, index) =>
           commands.findIndex((one) => one.node === node && one.line === line) === index,
       ),
     };
   });
+}
+
+/** Describes a node's fault by the first link that has it, and names that link unless all links have the fault. */
+function description({ name, peer }: Found, found: readonly Found[], { links }: Settings): string {
+  const ofNode = found.filter((one) => one.name === name && one.peer.nodeId === peer.nodeId);
+  const first = ofNode[0]!;
+  return ofNode.length < links.length
+    ? first.text.replace("WHO", `WHO on link ${first.peer.link}`)
+    : first.text;
 }
 
 function capital(text: string): string {
