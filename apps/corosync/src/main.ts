@@ -2,6 +2,7 @@ import { fileURLToPath } from "node:url";
 import { starterOfThisProcess, startInBackground } from "./background.ts";
 import { parseCommandLine } from "./command-line.ts";
 import { EXIT } from "./exit-code.ts";
+import { nameProcess } from "./process-title.ts";
 import { processIds, setIdRefusal } from "./set-id.ts";
 
 const words = process.argv.slice(2);
@@ -19,8 +20,7 @@ if (refusal !== null) {
   process.stderr.write(command.text);
   process.exitCode = EXIT.failure;
 } else if (command.foreground || command.testOnly) {
-  // Other instances, and people, look for a process of this name.
-  process.title = "corosync";
+  nameProcess(command.configPath);
   const { runDaemon } = await import("./run-daemon.ts");
   let exitCode = await runDaemon(command, starterOfThisProcess());
   if (command.report !== null) {

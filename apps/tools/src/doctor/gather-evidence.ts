@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import { resolve } from "node:path";
+import { isAbsolute, resolve } from "node:path";
 import { geteuid } from "node:process";
 import type { CmapValue } from "@corosync/client";
 import {
@@ -70,12 +70,28 @@ export async function gatherEvidence(path: string | null): Promise<Evidence> {
 }
 
 /** The configuration file that the daemon was started with: `-c FILE`. */
-function configurationFile(process: DaemonProcess | null): string | null {
+export function configurationFile(process: DaemonProcess | null): string | null {
   if (process === null) return null;
   try {
     const words = readFileSync(`/proc/${process.pid}/cmdline`, "utf8").split("\0");
     const at = words.indexOf("-c");
-    return at === -1 ? null : (words[at + 1] ?? null);
+    // Our daemon replaces its command line with a title, which is a single word.
+    const path = at === -1 ? /^corosync -c (.+)/.exec(words[0]!)?.[1] : words[at + 1];
+    if (path === undefined) return null;
+    return isAbsolute(path) ? path : resolve(startDirectory(process.pid) ?? ".", path);
+  } catch {
+    return null;
+  }
+}
+
+/**
+ * Returns the directory in which a shell started the daemon, or null if that is unknown. The daemon's working
+ * directory does not tell, because it has changed into its state directory since.
+ */
+function startDirectory(pid: number): string | null {
+  try {
+    const variables = readFileSync(`/proc/${pid}/environ`, "utf8").split("\0");
+    return variables.find((one) => one.startsWith("PWD="))?.slice("PWD=".length) ?? null;
   } catch {
     return null;
   }

@@ -1,0 +1,24 @@
+import { spawn } from "node:child_process";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, it, onTestFinished } from "vitest";
+import { configurationFile } from "../src/doctor/gather-evidence.ts";
+import { daemonPair } from "./daemon-pair.ts";
+
+it("finds the file of our daemon, whose process is still named corosync", async () => {
+  const pair = daemonPair();
+  for (const daemon of pair) onTestFinished(() => daemon.remove());
+  await pair[0].start();
+  const folder = pair[0].socketDirectory;
+  const pid = Number(readFileSync(join(folder, "pid"), "utf8"));
+  expect(configurationFile({ pid, stopped: false, isC: false })).toBe(join(folder, "corosync.conf"));
+  expect(readFileSync(`/proc/${pid}/comm`, "utf8")).toBe("corosync\n");
+});
+
+it("resolves a relative path against the directory in which the daemon was started", async () => {
+  const words = ["-e", "console.log(); process.stdin.resume()", "--", "-c", "my.conf"];
+  const child = spawn(process.execPath, words, { cwd: "/", env: { PWD: "/srv/cluster" } });
+  onTestFinished(() => void child.kill());
+  await new Promise((resolve) => child.stdout.once("data", resolve));
+  expect(configurationFile({ pid: child.pid!, stopped: false, isC: true })).toBe("/srv/cluster/my.conf");
+});
