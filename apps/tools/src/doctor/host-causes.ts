@@ -72,9 +72,11 @@ function ofAddresses({ host, file }: Evidence): readonly Cause[] {
   if (settings === null) return [];
   return settings.links.flatMap(({ link, localAddress, members }): Cause[] => {
     if (localAddress === null || members.length < 2) return [];
+    // A cluster on one machine may use any loopback address, even one that no interface lists.
+    if (members.every(({ address }) => isLoopback(address))) return [];
     const found = host.interfaces.find(({ addresses }) => addresses.includes(localAddress));
     const severity = "problem";
-    if (/^(127\.|::1$)/.test(localAddress))
+    if (isLoopback(localAddress))
       return [
         {
           name: "loopback-address",
@@ -109,6 +111,10 @@ function ofAddresses({ host, file }: Evidence): readonly Cause[] {
       },
     ];
   });
+}
+
+function isLoopback(address: string): boolean {
+  return address.startsWith("127.") || address === "::1";
 }
 
 function openingLine({ direction, port, rule }: DropRule): string {
