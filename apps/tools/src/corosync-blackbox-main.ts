@@ -8,6 +8,17 @@ runBlackbox(process.argv.slice(2), {
     process.kill(pid, signal);
     streams.waitFor("the daemon");
   },
+  setKey: async (key, value, signal) => {
+    streams.waitFor("the daemon");
+    // The client is loaded only here, because it would slow down every other start of the tool.
+    const { connect } = await import("@corosync/client");
+    const cluster = await connect({ waitUntilReady: false, services: ["cmap"], signal });
+    try {
+      await cluster.cmap.set(key, "str", value, signal);
+    } finally {
+      await cluster.close();
+    }
+  },
   answerMs: 5_000,
 }).then((exitCode) => {
   process.exitCode = exitCode;

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { FlightDataError, flightDataText, levelName, readFlightData } from "@corosync/blackbox";
 import { strerrorWithNumber } from "@corosync/errno";
+import { isCProgram } from "./c-program.ts";
 import { getopt, type OptionSyntax } from "./getopt.ts";
 import { ToolFailure } from "./tool-failure.ts";
 
@@ -11,6 +12,7 @@ const DEFAULT_PID_FILE = "/var/run/corosync.pid";
 const DEFAULT_STATE_DIRECTORY = "/var/lib/corosync";
 /** Largest file that is read, in bytes; a dump has 8 MiB. */
 const MAX_FILE_BYTES = 256 * 1024 * 1024;
+const DUMP_KEY = "runtime.blackbox.dump_flight_data";
 const LOOK_INTERVAL_MS = 50;
 
 const USAGE = `Usage: corosync-blackbox [-l pidfile] [-s statedir] [-h] [FILE]
@@ -32,6 +34,8 @@ export interface BlackboxIo {
   stderr(text: string): void;
   /** Sends a signal, like `process.kill`. */
   signal(pid: number, signal: "SIGUSR2"): void;
+  /** Writes a string to the daemon's configuration map, and gives up when `signal` aborts. */
+  setKey(key: string, value: string, signal: AbortSignal): Promise<void>;
   /** Longest wait for the daemon's answer, in milliseconds. */
   readonly answerMs: number;
 }
@@ -71,13 +75,18 @@ export async function runBlackbox(words: readonly string[], io: BlackboxIo): Pro
 async function requestFlightData(pidFile: string, link: string, io: BlackboxIo): Promise<void> {
   const before = linkState(link);
   try {
-    io.signal(daemonPid(pidFile), "SIGUSR2");
+    const pid = daemonPid(pidFile);
+    // The C daemon writes no dump on the signal, only when the key gets a new value.
+    if (isCProgram(pid)) await io.setKey(DUMP_KEY, String(Date.now()), AbortSignal.timeout(io.answerMs));
+    else io.signal(pid, "SIGUSR2");
   } catch (error) {
     io.stderr(`Can't ask the daemon of ${pidFile} for its flight data: ${strerrorWithNumber(error)}\n`);
     return;
   }
   for (let waitedMs = 0; waitedMs < io.answerMs; waitedMs += LOOK_INTERVAL_MS) {
-    if (linkState(link) !== before) return;
+    const now = linkState(link);
+    // The C daemon removes the old link before it makes the new one.
+    if (now !== before && now !== "") return;
     await delay(LOOK_INTERVAL_MS);
   }
   io.stderr(`The daemon of ${pidFile} has written nothing to ${link}\n`);

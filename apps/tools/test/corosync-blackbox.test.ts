@@ -1,8 +1,10 @@
+import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { encodeFlightData, FlightRecorder } from "@corosync/blackbox";
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { runBlackbox } from "../src/corosync-blackbox.ts";
 import { checkedOutput } from "./json-lines.ts";
 
@@ -29,7 +31,11 @@ function point(path: string): void {
   renameSync(join(folder, "link"), join(folder, "fdata"));
 }
 
-async function run(words: readonly string[], onSignal: (pid: number) => void = () => undefined) {
+async function run(
+  words: readonly string[],
+  onSignal: (pid: number) => void = () => undefined,
+  onKey: (key: string) => void = () => undefined,
+) {
   let [stdout, stderr] = ["", ""];
   const code = await runBlackbox(words, {
     stdout: (text) => {
@@ -39,6 +45,7 @@ async function run(words: readonly string[], onSignal: (pid: number) => void = (
       stderr += text;
     },
     signal: onSignal,
+    setKey: async (key) => onKey(key),
     answerMs: 200,
   });
   return { code, stdout: checkedOutput("corosync-blackbox", words, stdout), stderr };
@@ -60,6 +67,22 @@ describe("corosync-blackbox", () => {
     expect(stdout).toMatch(new RegExp(`^Dumping the contents of ${folder}/fdata\nRingbuffer: \n ->NORMAL\n`));
     expect(stdout).toMatch(/^notice {2}\w{3} \d\d \d\d:\d\d:\d\d\.\d{3} MAIN\(0\):8: new\n$/m);
     expect(stdout).not.toContain("old");
+  });
+
+  it("asks a C daemon through cmap, and waits while it replaces the link", async () => {
+    // A shell plays the C daemon.
+    const daemon = spawn("sh", ["-c", "printf corosync > /proc/$$/comm; echo; read line"]);
+    onTestFinished(() => void daemon.kill());
+    await once(daemon.stdout, "data");
+    writeFileSync(join(folder, "pid"), `${daemon.pid}\n`);
+    point(writeDump("fdata-1", "old"));
+    const { stdout, stderr } = await run(here(), undefined, (key) => {
+      expect(key).toBe("runtime.blackbox.dump_flight_data");
+      rmSync(join(folder, "fdata"));
+      setTimeout(() => point(writeDump("fdata-2", "new")), 10);
+    });
+    expect(stderr).toBe("");
+    expect(stdout).toContain(": new\n");
   });
 
   it("prints the last dump when the daemon is gone or does not answer, and says so", async () => {

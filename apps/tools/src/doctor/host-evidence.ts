@@ -3,6 +3,7 @@ import { accessSync, constants, readdirSync, readFileSync, readlinkSync, statfsS
 import { networkInterfaces } from "node:os";
 import { promisify } from "node:util";
 import { strerror } from "@corosync/errno";
+import { isCProgram } from "../c-program.ts";
 import type { DropRule, HostEvidence, HostInterface } from "./evidence.ts";
 import { iptablesDrops, nftDrops } from "./firewall-rules.ts";
 
@@ -105,18 +106,10 @@ export function findDaemon(): DaemonProcess | null {
       if (process.geteuid?.() === 0 && network(pid) !== network("self")) continue;
       const state = /^State:\s+(\S)/m.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1];
       if (state === "Z") continue;
-      return { pid: Number(pid), stopped: state === "T" || state === "t", isC: isCProgram(pid) };
+      return { pid: Number(pid), stopped: state === "T" || state === "t", isC: isCProgram(Number(pid)) };
     } catch {
       // The process has exited in the meantime.
     }
   }
   return null;
-}
-
-function isCProgram(pid: string): boolean | null {
-  try {
-    return !/node/.test(readlinkSync(`/proc/${pid}/exe`));
-  } catch {
-    return null;
-  }
 }

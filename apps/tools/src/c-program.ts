@@ -1,0 +1,10 @@
+import { readlinkSync } from "node:fs";
+
+/** Tells whether a daemon's process is C Corosync rather than Node. Returns null if that is unknown. */
+export function isCProgram(pid: number): boolean | null {
+  try {
+    return !/node/.test(readlinkSync(`/proc/${pid}/exe`));
+  } catch {
+    return null;
+  }
+}
