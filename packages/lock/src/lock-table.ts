@@ -8,10 +8,24 @@ export type Claim = LockMessage & { readonly nodeId: number };
 
 /** The limit on claims in a ring, far above normal use. A claim beyond it is lost at once. */
 const CLAIMS_MAX = 100_000;
-/** Both halves of a two_node cluster grant locks, so a token's low bits are taken from its ring's first member. */
+/** Both halves of a two_node cluster grant locks, so a token's low bits tell which side granted it. */
 const SIDES = 64n;
+/** This side and the next are reserved for the halves of a cluster of two nodes. */
+const FIRST_HALF = 61;
 const keyOf = (nodeId: number, { client, number }: LockMessage) => `${nodeId}/${client}/${number}`;
 const max = (a: bigint, b: bigint) => (a > b ? a : b);
+
+/**
+ * Returns the low bits of a ring's tokens. Node ids do not fit there, so each half of a cluster of two takes its rank
+ * in the nodelist. Larger rings do not use the nodelist, because their members must agree even if their files differ.
+ */
+function sideOf(members: readonly number[], { map }: ServiceHost): number {
+  const first = members[0]!;
+  const [a, b, third] = [0, 1, 2].map((at) => map.number(`nodelist.node.${at}.nodeid`, "u32"));
+  if (members.length > 1 || a === undefined || b === undefined || third !== undefined)
+    return first % FIRST_HALF;
+  return first === Math.min(a, b) ? FIRST_HALF : FIRST_HALF + 1;
+}
 
 /**
  * The holder of each lock and the clients that wait for it. All members of a ring have the same table. When the ring
@@ -27,6 +41,7 @@ export class LockTable implements SyncCallbacks {
   #counter = 0n;
   #granting = false;
   #ring = 0n;
+  #side = 0n;
   /** The last ring in which this node could see locks granted. */
   #lineage = 0n;
   #members: readonly number[] = [];
@@ -101,6 +116,7 @@ export class LockTable implements SyncCallbacks {
     const ring = BigInt(ringId.sequence);
     this.#ring = ring;
     this.#members = members;
+    this.#side = BigInt(sideOf(members, this.engine.host));
     this.#states.clear();
     this.#heard.clear();
     // Ring sequences grow in steps of four, and every member writes them to disk before the ring forms.
@@ -143,7 +159,7 @@ export class LockTable implements SyncCallbacks {
     if (!this.#granting || this.engine.host.synchronizing) return;
     const [first] = this.queue(name);
     if (first === undefined || first.token !== 0n) return;
-    first.token = ++this.#counter * SIDES + BigInt(this.#members[0]! % 61);
+    first.token = ++this.#counter * SIDES + this.#side;
     this.changed(first, "granted");
   }
 }

@@ -1,7 +1,7 @@
 import { csErrorCode } from "@corosync/service";
 import { beforeEach, describe, expect, it } from "vitest";
 import { encode, MESSAGE, REQUEST } from "../src/protocol.ts";
-import { LockCluster } from "./lock-cluster.ts";
+import { LockCluster, LockNode } from "./lock-cluster.ts";
 
 let cluster: LockCluster;
 beforeEach(() => {
@@ -199,6 +199,25 @@ describe("the lock engine", () => {
     cluster.form([1, 2, 3]);
     cluster.settle();
     expect(held.filter(({ state }) => state === "held")).toHaveLength(3);
+  });
+
+  it.each([2, 62, 65])("grants different tokens on nodes 1 and %i of a split two_node cluster", (other) => {
+    const pair = new LockCluster(0);
+    // The two files list the nodes in different orders.
+    for (const ids of [
+      [1, other],
+      [other, 1],
+    ]) {
+      const node = new LockNode(ids[0]!, 1);
+      for (const [at, id] of ids.entries()) node.map.setNumber(`nodelist.node.${at}.nodeid`, "u32", id);
+      pair.add(node);
+    }
+    pair.form([1], [other]);
+    pair.settle();
+    const held = [1, other].map((nodeId) => pair.node(nodeId).connect().acquire("a"));
+    pair.settle();
+    expect(held.map(({ state }) => state)).toEqual(["held", "held"]);
+    expect(held[0]!.token).not.toBe(held[1]!.token);
   });
 
   it("takes no claim of a synchronization that was given up into the next", () => {
