@@ -57,6 +57,8 @@ export class ByteSpan {
 
   /** Returns a copy of the span's bytes. */
   copy(from = 0, to = this.length): Uint8Array {
+    // The `slice` of a Node Buffer shares its memory. That of a plain array copies, without allocating a view first.
+    if (this.bytes.constructor !== Uint8Array) return new Uint8Array(this.subarray(from, to));
     return this.bytes.slice(this.offset + from, this.offset + to);
   }
 

@@ -108,6 +108,13 @@ describe("list", () => {
 });
 
 describe("ByteSpan", () => {
+  it("makes a copy that shares no memory with a Buffer", () => {
+    const bytes = Buffer.of(1, 2, 3, 4);
+    const copy = new ByteSpan(bytes, 1).copy(1, 2);
+    bytes.fill(0);
+    expect([...copy]).toEqual([3]);
+  });
+
   it("reads and writes relative to its offset and refuses to leave its bytes", () => {
     const span = new ByteSpan(new Uint8Array(16), 4, 8);
     span.setU32(0, 0xdeadbeef);

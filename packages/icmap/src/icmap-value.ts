@@ -128,7 +128,7 @@ export function checkedValue({ type, bytes }: IcmapValue): IcmapValue {
     throw new IcmapError("CS_ERR_INVALID_PARAM", `${bytes.length} bytes for a value of type ${type}`);
   if (type !== "str") {
     if (bytes.length > MAX_VALUE_BYTES) throw tooLong(bytes.length);
-    return { type, bytes: bytes.slice() };
+    return { type, bytes: new Uint8Array(bytes) };
   }
   const nul = bytes.indexOf(0);
   const length = nul === -1 ? bytes.length : nul;

@@ -299,3 +299,11 @@ describe("counters", () => {
     expect(counting(20_000)).toBeLessThan(20 * counting(0) + 20);
   });
 });
+
+it("keeps its own copy of a value that is given in a Buffer", () => {
+  const map = new Icmap();
+  const bytes = Buffer.of(7);
+  map.set("some.key", { type: "u8", bytes });
+  bytes.fill(0);
+  expect(map.number("some.key", "u8")).toBe(7);
+});

@@ -71,5 +71,5 @@ export function typeNumber(type: IcmapType | null): number {
 /** Copies a value out of a message. Returns null if the type number is 0 or unknown. */
 export function receivedValue(number: number, bytes: Uint8Array): IcmapValue | null {
   const type = valueType(number);
-  return type === undefined ? null : { type, bytes: bytes.slice() };
+  return type === undefined ? null : { type, bytes: new Uint8Array(bytes) };
 }
