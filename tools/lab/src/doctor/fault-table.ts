@@ -4,9 +4,9 @@ import type { Played } from "./play-faults.ts";
 
 const INTRODUCTION = `# What corosync-doctor names
 
-Each line is something that goes wrong in a real cluster of three nodes, or two, in network namespaces: it is made, \`corosync-doctor\` is asked on the nodes that the line names, and it is healed. The words are the first cause that it named there.
+Each row of the table is a fault that was tested in a real cluster of two or three nodes in network namespaces. The test causes the fault, runs \`corosync-doctor\` on the nodes that the row names, and then repairs the fault. The cells show the first cause that the tool reported on each of those nodes.
 
-\`npm run test:doctor\` plays all of them and writes this page, in about eight minutes, as root; \`-- --only WORDS\` plays a part, and \`-- --kind c\` those of one kind of daemon. The other lines stay as they are. Continuous integration plays ten, drawn by chance.
+\`npm run test:doctor\` tests all faults and writes this page. It needs root and takes about eight minutes. Add \`-- --only WORDS\` to test only some of the faults, or \`-- --kind c\` to test only with C Corosync. The results of tests that are left out stay unchanged. Continuous integration tests ten faults, which it chooses at random.
 
 `;
 const HEAD = "| what is wrong | our daemon | C Corosync 3.1.7 |\n|---|---|---|\n";
