@@ -104,7 +104,7 @@ export function mapMachine<Value>(
       }
       return current;
     },
-    version: "map 2",
+    version: "map 1",
   };
 }
 
