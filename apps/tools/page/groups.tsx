@@ -40,7 +40,7 @@ export function Groups({ groups, nodes }: Props) {
       </ul>
       {found.length > SHOWN_MAX && <p class="quiet">{found.length - SHOWN_MAX} more: search for them.</p>}
       {groups !== null && !groups.complete && (
-        <p class="quiet">These are the newest groups. corosync-cpgtool lists all.</p>
+        <p class="quiet">These are only some of the groups. corosync-cpgtool lists all.</p>
       )}
     </section>
   );

@@ -47,7 +47,7 @@ export class Cpg {
     return readMembership(await this.#link.shared(signal), name, signal);
   }
 
-  /** All groups and their processes in the cluster, newest group first. */
+  /** All groups and their processes in the cluster. */
   async *groups(options: GroupListOptions = {}): AsyncGenerator<GroupEntry, void, undefined> {
     yield* iterateGroups(await this.#link.shared(options.signal), options);
   }

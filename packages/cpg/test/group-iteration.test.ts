@@ -58,7 +58,7 @@ describe("the membership of a group", () => {
 });
 
 describe("the iteration of groups", () => {
-  it("gives all processes, the newest group first, those of one group, or names alone", async () => {
+  it("gives all processes, the group of the last process first, those of one group, or names alone", async () => {
     const executive = connection();
     expect(await listed(executive)).toEqual(["b 3:30", "a 2:20", "a 2:21"]);
     expect(await listed(executive, { group: "a" })).toEqual(["a 2:20", "a 2:21"]);

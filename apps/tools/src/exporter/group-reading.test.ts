@@ -11,7 +11,7 @@ function clusterWith(count: number): Cluster {
 }
 
 describe("the groups of a page", () => {
-  it("have their members, and are the newest when there are too many", async () => {
+  it("have their members, and are cut short when there are too many", async () => {
     const { signal } = new AbortController();
     expect(await readGroups(clusterWith(3), signal)).toEqual({
       groups: [

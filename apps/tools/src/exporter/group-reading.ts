@@ -5,7 +5,7 @@ import type { PageGroup, PageGroups } from "./page-state.ts";
 /** The maximum number of processes read. A cluster may have tens of thousands, and each costs one request. */
 export const PROCESSES_MAX = 500;
 
-/** Reads the newest groups and their members, up to `PROCESSES_MAX` members in total. @throws CsError */
+/** Reads groups and their members, up to `PROCESSES_MAX` members in total. @throws CsError */
 export async function readGroups(cluster: Cluster, signal: AbortSignal): Promise<PageGroups> {
   const groups = new Map<string, PageGroup["members"][number][]>();
   let left = PROCESSES_MAX;

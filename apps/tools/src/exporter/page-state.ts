@@ -84,7 +84,7 @@ export interface PageGroup {
   readonly members: readonly { readonly nodeId: number; readonly pid: number }[];
 }
 
-/** The newest groups. */
+/** The groups, or some of them when there are too many. */
 export interface PageGroups {
   readonly groups: readonly PageGroup[];
   /** Whether the list contains all groups. */
