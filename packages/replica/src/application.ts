@@ -1,30 +1,27 @@
 import type { Entry } from "./entry-log.ts";
 
-/** Where a command stands in the one order: the same at every member. */
+/** The position of a command in the total order. It is the same at every member. */
 export interface Place {
-  /** Number of its message; several commands can share one. */
+  /** The number of the message that carried the command. Several commands can share a message. */
   readonly place: number;
-  /**
-   * The time of the place in the order, in milliseconds since 1970: a proposer's clock, and never earlier than
-   * before.
-   */
+  /** The time of the command, in milliseconds since 1970. It comes from the proposers' clocks and never goes back. */
   readonly timeMs: number;
-  /** Id of the member that proposed it. */
+  /** The id of the member that proposed the command. */
   readonly from: string;
 }
 
 /**
- * A state and what commands do to it. Every member applies the same commands in the same order, so `apply` must
- * come to the same result everywhere: it uses no clock, chance or file, but what it is given.
+ * Defines a state and how commands change it. Every member applies the same commands in the same order, so `apply` must
+ * be deterministic: it may use only its arguments, and no clock, random numbers or files.
  */
 export interface StateMachine<State, Command, Result> {
-  /** Makes the state before the first command. */
+  /** Creates the state as it is before the first command. */
   initial(): State;
   /** Changes the state, and returns what `propose` resolves with. If it throws, `propose` rejects with that error. */
   apply(state: State, command: Command, at: Place): Result;
   /**
-   * The state as a list of JSON values, for members that join: a Map is one. Default: the state as its one item,
-   * which does for whatever survives `JSON.stringify`.
+   * Returns the state as an iterable of JSON values, such as a Map, for members that join. By default the whole state
+   * is the only item, which works for any state that survives `JSON.stringify`.
    */
   snapshot?(state: State): Iterable<unknown>;
   /**
@@ -32,43 +29,44 @@ export interface StateMachine<State, Command, Result> {
    * but never modified. Otherwise a member applies no commands while it sends its state or writes it to disk.
    */
   readonly stableSnapshot?: boolean;
-  /** Makes a state of what `snapshot` gave. Give both or none. */
+  /** Rebuilds a state from the items that `snapshot` returned. Define both methods or neither. */
   restore?(items: Iterable<never>): State;
   /**
-   * Lets every side write when the group parts: when sides meet, each of them but the largest gives its state to
-   * this, as `theirs`, at one place of the order. The common part of both sides is in both states, and a side may
-   * come twice, so merging must do no harm the second time. Default: only a majority writes.
+   * Lets every side of a partition write. When the sides meet again, one keeps its state, and the state of each other
+   * side is passed to this method as `theirs`, at the same place in the order at every member. Both states contain the
+   * commands from before the partition, and a side may be passed twice, so merging must be idempotent. Without this
+   * method only a majority can write.
    */
   merge?(ours: State, theirs: State): State;
   /**
-   * Names what the commands mean. Members with another version are refused, so change it when `apply` changes.
-   * Default "".
+   * Identifies the meaning of the commands. Members with another version are refused, so change it when `apply`
+   * changes. The default is "".
    */
   readonly version?: string;
 }
 
-/** The result of a command at its proposer. Unknown: it may have been applied, and nobody can say any more. */
+/** The result of a command, as its proposer sees it. "unknown" means that it may or may not have been applied. */
 export type Outcome = { readonly value: unknown } | { readonly error: unknown } | "unknown";
 
-/** Characters of a piece of a state, unless a single item is longer. */
+/** The number of characters at which a piece of a snapshot is full. Items are never split. */
 const PIECE_CHARACTERS = 64 * 1024;
-/** The characters of a state that one checksum covers, unless a single item is longer. */
+/** The number of characters of a state that one checksum covers, unless a single item is longer. */
 const CHECKSUM_CHARACTERS = 4 * 1024 * 1024;
 /** The number of former members whose last commands are remembered, in case they return and send them again. */
 const FORMER_MEMBERS = 1024;
 
-/** The state at some place of the order, with what tells which commands are in it. */
+/** The state at some place in the order, with a record of the commands that it contains. */
 export class Application<State, Command, Result> {
   state: State;
   timeMs = 0;
-  /** By proposer, the number of its last command that was applied. */
+  /** The number of the last applied command of each proposer. */
   #done = new Map<string, number>();
 
   constructor(readonly machine: StateMachine<State, Command, Result>) {
     this.state = machine.initial();
   }
 
-  /** Whether a command of a member is in the state; null when the member is not known, or no more. */
+  /** Whether a member's command has been applied. Returns null if the member is unknown or has been forgotten. */
   has(from: string, number: number): boolean | null {
     const done = this.#done.get(from);
     return done === undefined ? null : number <= done;
@@ -92,12 +90,12 @@ export class Application<State, Command, Result> {
     const at = { place, timeMs: this.timeMs, from };
     const list = listOf<Command>(commands);
     for (let i = 0; i < list.length; i++) {
-      // A merge can bring commands along that stand later in this very list.
+      // A merged state may already contain commands that come later in this list.
       const isDone = first + i <= (this.#done.get(from) ?? 0);
       const outcome = isDone ? "unknown" : this.#applyOne(list[i]!, at);
       told?.(first + i, outcome);
     }
-    // The state of another side may have told of later ones.
+    // A merged state may have raised the number beyond the end of this list.
     this.#done.set(from, Math.max(this.#done.get(from) ?? 0, first + list.length - 1));
   }
 
@@ -111,7 +109,7 @@ export class Application<State, Command, Result> {
     }
   }
 
-  /** The state as a command that merges it into another. */
+  /** Encodes the state as a command that merges it into the state of another side. */
   side(): string {
     return `{"side":[${[...this.pieces()].join(",")}]}`;
   }
@@ -137,8 +135,8 @@ export class Application<State, Command, Result> {
   }
 
   /**
-   * @param pieces what `pieces` gave; each is a text, or parsed already
-   * @throws what the program's `restore` throws; the state is as before then
+   * @param pieces the output of `pieces`, each either as text or already parsed
+   * @throws any error of the program's `restore`, in which case the state is unchanged
    */
   restore(pieces: (string | object)[]): void {
     const { restore = ([state]: Iterable<never>) => state as State } = this.machine;
@@ -149,8 +147,8 @@ export class Application<State, Command, Result> {
   }
 
   /**
-   * Computes 64 bits over a section of the snapshot.
-   * @returns also the item at which the next section begins, which is 0 after the last one
+   * Computes a 64-bit checksum of a section of the snapshot.
+   * @returns the checksum, and the item at which the next section begins, which is 0 after the last section
    */
   checksum(firstItem: number): { readonly sum: string; readonly next: number } {
     let a = 0x811c9dc5;
@@ -173,8 +171,8 @@ export class Application<State, Command, Result> {
 }
 
 /**
- * JSON writes a Map or a Set as `{}`, so a member that joins would get nothing of it, and no checksum would tell.
- * @throws TypeError when the state holds one
+ * JSON writes a Map or a Set as `{}`, so a joining member would miss its contents, and no checksum would show that.
+ * @throws TypeError when the state contains a Map or a Set
  */
 function requireJson(value: unknown): void {
   if (typeof value !== "object" || value === null) return;
@@ -198,7 +196,7 @@ function* piecesOf(first: string, items: Iterable<unknown>): Generator<string, v
 /** A command, or the state of another side. */
 type Item<Command> = [Command] | { readonly side: readonly unknown[] };
 
-/** The commands of an entry. Text that is no list counts as an empty one, at every member alike. */
+/** Parses the commands of an entry. Every member treats text that is not a JSON array as an empty list. */
 function listOf<Command>(commands: string): readonly Item<Command>[] {
   try {
     const list: unknown = JSON.parse(commands);
@@ -208,7 +206,7 @@ function listOf<Command>(commands: string): readonly Item<Command>[] {
   }
 }
 
-/** Lets go of each piece as soon as it is read, so that a large state is not twice in memory. */
+/** Releases each piece as soon as it is read, so that a large state is not in memory twice. */
 function* itemsOf(pieces: (string | object)[]): Generator<never, void, undefined> {
   for (const [i, piece] of pieces.entries()) {
     pieces[i] = "";

@@ -1,15 +1,15 @@
 import type { Greeting } from "./messages.ts";
 
-/** What is known of the nodes: whether a member that is away can come back, and have a newer state. */
+/** Tracks the cluster's nodes, to decide whether an absent member can return with a newer state. */
 export class ClusterNodes {
   /** Nodes in the ring. */
   ring: readonly number[] = [];
-  /** All nodes that can have a member. Empty: those in the ring are all. Null: not known yet. */
+  /** All nodes that can have a member, or null until they are known. An empty list means the nodes in the ring. */
   listed: readonly number[] | null = null;
   /** Nodes that are known to be dead. */
   dead: readonly number[] = [];
 
-  /** @param keepsDisks members return with all they had */
+  /** @param keepsDisks whether members store their state on disk, so that it survives a restart */
   constructor(readonly keepsDisks: boolean) {}
 
   /** Whether all nodes that may have a member are in the ring. */
@@ -18,9 +18,9 @@ export class ClusterNodes {
   }
 
   /**
-   * Whether no disk can have a newer state: each node has a member here, and all who count by anybody's word are, but
-   * for nodes that are dead.
-   * @param greetings of those that are here
+   * Whether no absent disk can hold a newer state. This is true when every node has a member present, and so is every
+   * voter that any greeting names. Dead nodes are ignored.
+   * @param greetings the greetings of the members that are present
    */
   areDisksHere(greetings: readonly Greeting[]): boolean {
     const here = greetings.map(({ id }) => id);
@@ -31,15 +31,15 @@ export class ClusterNodes {
     );
   }
 
-  /** Whether a member that is not among those present can come back with all it had. */
+  /** Whether an absent member can return with its state intact. */
   mayReturn(id: string, present: readonly string[]): boolean {
     if (!this.#isAlive(nodeOf(id))) return false;
     if (!this.keepsDisks) return !this.ring.includes(nodeOf(id));
-    // Who has the same disk and another id has found it empty.
+    // If a member has the same disk under another id, it found the disk empty, so the old state is gone.
     return !present.some((other) => diskOf(other) === diskOf(id));
   }
 
-  /** As far as anybody knows: it is part of the cluster, and nobody has called it dead. */
+  /** Whether a node is presumed alive: it belongs to the cluster and has not been declared dead. */
   #isAlive(nodeId: number): boolean {
     const isListed = !this.listed?.length || this.listed.includes(nodeId);
     return isListed && !this.dead.includes(nodeId);
@@ -49,7 +49,7 @@ export class ClusterNodes {
     return this.ring.includes(nodeId) || this.dead.includes(nodeId);
   }
 
-  /** Says who is missed when there is no majority. */
+  /** Describes which members or nodes are missing when there is no majority. */
   whoIsMissed(voters: readonly string[], present: readonly string[]): string {
     if (this.keepsDisks) {
       const away = voters.filter((id) => !present.includes(id));
@@ -68,7 +68,7 @@ function nodeOf(id: string): number {
   return Number(id.slice(0, id.indexOf(".")));
 }
 
-/** Node and disk of a member, without the number that it has drawn. */
+/** Returns the node and disk parts of a member id, without the random suffix. */
 function diskOf(id: string): string {
   return id.slice(0, id.lastIndexOf("."));
 }

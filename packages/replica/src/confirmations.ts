@@ -4,7 +4,7 @@ import { encodePlace } from "./messages.ts";
 import type { ReplicaHost } from "./replica-host.ts";
 
 /**
- * Tracks how far each member has the log of one term, and tells the others how far this one has it.
+ * Tracks how much of the log each member has in one term, and reports this member's progress to the others.
  *
  * "Have" is a promise to keep the log up to a place, and an entry is agreed when a majority has promised it. "Seen"
  * promises nothing. Either message proves to its receivers that their logs have no hole up to that place, because the
@@ -39,9 +39,9 @@ export class Confirmations {
   }
 
   /**
-   * Tells the group what is new here.
-   * @param all whether to send what is not urgent, too
-   * @returns whether something was held back
+   * Reports this member's progress to the group.
+   * @param all whether to include confirmations that are not urgent
+   * @returns whether a confirmation was held back
    */
   tell(all: boolean): boolean {
     const { last, certain, voters, votersAt } = this.log;
@@ -64,7 +64,7 @@ export class Confirmations {
   }
 
   /**
-   * Takes a member's promise.
+   * Records a member's promise.
    * @returns the last place that a majority has
    */
   hear(from: string, place: number): number {

@@ -1,12 +1,12 @@
 /** An entry with a place in the order: commands of one member, a new list of voters, or a comparison of states. */
 export interface Entry {
-  /** The term in which it got its place. */
+  /** The term in which the entry was appended. */
   readonly term: number;
-  /** Ids of all members that count from here on; null when they stay the same. */
+  /** The ids of all voters from this entry on, or null if they do not change. */
   readonly voters: readonly string[] | null;
   /** The member that proposed the commands; empty when there are none. */
   readonly from: string;
-  /** Number of the first command among all of its proposer; the others follow it. In a comparison, its first item. */
+  /** The proposer's sequence number for the first command. In a comparison, the first item to compare. */
   readonly first: number;
   /** The proposer's wall clock, in milliseconds. */
   readonly timeMs: number;
@@ -14,39 +14,39 @@ export interface Entry {
   readonly commands: string;
 }
 
-/** Who counts, from the place of this list on. */
+/** A list of voters, and the place from which it is in effect. */
 export interface Voters {
   readonly at: number;
   readonly ids: readonly string[];
 }
 
-/** Entries behind a place, which replace all that stood there. */
+/** The entries after the place `from`. They replace any entries that a log has after that place. */
 export interface LogPart {
   readonly from: number;
-  /** Term of the entry at `from`, and who counted there. */
+  /** The term of the entry at `from`. The digest and the voters refer to that place, too. */
   readonly fromTerm: number;
   readonly fromDigest: number;
   readonly voters: Voters;
   readonly entries: readonly Entry[];
 }
 
-/** Text that is kept for members that return, beyond what is not applied yet. */
+/** The most characters of commands kept for returning members. Unapplied entries are kept regardless. */
 const KEPT_CHARACTERS = 32 * 1024 * 1024;
 export const KEPT_ENTRIES = 65_536;
-/** Earlier histories that are remembered; a member that comes from an older one takes the state anew, and says so. */
+/** The number of earlier histories to remember. A member from an older one reports that its state was replaced. */
 const MAX_ANCESTORS = 64;
 
 /**
- * The entries from some place on, and how far which of them are settled. Places count from 1; what stands before the
- * first one is in the state.
+ * Holds the recent entries, and tracks how far they are agreed, applied and saved. Places count from 1. Entries that
+ * are no longer kept have been applied to the state.
  */
 export class EntryLog {
   readonly #kept: number;
-  /** Names the state from which all entries follow. */
+  /** Identifies the state that all entries build on. */
   history = "";
-  /** By earlier history, a place up to which this one is the same. */
+  /** For each earlier history, a place up to which it matches the current one. */
   ancestors = new Map<string, number>();
-  /** Place and term of what comes before the first entry that is kept. */
+  /** The place and term of the entry just before the first one that is kept. */
   start = 0;
   #startTerm = 0;
   #entries: Entry[] = [];
@@ -54,22 +54,22 @@ export class EntryLog {
   #digests = [0];
   /** Entries of this term after this place may follow a hole: see log-choice.ts. */
   #doubt = { term: -1, after: 0 };
-  /** Of all commands that are kept. */
+  /** The total length of the commands that are kept. */
   characters = 0;
-  /** Lists of voters with their places, the one that counts last. */
+  /** The lists of voters with their places. The last list is the current one. */
   #voters: Voters[] = [{ at: 0, ids: [] }];
-  /** The last place that others have as well, as far as is known: behind it there may be holes when the ring parts. */
+  /** The last place up to which the log is known to have no hole. A partition may leave holes after it. */
   certain = 0;
   /** The last place that a majority has. */
   agreed = 0;
-  /** The last place whose commands are in the state: that which is agreed, unless the state is being given away. */
+  /** The last place that has been applied. It equals `agreed`, except while a snapshot is being read. */
   applied = 0;
-  /** Up to here the log is as it was given to a disk. */
+  /** The place up to which the log has been handed to the disk. */
   saved = 0;
-  /** It goes on from a state that the disk does not have. */
+  /** Whether the log builds on a state that is not on the disk yet. */
   isReplaced = false;
 
-  /** @param kept how many entries that are applied may be kept for members that return */
+  /** @param kept how many applied entries may be kept for returning members */
   constructor(kept: number) {
     this.#kept = kept;
   }
@@ -86,12 +86,12 @@ export class EntryLog {
     return this.#voters.at(-1)!.ids;
   }
 
-  /** Place of the list of voters that counts. */
+  /** The place of the current list of voters. */
   get votersAt(): number {
     return this.#voters.at(-1)!.at;
   }
 
-  /** The list of voters that counted at a place which is kept. */
+  /** Returns the list of voters in effect at a place, which must still be in the log. */
   votersOf(place: number): Voters {
     return this.#voters.findLast(({ at }) => at <= place)!;
   }
@@ -125,21 +125,21 @@ export class EntryLog {
     this.certain = this.last;
   }
 
-  /** The entries behind `from`, up to and with `to`. */
+  /** Returns the entries after `from`, up to and including `to`. */
   part(from: number, to: number): LogPart {
     const entries = this.#entries.slice(from - this.start, to - this.start);
     const fromTerm = from === this.start ? this.#startTerm : this.at(from).term;
     return { from, fromTerm, fromDigest: this.digestAt(from)!, voters: this.votersOf(from), entries };
   }
 
-  /** What the disk lacks. Behind that there may be holes, and nobody could tell after a loss of power. */
+  /** Takes the entries to save next. Uncertain ones wait, because a hole could not be detected after a power loss. */
   unsaved(): LogPart {
     const from = this.saved;
     this.saved = Math.max(from, this.certain, this.agreed);
     return this.part(from, this.saved);
   }
 
-  /** Begins with all that `unsaved` gave since the state was written. */
+  /** Rebuilds the log from the parts that `unsaved` returned since the last snapshot. */
   recover(parts: readonly LogPart[]): void {
     this.reset(parts[0]!);
     for (const part of parts) {
@@ -158,7 +158,7 @@ export class EntryLog {
     if (entry.voters !== null) this.#voters.push({ at: this.last, ids: entry.voters });
   }
 
-  /** Everything behind a place never happened. */
+  /** Discards all entries after a place. */
   cut(place: number): void {
     for (const { commands } of this.#entries.splice(place - this.start)) this.characters -= commands.length;
     this.#digests.length = this.#entries.length + 1;
@@ -166,7 +166,7 @@ export class EntryLog {
     this.saved = Math.min(this.saved, place);
   }
 
-  /** Lets go of old entries that are applied: of half, when there are more than returning members may ask for. */
+  /** When the log exceeds a limit, drops the oldest applied entries until it is within half of both limits. */
   trim(applied: number): void {
     if (this.characters <= KEPT_CHARACTERS && this.#entries.length <= this.#kept) return;
     let gone = 0;
@@ -183,7 +183,7 @@ export class EntryLog {
     while (this.#voters.length > 1 && this.#voters[1]!.at <= this.start) this.#voters.shift();
   }
 
-  /** What comes next belongs to a history of its own: others may have gone on from what is agreed here. */
+  /** Starts a new history, because absent members may have continued the old one beyond the agreed place. */
   branch(history: string): void {
     this.ancestors.set(this.history, this.agreed);
     for (const oldest of this.ancestors.keys()) {
@@ -193,7 +193,7 @@ export class EntryLog {
     this.history = history;
   }
 
-  /** Begins anew behind a state that was taken from another member. */
+  /** Empties the log, so that it continues from a restored state. */
   reset({ from: place, fromTerm, fromDigest, voters }: Omit<LogPart, "entries">): void {
     this.start = place;
     this.certain = place;

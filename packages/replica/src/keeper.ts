@@ -1,30 +1,30 @@
 import { CsError } from "@corosync/service";
 import { type Disk, encodeSave, type Kept } from "./storage.ts";
 
-/** The log on disk may be so many characters, or twice the state when that is more; then the state takes its place. */
+/** A snapshot replaces the log on disk when the log exceeds both this many characters and twice the state's size. */
 const LOG_CHARACTERS = 8 * 1024 * 1024;
-/** A disk for which more than this waits in memory is of no use. */
+/** The disk counts as failed when the log that waits in memory exceeds this many characters. */
 const WAITING_CHARACTERS = 256 * 1024 * 1024;
 
 /**
- * Keeps a replica on a disk, and its promises until they are true: one write for all that gathered while the last
- * one was under way.
+ * Saves a replica to a disk, and holds back its promises until the promised data is durable. All changes that
+ * accumulate during one write share the next write.
  */
 export class Keeper {
   readonly #disk: Disk;
   readonly #replica: Kept;
   readonly #logCharacters: number;
-  /** What the others are told when all that is known now is safe. */
+  /** The message to send once all current changes are on the disk. */
   #promise: Uint8Array | null = null;
   #work: Promise<void> | null = null;
   #ended = false;
-  /** Characters of the records since the state was written, and of that state. */
+  /** The number of characters in the records since the last snapshot, and in that snapshot. */
   #recorded = 0;
   #written = 0;
 
   /**
-   * @param send multicasts a promise that is true now
-   * @param failed the disk does not take any more
+   * @param send multicasts a promise whose data is now on the disk
+   * @param failed is called when the disk fails or cannot keep up
    */
   constructor(
     disk: Disk,
@@ -38,12 +38,12 @@ export class Keeper {
     this.#logCharacters = logCharacters;
   }
 
-  /** Writes all that there is. To be awaited before the replica hears of its group, so that its new life is known. */
+  /** Saves the whole replica. Await this before joining the group, so that the disk has the new start count. */
   begin(): Promise<void> {
     return this.#save(true);
   }
 
-  /** What `ReplicaHost.promise` does. */
+  /** Implements `ReplicaHost.promise`: saves the replica's changes, and then sends the message. */
   promise(message: Uint8Array): void {
     if (this.#ended) return;
     this.#promise = message;
@@ -53,7 +53,7 @@ export class Keeper {
     this.#fail(new CsError("CS_ERR_FAILED_OPERATION", "storage", { advice }));
   }
 
-  /** Promises nothing more. Resolves when the disk is not used any more. */
+  /** Stops sending promises. Resolves when the disk is no longer in use. */
   async end(): Promise<void> {
     this.#ended = true;
     await this.#work;
@@ -61,7 +61,7 @@ export class Keeper {
 
   async #saveAll(): Promise<void> {
     try {
-      // The replica is in the middle of something when it promises.
+      // The replica calls `promise` in the middle of an update, so let it finish first.
       await null;
       while (this.#promise !== null && !this.#ended) {
         const isLong = this.#recorded > Math.max(this.#logCharacters, 2 * this.#written);
@@ -76,11 +76,11 @@ export class Keeper {
   #fail(error: unknown): void {
     if (this.#ended) return;
     this.#ended = true;
-    // Whoever is told may ask the replica, which can be in the middle of something.
+    // The callback may call into the replica, which could be in the middle of an update now.
     queueMicrotask(() => this.failed(error));
   }
 
-  /** @param isWhole the state takes the place of the log */
+  /** @param isWhole whether to replace the log on disk with a snapshot */
   async #save(isWhole: boolean): Promise<void> {
     const replica = this.#replica;
     let promise: Uint8Array | null = null;
@@ -95,7 +95,7 @@ export class Keeper {
     else {
       this.#recorded = 0;
       this.#written = 0;
-      // When the state is replaced meanwhile, what was written of the old one is of no use.
+      // If the state is replaced during the write, the snapshot of the old state is discarded.
       await this.#disk.replace(this.#count(replica.snapshot()), () => (replica.isReplaced ? null : record()));
     }
     if (promise !== null && !this.#ended) this.send(promise);

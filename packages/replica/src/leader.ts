@@ -3,11 +3,11 @@ import { abortable, CsError } from "@corosync/service";
 import type { StateMachine } from "./application.ts";
 import { type Replicated, type ReplicateOptions, replicate } from "./replicate.ts";
 
-/** How often members look whether a candidate is gone. */
+/** How often members check whether a candidate has gone. */
 const WATCH_MS = 200;
 
 interface Election {
-  /** The programs that want to lead, by member id. The first one does. */
+  /** The member ids of the programs that want to lead. The first one is the leader. */
   readonly candidates: string[];
   token: number;
 }
@@ -18,8 +18,8 @@ interface Candidacy {
 }
 
 /**
- * Each new leader gets a higher token. It begins with the time, so that it also grows when the state was lost
- * because all members had ended.
+ * Each new leader gets a higher token. A token is at least the current time, so tokens keep growing even after all
+ * members have ended and the state was lost.
  */
 const election: StateMachine<Election, Candidacy, void> = {
   initial: () => ({ candidates: [], token: 0 }),
@@ -33,15 +33,15 @@ const election: StateMachine<Election, Candidacy, void> = {
   version: "leader 1",
 };
 
-/** This program leads, until `signal` aborts. `leader` gives it. */
+/** The result of `leader`. This program is the leader until `signal` aborts. */
 export class Leadership implements AsyncDisposable {
-  /** Higher than that of every leader before: what is led can refuse lower ones. */
+  /** A fencing token, higher than that of every earlier leader. A shared resource can refuse lower tokens. */
   readonly token: number;
-  /** Aborts when this program does not lead any more: it resigned, or its side has no majority. */
+  /** Aborts when this program stops being the leader, because it resigned or its side lost the majority. */
   readonly signal: AbortSignal;
   readonly #end: (reason: string) => Promise<void>;
 
-  /** @param end gives up the office */
+  /** @param end gives up the leadership */
   constructor(token: number, signal: AbortSignal, end: (reason: string) => Promise<void>) {
     this.token = token;
     this.signal = signal;
@@ -60,10 +60,10 @@ export class Leadership implements AsyncDisposable {
 }
 
 /**
- * Resolves when this program is the leader among all that call this with the same name: one at a time where a
- * majority of them is. A leader that is cut off notices that later than the others, so give `token` to the resource
- * that you lead, and have it refuse lower ones.
- * @throws like `replicate`
+ * Resolves when this program becomes the leader of all programs that call this with the same name. The majority has one
+ * leader at a time. A leader that is cut off notices it later than the others do, so pass `token` to the resource that
+ * you control, and have it refuse lower tokens.
+ * @throws the same errors as `replicate`
  */
 export async function leader(
   cluster: Cluster,
@@ -105,7 +105,7 @@ export async function leader(
   return new Leadership(replicated.state.token, life.signal, end);
 }
 
-/** One member has all forget the candidates that are gone. */
+/** Proposes to remove a candidate that has gone. Only the first member does this. */
 function letGo(replicated: Replicated<Election, Candidacy, void>): void {
   const { state, members, isFirst } = replicated;
   const gone = isFirst ? state.candidates.find((candidate) => !members.includes(candidate)) : undefined;

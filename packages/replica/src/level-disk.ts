@@ -5,22 +5,22 @@ import { CsError } from "@corosync/service";
 import { ClassicLevel } from "classic-level";
 import { type Disk, decodeSave, type Save, type Saved } from "./storage.ts";
 
-/** Whose state a directory holds. */
+/** Identifies the state and the node that a directory belongs to. */
 export interface Owner {
   /** Name of the replicated state. */
   readonly name: string;
   readonly nodeId: number;
-  /** What its commands mean. */
+  /** The version of the state machine. */
   readonly version: string;
 }
 
-/** Says which pieces and records count. */
+/** Records which pieces and records in the database are current. */
 interface Head extends Owner {
   readonly format: 1;
-  /** Number of the state: while another one is written, both are there. */
+  /** The number of the current snapshot. The old snapshot stays until the next one is completely written. */
   readonly state: number;
   readonly pieces: number;
-  /** Number of the first record after the state. */
+  /** The number of the first record after the snapshot. */
   readonly first: number;
 }
 
@@ -30,18 +30,18 @@ const RECORDS = "record ";
 const STATES = "state ";
 const DIGITS = 16;
 const CHECKSUM_DIGITS = 8;
-/** Characters of a state that are written at once. */
+/** The number of characters of a snapshot that are written in one batch. */
 const WRITE_CHARACTERS = 1024 * 1024;
 
-/** A directory with a LevelDB: every write is there when its promise resolves, also after a loss of power. */
+/** A disk backed by a LevelDB directory. Once a write has resolved, it survives a power loss. */
 export class LevelDisk implements Disk {
   readonly #directory: string;
   readonly #database: ClassicLevel;
   #head: Head;
   #next = 0;
-  /** Differs from those of all other directories here. */
+  /** A hash of the path, which distinguishes this directory from others on the node. */
   readonly name: string;
-  /** What was there when it was opened; null: nothing yet. */
+  /** The contents of the directory when it was opened, or null if nothing had been saved. */
   saved: Saved | null = null;
 
   private constructor(directory: string, database: ClassicLevel, head: Head) {
@@ -52,10 +52,10 @@ export class LevelDisk implements Disk {
   }
 
   /**
-   * Opens a directory, and makes it when it is not there.
-   * @throws CsError CS_ERR_BUSY when it is open already, CS_ERR_INVALID_PARAM when it belongs to another state or node,
-   *   CS_ERR_VERSION when its commands mean something else, CS_ERR_FAILED_OPERATION when it is damaged or can not be
-   *   read
+   * Opens a directory, creating it if necessary.
+   * @throws CsError CS_ERR_BUSY when it is already open, CS_ERR_INVALID_PARAM when it belongs to another state or node,
+   *   CS_ERR_VERSION when another version of the state machine wrote it, CS_ERR_FAILED_OPERATION when it is damaged or
+   *   cannot be read
    */
   static async open(directory: string, owner: Owner): Promise<LevelDisk> {
     const database = new ClassicLevel(directory);
@@ -122,11 +122,11 @@ export class LevelDisk implements Disk {
     }
   }
 
-  /** LevelDB leaves out what is damaged in its log, and what comes behind it, and says so only in a file. */
+  /** LevelDB drops a damaged part of its log and the data after it, and reports this only in the file LOG. */
   async #findDamage(): Promise<void> {
     const words = readFileSync(join(this.#directory, "LOG"), "utf8");
     const found = /dropping \d+ bytes.*/.exec(words)?.[0];
-    // The next time it would not find anything any more.
+    // Record the damage, because LevelDB will not report it again when it is next opened.
     if (found !== undefined) await this.#write([put(DAMAGE, found)]);
     const damage = found ?? (await this.#database.get(DAMAGE))?.slice(CHECKSUM_DIGITS);
     if (damage !== undefined) throw new Error(`it is damaged: ${damage}`);
@@ -166,7 +166,7 @@ export class LevelDisk implements Disk {
     else if (count > 0) throw new Error(`${keyOf(RECORDS, first)} is missing`);
   }
 
-  /** What a newer state has made useless, and a state that was not finished. */
+  /** Deletes the records and snapshots that the current snapshot has replaced, and any unfinished snapshot. */
   async #removeOld(): Promise<void> {
     const { state, first } = this.#head;
     await this.#database.clear({ gte: RECORDS, lt: keyOf(RECORDS, first) });
@@ -181,12 +181,12 @@ interface Put {
   readonly value: string;
 }
 
-/** With a checksum, because LevelDB does not look at its own when it reads. */
+/** Adds a checksum to the value, because LevelDB does not verify its own checksums when it reads. */
 function put(key: string, text: string): Put {
   return { type: "put", key, value: checksum(text) + text };
 }
 
-/** @throws Error when it is not as it was written */
+/** @throws Error when the checksum does not match */
 function textOf(key: string, value: string): string {
   const text = value.slice(CHECKSUM_DIGITS);
   if (checksum(text) !== value.slice(0, CHECKSUM_DIGITS)) throw new Error(`${key} is damaged`);

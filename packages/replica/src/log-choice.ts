@@ -20,7 +20,7 @@ export function isSameLog(one: Greeting, other: Greeting): boolean {
 
 /** Finds a log that covers those of a majority, and so has every acknowledged command. Null if there is none yet. */
 export function logOfMajority(greetings: readonly Greeting[]): Greeting | null {
-  // A longer log may have voters that never came to count, so each is judged by its own list.
+  // A longer log may have a list of voters that never took effect, so each log is judged by its own list.
   const able = greetings.filter((one) =>
     isMajority(one.voters, (id) => greetings.some((other) => other.id === id && covers(one, other))),
   );

@@ -1,32 +1,32 @@
 import type { StateMachine } from "./application.ts";
 
-/** A change of a map. `was` is the value before it, if there was one. */
+/** A change to a map. `was` is the previous value, if there was one. */
 export type MapChange<Value> =
   | { readonly type: "set"; readonly key: string; readonly value: Value; readonly was: Value | undefined }
   | { readonly type: "delete" | "expire"; readonly key: string; readonly was: Value };
 
-/** All of it happens, or nothing. */
+/** An atomic update: either all of its changes are made, or none. */
 export interface MapUpdate<Value> {
-  /** Keys with the values that they must have; null: they must be absent. */
+  /** The values that keys must have for the update to be made. Null means that the key must be absent. */
   readonly expect?: Readonly<Record<string, Value | null>>;
   readonly set?: Readonly<Record<string, Value>>;
   readonly delete?: readonly string[];
-  /** Milliseconds after which the values of `set` are gone, unless they are set again. */
+  /** The number of milliseconds after which the keys in `set` expire, unless they are set again. */
   readonly ttlMs?: number;
 }
 
 /** An update, or a key and the value to set. Most writes are such pairs, which are much cheaper to parse. */
 export type MapCommand<Value> = MapUpdate<Value> | [key: string, value: Value];
 
-/** The entries of a map, some of which end by themselves. */
+/** The entries of a map and their expiry times. */
 export class MapState<Value> {
   readonly values = new Map<string, Value>();
-  /** When keys end, by the time in the order, in milliseconds since 1970. */
+  /** The expiry times of keys, in milliseconds since 1970. They are compared with `Place.timeMs`. */
   readonly ends = new Map<string, number>();
-  /** No key ends before this. */
+  /** No key expires before this time. */
   nextEndMs = Number.POSITIVE_INFINITY;
 
-  /** Stores a value. @param endMs the time in the order at which it ends; null: never */
+  /** Stores a value. @param endMs the time at which it expires, or null if it never does */
   set(key: string, value: Value, endMs: number | null): void {
     this.values.set(key, value);
     if (endMs === null) this.ends.delete(key);
@@ -40,7 +40,7 @@ export class MapState<Value> {
     this.ends.delete(key);
   }
 
-  /** Deletes what has ended. */
+  /** Deletes the entries that have expired, and calls `told` for each. */
   expire(nowMs: number, told: (key: string, was: Value) => void): void {
     if (nowMs < this.nextEndMs) return;
     this.nextEndMs = Number.POSITIVE_INFINITY;
@@ -54,8 +54,8 @@ export class MapState<Value> {
 }
 
 /**
- * The state machine of a map. `apply` returns whether the update happened.
- * @param tell is told of each change here, in order; also of what a state that was taken over brought
+ * Creates the state machine of a map. Its `apply` returns whether the update was made.
+ * @param tell is called for each change to the local copy, in order, including changes caused by restoring a snapshot
  */
 export function mapMachine<Value>(
   tell: (change: MapChange<Value>) => void,

@@ -1,14 +1,14 @@
 import { type Disk, decodeSave, type Saved } from "./storage.ts";
 
-/** A disk in memory, which loses what is not written yet when the power goes: for simulations and tests. */
+/** An in-memory disk for simulations and tests. A simulated power loss can discard the write in progress. */
 export class MemoryDisk {
   #pieces: readonly string[] = [];
   #records: readonly string[] = [];
   #life = 0;
-  /** Ends the call that is under way. */
+  /** Completes the write in progress. */
   #finish: (() => void) | null = null;
 
-  /** What a member finds that starts. */
+  /** The contents that a starting member would find, or null if the disk is empty. */
   get saved(): Saved | null {
     return this.#records.length === 0
       ? null
@@ -16,8 +16,8 @@ export class MemoryDisk {
   }
 
   /**
-   * For one life of a member: earlier ones can not write any more.
-   * @param later runs this when a write has taken its time
+   * Opens the disk for one run of a member. Handles from earlier calls can no longer write.
+   * @param later schedules the completion of a write, to simulate the disk's latency
    */
   open(later: (write: () => void) => void): Disk {
     const life = ++this.#life;
@@ -55,14 +55,14 @@ export class MemoryDisk {
     };
   }
 
-  /** The power goes. @param isWritten whether what was under way has just reached the disk, without a word of it */
+  /** Simulates a power loss. @param isWritten whether the write in progress reaches the disk, unacknowledged */
   cut(isWritten: boolean): void {
     this.#life++;
     if (isWritten) this.#finish?.();
     this.#finish = null;
   }
 
-  /** Another disk takes its place. */
+  /** Erases everything, as if the disk had been replaced. */
   erase(): void {
     this.cut(false);
     this.#pieces = [];

@@ -5,7 +5,7 @@ export interface Greeting {
   readonly kind: "greeting";
   readonly round: string;
   readonly id: string;
-  /** Which version of the commands' meaning it has. */
+  /** The version of the sender's state machine. */
   readonly version: string;
   /** The highest term that it has voted for, or heard of. */
   readonly promised: number;
@@ -19,14 +19,14 @@ export interface Greeting {
   readonly voters: readonly string[];
 }
 
-/** All begin a new round: somebody came, or voters are gone for good. */
+/** Makes all members begin a new round, for example because a member joined or voters are gone for good. */
 interface Restart {
   readonly kind: "restart";
   readonly round: string;
   readonly promised: number;
 }
 
-/** Everybody who could have a newer state is here: go on without a majority. */
+/** Makes the group continue without a majority, because every member that could have a newer state is present. */
 interface Resume {
   readonly kind: "resume";
   readonly round: string;
@@ -37,7 +37,7 @@ interface Vote {
   readonly round: string;
 }
 
-/** Asks for what the sender lacks. */
+/** Requests the entries or the state that the sender is missing. */
 interface Fetch {
   readonly kind: "fetch";
   readonly term: number;
@@ -59,7 +59,7 @@ export interface Offer {
   readonly key: string;
 }
 
-/** Adds a voter, or takes one out. */
+/** Adds or removes a voter. */
 interface Change {
   readonly kind: "change";
   readonly term: number;
@@ -67,7 +67,7 @@ interface Change {
   readonly remove: string;
 }
 
-/** All compare their states at this place. */
+/** Makes all members compare their states at this place. */
 interface Compare {
   readonly kind: "compare";
   readonly term: number;
@@ -81,24 +81,24 @@ interface Checksum {
   readonly sum: string;
 }
 
-/** The first piece of a transfer: what follows, and how things stood at the place at which it was asked for. */
+/** The first piece of a transfer. It describes the other pieces, and the sender's log when the request arrived. */
 export interface TransferHead {
   readonly history: string;
   /** Earlier histories, each with a place up to which this one is the same. */
   readonly ancestors: readonly (readonly [string, number])[];
-  /** Whether entries alone are enough; else a state comes before them. */
+  /** Whether the entries continue the receiver's log. If not, a snapshot precedes them. */
   readonly continues: boolean;
-  /** The place behind which the entries stand, its term, and who counted there since which place. */
+  /** The place after which the entries begin. The next four fields describe the log at that place. */
   readonly from: number;
   readonly fromTerm: number;
   readonly fromDigest: number;
   readonly voters: readonly string[];
   readonly votersAt: number;
-  /** How many entries come behind the state. */
+  /** The number of entries in the transfer. */
   readonly entries: number;
   readonly term: number;
   readonly agreed: number;
-  /** The highest place that each member has said to have. */
+  /** The highest place that each member has promised. */
   readonly haves: readonly (readonly [string, number])[];
 }
 
@@ -178,7 +178,7 @@ export function textOf(bytes: Uint8Array): string {
   return decoder.decode(bytes);
 }
 
-/** @returns null for what no member of this version sends */
+/** @returns null if the bytes are not a valid message of this version */
 export function decodeMessage(bytes: Uint8Array): Message | null {
   if (bytes[0] === JSON_OBJECT) return decodeJson(decoder.decode(bytes));
   const end = bytes.indexOf(LINE_END);
@@ -271,7 +271,7 @@ function decodeJson(text: string): JsonMessage | null {
   return hasFields(value, FIELDS[kind as JsonMessage["kind"]]) ? (value as unknown as JsonMessage) : null;
 }
 
-/** @returns null for what is none */
+/** @returns null if the text is not a valid head */
 export function decodeHead(text: string): TransferHead | null {
   const value = parseObject(text);
   return value !== null && hasFields(value, HEAD_FIELDS) ? (value as unknown as TransferHead) : null;
@@ -294,12 +294,12 @@ function areCounts(...values: (number | undefined)[]): boolean {
   return values.every(COUNT);
 }
 
-/** An entry as it travels in a transfer. */
+/** Encodes an entry for a transfer or for the disk. */
 export function packEntry({ term, voters, from, first, timeMs, commands }: Entry): string {
   return JSON.stringify([term, voters, from, first, timeMs, commands]);
 }
 
-/** @returns null for what is none */
+/** @returns null if the text is not a valid entry */
 export function unpackEntry(text: string): Entry | null {
   const value = parseObject(text);
   if (!Array.isArray(value)) return null;

@@ -2,18 +2,18 @@ import type { Outcome } from "./application.ts";
 import { encodeCommands } from "./messages.ts";
 import type { Proposal, ReplicaHost } from "./replica-host.ts";
 
-/** Own messages that may be under way; what is proposed meanwhile shares the next one. */
+/** The most messages that a member has in flight. Commands proposed while it is at the limit share a later message. */
 const MESSAGES_UNDERWAY = 4;
-/** Characters of commands in a message, unless a single one is longer. */
+/** The number of characters at which a message is full. Commands are never split. */
 const MESSAGE_CHARACTERS = 256 * 1024;
 
-/** The commands that were proposed here, until it is known what came of them. They are sent again in each term. */
+/** Holds this member's commands until their outcome is known. They are sent again in each new term. */
 export class Proposals {
-  /** Those that were not sent in any term yet, in the order in which they will be. */
+  /** The commands that have never been sent, in sending order. */
   readonly waiting: Proposal[] = [];
-  /** Sent, and not applied. */
+  /** The commands that have been sent but not yet applied. */
   readonly #sent: Proposal[] = [];
-  /** Number of the first of `#sent`; the others follow it. */
+  /** The sequence number of the first command in `#sent`. The others are numbered consecutively. */
   firstSent = 1;
   /** How many of `#sent` were sent in this term. */
   #sentInTerm = 0;
@@ -30,20 +30,20 @@ export class Proposals {
     this.#sentInTerm = 0;
   }
 
-  /** The group passed over what was sent in this term. */
+  /** Marks the commands sent in this term to be sent again, because the group ignored them. */
   sendAgain(): void {
     this.#sentInTerm = 0;
   }
 
-  /** The group has delivered one of the messages. */
+  /** Notes that the group has delivered one of this member's messages. */
   delivered(): void {
     this.#messagesUnderway--;
   }
 
   /**
-   * Sends as many messages as may be under way.
-   * @param has up to which place this member has the log; the messages say so
-   * @returns whether there was anything to send
+   * Sends commands until the limit of messages in flight is reached.
+   * @param has the place up to which this member promises to keep the log; each message carries it
+   * @returns whether anything was sent
    */
   send(term: number, has: number): boolean {
     const before = this.#messagesUnderway;
@@ -65,21 +65,21 @@ export class Proposals {
     return this.#messagesUnderway > before;
   }
 
-  /** The command with this number has its place, and so have those before it. */
+  /** Reports the outcome of a command. Earlier commands that are still unsettled get the outcome "unknown". */
   settle(number: number, outcome: Outcome): void {
     while (this.#sent.length > 0 && this.firstSent < number) this.#settleFirst("unknown");
     if (this.#sent.length > 0 && this.firstSent === number) this.#settleFirst(outcome);
   }
 
   /**
-   * The state jumped over the places of some commands, so nobody can say what came of them.
-   * @param has whether the state has the command with that number; null: it does not tell
+   * Settles as "unknown" the commands that a restored state may already contain.
+   * @param has returns whether the state contains the command with that number, or null if it cannot tell
    */
   settleSkipped(has: (number: number) => boolean | null): void {
     while (this.#sent.length > 0 && has(this.firstSent) !== false) this.#settleFirst("unknown");
   }
 
-  /** This member begins anew, and will not hear what came of those that were sent. */
+  /** Settles all sent commands as "unknown". A member that starts over will never learn their outcome. */
   giveUpSent(): void {
     while (this.#sent.length > 0) this.#settleFirst("unknown");
   }

@@ -8,13 +8,13 @@ export interface Process {
   readonly pid: number;
 }
 
-/** The surroundings of a replica. None of it may call back into the replica before it returns. */
+/** The environment of a replica. Its methods must not call back into the replica before they return. */
 export interface ReplicaHost {
   /** Multicasts to the group, in the order of the calls. */
   send(message: Uint8Array): void;
   /**
-   * Multicasts what the others will rely on. Where the replica is kept on a disk, all that `unsaved` gives has to be
-   * there first. A promise says all that earlier ones did, so of those that wait only the last is needed.
+   * Multicasts a message that the others will rely on. If the replica has a disk, the result of `unsaved` must be
+   * written first. Each promise includes all earlier ones, so only the latest waiting promise has to be sent.
    */
   promise(message: Uint8Array): void;
   /**
@@ -24,44 +24,44 @@ export interface ReplicaHost {
   stream(messages: Iterable<Uint8Array>, to: string, number: number): void;
   /** The sender of the running transfer offers its rest outside the group. Pass those messages to `message`, too. */
   offered?(sender: Process, offer: Offer): void;
-  /** A command has its place, and this came of it. */
+  /** Reports the outcome of a command that this member proposed. */
   settled(command: Proposal, outcome: Outcome): void;
-  /** It is, or is no longer, writable. */
+  /** Reports that `writable` has changed. */
   changed(): void;
-  /** The state here was not that of the majority. It is taken anew. */
+  /** Reports that this member's state differed from the majority's and is being replaced. */
   diverged(place: number): void;
-  /** This replica can not go on. */
+  /** Reports that this replica cannot continue. */
   failed(reason: string, cause?: unknown): void;
-  /** A clock that only goes forward, in milliseconds. */
+  /** A monotonic clock, in milliseconds. */
   nowMs(): number;
   /** The wall clock, in milliseconds since 1970. */
   timeMs(): number;
-  /** A number below 2^32 that nobody else draws. */
+  /** Returns a random integer below 2^32. Members must not share a sequence of numbers. */
   random(): number;
 }
 
-/** A command that was proposed here. */
+/** A command that this member proposed. */
 export interface Proposal {
-  /** As JSON. */
+  /** The command as JSON. */
   readonly text: string;
-  /** It is the state of another side, which does no harm when it comes twice. */
+  /** Whether the text is the state of one side of a partition, which can safely be merged twice. */
   readonly isSide?: boolean;
 }
 
-/** Options that are the same at all replicas of a group, beside the state machine. */
+/** The options of a replica. Like the state machine, they must match at all members of a group. */
 export interface ReplicaOptions {
   /**
-   * How long a member that lost its engine has to come back before it no longer counts; 0 when members end with
-   * their engines.
+   * How long a member that lost its engine may take to return before it is removed from the voters. Use 0 if members
+   * end with their engines.
    */
   readonly returnMs: number;
   /** How many messages are kept for members that were away; a member that was away for longer gets the whole state. */
   readonly keptEntries?: number;
-  /** For members that return with all they had. They count until then, so all members have to be of this kind. */
+  /** The member's disk. Such a member remains a voter while it is away, so all members must have a disk, or none. */
   readonly disk?: {
-    /** No other member of this node has it. */
+    /** A name that is unique among the members on this node. */
     readonly name: string;
-    /** Null: it is empty. */
+    /** The contents of the disk, or null if it is empty. */
     readonly saved: Saved | null;
   };
 }

@@ -20,11 +20,11 @@ import { StateComparison } from "./state-comparison.ts";
 import type { Kept, Save, Saved } from "./storage.ts";
 import { END_OF_STATE, Transfer } from "./transfer.ts";
 
-/** Rounds take some turns of the token. One that takes longer lacks somebody. */
+/** A round normally takes a few token rotations. If it takes longer than this, a member is missing. */
 const ROUND_MS = 1000;
-/** A transfer that stands still for so long is asked for again. */
+/** A transfer that stalls for this long is requested again. */
 const TRANSFER_MS = 3000;
-/** Commands and questions that a member has in one of its lives. */
+/** How many sequence numbers for commands and transfer requests are reserved for each run of a member. */
 const NUMBERS_OF_A_LIFE = 2 ** 32;
 
 const UNWRITABLE = "the state cannot be written as JSON";
@@ -39,37 +39,37 @@ interface Plan {
   readonly term: number;
   readonly base: Greeting;
   readonly voters: readonly string[];
-  /** Without a majority, others may have applied what nobody here has, so a history of its own begins. */
+  /** Whether a new history begins. Without a majority, absent members may have applied entries that are not here. */
   readonly branches: boolean;
 }
 
 /**
  * One copy of a replicated state: group events, messages and time go in; messages to the group and results come out.
  *
- * The group gives all messages one order, so nobody has to lead. What the group does not give is what happens
- * when it parts: a side may lack messages that the other has. So members say "I have everything up to here", and a
- * command is applied as soon as a majority of the voters has it: the others by their word, and this one, whose log
- * has no hole before a place that another speaks of. What is applied is never taken back.
+ * The group delivers all messages in one order, so no leader is needed. After a partition, however, one side may lack
+ * messages that the other has. Members therefore confirm how much of the log they have, and a command is applied as
+ * soon as a majority of the voters has it. Other members count once they have confirmed it. This member counts because
+ * its log has no hole before a place that another member has confirmed. An applied command is never undone.
  *
- * After each change of the ring, or when somebody comes, the members begin a *round*: all tell how far their logs go.
- * As soon as a majority of the voters has, the longest log of the latest term is the one to go on with: it has
- * whatever a majority ever had. With the votes of a majority a new *term* begins, in which commands get places again.
- * This is how Raft elects a leader; here the order of the group is the leader, and a term ends with the ring, or with
- * the next round.
+ * When the ring changes or a member joins, the members begin a *round*, in which each reports how far its log goes.
+ * Once a majority of the voters has reported, they choose the longest log of the latest term, because it contains every
+ * entry that a majority ever had. When a majority has voted for it, a new *term* begins, and commands are appended
+ * again. Raft elects a leader in the same way. Here the group's total order takes the role of the leader, and a term
+ * ends with the ring or with the next round.
  */
 export class Replica<State, Command, Result> implements Kept {
   id: string;
   readonly #process: Process;
   readonly #host: ReplicaHost;
   readonly #returnMs: number;
-  /** The disk on which the member is kept. Null: what it has ends with the program. */
+  /** The name of the member's disk, or null if its state is only in memory. */
   readonly #diskName: string | null;
-  /** How often the member has begun to live. */
+  /** The number of times that this member has started. */
   #life = 1;
 
   readonly #log: EntryLog;
   readonly #application: Application<State, Command, Result>;
-  /** How many members and disks the state is being given to. It does not change meanwhile. */
+  /** The number of transfers and disk writes that are reading the state. No commands are applied meanwhile. */
   #lent = 0;
   /** The commands that were proposed here. */
   readonly #proposals: Proposals;
@@ -79,10 +79,10 @@ export class Replica<State, Command, Result> implements Kept {
   /** The ids of the members that are here. */
   present: readonly string[] = [];
   readonly #nodes: ClusterNodes;
-  /** When a member was last seen to go, or the ring to change. */
+  /** The time at which a member last left or the ring last changed. */
   #changedMs = 0;
 
-  /** Away: without an engine. Over: this replica can not go on. Open: a term, in which commands get places. */
+  /** The phase is "away" without an engine, "open" during a term, and "over" after a fatal error. */
   #phase: "away" | "greeting" | "voting" | "open" | "over" = "away";
   #round = "";
   #roundMs = 0;
@@ -92,23 +92,23 @@ export class Replica<State, Command, Result> implements Kept {
   /** The highest term that this member voted for, or heard of: it votes for higher ones only. */
   #promised = 0;
 
-  /** The log here is that of the term, up to the latest message. */
+  /** Whether this member has the log of the current term, up to the latest message. */
   #inStep = false;
-  /** It was in step in the last term, and has not heard of a longer log since. */
+  /** Whether this member was in step in the last term, and has not heard of a longer log since. */
   #isUpToDate = false;
-  /** How far the log went when it last came to be up to date. */
+  /** The end of the log when this member last caught up. */
   #behind = 0;
-  /** Who else has the log. */
+  /** The members that are known to have the log of this term. */
   readonly #holders = new Set<string>();
-  /** Those of the present term, or of the last one. */
+  /** The confirmations of the current or most recent term. */
   #confirmations!: Confirmations;
-  /** What this member lacks and has asked for, and how often it has asked. */
+  /** The transfer that this member is waiting for, and the number of its latest request. */
   #transfer: Transfer | null = null;
   #transfers = 0;
 
-  /** By voter that does not return with what it had, since when it is away. */
+  /** The time since which each voter has been absent, for voters that are not expected to return. */
   readonly #absentSince = new Map<string, number>();
-  /** Members that are to count no more, by the word of an administrator. */
+  /** The members that an administrator has asked to remove from the voters. */
   readonly #givenUp = new Set<string>();
   #leaves = false;
   #wasWritable = false;
@@ -142,15 +142,15 @@ export class Replica<State, Command, Result> implements Kept {
     return this.#log.applied;
   }
 
-  /** Names the state from which everything followed; a place says the same only within one history. */
+  /** Identifies the state that the log builds on. Places are comparable only within one history. */
   get history(): string {
     return this.#log.history;
   }
 
-  /** Whether commands can get a place now, or as soon as a round is over, as far as is known here. */
+  /** Whether this member expects commands to be accepted, either now or as soon as the current round is over. */
   get writable(): boolean {
     if (this.#phase === "away" || this.#phase === "over" || !this.#isUpToDate) return false;
-    // What others were told may be here, and nobody knows yet that a majority has it.
+    // The log may hold commands that were acknowledged elsewhere, but are not yet known here to be agreed.
     if (this.#log.agreed < this.#behind) return false;
     const isStuck = this.#phase !== "open" && this.#host.nowMs() - this.#roundMs > ROUND_MS;
     return !isStuck && this.#hasMajority && this.#log.votersOf(this.#log.agreed).ids.includes(this.id);
@@ -164,18 +164,18 @@ export class Replica<State, Command, Result> implements Kept {
     return this.#nodes.whoIsMissed(this.voters, this.present);
   }
 
-  /** Ids of the members that count, present or not. */
+  /** The ids of the members that count towards a majority, whether or not they are present. */
   get voters(): readonly string[] {
     return this.#log.voters;
   }
 
-  /** Whether no member that counts for longer is here. */
+  /** Whether this member is the oldest voter that is present. */
   get isFirst(): boolean {
     const { present } = this;
     return this.#log.voters.find((id) => present.includes(id)) === this.id;
   }
 
-  /** Takes the nodes that the configuration lists, and the nodes that are known to be dead. */
+  /** Sets the nodes that the configuration lists, and the nodes that are known to be dead. */
   setNodes(nodes: readonly number[], dead: readonly number[]): void {
     this.#nodes.listed = nodes;
     this.#nodes.dead = dead;
@@ -193,8 +193,8 @@ export class Replica<State, Command, Result> implements Kept {
   }
 
   /**
-   * Takes back what was proposed.
-   * @returns false when it was sent before, so that it may be applied all the same
+   * Withdraws a proposal.
+   * @returns false if it has already been sent, in which case it may still be applied
    */
   withdraw(proposal: Proposal): boolean {
     const at = this.#proposals.waiting.indexOf(proposal);
@@ -203,9 +203,9 @@ export class Replica<State, Command, Result> implements Kept {
   }
 
   /**
-   * Sends what has gathered. Call it after the events that came together, and after `propose`.
+   * Sends pending commands and confirmations. Call it after each batch of events, and after `propose`.
    * @param all whether to send confirmations that are probably not needed
-   * @returns whether such a confirmation was held back; call `flush(true)` some milliseconds later then
+   * @returns whether such a confirmation was held back; if so, call `flush(true)` a few milliseconds later
    */
   flush(all = false): boolean {
     if (this.#phase !== "open" || !this.#inStep) return false;
@@ -214,7 +214,7 @@ export class Replica<State, Command, Result> implements Kept {
     return confirmations.tell(all);
   }
 
-  /** Processes came to the group, or left it. */
+  /** Takes the new list of the group's processes after a join or a leave. */
   membership(processes: readonly Process[]): void {
     const members = processes.map(
       ({ nodeId, pid }) => this.#member(nodeId, pid) ?? { nodeId, pid, id: null },
@@ -236,7 +236,7 @@ export class Replica<State, Command, Result> implements Kept {
     this.present = members.flatMap(({ id }) => id ?? []);
   }
 
-  /** There is a new ring. The first one after the own join is the one that was joined. */
+  /** Handles a new ring. The first call after this member has joined describes the ring that it joined. */
   configuration(ring: string, nodes: readonly number[]): void {
     if (this.#phase === "over") return;
     const joined = this.#phase === "away";
@@ -253,7 +253,7 @@ export class Replica<State, Command, Result> implements Kept {
     this.#requestRound();
   }
 
-  /** The engine is lost. The messages that it delivered last are kept: others may rely on them. */
+  /** Handles the loss of the engine. Entries that may have been promised are kept, because others rely on them. */
   disconnected(): void {
     if (this.#phase === "over") return;
     this.#setMembers([]);
@@ -266,7 +266,7 @@ export class Replica<State, Command, Result> implements Kept {
     this.#tellChange();
   }
 
-  /** To be called a few times a second: looks who is gone for good, and what stands still. */
+  /** Checks for members that are gone for good, and for stalled rounds and transfers. Call it a few times a second. */
   tick(): void {
     const nowMs = this.#host.nowMs();
     this.#tellChange();
@@ -285,18 +285,18 @@ export class Replica<State, Command, Result> implements Kept {
     }
   }
 
-  /** This member is to count no more. Others need not wait for it then. */
+  /** Asks to remove this member from the voters, so that the others need not wait for it. */
   leave(): void {
     this.#leaves = true;
     if (this.#phase === "open" && this.#inStep) this.#change({ remove: this.id });
   }
 
-  /** A member that is away will not return, and is to count no more. */
+  /** Asks to remove from the voters an absent member that will not return. */
   forget(id: string): void {
     this.#givenUp.add(id);
   }
 
-  /** Takes a message of the group, of any member, this one included. */
+  /** Handles a group message from any member, including this one. */
   message(nodeId: number, pid: number, bytes: Uint8Array): void {
     if (this.#phase === "away" || this.#phase === "over") return;
     const message = decodeMessage(bytes);
@@ -348,7 +348,7 @@ export class Replica<State, Command, Result> implements Kept {
     this.#tellChange();
   }
 
-  /** What all members have to have in common. */
+  /** The version that all members must share. It includes whether they use disks. */
   get #version(): string {
     const { version = "" } = this.#application.machine;
     return this.#diskName === null ? version : `${version}, kept on disk`;
@@ -374,7 +374,7 @@ export class Replica<State, Command, Result> implements Kept {
     sender.id = greeting.id;
     this.#setMembers(this.#members);
     this.#greetings.set(greeting.id, greeting);
-    // It was sent in this ring, so nothing was left out before it.
+    // This member's greeting was sent in the current ring, so the log that it describes has no hole.
     if (greeting.id === this.id) this.#log.certain = greeting.last;
     if (this.#phase === "greeting") this.#chooseLog();
     else if (isSameLog(greeting, this.#plan!.base)) this.#holders.add(greeting.id);
@@ -387,9 +387,9 @@ export class Replica<State, Command, Result> implements Kept {
   }
 
   /**
-   * Without a majority the group may go on only when nobody who counts can be elsewhere: every node of the
-   * cluster is in the ring, and who lost its engine had the time to come back. The very first start is no
-   * exception: the state may be with those that are about to. Where states can be merged, every side goes on.
+   * Proposes to continue without a majority if no voter can be elsewhere: every node of the cluster is in the ring, and
+   * members that lost their engines have had time to return. This also applies to the very first start, because a
+   * member that is about to return may have the state. If states can be merged, every side continues.
    */
   #considerResuming(): void {
     if (this.#phase !== "greeting" || !this.#haveAllGreeted) return;
@@ -427,7 +427,7 @@ export class Replica<State, Command, Result> implements Kept {
     this.#phase = "voting";
     this.#plan = { term, base, voters, branches };
     if (this.#promised >= term) {
-      // Not among those that greeted in time, and bound by what it promised elsewhere.
+      // This member's greeting came too late to count, and it has already promised this term or a later one.
       this.#requestRound();
       return;
     }
@@ -451,13 +451,12 @@ export class Replica<State, Command, Result> implements Kept {
     for (const greeting of this.#greetings.values())
       if (isSameLog(greeting, base)) this.#holders.add(greeting.id);
     const hasBase = isSameLog(this.#greeting(), base);
-    // All that is applied here is in the longest log, so a member that lacks some of that belongs to the new history
-    // as well.
+    // The longest log contains every entry applied here, so a member that is merely behind joins the new history, too.
     if (branches && this.#log.history === base.history) this.#log.branch(this.#round);
     if (!hasBase) {
       this.#isUpToDate = false;
       this.#tellChange();
-      // One that is under way brings the state, if not all that came since.
+      // A running transfer is left to finish: it delivers the state, even if it lacks the latest entries.
       if (this.#transfer === null || this.#transfer.part === 0) this.#fetch();
       return;
     }
@@ -487,18 +486,18 @@ export class Replica<State, Command, Result> implements Kept {
   #append(entry: Entry): void {
     const counted = this.#isVoter;
     this.#log.append(entry);
-    // Messages that were sent while this member did not count were passed over.
+    // The group ignored the commands that this member sent while it was not a voter.
     if (!counted && this.#isVoter) this.#proposals.sendAgain();
   }
 
-  /** Handles a message in the way that all members in step do, at the same place. */
+  /** Handles a message of the current term. All members that are in step do the same at the same place. */
   #order(from: string, message: Message): void {
     const { term } = this.#plan!;
     if (message.kind === "commands") {
       if (message.has > 0) this.#acknowledge(from, "have", message.has);
       if (from === this.id) this.#proposals.delivered();
-      // A member that does not count any more sends it again when it does, and nobody else remembers what it had
-      // sent.
+      // Ignore commands from a member that is not a voter, because the record that detects its duplicates may be gone.
+      // It sends them again when it becomes a voter.
       if (!this.#log.voters.includes(from)) return;
       const { first, timeMs, commands } = message;
       this.#append({ term, voters: null, from, first, timeMs, commands });
@@ -510,7 +509,7 @@ export class Replica<State, Command, Result> implements Kept {
     else if (message.kind === "fetch") this.#give(from, message);
   }
 
-  /** A member has seen the log up to a place, or promises to keep it. Applies what a majority has. */
+  /** Notes that a member has seen or promised the log up to a place, and applies the entries that a majority has. */
   #acknowledge(from: string, kind: "have" | "seen", last: number): void {
     const place = Math.min(last, this.#log.last);
     this.#holders.add(from);
@@ -533,29 +532,29 @@ export class Replica<State, Command, Result> implements Kept {
       if (entry.from === "compare" && this.#phase === "open") this.#tellChecksum(entry.first);
       votersChanged ||= entry.voters !== null;
     }
-    // What the disk lacks stays.
+    // Entries that are not on the disk yet must stay in memory.
     log.trim(this.#diskName === null ? log.applied : Math.min(log.applied, log.saved));
-    // Another was quicker, and now it can be our turn.
+    // If another change of the voters got ahead of this member's request, the request may succeed now.
     if (votersChanged && this.#inStep) this.#askToCount();
     this.#tellChange();
   }
 
-  // ---- Who counts ----
+  // ---- Voters ----
 
   #change({ add = "", remove = "" }: { readonly add?: string; readonly remove?: string }): void {
     this.#host.send(encodeJson({ kind: "change", term: this.#term, add, remove }));
   }
 
   /**
-   * The others forget which commands a member has sent when it counts no more. So it counts again only when it has
-   * applied all that came before, and knows by itself what it must not send again.
+   * Asks to become a voter. The others may have forgotten which commands a former voter sent, so this member first
+   * applies all earlier entries. It then knows which commands it must not send again.
    */
   #askToCount(): void {
     if (this.#leaves || this.#isVoter || this.#log.applied < this.#log.votersAt) return;
     this.#change({ add: this.id });
   }
 
-  /** One at a time, so that a majority of the old list and one of the new always have a member in common. */
+  /** Changes one voter at a time, so that majorities of the old and the new list always have a member in common. */
   #changeVoters(add: string, remove: string): void {
     const { voters, votersAt } = this.#log;
     if (!this.#confirmations.isPromised(votersAt)) return;
@@ -568,7 +567,7 @@ export class Replica<State, Command, Result> implements Kept {
     this.#tellChange();
   }
 
-  /** Members that ended without a word: not here, though their nodes are, or are no part of the cluster any more. */
+  /** Removes voters that ended without leaving: they are absent, and their node is in the ring or gone for good. */
   #considerTheAbsent(): void {
     const { present } = this;
     for (const id of this.#givenUp)
@@ -586,7 +585,7 @@ export class Replica<State, Command, Result> implements Kept {
       this.#requestRound();
   }
 
-  // ---- Transfer of the state to who lacks it ----
+  // ---- State transfer to members that are behind ----
 
   #fetch(): void {
     const number = ++this.#transfers;
@@ -596,7 +595,7 @@ export class Replica<State, Command, Result> implements Kept {
     this.#host.send(encodeJson({ kind: "fetch", term, number, history, applied, digest }));
   }
 
-  /** All in step know the same holders, so one of them answers. */
+  /** Answers a request for a transfer. All members in step know the same holders, so they choose the same sender. */
   #give(to: string, { number, history, applied, digest }: Message & { readonly kind: "fetch" }): void {
     const { present } = this;
     const able = [...this.#holders].filter((id) => id !== to && present.includes(id)).sort();
@@ -684,8 +683,8 @@ export class Replica<State, Command, Result> implements Kept {
     if (latest.length < entries.length) return;
     const { continues, from, history } = head;
     const isCurrent = held !== null && this.#phase === "open" && head.term === this.#term;
-    // Entries that this member once said to have must stay. And the voters at an old place of another history prove
-    // nothing: this member could take itself for the majority there.
+    // An outdated transfer must not replace entries that this member has promised. Nor may it come from another
+    // history, whose old list of voters could make this member believe that it is the majority.
     const isOwn = log.history === history || log.history === "";
     const isNews = !continues && isOwn && from >= log.last;
     if (!continues && (isCurrent || isNews)) {
@@ -699,9 +698,9 @@ export class Replica<State, Command, Result> implements Kept {
       }
       if (side !== null) this.#proposals.waiting.unshift({ text: side, isSide: true });
       const ancestors = new Map(head.ancestors);
-      // A member that missed the beginning of the new history may lack some of it, and have nothing else.
+      // A member that missed the start of the new history may merely be behind, with no entries that conflict.
       const isBehind = log.applied <= (ancestors.get(log.history) ?? 0);
-      // Two states that went on apart: only possible where a node or member was taken for dead that was not.
+      // The two states have diverged. This can happen only if a node or member was wrongly taken for dead.
       if (isOther && !isBehind && !this.#merges) this.#host.diverged(log.applied);
       log.history = history;
       log.ancestors = ancestors;
@@ -709,12 +708,12 @@ export class Replica<State, Command, Result> implements Kept {
       this.#proposals.settleSkipped((number) => this.#application.has(this.id, number));
     }
     if (!isCurrent) {
-      // The others go by the log that was here when the round began.
+      // The others still assume the log that this member had when the round began.
       if (isNews) this.#requestRound();
       else if (this.#phase === "open") this.#fetch();
       return;
     }
-    // Something may have been applied since it was asked for.
+    // More entries may have been applied since the transfer was requested.
     const known = Math.max(from, log.applied);
     log.cut(known);
     for (const entry of latest.slice(known - from)) this.#append(entry);
@@ -728,7 +727,7 @@ export class Replica<State, Command, Result> implements Kept {
     for (const { from: sender, message } of held) this.#order(sender, message);
   }
 
-  /** The state of this side, to be merged. Each of its members brings it, because any of them may die first. */
+  /** Returns this side's state for merging. Every member of the side proposes it, because any of them may die. */
   #ownSide(): string {
     // A majority of the side may have agreed on more than is known here.
     this.#log.agreed = this.#log.last;
@@ -736,7 +735,7 @@ export class Replica<State, Command, Result> implements Kept {
     return this.#application.side();
   }
 
-  // ---- What is kept on a disk ----
+  // ---- Storage on disk ----
 
   get isReplaced(): boolean {
     return this.#log.isReplaced;
@@ -772,7 +771,7 @@ export class Replica<State, Command, Result> implements Kept {
     this.#log.history = history;
     this.#log.ancestors = new Map(ancestors);
     this.id = id;
-    // What the last life had on the way may still arrive.
+    // Use a new range of sequence numbers, because messages from the previous run may still arrive.
     this.#life = life + 1;
     this.#proposals.firstSent = this.#life * NUMBERS_OF_A_LIFE;
     this.#transfers = this.#proposals.firstSent;
@@ -796,7 +795,7 @@ export class Replica<State, Command, Result> implements Kept {
     this.#beginAnew();
   }
 
-  /** As a new member, which has nothing and so counts for nothing yet. */
+  /** Starts over as a new member, which has an empty log and is not a voter yet. */
   #beginAnew(): void {
     this.#proposals.giveUpSent();
     this.#inStep = false;

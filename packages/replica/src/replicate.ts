@@ -15,23 +15,23 @@ import { Replica } from "./replica.ts";
 import type { Proposal } from "./replica-host.ts";
 import { StateCourier } from "./state-courier.ts";
 
-/** How a state is shared. */
+/** The options of `replicate` and `replicatedMap`. */
 export interface ReplicateOptions {
   /**
-   * How long a command may wait for a majority, in milliseconds; 0: it fails at once where there is none. Default:
-   * as long as it takes.
+   * How long a command may wait for a majority, in milliseconds. With 0 it fails at once if there is no majority. By
+   * default there is no limit.
    */
   readonly waitMs?: number;
   /**
-   * Nodes that are known to be dead, such as by fencing, and have not started since: nobody waits for a newer
-   * state there. When one of them lives after all, a part of what was written is lost. With `storage`: nodes whose
-   * directories are lost for good, or that never had one; it holds until this program has the state.
+   * Nodes that are known to be dead, for example through fencing, and have not restarted. The group does not wait for a
+   * newer state from them, so some writes are lost if one of them is in fact alive. With `storage`, list the nodes
+   * whose directories are lost for good or never existed; the list then applies only until this program has the state.
    */
   readonly deadNodes?: readonly number[];
   /**
-   * A directory that only this member uses, made when it is not there. What is written is on the disks of a majority
-   * before it is acknowledged, and members return with all they had, also when all have lost their power at once. All
-   * members must have one. Not for states with `merge`. Default: the state is in memory, and ends with the last member.
+   * A directory for this member alone, which is created if necessary. A write is acknowledged once a majority has it on
+   * disk, so it survives even if all members lose power at once. All members must have a directory, or none. It cannot
+   * be combined with `merge`. By default the state is in memory, and is lost when the last member ends.
    */
   readonly storage?: string;
   /**
@@ -40,21 +40,21 @@ export interface ReplicateOptions {
    * slower. Default: any free port.
    */
   readonly transferPort?: number | false;
-  /** Ends the wait for the state. */
+  /** Aborts the initial wait for the state. */
   readonly signal?: AbortSignal;
 }
 
-/** `writable` and `readOnly` when a majority was found or lost; `replaced` when the state here was not the others'. */
+/** `writable` or `readOnly` when a majority is gained or lost; `replaced` when this copy differed from the others. */
 export type ReplicatedEvent = { readonly type: "writable" | "readOnly" | "replaced" };
 
 const TICK_MS = 250;
-/** How long a confirmation that is probably not needed is held back. A write waits so long if it was needed. */
+/** How long a confirmation that is probably not needed is held back. A write waits this long if it was needed. */
 const HOLD_BACK_MS = 10;
-/** Beyond the longest pause between two attempts: to connect and to join. */
+/** The time allowed for connecting and joining, on top of the longest pause between two attempts to reconnect. */
 const JOIN_MS = 3000;
-/** When a program that waits is told what for. */
+/** How long `replicate` waits before it prints a warning with the reason for the delay. */
 const PATIENCE_MS = 4000;
-/** How long `close` waits for the others to know that this member does not count any more. */
+/** How long `close` waits for this member to be removed from the voters. */
 const LEAVE_MS = 1000;
 
 /** A proposal with the promise that waits for it. */
@@ -63,11 +63,11 @@ interface Waiting extends Proposal {
   readonly reject: (error: unknown) => void;
   /** Stops listening to the signal. */
   readonly forget: (() => void) | undefined;
-  /** When it stops waiting for a majority, by the monotonic clock. Null: it has no limit, or has been given up. */
+  /** The deadline for finding a majority, on the monotonic clock. Null if there is none or the wait was given up. */
   untilMs: number | null;
 }
 
-/** A state that members of a group have in common. `replicate` makes it. */
+/** A state that the members of a group share. Create one with `replicate`. */
 export class Replicated<State, Command, Result> implements AsyncDisposable {
   readonly #name: string;
   readonly #cluster: Cluster;
@@ -78,7 +78,7 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
   readonly #courier: StateCourier;
   #deadNodes: readonly number[];
   readonly #listeners = new Listeners<ReplicatedEvent>();
-  /** Until the group is joined, what is to be sent waits here. */
+  /** Outgoing messages that wait until the group has been joined. */
   #early: Uint8Array[] = [];
   #group: CpgGroup | null = null;
   #flushing = false;
@@ -150,7 +150,7 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
     options: ReplicateOptions,
   ): Promise<Replicated<State, Command, Result>> {
     const { signal, storage } = options;
-    // A side that gives up its state for another one's has it in memory until it is merged.
+    // A side that adopts another side's state holds its own only in memory until the merge, so a crash would lose it.
     if (storage !== undefined && machine.merge !== undefined)
       throw new TypeError("replicate: a state with merge can not have storage");
     const nodeId = await cluster.cpg.localNodeId(signal);
@@ -173,7 +173,7 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
     return replicated;
   }
 
-  /** The state here: everything that a majority has, as far as it has come. Change it by commands only. */
+  /** The local copy of the state, with all commands that a majority is known to have. Change it only by commands. */
   get state(): State {
     return this.#replica.state;
   }
@@ -183,7 +183,7 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
     return this.#replica.writable;
   }
 
-  /** What keeps commands waiting, in words; null when nothing does, or it is a matter of moments. */
+  /** A description of why commands have to wait, or null if they do not or the wait will be brief. */
   get obstacle(): string | null {
     return this.#replica.obstacle;
   }
@@ -193,27 +193,27 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
     return this.#replica.present;
   }
 
-  /** Ids of the members that count for a majority, also of those that are away. */
+  /** The ids of the members that count towards a majority, including absent ones. */
   get voters(): readonly string[] {
     return this.#replica.voters;
   }
 
-  /** This member among `members`. */
+  /** The id of this member, as it appears in `members`. */
   get id(): string {
     return this.#replica.id;
   }
 
-  /** Whether this is the first of the members: the one to do what one of them has to. Two can be, while they part. */
+  /** Whether this member should do the tasks that need only one member. During a partition, two may think so. */
   get isFirst(): boolean {
     return this.#replica.writable && this.#replica.isFirst;
   }
 
   /**
-   * Has a command applied at every member, once, at the same place of the one order.
-   * @returns what `apply` returned at that place, as soon as a majority has the command
-   * @throws what `apply` threw; CsError CS_ERR_TRY_AGAIN when the command certainly was not and will not be applied,
-   *   CS_ERR_LIBRARY when nobody knows; the signal's reason when it aborts: without effect if the command was not
-   *   sent yet, else it may still be applied
+   * Proposes a command. Every member applies it once, at the same place in the total order.
+   * @returns the result of `apply`, as soon as a majority has the command
+   * @throws any error of `apply`; CsError CS_ERR_TRY_AGAIN when the command was not and will not be applied,
+   *   CS_ERR_LIBRARY when it was sent and its outcome is unknown, even if the signal ended the wait; the signal's
+   *   reason when it aborts before the command is sent
    */
   propose(command: Command, { signal }: { readonly signal?: AbortSignal } = {}): Promise<Result> {
     return new Promise((resolve, reject) => {
@@ -241,7 +241,7 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
   }
 
   /**
-   * Has a member that is away count no more, as soon as a majority agrees: one with `storage` counts until it returns.
+   * Removes an absent member from the voters, once a majority agrees. With `storage`, it would otherwise remain one.
    * @param id one of `voters`
    */
   forget(id: string): void {
@@ -249,8 +249,8 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
   }
 
   /**
-   * Leaves the group. This member counts no more, so the others need not wait for it; with `storage` it does, because
-   * it returns with what it has.
+   * Leaves the group. This member stops being a voter, so the others need not wait for it. With `storage` it remains a
+   * voter, because it can return with its state.
    */
   async close(): Promise<void> {
     this.#error ??= new CsError("CS_ERR_BAD_HANDLE", `${this.#name} was closed`);
@@ -295,7 +295,7 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
         membership: take(({ members }) => replica.membership(members)),
         configuration: take(({ ringId, members }) => {
           replica.configuration(`${ringId.representative}.${ringId.sequence}`, members);
-          // A reload may have changed the list of nodes. Without an answer the old one holds.
+          // A reload may have changed the list of nodes. If the request fails, the old list stays in use.
           this.#readNodes().catch(() => undefined);
         }),
         disconnected: () => replica.disconnected(),
@@ -323,7 +323,7 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
     await this.#readNodes();
   }
 
-  /** The nodes that the cluster's configuration lists: any of them may have a newer state. */
+  /** Reads the nodes from the cluster's configuration, since any of them may have a newer state. */
   async #readNodes(): Promise<void> {
     const keys = new Map<string, string>();
     for await (const [key, { value }] of this.#cluster.cmap.entries("nodelist.node."))
@@ -349,7 +349,7 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
   #tick(): void {
     const nowMs = performance.now();
     this.#replica.tick();
-    // Where a majority is, a command is under way and does not wait for one.
+    // `waitMs` limits only the wait for a majority, so commands do not time out while there is one.
     if (!this.#replica.writable)
       for (const waiting of this.#waiting)
         if (waiting.untilMs !== null && waiting.untilMs < nowMs) this.#giveUp(waiting, () => this.#refusal());
@@ -375,8 +375,7 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
 
   #send(message: Uint8Array): void {
     if (this.#group === null) this.#early.push(message);
-    // Messages that the engine does not take are lost with it: the replica hears of that, and sends again what
-    // matters.
+    // A multicast fails when the engine is lost. The replica is told of the loss, and resends the messages it needs to.
     else this.#group.multicast(message).catch(() => undefined);
   }
 
@@ -428,7 +427,7 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
     void this.close();
   }
 
-  /** Another member can use it then, such as the next one of this program. */
+  /** Closes the directory, so that another member can open it, such as a later one in this program. */
   async #letGoOfDisk(): Promise<void> {
     await this.#keeper?.end();
     await this.#disk?.close();
@@ -447,7 +446,7 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
   }
 }
 
-/** The store is loaded only by those who want it. */
+/** Imports LevelDB on demand, so that programs without `storage` do not need it. */
 async function openDisk(directory: string, owner: Owner): Promise<LevelDisk> {
   const { LevelDisk } = await import("./level-disk.ts").catch((cause: unknown) => {
     const advice = "It needs the package classic-level, which is not installed or does not run here.";
@@ -459,9 +458,9 @@ async function openDisk(directory: string, owner: Owner): Promise<LevelDisk> {
 /**
  * Shares a state with all programs of the cluster that call this with the same name. Resolves when this program has
  * the state and counts as a member.
- * @throws CsError CS_ERR_VERSION when the others' state, or that in `storage`, has another version or can not be
- *   restored; for `storage` also CS_ERR_BUSY when somebody uses it, CS_ERR_INVALID_PARAM when it belongs to another
- *   state or node, and CS_ERR_FAILED_OPERATION when it is damaged or can not be written; what joining a group throws;
+ * @throws CsError CS_ERR_VERSION when the others' state, or that in `storage`, has another version or cannot be
+ *   restored; for `storage` also CS_ERR_BUSY when it is in use, CS_ERR_INVALID_PARAM when it belongs to another
+ *   state or node, and CS_ERR_FAILED_OPERATION when it is damaged or cannot be written; any error of joining a group;
  *   the signal's reason when it aborts
  */
 export function replicate<State, Command, Result>(

@@ -3,20 +3,20 @@ import { CsError, EventStream } from "@corosync/service";
 import { type MapChange, type MapCommand, type MapState, type MapUpdate, mapMachine } from "./map-state.ts";
 import { type Replicated, type ReplicateOptions, replicate } from "./replicate.ts";
 
-/** How often the member that does it looks whether entries have ended. */
+/** How often the first member checks for expired entries. */
 const EXPIRY_MS = 200;
 
-/** Which changes are wanted. */
+/** The options of `ReplicatedMap.changes`. */
 export interface ChangesOptions {
-  /** Only of keys that begin with this. */
+  /** Reports only changes to keys that begin with this prefix. */
   readonly prefix?: string;
-  /** Ends the iteration with its reason. */
+  /** Aborts the iteration, which then throws the signal's reason. */
   readonly signal?: AbortSignal;
 }
 
-/** A map that all members have a copy of. `replicatedMap` makes it. Do not change the values that it gives. */
+/** A map that every member has a copy of. Create one with `replicatedMap`. Do not modify the values it returns. */
 export class ReplicatedMap<Value> implements AsyncDisposable {
-  /** The state beneath: whether it is writable, and its events. */
+  /** The underlying replicated state, which has the events and tells whether the map is writable. */
   readonly replicated: Replicated<MapState<Value>, MapCommand<Value>, boolean>;
   readonly #watches: Map<EventStream<MapChange<Value>>, string>;
   readonly #expiry: NodeJS.Timeout;
@@ -47,7 +47,7 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
     return this.#values.size;
   }
 
-  /** The value here and now, without the network; undefined when there is none. */
+  /** Returns a key's value from the local copy, without using the network, or undefined if there is none. */
   get(key: string): Value | undefined {
     return this.#values.get(key);
   }
@@ -57,7 +57,7 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
     return this.#values.has(key);
   }
 
-  /** Keys and values that begin with `prefix`, in the order in which the keys came. */
+  /** Iterates over the entries whose keys begin with `prefix`, in insertion order. */
   *entries(prefix = ""): Generator<[string, Value], void, undefined> {
     for (const entry of this.#values) if (entry[0].startsWith(prefix)) yield entry;
   }
@@ -69,8 +69,8 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
 
   /**
    * Sets a key, and resolves when a majority has it.
-   * @param options `ttlMs`: the entry ends after so many milliseconds, unless it is set again
-   * @throws TypeError for the value undefined; otherwise like `propose`
+   * @param options `ttlMs`: the entry expires after this many milliseconds, unless it is set again
+   * @throws TypeError for the value undefined; otherwise the same errors as `propose`
    */
   async set(key: string, value: Value, options?: { readonly ttlMs?: number }): Promise<void> {
     if (value === undefined) throw new TypeError(`set "${key}": JSON has no undefined; use delete`);
@@ -79,33 +79,33 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
     );
   }
 
-  /** Deletes a key, if it is there. @throws like `propose` */
+  /** Deletes a key, if it is there. @throws the same errors as `propose` */
   async delete(key: string): Promise<void> {
     await this.update({ delete: [key] });
   }
 
   /**
-   * Sets a key if it has the expected value, as JSON writes it; null: if it is absent.
-   * @returns whether it had, and so was set
-   * @throws like `propose`
+   * Sets a key if its value equals `expected`, compared as JSON text. Pass null to require that the key is absent.
+   * @returns whether the key was set
+   * @throws the same errors as `propose`
    */
   compareAndSet(key: string, expected: Value | null, value: Value): Promise<boolean> {
     return this.update({ expect: { [key]: expected }, set: { [key]: value } });
   }
 
   /**
-   * Changes many keys at once, at one place of the order: all of them, or none when an expectation is not met.
-   * @returns whether it happened
-   * @throws like `propose`
+   * Changes several keys atomically. If any expectation is not met, nothing changes.
+   * @returns whether the update was made
+   * @throws the same errors as `propose`
    */
   update(update: MapUpdate<Value>): Promise<boolean> {
     return this.replicated.propose(update);
   }
 
   /**
-   * All changes from this call on, in the one order.
-   * @throws CsError CS_ERR_NO_SPACE when more than 4 MiB of them wait to be taken; CS_ERR_BAD_HANDLE when the map
-   *   is closed
+   * Iterates over all changes from this call on, in the same order at every member.
+   * @throws CsError CS_ERR_NO_SPACE when more than 32,768 changes are unread; CS_ERR_BAD_HANDLE when the map is
+   *   closed
    */
   changes({ prefix = "", signal }: ChangesOptions = {}): AsyncGenerator<MapChange<Value>, void, undefined> {
     const watch = new EventStream<MapChange<Value>>();
@@ -150,7 +150,7 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
     watch.end(error);
   }
 
-  /** Time passes in the order only with commands, so one member sends an empty one when an entry has ended. */
+  /** Only commands advance the state's clock, so one member sends an empty update when an entry is due to expire. */
   #expire(): void {
     const { isFirst, state } = this.replicated;
     if (isFirst && Date.now() >= state.nextEndMs) this.update({}).catch(() => undefined);
@@ -158,8 +158,8 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
 }
 
 /**
- * Shares a map with all programs of the cluster that call this with the same name. Values are what JSON can say.
- * @throws like `replicate`
+ * Shares a map with all programs of the cluster that call this with the same name. Values must be JSON values.
+ * @throws the same errors as `replicate`
  */
 export function replicatedMap<Value>(
   cluster: Cluster,

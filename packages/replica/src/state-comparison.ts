@@ -16,7 +16,7 @@ export class StateComparison {
   #nextMs = 0;
   /** The item of the snapshot at which the next comparison begins. */
   #nextItem = 0;
-  /** By place, the checksum of each member's state. */
+  /** The checksum of each member's state, for each place that is being compared. */
   readonly #sums = new Map<number, Map<string, string>>();
 
   constructor(readonly host: ReplicaHost) {}
@@ -44,8 +44,8 @@ export class StateComparison {
   }
 
   /**
-   * Takes what a member told.
-   * @returns whether the state of the member `id` is wrong at that place, by the word of the others
+   * Records a member's checksum.
+   * @returns whether the state of the member `id` differs from the majority's at that place
    */
   hear(from: string, place: number, sum: string, id: string, voters: readonly string[]): boolean {
     const sums = this.#sums.get(place) ?? new Map<string, string>();
@@ -54,7 +54,7 @@ export class StateComparison {
     const mine = sums.get(id);
     const isRight = (right: string) => {
       const agree = voters.filter((voter) => sums.get(voter) === right);
-      // Of two halves, the one with the oldest member is right.
+      // In a tie, the half with the oldest voter wins.
       return (
         agree.length * 2 > voters.length || (agree.length * 2 === voters.length && agree[0] === voters[0])
       );
@@ -62,7 +62,7 @@ export class StateComparison {
     return mine !== undefined && [...sums.values()].some((other) => other !== mine && isRight(other));
   }
 
-  /** What was told in another ring may not have come to everybody. */
+  /** Discards the checksums, because those sent in an earlier ring may not have reached every member. */
   forget(): void {
     this.#sums.clear();
   }

@@ -19,7 +19,7 @@ const CONNECTIONS_MAX = 16;
 const KEY_BYTES = 32;
 const LENGTH_BYTES = 4;
 const READ_BYTES = 64 * 1024;
-/** No string can be longer, and so no piece of a state. */
+/** An upper bound for a piece of a state, which has to fit into a string. */
 const MESSAGE_BYTES_MAX = 2 ** 30;
 const TLS = { minVersion: "TLSv1.3", ciphers: "TLS_AES_128_GCM_SHA256" } as const;
 
@@ -66,7 +66,7 @@ export async function sendOnLine(socket: Socket, message: Uint8Array): Promise<v
   await nextTurn();
 }
 
-/** Connects to a sender. Each message is lent to `take` for the call. */
+/** Connects to a sender. The bytes passed to `take` are valid only during that call. */
 export function joinLine(host: string, { port, key }: Offer, take: (message: Uint8Array) => void): Socket {
   const chunk = Buffer.allocUnsafe(READ_BYTES);
   let gathered = Buffer.allocUnsafe(READ_BYTES);
@@ -97,7 +97,7 @@ export function joinLine(host: string, { port, key }: Offer, take: (message: Uin
   return socket;
 }
 
-/** Errors need no handling here: the receiver notices that its transfer stands still, and asks again. */
+/** Errors need no handling here: the receiver notices that its transfer has stalled, and asks again. */
 function guarded(socket: Socket): Socket {
   return socket.on("error", () => undefined).setTimeout(SILENCE_MS, () => socket.destroy());
 }

@@ -1,10 +1,10 @@
 import type { LogPart } from "./entry-log.ts";
 import { packEntry, unpackEntry } from "./messages.ts";
 
-/** What a replica must not forget, and what has become of its log since the last time. */
+/** One record on the disk: the replica's durable fields, and the changes to its log since the previous record. */
 export interface Save extends LogPart {
   readonly id: string;
-  /** How often the member has begun to live. */
+  /** The number of times that the member has started. */
   readonly life: number;
   readonly history: string;
   readonly ancestors: readonly (readonly [string, number])[];
@@ -13,43 +13,43 @@ export interface Save extends LogPart {
   readonly agreed: number;
 }
 
-/** All that a disk has: the state at the place from which the first save goes on, and all saves since. */
+/** The contents of a disk: a snapshot of the state, and all saves since that snapshot. */
 export interface Saved {
-  /** Empty: the initial state. */
+  /** The pieces of the snapshot. An empty list stands for the initial state. */
   readonly pieces: string[];
-  /** Not empty. */
+  /** The saves, oldest first. There is at least one. */
   readonly saves: readonly Save[];
 }
 
-/** What a `Keeper` asks of a replica. */
+/** The part of a replica that a `Keeper` uses. */
 export interface Kept {
-  /** Whether the next save can not go on from the last one: `snapshot` comes before it. */
+  /** Whether the state was replaced, so that a snapshot must be written before the next save. */
   readonly isReplaced: boolean;
-  /** Characters of the log in memory, where all waits that the disk lacks. */
+  /** The number of characters in the in-memory log, which includes all unsaved entries. */
   readonly logCharacters: number;
-  /** What the disk lacks. It has to be there before anything that is given later. */
+  /** Returns the changes since the last call. The results must be written to the disk in order. */
   unsaved(): Save;
-  /** The state as it is now. The next `unsaved` goes on from there, unless the state is replaced meanwhile. */
+  /** Returns the current state. The next `unsaved` continues from it, unless the state is replaced meanwhile. */
   snapshot(): Iterable<string>;
 }
 
-/** Where a replica is kept: one call at a time. What was taken is there after a loss of power; half a call never is. */
+/** The storage of a replica. Calls must not overlap. Each is atomic, and survives a power loss once it resolves. */
 export interface Disk {
-  /** Resolves when the record is safe. */
+  /** Appends a record, and resolves when it is durable. */
   append(record: string): Promise<void>;
   /**
-   * Puts pieces and a record in the place of all that was there.
-   * @param record is asked for as soon as all pieces are taken; null: everything stays as it was
+   * Replaces the contents of the disk with the pieces of a snapshot and one record.
+   * @param record is called after all pieces have been read; if it returns null, the disk keeps its old contents
    */
   replace(pieces: Iterable<string>, record: () => string | null): Promise<void>;
 }
 
 export function encodeSave({ entries, ...rest }: Save): string {
-  // JSON has no line ends.
+  // A newline is a safe separator, because `JSON.stringify` never writes one.
   return [JSON.stringify(rest), ...entries.map(packEntry)].join("\n");
 }
 
-/** @throws SyntaxError for what is none */
+/** @throws SyntaxError if the text is not a valid record */
 export function decodeSave(text: string): Save {
   const [first, ...others] = text.split("\n");
   const entries = others.map((line) => {

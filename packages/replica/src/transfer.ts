@@ -2,35 +2,35 @@ import { decodeHead, type Message, type TransferHead, textOf } from "./messages.
 
 /** The piece between state and entries. */
 export const END_OF_STATE = "";
-/** Messages that arrive during a transfer are held up to this many bytes, plus as many as it has brought. */
+/** Messages that arrive during a transfer are held up to this many bytes, plus the bytes transferred so far. */
 const HELD_BYTES = 64 * 1024 * 1024;
 
-/** What a member lacks, as it comes from another one in pieces: a head, the state if it is needed, and entries. */
+/** Collects the pieces of an incoming transfer: a head, a snapshot if one is needed, and log entries. */
 export class Transfer {
-  /** The member that sends it, known from the first piece on. */
+  /** The member that sends the transfer, or null until the first piece arrives. */
   donor: string | null = null;
-  /** The piece that comes next. */
+  /** The number of the next expected piece. */
   part = 0;
   #head: TransferHead | null = null;
-  /** Parsed as it comes, so that a large state is not a long pause at the end. */
+  /** The pieces of the snapshot. They are parsed on arrival, to avoid a long pause at the end. */
   readonly state: object[] = [];
-  /** All of the state has come; entries follow. */
+  /** Whether the snapshot is complete, so that further pieces are entries. */
   #hasState = false;
   readonly entries: string[] = [];
   /**
-   * Messages behind the place at which it was asked for; null before that place, and when they are of no use any
-   * more.
+   * The messages that the group delivered after the request for this transfer. It is null until the request is
+   * delivered, and again after an overflow or the start of a new round.
    */
   held: { readonly from: string; readonly message: Message }[] | null = null;
   #roomBytes = HELD_BYTES;
 
-  /** @param movedMs when it was asked for, and later when the last piece came */
+  /** @param movedMs the time of the latest progress: first the request, then each piece */
   constructor(
     readonly number: number,
     public movedMs: number,
   ) {}
 
-  /** Keeps a message for the time when all before it is here. */
+  /** Holds a message until the transfer is complete. */
   hold(from: string, message: Message, length: number): void {
     if (this.held === null) return;
     this.#roomBytes -= length;
@@ -39,11 +39,11 @@ export class Transfer {
   }
 
   /**
-   * @returns the head, when all is here
-   * @throws SyntaxError for a piece of the state that is no JSON
+   * @returns the head once the transfer is complete, and null until then
+   * @throws SyntaxError if a piece of the state is not valid JSON
    */
   take(from: string, part: number, body: Uint8Array, nowMs: number): TransferHead | null {
-    // If two members answered, the first one counts. Where pieces were lost, because the ring parted, no more come.
+    // If two members answer, the first one wins. Once a partition has lost a piece, all later pieces are ignored.
     if (part !== this.part || (part > 0 && from !== this.donor)) return null;
     this.donor = from;
     this.part++;

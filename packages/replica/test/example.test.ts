@@ -32,7 +32,7 @@ interface Program {
   kill(): void;
 }
 
-/** Runs the example as its own process, which prints its address when it can be asked. */
+/** Runs the example as its own process, which prints its address when it is ready for requests. */
 async function start({ socketDirectory }: MemoryNode): Promise<Program> {
   const environment = { ...process.env, PORT: `${await freePort()}`, COROSYNC_SOCKET_DIR: socketDirectory };
   const program = spawn(process.execPath, [EXAMPLE], {

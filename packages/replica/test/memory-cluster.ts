@@ -9,12 +9,12 @@ import { Icmap } from "@corosync/icmap";
 import { listenStream, serviceAddress } from "@corosync/ipc";
 import { createMemoryNetwork, type Member, openTotem, totemConfig } from "@corosync/totem";
 
-/** A node that runs: the ring and the engines of the daemon, in this process. */
+/** A running node: the ring and the engines of the daemon, in this process. */
 export interface MemoryNode {
   readonly cluster: Cluster;
-  /** Where other programs of this machine reach it. */
+  /** The directory through which other programs on this machine connect to the node. */
   readonly socketDirectory: string;
-  /** As when the machine loses its power. */
+  /** Stops the node as if its machine had lost power. */
   die(): Promise<void>;
 }
 

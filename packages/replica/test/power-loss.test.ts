@@ -2,12 +2,12 @@ import { expect, it } from "vitest";
 import { ShakenGroup } from "./shaken-group.ts";
 
 const STEPS = 6000;
-/** Long enough for what many transfers of the state have left in the queues. */
+/** Long enough to drain the queues after many state transfers. */
 const QUIET_STEPS = 15_000;
-/** Programs outlive their engines for so long. */
+/** How long a program that lost its engine may take to return. */
 const RETURN_MS = 3000;
 
-/** Everybody is back, and nothing happens any more. */
+/** Brings back all nodes and programs, and runs the group without faults. */
 async function settle(group: ShakenGroup): Promise<void> {
   group.form([group.nodes]);
   for (const node of group.nodes) if (node.program === null) group.startProgram(node);
@@ -17,7 +17,7 @@ async function settle(group: ShakenGroup): Promise<void> {
   }
 }
 
-/** Programs and whole nodes lose their power, one or all at once, while the group parts and merges. */
+/** Programs and whole nodes lose power, singly or all at once, while the group splits and merges. */
 async function shake(seed: number): Promise<ShakenGroup> {
   const group = new ShakenGroup(1 + (seed % 5), seed, seed % 3 === 0 ? 0 : RETURN_MS, false, true);
   const calm = group.pick([1, 4, 10]);
@@ -79,7 +79,7 @@ it("takes a member whose disk is lost for a new one, and the old one counts no m
   group.form([group.nodes]);
   group.startProgram(lost!);
   await work();
-  // Alone it knows nothing, and the others are about to come.
+  // The member that lost its disk must wait for the others, which have the state.
   expect(lost!.program!.replica.writable).toBe(false);
   for (const node of others) group.startProgram(node);
   await work();

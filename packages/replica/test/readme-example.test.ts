@@ -6,7 +6,7 @@ import { expect, it } from "vitest";
 
 const README = readFileSync(new URL("../README.md", import.meta.url), "utf8");
 
-/** The pieces follow one another as in one program. */
+/** The code blocks are compiled together, as one program. */
 it("shows examples that are right under the strictness of this repository", async () => {
   const pieces = [...README.matchAll(/```[jt]s[^\n]*\n(.*?)```/gs)].map(([, source]) => source!);
   expect(pieces).toHaveLength(6);

@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import { ShakenGroup } from "./shaken-group.ts";
 
 const RETURN_MS = 3000;
-/** Long enough for whoever lost an engine to be given up. */
+/** Long enough for members that lost their engines to be removed from the voters. */
 const QUIET_STEPS = 6000;
 
 function settle(group: ShakenGroup): void {
@@ -10,7 +10,7 @@ function settle(group: ShakenGroup): void {
   for (let i = 0; i < QUIET_STEPS; i++) group.step();
 }
 
-/** Whether a majority of those who count, by any living member's word, would live on without a program. */
+/** Whether a majority of every living member's list of voters would survive the death of this program. */
 function isSpare(group: ShakenGroup, pid: number): boolean {
   const living = group.programs.filter((program) => program.pid !== pid);
   const ids = living.map(({ replica }) => replica.id);
@@ -20,7 +20,7 @@ function isSpare(group: ShakenGroup, pid: number): boolean {
   });
 }
 
-/** @param merges every side may write, and nobody dies: who is alone has what nobody else has */
+/** @param merges lets every side write; no program dies then, since an isolated one has the only copy of its writes */
 function shake(seed: number, merges = false): { readonly group: ShakenGroup; readonly acknowledged: number } {
   const group = new ShakenGroup(2 + (seed % 4), seed, seed % 3 === 0 && !merges ? 0 : RETURN_MS, merges);
   group.startProgram(group.nodes[0]!);

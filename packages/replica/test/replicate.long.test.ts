@@ -124,7 +124,7 @@ describe("a replicated state", () => {
     const again = await replicate(back.cluster, "sum", counter, { signal: AbortSignal.timeout(2000) }).catch(
       (error: Error) => error.name,
     );
-    // Two of the three that counted are gone, and node 3 could have gone on with one of them.
+    // Two of the three voters are gone, and node 3 could have continued with one of them.
     expect(again).toBe("TimeoutError");
     await ring.start(3);
     expect(await late).toBe(6);

@@ -18,14 +18,14 @@ const LIST: StateMachine<number[], number, number> = {
   restore: (items) => [...items],
 };
 
-/** How often replicas are told the time. */
+/** The interval between calls of `Replica.tick`. */
 const TICK_MS = 250;
 /** A ring goes on for at most this long after one of its engines has died. */
 const TOKEN_MS = 1000;
-/** So little that the state is written now and then. */
+/** Small enough that a snapshot is written now and then. */
 const LOG_CHARACTERS = 4000;
 
-/** The same, and every side may write. */
+/** The same list with `merge`, so that every side may write. */
 const MERGED_LIST: StateMachine<number[], number, number> = {
   ...LIST,
   merge: (ours, theirs) => [...ours, ...theirs.filter((command) => !ours.includes(command))],
@@ -41,7 +41,7 @@ interface Program {
   readonly pid: number;
   readonly replica: Replica<number[], number, number>;
   isMember: boolean;
-  /** Its disk knows of it. */
+  /** Whether the program's start has been saved to its disk. */
   hasBegun: boolean;
   /** How much of the list was compared. */
   compared: number;
@@ -53,7 +53,7 @@ class Node implements OrderedNode<Message> {
   /** Null while the engine does not run. */
   ring: OrderedRing<Message> | null = null;
   delivered = 0;
-  /** What waits for the token. */
+  /** The messages that wait for the token. */
   queue: Message[] = [];
   /** Members of the group, as told to its programs. */
   view: readonly Program[] = [];
@@ -81,7 +81,7 @@ class Node implements OrderedNode<Message> {
     if (this.group.below(2) === 0) program?.replica.flush();
   }
 
-  /** Of the group's members, those stay that come along from the last ring. */
+  /** Keeps only the group members whose nodes come from the same previous ring. */
   configurationChanged({ kind, members, joined }: ConfigurationChange): void {
     if (kind === "transitional") return;
     this.view = this.view.filter(
@@ -96,22 +96,22 @@ class Node implements OrderedNode<Message> {
 }
 
 /**
- * Replicas in a group that parts, merges and loses members, with everything that Extended Virtual Synchrony lets
- * happen and no more: when a ring ends, those that go on together deliver the same, and leave out what only others
- * had. Throws as soon as two replicas differ or a command stands twice.
+ * Runs replicas in a group that splits, merges and loses members, in exactly the ways that Extended Virtual Synchrony
+ * allows: when a ring ends, nodes that stay together deliver the same messages, and skip those that only other nodes
+ * had. Throws as soon as two replicas differ or a command is applied twice.
  */
 export class ShakenGroup {
   readonly nodes: readonly Node[];
   readonly #order = new TotalOrder<Message, Node>();
   /** Commands whose proposers were told that they are applied. */
   readonly acknowledged = new Set<number>();
-  /** By history, the longest list that anybody had. */
+  /** For each history, the longest list that any replica has had. */
   readonly lists = new Map<string, number[]>();
-  /** How often a replica took its state anew because it differed. */
+  /** How often a replica's state was replaced because it differed. */
   diverged = 0;
-  /** Commands that nobody can tell the fate of. */
+  /** The number of commands whose outcome is unknown. */
   unknown = 0;
-  /** What disks are writing. */
+  /** The disk writes in progress. */
   readonly #writes: (() => void)[] = [];
   /** Large messages that wait for room. */
   #streams: { readonly program: Program; readonly rest: Iterator<Uint8Array> }[] = [];
@@ -123,8 +123,8 @@ export class ShakenGroup {
   #seed: number;
 
   /**
-   * @param returnMs 0: programs end with their engines
-   * @param keeps programs have disks, and return with what is there
+   * @param returnMs how long a program that lost its engine may take to return; with 0 it ends with its engine
+   * @param keeps whether programs have disks, from which they recover after a restart
    */
   constructor(
     nodeCount: number,
@@ -220,21 +220,21 @@ export class ShakenGroup {
     node.queue.push({ from: program, event: "leaves" });
   }
 
-  /** Engine and program end at once. */
+  /** Ends the node's engine and its program at the same moment. */
   cutPower(node: Node): void {
     node.program = null;
     node.disk.cut(this.below(2) === 0);
     this.loseEngine(node);
   }
 
-  /** Lets disks and what waits for them go on. */
+  /** Sometimes completes a random disk write, and then lets pending promise callbacks run. */
   async write(): Promise<void> {
     if (this.below(4) === 0 && this.#writes.length > 0)
       this.#writes.splice(this.below(this.#writes.length), 1)[0]!();
     for (let hops = 0; hops < 4; hops++) await null;
   }
 
-  /** The engine ends. Its program lives on, and joins again when the engine is back, if programs do that. */
+  /** Ends the engine. Unless `returnMs` is 0, its program survives and joins again when the engine is back. */
   loseEngine(node: Node): void {
     if (this.returnMs === 0) node.program = null;
     if (!this.#tokenLossMs.has(node.ring)) this.#tokenLossMs.set(node.ring, this.#nowMs + TOKEN_MS);
@@ -291,7 +291,7 @@ export class ShakenGroup {
     this.tell(sides);
   }
 
-  /** Old rings deliver what they still can, and the new ones are there. Programs hear of them by `tell`. */
+  /** Delivers the old rings' last messages and installs the new rings. `tell` then reports them to the programs. */
   install(sides: readonly (readonly Node[])[]): void {
     for (const nodes of sides) {
       const everyoneHas = this.pick(nodes).delivered + this.below(5);
@@ -306,7 +306,7 @@ export class ShakenGroup {
     for (const nodes of sides) {
       const view = [...new Set(nodes.flatMap((node) => node.view))];
       for (const node of nodes) {
-        // Some may have died since.
+        // The engine may have died since the ring was installed.
         if (node.ring === null) continue;
         node.view = view;
         if (!node.program?.isMember) continue;
@@ -321,7 +321,7 @@ export class ShakenGroup {
     else this.acknowledged.add(Number(proposal.text));
   }
 
-  /** Equal places have equal lists. */
+  /** Checks that replicas at the same place have the same list. */
   #compare(program: Program | null): void {
     if (program === null) return;
     const { state, history } = program.replica;

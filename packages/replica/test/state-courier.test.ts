@@ -11,7 +11,7 @@ const HOST = "127.0.0.1";
 const MESSAGES = [100, 900_000, 300_000, 1, 7, 2_000_000, 65_536].map((length) => randomBytes(length));
 const ALL = MESSAGES.map((message) => message.toString("base64"));
 
-/** @param before runs between the offer and its receiver */
+/** @param before runs before the offer reaches its receiver */
 function couriers(port: number | false, before: (offer: Offer) => Promise<unknown> = async () => undefined) {
   const byGroup: string[] = [];
   const byLine: string[] = [];

@@ -76,7 +76,7 @@ it("refuses members that keep nothing, and directories of others", async () => {
   });
 });
 
-/** Writes until it can not any more, and prints why. */
+/** A program that writes until a write fails, and prints the reason. */
 const WRITES_ON = `
   import { connect } from "@corosync/client";
   import { replicatedMap } from "@corosync/replica";

@@ -1,10 +1,10 @@
 import { Violation } from "./violation.ts";
 
-/** A write to a few keys, as the trial proposes it: `expect` and `set` are values by key, null for no value. */
+/** A write to one key, as the trial proposes it. */
 export interface ReplicaWrite {
   readonly id: number;
   readonly key: string;
-  /** Undefined: whatever is there is replaced. */
+  /** The value that the key must have: null if it must be absent, or undefined for an unconditional write. */
   readonly expected: number | null | undefined;
   readonly value: number;
 }
@@ -15,25 +15,25 @@ interface Operation {
   endedMs: number;
   /** The result that the proposer was told; null when it was told nothing. */
   result: boolean | null;
-  /** The members that lived when it was acknowledged, or later when all of them had it. */
+  /** The members that were alive when the write was acknowledged, or at a later time when all members had it. */
   holders: ReadonlySet<number>;
 }
 
 /**
- * Checks the promises of a replicated map: one order at all members, each write at most once, acknowledged ones for
- * good while a majority of those who had them lives, and results as if the writes had happened one after the other,
- * each between its beginning and its end.
+ * Checks the guarantees of a replicated map. All members apply writes in the same order, and each write at most once.
+ * An acknowledged write survives as long as a majority of the members that had it is alive. Results are linearizable:
+ * each write appears to take effect at one moment between its start and its end.
  */
 export class ReplicaChecker {
   acknowledged = 0;
-  /** Acknowledged writes whose majority died. */
+  /** The number of acknowledged writes whose loss is allowed, because no majority of their holders survived. */
   excused = 0;
   readonly #operations = new Map<number, Operation>();
-  /** By history, the longest order that anybody had. */
+  /** For each history, the longest sequence of writes that any member has applied. */
   readonly #orders = new Map<string, number[]>();
   readonly #dead = new Set<number>();
 
-  /** @param keeps members have disks: whoever dies, nothing is lost */
+  /** @param keeps whether members have disks, in which case no acknowledged write may ever be lost */
   constructor(readonly keeps = false) {}
 
   began(write: ReplicaWrite, nowMs: number): void {
@@ -55,8 +55,8 @@ export class ReplicaChecker {
   }
 
   /**
-   * Compares what a member has applied with what others had.
-   * @param from how much of it was compared before
+   * Compares the writes that a member has applied with those of the other members.
+   * @param from the number of writes that have already been compared
    */
   compare(member: number, history: string, order: readonly number[], from: number): void {
     const known = this.#orders.get(history) ?? [];
@@ -74,7 +74,7 @@ export class ReplicaChecker {
     }
   }
 
-  /** All members have so much of an order: from now on these are the ones that hold it. */
+  /** Records that all of `members` have these writes, which makes them the holders from now on. */
   shared(order: readonly number[], members: readonly number[]): void {
     const holders = new Set(members);
     for (const id of order) {

@@ -18,9 +18,9 @@ import type { SeededRandom } from "./seeded-random.ts";
 import type { SimulatedNode } from "./simulated-node.ts";
 import { Violation } from "./violation.ts";
 
-/** So few that members which were away get the state as well, instead of what they missed. */
+/** Small enough that returning members sometimes need the whole state, and not just the entries they missed. */
 const KEPT_ENTRIES = 50;
-/** So little that the state is written now and then. */
+/** Small enough that a snapshot is written now and then. */
 const LOG_CHARACTERS = 10_000;
 
 /** A map, with the ids of all writes in their order. */
@@ -34,13 +34,13 @@ interface SharedWrite {
   readonly update: MapUpdate<number>;
 }
 
-/** The surroundings of processes with replicas. */
+/** The environment of the processes that hold replicas. */
 export interface ReplicaWorld {
   readonly nodeIds: readonly number[];
-  /** A write has its place in the order, and this came of it. */
+  /** Reports the result of a write that has been applied. */
   written(id: number, result: boolean): void;
   failed(error: unknown): void;
-  /** Runs this later, if the process lives and its node is not paused then. */
+  /** Runs `work` after a delay, and after any pause of the node, unless the process has died by then. */
   later(process: ReplicaProcess, work: () => void): void;
 }
 
@@ -48,7 +48,7 @@ export interface ReplicaWorld {
 export class ReplicaProcess implements ReplicaHost {
   readonly replica: Replica<Shared, SharedWrite, boolean>;
   readonly groupName = "replica";
-  /** How much of its order was compared, in which state and history. */
+  /** The number of writes already compared, and the state and history that they belong to. */
   compared = 0;
   state: Shared | null = null;
   history = "";

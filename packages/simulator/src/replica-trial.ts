@@ -10,10 +10,10 @@ import { Violation } from "./violation.ts";
 const FIRST_PID = 1_000_000;
 const KEYS = ["a", "b", "c", "d"];
 const TICK_MS = 250;
-/** For the last members to come, and for all to have everything. */
+/** The time allowed at the end for the last members to join and for all members to catch up. */
 const DRAIN_MS = 8000;
 
-/** Processes that share a map, come, write, and die; checked by `ReplicaChecker`. */
+/** Starts and kills processes that write to a shared map, and checks them with `ReplicaChecker`. */
 export class ReplicaTrial implements ServiceTrial, ReplicaWorld {
   readonly checker: ReplicaChecker;
   #cluster!: Cluster;
@@ -28,7 +28,7 @@ export class ReplicaTrial implements ServiceTrial, ReplicaWorld {
 
   /**
    * @param rate operations a second
-   * @param options `deaths`: part of the operations that are the death of a process; `diskMs`: as in the profile
+   * @param options `deaths`: the fraction of operations that kill a process; `diskMs`: as in the profile
    */
   constructor(
     seed: number,
@@ -135,7 +135,7 @@ export class ReplicaTrial implements ServiceTrial, ReplicaWorld {
     else this.#write(process, random);
   }
 
-  /** Those with disks may also die all at once. */
+  /** Kills a process. If processes have disks, it sometimes kills all of them at once. */
   #kill(process: ReplicaProcess, random: SeededRandom): void {
     const all = this.#diskMs > 0 && random.chance(0.3);
     for (const each of all ? this.#living() : [process]) each.kill();
@@ -151,7 +151,7 @@ export class ReplicaTrial implements ServiceTrial, ReplicaWorld {
     process.join().catch(() => process.kill());
   }
 
-  /** As the last process of the node has left it. */
+  /** Returns the node's disk as its previous process left it. */
   #diskOf({ nodeId }: SimulatedNode): MemoryDisk | null {
     if (this.#diskMs === 0) return null;
     const disk = this.#disks.get(nodeId) ?? new MemoryDisk();
@@ -173,7 +173,7 @@ export class ReplicaTrial implements ServiceTrial, ReplicaWorld {
     });
   }
 
-  /** Gives all the time, looks at what they have, and starts processes again when nobody else does any more. */
+  /** Ticks all replicas and compares their states. After the load has ended, it also restarts dead processes. */
   #tick(): void {
     const { scheduler } = this.#cluster.surroundings;
     scheduler.queue.after(TICK_MS, () => {
@@ -182,7 +182,7 @@ export class ReplicaTrial implements ServiceTrial, ReplicaWorld {
         for (const node of this.#cluster.nodes) if (node.alive && !node.paused) this.#come(node);
       for (const { replica, node } of this.#living()) {
         if (node.paused) continue;
-        // A member without anything to do would compare its state with the others', and an idle ring is to be quiet.
+        // A tick would make an idle member start a comparison of states, but an idle ring has to stay quiet.
         if (!this.#ended || !replica.writable) replica.tick();
         replica.flush(true);
       }

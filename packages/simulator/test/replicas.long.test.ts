@@ -3,7 +3,7 @@ import { PROFILES, type ProfileName, ReplicaTrial, runSimulation } from "../src/
 
 const RATE = 60;
 
-/** The faults of a profile, with a light load besides. */
+/** Runs replicas under the faults of a profile, with a light background load. */
 async function run(seed: number, nodeCount: number, name: ProfileName, seconds: number) {
   const { load, diskMs } = PROFILES[name];
   const trial = new ReplicaTrial(seed, RATE, { diskMs });

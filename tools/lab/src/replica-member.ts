@@ -1,9 +1,9 @@
 /**
  * replica-member NAME [STORAGE]
  *
- * Shares a list and adds "NAME 1", "NAME 2" and so on, one after the other; with a directory for the list, many at
- * once. Prints "added …" for each that was acknowledged. When its input says "stop" it adds no more, and "show" has it
- * print "list" with all items as JSON.
+ * Appends "NAME 1", "NAME 2" and so on to a shared list: one at a time, or many at once if STORAGE names a directory.
+ * It prints "added …" for each acknowledged item. The input line "stop" ends the writing, and "show" prints "list"
+ * followed by all items as JSON.
  */
 import { createInterface } from "node:readline";
 import { connect } from "@corosync/client";
@@ -28,7 +28,7 @@ let count = 0;
 async function write(): Promise<void> {
   while (adds) {
     const item = `${name} ${++count}`;
-    // What nobody knows the fate of is there, or is not.
+    // An item whose proposal failed may or may not be in the list, so it is not reported.
     const added = await list.propose(item).then(
       () => true,
       () => false,

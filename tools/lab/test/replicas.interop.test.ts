@@ -6,7 +6,7 @@ import { createLab, type DaemonKind, type LabProcess } from "../src/index.ts";
 const MEMBER = resolve(import.meta.dirname, "../dist/replica-member.js");
 const KINDS: readonly DaemonKind[] = ["c", "ts", "c"];
 const ALL = [1, 2, 3];
-/** Longer than the longest pause of a member between two attempts to reach its daemon, and 3 s to join. */
+/** Longer than the longest pause of a member between two attempts to reach its daemon, plus 3 s to join. */
 const GIVEN_UP_MS = 5000;
 
 it("keeps replicas equal and every acknowledged write on C and our daemons, whatever is cut or killed", async () => {
@@ -21,7 +21,7 @@ it("keeps replicas equal and every acknowledged write on C and our daemons, what
     members.push(member);
     return member;
   };
-  /** Somebody else than before has something acknowledged: the cluster has gone on. */
+  /** Waits until another write of this member is acknowledged, which shows that the cluster is making progress. */
   const goesOn = (member: LabProcess) =>
     member.waitForLog(/^added/, { from: member.log.lines.length, timeoutMs: 30_000 });
 
@@ -38,7 +38,7 @@ it("keeps replicas equal and every acknowledged write on C and our daemons, what
   await goesOn(one!);
   const again = startMember(2, "again2");
   await goesOn(again);
-  // The one that was killed counts until it had the time to come back; with another one gone there is no majority.
+  // The killed member remains a voter until its timeout ends. Losing another one before then would leave no majority.
   await pause(GIVEN_UP_MS);
 
   await lab.node(1).process.kill("SIGKILL");
