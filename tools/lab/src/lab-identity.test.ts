@@ -13,6 +13,14 @@ describe("LabIdentity", () => {
     expect(one.portName(250).length).toBeLessThanOrEqual(15);
   });
 
+  it("gives each link a network of its own, whatever the name of the lab", () => {
+    for (let number = 0; number < 2000; number++) {
+      const identity = new LabIdentity(number.toString(36));
+      const addresses = Array.from({ length: 8 }, (_, link) => identity.linkAddress(1, link));
+      expect(new Set(addresses).size).toBe(8);
+    }
+  });
+
   it("refuses names that a command or path could take for something else", () => {
     for (const name of ["", "a/b", "..", "-n", "A", "12345678901"]) {
       expect(() => new LabIdentity(name)).toThrow(/lab name/);

@@ -17,7 +17,8 @@ export class LabIdentity {
     this.name = name;
     let fold = 0;
     for (const character of name) fold = (fold * 31 + character.charCodeAt(0)) % (64 * 256);
-    this.subnet = `10.${64 + (fold >> 8)}.${fold & 255}`;
+    // The third byte stays below those of the further links, which count down from 254.
+    this.subnet = `10.${64 + (fold >> 8)}.${fold & 127}`;
   }
 
   get switchNamespace(): string {
