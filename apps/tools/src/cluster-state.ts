@@ -78,17 +78,16 @@ export async function readClusterState(
   known?: QuorumChange,
 ): Promise<ClusterState> {
   const { cmap, cfg } = cluster;
-  const [present, localNodeId, clusterName, transport, nodelist, seen, provider, ring] = await Promise.all([
+  const [present, localNodeId, clusterName, transport, listed, seen, provider, ring] = await Promise.all([
     known ?? cluster.quorum.track({ signal }).then((tracking) => presentQuorum(tracking, signal)),
     cfg.localNodeId(signal),
     cmap.find("totem.cluster_name", signal),
     cmap.find("totem.transport", signal),
-    entries(cmap, "nodelist.node.", /\.(nodeid|name)$/, signal),
+    readNodelist(cmap, signal),
     entries(cmap, "runtime.members.", /\.status$/, signal),
     cmap.find("quorum.provider", signal),
     numbers(cmap.statistics, STATISTICS, signal),
   ]);
-  const listed = listedNodes(nodelist);
   // Without a quorum provider the quorum service names no members; the map does.
   const members = [...seen].flatMap(([key, { value }]) =>
     value === "joined" ? [Number(key.split(".")[2])] : [],
@@ -148,10 +147,11 @@ async function entries(
   map: CmapClient,
   prefix: string,
   ending: RegExp,
-  signal: AbortSignal,
+  signal: AbortSignal | undefined,
 ): Promise<ReadonlyMap<string, CmapValue>> {
   const keys: string[] = [];
-  for await (const { key } of map.keys(prefix, { signal })) if (ending.test(key)) keys.push(key);
+  for await (const { key } of map.keys(prefix, signal === undefined ? {} : { signal }))
+    if (ending.test(key)) keys.push(key);
   const values = await Promise.all(keys.map((key) => map.find(key, signal)));
   return new Map(
     keys.flatMap((key, i): [string, CmapValue][] => (values[i] === undefined ? [] : [[key, values[i]]])),
@@ -173,8 +173,13 @@ async function numbers(
     }),
   );
 }
+
 /** Names by node id; undefined for a node without one. */
-function listedNodes(nodelist: ReadonlyMap<string, CmapValue>): ReadonlyMap<number, string | undefined> {
+export async function readNodelist(
+  cmap: CmapClient,
+  signal?: AbortSignal,
+): Promise<ReadonlyMap<number, string | undefined>> {
+  const nodelist = await entries(cmap, "nodelist.node.", /\.(nodeid|name)$/, signal);
   const nodes = new Map<number, string | undefined>();
   for (const [key, { value }] of nodelist) {
     const node = /^(nodelist\.node\.\d+\.)nodeid$/.exec(key)?.[1];

@@ -1,4 +1,4 @@
-import { readFile } from "node:fs/promises";
+import { readFileSync } from "node:fs";
 import { createInterface, type Interface } from "node:readline";
 import { buffer } from "node:stream/consumers";
 import { connect } from "@corosync/client";
@@ -15,7 +15,7 @@ runCmapctl(process.argv.slice(2), {
     streams.waitFor("the daemon");
     return connectPatiently(() => connect({ waitUntilReady: false, services: ["cmap"] }));
   },
-  readFile: (path) => readFile(path),
+  readFile: async (path) => readFileSync(path),
   readStdin: () => buffer(process.stdin),
   quit: () => {
     streams.waitFor(null);

@@ -1,21 +1,24 @@
 import { isIPv6 } from "node:net";
 import { connect } from "@corosync/client";
-import { createExporter } from "./exporter/corosync-exporter.ts";
 import { type ExporterSettings, readExporterOptions, USAGE } from "./exporter/exporter-options.ts";
 
 const log = (line: string) => process.stderr.write(`${line}\n`);
 
-try {
+run().catch((error: Error) => {
+  log(`corosync-exporter: ${error.message}\n\n${USAGE}`);
+  process.exitCode = 1;
+});
+
+async function run(): Promise<void> {
   const settings = readExporterOptions(process.argv.slice(2));
   if (settings === null) process.stdout.write(USAGE);
-  else serve(settings);
-} catch (error) {
-  log(`corosync-exporter: ${(error as Error).message}\n\n${USAGE}`);
-  process.exitCode = 1;
+  else await serve(settings);
 }
 
 /** @throws Error when the certificate and the key do not match */
-function serve({ host, port, page, remote }: ExporterSettings): void {
+async function serve({ host, port, page, remote }: ExporterSettings): Promise<void> {
+  // The help and a wrong command line need not wait for HTTP, TLS and the library of metrics to load.
+  const { createExporter } = await import("./exporter/corosync-exporter.ts");
   const server = createExporter({
     connect: (signal) => connect({ waitUntilReady: false, services: ["cmap"], signal }),
     log,

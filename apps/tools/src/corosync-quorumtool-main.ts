@@ -1,4 +1,3 @@
-import { lookupService } from "node:dns/promises";
 import { runQuorumtool } from "./corosync-quorumtool.ts";
 import { quorumtoolCluster } from "./quorumtool/cluster-names.ts";
 import { toolStreams } from "./tool-streams.ts";
@@ -13,8 +12,9 @@ runQuorumtool(process.argv.slice(2), {
   version: VERSION,
   connect: () => {
     streams.waitFor("the daemon");
-    return quorumtoolCluster((address, port) => {
+    return quorumtoolCluster(async (address, port) => {
       streams.waitFor(`the name of ${address}`);
+      const { lookupService } = await import("node:dns/promises");
       return lookupService(address, port);
     });
   },

@@ -1,7 +1,7 @@
 import { type Cluster, CsError, type QuorumChange, type VoteInformation } from "@corosync/client";
 import { presentQuorum } from "./cluster-state.ts";
 import { historyJson, historyText } from "./quorumtool/history.ts";
-import { type NodeNaming, nodeName } from "./quorumtool/node-names.ts";
+import { type NodeNaming, nodeNames } from "./quorumtool/node-names.ts";
 import { type QuorumtoolOptions, readQuorumtoolOptions } from "./quorumtool/options.ts";
 import {
   membershipJson,
@@ -222,13 +222,16 @@ class Tool {
   async #report(provider: string | null, { quorate, ringId, view }: QuorumChange): Promise<QuorumReport> {
     const own = provider === VOTEQUORUM ? await this.#attempt("Unable to get node info", this.#own()) : null;
     // Look up all nodes in parallel, because an unresponsive resolver costs seconds for each name.
-    const asked = view.map(async (nodeId): Promise<ReportedNode> => {
-      const votes = own === null ? null : await this.#information(nodeId);
-      const { name, complaint } = await nodeName(this.cluster.names, nodeId, this.options);
-      if (complaint !== null) this.io.stderr(`${complaint}\n`);
-      return { nodeId, name, votes };
-    });
-    const nodes = await Promise.all(asked);
+    const [votes, names] = await Promise.all([
+      Promise.all(
+        view.map((nodeId) => (own === null || nodeId === own.nodeId ? own : this.#information(nodeId))),
+      ),
+      nodeNames(this.cluster.names, view, this.options),
+    ]);
+    for (const { complaint } of names) if (complaint !== null) this.io.stderr(`${complaint}\n`);
+    const nodes = view.map(
+      (nodeId, at): ReportedNode => ({ nodeId, name: names[at]!.name, votes: votes[at] ?? null }),
+    );
     return { date: this.io.now(), provider, quorate, ringId, ownNodeId: this.ownNodeId, own, nodes };
   }
 

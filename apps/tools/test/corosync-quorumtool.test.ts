@@ -5,7 +5,7 @@ import { createCmapEngine } from "@corosync/cmap";
 import { Icmap } from "@corosync/icmap";
 import { createQuorumEngine } from "@corosync/quorum";
 import { createVotequorumEngine } from "@corosync/votequorum";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { type QuorumtoolCluster, runQuorumtool } from "../src/corosync-quorumtool.ts";
 import { type LookUp, quorumtoolCluster } from "../src/quorumtool/cluster-names.ts";
 import { checkedOutput } from "./json-lines.ts";
@@ -201,6 +201,13 @@ describe("corosync-quorumtool", () => {
   ])("refuses %s %s", async (...words) => {
     const { exit, stderr } = await run(words, () => Promise.reject(new Error("not to be reached")));
     expect([exit, stderr]).toEqual([1, expect.stringMatching(/valid/)]);
+  });
+
+  it("reads the list of nodes once for all members", async () => {
+    const cluster = new RecordedCluster(three);
+    const nodelist = vi.spyOn(cluster.names, "nodelist");
+    await run(["-s"], () => Promise.resolve(cluster));
+    expect(nodelist).toHaveBeenCalledOnce();
   });
 
   it("tells a node that is gone and one whose addresses nobody knows, and lists the others", async () => {

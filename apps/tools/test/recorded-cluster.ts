@@ -54,7 +54,7 @@ export class RecordedCluster implements QuorumtoolCluster {
   }
 
   readonly names = {
-    nodelistName: (nodeId: number) => Promise.resolve(this.#situation.names[nodeId - 1] ?? null),
+    nodelist: () => Promise.resolve(new Map(this.#situation.names.map((name, at) => [at + 1, name]))),
     addresses: (nodeId: number) =>
       this.gone.has(nodeId)
         ? Promise.reject(new CsError("CS_ERR_NOT_EXIST", "cfg get_node_addrs"))

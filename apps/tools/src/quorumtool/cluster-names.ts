@@ -1,4 +1,5 @@
 import { type Cluster, type ConnectOptions, connect } from "@corosync/client";
+import { readNodelist } from "../cluster-state.ts";
 import type { QuorumtoolCluster } from "../corosync-quorumtool.ts";
 import type { NodeNaming } from "./node-names.ts";
 
@@ -33,7 +34,7 @@ export async function quorumtoolCluster(
 /** Looks up names in the configuration map, addresses through cfg, and host names with the resolver. */
 function clusterNames(cluster: Pick<Cluster, "cmap" | "cfg">, lookUp: LookUp): NodeNaming {
   return {
-    nodelistName: (nodeId) => nodelistName(cluster, nodeId),
+    nodelist: () => readNodelist(cluster.cmap),
     addresses: (nodeId) => cluster.cfg.nodeAddresses(nodeId),
     reverse: async (address) => {
       try {
@@ -44,14 +45,4 @@ function clusterNames(cluster: Pick<Cluster, "cmap" | "cfg">, lookUp: LookUp): N
       }
     },
   };
-}
-
-async function nodelistName({ cmap }: Pick<Cluster, "cmap">, nodeId: number): Promise<string | null> {
-  for await (const [key, found] of cmap.entries("nodelist.node.")) {
-    const position = /^nodelist\.node\.(\d+)\.nodeid$/.exec(key)?.[1];
-    if (position === undefined || found.value !== nodeId) continue;
-    const name = await cmap.find(`nodelist.node.${position}.name`);
-    if (name?.type === "str") return name.value;
-  }
-  return null;
 }

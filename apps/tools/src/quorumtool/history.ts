@@ -7,13 +7,11 @@ const NODE = /\bnode (\d+)/g;
 /** Formats the membership changes and their reasons, oldest first, in local time and with nodelist names. */
 export async function historyText(
   history: readonly MembershipRecord[],
-  naming: Pick<NodeNaming, "nodelistName">,
+  naming: Pick<NodeNaming, "nodelist">,
 ): Promise<string> {
   const text = history.map(changeText).join("");
-  const names = new Map<string, string>();
-  for (const [node, nodeId] of text.matchAll(NODE))
-    if (!names.has(node)) names.set(node, (await naming.nodelistName(Number(nodeId))) ?? node);
-  return text.replace(NODE, (node) => names.get(node)!);
+  const names = await naming.nodelist();
+  return text.replace(NODE, (node, nodeId) => names.get(Number(nodeId)) ?? node);
 }
 
 function changeText({ time, ringId, members, reason }: MembershipRecord): string {

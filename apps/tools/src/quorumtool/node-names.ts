@@ -2,8 +2,8 @@ import { CsError } from "@corosync/client";
 
 /** Looks up the names and addresses of nodes. */
 export interface NodeNaming {
-  /** Returns the node's name in the nodelist, or null if it has none. */
-  nodelistName(nodeId: number): Promise<string | null>;
+  /** Reads the names that the list of nodes gives, by node id. */
+  nodelist(): Promise<ReadonlyMap<number, string | undefined>>;
   /** Returns the node's numeric addresses, one per link. @throws CsError */
   addresses(nodeId: number): Promise<readonly string[]>;
   /** The name of an address, or the address itself; empty when the resolver cannot be asked. */
@@ -16,16 +16,33 @@ export interface NamingOptions {
   readonly numericAddresses: boolean;
 }
 
+interface NodeName {
+  readonly name: string;
+  readonly complaint: string | null;
+}
+
+/** Names the nodes, in the order given, from one reading of the list of nodes. */
+export async function nodeNames(
+  naming: NodeNaming,
+  nodeIds: readonly number[],
+  options: NamingOptions,
+): Promise<NodeName[]> {
+  const nodelist = options.numericAddresses ? null : await naming.nodelist();
+  return Promise.all(
+    nodeIds.map((nodeId) => nodeName(naming, nodeId, nodelist?.get(nodeId) ?? null, options)),
+  );
+}
+
 /**
  * Returns a node's name as corosync-quorumtool shows it: the nodelist name, or else the host name of its first address.
  * The options select numeric addresses or all addresses instead (spec config 12.3).
  */
-export async function nodeName(
+async function nodeName(
   naming: NodeNaming,
   nodeId: number,
+  listed: string | null,
   { allAddresses, numericAddresses }: NamingOptions,
-): Promise<{ readonly name: string; readonly complaint: string | null }> {
-  const listed = numericAddresses ? null : await naming.nodelistName(nodeId);
+): Promise<NodeName> {
   let addresses: readonly string[];
   try {
     addresses = await naming.addresses(nodeId);

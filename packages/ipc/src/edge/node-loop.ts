@@ -16,7 +16,8 @@ export const nodeLoop: EventLoop = {
 
 const poll = new BusyPoll(
   (task) => void setImmediate(task),
-  () => performance.now(),
+  // The first use of `performance` would load nine modules of Node into every client.
+  () => process.uptime() * 1000,
 );
 /** On a single CPU, a polling client only delays the executive's response. */
 const canPoll = availableParallelism() > 1;

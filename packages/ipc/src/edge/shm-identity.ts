@@ -1,5 +1,5 @@
-import { accessSync, constants } from "node:fs";
-import { lstat, mkdir, rmdir } from "node:fs/promises";
+// Node loads `promises` when it is first used, and most clients are never asked for a proof.
+import { accessSync, constants, promises as files } from "node:fs";
 import type { IdentityCheck, IdentityProof } from "../byte-channel.ts";
 import type { PeerCredentials } from "../connection.ts";
 
@@ -25,10 +25,10 @@ export function canProveIdentity(): boolean {
 
 export const shmIdentityProof: IdentityProof = {
   async show(challenge) {
-    await mkdir(proofPath(challenge), { mode: 0o700 }).catch(() => undefined);
+    await files.mkdir(proofPath(challenge), { mode: 0o700 }).catch(() => undefined);
   },
   async withdraw(challenge) {
-    await rmdir(proofPath(challenge)).catch(() => undefined);
+    await files.rmdir(proofPath(challenge)).catch(() => undefined);
   },
 };
 
@@ -37,9 +37,9 @@ export const shmIdentityCheck: IdentityCheck = {
   challenge: () => crypto.getRandomValues(new Uint8Array(16)),
   async owner(challenge): Promise<PeerCredentials | null> {
     const path = proofPath(challenge);
-    const found = await lstat(path).catch(() => null);
+    const found = await files.lstat(path).catch(() => null);
     if (found === null || !found.isDirectory()) return null;
-    await rmdir(path).catch(() => undefined);
+    await files.rmdir(path).catch(() => undefined);
     return { pid: 0, uid: found.uid, gid: found.gid };
   },
 };

@@ -17,6 +17,7 @@ const COMMANDS = [
   "corosync-blackbox -h",
   "corosync-sam run -q -p quit true",
   "corosync-exporter -h",
+  "corosync-doctor -h",
 ];
 
 const program = labProgram("npm run bench:start --")
