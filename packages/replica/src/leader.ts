@@ -80,7 +80,8 @@ export async function leader(
     if (replicated.writable) await replicated.propose({ gone: replicated.id }).catch(() => undefined);
     await replicated.close();
   };
-  const elected = new Promise<void>((resolve) => {
+  const elected = new Promise<void>((resolve, reject) => {
+    void replicated.ended.then(reject);
     let leads = false;
     const look = () => {
       letGo(replicated);

@@ -8,7 +8,7 @@ export type MapChange<Value> =
 /** An atomic update: either all of its changes are made, or none. */
 export interface MapUpdate<Value> {
   /** The values that keys must have for the update to be made. Null means that the key must be absent. */
-  readonly expect?: Readonly<Record<string, Value | null>>;
+  readonly expect?: Readonly<Record<string, Value | null | undefined>>;
   readonly set?: Readonly<Record<string, Value>>;
   readonly delete?: readonly string[];
   /** The number of milliseconds after which the keys in `set` expire, unless they are set again. */

@@ -85,11 +85,14 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
   #holdsBack = false;
   #error: CsError | null = null;
   #timer: NodeJS.Timeout | null = null;
-  #resolveReady!: () => void;
-  #rejectReady!: (error: unknown) => void;
-  readonly #ready = new Promise<void>((resolve, reject) => {
+  #resolveReady!: (noError: null) => void;
+  readonly #ready = new Promise<null>((resolve) => {
     this.#resolveReady = resolve;
-    this.#rejectReady = reject;
+  });
+  #resolveEnded!: (reason: CsError) => void;
+  /** Resolves with the reason when this member stops for good. After `close` that is CS_ERR_BAD_HANDLE. */
+  readonly ended = new Promise<CsError>((resolve) => {
+    this.#resolveEnded = resolve;
   });
 
   private constructor(
@@ -105,7 +108,6 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
     this.#options = options;
     this.#disk = disk;
     this.#deadNodes = options.deadNodes ?? [];
-    this.#ready.catch(() => undefined);
     const { longestPauseMs } = cluster;
     this.#courier = new StateCourier(
       nodeId,
@@ -270,7 +272,7 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
     this.#courier.close();
     await group?.close();
     await this.#letGoOfDisk();
-    for (const waiting of this.#waiting) this.#giveUp(waiting, () => this.#error);
+    this.#end(this.#error);
   }
 
   /** Leaves the group at the end of an `await using` block. */
@@ -314,7 +316,8 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
     this.#timer = setInterval(() => this.#tick(), TICK_MS);
     const warning = setTimeout(() => this.#warn(), PATIENCE_MS);
     try {
-      await abortable(this.#ready, signal);
+      const error = await abortable(Promise.race([this.ended, this.#ready]), signal);
+      if (error !== null) throw error;
     } finally {
       clearTimeout(warning);
     }
@@ -413,7 +416,7 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
 
   #changed(): void {
     const { writable } = this.#replica;
-    if (writable) this.#resolveReady();
+    if (writable) this.#resolveReady(null);
     this.#listeners.tell({ type: writable ? "writable" : "readOnly" });
   }
 
@@ -435,7 +438,7 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
 
   #end(error: CsError): void {
     this.#error ??= error;
-    this.#rejectReady(error);
+    this.#resolveEnded(this.#error);
     for (const waiting of this.#waiting) this.#giveUp(waiting, () => error);
   }
 

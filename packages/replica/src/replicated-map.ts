@@ -19,7 +19,7 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
   /** The underlying replicated state, which has the events and tells whether the map is writable. */
   readonly replicated: Replicated<MapState<Value>, MapCommand<Value>, boolean>;
   readonly #watches: Map<EventStream<MapChange<Value>>, string>;
-  readonly #expiry: NodeJS.Timeout;
+  #error: CsError | null = null;
 
   private constructor(
     replicated: Replicated<MapState<Value>, MapCommand<Value>, boolean>,
@@ -27,7 +27,12 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
   ) {
     this.replicated = replicated;
     this.#watches = watches;
-    this.#expiry = setInterval(() => this.#expire(), EXPIRY_MS);
+    const expiry = setInterval(() => this.#expire(), EXPIRY_MS);
+    void replicated.ended.then((error) => {
+      clearInterval(expiry);
+      this.#error = error;
+      for (const watch of watches.keys()) this.#end(watch, error);
+    });
   }
 
   /** Joins the group; called by `replicatedMap`. */
@@ -73,7 +78,7 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
    * @throws TypeError for the value undefined; otherwise the same errors as `propose`
    */
   async set(key: string, value: Value, options?: { readonly ttlMs?: number }): Promise<void> {
-    if (value === undefined) throw new TypeError(`set "${key}": JSON has no undefined; use delete`);
+    requireValue(key, value);
     await this.replicated.propose(
       options === undefined ? [`${key}`, value] : { set: { [key]: value }, ...options },
     );
@@ -85,27 +90,30 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
   }
 
   /**
-   * Sets a key if its value equals `expected`, compared as JSON text. Pass null to require that the key is absent.
+   * Sets a key if its value equals `expected`, compared as JSON text. Null or undefined means that it is absent.
    * @returns whether the key was set
    * @throws the same errors as `propose`
    */
-  compareAndSet(key: string, expected: Value | null, value: Value): Promise<boolean> {
+  compareAndSet(key: string, expected: Value | null | undefined, value: Value): Promise<boolean> {
     return this.update({ expect: { [key]: expected }, set: { [key]: value } });
   }
 
   /**
    * Changes several keys atomically. If any expectation is not met, nothing changes.
    * @returns whether the update was made
-   * @throws the same errors as `propose`
+   * @throws the same errors as `set`
    */
-  update(update: MapUpdate<Value>): Promise<boolean> {
-    return this.replicated.propose(update);
+  async update(update: MapUpdate<Value>): Promise<boolean> {
+    for (const [key, value] of Object.entries(update.set ?? {})) requireValue(key, value);
+    // JSON would drop an undefined from `get`, and the update would then be unconditional.
+    const expect = Object.entries(update.expect ?? {}).map(([key, value]) => [key, value ?? null]);
+    return await this.replicated.propose({ ...update, expect: Object.fromEntries(expect) });
   }
 
   /**
    * Iterates over all changes from this call on, in the same order at every member.
    * @throws CsError CS_ERR_NO_SPACE when more than 32,768 changes are unread; CS_ERR_BAD_HANDLE when the map is
-   *   closed
+   *   closed; the error with which the member stopped
    */
   changes({ prefix = "", signal }: ChangesOptions = {}): AsyncGenerator<MapChange<Value>, void, undefined> {
     const watch = new EventStream<MapChange<Value>>();
@@ -113,16 +121,14 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
       pause: () => this.#end(watch, new CsError("CS_ERR_NO_SPACE", "changes of a map that nobody takes")),
       resume: () => undefined,
     };
-    this.#watches.set(watch, prefix);
+    if (this.#error === null) this.#watches.set(watch, prefix);
+    else watch.end(this.#error);
     return this.#iterate(watch, signal);
   }
 
   /** Leaves the group. */
-  async close(): Promise<void> {
-    clearInterval(this.#expiry);
-    for (const watch of this.#watches.keys())
-      this.#end(watch, new CsError("CS_ERR_BAD_HANDLE", "changes of a map that was closed"));
-    await this.replicated.close();
+  close(): Promise<void> {
+    return this.replicated.close();
   }
 
   /** Leaves the group at the end of an `await using` block. */
@@ -167,4 +173,8 @@ export function replicatedMap<Value>(
   options: ReplicateOptions = {},
 ): Promise<ReplicatedMap<Value>> {
   return ReplicatedMap.join(cluster, `map:${name}`, options);
+}
+
+function requireValue(key: string, value: unknown): void {
+  if (value === undefined) throw new TypeError(`set "${key}": JSON has no undefined; use delete`);
 }

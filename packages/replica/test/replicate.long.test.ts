@@ -150,6 +150,7 @@ describe("a replicated map", () => {
       await Promise.all([one.compareAndSet("apples", 3, 2), two.compareAndSet("apples", 3, 1)]),
     ).toContain(false);
     expect(await one.compareAndSet("pears", null, 5)).toBe(true);
+    expect(await one.compareAndSet("pears", undefined, 6)).toBe(false);
     expect(await one.update({ expect: { pears: 4 }, delete: ["apples"] })).toBe(false);
     expect(await one.update({ expect: { pears: 5 }, set: { avocados: 1 }, delete: ["apples"] })).toBe(true);
     const seen: MapChange<number>[] = [];
@@ -194,6 +195,19 @@ describe("a replicated map", () => {
     expect(types).toEqual(["set", "expire"]);
     expect(map.has("anna")).toBe(false);
     await map.close();
+  });
+
+  it("ends watches and the wait for leadership with an error when the engine is lost", async () => {
+    await leader(nodes[0]!.cluster, "billing");
+    const candidate = leader(nodes[1]!.cluster, "billing");
+    const map = await replicatedMap<number>(nodes[1]!.cluster, "stock");
+    // The candidate has joined by the time that these writes have gone round.
+    for (let count = 0; count < 50; count++) await map.set("apples", count);
+    const outcomes = Promise.allSettled([candidate, map.changes().next()]);
+    await nodes[1]!.die();
+    const lost = { code: "CS_ERR_LIBRARY" };
+    expect(await outcomes).toMatchObject([{ reason: lost }, { reason: lost }]);
+    await expect(map.changes().next()).rejects.toMatchObject(lost);
   });
 
   it("has one leader at a time, with tokens that grow", async () => {
