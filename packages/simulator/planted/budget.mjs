@@ -50,12 +50,12 @@ export const KNET_TRIALS = Array.from({ length: 16 }, (_, i) => ({
 }));
 
 /**
- * The runs for faults of replicas.
+ * The runs for faults of replicas. The rarest fault shows in about one run of twelve.
  *
  * @type {readonly Trial[]}
  */
 export const REPLICA_TRIALS = ["replicas", "disks"].flatMap((profile) =>
-  Array.from({ length: 12 }, (_, i) => ({ profile, seed: 1 + i, nodes: 3 + (i % 3), seconds: 15 })),
+  Array.from({ length: 48 }, (_, i) => ({ profile, seed: 1 + i, nodes: 3 + (i % 3), seconds: 15 })),
 );
 
 /** The CPU time limit in seconds, ten times what correct code needs. Exceeding it counts as finding a hang. */
