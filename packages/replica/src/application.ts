@@ -125,7 +125,13 @@ export class Application<State, Command, Result> {
 
   /** Takes a snapshot now, and returns it as texts for `restore`, which are made as they are read. */
   pieces(): Iterable<string> {
-    return piecesOf(JSON.stringify({ timeMs: this.timeMs, done: [...this.#done] }), this.#items());
+    const pieces = piecesOf(JSON.stringify({ timeMs: this.timeMs, done: [...this.#done] }), this.#items());
+    return this.machine.snapshot === undefined ? [...pieces] : pieces;
+  }
+
+  /** Whether commands may be applied while the result of `pieces` is being read. */
+  get hasStablePieces(): boolean {
+    return this.machine.snapshot === undefined || this.machine.stableSnapshot === true;
   }
 
   #items(): Iterable<unknown> {
@@ -171,12 +177,13 @@ export class Application<State, Command, Result> {
 }
 
 /**
- * JSON writes a Map or a Set as `{}`, so a joining member would miss its contents, and no checksum would show that.
- * @throws TypeError when the state contains a Map or a Set
+ * JSON keeps only plain objects and arrays. A member that joins would get `{}` for a Map and a string for a Date,
+ * and no checksum would tell.
+ * @throws TypeError when the state holds an instance of a class
  */
 function requireJson(value: unknown): void {
   if (typeof value !== "object" || value === null) return;
-  if (value instanceof Map || value instanceof Set)
+  if (![Object.prototype, Array.prototype, null].includes(Object.getPrototypeOf(value)))
     throw new TypeError(`a state with a ${value.constructor.name} in it needs snapshot and restore`);
   for (const part of Array.isArray(value) ? value : Object.values(value)) requireJson(part);
 }

@@ -33,6 +33,8 @@ export interface LogPart {
 /** The most characters of commands kept for returning members. Unapplied entries are kept regardless. */
 const KEPT_CHARACTERS = 32 * 1024 * 1024;
 export const KEPT_ENTRIES = 65_536;
+/** The log grows this many times as long while a member catches up, so that it need not take the state twice. */
+const CATCH_UP_FACTOR = 6;
 /** The number of earlier histories to remember. A member from an older one reports that its state was replaced. */
 const MAX_ANCESTORS = 64;
 
@@ -167,8 +169,9 @@ export class EntryLog {
   }
 
   /** When the log exceeds a limit, drops the oldest applied entries until it is within half of both limits. */
-  trim(applied: number): void {
-    if (this.characters <= KEPT_CHARACTERS && this.#entries.length <= this.#kept) return;
+  trim(applied: number, isAwaited: boolean): void {
+    const factor = isAwaited ? CATCH_UP_FACTOR : 1;
+    if (this.characters <= factor * KEPT_CHARACTERS && this.#entries.length <= factor * this.#kept) return;
     let gone = 0;
     while (
       this.start + gone < applied &&

@@ -18,11 +18,19 @@ export class Proposals {
   /** How many of `#sent` were sent in this term. */
   #sentInTerm = 0;
   #messagesUnderway = 0;
+  /** The number of states of former sides that are not merged yet. */
+  sides = 0;
 
   constructor(readonly host: ReplicaHost) {}
 
   get unsettled(): readonly Proposal[] {
     return [...this.#sent, ...this.waiting].filter(({ isSide }) => isSide !== true);
+  }
+
+  /** Puts the state of this member's former side before all waiting commands. */
+  addSide(text: string): void {
+    this.sides++;
+    this.waiting.unshift({ text, isSide: true });
   }
 
   beginTerm(): void {
@@ -92,5 +100,6 @@ export class Proposals {
     // Merging twice does no harm, so a side is sent until it is known to be merged.
     else if (outcome === "unknown") this.waiting.push(proposal);
     else if ("error" in outcome) this.host.failed("the state of this side cannot be merged", outcome.error);
+    else this.sides--;
   }
 }

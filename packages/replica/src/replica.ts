@@ -18,7 +18,7 @@ import { Proposals } from "./proposals.ts";
 import type { Process, Proposal, ReplicaHost, ReplicaOptions } from "./replica-host.ts";
 import { StateComparison } from "./state-comparison.ts";
 import type { Kept, Save, Saved } from "./storage.ts";
-import { END_OF_STATE, Transfer } from "./transfer.ts";
+import { END_OF_STATE, shortPieces, Transfer } from "./transfer.ts";
 
 /** A round normally takes a few token rotations. If it takes longer than this, a member is missing. */
 const ROUND_MS = 1000;
@@ -32,6 +32,8 @@ const UNWRITABLE = "the state cannot be written as JSON";
 /** A process in the group. Its id is known once it has greeted. */
 interface Member extends Process {
   id: string | null;
+  /** The number of the last transfer that it asked for. */
+  transfer?: number;
 }
 
 /** The result of a round: the log with which its members go on. */
@@ -151,16 +153,22 @@ export class Replica<State, Command, Result> implements Kept {
   get writable(): boolean {
     if (this.#phase === "away" || this.#phase === "over" || !this.#isUpToDate) return false;
     // The log may hold commands that were acknowledged elsewhere, but are not yet known here to be agreed.
-    if (this.#log.agreed < this.#behind) return false;
+    if (this.#log.agreed < this.#behind || this.isMerging) return false;
     const isStuck = this.#phase !== "open" && this.#host.nowMs() - this.#roundMs > ROUND_MS;
     return !isStuck && this.#hasMajority && this.#log.votersOf(this.#log.agreed).ids.includes(this.id);
+  }
+
+  /** Whether this member has taken another side's state, and its own is still to be merged into that. */
+  get isMerging(): boolean {
+    return this.#proposals.sides > 0 && this.#phase !== "over";
   }
 
   /** The reason why the group cannot go on; null when it can, or will in a moment. */
   get obstacle(): string | null {
     if (this.writable) return null;
     if (this.#phase === "away") return "the engine of this node is away";
-    if (this.#phase !== "greeting" && (this.#phase !== "open" || this.#hasMajority)) return null;
+    if (this.#phase !== "greeting" && (this.#phase !== "open" || !this.#inStep || this.#hasMajority))
+      return null;
     return this.#nodes.whoIsMissed(this.voters, this.present);
   }
 
@@ -529,11 +537,14 @@ export class Replica<State, Command, Result> implements Kept {
     while (log.applied < log.agreed) {
       const entry = log.at(++log.applied);
       this.#application.apply(entry, log.applied, entry.from === this.id ? settle : null);
-      if (entry.from === "compare" && this.#phase === "open") this.#tellChecksum(entry.first);
+      // A comparison of an earlier term may be of another history, where the same place has another state.
+      if (entry.from === "compare" && this.#phase === "open" && entry.term === this.#term)
+        this.#tellChecksum(entry.first);
       votersChanged ||= entry.voters !== null;
     }
+    const isAwaited = this.present.some((id) => !this.#holders.has(id));
     // Entries that are not on the disk yet must stay in memory.
-    log.trim(this.#diskName === null ? log.applied : Math.min(log.applied, log.saved));
+    log.trim(this.#diskName === null ? log.applied : Math.min(log.applied, log.saved), isAwaited);
     // If another change of the voters got ahead of this member's request, the request may succeed now.
     if (votersChanged && this.#inStep) this.#askToCount();
     this.#tellChange();
@@ -598,6 +609,7 @@ export class Replica<State, Command, Result> implements Kept {
   /** Answers a request for a transfer. All members in step know the same holders, so they choose the same sender. */
   #give(to: string, { number, history, applied, digest }: Message & { readonly kind: "fetch" }): void {
     const { present } = this;
+    for (const member of this.#members) if (member.id === to) member.transfer = number;
     const able = [...this.#holders].filter((id) => id !== to && present.includes(id)).sort();
     if (able[number % able.length] !== this.id) return;
     const log = this.#log;
@@ -618,35 +630,36 @@ export class Replica<State, Command, Result> implements Kept {
       agreed: log.agreed,
       haves: [...this.#confirmations.haves],
     };
-    this.#host.stream(this.#piecesFor(to, number, head, entries), to, number);
+    this.#host.stream(this.#piecesFor(to, number, this.#transferTexts(head, entries)), to, number);
   }
 
-  /** Makes the messages of a transfer. It ends early when the receiver has left. */
-  *#piecesFor(
-    to: string,
-    number: number,
-    head: TransferHead,
-    entries: readonly Entry[],
-  ): Generator<Uint8Array, void, undefined> {
+  /** Makes the messages of a transfer. It ends early when the receiver has left, or has asked for another. */
+  *#piecesFor(to: string, number: number, texts: Iterable<string>): Generator<Uint8Array, void, undefined> {
     let part = 0;
     const { state } = this.#application;
-    const first = [JSON.stringify(head)];
     try {
-      for (const text of head.continues ? first : this.#lendState(first)) {
-        if (this.#application.state !== state || !this.present.includes(to)) return;
-        yield encodePiece(to, number, part++, text);
-      }
+      for (const text of texts)
+        for (const piece of shortPieces(text)) {
+          if (!this.#members.some(({ id, transfer }) => id === to && transfer === number)) return;
+          // A state that is given up for another side's is changed first, although it is lent.
+          if (this.#lent > 0 && this.#application.state !== state) return;
+          yield encodePiece(to, number, part++, piece);
+        }
     } catch (error) {
       this.#fail(UNWRITABLE, error);
-      return;
     }
-    yield encodePiece(to, number, part++, END_OF_STATE);
-    for (const entry of entries) yield encodePiece(to, number, part++, packEntry(entry));
+  }
+
+  *#transferTexts(head: TransferHead, entries: readonly Entry[]): Generator<string, void, undefined> {
+    const first = [JSON.stringify(head)];
+    yield* head.continues ? first : this.#lendState(first);
+    yield END_OF_STATE;
+    for (const entry of entries) yield packEntry(entry);
   }
 
   /** Yields `first`, then the state as it was at the start. Commands wait meanwhile, unless the snapshot is stable. */
   *#lendState(first: readonly string[]): Generator<string, void, undefined> {
-    const loan = this.#application.machine.stableSnapshot === true ? 0 : 1;
+    const loan = this.#application.hasStablePieces ? 0 : 1;
     const pieces = this.#application.pieces();
     this.#lent += loan;
     try {
@@ -689,14 +702,13 @@ export class Replica<State, Command, Result> implements Kept {
     const isNews = !continues && isOwn && from >= log.last;
     if (!continues && (isCurrent || isNews)) {
       const isOther = log.history !== history && log.applied > 0;
-      const side = isOther && this.#merges ? this.#ownSide() : null;
       try {
+        if (isOther && this.#merges) this.#proposals.addSide(this.#ownSide());
         this.#application.restore(state);
       } catch (error) {
         this.#fail("the state of the others can not be restored", error);
         return;
       }
-      if (side !== null) this.#proposals.waiting.unshift({ text: side, isSide: true });
       const ancestors = new Map(head.ancestors);
       // A member that missed the start of the new history may merely be behind, with no entries that conflict.
       const isBehind = log.applied <= (ancestors.get(log.history) ?? 0);

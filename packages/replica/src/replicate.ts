@@ -6,6 +6,7 @@ import {
   type EventType,
   Listeners,
   type ListenOptions,
+  pause,
   whenAborted,
 } from "@corosync/service";
 import type { Outcome, StateMachine } from "./application.ts";
@@ -48,6 +49,8 @@ export interface ReplicateOptions {
 export type ReplicatedEvent = { readonly type: "writable" | "readOnly" | "replaced" };
 
 const TICK_MS = 250;
+/** The longest command, as JSON. In UTF-8 it always fits into one message of the group. */
+const COMMAND_CHARACTERS = 64 * 1024 * 1024;
 /** How long a confirmation that is probably not needed is held back. A write waits this long if it was needed. */
 const HOLD_BACK_MS = 10;
 /** The time allowed for connecting and joining, on top of the longest pause between two attempts to reconnect. */
@@ -225,6 +228,8 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
       if (waitMs === 0 && this.#replica.obstacle !== null) throw this.#refusal();
       const text = JSON.stringify(command);
       if (text === undefined) throw new TypeError("propose: a command is what JSON can say");
+      if (text.length > COMMAND_CHARACTERS)
+        throw new CsError("CS_ERR_TOO_BIG", `propose of ${text.length} characters to ${this.#name}`);
       const forget = signal && whenAborted(signal, () => this.#giveUp(waiting, () => signal.reason));
       const untilMs = waitMs === undefined ? null : performance.now() + waitMs;
       const waiting: Waiting = { text, resolve, reject, forget, untilMs };
@@ -255,6 +260,9 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
    * voter, because it can return with its state.
    */
   async close(): Promise<void> {
+    // The acknowledged writes of this member's former side may exist nowhere else.
+    while (this.#replica.isMerging && this.#error === null && this.obstacle === null)
+      await pause(TICK_MS, undefined);
     this.#error ??= new CsError("CS_ERR_BAD_HANDLE", `${this.#name} was closed`);
     if (this.#timer !== null) clearInterval(this.#timer);
     this.#timer = null;
@@ -379,8 +387,13 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
   #send(message: Uint8Array): void {
     if (this.#group === null) this.#early.push(message);
     // A multicast fails when the engine is lost. The replica is told of the loss, and resends the messages it needs to.
-    else this.#group.multicast(message).catch(() => undefined);
+    else this.#group.multicast(message).catch(this.#refused);
   }
+
+  /** Only the state of a side can be too large, and sending it again would not help. */
+  readonly #refused = (error: CsError): void => {
+    if (error.code === "CS_ERR_TOO_BIG") this.#stop(error);
+  };
 
   get #waiting(): readonly Waiting[] {
     return this.#replica.unsettled as readonly Waiting[];

@@ -75,13 +75,12 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
   /**
    * Sets a key, and resolves when a majority has it.
    * @param options `ttlMs`: the entry expires after this many milliseconds, unless it is set again
-   * @throws TypeError for the value undefined; otherwise the same errors as `propose`
+   * @throws TypeError for the value undefined, or a `ttlMs` that is not finite; otherwise the same errors as `propose`
    */
   async set(key: string, value: Value, options?: { readonly ttlMs?: number }): Promise<void> {
     requireValue(key, value);
-    await this.replicated.propose(
-      options === undefined ? [`${key}`, value] : { set: { [key]: value }, ...options },
-    );
+    if (options === undefined) await this.replicated.propose([`${key}`, value]);
+    else await this.update({ set: { [key]: value }, ...options });
   }
 
   /** Deletes a key, if it is there. @throws the same errors as `propose` */
@@ -105,6 +104,8 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
    */
   async update(update: MapUpdate<Value>): Promise<boolean> {
     for (const [key, value] of Object.entries(update.set ?? {})) requireValue(key, value);
+    if (update.ttlMs !== undefined && !Number.isFinite(update.ttlMs))
+      throw new TypeError(`ttlMs is ${update.ttlMs}; leave it out for an entry that does not expire`);
     // JSON would drop an undefined from `get`, and the update would then be unconditional.
     const expect = Object.entries(update.expect ?? {}).map(([key, value]) => [key, value ?? null]);
     return await this.replicated.propose({ ...update, expect: Object.fromEntries(expect) });

@@ -9,6 +9,7 @@ const GROUP_BYTES = 1024 * 1024;
 export class StateCourier {
   /** The address or name of each node, from the configuration. */
   addresses: ReadonlyMap<number, string> = new Map();
+  readonly #outgoing = new Set<Socket>();
   #incoming: Socket | null = null;
   /** The last connection was made but did not carry its transfer to the end, as happens with a wrong MTU. */
   #wasBroken = false;
@@ -62,6 +63,7 @@ export class StateCourier {
 
   close(): void {
     this.#isClosed = true;
+    for (const line of this.#outgoing) line.destroy();
     this.#incoming?.destroy();
   }
 
@@ -69,9 +71,11 @@ export class StateCourier {
     const host = this.addresses.get(this.nodeId);
     if (this.port === false || host === undefined) return null;
     try {
-      return await openLine(host, this.port, (port, key) => {
+      const line = await openLine(host, this.port, (port, key) => {
         this.multicast(encodeJson({ kind: "offer", to, number, port, key })).catch(() => undefined);
       });
+      this.#outgoing.add(line);
+      return line.on("close", () => this.#outgoing.delete(line));
     } catch (error) {
       const { name, message } = error as Error;
       const reason = name === "AbortError" ? `it did not connect to ${host} by TCP` : message;

@@ -2,6 +2,9 @@ import { decodeHead, type Message, type TransferHead, textOf } from "./messages.
 
 /** The piece between state and entries. */
 export const END_OF_STATE = "";
+/** Marks a piece whose text goes on in the next one. No JSON begins like this. */
+const UNFINISHED = "+";
+const PIECE_CHARACTERS_MAX = 256 * 1024;
 /** Messages that arrive during a transfer are held up to this many bytes, plus the bytes transferred so far. */
 const HELD_BYTES = 64 * 1024 * 1024;
 
@@ -11,6 +14,7 @@ export class Transfer {
   donor: string | null = null;
   /** The number of the next expected piece. */
   part = 0;
+  #unfinished = "";
   #head: TransferHead | null = null;
   /** The pieces of the snapshot. They are parsed on arrival, to avoid a long pause at the end. */
   readonly state: object[] = [];
@@ -49,11 +53,29 @@ export class Transfer {
     this.part++;
     this.#roomBytes += body.length;
     this.movedMs = nowMs;
-    const text = textOf(body);
+    const piece = textOf(body);
+    if (piece.startsWith(UNFINISHED)) {
+      this.#unfinished += piece.slice(1);
+      return null;
+    }
+    const text = this.#unfinished + piece;
+    this.#unfinished = "";
     if (part === 0) this.#head = decodeHead(text);
     else if (this.#hasState) this.entries.push(text);
     else if (text === END_OF_STATE) this.#hasState = true;
     else this.state.push(JSON.parse(text));
     return this.#hasState && this.entries.length === this.#head?.entries ? this.#head : null;
   }
+}
+
+/** Cuts a long text into pieces, so that a receiver on a slow link sees that its transfer is moving. */
+export function* shortPieces(text: string): Generator<string, void, undefined> {
+  if (text.length <= PIECE_CHARACTERS_MAX) return yield text;
+  for (let at = 0, end = 0; at < text.length; at = end) {
+    end = at + PIECE_CHARACTERS_MAX;
+    // UTF-8 cannot carry half of a surrogate pair.
+    if (text.codePointAt(end - 1)! > 0xffff) end++;
+    yield UNFINISHED + text.slice(at, end);
+  }
+  yield "";
 }

@@ -67,13 +67,15 @@ it("keeps replicas equal and loses nothing that it acknowledged, whatever the gr
 });
 
 it("lets every side write where states can be merged, and has all of it when they meet", () => {
-  for (let seed = 1; seed <= 30; seed++) {
+  // With 465, two histories compare their states at the same place.
+  for (const seed of [...Array.from({ length: 30 }, (_, i) => i + 1), 465]) {
     const { group } = shake(seed, true);
     const [first, ...others] = group.programs.map(({ replica }) => replica.state);
     const words = `seed ${seed}`;
     for (const list of others) expect(list, words).toEqual(first);
     for (const command of group.acknowledged) expect(first, words).toContain(command);
     expect(new Set(first).size, words).toBe(first!.length);
+    expect(group.diverged, words).toBe(0);
   }
 });
 
@@ -142,6 +144,8 @@ it("merges a side though one of its members dies as the sides meet", () => {
     run(1000);
     group.form([group.nodes]);
     run(steps);
+    for (const [i, { replica }] of group.programs.entries())
+      if (replica.writable) expect(replica.state, `${steps}`).toContain(i + 1);
     for (const index of [0, 2]) group.endProgram(group.nodes[index]!);
     run(3000);
     for (const { replica } of group.programs)

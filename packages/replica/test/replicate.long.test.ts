@@ -73,6 +73,18 @@ describe("a replicated state", () => {
     expect(await restart).not.toBeNull();
   });
 
+  it("hands over a state that is one long text, and refuses a command that fits into no message", async () => {
+    const list = {
+      initial: () => [] as string[],
+      apply: (items: string[], item: string) => items.push(item),
+    };
+    const one = await replicate(nodes[0]!.cluster, "list", list);
+    await one.propose("+\u{1d11e}".repeat(500_000));
+    const two = await replicate(nodes[1]!.cluster, "list", list);
+    expect(two.state[0] === one.state[0]).toBe(true);
+    await expect(one.propose("x".repeat(2 ** 26))).rejects.toMatchObject({ code: "CS_ERR_TOO_BIG" });
+  });
+
   it("refuses a command at once where there is no majority, if that was chosen", async () => {
     const impatient = { waitMs: 0 };
     const one = await replicate(nodes[0]!.cluster, "sum", counter, impatient);
@@ -188,6 +200,7 @@ describe("a replicated map", () => {
   it("lets entries end by the time of the order", async () => {
     const map = await replicatedMap<string>(nodes[0]!.cluster, "sessions");
     const changes = map.changes();
+    await expect(map.set("anna", "here", { ttlMs: Number.POSITIVE_INFINITY })).rejects.toThrow(TypeError);
     await map.set("anna", "here", { ttlMs: 300 });
     expect(map.get("anna")).toBe("here");
     const types: string[] = [];

@@ -17,7 +17,15 @@ const machine = {
   initial: () => [] as string[],
   apply: (items: string[], item: string) => items.push(item),
 };
-const list = await replicate(cluster, "list", machine, storage === undefined ? {} : { storage });
+/** Makes the state large enough to travel over TCP. */
+const padded = {
+  ...machine,
+  snapshot: (items: string[]) => [items, " ".repeat(2_000_000)],
+  restore: ([items]: Iterable<string[]>) => items!,
+};
+const list = await (storage === undefined
+  ? replicate(cluster, "list", padded)
+  : replicate(cluster, "list", machine, { storage }));
 console.log("ready");
 let adds = true;
 createInterface({ input: process.stdin }).on("line", (line) => {

@@ -36,8 +36,12 @@ it("keeps replicas equal and every acknowledged write on C and our daemons, what
 
   await two!.kill("SIGKILL");
   await goesOn(one!);
+  // This rule only counts bytes.
+  await lab.host(2).run(["iptables", "-w", "-A", "INPUT", "-p", "tcp"]);
   const again = startMember(2, "again2");
   await goesOn(again);
+  const counters = await lab.host(2).run(["iptables", "-w", "-nvx", "-L", "INPUT", "1"]);
+  expect(Number(counters.trim().split(/\s+/)[1]), "bytes of the state over TCP").toBeGreaterThan(900_000);
   // The killed member remains a voter until its timeout ends. Losing another one before then would leave no majority.
   await pause(GIVEN_UP_MS);
 

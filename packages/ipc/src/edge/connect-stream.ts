@@ -62,7 +62,7 @@ function unreached({ code = "", errno }: NodeJS.ErrnoException, operation: strin
   // Node's own error contains the padded socket name, which is mostly NUL bytes.
   const cause = Object.assign(new Error(`connect ${code} ${address}`), { code, errno, syscall: "connect" });
   const nobody = code === "ECONNREFUSED" || code === "ENOENT";
-  const advice = `Nobody answers at ${address}. Start a Corosync engine, by "systemctl start corosync" or "corosync -f"; one that runs does not have this service.`;
+  const advice = `Nobody answers at ${address}. Start a Corosync engine, by "systemctl start corosync" or "corosync -f"; one that runs does not have this service. For the cluster of "npm start", set COROSYNC_SOCKET_DIR as it printed.`;
   return new CsError(csErrorOfErrno(code), operation, nobody ? { cause, advice } : { cause });
 }
 
