@@ -1,22 +1,24 @@
 // Bundles the programs and their imports into the few files that `bin` starts, because loading the client's 200 modules
 // takes Node several times as long as running a tool. The bundles are CommonJS, which starts faster than ES modules, so
 // no program may use top-level await. `npm run compile` runs this after the compiler.
-import { readdirSync, rmSync } from "node:fs";
+import { execFileSync } from "node:child_process";
+import { copyFileSync, readdirSync, rmSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { build } from "rolldown";
 
 const MAIN = "-main.js";
 const compiled = fileURLToPath(new URL("dist/", import.meta.url));
-const mains = readdirSync(compiled).filter((file) => file.endsWith(MAIN));
+const names = readdirSync(compiled)
+  .filter((file) => file.endsWith(MAIN))
+  .map((file) => file.slice(0, -MAIN.length));
 
 const programs = fileURLToPath(new URL("programs", import.meta.url));
 
 rmSync(programs, { recursive: true, force: true });
 // Each program is bundled by itself, because a shared file would make it load what only the others need.
-for (const main of mains) {
-  const name = main.slice(0, -MAIN.length);
+for (const name of names) {
   await build({
-    input: compiled + main,
+    input: compiled + name + MAIN,
     platform: "node",
     // Koffi is optional and has a binary for each architecture, so it is loaded at run time.
     external: ["koffi"],
@@ -36,3 +38,10 @@ for (const main of mains) {
     },
   });
 }
+
+const codeCache = `${programs}/code-cache.cjs`;
+copyFileSync(new URL("code-cache.cjs", import.meta.url), codeCache);
+// The fixed seed makes the caches reproducible. With the builder's own Node options, V8 might reject them for all others.
+execFileSync(process.execPath, ["--random-seed=1", codeCache, ...names], {
+  env: { ...process.env, NODE_OPTIONS: "" },
+});

@@ -1,2 +1,2 @@
 #!/usr/bin/env node
-require("../programs/corosync-cfgtool.cjs");
+require("../programs/code-cache.cjs").run("corosync-cfgtool");

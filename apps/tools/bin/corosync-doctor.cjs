@@ -1,2 +1,2 @@
 #!/usr/bin/env node
-require("../programs/corosync-doctor.cjs");
+require("../programs/code-cache.cjs").run("corosync-doctor");

@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 import { execFileSync, spawnSync } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
+import { cpSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { makeDistribution } from "@corosync/distribution";
@@ -31,19 +31,23 @@ const program = labProgram("npm run bench:start --")
       lab.writeConfig({ votequorum: true });
       const host = lab.host(1);
       await host.start("ts").waitForMembers([1]);
-      const folders = [await installedPrograms(folder), join(ROOT, "apps/tools/bin")];
+      const installed = await installedPackage(folder);
+      const uncached = join(folder, "uncached");
+      cpSync(installed, uncached, { recursive: true, filter: (path) => !path.endsWith(".cache") });
+      const folders = [installed, join(ROOT, "apps/tools"), uncached];
       const lines = COMMANDS.flatMap((command) => {
         const [name, ...words] = command.split(" ");
-        return folders.map((programs) => [join(programs, `${name}.cjs`), ...words]);
+        return folders.map((root) => [join(root, "bin", `${name}.cjs`), ...words]);
       });
       const commands = [["-e", "0"], ...lines].map((words) => host.enter([process.execPath, ...words]));
       const [bareMs, ...times] = runTimes(commands, rounds);
       const more = times.map((ms) => (ms - bareMs!).toFixed(0));
-      const rows = COMMANDS.map((command, at) => [command, more[2 * at]!, more[2 * at + 1]!]);
+      const rows = COMMANDS.map((command) => [command, ...more.splice(0, folders.length)]);
       const titles = [
         `ms more than \`node -e 0\`, which takes ${bareMs!.toFixed(0)}`,
         "installed package",
         "checkout",
+        "without the code cache",
       ];
       console.log(formatTable([titles, ...rows], markdown));
     } finally {
@@ -52,11 +56,11 @@ const program = labProgram("npm run bench:start --")
   });
 await runProgram(program);
 
-/** Makes the npm package and unpacks it in a folder. @returns where its programs are */
-async function installedPrograms(folder: string): Promise<string> {
+/** Makes the npm package and unpacks it in a folder. @returns the package's folder */
+async function installedPackage(folder: string): Promise<string> {
   const { tarball } = await makeDistribution({ root: ROOT, out: folder, epoch: 0, debian: false });
   execFileSync("tar", ["-xzf", tarball, "-C", folder]);
-  return join(folder, "package/bin");
+  return join(folder, "package");
 }
 
 /** Runs every command once a round. @returns the median of each in ms @throws when one fails */
