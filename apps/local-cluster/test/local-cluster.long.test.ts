@@ -64,8 +64,13 @@ afterEach(() => {
 });
 
 describe("the cluster on this machine", { timeout: 60_000 }, () => {
-  it("runs three nodes, lets them talk, finds one order and leaves nothing behind", async () => {
+  it("runs three nodes, serves their page, lets them talk, finds one order and leaves nothing behind", async () => {
     const run = start("--seconds", "3");
+    const printed = /watch the cluster in a browser: (http:\/\/127\.0\.0\.1:\d+\/)\n/;
+    await vi.waitFor(() => expect(run.output).toMatch(printed), { timeout: 30_000 });
+    const address = printed.exec(run.output)![1]!;
+    expect(await (await fetch(address)).text()).toContain("page.js");
+    expect(await (await fetch(`${address}metrics`)).text()).toMatch(/^corosync_up 1$/m);
     const code = await run.code;
     expect(run.lines.filter((line) => !LINE.test(line))).toEqual([]);
     expect(run.output).toMatch(

@@ -1,9 +1,21 @@
 import { describe, expect, it } from "vitest";
+import type { Host } from "../src/index.ts";
 import { withCluster } from "./interop-cluster.ts";
+import { toolCommand } from "./node-tools.ts";
 
 const RULE = ["INPUT", "-p", "udp", "-j", "DROP"];
 /** How many times the deaf node announces itself to a ring that ignores it. */
 const CALLS = 8;
+
+/** Waits until the daemon of a host has announced its ring so many more times, which it does about every 0.4 s. */
+async function waitForCalls(host: Host, count: number): Promise<void> {
+  const sent = async () => {
+    const line = await host.run(["corosync-cmapctl", "-m", "stats", "-g", "stats.srp.memb_merge_detect_tx"]);
+    return Number(/= (\d+)/.exec(line)![1]);
+  };
+  const before = await sent();
+  while ((await sent()) < before + count);
+}
 
 describe("a node whose firewall lets nothing in", () => {
   it(
@@ -23,18 +35,7 @@ describe("a node whose firewall lets nothing in", () => {
             .waitForLog(/Node 3 is heard but does not hear us: is UDP port \d+ open there\?/);
         await cluster.waitForRing([1, 2]);
         const { formedCount } = cluster.node(1).ring;
-        const shown = async () => {
-          const line = await host.run([
-            "corosync-cmapctl",
-            "-m",
-            "stats",
-            "-g",
-            "stats.srp.memb_merge_detect_tx",
-          ]);
-          return Number(/= (\d+)/.exec(line)![1]);
-        };
-        const before = await shown();
-        while ((await shown()) < before + CALLS);
+        await waitForCalls(host, CALLS);
         expect(cluster.node(1).ring.formedCount).toBe(formedCount);
 
         await host.run(["iptables", "-w", "-D", ...RULE]);
@@ -56,5 +57,35 @@ describe("a node whose firewall lets nothing in", () => {
       await cluster.waitForRing(cluster.numbers);
       await first.waitForLog(/Node 3 hears us/);
     }),
+  );
+});
+
+describe.concurrent("two nodes that do not hear each other, while a third hears both", () => {
+  it.each(["udpu", "knet"] as const)(
+    "leave one stable ring over %s, which the flight recorder explains after a death",
+    (transport) =>
+      withCluster(["ts", "ts", "ts"], { transport, tokenTimeoutMs: 1000 }, async (cluster) => {
+        const { lab, numbers } = cluster;
+        const formedCounts = () => numbers.map((number) => cluster.node(number).ring.formedCount);
+        await cluster.startAll();
+        const before = formedCounts();
+        await lab.cut([2], [3]);
+        await cluster.waitForRing([1, 2]);
+        await cluster.waitForRing([3]);
+        // These calls outlast a token timeout and a consensus timeout, after which an unstable ring would have formed anew.
+        await waitForCalls(lab.host(3), CALLS);
+        // Node 3 tries once to join the new ring, which takes no notice of it.
+        expect(formedCounts().map((count, at) => count - before[at]!)).toEqual([1, 1, 2]);
+        await lab.heal();
+        await cluster.waitForRing(numbers);
+
+        await cluster.node(1).kill("SIGABRT");
+        const recorded = await lab.host(1).run(toolCommand("ts", "corosync-blackbox"));
+        const reasons = recorded.match(/The ring was formed because .*/g) ?? [];
+        expect(reasons).toHaveLength(cluster.node(1).ring.formedCount);
+        expect(reasons[0]).toContain("this node has started");
+        expect(reasons[before[0]!]).toContain("left: node 3 (heard, but out of touch with node 2)");
+        expect(reasons.at(-1)).toMatch(/joined: .*node 3 \(came from /);
+      }),
   );
 });

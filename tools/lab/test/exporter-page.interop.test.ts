@@ -19,6 +19,26 @@ async function startBrowser(host: Host): Promise<Browser> {
   return await chromium.launch({ executablePath, chromiumSandbox: false });
 }
 
+/**
+ * An expression for the browser: whether every chart has a stretch in the colour of one of its legend's entries. The
+ * axes and the grid have other colours, so a chart without data has none.
+ */
+const CHARTS_HAVE_LINES = `[...document.querySelectorAll(".chart")].every((chart) => {
+  const canvas = chart.querySelector("canvas");
+  if (canvas === null) return false;
+  // Chromium warns when the same canvas is read again and again.
+  const copy = new OffscreenCanvas(canvas.width, canvas.height).getContext("2d");
+  copy.drawImage(canvas, 0, 0);
+  const { data } = copy.getImageData(0, 0, canvas.width, canvas.height);
+  return [...chart.parentElement.querySelectorAll(".legend li")].some(({ className }) => {
+    const colour = getComputedStyle(chart).getPropertyValue("--" + className).match(/\\w\\w/g);
+    let pixels = 0;
+    for (let at = 0; at < data.length; at += 4)
+      if (colour.every((hex, part) => Math.abs(data[at + part] - parseInt(hex, 16)) < 4)) pixels++;
+    return pixels > 20;
+  });
+})`;
+
 describe("the page of an exporter on a C daemon", () => {
   const cluster = sharedCluster(["c", "ts", "c"], {
     transport: "knet",
@@ -65,6 +85,27 @@ describe("the page of an exporter on a C daemon", () => {
     await page.getByRole("button", { name: "All stay" }).click();
     await shows("What if a node died");
   });
+
+  it.each(["light", "dark"] as const)(
+    "draws its data in %s colours",
+    { timeout: LIMIT_MS },
+    async (colorScheme) => {
+      const patience = { timeout: PATIENCE_MS };
+      const isBright = async (property: string) => {
+        const colour = await page.evaluate<string>(`getComputedStyle(document.body).${property}`);
+        return colour.match(/\d+/g)!.every((part) => Number(part) > 128);
+      };
+      await page.emulateMedia({ colorScheme });
+      expect(await isBright("backgroundColor")).toBe(colorScheme === "light");
+      expect(await isBright("color")).toBe(colorScheme === "dark");
+      const legend = async () => (await page.locator(".charts .legend li").allTextContents()).join(", ");
+      await expect
+        .poll(legend, patience)
+        .toMatch(/^sent [\d.]+, received [\d.]+, sent again [\d.]+, rotation (?!0,)[\d.]+, link 0 [\d.]+$/);
+      expect(await page.locator(".chart").count()).toBe(3);
+      await expect.poll(() => page.evaluate(CHARTS_HAVE_LINES), patience).toBe(true);
+    },
+  );
 
   it("tells of nodes and daemons that die and come back", { timeout: LIMIT_MS }, async () => {
     await cluster().node(3).kill("SIGKILL");

@@ -4,6 +4,7 @@ import { describe, expect, it } from "vitest";
 import { MembershipHistory } from "./membership-history.ts";
 import { StatisticsMap } from "./statistics-map.ts";
 
+const DAY_MS = 24 * 60 * 60 * 1000;
 const reason: MembershipReason = {
   cause: { kind: "forced", by: [], ms: 0, text: "somebody asked" },
   left: [],
@@ -34,6 +35,35 @@ describe("the history of the membership in the statistics", () => {
       reason,
     });
     expect([statistics.set(key!), statistics.delete(key!)]).toEqual(["CS_ERR_ACCESS", "CS_ERR_ACCESS"]);
+  });
+
+  /** Has a node leave every 90 seconds for two days, and returns the records that are kept. */
+  function afterTwoDays(nodeCount: number): string[] {
+    const statistics = new StatisticsMap();
+    let nowMs = 0;
+    const history = new MembershipHistory(statistics, () => new Date(nowMs).toISOString());
+    const members = Array.from({ length: nodeCount }, (_, index) => index + 2);
+    const lost: MembershipReason = {
+      cause: { kind: "tokenLost", by: [1], ms: 3000, text: "no token came for 3.0 s after one from node 1" },
+      left: [{ kind: "silent", nodeIds: [1], by: [], ms: 6600, text: "not heard for 6.6 s" }],
+      joined: [],
+    };
+    for (let sequence = 4; nowMs <= 2 * DAY_MS; nowMs += 90_000, sequence += 4)
+      history.add({ ...change(sequence), members, reason: lost });
+    return keysOf(statistics).map((key) => textOf(statistics.get(key)!));
+  }
+
+  it("covers a day in which a ring of 128 nodes changes every minute and a half", () => {
+    const timesMs = afterTwoDays(128).map((record) => Date.parse(JSON.parse(record).time));
+    expect(timesMs[0]).toBeLessThanOrEqual(DAY_MS);
+    expect(timesMs.at(-1)).toBe(2 * DAY_MS);
+    expect(timesMs).toHaveLength(1000);
+  });
+
+  it("takes at most 1 MiB when the records are long", () => {
+    const { length } = afterTwoDays(384).join("");
+    expect(length).toBeGreaterThan(1_000_000);
+    expect(length).toBeLessThanOrEqual(1024 * 1024);
   });
 
   it.each([
