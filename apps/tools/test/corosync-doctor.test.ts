@@ -120,6 +120,7 @@ const PROBLEMS: readonly (readonly [CauseName, string, Difference])[] = [
     "a quorum device that does not run",
     { settings: { quorum: { "device.model": "net", "device.votes": 1 } } },
   ],
+  ["other-cluster-name", "a member with another name", { daemon: { otherClusterNames: { 3: "bank" } } }],
   ["files-differ", "files of two versions", { daemon: { configVersions: { 1: 1, 2: 2, 3: 2 } } }],
 ];
 
@@ -208,6 +209,12 @@ describe("a diagnosis", () => {
       expect.stringMatching(`^Node 3 .*${of3}`),
     ]);
     expect(texts.join()).not.toContain("All others agree");
+  });
+
+  it("has the cluster name corrected on the node that differs from most", () => {
+    const where = (otherClusterNames: Record<string, string>) =>
+      diagnose(evidence({ daemon: { otherClusterNames } })).causes[0]?.commands[0]?.node;
+    expect([where({ 3: "bank" }), where({ 2: "bank", 3: "bank" })]).toEqual([3, null]);
   });
 
   it("says that all others have another key when none can be read", () => {

@@ -125,6 +125,8 @@ export function evidence(difference: Difference = {}): Evidence {
         votes: { ...VOTES, nodeId, ...(nodeId === 1 && votes) },
         links: [{ connected: !missing.includes(nodeId), latencyMs: 1 }],
       })),
+      clusterName: "example",
+      otherClusterNames: {},
       configVersions: { 1: 1, 2: 1, 3: 1 },
       tokenMs: 3650,
       pausesMs: [],

@@ -130,3 +130,44 @@ describe("the version of the configuration (spec quorum 4.8)", () => {
     ]);
   });
 });
+
+describe("the cluster name", () => {
+  const KEY = "runtime.members.2.other_cluster_name";
+
+  function named(name: string | null): CmapNode {
+    const node = new CmapNode();
+    if (name !== null) node.map.setString("totem.cluster_name", name);
+    return node;
+  }
+
+  function messageOf(name: string | null): Uint8Array {
+    const node = named(name);
+    node.engine.sync!.process();
+    return node.sent[0]!.bytes;
+  }
+
+  it.each([
+    ["another name", "bank", "bank", '"bank"'],
+    ["no name", null, "", '""'],
+    ["a name of two lines", "a\nb", "a\nb", '"a\\nb"'],
+    ["a long name", "x".repeat(1000), "x".repeat(255), `"${"x".repeat(255)}"`],
+  ])("is logged and kept for a node with %s", (_title, name, kept, logged) => {
+    const node = named("shop");
+    node.receive(2, 0, messageOf(name));
+    expect(node.map.string(KEY)).toBe(kept);
+    expect(node.log).toEqual([
+      `warning Node 2 has the cluster name ${logged}, and this node has "shop": do they belong to the same cluster?`,
+    ]);
+  });
+
+  it("is forgotten when the node comes back with our name, or as a C node that tells none", () => {
+    const items = [{ key: "totem.config_version", value: null }];
+    for (const message of [messageOf("shop"), protocol.encodeMapMessage({ reason: 0, items })]) {
+      const node = named("shop");
+      node.receive(2, 0, messageOf("bank"));
+      node.receive(2, 0, message);
+      expect(node.map.has(KEY)).toBe(false);
+      expect(node.log).toHaveLength(1);
+    }
+  });
+});

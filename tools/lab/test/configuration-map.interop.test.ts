@@ -84,6 +84,24 @@ describe("the configuration's version in a mixed ring (spec quorum 4.8)", () => 
     }));
 });
 
+describe("the cluster name in a mixed ring", () => {
+  it("is compared between our nodes, and ignored in silence by a C node", () =>
+    withCluster(kinds("ttc"), CONFIG, async (cluster) => {
+      for (const [index, name] of ["shop", "bank", "farm"].entries())
+        cluster.lab.writeConfig({ ...CONFIG, totem: { cluster_name: name, config_version: 5 } }, [index + 1]);
+      await cluster.startAll();
+      await cluster.node(1).waitForLog(/Node 2 has the cluster name "bank", and this node has "shop"/);
+      const ours = await keysOf(cluster.lab.host(1), "ts", "runtime.members.");
+      expect([...ours].filter(([key]) => key.endsWith("cluster_name"))).toEqual([
+        ["runtime.members.2.other_cluster_name", "(str) = bank"],
+      ]);
+      const theirs = await keysOf(cluster.lab.host(3), "c");
+      expect(theirs.get("totem.cluster_name")).toBe("(str) = farm");
+      expect(theirs.get("runtime.members.1.config_version")).toBe("(u64) = 5");
+      expect(cluster.node(3).log.lines.filter((line) => line.includes("[CMAP"))).toEqual([]);
+    }));
+});
+
 describe("the keys of our node and of a C node in one ring (spec quorum 5)", () => {
   it("are the same, and so are the values that nodes of a ring share", () =>
     withCluster(kinds("tc"), { ...CONFIG, votequorum: true }, async (cluster) => {

@@ -3,7 +3,7 @@ import { SeededRandom } from "@corosync/simulator/seeded-random";
 import { expect, it } from "vitest";
 import type { Fault } from "../src/doctor/fault.ts";
 import { FAULTS } from "../src/doctor/faults.ts";
-import { playFaults } from "../src/doctor/play-faults.ts";
+import { playable, playFaults } from "../src/doctor/play-faults.ts";
 
 /** Five faults in a running cluster and five in files. `npm run test:doctor` plays all of them. */
 const DRAWN = { knet: 5, files: 5 } as const;
@@ -14,7 +14,7 @@ it("corosync-doctor names the causes of ten faults drawn by chance", { timeout: 
   const kind = random.next() < 0.5 ? "ts" : "c";
   console.log(`COROSYNC_DOCTOR_SEED=${seed}`);
   const faults = Object.entries(DRAWN).flatMap(([ward, count]) => {
-    const left = FAULTS.filter((fault) => fault.ward === ward);
+    const left = playable(FAULTS, kind).filter((fault) => fault.ward === ward);
     return Array.from({ length: count }, (): Fault => left.splice(random.next() * left.length, 1)[0]!);
   });
   const played = await playFaults(faults, kind, (line) => console.log(line));

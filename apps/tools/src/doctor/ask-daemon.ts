@@ -44,7 +44,9 @@ export async function askDaemon(process: DaemonProcess | null): Promise<Asked> {
           return { connected, latencyMs: latency / 1000 };
         }),
       })),
-      configVersions: configVersions(map),
+      configVersions: ofMembers(map, "config_version", Number),
+      clusterName: state.clusterName,
+      otherClusterNames: ofMembers(map, "other_cluster_name", String),
       pausesMs: await pauses(cluster, patience),
       tokenMs: Number(map.get("runtime.config.totem.token")?.value ?? 0),
     };
@@ -74,12 +76,17 @@ function unanswered(process: DaemonProcess | null, error: CsError | null): Daemo
   return { state: "silent", pid: process?.pid ?? null, stopped: process?.stopped ?? false };
 }
 
-function configVersions(map: ReadonlyMap<string, CmapValue>): Record<string, number> {
-  const versions: Record<string, number> = {};
+/** Returns the values of `runtime.members.N.NAME` for the current members, by node id. */
+function ofMembers<T>(
+  map: ReadonlyMap<string, CmapValue>,
+  name: string,
+  convert: (value: unknown) => T,
+): Record<string, T> {
+  const values: Record<string, T> = {};
   for (const [key, { value }] of map) {
-    const nodeId = /^runtime\.members\.(\d+)\.config_version$/.exec(key)?.[1];
-    if (nodeId !== undefined && map.get(`runtime.members.${nodeId}.status`)?.value === "joined")
-      versions[nodeId] = Number(value);
+    const [, nodeId, found] = /^runtime\.members\.(\d+)\.(\w+)$/.exec(key) ?? [];
+    if (found === name && map.get(`runtime.members.${nodeId}.status`)?.value === "joined")
+      values[nodeId!] = convert(value);
   }
-  return versions;
+  return values;
 }

@@ -37,6 +37,7 @@ export const CAUSES = [
   "coming-back",
   "not-quorate",
   // Nothing is broken yet.
+  "other-cluster-name",
   "files-differ",
   "file-refused",
   "two-node-missing",

@@ -108,6 +108,10 @@ export interface DaemonAnswers {
   readonly nodes: readonly SeenNode[];
   /** The `config_version` of each member, by node id. It is 0 if not set. */
   readonly configVersions: Readonly<Record<string, number>>;
+  /** The cluster name that the daemon runs with. It is empty if not set. */
+  readonly clusterName: string;
+  /** The cluster names of the members that have told a different one, by node id. C nodes tell none. */
+  readonly otherClusterNames: Readonly<Record<string, string>>;
   readonly tokenMs: number;
   /** The lengths of the daemon's scheduling pauses in the last ten minutes, in ms. */
   readonly pausesMs: readonly number[];

@@ -1,5 +1,5 @@
-import { type Cause, here } from "./cause.ts";
-import type { Evidence, FileFinding } from "./evidence.ts";
+import { type Cause, here, there } from "./cause.ts";
+import type { DaemonAnswers, Evidence, FileFinding } from "./evidence.ts";
 
 /** The shortest advisable token timeout per node. With less, a busy machine is mistaken for a dead one. */
 const TOKEN_MS_A_NODE = 100;
@@ -54,6 +54,7 @@ export function causesInFile({ file, daemon }: Evidence): readonly Cause[] {
       evidence: [`Other values, or none, are in force for ${notLoaded.slice(0, 8).join(", ")}.`],
       commands: [here("corosync-cfgtool -R")],
     });
+  causes.push(...otherClusterNames(daemon, file.path));
   const versions = Object.entries(daemon.configVersions);
   if (new Set(versions.map(([, version]) => version)).size > 1)
     causes.push({
@@ -73,6 +74,28 @@ export function causesInFile({ file, daemon }: Evidence): readonly Cause[] {
       commands: [here(`editor ${file.path}   # leave out totem.token, or raise it`)],
     });
   return causes;
+}
+
+function otherClusterNames(daemon: DaemonAnswers, path: string): readonly Cause[] {
+  const others = Object.entries(daemon.otherClusterNames);
+  if (others.length === 0) return [];
+  const told = others.map(([nodeId, name]) => `Node ${nodeId} has the cluster name ${JSON.stringify(name)}`);
+  const [nodeId, name] = others[0]!;
+  const memberCount = daemon.nodes.filter(({ isMember }) => isMember).length;
+  const isOutvoted = others.filter(([, other]) => other === name).length > memberCount / 2;
+  const lines = [`editor ${path}   # correct totem.cluster_name`, "systemctl restart corosync"];
+  return [
+    {
+      name: "other-cluster-name",
+      severity: "problem",
+      text: `${told[0]}, and this node has ${JSON.stringify(daemon.clusterName)}: do they belong to the same cluster?`,
+      evidence: [
+        ...told.map((text) => `${text} and is a member of this ring.`),
+        "A different name does not keep a node out, and a reload cannot change the name.",
+      ],
+      commands: lines.map((line) => (isOutvoted ? here(line) : there(Number(nodeId), line))),
+    },
+  ];
 }
 
 function sentence({ place, text }: FileFinding): string {

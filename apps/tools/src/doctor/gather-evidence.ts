@@ -56,6 +56,8 @@ export async function gatherEvidence(path: string | null): Promise<Evidence> {
           listen(settings, key, listenMs, unknown),
           probeOthers(settings, daemon, hostEvidence.interfaces, listenMs),
         ]);
+  if (daemon.state === "answers" && daemon.isC)
+    unknown.push("whether the other nodes have the same cluster name: C Corosync does not compare it");
   const isRoot = geteuid?.() === 0;
   if (!isRoot && findings.some(({ text }) => text.includes(DENIED)))
     unknown.push("whether the configuration is right: this user can not read all that it names");

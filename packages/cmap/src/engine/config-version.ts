@@ -2,13 +2,14 @@ import { ByteSpan, CodecError } from "@corosync/codec";
 import { bigOf, type IcmapValue } from "@corosync/icmap";
 import type { ServiceHost, SyncCallbacks, SyncStart } from "@corosync/service";
 import { RING_FN, VERSION_REASON } from "../protocol/message-ids.ts";
-import { decodeMapMessage, encodeMapMessage } from "../protocol/ring-messages.ts";
+import { decodeMapMessage, encodeMapMessage, type MapItem } from "../protocol/ring-messages.ts";
+import { clusterNameItem, compareClusterName } from "./cluster-name.ts";
 
 const KEY = "totem.config_version";
 
 /**
  * Compares the version of this node's configuration with those of the others (spec quorum 4.8). A node leaves if its
- * version is older when it first meets other nodes.
+ * version is older when it first meets other nodes. The same message carries the cluster name.
  */
 export class ConfigVersion implements SyncCallbacks {
   #own = 0n;
@@ -49,21 +50,28 @@ export class ConfigVersion implements SyncCallbacks {
 
   abort(): void {}
 
-  /** Handles the message in which a node announces its version. */
+  /** Handles the message in which a node announces its version and its cluster name. */
   delivered(nodeId: number, message: ByteSpan): void {
-    const version = this.#versionIn(nodeId, message);
+    const items = this.#itemsIn(nodeId, message);
+    if (items === null) return;
+    compareClusterName(this.host, nodeId, items);
+    const version = this.#versionIn(nodeId, items);
     if (version === null) return;
     this.host.map.setU64(`runtime.members.${nodeId}.config_version`, version);
     if (nodeId !== this.host.nodeId && version > this.#highest) this.#highest = version;
   }
 
-  #versionIn(nodeId: number, message: ByteSpan): bigint | null {
+  #versionIn(nodeId: number, items: readonly MapItem[]): bigint | null {
+    const item = items.find(({ key }) => key === KEY);
+    if (item === undefined) return null;
+    const version = versionOf(item.value);
+    if (version === null) this.#complain(nodeId, `config version of type ${item.value?.type}`);
+    return version;
+  }
+
+  #itemsIn(nodeId: number, message: ByteSpan): readonly MapItem[] | null {
     try {
-      const item = decodeMapMessage(message.subarray()).items.find(({ key }) => key === KEY);
-      if (item === undefined) return null;
-      const version = versionOf(item.value);
-      if (version === null) this.#complain(nodeId, `config version of type ${item.value?.type}`);
-      return version;
+      return decodeMapMessage(message.subarray()).items;
     } catch (error) {
       if (!(error instanceof CodecError)) throw error;
       this.#complain(nodeId, error.message);
@@ -84,7 +92,7 @@ export class ConfigVersion implements SyncCallbacks {
 
   #multicast(reason: number): boolean {
     const value = this.host.map.get(KEY) ?? null;
-    const message = encodeMapMessage({ reason, items: [{ key: KEY, value }] });
+    const message = encodeMapMessage({ reason, items: [{ key: KEY, value }, clusterNameItem(this.host)] });
     return this.host.multicast(RING_FN.mcast, new ByteSpan(message));
   }
 }

@@ -19,6 +19,7 @@ export function faultPage(page: string, played: readonly Played[], kind: DaemonK
   for (const one of played) {
     const known = cells.get(one.fault.title) ?? ["", ""];
     known[kind === "ts" ? 0 : 1] = answers(one);
+    if (one.fault.needsOurDaemon === true) known[1] = "cannot be noticed";
     cells.set(one.fault.title, known);
   }
   const rows = (faults: typeof FAULTS) =>

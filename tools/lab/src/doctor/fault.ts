@@ -14,6 +14,8 @@ export interface Fault {
   readonly says?: RegExp;
   /** The nodes that have to be in a ring without the others before the doctor is asked. */
   readonly remaining?: readonly number[];
+  /** Whether only our daemon can notice the fault. It is then not played with C Corosync. */
+  readonly needsOurDaemon?: boolean;
   inject(ward: Ward): Promise<unknown>;
   heal(ward: Ward): Promise<unknown>;
   /** The user who runs the doctor. Default root. */

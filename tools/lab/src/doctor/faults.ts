@@ -58,6 +58,18 @@ function otherSettings(
   };
 }
 
+/** Node 3 is started with settings that the others do not have, and joins them all the same. */
+function joinsWith(title: string, cause: string, config: ConfigOptions): Fault {
+  return {
+    title,
+    ward: "knet",
+    named: { 1: cause, 3: cause },
+    remaining: [1, 2, 3],
+    inject: (ward) => ward.restart(3, config),
+    heal: (ward) => ward.restart(3),
+  };
+}
+
 /** A fault in which all running nodes reload an unsuitable configuration. */
 function reloaded(title: string, named: Fault["named"], config: ConfigOptions): Fault {
   return {
@@ -261,6 +273,14 @@ export const FAULTS: readonly Fault[] = [
     {},
     (text) => text.replace("nodeid: 3", "nodeid: 4"),
   ),
+  {
+    ...joinsWith("Another cluster name on one node", "other-cluster-name", {
+      totem: { cluster_name: "bank" },
+    }),
+    says: /"bank"/,
+    needsOurDaemon: true,
+  },
+  joinsWith("Another config_version on one node", "files-differ", { totem: { config_version: 2 } }),
   {
     title: "A new node is in the nodelist of itself alone",
     ward: "knet",

@@ -6,7 +6,7 @@ import type { DaemonKind } from "../daemon-node.ts";
 import { labPrerequisites } from "../prerequisites.ts";
 import { faultPage } from "./fault-table.ts";
 import { FAULTS, HEALTHY } from "./faults.ts";
-import { playFaults } from "./play-faults.ts";
+import { playable, playFaults } from "./play-faults.ts";
 
 const USAGE = `usage: npm run test:doctor -- [options]
   --kind ts|c     daemons of one kind alone, ours or C's
@@ -30,7 +30,7 @@ async function run(kinds: readonly DaemonKind[]): Promise<void> {
   const pattern = new RegExp(values.only, "i");
   const chosen = [...HEALTHY, ...FAULTS].filter(({ title, ward }) => pattern.test(`${ward}: ${title}`));
   for (const kind of kinds) {
-    const played = await playFaults(chosen, kind, (line) => console.log(line));
+    const played = await playFaults(playable(chosen, kind), kind, (line) => console.log(line));
     const right = played.filter(({ isRight }) => isRight).length;
     console.log(`${kind === "c" ? "C" : "ours"}: ${right} of ${played.length} named right`);
     const before = existsSync(PAGE) ? readFileSync(PAGE, "utf8") : "";

@@ -8,6 +8,11 @@ export interface Played {
   readonly isRight: boolean;
 }
 
+/** Returns the faults that can be noticed with daemons of the given kind. */
+export function playable(faults: readonly Fault[], kind: DaemonKind): readonly Fault[] {
+  return faults.filter(({ needsOurDaemon }) => kind === "ts" || needsOurDaemon !== true);
+}
+
 /** Plays faults, grouped by the cluster that they need. @param tell called with one line for each fault */
 export async function playFaults(
   faults: readonly Fault[],
