@@ -1,8 +1,8 @@
 import { parseArgs } from "node:util";
-import { endWithClosedPipe } from "./closed-pipe.ts";
 import { diagnose } from "./doctor/diagnose.ts";
 import { gatherEvidence } from "./doctor/gather-evidence.ts";
 import { reportJson, reportText } from "./doctor/report.ts";
+import { showsColour, toolStreams } from "./tool-streams.ts";
 
 const USAGE = `Usage: corosync-doctor [--all] [--json] [-c FILE]
 
@@ -18,7 +18,7 @@ Exit status: 0 the cluster is well, 1 it is not, 2 it can not be told.
 
 const EXIT = { well: 0, problem: 1, unknown: 2 } as const;
 
-endWithClosedPipe();
+const streams = toolStreams();
 run().then((exitCode) => {
   process.exitCode = exitCode;
 });
@@ -34,17 +34,16 @@ async function run(): Promise<number> {
   try {
     ({ values } = parseArgs({ options }));
   } catch (error) {
-    process.stderr.write(`corosync-doctor: ${(error as Error).message}\n\n${USAGE}`);
+    streams.stderr(`corosync-doctor: ${(error as Error).message}\n\n${USAGE}`);
     return EXIT.unknown;
   }
   if (values.help) {
-    process.stdout.write(USAGE);
+    streams.stdout(USAGE);
     return 0;
   }
-  const evidence = await gatherEvidence(values.config ?? null);
+  const evidence = await gatherEvidence(values.config ?? null, streams.waitFor);
   const diagnosis = diagnose(evidence);
-  process.stdout.write(
-    values.json ? reportJson(diagnosis, evidence) : reportText(diagnosis, evidence, values.all === true),
-  );
+  const style = { all: values.all === true, colour: showsColour(process.stdout) };
+  streams.stdout(values.json ? reportJson(diagnosis, evidence) : reportText(diagnosis, evidence, style));
   return EXIT[diagnosis.verdict];
 }

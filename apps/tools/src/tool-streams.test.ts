@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
-import { streamsWith } from "./tool-streams.ts";
+import { showsColour, streamsWith } from "./tool-streams.ts";
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
@@ -37,6 +37,12 @@ it("goes on with the next wait, and leaves nothing behind after the last", () =>
   vi.advanceTimersByTime(5000);
   expect(written[2]).toContain("the ring (1 s)");
   expect(written.slice(3)).toEqual(["\r\u001b[K"]);
+});
+
+it("uses colour only on a terminal, and not with NO_COLOR", () => {
+  expect(showsColour({ isTTY: true }, {})).toBe(true);
+  expect(showsColour({ isTTY: true }, { NO_COLOR: "1" })).toBe(false);
+  expect(showsColour({}, {})).toBe(false);
 });
 
 it("writes nothing but the output where no people look", () => {

@@ -19,8 +19,12 @@ export interface ToolStreams {
 /** Returns the streams of this process, and makes it exit when its output pipe is closed. */
 export function toolStreams(): ToolStreams {
   endWithClosedPipe();
-  const isTerminal = process.stderr.isTTY === true && !process.env["NO_COLOR"];
-  return streamsWith(process.stdout, process.stderr, isTerminal);
+  return streamsWith(process.stdout, process.stderr, showsColour(process.stderr));
+}
+
+/** Whether a stream is a terminal whose user has not set NO_COLOR. */
+export function showsColour(stream: { readonly isTTY?: boolean }, environment = process.env): boolean {
+  return stream.isTTY === true && !environment["NO_COLOR"];
 }
 
 type Writable = Pick<NodeJS.WritableStream, "write">;

@@ -183,12 +183,23 @@ describe("a diagnosis", () => {
 
   it("puts a problem before advice, and tells both", () => {
     const seen = evidence({ ...silent({ isPortClosed: true }), host: { clockSynchronised: false } });
-    const text = reportText(diagnose(seen), seen, false);
+    const text = reportText(diagnose(seen), seen);
     expect(text).toMatch(
       /^The cluster is not well\. Node 1 of example is with 1 of 2 other nodes\.\n\nCause: No daemon runs on node 3 \(n3\)\.\n/,
     );
     expect(text).toContain("on node 3: systemctl start corosync");
     expect(text).toContain("- This machine's clock is not synchronised.");
+  });
+
+  it.each<[Difference, number, string]>([
+    [{}, 32, "The cluster is well."],
+    [silent({}), 31, "The cluster is not well."],
+    [{ silent: { state: "refuses", reason: "" } }, 33, "Whether the cluster is well can not be told."],
+  ])("colours the verdict and nothing else (%#)", (difference, code, verdict) => {
+    const seen = evidence(difference);
+    const coloured = reportText(diagnose(seen), seen, { colour: true });
+    const rest = reportText(diagnose(seen), seen).slice(verdict.length);
+    expect(coloured).toBe(`\u001b[${code}m${verdict}\u001b[39m${rest}`);
   });
 
   it("is one line of JSON for programs, as their schema has it", () => {

@@ -28,12 +28,18 @@ const LISTEN_MAX_MS = 5000;
 /**
  * Collects the evidence for a diagnosis, without changing anything.
  * @param path the path of corosync.conf, or null for the running daemon's file or else the default
+ * @param waitFor is told what the next step waits for
  */
-export async function gatherEvidence(path: string | null): Promise<Evidence> {
+export async function gatherEvidence(
+  path: string | null,
+  waitFor: (what: string) => void,
+): Promise<Evidence> {
   const unknown: string[] = [];
   const process = findDaemon();
   const file = path ?? configurationFile(process) ?? DEFAULT_FILE;
+  waitFor("the addresses of the names in the configuration");
   const { configuration } = await loadConfig(file);
+  waitFor("the daemon and its log");
   const [findings, { daemon, map }, log] = await Promise.all([
     checkFile(file),
     askDaemon(process),
@@ -47,7 +53,9 @@ export async function gatherEvidence(path: string | null): Promise<Evidence> {
   const { key, warning } =
     configuration === null ? { key: null, warning: null } : keyOf(configuration, unknown);
   const listenMs = Math.min(LISTEN_MAX_MS, Math.max(LISTEN_MIN_MS, (settings?.tokenMs ?? 0) * 0.7));
+  waitFor("this machine's firewall rules, interfaces and clock");
   const hostEvidence = await host;
+  waitFor("packets from the other nodes");
   // Without a responding daemon, traffic and probes would show nothing useful.
   const [traffic, probes] =
     settings === null || daemon.state !== "answers"

@@ -1,9 +1,16 @@
+import { styleText } from "node:util";
 import type { Cause } from "./cause.ts";
 import type { Diagnosis } from "./diagnose.ts";
 import type { Evidence } from "./evidence.ts";
 
+const VERDICT_COLOUR = { well: "green", problem: "red", unknown: "yellow" } as const;
+
 /** Formats the report: the verdict, the first cause with its evidence, and then the other causes in brief. */
-export function reportText(diagnosis: Diagnosis, evidence: Evidence, all: boolean): string {
+export function reportText(
+  diagnosis: Diagnosis,
+  evidence: Evidence,
+  { all = false, colour = false } = {},
+): string {
   const { verdict, causes } = diagnosis;
   const answer = {
     well: "The cluster is well.",
@@ -11,7 +18,8 @@ export function reportText(diagnosis: Diagnosis, evidence: Evidence, all: boolea
     unknown: "Whether the cluster is well can not be told.",
   }[verdict];
   const [first, ...others] = causes;
-  const blocks = [`${answer} ${situation(evidence)}`.trim()];
+  const shown = colour ? styleText(VERDICT_COLOUR[verdict], answer, { validateStream: false }) : answer;
+  const blocks = [`${shown} ${situation(evidence)}`.trim()];
   if (first !== undefined) blocks.push(causeText(first));
   if (all) blocks.push(...others.map(causeText));
   else if (others.length > 0)
