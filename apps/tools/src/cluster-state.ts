@@ -36,7 +36,18 @@ export interface ClusterState {
   readonly nodes: readonly ClusterNode[];
   /** Selected statistics of the ring and of each link, by their keys in the stats map. */
   readonly statistics: ReadonlyMap<string, number>;
+  readonly reloads: Reloads;
 }
+
+/** The reloads of the configuration since the daemon started. */
+interface Reloads {
+  /** The number of reloads that were requested on any member, including those that failed. */
+  readonly count: number;
+  /** Whether the last reload has finished with success on this node. It is true before the first. */
+  readonly lastSucceeded: boolean;
+}
+
+const CS_OK = 1;
 
 /** These keys are read individually, because listing the map's hundreds of keys costs the daemon much more. */
 const STATISTICS = [
@@ -118,13 +129,32 @@ export async function readClusterState(
           LINK_STATISTICS.map((name) => `knet.node${nodeId}.link${link}.${name}`),
         ),
   );
+  const [links, reloads] = await Promise.all([
+    numbers(cmap.statistics, linkKeys, signal),
+    readReloads(cmap, signal),
+  ]);
   return {
     clusterName: text(clusterName) ?? "",
     transport: text(transport) ?? "knet",
     quorate: present.quorate,
     ringId: present.ringId,
     nodes,
-    statistics: new Map([...ring, ...(await numbers(cmap.statistics, linkKeys, signal))]),
+    statistics: new Map([...ring, ...links]),
+    reloads,
+  };
+}
+
+async function readReloads(cmap: CmapClient, signal: AbortSignal): Promise<Reloads> {
+  const [requests, status, unfinished] = await Promise.all([
+    // Message 3 of the cfg service tells every member to reload (spec quorum 6.3).
+    cmap.find("runtime.services.cfg.3.rx", signal),
+    cmap.find("config.reload_status", signal),
+    // After a file that it cannot parse, the C daemon leaves this key at 1 and the status as it was.
+    cmap.find("config.totemconfig_reload_in_progress", signal),
+  ]);
+  return {
+    count: Number(requests?.value ?? 0),
+    lastSucceeded: (status?.value ?? CS_OK) === CS_OK && unfinished?.value !== 1,
   };
 }
 

@@ -107,6 +107,34 @@ describe("the page of an exporter on a C daemon", () => {
     },
   );
 
+  it("has metrics of the reloads, as has an exporter on our daemon", { timeout: LIMIT_MS }, async () => {
+    const { lab } = cluster();
+    const exporter = lab.host(2).spawn(toolCommand("ts", "corosync-exporter"), "second exporter");
+    await exporter.errors.waitFor(/^Metrics are at /);
+    const scrape = 'fetch("http://127.0.0.1:9665/metrics").then((answer) => answer.text()).then(console.log)';
+    const hosts = [lab.host(1), lab.host(2)];
+    const expectMetrics = async (count: number, successful: number) => {
+      for (const host of hosts) {
+        const read = async () => (await host.run([process.execPath, "-e", scrape])).match(/^\w+reload.*/gm);
+        const wanted = [
+          `corosync_config_reloads_total ${count}`,
+          `corosync_config_last_reload_successful ${successful}`,
+        ];
+        await expect.poll(read, { timeout: PATIENCE_MS }).toEqual(wanted);
+      }
+    };
+    const reloadWith = async (text: string) => {
+      for (const host of hosts) host.writeEtc("corosync.conf", text);
+      await lab.host(3).run([...toolCommand("c", "corosync-cfgtool"), "-R"]);
+    };
+    const good = await lab.host(1).run(["cat", "/etc/corosync/corosync.conf"]);
+    await expectMetrics(0, 1);
+    await reloadWith("junk\n");
+    await expectMetrics(1, 0);
+    await reloadWith(good);
+    await expectMetrics(2, 1);
+  });
+
   it("tells of nodes and daemons that die and come back", { timeout: LIMIT_MS }, async () => {
     await cluster().node(3).kill("SIGKILL");
     await shows("2 of 3 votes are here, 2 needed.");

@@ -31,7 +31,8 @@ function node(nodeId: number, connected: readonly boolean[], more: Partial<Clust
 function cluster(nodes: readonly ClusterNode[], statistics: readonly [string, number][] = []): ClusterState {
   const ringId = { representative: 1, sequence: 0x1c };
   const names = { clusterName: "shop", transport: "knet" };
-  return { ...names, quorate: true, ringId, nodes, statistics: new Map(statistics) };
+  const reloads = { count: 0, lastSucceeded: true };
+  return { ...names, quorate: true, ringId, nodes, reloads, statistics: new Map(statistics) };
 }
 
 /** Returns the sample lines whose names have the given prefix. */

@@ -96,6 +96,18 @@ const METRICS: readonly Metric[] = [
     ({ ringId }) => [[Number(ringId.sequence), {}]],
   ],
   [
+    Counter,
+    "corosync_config_reloads_total",
+    "Times that this node was told to reload its configuration, with or without success",
+    ({ reloads }) => [[reloads.count, {}]],
+  ],
+  [
+    Gauge,
+    "corosync_config_last_reload_successful",
+    "Whether the last reload has finished with success on this node; 1 before the first",
+    ({ reloads }) => [[flag(reloads.lastSucceeded), {}]],
+  ],
+  [
     Gauge,
     "corosync_link_connected",
     "Whether a node answers on a link (knet)",

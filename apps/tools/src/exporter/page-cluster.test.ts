@@ -35,6 +35,7 @@ function state(statistics: Readonly<Record<string, number>>, more: Partial<Clust
     ringId: { representative: 17, sequence: 0x2c },
     nodes: [node(1), node(2), node(3, { isMember: false, votes: null })],
     statistics: new Map(Object.entries(statistics).map(([key, value]) => [`stats.${key}`, value])),
+    reloads: { count: 0, lastSucceeded: true },
     ...more,
   };
 }
