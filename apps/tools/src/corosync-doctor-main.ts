@@ -2,6 +2,7 @@ import { parseArgs } from "node:util";
 import { diagnose } from "./doctor/diagnose.ts";
 import { gatherEvidence } from "./doctor/gather-evidence.ts";
 import { reportJson, reportText } from "./doctor/report.ts";
+import { failureJson } from "./tool-failure.ts";
 import { showsColour, toolStreams } from "./tool-streams.ts";
 
 const USAGE = `Usage: corosync-doctor [--all] [--json] [-c FILE]
@@ -34,7 +35,9 @@ async function run(): Promise<number> {
   try {
     ({ values } = parseArgs({ options }));
   } catch (error) {
-    streams.stderr(`corosync-doctor: ${(error as Error).message}\n\n${USAGE}`);
+    const { message } = error as Error;
+    streams.stderr(`corosync-doctor: ${message}\n\n${USAGE}`);
+    if (process.argv.includes("--json")) streams.stdout(failureJson("CS_ERR_INVALID_PARAM", message));
     return EXIT.unknown;
   }
   if (values.help) {

@@ -1,11 +1,15 @@
 import { isIPv6 } from "node:net";
 import { connect } from "@corosync/client";
 import { type ExporterSettings, readExporterOptions, USAGE } from "./exporter/exporter-options.ts";
+import { failureJson } from "./tool-failure.ts";
 
+// This is read before the other options, so that a wrong command line is reported as JSON too.
+const json = process.argv.includes("--json");
 const log = (line: string) => process.stderr.write(`${line}\n`);
 
 run().catch((error: Error) => {
   log(`corosync-exporter: ${error.message}\n\n${USAGE}`);
+  if (json) process.stdout.write(failureJson("CS_ERR_INVALID_PARAM", error.message));
   process.exitCode = 1;
 });
 
@@ -27,6 +31,7 @@ async function serve({ host, port, page, remote }: ExporterSettings): Promise<vo
   });
   server.on("error", (error) => {
     log(`corosync-exporter: ${error.message}`);
+    if (json) process.stdout.write(failureJson("CS_ERR_LIBRARY", error.message));
     process.exitCode = 1;
   });
   server.listen(port, host, () => {
@@ -34,6 +39,8 @@ async function serve({ host, port, page, remote }: ExporterSettings): Promise<vo
     const address = `${remote === null ? "http" : "https"}://${isIPv6(host) ? `[${host}]` : host}:${port}/`;
     log(`Metrics are at ${address}metrics`);
     if (page) log(`The page is at ${address}`);
+    const served = { host, port, metricsUrl: `${address}metrics`, pageUrl: page ? address : null };
+    if (json) process.stdout.write(`${JSON.stringify(served)}\n`);
   });
   for (const signal of ["SIGTERM", "SIGINT"] as const)
     process.once(signal, () => {

@@ -6,13 +6,14 @@ import {
   MIN_AUTHKEY_BYTES,
 } from "@corosync/crypto";
 import { strerror } from "@corosync/errno";
-import { getopt, type OptionSyntax } from "./getopt.ts";
+import { type FoundOption, getopt, type OptionSyntax } from "./getopt.ts";
+import { failureJson, ToolFailure } from "./tool-failure.ts";
 
 const PROGRAM = "corosync-keygen";
 const DEFAULT_KEY_FILE = "/etc/corosync/authkey";
 const DEFAULT_RANDOM_FILE = "/dev/urandom";
 
-/** The text of the C program, whose first line names an option `-m` that it does not have. */
+/** The text of the C program, with `--json` added. Its first line names an option `-m` that it does not have. */
 const USAGE = `Usage: corosync-keygen [-k <keyfile>] [-s size] [-m <randomfile>] [-l] [-h]
      -k / --key-file=<filename> -  Write to the specified keyfile
             instead of the default ${DEFAULT_KEY_FILE}.
@@ -22,6 +23,7 @@ const USAGE = `Usage: corosync-keygen [-k <keyfile>] [-s size] [-m <randomfile>]
      -l / --less-secure - Not used, option is kept only
             for compatibility.
      -s / --size -  Length of key.
+     --json -  Print what was written as one line of JSON.
      -h / --help -  Print basic usage.
 
 `;
@@ -33,6 +35,7 @@ const SYNTAX: OptionSyntax = {
     { name: "less-secure", argument: "none", result: "l" },
     { name: "random-file", argument: "required", result: "r" },
     { name: "size", argument: "required", result: "s" },
+    { name: "json", argument: "none", result: "json" },
     { name: "help", argument: "none", result: "h" },
   ],
 };
@@ -43,18 +46,6 @@ export interface KeygenIo {
   stderr(text: string): void;
   /** Opens a file, like `openSync` of node:fs. */
   open(path: string, flags: string, mode?: number): number;
-}
-
-/** A failure that ends the program, with an exit code and a message for stderr. */
-class KeygenFailure extends Error {
-  override readonly name = "KeygenFailure";
-
-  constructor(
-    readonly exitCode: number,
-    message: string,
-  ) {
-    super(message);
-  }
 }
 
 interface KeygenOptions {
@@ -69,32 +60,39 @@ interface KeygenOptions {
  * @returns the exit code
  */
 export function runKeygen(words: readonly string[], io: KeygenIo): number {
+  const found = getopt(PROGRAM, words, SYNTAX).options;
+  const json = found.some(({ option }) => option === "json");
+  // With --json, the messages for people are left out of the standard output.
+  const forPeople = json ? { ...io, stdout: () => undefined } : io;
   try {
-    const options = readOptions(words, io);
-    if (options !== null) writeNewKey(options, io);
+    const options = readOptions(found, forPeople);
+    if (options === null) {
+      io.stdout(USAGE);
+      return 0;
+    }
+    writeNewKey(options, forPeople);
+    if (json) io.stdout(`${JSON.stringify({ ok: true, ...options })}\n`);
     return 0;
   } catch (error) {
-    if (!(error instanceof KeygenFailure)) throw error;
+    if (!(error instanceof ToolFailure)) throw error;
     if (error.message !== "") io.stderr(`${PROGRAM}: ${error.message}\n`);
+    if (json) io.stdout(failureJson(error.code, error.reason ?? error.message.trim()));
     return error.exitCode;
   }
 }
 
 /** Parses the options. Returns null if help was requested. */
-function readOptions(words: readonly string[], io: KeygenIo): KeygenOptions | null {
+function readOptions(found: readonly FoundOption[], io: KeygenIo): KeygenOptions | null {
   let keyFile = DEFAULT_KEY_FILE;
   let randomFile = DEFAULT_RANDOM_FILE;
   let sizeBytes = DEFAULT_AUTHKEY_BYTES;
-  for (const { option, argument, error } of getopt(PROGRAM, words, SYNTAX).options) {
+  for (const { option, argument, error } of found) {
     if (error !== null) {
       io.stderr(`${error}\n`);
       io.stdout("Error parsing command line options.\n");
-      throw new KeygenFailure(1, "");
+      throw new ToolFailure("", "CS_ERR_INVALID_PARAM", 1, error);
     }
-    if (option === "h") {
-      io.stdout(USAGE);
-      return null;
-    }
+    if (option === "h") return null;
     if (option === "k") keyFile = argument ?? "";
     else if (option === "r") randomFile = argument ?? "";
     else if (option === "s") sizeBytes = keySize(argument ?? "");
@@ -106,9 +104,9 @@ function keySize(word: string): number {
   const size = /^[ \t\n\v\f\r]*[+-]?[0-9]+$/.test(word) ? Number(word) : Number.NaN;
   if (size >= MIN_AUTHKEY_BYTES && size <= MAX_AUTHKEY_BYTES) return size;
   // The C program's message ends with an extra newline.
-  throw new KeygenFailure(
-    1,
+  throw new ToolFailure(
     `Unsupported key size (supported <${MIN_AUTHKEY_BYTES},${MAX_AUTHKEY_BYTES}>)\n`,
+    "CS_ERR_INVALID_PARAM",
   );
 }
 
@@ -139,7 +137,7 @@ function fillFrom(random: number, randomFile: string, bytes: Uint8Array, io: Key
     const count = attempt(1, `Could not read ${randomFile}`, () => {
       return readSync(random, bytes, filled, bytes.length - filled, null);
     });
-    if (count === 0) throw new KeygenFailure(1, `Unexpected end of ${randomFile}`);
+    if (count === 0) throw new ToolFailure(`Unexpected end of ${randomFile}`, "CS_ERR_LIBRARY");
     filled += count;
     if (filled < bytes.length) {
       const neededBits = (bytes.length - filled) * 8;
@@ -158,7 +156,8 @@ function attempt<T>(exitCode: number, what: string, action: () => T): T {
   try {
     return action();
   } catch (error) {
-    throw new KeygenFailure(exitCode, `${what}: ${strerror(error)}`);
+    const code = (error as NodeJS.ErrnoException).code === "EACCES" ? "CS_ERR_ACCESS" : "CS_ERR_LIBRARY";
+    throw new ToolFailure(`${what}: ${strerror(error)}`, code, exitCode);
   }
 }
 

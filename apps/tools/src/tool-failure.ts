@@ -3,6 +3,11 @@ import type { CsErrorName } from "@corosync/client";
 /** The line that all tools print on stdout with `--json` for a change that was made. */
 export const SUCCESS_JSON = '{"ok":true}\n';
 
+/** Returns the line that all tools print on stdout with `--json` for a failure. */
+export function failureJson(error: CsErrorName, reason: string | null): string {
+  return `${JSON.stringify({ ok: false, error, ...(reason !== null && { reason }) })}\n`;
+}
+
 /** A failure that ends a tool; its message is what C's tool says on stderr. */
 export class ToolFailure extends Error {
   readonly code: CsErrorName;
@@ -21,7 +26,6 @@ export class ToolFailure extends Error {
 
   /** The line that all tools print on stdout with `--json`, in addition to the message on stderr. */
   get json(): string {
-    const reason = this.reason === null ? {} : { reason: this.reason };
-    return `${JSON.stringify({ ok: false, error: this.code, ...reason })}\n`;
+    return failureJson(this.code, this.reason);
   }
 }

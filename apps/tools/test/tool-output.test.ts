@@ -1,7 +1,21 @@
-import { readFileSync } from "node:fs";
-import { describe, expect, it } from "vitest";
+import { spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
+import { readdirSync, readFileSync } from "node:fs";
+import { basename, join } from "node:path";
+import { createInterface } from "node:readline";
+import { describe, expect, it, onTestFinished } from "vitest";
 import { checkLine } from "./json-lines.ts";
 import { run } from "./sam-run.ts";
+
+const BIN = join(import.meta.dirname, "../bin");
+
+/** Runs a tool that is expected to fail, and returns its exit code and the name of the error. */
+function failure(program: string, ...words: string[]): [number | null, string] {
+  const command = [join(BIN, `${program}.cjs`), "--json", ...words];
+  const { status, stdout } = spawnSync(process.execPath, command, { encoding: "utf8", timeout: 20_000 });
+  checkLine(program, stdout);
+  return [status, JSON.parse(stdout).error];
+}
 
 describe("the schema of what the tools print with --json", () => {
   it("has every example of the document", () => {
@@ -15,7 +29,29 @@ describe("the schema of what the tools print with --json", () => {
       checkLine(program, line);
       programs.add(program);
     }
-    expect(programs.size).toBe(6);
+    expect(programs.size).toBe(8);
+  });
+
+  it("describes every tool", () => {
+    for (const file of readdirSync(BIN))
+      expect(() => checkLine(basename(file, ".cjs"), "null")).toThrow("must be object");
+  });
+
+  it("has the address that corosync-exporter serves, or why it cannot", async () => {
+    const command = [join(BIN, "corosync-exporter.cjs"), "--json", "-l", "127.0.0.1:0"];
+    const exporter = spawn(process.execPath, command);
+    onTestFinished(() => void exporter.kill());
+    const [line] = await once(createInterface({ input: exporter.stdout }), "line");
+    checkLine("corosync-exporter", line);
+    const { port, ...rest } = JSON.parse(line);
+    const address = `127.0.0.1:${port}`;
+    expect(rest).toEqual({ host: "127.0.0.1", metricsUrl: `http://${address}/metrics`, pageUrl: null });
+    expect(failure("corosync-exporter", "-l", address)).toEqual([1, "CS_ERR_LIBRARY"]);
+  });
+
+  it("has the answers to a wrong command line", () => {
+    expect(failure("corosync-exporter", "--wrong")).toEqual([1, "CS_ERR_INVALID_PARAM"]);
+    expect(failure("corosync-doctor", "--wrong")).toEqual([2, "CS_ERR_INVALID_PARAM"]);
   });
 
   it("refuses fields and values that it does not have", () => {

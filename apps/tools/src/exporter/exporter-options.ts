@@ -3,7 +3,7 @@ import { parseArgs } from "node:util";
 import { isLoopback } from "./access.ts";
 import type { RemoteAccess } from "./corosync-exporter.ts";
 
-export const USAGE = `Usage: corosync-exporter [--listen ADDRESS:PORT] [--ui]
+export const USAGE = `Usage: corosync-exporter [--listen ADDRESS:PORT] [--ui] [--json]
 
 Serves the state of this node's Corosync daemon to Prometheus, at /metrics, and
 with --ui to people, as a page.
@@ -13,6 +13,7 @@ with --ui to people, as a page.
       --tls-cert FILE        certificate for HTTPS, as PEM
       --tls-key FILE         its key
       --token-file FILE      the password that everybody has to know
+      --json                 print the addresses that are served as one line of JSON
   -h, --help                 print this
 
 The page for other machines than this one needs --tls-cert, --tls-key and --token-file.
@@ -43,6 +44,7 @@ export function readExporterOptions(words: readonly string[]): ExporterSettings 
       "tls-cert": { type: "string" },
       "tls-key": { type: "string" },
       "token-file": { type: "string" },
+      json: { type: "boolean" },
       help: { type: "boolean", short: "h" },
     },
   });

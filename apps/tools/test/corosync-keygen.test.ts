@@ -11,7 +11,8 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { type KeygenIo, runKeygen } from "./corosync-keygen.ts";
+import { type KeygenIo, runKeygen } from "../src/corosync-keygen.ts";
+import { checkedOutput } from "./json-lines.ts";
 
 interface KeygenRecord {
   readonly situation: string;
@@ -22,7 +23,7 @@ interface KeygenRecord {
   readonly uid?: number;
 }
 
-const vectors = new URL("../test/vectors/corosync-keygen.json", import.meta.url);
+const vectors = new URL("./vectors/corosync-keygen.json", import.meta.url);
 const { records } = JSON.parse(readFileSync(vectors, "utf8")) as { records: readonly KeygenRecord[] };
 
 describe("corosync-keygen", () => {
@@ -55,12 +56,31 @@ describe("corosync-keygen", () => {
       },
     };
     const exit = runKeygen(words, io);
-    return { exit, stdout, stderr };
+    return { exit, stdout: checkedOutput("corosync-keygen", words, stdout), stderr };
   }
 
   it.each(records.map((record) => [record.argv.join(" "), record] as const))("%s", (_line, record) => {
     const { exit, stdout, stderr } = record;
-    expect(run(record.argv.slice(1), record.uid !== undefined)).toEqual({ exit, stdout, stderr });
+    const ours = run(record.argv.slice(1), record.uid !== undefined);
+    // Our usage text has one more option than C's.
+    expect({ ...ours, stdout: ours.stdout.replace(/ +--json .*\n/, "") }).toEqual({ exit, stdout, stderr });
+  });
+
+  it("says in JSON what it has written", () => {
+    const stdout = '{"ok":true,"keyFile":"/key","randomFile":"/dev/urandom","sizeBytes":128}\n';
+    expect(run(["--json", "-k", "/key", "-s", "128"])).toEqual({ exit: 0, stdout, stderr: "" });
+    expect(readFileSync(join(root, "key"))).toHaveLength(128);
+  });
+
+  it.each([
+    ["-x", "CS_ERR_INVALID_PARAM", "invalid option"],
+    ["-s1", "CS_ERR_INVALID_PARAM", "Unsupported key size"],
+    ["-r/none", "CS_ERR_LIBRARY", "No such file"],
+    ["-k/key", "CS_ERR_ACCESS", "Permission denied"],
+  ])("says in JSON, too, why it fails with %s", (word, error, reason) => {
+    const { stdout, ...rest } = run([word, "--json"], true);
+    expect(JSON.parse(stdout)).toEqual({ ok: false, error, reason: expect.stringContaining(reason) });
+    expect(run([word], true)).toMatchObject(rest);
   });
 
   it("writes a key of the size asked for, readable by its owner only", () => {
