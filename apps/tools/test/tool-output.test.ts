@@ -49,6 +49,14 @@ describe("the schema of what the tools print with --json", () => {
     expect(failure("corosync-exporter", "-l", address)).toEqual([1, "CS_ERR_LIBRARY"]);
   });
 
+  it("has the findings of corosync -t", () => {
+    // This test file serves as a configuration that is wrong.
+    const command = [join(BIN, "../../corosync/dist/main.js"), "-t", "--json", "-c", import.meta.filename];
+    const { stdout } = spawnSync(process.execPath, command, { encoding: "utf8", timeout: 20_000 });
+    checkLine("corosync", stdout);
+    expect(JSON.parse(stdout).findings).not.toEqual([]);
+  });
+
   it("has the answers to a wrong command line", () => {
     expect(failure("corosync-exporter", "--wrong")).toEqual([1, "CS_ERR_INVALID_PARAM"]);
     expect(failure("corosync-doctor", "--wrong")).toEqual([2, "CS_ERR_INVALID_PARAM"]);
