@@ -151,6 +151,7 @@ function unprivileged(): string {
   for (const path of [sandbox.path, sandbox.stateDirectory, sandbox.configPath, sandbox.keyPath])
     if (existsSync(path)) chownSync(path, NOBODY, NOBODY);
   return `Object.defineProperty(process, "title", { set: () => {
+    if (process.getuid() !== 0) return;
     process.setgroups([]); process.setgid(${NOBODY}); process.setuid(${NOBODY});
   } });`;
 }
