@@ -1,5 +1,5 @@
 import { parseArgs } from "node:util";
-import { diagnose } from "./doctor/diagnose.ts";
+import { deservesSecondLook, diagnose } from "./doctor/diagnose.ts";
 import { gatherEvidence } from "./doctor/gather-evidence.ts";
 import { reportJson, reportText } from "./doctor/report.ts";
 import { failureJson } from "./tool-failure.ts";
@@ -44,7 +44,9 @@ async function run(): Promise<number> {
     streams.stdout(USAGE);
     return 0;
   }
-  const evidence = await gatherEvidence(values.config ?? null, streams.waitFor);
+  const look = () => gatherEvidence(values.config ?? null, streams.waitFor);
+  const first = await look();
+  const evidence = deservesSecondLook(first) ? await look() : first;
   const diagnosis = diagnose(evidence);
   const style = { all: values.all === true, colour: showsColour(process.stdout) };
   streams.stdout(values.json ? reportJson(diagnosis, evidence) : reportText(diagnosis, evidence, style));

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import type { CauseName } from "../src/doctor/cause.ts";
-import { diagnose } from "../src/doctor/diagnose.ts";
+import { deservesSecondLook, diagnose } from "../src/doctor/diagnose.ts";
 import type { FileFinding } from "../src/doctor/evidence.ts";
 import { reportJson, reportText } from "../src/doctor/report.ts";
 import { type Difference, evidence, traffic } from "./doctor-evidence.ts";
@@ -234,4 +234,17 @@ describe("a diagnosis", () => {
     const { causes } = diagnose(evidence({ missing: [2, 3], peers }));
     expect(causes[0]?.text).toMatch(/^Node 2 \(n2\) and node 3 \(n3\) .* this node is the odd one\.$/);
   });
+});
+
+it.each<[string, boolean, Difference]>([
+  ["a healthy cluster", false, {}],
+  ["a clear loss", false, { peers: { [OF_3]: traffic(3, { pongs: 5 }, { pings: 10 }) } }],
+  ["two unanswered pings", true, { peers: { [OF_3]: traffic(3, { pongs: 8 }, { pings: 10 }) } }],
+  [
+    "a rule without effect so far",
+    true,
+    { host: { dropRules: [{ direction: "in", port: 5405, rule: "-A INPUT -j DROP" }] } },
+  ],
+])("looks a second time at %s: %s", (_, wanted, difference) => {
+  expect(deservesSecondLook(evidence(difference))).toBe(wanted);
 });

@@ -3,6 +3,7 @@ import type { Evidence } from "./evidence.ts";
 import { causesInFile } from "./file-causes.ts";
 import { causesOnHost } from "./host-causes.ts";
 import { causesBetweenNodes } from "./peer-causes.ts";
+import { peerLinks } from "./peer-link.ts";
 import { causesInVotes } from "./vote-causes.ts";
 
 export interface Diagnosis {
@@ -38,4 +39,17 @@ export function diagnose(evidence: Evidence): Diagnosis {
   causes.sort((a, b) => place(a) - place(b));
   const hasProblem = causes.some(({ severity }) => severity === "problem");
   return { verdict: hasProblem ? "problem" : "well", causes };
+}
+
+/**
+ * Whether there are signs of a fault that the diagnosis does not explain. A daemon notices a new firewall rule only
+ * after some seconds, and a few lost packets look like lateness, or like a path that drops large ones.
+ */
+export function deservesSecondLook(evidence: Evidence): boolean {
+  const { verdict, causes } = diagnose(evidence);
+  if (verdict !== "well" && causes[0]?.name !== "large-packets") return false;
+  return (
+    evidence.host.dropRules.length > 0 ||
+    peerLinks(evidence).some(({ traffic }) => traffic !== null && traffic.received.pongs < traffic.sent.pings)
+  );
 }

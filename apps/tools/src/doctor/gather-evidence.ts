@@ -28,7 +28,7 @@ const LISTEN_MAX_MS = 5000;
 /**
  * Collects the evidence for a diagnosis, without changing anything.
  * @param path the path of corosync.conf, or null for the running daemon's file or else the default
- * @param waitFor is told what the next step waits for
+ * @param waitFor called before each slow step, with a description of what it waits for
  */
 export async function gatherEvidence(
   path: string | null,

@@ -19,9 +19,11 @@ export type Wanted =
 export async function probe(address: string, wanted: Wanted, limitMs: number): Promise<Probe> {
   const header = HEADER_BYTES[isIPv6(address) ? "ipv6" : "ipv4"];
   const port = "port" in wanted ? wanted.port : UNUSED_PORT;
-  const [small, large, stream] = await Promise.all([
-    refusal(address, port, 0, limitMs),
+  // Linux sends only one refusal a second once many were needed, as after a daemon's restart. The large packet goes
+  // first, so that a small one cannot take its refusal and make it seem lost.
+  const [large, small, stream] = await Promise.all([
     "port" in wanted ? null : refusal(address, UNUSED_PORT + 1, wanted.mtuBytes - header, limitMs),
+    refusal(address, port, 0, limitMs),
     streamAnswer(address, port, limitMs),
   ]);
   const answers = [small, large, stream];

@@ -33,8 +33,13 @@ function firewall(
     inject: async ({ lab }) => {
       for (const rule of rules) await lab.host(3).run(["iptables", "-w", ...rule.split(" ")]);
     },
-    heal: ({ lab }) =>
-      lab.host(3).run(["sh", "-c", "iptables -P INPUT ACCEPT; iptables -P OUTPUT ACCEPT; iptables -F"]),
+    heal: async (ward) => {
+      // C nodes do not always find together again by themselves, so an isolated one starts afresh.
+      const restarts = ward.kind === "c" && remaining !== null;
+      if (restarts) await ward.lab.node(3).kill();
+      await ward.run(3, "sh", "-c", "iptables -P INPUT ACCEPT; iptables -P OUTPUT ACCEPT; iptables -F");
+      if (restarts) ward.start(3);
+    },
   };
 }
 
@@ -168,13 +173,17 @@ export const FAULTS: readonly Fault[] = [
     "-A OUTPUT -p udp -j DROP",
     "-A INPUT -p udp -j DROP",
   ]),
-  firewall(
-    "A firewall drops the packets of one link of two",
-    "knet",
-    { 1: "does-not-hear-us", 3: "firewall-here" },
-    ["-A INPUT -p udp --dport 5406 -j DROP"],
-    null,
-  ),
+  {
+    title: "A firewall drops the packets of one link of two",
+    ward: "knet",
+    named: { 1: "does-not-hear-us", 3: "firewall-here" },
+    inject: async (ward) => {
+      await ward.run(3, ..."iptables -w -A INPUT -p udp --dport 5406 -j DROP".split(" "));
+      // The ring stays whole, so the fault has taken effect when the link is down.
+      await ward.linksAre(3, (status) => status.includes("disconnected"));
+    },
+    heal: (ward) => ward.run(3, "iptables", "-w", "-F"),
+  },
   firewall(
     "Large packets do not arrive",
     "knet",

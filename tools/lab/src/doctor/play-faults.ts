@@ -45,7 +45,7 @@ async function play(ward: Ward, fault: Fault): Promise<ReadonlyMap<number, Said>
     nodes.map(async (node) => [node, await ward.ask(node, fault.userId)] as const),
   );
   await fault.heal(ward);
-  if (ward.name !== "files") await ward.ring(ward.numbers);
+  if (ward.name !== "files") await ward.whole();
   return new Map(said);
 }
 

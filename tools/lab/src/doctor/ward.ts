@@ -10,6 +10,8 @@ import { createLab, type Lab } from "../lab.ts";
 export type WardName = "files" | "knet" | "udpu" | "pair";
 
 const DOCTOR = resolve(import.meta.dirname, "../../../../apps/tools/bin/corosync-doctor.cjs");
+const CFGTOOL = resolve(DOCTOR, "../corosync-cfgtool.cjs");
+const LINK_LIMIT_MS = 20_000;
 
 const CONFIG: Readonly<Record<WardName, ConfigOptions>> = {
   files: { transport: "knet", crypto: { cipher: "aes256", hash: "sha256" }, votequorum: true },
@@ -61,7 +63,7 @@ export class Ward implements AsyncDisposable {
     ward.writeConfig();
     if (name !== "files") {
       for (const number of ward.numbers) ward.start(number);
-      await ward.ring(ward.numbers);
+      await ward.whole();
     }
     return ward;
   }
@@ -76,6 +78,24 @@ export class Ward implements AsyncDisposable {
 
   async ring(numbers: readonly number[]): Promise<void> {
     await Promise.all(numbers.map((number) => this.lab.node(number).waitForMembers(numbers)));
+  }
+
+  /** Waits until the output of `corosync-cfgtool -s` on a host is as wanted. @throws Error after 20 s */
+  async linksAre(number: number, isWanted: (status: string) => boolean): Promise<void> {
+    const endMs = performance.now() + LINK_LIMIT_MS;
+    for (;;) {
+      const status = await this.run(number, process.execPath, CFGTOOL, "-s");
+      if (isWanted(status)) return;
+      if (performance.now() > endMs) throw new Error(`the links of node ${number} do not change:\n${status}`);
+    }
+  }
+
+  /** Waits until all nodes are in one ring and all links are up, so that no fault shows in the next one. */
+  async whole(): Promise<void> {
+    await this.ring(this.numbers);
+    await Promise.all(
+      this.numbers.map((number) => this.linksAre(number, (status) => !status.includes("disconnected"))),
+    );
   }
 
   /** Asks the doctor on a host. */
@@ -134,8 +154,7 @@ export class Ward implements AsyncDisposable {
   /** Writes a configuration to hosts, and makes the daemons in node 1's ring reload it. */
   async reload(config: ConfigOptions = {}, at = this.numbers): Promise<void> {
     this.writeConfig(config, at);
-    const tools = resolve(DOCTOR, "../corosync-cfgtool.cjs");
-    await this.run(1, process.execPath, tools, "-R");
+    await this.run(1, process.execPath, CFGTOOL, "-R");
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
