@@ -36,7 +36,7 @@ export function suppositionText(nodes: readonly PageNode[], fates: Fates): strin
   return `If ${suppositions.join(" and ")}:`;
 }
 
-/** The fate of a ring, in a few words. */
+/** Describes whether a ring would be quorate, and with how many votes. */
 export function forecastText({ members, quorate, withDevice, votes, needed }: RingForecast): string {
   const count = `${votes} ${votes === 1 ? "vote" : "votes"}, ${needed} needed`;
   if (quorate.length === members.length) return `quorate: ${count}`;

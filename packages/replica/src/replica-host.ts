@@ -19,10 +19,10 @@ export interface ReplicaHost {
   promise(message: Uint8Array): void;
   /**
    * Sends the messages of a transfer to the member `to`, in order. The first is multicast at once. The others are
-   * taken as there is room, and may travel outside the group.
+   * read only when there is room to send them, and may use a direct connection.
    */
   stream(messages: Iterable<Uint8Array>, to: string, number: number): void;
-  /** The sender of the running transfer offers its rest outside the group. Pass those messages to `message`, too. */
+  /** Called when the rest of a transfer is offered over TCP. Pass the messages from there to `Replica.message`. */
   offered?(sender: Process, offer: Offer): void;
   /** Reports the outcome of a command that this member proposed. */
   settled(command: Proposal, outcome: Outcome): void;

@@ -18,7 +18,7 @@ import { Proposals } from "./proposals.ts";
 import type { Process, Proposal, ReplicaHost, ReplicaOptions } from "./replica-host.ts";
 import { StateComparison } from "./state-comparison.ts";
 import type { Kept, Save, Saved } from "./storage.ts";
-import { END_OF_STATE, shortPieces, Transfer } from "./transfer.ts";
+import { END_OF_STATE, shortPieces, Transfer } from "./transfer-assembly.ts";
 
 /** A round normally takes a few token rotations. If it takes longer than this, a member is missing. */
 const ROUND_MS = 1000;

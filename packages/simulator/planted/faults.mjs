@@ -321,7 +321,7 @@ export const plantedFaults = [
   ),
   fault(
     "replica: forgets what comes during a transfer",
-    `${replica}/transfer.ts`,
+    `${replica}/transfer-assembly.ts`,
     "    else this.held.push({ from, message });\n",
     "",
   ),

@@ -104,7 +104,7 @@ export async function idled(cluster: WatchedCluster): Promise<void> {
     throw new Violation("L3", `the idle ring makes ${rotations} rotations in ${IDLE_MS} ms, ${most} at most`);
 }
 
-/** L3: an idle ring wakes up for a message of a client, if there is one. */
+/** L3: an idle ring wakes up when a client sends a message. This is skipped if no client is in a group. */
 export async function wokeUp(cluster: WatchedCluster): Promise<void> {
   const { scheduler, checks, profile } = cluster.surroundings;
   const { order } = checks.rings;

@@ -85,7 +85,7 @@ export class LockChecker {
     this.#waiting.delete(request);
   }
 
-  /** Pairs that share a lock in one ring, and holders without quorum, as they are at this moment. */
+  /** Returns the current faults: locks with two holders in one ring, and locks held without quorum. */
   faults(): ReadonlySet<string> {
     const faults = new Set<string>();
     const holders = new Map<string, LockRequest>();

@@ -9,7 +9,7 @@ const CONTINUATION_AT = MCAST.payloadAt + 5;
 const COUNT_AT = MCAST.payloadAt + 6;
 const LENGTHS_AT = MCAST.payloadAt + 8;
 
-/** A life's unfinished message and last message number, for the normal queue and the synchronization queue. */
+/** The unfinished message and last message number in each of a sender's two queues: normal and synchronization. */
 interface Sender {
   readonly open: readonly [OpenMessage, OpenMessage];
   readonly last: [number, number];

@@ -46,7 +46,7 @@ const SYSTEM: EventLoop = {
 export interface RingIdStore {
   /** The stored sequence, 0 when there is none. */
   load(): number;
-  /** Stores the sequence, and returns once it would survive a crash. @throws when it cannot be stored */
+  /** Stores the sequence, and returns once it would survive the process. @throws when it cannot be stored */
   store(sequence: number): void;
 }
 

@@ -51,7 +51,7 @@ export class ConfigFuzz {
     for (let seed = firstSeed; seed < firstSeed + files; seed++) {
       const file = generateFile(new SeededRandom(seed));
       const comparison = await this.compare(file);
-      // Without a verdict of C there is nothing to compare, and nothing to keep.
+      // Skip the file if C Corosync gave no verdict.
       if (comparison.c.exit === null) continue;
       if (comparison.c.exit === 0) accepted++;
       const message = withoutValues(comparison.c.stderr);

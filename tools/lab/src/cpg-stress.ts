@@ -1,8 +1,8 @@
 /**
  * cpg-stress --group NAME --seed N [--min-length BYTES] [--max-length BYTES]
  *
- * The twin of c/cpg-stress.c on @corosync/client: the same arguments, commands and lines, so that what two
- * programs print on different nodes compares byte for byte. See there.
+ * A port of c/cpg-stress.c to @corosync/client. Arguments, commands and output are the same, so the outputs can be
+ * compared byte for byte. See the C file for usage.
  */
 import { createInterface } from "node:readline";
 import { parseArgs } from "node:util";

@@ -15,11 +15,10 @@ import { placedGroupEvents, placedQuorumEvents, placedVoteEvents } from "./place
 /** Options of `membership`. */
 export interface MembershipOptions {
   /**
-   * Groups whose events are to come in the same order. Do not iterate these groups yourself, neither before
-   * nor after.
+   * Groups whose events are merged into this stream. Do not iterate over them yourself, before or afterwards.
    */
   readonly groups?: readonly CpgGroup[];
-  /** Ends the wait for the tracking to begin. */
+  /** Cancels the call if tracking has not started yet. */
   readonly signal?: AbortSignal;
 }
 

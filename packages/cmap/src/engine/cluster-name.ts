@@ -6,13 +6,13 @@ const KEY = "totem.cluster_name";
 /** Longer names are cut off in the map and in the log. */
 const SHOWN_MAX_BYTES = 255;
 
-/** Returns the item in which this node tells its cluster name. C Corosync ignores the item, and sends none. */
+/** Returns the item that announces this node's cluster name. C Corosync ignores the item, and sends none. */
 export function clusterNameItem({ map }: ServiceHost): MapItem {
   return { key: KEY, value: map.get(KEY) ?? null };
 }
 
 /**
- * Warns if a node tells another cluster name than ours, and keeps that name in the map. The key exists only while the
+ * Warns if a node reports a different cluster name, and stores that name in the map. The key exists only while the
  * names differ, so that a healthy node has the same keys as a C node.
  */
 export function compareClusterName(host: ServiceHost, nodeId: number, items: readonly MapItem[]): void {
