@@ -7,22 +7,42 @@ import { ENCAPSULATED_AT, ENCAPSULATED_RECOVERY, MCAST, NODE_ID_AT, ringNameAt }
 
 /** Checks W1 on outgoing mcasts: each sequence number of a ring belongs to one packet, and none is skipped. */
 export class PacketChecker {
+  /** The last packet that each life has originated. */
+  readonly #lastOwn = new WeakMap<Life, { readonly ring: RingInstance; readonly seq: number }>();
+
   constructor(readonly order: MessageOrder) {}
 
   /** Checks a mcast that is sent or retransmitted. The packet must start at offset 0 of its view. */
   sent(life: Life, packet: ByteSpan): void {
-    const { view, length } = packet;
+    const { view } = packet;
     const ring = life.committing;
     const name = ringNameAt(view, MCAST.ringAt);
     if (ring?.ringName !== name)
       throw new Violation("W1", `node ${life.name} in ring ${ring?.name} sends a packet of ring ${name}`);
-    if (ring.ambiguous) return;
     const seq = view.getUint32(MCAST.seqAt, true);
+    // When two rings share an id, W1 does not hold. Their messages still count as sent, or M7 would miss them.
+    const isNew = ring.ambiguous
+      ? this.#isNewAndOwn(life, ring, seq, view)
+      : this.#record(life, ring, seq, packet);
+    if (!isNew) return;
+    this.#lastOwn.set(life, { ring, seq });
+    if (view.getUint8(ENCAPSULATED_AT) === ENCAPSULATED_RECOVERY) checkRecovered(life, ring, packet);
+    else this.order.packet(life, ring, seq, view);
+  }
+
+  #isNewAndOwn(life: Life, ring: RingInstance, seq: number, view: DataView): boolean {
+    const last = this.#lastOwn.get(life);
+    const isLater = last?.ring !== ring || ((seq - last.seq) | 0) > 0;
+    return isLater && view.getUint32(NODE_ID_AT, true) === life.nodeId;
+  }
+
+  /** @returns false for a retransmission */
+  #record(life: Life, ring: RingInstance, seq: number, { view, length }: ByteSpan): boolean {
     const hash = hashView(view, 0, length);
     const known = ring.packets.get(seq);
     if (known >= 0) {
       if (known !== hash) throw new Violation("W1", `packet ${seq} of ring ${ring.name} has two contents`);
-      return;
+      return false;
     }
     if (ring.lastSeq !== null && seq !== (ring.lastSeq + 1) >>> 0)
       throw new Violation("W1", `packet ${seq} of ring ${ring.name} follows ${ring.lastSeq}`);
@@ -30,8 +50,7 @@ export class PacketChecker {
     if (originator !== life.nodeId || view.getUint32(MCAST.systemFromAt, true) !== life.nodeId)
       throw new Violation("W1", `node ${life.name} sends packet ${seq} as node ${originator}`);
     ring.packet(seq, hash);
-    if (view.getUint8(ENCAPSULATED_AT) === ENCAPSULATED_RECOVERY) checkRecovered(life, ring, packet);
-    else this.order.packet(life, ring, seq, view);
+    return true;
   }
 }
 
