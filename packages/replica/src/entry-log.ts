@@ -1,16 +1,16 @@
-/** An entry with a place in the order: commands of one member, a new list of voters, or a comparison of states. */
+/** An entry with a place in the order: a member's commands, new voters, a comparison of states, or a solo's start. */
 export interface Entry {
   /** The term in which the entry was appended. */
   readonly term: number;
   /** The ids of all voters from this entry on, or null if they do not change. */
   readonly voters: readonly string[] | null;
-  /** The member that proposed the commands; empty when there are none. */
+  /** The member that proposed the commands. Other entries have "compare", "solo" or nothing here. */
   readonly from: string;
   /** The proposer's sequence number for the first command. In a comparison, the first item to compare. */
   readonly first: number;
   /** The proposer's wall clock, in milliseconds. */
   readonly timeMs: number;
-  /** A JSON array; empty for a comparison of states. */
+  /** A JSON array; empty in entries without commands. */
   readonly commands: string;
 }
 

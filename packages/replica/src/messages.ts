@@ -48,15 +48,30 @@ interface Fetch {
   readonly digest: number;
 }
 
-/** Offers the rest of a transfer on a TCP port of the sender's node. */
-export interface Offer {
+/** A TCP port on the sender's node, and the key of the connections to it, in hexadecimal. */
+export interface Door {
+  readonly port: number;
+  readonly key: string;
+}
+
+/** Offers the rest of a transfer over TCP. */
+export interface Offer extends Door {
   readonly kind: "offer";
   readonly to: string;
   /** The number of the transfer. */
   readonly number: number;
-  readonly port: number;
-  /** The key of the connection, in hexadecimal. */
-  readonly key: string;
+}
+
+/** Asks all other members to connect to the sender, which wants to start a solo. */
+export interface Invitation extends Door {
+  readonly kind: "invitation";
+  readonly term: number;
+}
+
+/** Leaves the rest of the term to the sender: see `Solo`. */
+interface Announcement {
+  readonly kind: "solo";
+  readonly term: number;
 }
 
 /** Adds or removes a voter. */
@@ -102,7 +117,18 @@ export interface TransferHead {
   readonly haves: readonly (readonly [string, number])[];
 }
 
-type JsonMessage = Greeting | Restart | Resume | Vote | Fetch | Offer | Change | Compare | Checksum;
+type JsonMessage =
+  | Greeting
+  | Restart
+  | Resume
+  | Vote
+  | Fetch
+  | Offer
+  | Invitation
+  | Announcement
+  | Change
+  | Compare
+  | Checksum;
 
 /** A message between members. Places, terms and numbers are integers. */
 export type Message =
@@ -118,6 +144,8 @@ export type Message =
     }
   /** The sender has seen the log up to a place, or promises to keep it: see `Confirmations`. */
   | { readonly kind: "have" | "seen"; readonly term: number; readonly place: number }
+  /** The member `id` promises a soloist to keep the log up to a place. */
+  | { readonly kind: "receipt"; readonly id: string; readonly place: number }
   | {
       readonly kind: "piece";
       readonly to: string;
@@ -130,6 +158,7 @@ const COMMANDS = 0x63; // c
 const HAVE = 0x68; // h
 const SEEN = 0x73; // s
 const PIECE = 0x70; // p
+const RECEIPT = 0x72; // r
 const JSON_OBJECT = 0x7b; // {
 const LINE_END = 0x0a;
 const SPACE = 0x20;
@@ -170,6 +199,10 @@ export function encodePlace(kind: "have" | "seen", term: number, place: number):
   return encode(`${kind[0]}${term} ${place}\n`);
 }
 
+export function encodeReceipt(id: string, place: number): Uint8Array {
+  return encode(`r${place}\n${id}`);
+}
+
 export function encodePiece(to: string, number: number, part: number, body: string): Uint8Array {
   return encode(`p${to} ${number} ${part}\n${body}`);
 }
@@ -185,6 +218,8 @@ export function decodeMessage(bytes: Uint8Array): Message | null {
   if (end < 0 || end > HEADER_BYTES_MAX) return null;
   const start = bytes[0] === PIECE ? bytes.indexOf(SPACE) + 1 : 1;
   const counts = readCounts(bytes, start, end);
+  if (bytes[0] === RECEIPT && counts.length === 1)
+    return { kind: "receipt", id: textOf(bytes.subarray(end + 1)), place: counts[0]! };
   if (counts.length < 2) return null;
   const [one = 0, two = 0, timeMs = 0, has = 0] = counts;
   if (bytes[0] === HAVE) return { kind: "have", term: one, place: two };
@@ -218,6 +253,11 @@ const TEXTS = (value: unknown): boolean => Array.isArray(value) && value.every(T
 /** Checks for the value of each field. */
 type Fields = Readonly<Record<string, (value: unknown) => boolean>>;
 
+const DOOR: Fields = {
+  port: (value) => COUNT(value) && (value as number) <= 0xffff,
+  key: (value) => TEXT(value) && /^[0-9a-f]{64}$/.test(value as string),
+};
+
 /** The fields that each kind must have. */
 const FIELDS: Readonly<Record<JsonMessage["kind"], Fields>> = {
   greeting: {
@@ -235,12 +275,9 @@ const FIELDS: Readonly<Record<JsonMessage["kind"], Fields>> = {
   resume: { round: TEXT },
   vote: { round: TEXT },
   fetch: { term: COUNT, number: COUNT, history: TEXT, applied: COUNT, digest: COUNT },
-  offer: {
-    to: TEXT,
-    number: COUNT,
-    port: (value) => COUNT(value) && (value as number) <= 0xffff,
-    key: (value) => TEXT(value) && /^[0-9a-f]{64}$/.test(value as string),
-  },
+  offer: { to: TEXT, number: COUNT, ...DOOR },
+  invitation: { term: COUNT, ...DOOR },
+  solo: { term: COUNT },
   change: { term: COUNT, add: TEXT, remove: TEXT },
   compare: { term: COUNT, item: COUNT },
   checksum: { place: COUNT, sum: TEXT },

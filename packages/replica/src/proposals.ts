@@ -1,5 +1,4 @@
 import type { Outcome } from "./application.ts";
-import { encodeCommands } from "./messages.ts";
 import type { Proposal, ReplicaHost } from "./replica-host.ts";
 
 /** The most messages that a member has in flight. Commands proposed while it is at the limit share a later message. */
@@ -43,17 +42,17 @@ export class Proposals {
     this.#sentInTerm = 0;
   }
 
-  /** Notes that the group has delivered one of this member's messages. */
+  /** Notes that one of this member's messages is no longer in flight. */
   delivered(): void {
     this.#messagesUnderway--;
   }
 
   /**
    * Sends commands until the limit of messages in flight is reached.
-   * @param has the place up to which this member promises to keep the log; each message carries it
+   * @param emit sends one message: the number of its first command, and the commands as a JSON array
    * @returns whether anything was sent
    */
-  send(term: number, has: number): boolean {
+  send(emit: (first: number, commands: string) => void): boolean {
     const before = this.#messagesUnderway;
     while (this.#messagesUnderway < MESSAGES_UNDERWAY) {
       const isAgain = this.#sentInTerm < this.#sent.length;
@@ -68,7 +67,7 @@ export class Proposals {
       if (!isAgain) for (const proposal of this.waiting.splice(0, count)) this.#sent.push(proposal);
       this.#sentInTerm += count;
       this.#messagesUnderway++;
-      this.host.send(encodeCommands(term, first, this.host.timeMs(), has, commands));
+      emit(first, commands);
     }
     return this.#messagesUnderway > before;
   }

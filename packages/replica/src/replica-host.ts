@@ -1,11 +1,22 @@
 import type { Outcome } from "./application.ts";
-import type { Offer } from "./messages.ts";
+import type { Invitation, Offer } from "./messages.ts";
 import type { Saved } from "./storage.ts";
 
 /** A process in the group. */
 export interface Process {
   readonly nodeId: number;
   readonly pid: number;
+}
+
+/** Receives a message. The bytes are valid only during the call. */
+export type Take = (message: Uint8Array) => void;
+
+/** Direct connections to other members. Each delivers its messages in order and without gaps, until it breaks. */
+export interface Lines {
+  /** Sends a message on every connection. */
+  send(message: Uint8Array): void;
+  /** Closes the connections. No message is received after this call. */
+  close(): void;
 }
 
 /** The environment of a replica. Its methods must not call back into the replica before they return. */
@@ -24,6 +35,13 @@ export interface ReplicaHost {
   stream(messages: Iterable<Uint8Array>, to: string, number: number): void;
   /** Called when the rest of a transfer is offered over TCP. Pass the messages from there to `Replica.message`. */
   offered?(sender: Process, offer: Offer): void;
+  /**
+   * Multicasts an `Invitation`, and waits for `count` members to connect. Call `Replica.flush` after `take`.
+   * @returns null if this member makes no direct connections
+   */
+  invite(term: number, count: number, take: Take): Lines | null;
+  /** Connects to the sender of an invitation. `take` and the result are as in `invite`. */
+  accept(sender: Process, invitation: Invitation, take: Take): Lines | null;
   /** Reports the outcome of a command that this member proposed. */
   settled(command: Proposal, outcome: Outcome): void;
   /** Reports that `writable` has changed. */
@@ -57,6 +75,8 @@ export interface ReplicaOptions {
   readonly returnMs: number;
   /** How many messages are kept for members that were away; a member that was away for longer gets the whole state. */
   readonly keptEntries?: number;
+  /** How many messages a member must write alone between two ticks before it sends them past the group. */
+  readonly soloEntries?: number;
   /** The member's disk. Such a member remains a voter while it is away, so all members must have a disk, or none. */
   readonly disk?: {
     /** A name that is unique among the members on this node. */

@@ -5,6 +5,7 @@ import { type Entry, EntryLog, KEPT_ENTRIES } from "./entry-log.ts";
 import { isMajority, isSameLog, logOfMajority, longestLog } from "./log-choice.ts";
 import {
   decodeMessage,
+  encodeCommands,
   encodeJson,
   encodePiece,
   type Greeting,
@@ -16,6 +17,7 @@ import {
 } from "./messages.ts";
 import { Proposals } from "./proposals.ts";
 import type { Process, Proposal, ReplicaHost, ReplicaOptions } from "./replica-host.ts";
+import { SOLO_ENTRIES, Solo } from "./solo.ts";
 import { StateComparison } from "./state-comparison.ts";
 import type { Kept, Save, Saved } from "./storage.ts";
 import { END_OF_STATE, shortPieces, Transfer } from "./transfer-assembly.ts";
@@ -57,7 +59,7 @@ interface Plan {
  * Once a majority of the voters has reported, they choose the longest log of the latest term, because it contains every
  * entry that a majority ever had. When a majority has voted for it, a new *term* begins, and commands are appended
  * again. Raft elects a leader in the same way. Here the group's total order takes the role of the leader, and a term
- * ends with the ring or with the next round.
+ * ends with the ring or with the next round. A member that is the only writer may take that role over: see `Solo`.
  */
 export class Replica<State, Command, Result> implements Kept {
   id: string;
@@ -76,6 +78,7 @@ export class Replica<State, Command, Result> implements Kept {
   /** The commands that were proposed here. */
   readonly #proposals: Proposals;
   readonly #comparison: StateComparison;
+  readonly #solo: Solo;
 
   #members: readonly Member[] = [];
   /** The ids of the members that are here. */
@@ -119,7 +122,7 @@ export class Replica<State, Command, Result> implements Kept {
     machine: StateMachine<State, Command, Result>,
     process: Process,
     host: ReplicaHost,
-    { returnMs, keptEntries = KEPT_ENTRIES, disk }: ReplicaOptions,
+    { returnMs, keptEntries = KEPT_ENTRIES, soloEntries = SOLO_ENTRIES, disk }: ReplicaOptions,
   ) {
     this.#log = new EntryLog(keptEntries);
     this.#returnMs = returnMs;
@@ -130,6 +133,12 @@ export class Replica<State, Command, Result> implements Kept {
     this.#host = host;
     this.#proposals = new Proposals(host);
     this.#comparison = new StateComparison(host);
+    const agree = (place: number) => this.#agree(place);
+    const requestRound = () => this.#requestRound();
+    this.#solo = new Solo(
+      { log: this.#log, proposals: this.#proposals, host, agree, requestRound },
+      soloEntries,
+    );
     this.id = this.#newId();
     if (disk?.saved) this.#recover(disk.saved);
   }
@@ -216,9 +225,13 @@ export class Replica<State, Command, Result> implements Kept {
    * @returns whether such a confirmation was held back; if so, call `flush(true)` a few milliseconds later
    */
   flush(all = false): boolean {
-    if (this.#phase !== "open" || !this.#inStep) return false;
+    if (this.#phase !== "open" || !this.#inStep || this.#solo.flush()) return false;
     const confirmations = this.#confirmations;
-    if (this.#isVoter && this.#proposals.send(this.#term, confirmations.promisable)) confirmations.proposed();
+    const multicast = (first: number, commands: string) =>
+      this.#host.send(
+        encodeCommands(this.#term, first, this.#host.timeMs(), confirmations.promisable, commands),
+      );
+    if (this.#isVoter && this.#proposals.send(multicast)) confirmations.proposed();
     return confirmations.tell(all);
   }
 
@@ -267,6 +280,7 @@ export class Replica<State, Command, Result> implements Kept {
     this.#setMembers([]);
     this.#isUpToDate = false;
     this.#phase = "away";
+    this.#solo.endTerm();
     this.#round = "";
     this.#transfer = null;
     if (this.#diskName === null) this.#log.keepUncertain();
@@ -284,12 +298,18 @@ export class Replica<State, Command, Result> implements Kept {
     if (!this.#inStep) {
       const { present } = this;
       if (this.#transfer !== null && nowMs - this.#transfer.movedMs <= TRANSFER_MS) return;
-      if ([...this.#holders].some((id) => id !== this.id && present.includes(id))) this.#fetch();
+      const isHolder = (id: string) => id !== this.id && this.#holders.has(id) && present.includes(id);
+      // If the few members that have the log hang, a new round lets the majority go on without them.
+      const isBlocked = this.#transfer !== null && !isMajority(this.#plan!.voters, isHolder);
+      this.#transfer = null;
+      this.#isUpToDate = false;
+      if (present.some(isHolder) && !isBlocked) this.#fetch();
       else this.#requestRound();
     } else {
       this.#askToCount();
       this.#considerTheAbsent();
       if (this.writable && this.isFirst) this.#comparison.ask(this.#term);
+      this.#solo.tick(this.present);
     }
   }
 
@@ -316,6 +336,8 @@ export class Replica<State, Command, Result> implements Kept {
     else if (message.kind === "restart") {
       this.#promised = Math.max(this.#promised, message.promised);
       this.#beginRound(message.round);
+    } else if (message.kind === "invitation") {
+      if (from !== null && this.#phase === "open" && this.#inStep) this.#solo.invited(from, sender, message);
     } else if (from !== null) this.#hear(from, message, bytes.length);
   }
 
@@ -352,6 +374,7 @@ export class Replica<State, Command, Result> implements Kept {
     this.#inStep = false;
     if (this.#transfer !== null) this.#transfer.held = null;
     this.#comparison.forget();
+    this.#solo.endTerm();
     this.#host.send(encodeJson(this.#greeting()));
     this.#tellChange();
   }
@@ -455,6 +478,7 @@ export class Replica<State, Command, Result> implements Kept {
   #beginTerm({ term, base, voters, branches }: Plan): void {
     this.#phase = "open";
     this.#confirmations = new Confirmations(term, this.id, this.#log, this.#host, this.#diskName !== null);
+    this.#solo.beginTerm(this.#confirmations);
     this.#holders.clear();
     for (const greeting of this.#greetings.values())
       if (isSameLog(greeting, base)) this.#holders.add(greeting.id);
@@ -462,7 +486,8 @@ export class Replica<State, Command, Result> implements Kept {
     // The longest log contains every entry applied here, so a member that is merely behind joins the new history, too.
     if (branches && this.#log.history === base.history) this.#log.branch(this.#round);
     if (!hasBase) {
-      this.#isUpToDate = false;
+      // After a solo, the logs differ by the entries that were on their way. That is no reason to become read-only.
+      if (base.term !== this.#solo.lastTerm || branches) this.#isUpToDate = false;
       this.#tellChange();
       // A running transfer is left to finish: it delivers the state, even if it lacks the latest entries.
       if (this.#transfer === null || this.#transfer.part === 0) this.#fetch();
@@ -501,7 +526,12 @@ export class Replica<State, Command, Result> implements Kept {
   /** Handles a message of the current term. All members that are in step do the same at the same place. */
   #order(from: string, message: Message): void {
     const { term } = this.#plan!;
-    if (message.kind === "commands") {
+    if (message.kind === "have" || message.kind === "seen")
+      this.#acknowledge(from, message.kind, message.place);
+    else if (this.#solo.isOn) {
+      // The message is dropped, and is sent again in the next term. A member that fetches does not know of the solo.
+      if (from === this.id || message.kind === "fetch") this.#solo.interrupt();
+    } else if (message.kind === "commands") {
       if (message.has > 0) this.#acknowledge(from, "have", message.has);
       if (from === this.id) this.#proposals.delivered();
       // Ignore commands from a member that is not a voter, because the record that detects its duplicates may be gone.
@@ -509,8 +539,7 @@ export class Replica<State, Command, Result> implements Kept {
       if (!this.#log.voters.includes(from)) return;
       const { first, timeMs, commands } = message;
       this.#append({ term, voters: null, from, first, timeMs, commands });
-    } else if (message.kind === "have" || message.kind === "seen")
-      this.#acknowledge(from, message.kind, message.place);
+    } else if (message.kind === "solo") this.#solo.announced(from);
     else if (message.kind === "change") this.#changeVoters(message.add === from ? from : "", message.remove);
     else if (message.kind === "compare")
       this.#append({ term, voters: null, from: "compare", first: message.item, timeMs: 0, commands: "" });
@@ -523,6 +552,8 @@ export class Replica<State, Command, Result> implements Kept {
     this.#holders.add(from);
     this.#log.certain = Math.max(this.#log.certain, place);
     if (kind === "have") this.#agree(this.#confirmations.hear(from, place));
+    // The request to leave is dropped during a solo, a round or another change of the voters.
+    if (this.#leaves && this.#isVoter) this.leave();
   }
 
   #agree(place: number): void {
@@ -810,6 +841,7 @@ export class Replica<State, Command, Result> implements Kept {
   /** Starts over as a new member, which has an empty log and is not a voter yet. */
   #beginAnew(): void {
     this.#proposals.giveUpSent();
+    this.#solo.endTerm();
     this.#inStep = false;
     this.#isUpToDate = false;
     this.#log.reset({ from: 0, fromTerm: 0, fromDigest: 0, voters: { at: 0, ids: [] } });
@@ -825,6 +857,7 @@ export class Replica<State, Command, Result> implements Kept {
 
   #fail(reason: string, cause?: unknown): void {
     this.#phase = "over";
+    this.#solo.endTerm();
     this.#tellChange();
     this.#host.failed(reason, cause);
   }

@@ -10,11 +10,11 @@ import {
   whenAborted,
 } from "@corosync/service";
 import type { Outcome, StateMachine } from "./application.ts";
+import { Courier } from "./courier.ts";
 import { Keeper } from "./keeper.ts";
 import type { LevelDisk, Owner } from "./level-disk.ts";
 import { Replica } from "./replica.ts";
 import type { Proposal } from "./replica-host.ts";
-import { StateCourier } from "./state-courier.ts";
 
 /** The options of `replicate` and `replicatedMap`. */
 export interface ReplicateOptions {
@@ -36,11 +36,11 @@ export interface ReplicateOptions {
    */
   readonly storage?: string;
   /**
-   * The TCP port on which this member hands a state of more than 1 MB to one that joins. It is open only until that
-   * member has connected. With `false`, or when no connection can be made, the state goes through the ring, which is
-   * slower. Default: any free port.
+   * The TCP port on which other members connect to this one, to get a state of more than 1 MB, or its commands while
+   * it is the only writer. The port is open only until they have connected. With `false`, or when no connection can be
+   * made, everything goes through the ring, which is slower. Default: any free port.
    */
-  readonly transferPort?: number | false;
+  readonly tcpPort?: number | false;
   /** Aborts the initial wait for the state. */
   readonly signal?: AbortSignal;
 }
@@ -78,7 +78,7 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
   readonly #replica: Replica<State, Command, Result>;
   readonly #disk: LevelDisk | null;
   readonly #keeper: Keeper | null;
-  readonly #courier: StateCourier;
+  readonly #courier: Courier;
   #deadNodes: readonly number[];
   readonly #listeners = new Listeners<ReplicatedEvent>();
   /** Outgoing messages that wait until the group has been joined. */
@@ -112,9 +112,9 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
     this.#disk = disk;
     this.#deadNodes = options.deadNodes ?? [];
     const { longestPauseMs } = cluster;
-    this.#courier = new StateCourier(
+    this.#courier = new Courier(
       nodeId,
-      options.transferPort ?? 0,
+      options.tcpPort ?? 0,
       async (message) => this.#group?.multicast(message),
       (text) => process.emitWarning(`${name} ${text}`, "ReplicaWarning"),
     );
@@ -130,6 +130,9 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
           this.#courier.receive(sender.nodeId, offer, (bytes) =>
             this.#take(sender.nodeId, sender.pid, bytes),
           ),
+        invite: (term, count, take) => this.#courier.invite(term, count, this.#flushAfter(take)),
+        accept: ({ nodeId }, invitation, take) =>
+          this.#courier.accept(nodeId, invitation, this.#flushAfter(take)),
         settled: (proposal, outcome) => this.#settled(proposal as Waiting, outcome),
         changed: () => this.#changed(),
         diverged: () => this.#listeners.tell({ type: "replaced" }),
@@ -292,18 +295,12 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
     await this.#readNodes();
     await this.#keeper?.begin();
     const replica = this.#replica;
-    const take = <E>(work: (event: E) => void) => {
-      return (event: E) => {
-        work(event);
-        this.#flushSoon();
-      };
-    };
     const group = await this.#cluster.cpg.join(`replica:${this.#name}`, {
       ...(signal === undefined ? {} : { signal }),
       receiver: {
         message: (nodeId, pid, data) => this.#take(nodeId, pid, data.subarray()),
-        membership: take(({ members }) => replica.membership(members)),
-        configuration: take(({ ringId, members }) => {
+        membership: this.#flushAfter(({ members }) => replica.membership(members)),
+        configuration: this.#flushAfter(({ ringId, members }) => {
           replica.configuration(`${ringId.representative}.${ringId.sequence}`, members);
           // A reload may have changed the list of nodes. If the request fails, the old list stays in use.
           this.#readNodes().catch(() => undefined);
@@ -365,6 +362,13 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
       for (const waiting of this.#waiting)
         if (waiting.untilMs !== null && waiting.untilMs < nowMs) this.#giveUp(waiting, () => this.#refusal());
     this.#flushSoon();
+  }
+
+  #flushAfter<Event>(work: (event: Event) => void): (event: Event) => void {
+    return (event) => {
+      work(event);
+      this.#flushSoon();
+    };
   }
 
   /** Flushes after all pending promise callbacks, so that the commands which they propose share one message. */

@@ -14,6 +14,8 @@ const COMPARISONS = 8;
  */
 export class StateComparison {
   #nextMs = 0;
+  /** Whether this member has asked for a comparison that has not taken place yet. */
+  #hasAsked = false;
   /** The item of the snapshot at which the next comparison begins. */
   #nextItem = 0;
   /** The checksum of each member's state, for each place that is being compared. */
@@ -23,9 +25,8 @@ export class StateComparison {
 
   /** Asks all members to compare their states, if that is due. */
   ask(term: number): void {
-    const nowMs = this.host.nowMs();
-    if (nowMs < this.#nextMs) return;
-    this.#nextMs = nowMs + COMPARISON_MS;
+    if (this.#hasAsked || this.host.nowMs() < this.#nextMs) return;
+    this.#hasAsked = true;
     this.host.send(encodeJson({ kind: "compare", term, item: this.#nextItem }));
   }
 
@@ -38,6 +39,7 @@ export class StateComparison {
     const startMs = this.host.nowMs();
     const { sum, next } = application.checksum(item);
     const endMs = this.host.nowMs();
+    this.#hasAsked = false;
     this.#nextItem = next;
     this.#nextMs = endMs + Math.max(COMPARISON_MS, (endMs - startMs) / COMPARISON_SHARE);
     this.host.send(encodeJson({ kind: "checksum", place, sum }));
@@ -62,8 +64,9 @@ export class StateComparison {
     return mine !== undefined && [...sums.values()].some((other) => other !== mine && isRight(other));
   }
 
-  /** Discards the checksums, because those sent in an earlier ring may not have reached every member. */
+  /** Discards the request and the checksums, because those of an earlier term may not have reached every member. */
   forget(): void {
     this.#sums.clear();
+    this.#hasAsked = false;
   }
 }

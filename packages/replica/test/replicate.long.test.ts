@@ -178,9 +178,9 @@ describe("a replicated map", () => {
   });
 
   it.each([0, false] as const)(
-    "hands over a large state while writes go on, with transferPort %s",
-    async (transferPort) => {
-      const one = await replicatedMap<string>(nodes[0]!.cluster, "large", { transferPort });
+    "hands over a large state while writes go on, with tcpPort %s",
+    async (tcpPort) => {
+      const one = await replicatedMap<string>(nodes[0]!.cluster, "large", { tcpPort });
       const value = "x".repeat(1000);
       for (let batch = 0; batch < 8; batch++) {
         const keys = Array.from({ length: 1000 }, (_, i) => `${batch}.${i}`);

@@ -3,6 +3,7 @@ import type { ConfigurationChange } from "@corosync/totem";
 import {
   Keeper,
   MemoryDisk,
+  MemoryLines,
   type Outcome,
   type Proposal,
   Replica,
@@ -41,6 +42,8 @@ interface Program {
   readonly pid: number;
   readonly replica: Replica<number[], number, number>;
   isMember: boolean;
+  /** The messages that are on their way to it on lines. */
+  readonly arrivals: ((breaks: boolean) => void)[];
   /** Whether the program's start has been saved to its disk. */
   hasBegun: boolean;
   /** How much of the list was compared. */
@@ -113,6 +116,16 @@ export class ShakenGroup {
   unknown = 0;
   /** The disk writes in progress. */
   readonly #writes: (() => void)[] = [];
+  /** How many steps pass, on average, before the clock moves. */
+  pace = 4;
+  /** One in this many messages breaks its line. */
+  lineLife = Number.POSITIVE_INFINITY;
+  /** Programs that do nothing at present, as if they were stopped or busy computing. */
+  readonly stopped = new Set<Program | null>();
+  /** How often a member has become read-only. */
+  readOnly = 0;
+  /** The lines ignore partitions of the ring, as they do when a firewall drops only UDP. */
+  readonly lines = new MemoryLines<Program>((_from, to, arrive) => to.arrivals.push(arrive));
   /** Large messages that wait for room. */
   #streams: { readonly program: Program; readonly rest: Iterator<Uint8Array> }[] = [];
   /** When each ring that has lost an engine notices it. */
@@ -168,7 +181,11 @@ export class ShakenGroup {
         this.#streams.push({ program, rest });
       },
       settled: (proposal, outcome) => this.#settled(proposal, outcome),
-      changed: () => undefined,
+      invite: (term, _count, take) => this.lines.invite(program, term, take, send),
+      accept: (_sender, invitation, take) => this.lines.accept(program, invitation, take),
+      changed: () => {
+        if (!program.replica.writable) this.readOnly++;
+      },
       diverged: () => this.diverged++,
       failed: (reason) => {
         throw new Error(reason);
@@ -179,6 +196,7 @@ export class ShakenGroup {
     };
     const replica = new Replica(this.merges ? MERGED_LIST : LIST, { nodeId, pid }, host, {
       returnMs: this.returnMs,
+      soloEntries: 3,
       ...(this.below(2) === 0 ? { keptEntries: 20 } : {}),
       ...(this.keeps ? { disk: { name: "d", saved: node.disk.saved } } : {}),
     });
@@ -187,6 +205,7 @@ export class ShakenGroup {
       pid,
       replica,
       isMember: false,
+      arrivals: [],
       hasBegun: !this.keeps,
       compared: 0,
       list: [],
@@ -258,11 +277,14 @@ export class ShakenGroup {
   step(): void {
     if (this.#streams.length > 0) this.#stream();
     const node = this.pick(this.nodes);
-    if (this.below(4) === 0) this.pass(this.below(20));
-    if (node.ring === null) return;
+    if (this.below(this.pace) === 0) this.pass(this.below(20));
+    if (node.ring === null || this.stopped.has(node.program)) return;
     if (this.#nowMs > (this.#tokenLossMs.get(node.ring) ?? this.#nowMs))
       this.form([this.nodes.filter(({ ring }) => ring === node.ring)]);
-    if (this.below(3) === 0) {
+    const arrivals = node.program?.arrivals ?? [];
+    if (arrivals.length > 0 && this.below(2) === 0)
+      arrivals.splice(this.below(arrivals.length), 1)[0]!(this.below(this.lineLife) === 0);
+    else if (this.below(3) === 0) {
       const message = node.queue.shift();
       if (message !== undefined) node.ring.log.push({ sender: node.nodeId, message });
     } else if (!this.#order.catchUp(node, 1)) node.program?.replica.flush(this.below(4) === 0);
@@ -282,7 +304,8 @@ export class ShakenGroup {
     const ticks = Math.floor((this.#nowMs + ms) / TICK_MS) > Math.floor(this.#nowMs / TICK_MS);
     this.#nowMs += ms;
     if (!ticks) return;
-    for (const { replica, isMember } of this.programs) if (isMember) replica.tick();
+    for (const program of this.programs)
+      if (program.isMember && !this.stopped.has(program)) program.replica.tick();
   }
 
   /** The nodes of each side become a ring of their own; an engine that did not run starts. */

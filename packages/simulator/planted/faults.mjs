@@ -368,6 +368,18 @@ export const plantedFaults = [
     "this.#life = 1;",
   ),
   fault(
+    "replica: a soloist does not wait for receipts",
+    `${replica}/solo.ts`,
+    "    this.#told = log.agreed;\n",
+    "    this.stage.agree(log.last);\n",
+  ),
+  fault(
+    "replica: a soloist's entries are dropped with the ring",
+    `${replica}/solo.ts`,
+    "    log.certain = log.last;\n",
+    "",
+  ),
+  fault(
     "window takes messages twice",
     `${knet}/receive-window.ts`,
     "if (behind < WINDOW) return messages[sequence % WINDOW] === 0;",

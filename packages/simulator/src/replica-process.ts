@@ -2,16 +2,21 @@ import { CpgGroup } from "@corosync/cpg";
 import type { ClientConnection } from "@corosync/ipc";
 import {
   type Disk,
+  type Invitation,
   Keeper,
+  type Lines,
   type MapState,
   type MapUpdate,
   type MemoryDisk,
+  type MemoryLines,
   mapMachine,
   type Outcome,
+  type Process,
   type Proposal,
   Replica,
   type ReplicaHost,
   type StateMachine,
+  type Take,
 } from "@corosync/replica";
 import { soleConnection } from "@corosync/service";
 import type { SeededRandom } from "./seeded-random.ts";
@@ -22,6 +27,10 @@ import { Violation } from "./violation.ts";
 const KEPT_ENTRIES = 50;
 /** Small enough that a snapshot is written now and then. */
 const LOG_CHARACTERS = 10_000;
+
+/** Small enough that the light load of a simulation leads to solos. */
+const SOLO_ENTRIES = 3;
+const ANNOUNCEMENT = new TextEncoder().encode('{"kind":"solo"');
 
 /** A map, with the ids of all writes in their order. */
 interface Shared {
@@ -37,9 +46,12 @@ interface SharedWrite {
 /** The environment of the processes that hold replicas. */
 export interface ReplicaWorld {
   readonly nodeIds: readonly number[];
+  readonly lines: MemoryLines<ReplicaProcess>;
   /** Reports the result of a write that has been applied. */
   written(id: number, result: boolean): void;
   failed(error: unknown): void;
+  /** Reports that a solo is being announced, so that a write can race with the announcement. */
+  announcesSolo(): void;
   /** Runs `work` after a delay, and after any pause of the node, unless the process has died by then. */
   later(process: ReplicaProcess, work: () => void): void;
 }
@@ -69,6 +81,7 @@ export class ReplicaProcess implements ReplicaHost {
     this.replica = new Replica(sharedMachine(), { nodeId, pid }, this, {
       returnMs: 0,
       keptEntries: KEPT_ENTRIES,
+      soloEntries: SOLO_ENTRIES,
       ...(disk === null ? {} : { disk: { name: "disk", saved: disk.saved } }),
     });
     this.replica.setNodes(world.nodeIds, []);
@@ -109,6 +122,7 @@ export class ReplicaProcess implements ReplicaHost {
   }
 
   send(message: Uint8Array): void {
+    if (ANNOUNCEMENT.every((byte, i) => message[i] === byte)) this.world.announcesSolo();
     if (this.#group === null) this.#early.push(message);
     else this.#group.multicast(message).catch(() => undefined);
   }
@@ -120,6 +134,15 @@ export class ReplicaProcess implements ReplicaHost {
 
   stream(messages: Iterable<Uint8Array>): void {
     for (const message of messages) this.send(message);
+  }
+
+  invite(term: number, _count: number, take: Take): Lines {
+    const receive: Take = (message) => this.#take(() => take(message));
+    return this.world.lines.invite(this, term, receive, (message) => this.send(message));
+  }
+
+  accept(_sender: Process, invitation: Invitation, take: Take): Lines {
+    return this.world.lines.accept(this, invitation, (message) => this.#take(() => take(message)));
   }
 
   settled(proposal: Proposal, outcome: Outcome): void {

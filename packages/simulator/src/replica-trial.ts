@@ -1,4 +1,4 @@
-import { MemoryDisk } from "@corosync/replica";
+import { MemoryDisk, MemoryLines } from "@corosync/replica";
 import type { Cluster } from "./cluster.ts";
 import { ReplicaChecker, type ReplicaWrite } from "./replica-checker.ts";
 import { ReplicaProcess, type ReplicaWorld } from "./replica-process.ts";
@@ -10,12 +10,19 @@ import { Violation } from "./violation.ts";
 const FIRST_PID = 1_000_000;
 const KEYS = ["a", "b", "c", "d"];
 const TICK_MS = 250;
+/** Periods of this length alternate between writes on all nodes and writes on one node, which lead to a solo. */
+const PERIOD_MS = 2000;
+/** The longest delay of a message on a line, and the chance that it breaks the line. */
+const LINE = { delayMs: 40, breaks: 0.002 };
 /** The time allowed at the end for the last members to join and for all members to catch up. */
 const DRAIN_MS = 8000;
 
 /** Starts and kills processes that write to a shared map, and checks them with `ReplicaChecker`. */
 export class ReplicaTrial implements ServiceTrial, ReplicaWorld {
   readonly checker: ReplicaChecker;
+  readonly lines = new MemoryLines<ReplicaProcess>((from, to, arrive) =>
+    this.later(to, () => arrive(this.#breaksLine(from, to)), LINE.delayMs),
+  );
   #cluster!: Cluster;
   readonly #random: SeededRandom;
   #processes: ReplicaProcess[] = [];
@@ -25,6 +32,8 @@ export class ReplicaTrial implements ServiceTrial, ReplicaWorld {
   readonly #disks = new Map<number, MemoryDisk>();
   #writes = 0;
   #ended = false;
+  /** The ticks that remain after the load has ended, in which a solo with a broken line is noticed. */
+  #lastTicks = 4;
 
   /**
    * @param rate operations a second
@@ -96,7 +105,7 @@ export class ReplicaTrial implements ServiceTrial, ReplicaWorld {
     this.#cluster.surroundings.scheduler.fail(error);
   }
 
-  later(process: ReplicaProcess, work: () => void): void {
+  later(process: ReplicaProcess, work: () => void, longestMs = this.#diskMs): void {
     const { scheduler } = this.#cluster.surroundings;
     const run = (): void => {
       if (process.gone) return;
@@ -106,7 +115,20 @@ export class ReplicaTrial implements ServiceTrial, ReplicaWorld {
         work();
       }
     };
-    scheduler.queue.after(this.#random.next() * this.#diskMs, run);
+    scheduler.queue.after(this.#random.next() * longestMs, run);
+  }
+
+  announcesSolo(): void {
+    if (this.#ended || !this.#random.chance(0.3)) return;
+    const rival = this.#random.pick(this.#living());
+    this.later(rival, () => this.#write(rival, this.#random), 2);
+  }
+
+  /** A line may carry some more messages after the ring has lost its way between the same nodes. */
+  #breaksLine(from: ReplicaProcess, to: ReplicaProcess): boolean {
+    const { separation } = this.#cluster.surroundings.network;
+    const isCut = !separation.allows(from.node.nodeId, to.node.nodeId);
+    return !this.#ended && this.#random.chance(isCut ? 0.5 : LINE.breaks);
   }
 
   #living(): readonly ReplicaProcess[] {
@@ -132,7 +154,14 @@ export class ReplicaTrial implements ServiceTrial, ReplicaWorld {
     if (process === undefined) {
       if (random.chance(0.5)) this.#come(node);
     } else if (random.chance(this.#deaths)) this.#kill(process, random);
-    else this.#write(process, random);
+    else this.#write(this.#soleWriter() ?? process, random);
+  }
+
+  #soleWriter(): ReplicaProcess | undefined {
+    const period = Math.floor(this.#cluster.surroundings.scheduler.nowMs / PERIOD_MS);
+    if (period % 2 === 0 || this.#diskMs > 0) return undefined;
+    const awake = this.#living().filter(({ node }) => !node.paused);
+    return awake[(period >> 1) % awake.length];
   }
 
   /** Kills a process. If processes have disks, it sometimes kills all of them at once. */
@@ -180,10 +209,11 @@ export class ReplicaTrial implements ServiceTrial, ReplicaWorld {
       scheduler.settlePromises();
       if (this.#ended)
         for (const node of this.#cluster.nodes) if (node.alive && !node.paused) this.#come(node);
+      if (this.#ended) this.#lastTicks--;
       for (const { replica, node } of this.#living()) {
         if (node.paused) continue;
         // A tick would make an idle member start a comparison of states, but an idle ring has to stay quiet.
-        if (!this.#ended || !replica.writable) replica.tick();
+        if (this.#lastTicks >= 0 || !replica.writable) replica.tick();
         replica.flush(true);
       }
       this.#compare();

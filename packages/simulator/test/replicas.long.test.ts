@@ -10,7 +10,7 @@ async function run(seed: number, nodeCount: number, name: ProfileName, seconds: 
   const light = { load: Math.min(load, 5), burst: 4, messageBytes: 2000, replicas: 0 };
   const profile = { ...PROFILES[name], ...light };
   const result = await runSimulation({ seed, nodeCount, durationMs: seconds * 1000, profile, trial });
-  return { result, checker: trial.checker };
+  return { result, checker: trial.checker, lines: trial.lines };
 }
 
 describe("replicas in the simulator", { timeout: 300_000 }, () => {
@@ -26,6 +26,11 @@ describe("replicas in the simulator", { timeout: 300_000 }, () => {
       expect(acknowledged).toBeGreaterThan(100);
     },
   );
+
+  it("send part of their commands in solos", async () => {
+    const { lines } = await run(1, 3, "calm", 10);
+    expect(lines.commands).toBeGreaterThan(100);
+  });
 
   it.each(["replicas", "disks"] as const)(
     "are so under seeds of %s that nobody tried before",

@@ -2,8 +2,8 @@
  * replica-member NAME [STORAGE]
  *
  * Appends "NAME 1", "NAME 2" and so on to a shared list: one at a time, or many at once if STORAGE names a directory.
- * It prints "added …" for each acknowledged item. The input line "stop" ends the writing, and "show" prints "list"
- * followed by all items as JSON.
+ * It prints "added …" for each acknowledged item. The input line "stop" ends the writing, "write" starts it again,
+ * and "show" prints "list" followed by all items as JSON.
  */
 import { createInterface } from "node:readline";
 import { connect } from "@corosync/client";
@@ -30,6 +30,7 @@ console.log("ready");
 let adds = true;
 createInterface({ input: process.stdin }).on("line", (line) => {
   if (line === "stop") adds = false;
+  else if (line === "write") void writeUntilStopped();
   else console.log(`list ${JSON.stringify(list.state)}`);
 });
 let count = 0;
@@ -44,5 +45,9 @@ async function write(): Promise<void> {
     if (added) console.log(`added ${item}`);
   }
 }
-await Promise.all(Array.from({ length: storage === undefined ? 1 : WRITERS }, write));
-console.log("stopped");
+async function writeUntilStopped(): Promise<void> {
+  adds = true;
+  await Promise.all(Array.from({ length: storage === undefined ? 1 : WRITERS }, write));
+  console.log("stopped");
+}
+await writeUntilStopped();

@@ -1,16 +1,30 @@
 import { resolve } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { expect, it } from "vitest";
-import { createLab, type DaemonKind, type LabProcess } from "../src/index.ts";
+import { createLab, type DaemonKind, type Lab, type LabProcess } from "../src/index.ts";
 
 const MEMBER = resolve(import.meta.dirname, "../dist/replica-member.js");
 const KINDS: readonly DaemonKind[] = ["c", "ts", "c"];
 const ALL = [1, 2, 3];
 /** Longer than the longest pause of a member between two attempts to reach its daemon, plus 3 s to join. */
 const GIVEN_UP_MS = 5000;
+/** Shorter than the time between two comparisons of states, which would repair replicas that differ. */
+const SOON = { timeout: 3000 };
 
-it("keeps replicas equal and every acknowledged write on C and our daemons, whatever is cut or killed", async () => {
-  await using lab = await createLab();
+/** Types a line, and waits for the next output that matches. */
+function ask(member: LabProcess, line: string, answer: RegExp): Promise<string> {
+  const from = member.log.lines.length;
+  member.write(line);
+  return member.waitForLog(answer, { from, timeoutMs: 30_000 });
+}
+
+/** Waits until another write of this member is acknowledged, which shows that the cluster is making progress. */
+function goesOn(member: LabProcess): Promise<string> {
+  return member.waitForLog(/^added/, { from: member.log.lines.length, timeoutMs: 30_000 });
+}
+
+/** Starts a daemon and a writing member on each host. */
+async function startAll(lab: Lab) {
   lab.writeConfig();
   const startDaemon = (host: number) => lab.host(host).start(KINDS[host - 1]!);
   for (const host of ALL) startDaemon(host);
@@ -21,12 +35,29 @@ it("keeps replicas equal and every acknowledged write on C and our daemons, what
     members.push(member);
     return member;
   };
-  /** Waits until another write of this member is acknowledged, which shows that the cluster is making progress. */
-  const goesOn = (member: LabProcess) =>
-    member.waitForLog(/^added/, { from: member.log.lines.length, timeoutMs: 30_000 });
-
-  const [one, two, three] = ALL.map((host) => startMember(host, `member${host}`));
+  for (const host of ALL) startMember(host, `member${host}`);
   for (const member of members) await goesOn(member);
+  return { members, startDaemon, startMember };
+}
+
+/** Checks that the living members, which have stopped writing, have one list with each acknowledged item once. */
+async function expectOneList(members: readonly LabProcess[], livingCount: number): Promise<void> {
+  const living = members.filter(({ running }) => running);
+  expect(living).toHaveLength(livingCount);
+  const lists = async () => new Set(await Promise.all(living.map((member) => ask(member, "show", /^list /))));
+  await expect.poll(async () => (await lists()).size, SOON).toBe(1);
+  const list: string[] = JSON.parse((await ask(living[0]!, "show", /^list /)).slice(5));
+  const there = new Set(list);
+  expect(there.size).toBe(list.length);
+  const added = members.flatMap(({ log }) => log.lines.filter((line) => line.startsWith("added ")));
+  expect(added.length).toBeGreaterThan(100);
+  expect(added.filter((line) => !there.has(line.slice(6)))).toEqual([]);
+}
+
+it("keeps replicas equal and every acknowledged write on C and our daemons, whatever is cut or killed", async () => {
+  await using lab = await createLab();
+  const { members, startDaemon, startMember } = await startAll(lab);
+  const [one, two, three] = members;
 
   await lab.cut([1, 2], [3]);
   await pause(2000);
@@ -50,19 +81,44 @@ it("keeps replicas equal and every acknowledged write on C and our daemons, what
   startDaemon(1);
   await goesOn(one!);
 
-  const living = members.filter(({ running }) => running);
-  for (const member of living) member.write("stop");
-  for (const member of living) await member.waitForLog(/^stopped/);
-  await pause(500);
-  for (const member of living) member.write("show");
-  const lists = await Promise.all(
-    living.map(async (member) => JSON.parse((await member.waitForLog(/^list /)).slice(5)) as string[]),
-  );
-  expect(living).toHaveLength(3);
-  for (const list of lists) expect(list).toEqual(lists[0]);
-  const there = new Set(lists[0]);
-  expect(there.size).toBe(lists[0]!.length);
-  const added = members.flatMap(({ log }) => log.lines.filter((line) => line.startsWith("added ")));
-  expect(added.length).toBeGreaterThan(100);
-  for (const line of added) expect(there).toContain(line.slice(6));
+  for (const member of members) if (member.running) await ask(member, "stop", /^stopped/);
+  await expectOneList(members, 3);
+});
+
+it("loses no write of a sole writer whose lines are blocked, or which is stopped, cut off or killed", async () => {
+  await using lab = await createLab();
+  const { members } = await startAll(lab);
+  const [one, two, three] = members as [LabProcess, LabProcess, LabProcess];
+  const firewall = (host: number, words: string) => lab.host(host).run(`iptables -w ${words}`.split(" "));
+  /** Waits until a host has sent more short TCP packets with data than handshakes and transfers explain. */
+  const playsSolo = async (host: number) => {
+    await firewall(host, "-t mangle -I OUTPUT -p tcp -m length --length 100:300");
+    const packets = async () => Number.parseInt(await firewall(host, "-t mangle -nvx -L OUTPUT 1"), 10);
+    await expect.poll(packets, { timeout: 30_000 }).toBeGreaterThan(200);
+  };
+  for (const member of [two, three]) await ask(member, "stop", /^stopped/);
+
+  await playsSolo(1);
+  await firewall(1, "-t raw -A PREROUTING -p tcp -j DROP");
+  await one.errors.waitFor(/list is written through the ring, which is slower: not all members connected/);
+  await goesOn(one);
+  await firewall(1, "-t raw -F");
+
+  await playsSolo(1);
+  process.kill(one.pid, "SIGSTOP");
+  await ask(two, "write", /^added/);
+  process.kill(one.pid, "SIGCONT");
+  await ask(one, "stop", /^stopped/);
+
+  await playsSolo(2);
+  await lab.cut([1, 3], [2]);
+  await ask(three, "write", /^added/);
+  await lab.heal();
+  await ask(two, "stop", /^stopped/);
+
+  await playsSolo(3);
+  await three.kill("SIGKILL");
+  await ask(one, "write", /^added/);
+  await ask(one, "stop", /^stopped/);
+  await expectOneList(members, 2);
 });

@@ -15,6 +15,7 @@ import { formatTable, type Sample, sampleCells } from "../sample-table.ts";
 import type { WriteRate } from "./write-load.ts";
 
 const WRITERS = [1, 64, 512];
+const WRITERS_ON_EACH = [1, 64];
 const NODES = [1, 2, 3];
 const LIMIT = { timeoutMs: 60_000 };
 const BENCH = join(import.meta.dirname, "../../dist/replica/replica-bench.js");
@@ -80,7 +81,7 @@ async function startStores(lab: Lab, storage: boolean): Promise<Map<string, LabP
   return stores;
 }
 
-/** Measures each store from each host, because it matters whether a writer is beside the leader. */
+/** Measures each store from each host, because it matters whether a writer is beside the leader, then from all. */
 async function measureRound(stores: ReadonlyMap<string, LabProcess[]>, seconds: number): Promise<Sample[]> {
   const samples: Sample[] = [];
   for (const count of WRITERS)
@@ -90,6 +91,12 @@ async function measureRound(stores: ReadonlyMap<string, LabProcess[]>, seconds: 
         samples.push({ row: `${count} at once, writes a second`, column, value: writesPerSecond });
         samples.push({ row: `${count} at once, median ms`, column, value: medianMs });
       }
+  for (const count of WRITERS_ON_EACH)
+    for (const [column, writers] of stores) {
+      const rates = await Promise.all(writers.map((writer) => measure(writer, count, seconds)));
+      const value = rates.reduce((sum, { writesPerSecond }) => sum + writesPerSecond, 0);
+      samples.push({ row: `${count} on each node, writes a second`, column, value });
+    }
   return samples;
 }
 
