@@ -9,25 +9,34 @@ const SEEDS = Array.from({ length: 12 }, (_, i) => i + 1);
 
 type Program = ShakenGroup["programs"][number];
 
-function run(group: ShakenGroup, seconds: number, writer?: Program | null): void {
-  for (let i = 0; i < seconds * SECOND; i++) {
+function run(group: ShakenGroup, seconds: number, writer?: Program, until = () => false): void {
+  for (let i = 0; i < seconds * SECOND && !until(); i++) {
     group.step();
     if (writer && writer.replica.unsettled.length < 6 && group.below(40) === 0) group.propose(writer);
   }
 }
 
-/** Starts a group, and lets its last member write until the commands travel on the lines. */
-function inSolo(nodeCount: number, seed: number, merges = false) {
+/** Starts a group, and lets its last member write until it invites the others. */
+function invited(nodeCount: number, seed: number, merges = false) {
   const group = new ShakenGroup(nodeCount, seed, RETURN_MS, merges);
   for (const node of group.nodes) group.startProgram(node);
   run(group, 1);
   group.pace = PACE;
   const others = group.programs;
   const soloist = others.pop()!;
-  for (let i = 0; i < 500 && group.lines.commands < 20; i++) run(group, 0.01, soloist);
-  expect(group.lines.commands, `seed ${seed}`).toBeGreaterThanOrEqual(20);
+  run(group, 5, soloist, () => group.lines.invitations > 0);
+  expect(group.lines.invitations, `seed ${seed}`).toBe(1);
   group.readOnly = 0;
   return { group, soloist, others, other: others[0]! };
+}
+
+/** Goes on from there until the commands travel on the lines. */
+function inSolo(nodeCount: number, seed: number, merges = false) {
+  const scene = invited(nodeCount, seed, merges);
+  const { group, soloist } = scene;
+  run(group, 5, soloist, () => group.lines.commands >= 20);
+  expect(group.lines.commands, `seed ${seed}`).toBeGreaterThanOrEqual(20);
+  return scene;
 }
 
 function expectAllWell(group: ShakenGroup, seed: number): void {
@@ -65,6 +74,18 @@ it("lets another member write without waiting for a tick, and nobody becomes rea
     run(group, 0.5);
     expectAllWell(group, seed);
     expect([group.readOnly, group.unknown], `seed ${seed}`).toEqual([0, 0]);
+  }
+});
+
+it("holds nobody up when another member writes just as a solo begins", () => {
+  for (let steps = 0; steps < 150; steps += 2) {
+    const { group, soloist, other } = invited(3, steps);
+    group.pace = Number.POSITIVE_INFINITY;
+    run(group, steps / SECOND, soloist);
+    group.propose(other);
+    run(group, 0.1, soloist);
+    run(group, 0.3);
+    expectAllWell(group, steps);
   }
 });
 
@@ -144,7 +165,15 @@ it.each([false, true])("keeps replicas equal and loses nothing, however solos en
     group.lineLife = 500;
     for (let scene = 0; scene < 8; scene++) {
       const writer = group.pick(group.programs);
-      run(group, group.below(1500) / 1000, writer);
+      // In every other scene, the faults come while the solo is being set up.
+      const { invitations } = group.lines;
+      run(
+        group,
+        group.below(1500) / 1000,
+        writer,
+        () => scene % 2 === 1 && group.lines.invitations > invitations,
+      );
+      run(group, group.below(200) / SECOND, writer);
       for (let faults = 1 + group.below(3); faults > 0; faults--) {
         strike(group);
         run(group, group.below(group.pick([50, 1000])) / SECOND, writer);
