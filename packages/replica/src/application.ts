@@ -1,4 +1,5 @@
 import type { Entry } from "./entry-log.ts";
+import { readPiece, writePieces } from "./pieces.ts";
 
 /** The position of a command in the total order. It is the same at every member. */
 export interface Place {
@@ -21,7 +22,7 @@ export interface StateMachine<State, Command, Result> {
   apply(state: State, command: Command, at: Place): Result;
   /**
    * Returns the state as an iterable of JSON values, such as a Map, for members that join. By default the whole state
-   * is the only item, which works for any state that survives `JSON.stringify`.
+   * is the only item, which works for any state that survives `JSON.stringify`. Items that are strings travel fastest.
    */
   snapshot?(state: State): Iterable<unknown>;
   /**
@@ -48,12 +49,16 @@ export interface StateMachine<State, Command, Result> {
 /** The result of a command, as its proposer sees it. "unknown" means that it may or may not have been applied. */
 export type Outcome = { readonly value: unknown } | { readonly error: unknown } | "unknown";
 
-/** The number of characters at which a piece of a snapshot is full. Items are never split. */
-const PIECE_CHARACTERS = 64 * 1024;
 /** The number of characters of a state that one checksum covers, unless a single item is longer. */
 const CHECKSUM_CHARACTERS = 4 * 1024 * 1024;
 /** The number of former members whose last commands are remembered, in case they return and send them again. */
 const FORMER_MEMBERS = 1024;
+
+/** The first piece of a snapshot: what an `Application` knows beside the state. */
+interface Progress {
+  readonly timeMs: number;
+  readonly done: readonly (readonly [string, number])[];
+}
 
 /** The state at some place in the order, with a record of the commands that it contains. */
 export class Application<State, Command, Result> {
@@ -111,27 +116,31 @@ export class Application<State, Command, Result> {
 
   /** Encodes the state as a command that merges it into the state of another side. */
   side(): string {
-    return `{"side":[${[...this.pieces()].join(",")}]}`;
+    return JSON.stringify({ side: [this.#progress(), ...this.#items()] });
   }
 
   #merge(side: readonly unknown[]): void {
     const { merge, restore = ([state]: Iterable<never>) => state as State } = this.machine;
-    const [{ done }, ...pieces] = side as [{ done: readonly (readonly [string, number])[] }, ...never[][]];
+    const [{ done }, ...items] = side as [Progress, ...never[]];
     if (merge === undefined) return;
-    this.state = merge(this.state, restore(pieces.flat()));
+    this.state = merge(this.state, restore(items));
     // Commands that were applied on that side are in the state now, and are not applied again.
     for (const [id, number] of done) this.#done.set(id, Math.max(number, this.#done.get(id) ?? 0));
   }
 
   /** Takes a snapshot now, and returns it as texts for `restore`, which are made as they are read. */
   pieces(): Iterable<string> {
-    const pieces = piecesOf(JSON.stringify({ timeMs: this.timeMs, done: [...this.#done] }), this.#items());
+    const pieces = piecesOf(this.#progress(), this.#items());
     return this.machine.snapshot === undefined ? [...pieces] : pieces;
   }
 
   /** Whether commands may be applied while the result of `pieces` is being read. */
   get hasStablePieces(): boolean {
     return this.machine.snapshot === undefined || this.machine.stableSnapshot === true;
+  }
+
+  #progress(): Progress {
+    return { timeMs: this.timeMs, done: [...this.#done] };
   }
 
   #items(): Iterable<unknown> {
@@ -141,12 +150,12 @@ export class Application<State, Command, Result> {
   }
 
   /**
-   * @param pieces the output of `pieces`, each either as text or already parsed
+   * @param pieces the output of `pieces`, of which all but the first may already have been read into items
    * @throws any error of the program's `restore`, in which case the state is unchanged
    */
-  restore(pieces: (string | object)[]): void {
+  restore(pieces: (string | unknown[])[]): void {
     const { restore = ([state]: Iterable<never>) => state as State } = this.machine;
-    const { timeMs, done } = parsed(pieces.shift()!) as { timeMs: number; done: [string, number][] };
+    const { timeMs, done } = JSON.parse(pieces.shift() as string) as Progress;
     this.state = restore(itemsOf(pieces));
     this.timeMs = timeMs;
     this.#done = new Map(done);
@@ -188,16 +197,9 @@ function requireJson(value: unknown): void {
   for (const part of Array.isArray(value) ? value : Object.values(value)) requireJson(part);
 }
 
-function* piecesOf(first: string, items: Iterable<unknown>): Generator<string, void, undefined> {
-  yield first;
-  let piece = "";
-  for (const item of items) {
-    piece += `${piece === "" ? "[" : ","}${JSON.stringify(item) ?? "null"}`;
-    if (piece.length < PIECE_CHARACTERS) continue;
-    yield `${piece}]`;
-    piece = "";
-  }
-  if (piece !== "") yield `${piece}]`;
+function* piecesOf(progress: Progress, items: Iterable<unknown>): Generator<string, void, undefined> {
+  yield JSON.stringify(progress);
+  yield* writePieces(items);
 }
 
 /** A command, or the state of another side. */
@@ -214,13 +216,9 @@ function listOf<Command>(commands: string): readonly Item<Command>[] {
 }
 
 /** Releases each piece as soon as it is read, so that a large state is not in memory twice. */
-function* itemsOf(pieces: (string | object)[]): Generator<never, void, undefined> {
+function* itemsOf(pieces: (string | unknown[])[]): Generator<never, void, undefined> {
   for (const [i, piece] of pieces.entries()) {
     pieces[i] = "";
-    yield* parsed(piece) as never[];
+    yield* (typeof piece === "string" ? readPiece(piece) : piece) as never[];
   }
-}
-
-function parsed(piece: string | object): object {
-  return typeof piece === "string" ? JSON.parse(piece) : piece;
 }

@@ -15,19 +15,26 @@ export interface MapUpdate<Value> {
   readonly ttlMs?: number;
 }
 
-/** An update, or a key and the value to set. Most writes are such pairs, which are much cheaper to parse. */
-export type MapCommand<Value> = MapUpdate<Value> | [key: string, value: Value];
+/** An update, or a key and the value to set, which is cheaper to parse. All values are JSON texts. */
+export type MapCommand = MapUpdate<string> | [key: string, value: string];
 
-/** The entries of a map and their expiry times. */
-export class MapState<Value> {
-  readonly values = new Map<string, Value>();
+/** Keys in a snapshot. Those that expire come with their time. */
+type Keys = readonly (string | readonly [key: string, endMs: number])[];
+const KEYS_IN_ITEM = 1000;
+
+/**
+ * The entries of a map and their expiry times. Values are kept as JSON texts, which take less memory than objects, go
+ * to a joining member without being parsed, and cannot be modified by a reader.
+ */
+export class MapState {
+  readonly values = new Map<string, string>();
   /** The expiry times of keys, in milliseconds since 1970. They are compared with `Place.timeMs`. */
   readonly ends = new Map<string, number>();
   /** No key expires before this time. */
   nextEndMs = Number.POSITIVE_INFINITY;
 
   /** Stores a value. @param endMs the time at which it expires, or null if it never does */
-  set(key: string, value: Value, endMs: number | null): void {
+  set(key: string, value: string, endMs: number | null): void {
     this.values.set(key, value);
     if (endMs === null) this.ends.delete(key);
     else this.ends.set(key, endMs);
@@ -41,7 +48,7 @@ export class MapState<Value> {
   }
 
   /** Deletes the entries that have expired, and calls `told` for each. */
-  expire(nowMs: number, told: (key: string, was: Value) => void): void {
+  expire(nowMs: number, told: (key: string, was: string) => void): void {
     if (nowMs < this.nextEndMs) return;
     this.nextEndMs = Number.POSITIVE_INFINITY;
     for (const [key, endMs] of this.ends)
@@ -57,12 +64,12 @@ export class MapState<Value> {
  * Creates the state machine of a map. Its `apply` returns whether the update was made.
  * @param tell is called for each change to the local copy, in order, including changes caused by restoring a snapshot
  */
-export function mapMachine<Value>(
-  tell: (change: MapChange<Value>) => void,
-): StateMachine<MapState<Value>, MapCommand<Value>, boolean> {
-  let current = new MapState<Value>();
-  const expired = (key: string, was: Value) => tell({ type: "expire", key, was });
-  const put = (state: MapState<Value>, key: string, value: Value, endMs: number | null) => {
+export function mapMachine(
+  tell: (change: MapChange<string>) => void,
+): StateMachine<MapState, MapCommand, boolean> {
+  let current = new MapState();
+  const expired = (key: string, was: string) => tell({ type: "expire", key, was });
+  const put = (state: MapState, key: string, value: string, endMs: number | null) => {
     const was = state.values.get(key);
     state.set(key, value, endMs);
     tell({ type: "set", key, value, was });
@@ -77,7 +84,7 @@ export function mapMachine<Value>(
       }
       const { expect = {}, set = {}, delete: deleted = [], ttlMs } = update;
       for (const [key, value] of Object.entries(expect))
-        if (JSON.stringify(state.values.get(key) ?? null) !== JSON.stringify(value)) return false;
+        if ((state.values.get(key) ?? "null") !== value) return false;
       for (const key of deleted) {
         const was = state.values.get(key);
         if (was === undefined) continue;
@@ -88,29 +95,37 @@ export function mapMachine<Value>(
         put(state, key, value, ttlMs === undefined ? null : timeMs + ttlMs);
       return true;
     },
-    // Values are replaced and never modified, so copying the references is enough.
     snapshot: ({ values, ends }) => itemsOf([...values.keys()], [...values.values()], new Map(ends)),
     stableSnapshot: true,
-    restore: (items: Iterable<readonly [string, Value, number?]>) => {
+    restore: (items: Iterable<Keys | string>) => {
       const before = current;
       current = new MapState();
-      for (const [key, value, endMs = null] of items) current.set(key, value, endMs);
+      let keys: Keys = [];
+      let next = 0;
+      for (const item of items)
+        if (typeof item !== "string") [keys, next] = [item, 0];
+        else {
+          const key = keys[next++]!;
+          if (typeof key === "string") current.values.set(key, item);
+          else current.set(key[0], item, key[1]);
+        }
       for (const [key, was] of before.values)
         if (!current.values.has(key)) tell({ type: "delete", key, was });
       for (const [key, value] of current.values) {
         const was = before.values.get(key);
-        if (was === undefined || JSON.stringify(was) !== JSON.stringify(value))
-          tell({ type: "set", key, value, was });
+        if (was !== value) tell({ type: "set", key, value, was });
       }
       return current;
     },
-    version: "map 1",
+    version: "map 2",
   };
 }
 
-function* itemsOf(keys: readonly string[], values: readonly unknown[], ends: ReadonlyMap<string, number>) {
-  for (let i = 0; i < keys.length; i++) {
-    const endMs = ends.size === 0 ? undefined : ends.get(keys[i]!);
-    yield endMs === undefined ? [keys[i], values[i]] : [keys[i], values[i], endMs];
+/** Lists some keys as one item, then each of their values as an item, and so on. */
+function* itemsOf(keys: readonly string[], values: readonly string[], ends: ReadonlyMap<string, number>) {
+  for (let first = 0; first < keys.length; first += KEYS_IN_ITEM) {
+    const some = keys.slice(first, first + KEYS_IN_ITEM);
+    yield some.map((key) => (ends.has(key) ? ([key, ends.get(key)!] as const) : key)) satisfies Keys;
+    yield* values.slice(first, first + KEYS_IN_ITEM);
   }
 }

@@ -174,11 +174,17 @@ let slab = new Uint8Array(0);
 /** Short messages share a buffer, because allocating one costs more than all else that is done to send them. */
 function encode(text: string): Uint8Array {
   const most = text.length * BYTES_OF_A_CHARACTER_MAX;
-  if (most > SLAB_BYTES / 2) return encoder.encode(text);
+  if (most > SLAB_BYTES / 2) return encodeLong(text);
   if (most > slab.length) slab = new Uint8Array(SLAB_BYTES);
   const bytes = slab.subarray(0, encoder.encodeInto(text, slab).written);
   slab = slab.subarray(bytes.length);
   return bytes;
+}
+
+/** Most long texts are ASCII. Assuming so saves the pass that measures them. */
+function encodeLong(text: string): Uint8Array {
+  const bytes = Buffer.allocUnsafe(text.length);
+  return encoder.encodeInto(text, bytes).read === text.length ? bytes : encoder.encode(text);
 }
 
 export function encodeJson(message: JsonMessage): Uint8Array {

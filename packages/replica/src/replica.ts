@@ -714,7 +714,7 @@ export class Replica<State, Command, Result> implements Kept {
     try {
       head = transfer.take(from, part, body, this.#host.nowMs());
     } catch (error) {
-      this.#fail("a piece of the others' state is no JSON", error);
+      this.#fail("a piece of the others' state cannot be read", error);
       return;
     }
     if (head !== null) this.#install(transfer, head);

@@ -14,16 +14,16 @@ export interface ChangesOptions {
   readonly signal?: AbortSignal;
 }
 
-/** A map that every member has a copy of. Create one with `replicatedMap`. Do not modify the values it returns. */
+/** A map that every member has a copy of. Create one with `replicatedMap`. Each read parses a new copy of the value. */
 export class ReplicatedMap<Value> implements AsyncDisposable {
   /** The underlying replicated state, which has the events and tells whether the map is writable. */
-  readonly replicated: Replicated<MapState<Value>, MapCommand<Value>, boolean>;
-  readonly #watches: Map<EventStream<MapChange<Value>>, string>;
+  readonly replicated: Replicated<MapState, MapCommand, boolean>;
+  readonly #watches: Map<EventStream<MapChange<string>>, string>;
   #error: CsError | null = null;
 
   private constructor(
-    replicated: Replicated<MapState<Value>, MapCommand<Value>, boolean>,
-    watches: Map<EventStream<MapChange<Value>>, string>,
+    replicated: Replicated<MapState, MapCommand, boolean>,
+    watches: Map<EventStream<MapChange<string>>, string>,
   ) {
     this.replicated = replicated;
     this.#watches = watches;
@@ -41,8 +41,8 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
     name: string,
     options: ReplicateOptions,
   ): Promise<ReplicatedMap<Value>> {
-    const watches = new Map<EventStream<MapChange<Value>>, string>();
-    const machine = mapMachine<Value>((change) => {
+    const watches = new Map<EventStream<MapChange<string>>, string>();
+    const machine = mapMachine((change) => {
       for (const [watch, prefix] of watches) if (change.key.startsWith(prefix)) watch.push(change);
     });
     return new ReplicatedMap(await replicate(cluster, name, machine, options), watches);
@@ -54,7 +54,7 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
 
   /** Returns a key's value from the local copy, without using the network, or undefined if there is none. */
   get(key: string): Value | undefined {
-    return this.#values.get(key);
+    return fromJson(this.#values.get(key));
   }
 
   /** Whether the key has a value, in this program's memory. */
@@ -64,7 +64,7 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
 
   /** Iterates over the entries whose keys begin with `prefix`, in insertion order. */
   *entries(prefix = ""): Generator<[string, Value], void, undefined> {
-    for (const entry of this.#values) if (entry[0].startsWith(prefix)) yield entry;
+    for (const [key, text] of this.#values) if (key.startsWith(prefix)) yield [key, JSON.parse(text)];
   }
 
   /** The same as `entries()`. */
@@ -78,8 +78,7 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
    * @throws TypeError for the value undefined, or a `ttlMs` that is not finite; otherwise the same errors as `propose`
    */
   async set(key: string, value: Value, options?: { readonly ttlMs?: number }): Promise<void> {
-    requireValue(key, value);
-    if (options === undefined) await this.replicated.propose([`${key}`, value]);
+    if (options === undefined) await this.replicated.propose([`${key}`, toJson(key, value)]);
     else await this.update({ set: { [key]: value }, ...options });
   }
 
@@ -103,12 +102,18 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
    * @throws the same errors as `set`
    */
   async update(update: MapUpdate<Value>): Promise<boolean> {
-    for (const [key, value] of Object.entries(update.set ?? {})) requireValue(key, value);
+    const set = Object.entries(update.set ?? {}).map(([key, value]) => [key, toJson(key, value)]);
     if (update.ttlMs !== undefined && !Number.isFinite(update.ttlMs))
       throw new TypeError(`ttlMs is ${update.ttlMs}; leave it out for an entry that does not expire`);
-    // JSON would drop an undefined from `get`, and the update would then be unconditional.
-    const expect = Object.entries(update.expect ?? {}).map(([key, value]) => [key, value ?? null]);
-    return await this.replicated.propose({ ...update, expect: Object.fromEntries(expect) });
+    const expect = Object.entries(update.expect ?? {}).map(([key, value]) => [
+      key,
+      toJson(key, value ?? null),
+    ]);
+    return await this.replicated.propose({
+      ...update,
+      set: Object.fromEntries(set),
+      expect: Object.fromEntries(expect),
+    });
   }
 
   /**
@@ -117,7 +122,7 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
    *   closed; the error with which the member stopped
    */
   changes({ prefix = "", signal }: ChangesOptions = {}): AsyncGenerator<MapChange<Value>, void, undefined> {
-    const watch = new EventStream<MapChange<Value>>();
+    const watch = new EventStream<MapChange<string>>();
     watch.flow = {
       pause: () => this.#end(watch, new CsError("CS_ERR_NO_SPACE", "changes of a map that nobody takes")),
       resume: () => undefined,
@@ -137,22 +142,25 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
     return this.close();
   }
 
-  get #values(): ReadonlyMap<string, Value> {
+  get #values(): ReadonlyMap<string, string> {
     return this.replicated.state.values;
   }
 
   async *#iterate(
-    watch: EventStream<MapChange<Value>>,
+    watch: EventStream<MapChange<string>>,
     signal: AbortSignal | undefined,
   ): AsyncGenerator<MapChange<Value>, void, undefined> {
     try {
-      yield* watch.events(signal === undefined ? {} : { signal });
+      for await (const change of watch.events(signal === undefined ? {} : { signal }))
+        yield change.type === "set"
+          ? { ...change, value: JSON.parse(change.value), was: fromJson(change.was) }
+          : { ...change, was: JSON.parse(change.was) };
     } finally {
       this.#watches.delete(watch);
     }
   }
 
-  #end(watch: EventStream<MapChange<Value>>, error: CsError): void {
+  #end(watch: EventStream<MapChange<string>>, error: CsError): void {
     this.#watches.delete(watch);
     watch.end(error);
   }
@@ -176,6 +184,12 @@ export function replicatedMap<Value>(
   return ReplicatedMap.join(cluster, `map:${name}`, options);
 }
 
-function requireValue(key: string, value: unknown): void {
-  if (value === undefined) throw new TypeError(`set "${key}": JSON has no undefined; use delete`);
+function toJson(key: string, value: unknown): string {
+  const text = JSON.stringify(value);
+  if (text === undefined) throw new TypeError(`set "${key}": JSON has no ${typeof value}; use delete`);
+  return text;
+}
+
+function fromJson<Value>(text: string | undefined): Value | undefined {
+  return text === undefined ? undefined : JSON.parse(text);
 }

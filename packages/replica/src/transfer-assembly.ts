@@ -1,8 +1,9 @@
 import { decodeHead, type Message, type TransferHead, textOf } from "./messages.ts";
+import { readPiece } from "./pieces.ts";
 
 /** The piece between state and entries. */
 export const END_OF_STATE = "";
-/** Marks a piece whose text goes on in the next one. No JSON begins like this. */
+/** Marks a piece whose text goes on in the next one. No other piece begins like this. */
 const UNFINISHED = "+";
 const PIECE_CHARACTERS_MAX = 256 * 1024;
 /** Messages that arrive during a transfer are held up to this many bytes, plus the bytes transferred so far. */
@@ -16,8 +17,8 @@ export class Transfer {
   part = 0;
   #unfinished = "";
   #head: TransferHead | null = null;
-  /** The pieces of the snapshot. They are parsed on arrival, to avoid a long pause at the end. */
-  readonly state: object[] = [];
+  /** The pieces of the snapshot. Those with items are read on arrival, to avoid a long pause at the end. */
+  readonly state: (string | unknown[])[] = [];
   /** Whether the snapshot is complete, so that further pieces are entries. */
   #hasState = false;
   readonly entries: string[] = [];
@@ -44,7 +45,7 @@ export class Transfer {
 
   /**
    * @returns the head once the transfer is complete, and null until then
-   * @throws SyntaxError if a piece of the state is not valid JSON
+   * @throws the errors of `readPiece`
    */
   take(from: string, part: number, body: Uint8Array, nowMs: number): TransferHead | null {
     // If two members answer, the first one wins. Once a partition has lost a piece, all later pieces are ignored.
@@ -53,17 +54,16 @@ export class Transfer {
     this.part++;
     this.#roomBytes += body.length;
     this.movedMs = nowMs;
-    const piece = textOf(body);
-    if (piece.startsWith(UNFINISHED)) {
-      this.#unfinished += piece.slice(1);
+    if (body[0] === UNFINISHED.charCodeAt(0)) {
+      this.#unfinished += textOf(body).slice(1);
       return null;
     }
-    const text = this.#unfinished + piece;
+    const whole = this.#unfinished === "" ? body : Buffer.from(this.#unfinished + textOf(body));
     this.#unfinished = "";
-    if (part === 0) this.#head = decodeHead(text);
-    else if (this.#hasState) this.entries.push(text);
-    else if (text === END_OF_STATE) this.#hasState = true;
-    else this.state.push(JSON.parse(text));
+    if (part === 0) this.#head = decodeHead(textOf(whole));
+    else if (this.#hasState) this.entries.push(textOf(whole));
+    else if (whole.length === END_OF_STATE.length) this.#hasState = true;
+    else this.state.push(this.state.length === 0 ? textOf(whole) : readPiece(whole));
     return this.#hasState && this.entries.length === this.#head?.entries ? this.#head : null;
   }
 }

@@ -7,7 +7,7 @@ function entry(fields: Partial<Entry>): Entry {
   return { term: 1, voters: null, from: "", first: 0, timeMs: 0, commands: "", ...fields };
 }
 
-const newMap = () => new Application(mapMachine<string>(() => undefined));
+const newMap = () => new Application(mapMachine(() => undefined));
 
 it("compares a large state in sections that leave out no item", () => {
   const map = newMap();
@@ -39,6 +39,14 @@ it("hands over a map as it was when the transfer began", () => {
     ["a", 99],
   ]);
   expect(taker.has("p", 1)).toBeNull();
+});
+
+it("hands over a map of many entries in their order, with the times at which they expire", () => {
+  const [giver, taker] = [newMap(), newMap()];
+  for (let i = 2500; i > 0; i--) giver.state.set(`${i}`, `[${i}]`, i % 7 === 0 ? i : null);
+  taker.restore([...giver.pieces()]);
+  expect([...taker.state.values]).toEqual([...giver.state.values]);
+  expect([taker.state.ends, taker.state.nextEndMs]).toEqual([giver.state.ends, 7]);
 });
 
 it("refuses a state that JSON would silently empty", () => {

@@ -33,6 +33,15 @@ describe("a replicated state", () => {
     await two.close();
   });
 
+  it("gives each reader of a map a copy, so that modifying it changes no replica", async () => {
+    await using map = await replicatedMap<number[]>(nodes[0]!.cluster, "lists");
+    await map.set("a", [1]);
+    map.get("a")!.push(2);
+    for (const [, list] of map) list.push(3);
+    expect(map.get("a")).toEqual([1]);
+    expect(await map.compareAndSet("a", [1], [4])).toBe(true);
+  });
+
   it("refuses members that see the commands or the state in another way", async () => {
     const one = await replicate(nodes[0]!.cluster, "sum", counter);
     await one.propose(1);

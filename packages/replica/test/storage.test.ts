@@ -9,7 +9,7 @@ import { LevelDisk } from "../src/level-disk.ts";
 import { MemoryCluster, type MemoryNode } from "./memory-cluster.ts";
 
 const NODES = [1, 2, 3];
-const OWNER = { name: "map:orders", nodeId: 1, version: "map 1" };
+const OWNER = { name: "map:orders", nodeId: 1, version: "map 2" };
 
 let ring: MemoryCluster;
 let folder: string;
@@ -62,7 +62,7 @@ it("refuses members that keep nothing, and directories of others", async () => {
   await expect(openMap(nodes[0]!, 1)).rejects.toMatchObject({ code: "CS_ERR_BUSY" });
   await maps[2]!.close();
   await expect(replicatedMap(nodes[2]!.cluster, "orders")).rejects.toThrow(
-    'the state is kept by version "map 1, kept on disk" of the code, and this is "map 1"',
+    'the state is kept by version "map 2, kept on disk" of the code, and this is "map 2"',
   );
   for (const map of maps) await map.close();
   await expect(openMap(nodes[1]!, 1)).rejects.toThrow(
@@ -71,7 +71,7 @@ it("refuses members that keep nothing, and directories of others", async () => {
   await expect(replicatedMap(nodes[0]!.cluster, "stock", { storage: storageOf(1) })).rejects.toThrow(
     "and this is map:stock",
   );
-  await expect(LevelDisk.open(storageOf(1), { ...OWNER, version: "map 2" })).rejects.toMatchObject({
+  await expect(LevelDisk.open(storageOf(1), { ...OWNER, version: "map 3" })).rejects.toMatchObject({
     code: "CS_ERR_VERSION",
   });
 });

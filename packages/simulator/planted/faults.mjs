@@ -340,7 +340,7 @@ export const plantedFaults = [
   fault(
     "replica: expectations are not looked at",
     `${replica}/map-state.ts`,
-    "!== JSON.stringify(value)) return false;",
+    "!== value) return false;",
     "=== undefined) return false;",
   ),
   fault(

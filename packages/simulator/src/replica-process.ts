@@ -34,13 +34,13 @@ const ANNOUNCEMENT = new TextEncoder().encode('{"kind":"solo"');
 
 /** A map, with the ids of all writes in their order. */
 interface Shared {
-  readonly map: MapState<number>;
+  readonly map: MapState;
   readonly order: number[];
 }
 
 interface SharedWrite {
   readonly id: number;
-  readonly update: MapUpdate<number>;
+  readonly update: MapUpdate<string>;
 }
 
 /** The environment of the processes that hold replicas. */
@@ -111,7 +111,7 @@ export class ReplicaProcess implements ReplicaHost {
     this.#killed = true;
   }
 
-  write(id: number, update: MapUpdate<number>): void {
+  write(id: number, update: MapUpdate<string>): void {
     this.replica.propose({ text: JSON.stringify({ id, update }) });
     this.replica.flush();
   }
@@ -190,14 +190,14 @@ export class ReplicaProcess implements ReplicaHost {
 }
 
 function sharedMachine(): StateMachine<Shared, SharedWrite, boolean> {
-  const map = mapMachine<number>(() => undefined);
+  const map = mapMachine(() => undefined);
   return {
     initial: () => ({ map: map.initial(), order: [] }),
     apply: (state, { id, update }, at) => {
       state.order.push(id);
       return map.apply(state.map, update, at);
     },
-    snapshot: ({ map: { values }, order }) => [[...values], order],
-    restore: ([values, order]: Iterable<never>) => ({ map: map.restore!(values!), order: order! }),
+    snapshot: (state) => [state.order, ...map.snapshot!(state.map)],
+    restore: ([order, ...items]: Iterable<never>) => ({ map: map.restore!(items), order: order! }),
   };
 }

@@ -86,7 +86,7 @@ export class ReplicaTrial implements ServiceTrial, ReplicaWorld {
       if (replica.state.order.length !== order.length)
         throw new Violation("replica", `member ${pid} lacks writes when all is quiet`);
     }
-    this.checker.finish(order, map.values);
+    this.checker.finish(order, new Map([...map.values].map(([key, text]) => [key, Number(text)])));
   }
 
   written(id: number, result: boolean): void {
@@ -192,13 +192,13 @@ export class ReplicaTrial implements ServiceTrial, ReplicaWorld {
   #write(process: ReplicaProcess, random: SeededRandom): void {
     const id = ++this.#writes;
     const key = random.pick(KEYS);
-    const known = process.replica.state.map.values.get(key) ?? null;
+    const known = JSON.parse(process.replica.state.map.values.get(key) ?? "null");
     const write: ReplicaWrite = { id, key, expected: random.chance(0.5) ? known : undefined, value: id };
     this.checker.began(write, this.#cluster.surroundings.scheduler.nowMs);
     const { expected } = write;
     process.write(id, {
-      set: { [key]: id },
-      ...(expected === undefined ? {} : { expect: { [key]: expected } }),
+      set: { [key]: `${id}` },
+      ...(expected === undefined ? {} : { expect: { [key]: `${expected}` } }),
     });
   }
 
