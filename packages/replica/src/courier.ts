@@ -7,7 +7,7 @@ import { frame, frameReader, joinLine, openLines, sendOnLine } from "./tls-line.
 const GROUP_BYTES = 1024 * 1024;
 
 /**
- * Carries what is better sent past the group: the commands of a solo, and large states. The group would carry a state
+ * Carries the messages that bypass the group: the commands of a solo, and large states. The group would carry a state
  * to every node, and delay all other messages of the ring meanwhile.
  */
 export class Courier {
@@ -17,7 +17,8 @@ export class Courier {
   #incoming: Socket | null = null;
   /** The last connection was made but did not carry its transfer to the end, as happens with a wrong MTU. */
   #wasBroken = false;
-  #hasWarnedOfSolo = false;
+  /** How many invitations in a row have failed. */
+  #failedInvitations = 0;
   #isClosed = false;
 
   /**
@@ -78,11 +79,18 @@ export class Courier {
       (door) => this.#tell(encodeJson({ kind: "invitation", term, ...door })),
       (line) => (isWanted ? lines.push(line.on("data", frameReader(line, take))) : line.destroy()),
       stop,
-    ).catch((error: Error) => {
-      if (!isWanted || this.#hasWarnedOfSolo) return;
-      this.#hasWarnedOfSolo = true;
-      this.#warnOfRing("is written", `not all members connected to ${host} by TCP`, error);
-    });
+    ).then(
+      () => {
+        this.#failedInvitations = 0;
+      },
+      (error: Error) => {
+        // A single failure mostly means that a member was busy.
+        if (!isWanted || ++this.#failedInvitations !== 2) return;
+        const connected = lines.map(({ remoteAddress }) => remoteAddress).join(", ") || "none";
+        const unanswered = `not all members connected to ${host} by TCP (connected: ${connected}); the rest are busy or blocked`;
+        this.#warnOfRing("is written", unanswered, error);
+      },
+    );
     return {
       send: (message) => {
         const framed = frame(message);
@@ -133,8 +141,8 @@ export class Courier {
     this.multicast(message).catch(() => undefined);
   }
 
-  #warnOfRing(what: string, timeout: string, { name, message }: Error): void {
-    const reason = name === "AbortError" ? timeout : message;
+  #warnOfRing(what: string, unanswered: string, { name, message }: Error): void {
+    const reason = name === "AbortError" ? unanswered : message;
     this.warn(`${what} through the ring, which is slower: ${reason}. See the option tcpPort.`);
   }
 }

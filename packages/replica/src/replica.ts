@@ -101,6 +101,11 @@ export class Replica<State, Command, Result> implements Kept {
   #inStep = false;
   /** Whether this member was in step in the last term, and has not heard of a longer log since. */
   #isUpToDate = false;
+  /**
+   * Whether the ring has stayed the same, and no member has left, since this member was last in step. A round then
+   * leaves it writable: it can lack only a soloist's last entries, and can wait only for members that are busy.
+   */
+  #isUndisturbed = false;
   /** The end of the log when this member last caught up. */
   #behind = 0;
   /** The members that are known to have the log of this term. */
@@ -163,7 +168,8 @@ export class Replica<State, Command, Result> implements Kept {
     if (this.#phase === "away" || this.#phase === "over" || !this.#isUpToDate) return false;
     // The log may hold commands that were acknowledged elsewhere, but are not yet known here to be agreed.
     if (this.#log.agreed < this.#behind || this.isMerging) return false;
-    const isStuck = this.#phase !== "open" && this.#host.nowMs() - this.#roundMs > ROUND_MS;
+    const isStuck =
+      this.#phase !== "open" && !this.#isUndisturbed && this.#host.nowMs() - this.#roundMs > ROUND_MS;
     return !isStuck && this.#hasMajority && this.#log.votersOf(this.#log.agreed).ids.includes(this.id);
   }
 
@@ -243,6 +249,7 @@ export class Replica<State, Command, Result> implements Kept {
     for (const { id } of this.#members.filter((member) => !members.includes(member))) {
       if (id !== null && id === this.#transfer?.donor) this.#transfer = null;
       this.#changedMs = this.#host.nowMs();
+      this.#isUndisturbed = false;
     }
     this.#setMembers(members);
     this.#tellChange();
@@ -262,6 +269,7 @@ export class Replica<State, Command, Result> implements Kept {
     if (this.#phase === "over") return;
     const joined = this.#phase === "away";
     this.#nodes.ring = nodes;
+    this.#isUndisturbed = false;
     this.#changedMs = this.#host.nowMs();
     // Some of the old ring's last messages may have been left out here and not elsewhere.
     if (!joined) {
@@ -293,7 +301,8 @@ export class Replica<State, Command, Result> implements Kept {
     const nowMs = this.#host.nowMs();
     this.#tellChange();
     if (this.#phase === "greeting") this.#considerResuming();
-    if (this.#phase === "voting" && nowMs - this.#roundMs > TRANSFER_MS) this.#requestRound();
+    const mayLackVotes = this.#changedMs > this.#roundMs || nowMs - this.#roundMs > TRANSFER_MS;
+    if (this.#phase === "voting" && mayLackVotes) this.#requestRound();
     if (this.#phase !== "open") return;
     if (!this.#inStep) {
       const { present } = this;
@@ -302,7 +311,6 @@ export class Replica<State, Command, Result> implements Kept {
       // If the few members that have the log hang, a new round lets the majority go on without them.
       const isBlocked = this.#transfer !== null && !isMajority(this.#plan!.voters, isHolder);
       this.#transfer = null;
-      this.#isUpToDate = false;
       if (present.some(isHolder) && !isBlocked) this.#fetch();
       else this.#requestRound();
     } else {
@@ -487,7 +495,8 @@ export class Replica<State, Command, Result> implements Kept {
     if (branches && this.#log.history === base.history) this.#log.branch(this.#round);
     if (!hasBase) {
       // After a solo, the logs differ by the entries that were on their way. That is no reason to become read-only.
-      if (base.term !== this.#solo.lastTerm || branches) this.#isUpToDate = false;
+      const lacksLittle = this.#isUndisturbed || base.term === this.#solo.lastTerm;
+      if (!lacksLittle || base.history !== this.#log.history) this.#isUpToDate = false;
       this.#tellChange();
       // A running transfer is left to finish: it delivers the state, even if it lacks the latest entries.
       if (this.#transfer === null || this.#transfer.part === 0) this.#fetch();
@@ -500,6 +509,7 @@ export class Replica<State, Command, Result> implements Kept {
 
   #enterStep(): void {
     this.#inStep = true;
+    this.#isUndisturbed = true;
     if (!this.#isUpToDate) this.#behind = this.#log.last;
     this.#isUpToDate = true;
     this.#proposals.beginTerm();

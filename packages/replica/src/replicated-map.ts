@@ -118,14 +118,20 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
 
   /**
    * Iterates over all changes from this call on, in the same order at every member.
-   * @throws CsError CS_ERR_NO_SPACE when more than 32,768 changes are unread; CS_ERR_BAD_HANDLE when the map is
+   * @throws CsError CS_ERR_NO_SPACE when more than 32,768 changes stay unread; CS_ERR_BAD_HANDLE when the map is
    *   closed; the error with which the member stopped
    */
   changes({ prefix = "", signal }: ChangesOptions = {}): AsyncGenerator<MapChange<Value>, void, undefined> {
     const watch = new EventStream<MapChange<string>>();
+    // A member that catches up applies many commands at once, so the reader first gets a chance to take the changes.
+    let overflow: NodeJS.Immediate | undefined;
     watch.flow = {
-      pause: () => this.#end(watch, new CsError("CS_ERR_NO_SPACE", "changes of a map that nobody takes")),
-      resume: () => undefined,
+      pause: () => {
+        overflow = setImmediate(() =>
+          this.#end(watch, new CsError("CS_ERR_NO_SPACE", "changes of a map that nobody takes")),
+        );
+      },
+      resume: () => clearImmediate(overflow),
     };
     if (this.#error === null) this.#watches.set(watch, prefix);
     else watch.end(this.#error);

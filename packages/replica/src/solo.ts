@@ -13,9 +13,9 @@ import type { Lines, Process, ReplicaHost } from "./replica-host.ts";
 
 /** A member starts a solo when it has written this many entries between two ticks, and nobody else has written. */
 export const SOLO_ENTRIES = 50;
-/** How long the others may take to connect. Writes go through the group meanwhile. */
+/** How long the others may take to connect. The courier gives up a little earlier, and so can tell why. */
 const CONNECT_MS = 2000;
-/** How long a member may take to confirm an entry. */
+/** How long a member may take to confirm an entry. It is checked only at each tick. */
 const RECEIPT_MS = 200;
 /** The pause after a solo that failed. It doubles with each further failure. */
 const PAUSE_MS = { first: 1000, longest: 64_000 };
@@ -40,7 +40,7 @@ export interface Stage {
  *    *leads*, as a leader does in Raft: it appends its commands, sends them on the lines, and counts the receipts.
  *
  * A solo ends with its term. Any member ends it by requesting a round, when it has something to write or when the
- * lines fall silent. A round needs only a majority, so a soloist that hangs or dies holds nobody up.
+ * lines fall silent. A round needs only a majority, so the others can go on when a soloist hangs or dies.
  */
 export class Solo {
   /** The term of the last solo that was announced. */
@@ -57,7 +57,7 @@ export class Solo {
   /** The place that was last reported on the lines: as agreed by the soloist, as received by the others. */
   #told = 0;
 
-  /** The last receipt of each invited member, or -1 until it has connected. */
+  /** The last receipt of each invited member, which is -1 until it connects and sends a receipt for place 0. */
   #receipts = new Map<string, number>();
   /** A place that some member has not confirmed yet, and the time by which all must have done so. */
   #due: { readonly place: number; readonly ms: number } | null = null;
@@ -124,7 +124,7 @@ export class Solo {
 
   /**
    * Sends the commands and confirmations of a solo.
-   * @returns false if there is no solo, so that they go through the group
+   * @returns false if no solo is announced or about to be, so that they go through the group
    */
   flush(): boolean {
     if (!this.isOn) return this.#role === "announces";
@@ -174,7 +174,7 @@ export class Solo {
       this.#append(id, first, timeMs, commands);
       if (this.#due === null) this.#expect(log.last, RECEIPT_MS);
     });
-    // Up to three voters, each of them knows that it is a majority together with the soloist.
+    // With at most three voters, each of the others knows that it is a majority together with the soloist.
     if (!hasSent && log.agreed > this.#told && log.voters.length > 3)
       this.#lines?.send(encodePlace("have", term, log.agreed));
     this.#told = log.agreed;
@@ -241,7 +241,9 @@ export class Solo {
   #hangUp(): void {
     if (this.#isOverdue) {
       this.#pauseMs = Math.min(Math.max(2 * this.#pauseMs, PAUSE_MS.first), PAUSE_MS.longest);
-      this.#notBeforeMs = this.stage.host.nowMs() + this.#pauseMs;
+      // The random part separates states that share a port.
+      const { host } = this.stage;
+      this.#notBeforeMs = host.nowMs() + this.#pauseMs + (host.random() % PAUSE_MS.first);
     } else if (this.#role === "leads") this.#pauseMs = 0;
     this.#lines?.close();
     this.#lines = null;

@@ -11,7 +11,7 @@ import type { Take } from "./replica-host.ts";
  * for the occasion and travels through the group, so it is as private as the ring is.
  */
 
-/** How long a sender waits for the receiver to connect. The receiver gives up a silent transfer after twice that. */
+/** How long a member waits for others to connect. A replica gives up a silent transfer or invitation later than that. */
 const CONNECT_MS = 1500;
 /** A connection that carries nothing for this long is closed. */
 const SILENCE_MS = 10_000;

@@ -42,6 +42,22 @@ describe("a replicated state", () => {
     expect(await map.compareAndSet("a", [1], [4])).toBe(true);
   });
 
+  it("gives a flood of changes to a reader that takes them, and an error to one that does not", async () => {
+    await using map = await replicatedMap<number>(nodes[0]!.cluster, "flood");
+    const count = async (changes: AsyncIterable<MapChange<number>>) => {
+      let sets = 0;
+      for await (const { type } of changes)
+        if (type === "set") sets++;
+        else break;
+      return sets;
+    };
+    const [taken, neglected] = [count(map.changes()), map.changes()];
+    await map.update({ set: Object.fromEntries(Array.from({ length: 40_000 }, (_, i) => [i, i])) });
+    await map.delete("0");
+    expect(await taken).toBe(40_000);
+    await expect(count(neglected)).rejects.toMatchObject({ code: "CS_ERR_NO_SPACE" });
+  });
+
   it("refuses members that see the commands or the state in another way", async () => {
     const one = await replicate(nodes[0]!.cluster, "sum", counter);
     await one.propose(1);

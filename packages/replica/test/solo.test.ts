@@ -116,6 +116,33 @@ it("lets the others write when the soloist hangs during the round, with entries 
   }
 });
 
+it("makes nobody read-only when the soloist or another member computes for seconds", () => {
+  for (const seed of SEEDS) {
+    const { group, soloist, other } = inSolo(2 + (seed % 3), seed);
+    const busy = seed % 2 === 0 ? soloist : other;
+    group.stopped.add(busy);
+    run(group, 2);
+    group.stopped.clear();
+    // A program runs its timers before it reads the messages that came meanwhile.
+    busy.replica.tick();
+    run(group, 0.5);
+    expectAllWell(group, seed);
+    expect(group.readOnly, `seed ${seed}`).toBe(0);
+  }
+});
+
+it("does not wait for the vote of a member that has ended", () => {
+  const { group, soloist, other } = inSolo(2, 1);
+  group.stopped.add(soloist);
+  run(group, 1);
+  group.stopped.add(other).delete(soloist);
+  run(group, 0.1);
+  group.endProgram(other.node);
+  run(group, 0.6);
+  // The obstacle is known only once the round has been given up.
+  expect(soloist.replica.obstacle).not.toBeNull();
+});
+
 it("does not queue commands for long for a member that hangs", () => {
   const { group, soloist, other } = inSolo(3, 1);
   group.stopped.add(other);
