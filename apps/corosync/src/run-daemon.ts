@@ -112,7 +112,7 @@ class Daemon {
     if (configuration === null) throw configurationExit(error);
     if (!testOnly) {
       const warn = (text: string) => this.#log("warning", text);
-      for (const text of configuration.unusedKeyWarnings) warn(text);
+      for (const text of [...configuration.unusedKeyWarnings, ...configuration.riskWarnings]) warn(text);
       const loopback = loopbackFault(configuration);
       if (loopback !== null) warn(`${loopback.text} ${loopback.reason}`);
       const settings = nodeSettings(configuration, warn);

@@ -102,6 +102,20 @@ describe("cfg in the daemon", { timeout: 2 * START_MS }, () => {
     for (const daemon of daemons) await daemon.logged(/\S+\.[jt]s:\d+ .*Config reload requested by node 1/);
   });
 
+  it("warns at a reload and at the start that two_node with three nodes allows two quorate parts", async () => {
+    const { nodes, daemons } = await pair();
+    const quorum = "quorum {\nprovider: corosync_votequorum\ntwo_node: 1\n}\n";
+    const third = "node {\nnodeid: 3\nring0_addr: 127.255.255.3\n}";
+    const warning = "two parts of the cluster can be quorate at once";
+    for (const node of nodes) edit(node, "nodelist {", `${quorum}nodelist {\n${third}`);
+    daemons[0]!.kill("SIGTERM");
+    await daemons[0]!.outcome;
+    const again = await start(nodes[0]);
+    await again.logged(new RegExp(`MAIN.*${warning}`));
+    await (await clientOf(nodes[0])).cfg.reload();
+    await again.logged(new RegExp(`CFG.*${warning}`));
+  });
+
   it("names what votequorum and the loading of services read at their start only", async () => {
     const { nodes, daemons } = await pair();
     const QUORUM = "quorum {\nprovider: corosync_votequorum\nwait_for_all: 1\n}\n";

@@ -104,6 +104,8 @@ const PROBLEMS: readonly (readonly [CauseName, string, Difference])[] = [
     { peers: { [OF_3]: { ...traffic(3), senders: ["02:00:00:00:00:03", "02:00:00:00:00:09"] } } },
   ],
   ["too-many-expected-votes", "more votes than there are", { votes: { expectedVotes: 9, quorum: 5 } }],
+  ["two-node-with-more", "two_node in force with three nodes", { votes: { twoNode: true } }],
+  ["two-node-with-more", "two_node in the file of three nodes", { settings: { quorum: { two_node: "1" } } }],
   ["too-many-expected-votes", "no votes at all", { settings: { votes: { 1: 0, 2: 0, 3: 0 } } }],
   [
     "wait-for-all",

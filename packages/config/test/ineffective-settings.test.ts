@@ -15,7 +15,7 @@ function read(text: string) {
   const { configuration, error } = evaluate(map, environment);
   expect(error).toBeNull();
   const remarks = findings.map(({ severity, line, text }) => `${severity} ${line}: ${text}`);
-  return { warnings: configuration?.unusedKeyWarnings, remarks };
+  return { warnings: configuration?.unusedKeyWarnings, risks: configuration?.riskWarnings, remarks };
 }
 
 const totem = (lines: string) => `totem {\nversion: 2\n${lines}\n}\n`;
@@ -105,5 +105,25 @@ describe("keys and values without effect", () => {
     const { warnings } = read(`${totem(`transport: udpu\n${keys}`)}${NODES}`);
     expect(warnings).toHaveLength(1);
     expect(warnings?.[0]).toMatch(/own7 \(corosync.conf:11\) and 2 more$/);
+  });
+});
+
+describe("risky settings", () => {
+  const nodes = (count: number) => {
+    const node = (id: number) => `node {\nnodeid: ${id}\nring0_addr: 10.66.0.${id}\n}\n`;
+    return `nodelist {\n${Array.from({ length: count }, (_, i) => node(i + 1)).join("")}}\n`;
+  };
+  const twoNode = `${totem("transport: udpu")}quorum {\nprovider: corosync_votequorum\ntwo_node: 1\n}\n`;
+
+  it("warns that two_node with three nodes allows two quorate parts", () => {
+    const text =
+      "quorum.two_node is set and the nodelist has 3 nodes: two parts of the cluster can be quorate at once";
+    const { risks, remarks } = read(`${twoNode}${nodes(3)}`);
+    expect(risks).toEqual([expect.stringContaining(text)]);
+    expect(remarks).toEqual([`warning 7: ${text}`]);
+  });
+
+  it("accepts two_node with two nodes", () => {
+    expect(read(`${twoNode}${nodes(2)}`)).toMatchObject({ risks: [], remarks: [] });
   });
 });

@@ -46,6 +46,7 @@ export class NodeChange implements ReloadTarget {
         this.#applyRing(next, failed);
         acceptKey();
         compress();
+        for (const text of next.riskWarnings) this.log("CFG", "warning", text);
         return [...this.#tellUntilRestart(next), ...(newLogging ? this.#applyLogging(next) : [])];
       },
     };

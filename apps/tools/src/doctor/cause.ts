@@ -27,6 +27,7 @@ export const CAUSES = [
   "large-packets",
   "latency",
   // Causes in the votes.
+  "two-node-with-more",
   "too-many-expected-votes",
   "wait-for-all",
   "quorum-device",

@@ -1,7 +1,7 @@
 import { type Cause, type CauseName, here } from "./cause.ts";
 import type { Evidence } from "./evidence.ts";
 
-/** Reasons why the members are not quorate, or would not be once a node fails. */
+/** Reasons why the members are not quorate, or why a failure would leave no quorate part or two. */
 export function causesInVotes({ daemon, file }: Evidence): readonly Cause[] {
   if (daemon.state !== "answers") return [];
   const own = daemon.nodes.find(({ nodeId }) => nodeId === daemon.localNodeId)?.votes ?? null;
@@ -24,6 +24,15 @@ export function causesInVotes({ daemon, file }: Evidence): readonly Cause[] {
       `More votes are expected than there are: ${own.expectedVotes} of ${reachable}.`,
       `${own.quorum} votes are needed; the nodelist has ${listed}.`,
       `editor ${file.path}   # leave out quorum.expected_votes, check quorum_votes; then: corosync-cfgtool -R`,
+    );
+  const nodeCount = Math.max(daemon.nodes.length, settings.links[0]?.members.length ?? 0);
+  if (nodeCount > 2 && (own.twoNode || Number(settings.quorum["two_node"] ?? 0) !== 0))
+    add(
+      "two-node-with-more",
+      "problem",
+      `Two parts of the cluster can be quorate at once: two_node is set, and there are ${nodeCount} nodes.`,
+      "With two_node, a node that is cut off is quorate by itself.",
+      `editor ${file.path}   # remove two_node on all nodes; then: corosync-cfgtool -R`,
     );
   const missing = daemon.nodes.filter(({ isMember }) => !isMember).map(({ nodeId }) => nodeId);
   const hasVotes = own.totalVotes >= own.quorum;

@@ -92,6 +92,8 @@ export interface Configuration {
   readonly cmap: ReadonlyConfigMap;
   /** Our own warnings about keys and values that have no effect. MAIN logs them at startup. */
   readonly unusedKeyWarnings: readonly string[];
+  /** Our own warnings about settings that put the cluster at risk. They are logged at startup and at each reload. */
+  readonly riskWarnings: readonly string[];
   /** Warnings for MAIN to log, in this order. */
   readonly warnings: readonly string[];
 }

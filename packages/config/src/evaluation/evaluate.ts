@@ -9,6 +9,7 @@ import type { Link } from "./link.ts";
 import type { LogSettings } from "./log-settings.ts";
 import { readLogging } from "./read-logging.ts";
 import { readTotem, type TotemReading } from "./read-totem.ts";
+import { riskySettings } from "./risky-settings.ts";
 import {
   checkStateDirectory,
   readStateDirectory,
@@ -103,6 +104,7 @@ export function configuration(
     services: map.services,
     cmap: map,
     unusedKeyWarnings: [...unusedKeyWarnings(unusedKeys(map)), ...ineffectiveSettingWarnings(map)],
+    riskWarnings: riskySettings(map).map(({ text, reason }) => `${text}. ${reason}`),
     warnings,
   };
 }

@@ -111,10 +111,6 @@ function ofQuorum(map: ReadonlyConfigMap, key: string): Says | null {
     const reason = "The votes of a node stand in its section: quorum_votes: NUMBER";
     return { at: "key", says: "has no effect beside a nodelist", reason };
   }
-  if (key === "quorum.two_node" && isOn(map, key) && votes > 2) {
-    const reason = "It is for clusters of two nodes, and turns wait_for_all on in others, too.";
-    return { at: "key", says: `is for two nodes, and the nodelist has ${votes}`, reason };
-  }
   return null;
 }
 

@@ -3,6 +3,7 @@ import type { ConfigError, FilePosition } from "../config-error.ts";
 import type { ConfigMap } from "../config-map.ts";
 import type { ConfigEnvironment } from "../evaluation/environment.ts";
 import { evaluate } from "../evaluation/evaluate.ts";
+import { riskySettings } from "../evaluation/risky-settings.ts";
 import type { ConfigurationFiles, PassedOver } from "../file/parse-configuration.ts";
 import { type Diagnosis, type DiagnosisContext, type Mark, markedPart } from "./diagnosis.ts";
 import { EVALUATION_DIAGNOSES, freeNodeId } from "./evaluation-diagnoses.ts";
@@ -109,9 +110,13 @@ function ofEvaluation(
   const findings: Finding[] = [];
   const remaining = map.copy();
   while (findings.length < FINDINGS_MAX) {
-    const { error, warnings } = outcome(remaining, environment);
+    const { error, warnings, risks } = outcome(remaining, environment);
     if (error === null) {
       findings.push(...warnings.map((text) => ofWarning(text, map, file, source)));
+      for (const risk of risks) {
+        const where = place(source, map.position(risk.key), "line", file);
+        findings.push({ severity: "warning", ...where, ...risk, suggestion: null });
+      }
       return findings;
     }
     const text = error.message.replace(CONFIG_PREFIX, "");
@@ -136,7 +141,8 @@ function ofEvaluation(
 function outcome(map: ConfigMap, environment: ConfigEnvironment) {
   const evaluation = evaluate(map.copy(), environment);
   const warnings = evaluation.error === null ? evaluation.configuration.warnings : evaluation.warnings;
-  return { error: evaluation.error, warnings };
+  const risks = evaluation.error === null ? riskySettings(evaluation.configuration.cmap) : [];
+  return { error: evaluation.error, warnings, risks };
 }
 
 function leaveOut(map: ConfigMap, keys: readonly string[]): boolean {

@@ -314,7 +314,7 @@ export const FAULTS: readonly Fault[] = [
     { 1: "quorum-device", 3: "quorum-device" },
     { quorum: VOTES, quorumDevice: { model: "net", votes: 1 } },
   ),
-  reloaded("two_node with three nodes", { 1: "file-setting" }, { quorum: { ...VOTES, two_node: 1 } }),
+  reloaded("two_node with three nodes", { 1: "two-node-with-more" }, { quorum: { ...VOTES, two_node: 1 } }),
   changedFile("The file has changed and was not loaded", { 3: "not-loaded" }, (text) =>
     text.replace("token: 1000", "token: 2000"),
   ),
