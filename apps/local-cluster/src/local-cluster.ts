@@ -4,9 +4,12 @@ import type { EventKind } from "./event-line.ts";
 import { inTime } from "./in-time.ts";
 import { blockedBy } from "./line-command.ts";
 import { type NodeExit, NodeProcess } from "./node-process.ts";
+import { measureStall } from "./stall.ts";
 
 /** How long to wait for a client to leave the group and disconnect. */
 const LEAVE_DEADLINE_MS = 3_000;
+/** How long the prompt waits for the measurement of a stall. */
+const STALL_DEADLINE_MS = 5_000;
 /** Matches log lines that are neither warnings nor errors. */
 const CALM_LINE = /^\w{3} +\d+ [\d:.]+ (?:notice|info|debug|trace) /;
 
@@ -71,8 +74,23 @@ export class LocalCluster {
     await chat.say(text);
   }
 
+  /** Kills a daemon, and reports how long the ring stood still for another member of its ring. */
   async kill(number: number): Promise<void> {
-    await this.#running(number).kill();
+    const daemon = this.#running(number);
+    const survivor = [...this.#nodes.values()].find(
+      (node) => node.number !== number && node.ring?.members.includes(number),
+    );
+    let killed: Promise<void> | undefined;
+    const kill = () => (killed ??= daemon.kill());
+    if (survivor !== undefined) {
+      const report = measureStall(survivor.place, kill).then(
+        (ms) => this.#event(survivor, "ring", `the ring stood still for ${Math.round(ms)} ms`),
+        (error: Error) => this.#event(survivor, "trouble", `the stall was not measured: ${error.message}`),
+      );
+      await inTime(report, STALL_DEADLINE_MS);
+    }
+    // The measurement has killed it, unless the ring was standing still already.
+    await kill();
   }
 
   async stop(number: number): Promise<void> {

@@ -66,6 +66,7 @@ describe("a cluster that is cut, joined and broken", { timeout: 60_000 }, () => 
     await sees("1 2 3", "1 2 3", "1 2 3");
 
     await cluster.kill(3);
+    expect(events).toContainEqual(expect.stringMatching(/^1 ring the ring stood still for \d{3,} ms$/));
     await sees("1 2", "1 2", "-");
     await expect(cluster.say(3, "x")).rejects.toThrow("node 3 does not run");
     await expect(cluster.kill(3)).rejects.toThrow("node 3 does not run");

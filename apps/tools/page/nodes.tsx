@@ -1,6 +1,9 @@
 import type { PageCluster, PageLink, PageNode } from "../src/exporter/page-state.ts";
 import { FATES, type Fates } from "./what-if.ts";
 
+/** A link that loses this much is shown as faulty. */
+const LOSSY_PERCENT = 5;
+
 interface Props {
   readonly cluster: PageCluster;
   readonly fates: Fates;
@@ -61,14 +64,19 @@ function Links({ links }: { readonly links: readonly PageLink[] }) {
   if (known.length === 0) return null;
   return (
     <ul class="links">
-      {known.map(({ link, address, connected, latencyMs }) => (
-        <li key={link} class={connected ? "good" : "bad"} title={address}>
+      {known.map(({ link, address, connected, latencyMs, lossPercent }) => (
+        <li
+          key={link}
+          class={connected && (lossPercent ?? 0) < LOSSY_PERCENT ? "good" : "bad"}
+          title={address}
+        >
           link {link}:{" "}
           {connected
             ? latencyMs === null
               ? "it answers"
               : `${latencyMs.toFixed(latencyMs < 10 ? 1 : 0)} ms`
             : "silent"}
+          {connected && lossPercent ? `, ${lossPercent} % loss` : ""}
         </li>
       ))}
     </ul>

@@ -123,6 +123,29 @@ describe("risky settings", () => {
     expect(remarks).toEqual([`warning 7: ${text}`]);
   });
 
+  it.each([
+    ["29 nodes with the defaults", "", 29, 45],
+    ["a long token timeout", "token: 30000", 2, 66],
+    ["a long failure timeout", "failure_timeout: 50000", 3, 50],
+  ])("warns that %s stop the ring for more than 45 s", (_what, lines, count, seconds) => {
+    const { remarks } = read(`${totem(`transport: udpu\n${lines}`)}${nodes(count)}`);
+    expect(remarks).toEqual([expect.stringContaining(`stops the ring for ${seconds} s`)]);
+  });
+
+  it.each([
+    ["28 nodes with the defaults", "", 28],
+    ["40 nodes with a failure timeout", "failure_timeout: 800", 40],
+  ])("accepts %s", (_what, lines, count) => {
+    expect(read(`${totem(`transport: udpu\n${lines}`)}${nodes(count)}`).remarks).toEqual([]);
+  });
+
+  it("warns that a nodelist without ring0_addr loses the coefficient", () => {
+    const named = nodes(4).replace(/ring0_addr: (.*)/g, "name: $1\nring1_addr: $1");
+    expect(read(`${totem("")}${named}`).remarks).toEqual([
+      expect.stringMatching(/token_coefficient is not applied.* 3000 ms for 4 nodes/),
+    ]);
+  });
+
   it("accepts two_node with two nodes", () => {
     expect(read(`${twoNode}${nodes(2)}`)).toMatchObject({ risks: [], remarks: [] });
   });

@@ -1,9 +1,8 @@
 import type { Cluster } from "@corosync/client";
 import { type MemoryCarrier, memoryCarrier } from "@corosync/ipc";
-import { totemConfig } from "@corosync/totem";
 import { connectNode } from "./connect-node.ts";
 import { connectThread } from "./node-thread.ts";
-import { type NodeOptions, startNode } from "./start-node.ts";
+import { type NodeOptions, ringConfig, startNode } from "./start-node.ts";
 import { watchLoop } from "./watch-loop.ts";
 
 /** The options of an embedded node, and a signal that aborts the wait for it. */
@@ -16,8 +15,8 @@ export interface OpenClusterOptions extends NodeOptions {
  * gets the same object as from `connect`. Resolves when the node is in a ring, perhaps alone. `close` leaves the
  * cluster.
  *
- * If you pass options, the node shares the program's thread. When the program blocks it for longer than the token
- * timeout (3 s by default), the other nodes consider it dead, and a process warning is emitted. If you pass the URL of
+ * If you pass options, the node shares the program's thread. When the program blocks it for longer than the failure
+ * timeout (0.8 s by default), the other nodes consider it dead, and a process warning is emitted. If you pass the URL of
  * a module whose default export is the options, the node runs in its own thread.
  * @throws RingIdFileError; the transport's error when it cannot be opened; the signal's reason; the module's error
  */
@@ -29,8 +28,9 @@ export async function openCluster(options: OpenClusterOptions | URL): Promise<Cl
     carriers.set(service, carrier);
     return carrier.server;
   });
-  const { members, settings = {}, signal } = options;
-  const unwatch = watchLoop(totemConfig(members.length, settings).tokenTimeoutMs);
+  const { signal } = options;
+  const { failureTimeoutMs, tokenTimeoutMs } = ringConfig(options);
+  const unwatch = watchLoop(failureTimeoutMs || tokenTimeoutMs);
   const end = async () => {
     unwatch();
     await leave();

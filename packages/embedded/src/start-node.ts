@@ -11,8 +11,10 @@ import {
   type OpenTransport,
   openTotem,
   RingIdFile,
+  type TotemConfig,
   type TotemSettings,
   totemConfig,
+  USUAL_FAILURE_TIMEOUT_MS,
 } from "@corosync/totem";
 import { createVotequorumEngine } from "@corosync/votequorum";
 
@@ -24,7 +26,10 @@ export interface NodeOptions {
   readonly members: readonly Member[];
   /** The transport between the nodes, such as `udpu({ port: 5405 })` of `@corosync/totem`. */
   readonly transport: OpenTransport;
-  /** Timeouts and other ring settings. Omitted ones have Corosync's defaults. */
+  /**
+   * Timeouts and other ring settings. Omitted ones have Corosync's defaults, except `failureTimeoutMs`: unless
+   * `tokenTimeoutMs` is given, a node that is silent for 800 ms is excluded.
+   */
   readonly settings?: TotemSettings;
   /** The directory that stores the last ring number, so that none is reused. It must persist across restarts. */
   readonly ringIdDirectory: string;
@@ -37,6 +42,13 @@ export interface NodeOptions {
 /** How long `end` waits for the others to learn that this node leaves. */
 const LEAVE_MS = 2000;
 
+/** The settings of a node's ring, with the defaults of embedded nodes. */
+export function ringConfig({ members, settings = {} }: NodeOptions): TotemConfig {
+  // A program that sets a token timeout has chosen how long a node may be silent.
+  const failureTimeoutMs = settings.tokenTimeoutMs === undefined ? USUAL_FAILURE_TIMEOUT_MS : 0;
+  return totemConfig(members.length, { failureTimeoutMs, ...settings });
+}
+
 /**
  * Runs the ring and the services in this thread.
  * @param serve creates the server that the clients of a service connect to
@@ -47,11 +59,11 @@ export async function startNode(
   options: NodeOptions,
   serve: (service: string, handler: ConnectionHandler) => CarrierServer,
 ): Promise<() => Promise<void>> {
-  const { nodeId, members, transport, settings = {}, services = [], log = () => undefined } = options;
+  const { nodeId, members, transport, services = [], log = () => undefined } = options;
   const ring = await openTotem({
     nodeId,
     members,
-    config: totemConfig(members.length, settings),
+    config: ringConfig(options),
     transport,
     ringIds: new RingIdFile(options.ringIdDirectory, nodeId),
     log: (level, text) => log("totem", level, text),

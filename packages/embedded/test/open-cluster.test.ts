@@ -1,9 +1,10 @@
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout as pause } from "node:timers/promises";
 import type { Cluster } from "@corosync/client";
-import { createMemoryNetwork, type TotemSettings } from "@corosync/totem";
-import { afterEach, beforeEach, expect, it } from "vitest";
+import { createMemoryNetwork, type OpenTransport, type TotemSettings } from "@corosync/totem";
+import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { openCluster } from "../src/index.ts";
 
 const members = [1, 2].map((nodeId) => ({ nodeId, addresses: [`127.0.0.${nodeId}`] }));
@@ -46,6 +47,31 @@ it("makes programs nodes of one cluster, with groups and quorum", async () => {
   });
   await two!.close();
   await lost;
+});
+
+it("goes on without a silent node after the default failure timeout", async () => {
+  const log: string[] = [];
+  let silence = (): void => undefined;
+  const transport: OpenTransport = async (input) => {
+    const opened = await network.transport(input);
+    silence = () => opened.block([2]);
+    return opened;
+  };
+  const one = await openCluster({
+    nodeId: 1,
+    members,
+    transport,
+    ringIdDirectory,
+    log: (...line) => log.push(line[2]),
+  });
+  clusters.push(one);
+  await open(2);
+  await vi.waitFor(async () => expect(await one.quorum.isQuorate()).toBe(true));
+  // The nodes tell each other their timeouts within a poll of the detector.
+  await pause(100);
+  silence();
+  await vi.waitFor(async () => expect(await one.quorum.isQuorate()).toBe(false), { timeout: 4000 });
+  expect(log).toContainEqual(expect.stringContaining("node 2 did not answer (failure_timeout expired)"));
 });
 
 it("warns a program that lets its node answer nobody", async () => {

@@ -7,6 +7,12 @@ export const LINKS_MAX = 8;
 /** A ping that messages have overtaken arrives within this time. A host that restarts is silent for longer. */
 const OVERTAKEN_MS = 50;
 
+/** The shortest interval between the pings of `checkLinks`, and the least time that an answer may take. */
+const CHECK_MS = 10;
+/** A link is lossy from this many lost pings on, and until they are down to the second number. */
+const LOSSY_PINGS = 4;
+const CLEAN_PINGS = 1;
+
 /** Which links carry messages: the best one, all of them, or one after the other (spec knet 5.6). */
 export type LinkPolicy = "passive" | "active" | "rr";
 
@@ -21,6 +27,9 @@ export class Host {
   compression = 0;
   /** The counter with which the policy "rr" picks the next link. */
   turn = 0;
+  /** Whether a new process has pinged in the place of the one that sent messages, and has sent none itself yet. */
+  hasRestarted = false;
+  #checkedMs = Number.NEGATIVE_INFINITY;
   #timedSequence = 0;
   #untimedSequence = 0;
   /** Whether messages came since the last ping that was not timed. */
@@ -36,15 +45,54 @@ export class Host {
   /** Selects the active links again, and returns whether they have changed. */
   choose(policy: LinkPolicy): boolean {
     const connected = this.links.filter((link) => link?.connected) as Link[];
-    const best = connected.reduce<Link | null>(
+    const usable =
+      policy === "active" ? connected : preferred(preferred(connected, "isRefused"), "isAvoided");
+    const best = usable.reduce<Link | null>(
       (a, b) => (a === null || b.times.priority > a.times.priority ? b : a),
       null,
     );
-    const chosen = policy === "passive" && best !== null ? [best] : connected;
+    const chosen = policy === "passive" && best !== null ? [best] : usable;
     const same = chosen.length === this.active.length && chosen.every((link, i) => link === this.active[i]);
     this.active = chosen;
     if (!this.reachable) this.window.clear();
     return !same;
+  }
+
+  /** Whether the host says "port unreachable", and no link is left on which it might be listening. */
+  get refuses(): boolean {
+    const links = this.links.filter((link) => link !== undefined);
+    return links.some((link) => link.isRefused) && links.every((link) => link.isRefused || !link.connected);
+  }
+
+  /** Whether to send additional pings now. If so, the next ones have to wait. */
+  takeCheck(nowMs: number): boolean {
+    if (nowMs - this.#checkedMs < CHECK_MS) return false;
+    this.#checkedMs = nowMs;
+    return true;
+  }
+
+  /** Records that the host has answered the ping of `sentMs`, so that the others of that time are due too. */
+  answered(sentMs: number, nowMs: number): void {
+    for (const link of this.links)
+      link?.loss.hostAnswered(sentMs + 1, nowMs + CHECK_MS + (2 * link.latencyUs) / 1000);
+  }
+
+  /**
+   * Compares the loss of the links that are up. A link is avoided when it has lost far more than the best, and until it
+   * has lost about as little. The gap between the two limits keeps links of similar quality from taking turns.
+   * @returns the links that have become lossy or clean
+   */
+  judgeLoss(nowMs: number): readonly Link[] {
+    for (const link of this.links) if (link !== undefined) link.lossPercent = link.loss.percent(nowMs);
+    const connected = this.links.filter((link) => link?.connected) as Link[];
+    const lost = connected.map(({ loss }) => loss.lost(nowMs));
+    const least = Math.min(...lost);
+    return connected.filter((link, i) => {
+      const wasLossy = link.isLossy;
+      link.isAvoided = link.isAvoided ? lost[i]! > least + CLEAN_PINGS : lost[i]! >= 2 * least + LOSSY_PINGS;
+      link.isLossy = wasLossy ? lost[i]! > CLEAN_PINGS : lost[i]! >= LOSSY_PINGS;
+      return link.isLossy !== wasLossy;
+    });
   }
 
   /** The link that a message came on: the first with that address. */
@@ -56,6 +104,7 @@ export class Host {
   /** Records that a message or a fragment has arrived. */
   heard(nowMs: number): void {
     this.#heard = true;
+    this.hasRestarted = false;
     this.#heardMs = nowMs;
   }
 
@@ -67,7 +116,10 @@ export class Host {
   pinged(sequence: number, timed: boolean, nowMs: number): void {
     if (timed) {
       const isLate = this.#timedSequence === 0 && nowMs - this.#heardMs <= OVERTAKEN_MS;
-      if (sequence === 0 && !isLate) this.window.moveTo(0, true);
+      if (sequence === 0 && !isLate) {
+        this.window.moveTo(0, true);
+        this.hasRestarted = this.#heardMs > Number.NEGATIVE_INFINITY;
+      }
       this.#timedSequence = sequence;
       return;
     }
@@ -76,4 +128,10 @@ export class Host {
     this.#untimedSequence = sequence;
     this.window.moveTo(sequence, silent);
   }
+}
+
+/** The links without this fault, or all if each has it. */
+function preferred(links: readonly Link[], fault: "isRefused" | "isAvoided"): readonly Link[] {
+  const sound = links.filter((link) => !link[fault]);
+  return sound.length > 0 ? sound : links;
 }

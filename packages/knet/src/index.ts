@@ -1,6 +1,7 @@
 export type { LinkPolicy } from "./host.ts";
 export {
   type Datagrams,
+  type HostEvents,
   KnetCore,
   type KnetEnvironment,
   type KnetHost,

@@ -67,8 +67,21 @@ export interface Datagrams {
 /** Level of a log line, the most urgent first. */
 export type LogLevel = "error" | "warning" | "notice" | "info" | "debug";
 
+/** What the links show about a host, for a user that detects failures or retransmits. */
+export interface HostEvents {
+  /**
+   * Called when there is evidence that a host's process has ended: every link that is up says "port unreachable"
+   * ("refused"), or a new process pings in its place ("restarted"). A firewall can cause the former.
+   */
+  suspect?(hostId: number, evidence: "refused" | "restarted"): void;
+  /** Called for each ping, probe or answer from a host, unless it has restarted and has not sent a message since. */
+  heard?(hostId: number): void;
+  /** Called when messages to a host take other links from now on. Those that were just sent may have been lost. */
+  pathChanged?(hostId: number): void;
+}
+
 /** The core's interface to the outside world. Its methods may send messages, but must not call `receive`. */
-export interface KnetEnvironment {
+export interface KnetEnvironment extends HostEvents {
   /** Monotonic time in ms, with fractions. */
   now(): number;
   /**
@@ -105,6 +118,8 @@ export class KnetCore {
     lengths: new Uint32Array(FRAGMENTS_MAX),
     count: 0,
   };
+  /** Whether a socket still reads the bytes of `#datagrams`, so that the next message needs others. */
+  #isBufferInUse = false;
   #topology: KnetTopology;
   #compression: MessageCompression;
   #hosts: ReadonlyMap<number, Host> = new Map();
@@ -171,8 +186,7 @@ export class KnetCore {
     this.#addresses = new Set(
       [...hosts.values()].flatMap(({ links }) => links.flatMap((link) => link?.address ?? [])),
     );
-    for (const host of hosts.values()) this.#choose(host);
-    this.#findRoutes();
+    this.#reroute([...hosts.values()], true);
   }
 
   #setLink(host: Host, number: number, address: string | null): void {
@@ -209,15 +223,21 @@ export class KnetCore {
 
   // ---- sending
 
-  /** Sends a message of 1 to 65536 bytes to every host that can be reached. @throws RangeError for another length */
-  multicast(message: Uint8Array, offset = 0, length = message.length - offset): void {
+  /**
+   * Sends a message of 1 to 65536 bytes to every host that can be reached.
+   * @param fragmentCopies how often to send each datagram if the message needs several, all of which must arrive
+   * @throws RangeError for another length
+   */
+  multicast(message: Uint8Array, offset = 0, length = message.length - offset, fragmentCopies = 1): void {
     checkLength(length);
     count(this.counters.toSelf, length);
     if (this.#routes.length === 0) return;
     this.#seal(message, offset, length, true);
-    if (this.#topology.policy === "rr") {
-      for (const host of this.#hosts.values()) if (host.reachable) this.#sendTo(host);
-    } else for (const route of this.#routes) this.#send(route);
+    for (let copies = this.#datagrams.count > 1 ? fragmentCopies : 1; copies > 0; copies--) {
+      if (this.#topology.policy === "rr") {
+        for (const host of this.#hosts.values()) if (host.reachable) this.#sendTo(host);
+      } else for (const route of this.#routes) this.#send(route);
+    }
   }
 
   /** Sends a message to one host, and returns whether the host is reachable. @throws RangeError as `multicast` does */
@@ -247,8 +267,7 @@ export class KnetCore {
       counters.tx.data.bytes += bytes;
       mtu.sent(datagrams.lengths[0]!);
     }
-    const isRead = this.#environment.send(link, hostIds, datagrams);
-    if (isRead) datagrams.bytes = new Uint8Array(datagrams.bytes.length);
+    if (this.#environment.send(link, hostIds, datagrams)) this.#isBufferInUse = true;
   }
 
   /** Cuts a message into frames and seals each once, whatever the number of receivers. */
@@ -263,8 +282,9 @@ export class KnetCore {
     const fragments = Math.ceil((end - at) / payloadBytes);
     const slotBytes = this.#envelope.sealedLength(DATA_HEADER_BYTES + Math.min(payloadBytes, end - at));
     const datagrams = this.#datagrams;
-    if (datagrams.bytes.length < fragments * slotBytes)
+    if (this.#isBufferInUse || datagrams.bytes.length < fragments * slotBytes)
       datagrams.bytes = new Uint8Array(fragments * slotBytes);
+    this.#isBufferInUse = false;
     const sequence = this.#nextSequence();
     for (let i = 0; i < fragments; i++, at += payloadBytes) {
       const next = Math.min(at + payloadBytes, end);
@@ -434,12 +454,15 @@ export class KnetCore {
         host.pinged(frame.pingSequence, frame.timed, nowMs);
         if (link.heard(nowMs)) this.#environment.deaf(host.id, link.number, true);
         if (frame.pingCompression !== 0) host.compression = frame.pingCompression;
+        if (host.hasRestarted) this.#environment.suspect?.(host.id, "restarted");
         break;
       case FrameType.Pong:
         count(rx.pong, frame.length);
         link.mtu.pingAnswered(frame.timeMs);
         if (link.hears()) this.#environment.deaf(host.id, link.number, false);
         if (link.answered(frame.timeMs, nowMs)) this.#linkUp(host, link);
+        if (frame.timeMs <= nowMs) host.answered(frame.timeMs, nowMs);
+        this.#judgeLoss(host, nowMs);
         if (link.answers) this.#probe(link, nowMs);
         break;
       case FrameType.Probe:
@@ -452,6 +475,22 @@ export class KnetCore {
         this.#probe(link, nowMs);
         break;
     }
+    if (!host.hasRestarted) this.#environment.heard?.(host.id);
+  }
+
+  /** Handles an ICMP "port unreachable" for a datagram that was sent to this numeric address on a link. */
+  portUnreachable(number: number, address: string): void {
+    const host = [...this.#hosts.values()].find(({ links }) => links[number]?.address === address);
+    if (host === undefined) return;
+    const link = host.links[number]!;
+    const isNews = link.connected && !link.isRefused;
+    // The link stays up, because ICMP is not authenticated. The next answer to a ping ends the refusal.
+    link.isRefused = true;
+    if (isNews) {
+      this.#reroute([host]);
+      this.checkLinks(host.id);
+    }
+    if (host.refuses) this.#environment.suspect?.(host.id, "refused");
   }
 
   // ---- links
@@ -473,15 +512,34 @@ export class KnetCore {
     });
   }
 
+  /**
+   * Pings a host on all links now, at most every 10 ms. Call it while messages to the host seem to be lost: a few such
+   * calls show which link loses them, and messages then take another.
+   */
+  checkLinks(hostId: number): void {
+    const host = this.#hosts.get(hostId);
+    if (!host?.takeCheck(this.#environment.now())) return;
+    for (const link of host.links) if (link !== undefined) this.#ping(link, true, "checked");
+  }
+
+  #judgeLoss(host: Host, nowMs: number): void {
+    for (const { number, isLossy, lossPercent } of host.judgeLoss(nowMs)) {
+      const name = `link: host: ${host.id} link: ${number}`;
+      if (isLossy) this.#environment.log("warning", `${name} has lost ${lossPercent} % of its recent pings`);
+      else this.#environment.log("notice", `${name} no longer loses pings`);
+    }
+    this.#reroute([host]);
+  }
+
   #eachLink(action: (link: Link) => void): void {
     for (const { links } of this.#hosts.values()) {
       for (const link of links) if (link !== undefined) action(link);
     }
   }
 
-  #ping(link: Link, timed: boolean): void {
+  #ping(link: Link, timed: boolean, record: "pinged" | "checked" = "pinged"): void {
     const nowMs = this.#environment.now();
-    link.pinged(nowMs);
+    link[record](nowMs);
     const { hostId } = this.#topology;
     const frame = pingFrame(hostId, link.number, nowMs, this.#sequence, timed, this.#compression.kind);
     this.#sendFrame(link, "ping", frame);
@@ -492,7 +550,8 @@ export class KnetCore {
     const bytes = link.mtu.nextProbe(nowMs);
     if (bytes === 0) return false;
     const { hostId } = this.#topology;
-    this.#sendFrame(link, "pmtu", probeFrame(hostId, link.number, bytes, this.#envelope.plainLimit(bytes)));
+    const frame = probeFrame(hostId, link.number, bytes, this.#envelope.plainLimit(bytes));
+    for (let i = 0; i < link.mtu.copies; i++) this.#sendFrame(link, "pmtu", frame);
     this.#ping(link, true);
     return true;
   }
@@ -515,23 +574,25 @@ export class KnetCore {
   #linkUp(host: Host, link: Link): void {
     link.up();
     this.#environment.log("info", `rx: host: ${host.id} link: ${link.number} is up`);
-    this.#reroute(host);
+    this.#reroute([host]);
   }
 
   #linkDown(link: Link): void {
     if (!link.down()) return;
     this.#environment.log("info", `link: host: ${link.hostId} link: ${link.number} is down`);
-    this.#reroute(this.#hosts.get(link.hostId)!);
+    this.#reroute([this.#hosts.get(link.hostId)!]);
   }
 
-  #reroute(host: Host): void {
-    this.#choose(host);
-    this.#findRoutes();
+  /** Selects the links to these hosts again. @param isNewTopology whether the routes have changed in any case */
+  #reroute(hosts: readonly Host[], isNewTopology = false): void {
+    const changed = hosts.filter((host) => host.choose(this.#topology.policy));
+    for (const host of changed) this.#logActiveLinks(host);
+    if (changed.length > 0 || isNewTopology) this.#findRoutes();
+    for (const host of changed) if (host.reachable) this.#environment.pathChanged?.(host.id);
   }
 
-  #choose(host: Host): void {
+  #logActiveLinks(host: Host): void {
     const { policy } = this.#topology;
-    if (!host.choose(policy)) return;
     const [best] = host.active;
     const { id } = host;
     if (best === undefined) this.#environment.log("warning", `host: host: ${id} has no active links`);

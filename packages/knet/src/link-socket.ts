@@ -10,6 +10,8 @@ const BUFFER_BYTES = 8 * 1024 * 1024;
 /** The limit of the send queue. Further datagrams are dropped, as they would be in the kernel's own queue. */
 const WAITING_BYTES_MAX = 32 * 1024 * 1024;
 const USUAL_MTU_BYTES = 1500;
+/** Whether connected sockets can share the port of a link. Other systems choose among them differently. */
+const SHARES_PORTS = process.platform === "linux";
 
 /** Receives a datagram and its sender's numeric address. The bytes are valid only during the call. */
 export type DatagramTaker = (bytes: Uint8Array, offset: number, length: number, from: string) => void;
@@ -45,6 +47,7 @@ export type OpenBatchSocket = (options: {
   readonly port: number;
   readonly bufferBytes: number;
   readonly received: DatagramTaker;
+  readonly portUnreachable: (address: string) => void;
   readonly failed: (reason: string) => void;
   readonly uncut: (reason: string) => void;
 }) => BatchSocket;
@@ -54,6 +57,8 @@ export interface LinkEnd {
   readonly address: string;
   readonly port: number;
   readonly received: DatagramTaker;
+  /** Called when the host at this numeric address says that no socket has the port. */
+  readonly portUnreachable: (address: string) => void;
   readonly log: (level: "error" | "info", text: string) => void;
   readonly openBatchSocket: OpenBatchSocket | null;
 }
@@ -88,37 +93,28 @@ function hasLinkScope(address: string): boolean {
   return /^fe[89ab][0-9a-f]:/i.test(address);
 }
 
-/** Uses Node's own socket, which makes one system call for each datagram. */
+/**
+ * Uses Node's own sockets, which make one system call for each datagram. Node reports ICMP errors only on connected
+ * sockets, so there is one for each host, with the address and port of the socket that sends. The kernel gives it what
+ * comes back from that host, both datagrams and errors.
+ */
 class NodeLinkSocket implements LinkSocket {
   #addresses: ReadonlyMap<number, string> = new Map();
+  /** The connected sockets by the host's address. */
+  readonly #connected = new Map<string, Socket>();
 
   private constructor(
     private readonly socket: Socket,
-    private readonly port: number,
+    private readonly end: LinkEnd,
     private readonly zone: string,
   ) {}
 
-  static async open({ address, port, received, log }: LinkEnd, zone: string): Promise<NodeLinkSocket> {
-    const type = isIPv6(address) ? "udp6" : "udp4";
-    // With numeric addresses and a synchronous lookup, a datagram is sent before `send` returns.
-    const socket = createSocket({
-      type,
-      ipv6Only: type === "udp6",
-      lookup: (name, _options, callback) => callback(null, name, type === "udp6" ? 6 : 4),
-    });
-    try {
-      const listening = once(socket, "listening");
-      socket.bind({ address: address + zone, port, exclusive: true });
-      await listening;
-      socket.setRecvBufferSize(BUFFER_BYTES);
-      socket.setSendBufferSize(BUFFER_BYTES);
-    } catch (error) {
-      socket.close();
-      throw error;
-    }
-    socket.on("message", (bytes, from) => received(bytes, 0, bytes.length, withoutZone(from.address)));
-    socket.on("error", (error) => log("error", `UDP socket of ${address}: ${error.message}`));
-    return new NodeLinkSocket(socket, port, zone);
+  static async open(end: LinkEnd, zone: string): Promise<NodeLinkSocket> {
+    // A shared port cannot be found to be in use, so it is first bound without sharing.
+    if (SHARES_PORTS) await closeSocket(await boundSocket(end, zone, false));
+    const socket = await boundSocket(end, zone, SHARES_PORTS);
+    socket.on("error", (error) => end.log("error", `UDP socket of ${end.address}: ${error.message}`));
+    return new NodeLinkSocket(socket, end, zone);
   }
 
   get congested(): boolean {
@@ -127,6 +123,26 @@ class NodeLinkSocket implements LinkSocket {
 
   setAddresses(addresses: ReadonlyMap<number, string>): void {
     this.#addresses = new Map([...addresses].map(([hostId, address]) => [hostId, address + this.zone]));
+    const wanted = new Set(SHARES_PORTS ? addresses.values() : []);
+    for (const [address, socket] of this.#connected) {
+      if (wanted.delete(address)) continue;
+      this.#connected.delete(address);
+      socket.close();
+    }
+    for (const address of wanted) this.#connected.set(address, this.#connect(address));
+  }
+
+  /** If this fails, as it does without a route, the host is still heard. Only its ICMP errors are missed. */
+  #connect(address: string): Socket {
+    const { end, zone } = this;
+    const socket = newSocket(end, true);
+    socket.on("error", ({ code }: NodeJS.ErrnoException) => {
+      if (code === "ECONNREFUSED") end.portUnreachable(address);
+    });
+    socket.bind({ address: end.address + zone, port: end.port, exclusive: true }, () =>
+      socket.connect(end.port, address + zone),
+    );
+    return socket;
   }
 
   send(hostIds: readonly number[], { bytes, offsets, lengths, count }: Datagrams): boolean {
@@ -134,14 +150,49 @@ class NodeLinkSocket implements LinkSocket {
     for (const hostId of hostIds) {
       const address = this.#addresses.get(hostId);
       if (address === undefined) continue;
-      for (let i = 0; i < count; i++) this.socket.send(bytes, offsets[i]!, lengths[i]!, this.port, address);
+      for (let i = 0; i < count; i++)
+        this.socket.send(bytes, offsets[i]!, lengths[i]!, this.end.port, address);
     }
     return this.congested;
   }
 
-  close(): Promise<void> {
-    return new Promise((resolve) => this.socket.close(() => resolve()));
+  async close(): Promise<void> {
+    await Promise.all([this.socket, ...this.#connected.values()].map(closeSocket));
   }
+}
+
+/** @throws the system's error when the address or port is unavailable */
+async function boundSocket(end: LinkEnd, zone: string, reuseAddr: boolean): Promise<Socket> {
+  const socket = newSocket(end, reuseAddr);
+  try {
+    const listening = once(socket, "listening");
+    socket.bind({ address: end.address + zone, port: end.port, exclusive: true });
+    await listening;
+  } catch (error) {
+    socket.close();
+    throw error;
+  }
+  return socket;
+}
+
+/** Creates a socket that passes its datagrams to the link. */
+function newSocket({ address, received }: LinkEnd, reuseAddr: boolean): Socket {
+  const type = isIPv6(address) ? "udp6" : "udp4";
+  // With numeric addresses and a synchronous lookup, a datagram is sent before `send` returns.
+  const socket = createSocket({
+    type,
+    reuseAddr,
+    ipv6Only: type === "udp6",
+    recvBufferSize: BUFFER_BYTES,
+    sendBufferSize: BUFFER_BYTES,
+    lookup: (name, _options, callback) => callback(null, name, type === "udp6" ? 6 : 4),
+  });
+  socket.on("message", (bytes, from) => received(bytes, 0, bytes.length, withoutZone(from.address)));
+  return socket;
+}
+
+function closeSocket(socket: Socket): Promise<void> {
+  return new Promise((resolve) => socket.close(() => resolve()));
 }
 
 function withoutZone(address: string): string {
@@ -158,7 +209,7 @@ class BatchLinkSocket implements LinkSocket {
   #order: readonly number[] = [];
 
   constructor(
-    { address, port, received, log }: LinkEnd,
+    { address, port, received, portUnreachable, log }: LinkEnd,
     private readonly zone: string,
     open: OpenBatchSocket,
   ) {
@@ -167,6 +218,7 @@ class BatchLinkSocket implements LinkSocket {
       port,
       bufferBytes: BUFFER_BYTES,
       received,
+      portUnreachable,
       failed: (reason) => log("error", `UDP socket of ${address}: ${reason}`),
       uncut: (reason) => log("info", `No UDP segmentation offload for ${address} (${reason})`),
     });

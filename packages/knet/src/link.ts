@@ -1,9 +1,10 @@
 import type { PathMtu } from "./path-mtu.ts";
+import { PingLoss } from "./ping-loss.ts";
 
 /** The interval at which `KnetCore.tick` must be called to check the links. */
 export const TICK_MS = 200;
 
-/** A host that pings us but ignores this many of our pings is deaf. Packet loss would not explain so many. */
+/** A host that pings us but ignores this many of our pings is deaf. On a lossy link it takes twice as many. */
 const DEAF_PINGS = 8;
 
 /** The priority of a link and the settings for monitoring it. They are the same for all hosts (spec knet 4.2). */
@@ -82,6 +83,15 @@ export class Link {
   /** The mean round-trip time of a ping. */
   latencyUs = 0;
   samples = 0;
+  readonly loss = new PingLoss();
+  /** The loss of the recent pings in percent, as of the host's last answer. It counts both directions together. */
+  lossPercent = 0;
+  /** Whether the log has named the link as lossy. */
+  isLossy = false;
+  /** Whether the link carries no messages although it is up, because it loses far more than another. */
+  isAvoided = false;
+  /** Whether the host has said "port unreachable" here since its last answer. */
+  isRefused = false;
   #pingedMs = Number.NEGATIVE_INFINITY;
   #unanswered = false;
   /** The time of the last answer, or -1 if there has been none since the link went down. */
@@ -125,7 +135,7 @@ export class Link {
     // A host that was silent itself may not have been there to answer.
     if (this.#ignoredPings < 0 || !this.#isHeard(nowMs)) this.#ignoredPings = 0;
     this.#heardMs = nowMs;
-    if (this.#deaf || this.#ignoredPings < DEAF_PINGS) return false;
+    if (this.#deaf || this.#ignoredPings < DEAF_PINGS * (this.isLossy ? 2 : 1)) return false;
     this.#deaf = true;
     return true;
   }
@@ -153,8 +163,14 @@ export class Link {
   /** Records that a ping was sent. */
   pinged(nowMs: number): void {
     this.#pingedMs = nowMs;
-    this.#unanswered = true;
+    this.checked(nowMs);
     if (this.#ignoredPings >= 0) this.#ignoredPings++;
+  }
+
+  /** Records an additional ping. Many of these fit into a short pause of the host, so they do not make it deaf. */
+  checked(nowMs: number): void {
+    this.#unanswered = true;
+    this.loss.pinged(nowMs);
   }
 
   /** Records the answer to a ping sent at `sentMs`, and returns whether it brings the link up. */
@@ -164,6 +180,8 @@ export class Link {
     if (!(latencyMs >= 0 && Number.isFinite(latencyMs))) return false;
     this.#answeredMs = nowMs;
     this.#unanswered = false;
+    this.isRefused = false;
+    this.loss.answered(sentMs);
     const { pongTimeoutMs, latencySamples, pongCount } = this.times;
     if (latencyMs > pongTimeoutMs) return false;
     this.#measure(latencyMs * 1000, latencySamples);
@@ -194,6 +212,9 @@ export class Link {
   /** Marks the link as up. */
   up(): void {
     this.connected = true;
+    // The pings of the outage say nothing about the link as it is now.
+    this.loss.clear();
+    this.isLossy = this.isAvoided = false;
     this.counters.ups++;
   }
 

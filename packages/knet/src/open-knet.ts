@@ -3,6 +3,7 @@ import type { ByteSpan } from "@corosync/codec";
 import { BARE_ENVELOPE, type PacketEnvelope } from "@corosync/crypto";
 import type { LinkPolicy } from "./host.ts";
 import {
+  type HostEvents,
   KnetCore,
   type KnetEnvironment,
   type KnetHost,
@@ -36,7 +37,7 @@ export interface KnetNetwork {
 }
 
 /** A host and its network. */
-export interface KnetOptions extends KnetNetwork {
+export interface KnetOptions extends KnetNetwork, HostEvents {
   /** The id of the local host. */
   readonly hostId: number;
   /**
@@ -122,6 +123,9 @@ export class Knet implements AsyncDisposable {
       deliver: options.received ?? (() => {}),
       reachable: (hostId, reachable) => this.#tellReachable(hostId, reachable),
       deaf: options.deaf ?? (() => {}),
+      suspect: (hostId, evidence) => options.suspect?.(hostId, evidence),
+      heard: (hostId) => options.heard?.(hostId),
+      pathChanged: (hostId) => options.pathChanged?.(hostId),
       log: this.#log,
     });
     this.#ticks = setInterval(() => this.core.tick(), TICK_MS);
@@ -134,10 +138,11 @@ export class Knet implements AsyncDisposable {
 
   /**
    * Sends 1 to 65536 bytes of a buffer to every reachable host. The buffer may be reused after the call.
+   * @param fragmentCopies how often to send each datagram if the message needs several, all of which must arrive
    * @throws RangeError for any other length
    */
-  multicast(message: Uint8Array, offset = 0, length = message.length - offset): void {
-    if (!this.#closed) this.core.multicast(message, offset, length);
+  multicast(message: Uint8Array, offset = 0, length = message.length - offset, fragmentCopies = 1): void {
+    if (!this.#closed) this.core.multicast(message, offset, length, fragmentCopies);
   }
 
   /** Sends 1 to 65536 bytes to one host, and returns whether the host is reachable. */
@@ -235,6 +240,9 @@ export class Knet implements AsyncDisposable {
         received: (bytes, offset, length, from) => {
           if (!this.#closed && !this.#isBlocked(number, from)) this.core.receive(bytes, offset, length, from);
         },
+        portUnreachable: (address) => {
+          if (!this.#closed && !this.#isBlocked(number, address)) this.core.portUnreachable(number, address);
+        },
         log: this.#log,
         openBatchSocket: this.#options.openBatchSocket ?? null,
       });
@@ -296,7 +304,7 @@ export class Knet implements AsyncDisposable {
     if (this.#closed) return;
     this.#closed = true;
     clearInterval(this.#ticks);
-    await Promise.all(this.#links.map(closeLink));
+    await Promise.all(this.#links.splice(0).map(closeLink));
   }
 
   /** The same as `close()`. */

@@ -1,5 +1,7 @@
-/** A size counts as too long after this many lost probes, because any network loses single packets. */
+/** A size counts as too long after this many failed attempts, because any network loses single packets. */
 const LOSSES_MAX = 3;
+/** The probes of each attempt after the first. A link that loses 20 % each way drops all 11 once in 75,000 times. */
+const REPEAT_COPIES = 5;
 /** A search ends when the result is exact to this many bytes. */
 const PRECISION_BYTES = 16;
 /** While long datagrams are sent, a probe of their size is sent at least this often. */
@@ -20,7 +22,7 @@ export interface PathMtuLimits {
  *
  * A probe is a datagram of the length in question, which the other side answers. A ping follows right behind
  * it. If the ping is answered and the probe is not, the probe is lost, however slow the path is. After three
- * lost probes in a row the length counts as too long.
+ * failed attempts in a row the length counts as too long.
  *
  * A search tries the longest datagram first, which passes on most networks, and then halves the range. While
  * long datagrams are sent, their length is tested twice a second. If it no longer passes, the shortest length
@@ -60,6 +62,11 @@ export class PathMtu {
     this.#overtaken = false;
     this.#probedMs = nowMs;
     return this.#probedBytes;
+  }
+
+  /** How many copies of the probe to send. */
+  get copies(): number {
+    return this.#losses === 0 ? 1 : REPEAT_COPIES;
   }
 
   #nextLength(nowMs: number): number {

@@ -558,3 +558,77 @@ describe("a change of key", () => {
     expect(network.host(1).log.at(-1)).toContain("another authkey?");
   });
 });
+
+describe("faults of links and hosts (spec knet 5.7)", () => {
+  function losing(percent: number): () => boolean {
+    let random = 7;
+    return () => {
+      random = (random * 48_271) % 0x7fffffff;
+      return random % 100 < percent;
+    };
+  }
+  const activeLink = (network: VirtualLinks) => network.host(1).core.hosts.get(2)!.active[0]!.number;
+  const suspicions = (network: VirtualLinks) =>
+    network.host(1).log.filter((line) => line.includes("suspected"));
+
+  it("leave a lossy link once, show its loss, and return a minute after it is clean", () => {
+    const network = connected(2, 2);
+    const { core, log } = network.host(1);
+    log.length = 0;
+    network.links[0]!.loses = losing(10);
+    network.run(600_000);
+    expect(log.filter((line) => line.includes("best link"))).toEqual([
+      expect.stringContaining("best link: 1"),
+    ]);
+    const [lossy, clean] = core.hosts.get(2)!.links.map((link) => link!.lossPercent);
+    expect(lossy).toBeGreaterThan(8);
+    expect(clean).toBe(0);
+    network.links[0]!.loses = () => false;
+    expect(network.until(() => activeLink(network) === 0)).toBeGreaterThan(10_000);
+  });
+
+  it("count no loss while the host is paused", () => {
+    const network = connected(2, 2);
+    network.host(1).log.length = 0;
+    network.host(2).paused = true;
+    for (let i = 0; i < 30; i++) {
+      network.host(1).core.checkLinks(2);
+      network.run(10);
+    }
+    network.host(2).paused = false;
+    network.run(2000);
+    expect(network.host(1).log).toEqual([]);
+  });
+
+  it("do not take 20 % of loss for a smaller path", () => {
+    const network = connected(2, 1);
+    network.run(1000);
+    network.host(1).log.length = 0;
+    network.links[0]!.loses = losing(20);
+    longestSilence(network, 3000, 120_000);
+    expect(network.host(1).log.filter((line) => line.includes("from 1446"))).toEqual([]);
+  });
+
+  it("suspect a host only when every link that is up says that the port is closed", () => {
+    const network = connected(2, 2);
+    const { core } = network.host(1);
+    core.portUnreachable(0, "10.0.0.2");
+    expect([activeLink(network), suspicions(network)]).toEqual([1, []]);
+    network.run(1);
+    expect(activeLink(network)).toBe(0);
+    core.portUnreachable(1, "10.0.1.2");
+    expect(suspicions(network)).toEqual([]);
+    core.portUnreachable(0, "10.0.0.2");
+    expect(suspicions(network)).toEqual(["2 is suspected: refused"]);
+  });
+
+  it("suspect a host whose pings show a new process", () => {
+    const network = connected(2, 1);
+    network.host(2).core.multicast(pattern(10));
+    network.run(2000);
+    expect(suspicions(network)).toEqual([]);
+    network.start(2);
+    network.run(10);
+    expect(suspicions(network)).toContain("2 is suspected: restarted");
+  });
+});

@@ -54,6 +54,27 @@ async function networkOf(hosts: number, links: number): Promise<KnetNetwork> {
 const SOCKETS = { "Node's sockets": null, ...(openBatchSocket && { "batched sockets": openBatchSocket }) };
 
 describe.each(Object.entries(SOCKETS))("hosts on loopback, with %s", (_name, openBatchSocket) => {
+  it.runIf(process.platform === "linux")(
+    "report a closed port, and lose nothing that goes to others",
+    async () => {
+      const network = await networkOf(3, 2);
+      const suspects: string[] = [];
+      const suspect = (hostId: number, evidence: string) => suspects.push(`${hostId} ${evidence}`);
+      const one = await open(1, network, { openBatchSocket, suspect });
+      const [two, three] = await Promise.all(
+        [2, 3].map((hostId) => open(hostId, network, { openBatchSocket })),
+      );
+      await Promise.all([one.knet.reached(2), one.knet.reached(3), three!.knet.reached(1)]);
+      await two!.knet.close();
+      suspects.length = 0;
+      for (let i = 0; i < 50; i++) one.knet.multicast(pattern(100, i));
+      await vi.waitFor(() =>
+        expect([new Set(suspects), three!.received.length]).toEqual([new Set(["2 refused"]), 50]),
+      );
+      expect(one.log.filter((line) => line.includes("UDP socket"))).toEqual([]);
+    },
+  );
+
   it("hear messages of every length, to all and to one", async () => {
     const network = await networkOf(3, 2);
     const ends = await Promise.all([1, 2, 3].map((hostId) => open(hostId, network, { openBatchSocket })));

@@ -97,6 +97,7 @@ export class VirtualLinks {
       deliver: (message, from) => received.push({ from, message: message.copy() }),
       reachable: (other, is) => (is ? reachable.add(other) : reachable.delete(other)),
       deaf: (other, link, is) => log.push(`${other} ${is ? "is deaf" : "hears"} on ${link}`),
+      suspect: (other, evidence) => log.push(`${other} is suspected: ${evidence}`),
       log: (_level, text) => log.push(text),
     });
     const host: VirtualHost = { core, received, log, reachable, paused: false };

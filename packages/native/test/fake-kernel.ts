@@ -17,11 +17,11 @@ export class FakeKernel implements DatagramCalls {
   closed = false;
   readonly #memory: { readonly from: bigint; readonly view: DataView }[] = [];
   #errno = 0;
-  #ready: () => void = () => undefined;
+  #ready: (hasError: boolean) => void = () => undefined;
 
   /** The socket can be written again. */
   ready(): void {
-    this.#ready();
+    this.#ready(false);
   }
 
   addressOf = (memory: ArrayBufferView): bigint => {
@@ -82,7 +82,7 @@ export class FakeKernel implements DatagramCalls {
     return 1;
   }
 
-  watch(_: number, ready: () => void) {
+  watch(_: number, ready: (hasError: boolean) => void) {
     this.#ready = ready;
     return {
       writable: (wanted: boolean) => {

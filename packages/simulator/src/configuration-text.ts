@@ -24,6 +24,8 @@ export interface ClusterSettings {
   readonly quorum: QuorumSettings;
   /** The token timeout, or 0 for Corosync's default for this number of nodes. */
   readonly tokenTimeoutMs: number;
+  /** The failure timeout, or 0 for none. */
+  readonly failureTimeoutMs: number;
   readonly sendJoinMs: number;
   readonly heartbeat: HeartbeatSettings;
   /** The lines of the section `resources`. */
@@ -53,6 +55,7 @@ export function configurationText(settings: ClusterSettings): string {
     `heartbeat_failures_allowed: ${heartbeat.failuresAllowed}`,
     `max_network_delay: ${heartbeat.networkDelayMs}`,
     ...(tokenTimeoutMs === 0 ? [] : [`token: ${tokenTimeoutMs}`, "token_coefficient: 0"]),
+    ...(settings.failureTimeoutMs === 0 ? [] : [`failure_timeout: ${settings.failureTimeoutMs}`]),
   ];
   const sections = [
     section("totem", totem),

@@ -10,6 +10,8 @@ export class Counts {
   corrupted = 0;
   /** Packets that were dropped by a partition or a cut. */
   separated = 0;
+  /** ICMP errors that were sent because a daemon was dead or a firewall rejected a packet. */
+  portsUnreachable = 0;
   /** Sends refused because the queue was full, and sends that waited for it. */
   sendsRefused = 0;
   sendsHeld = 0;

@@ -32,6 +32,9 @@ export class FaultInjector {
       case "cut":
         this.#later(fault.forMs, network.separation.cut(fault.from, fault.to));
         break;
+      case "reject":
+        this.#later(fault.forMs, network.reject(fault));
+        break;
       case "network":
         this.#changeNetwork(fault);
         break;
@@ -89,6 +92,7 @@ export class FaultInjector {
         // A paused node cannot send a leave message.
         if (fault.kind === "leave" && !node.paused) node.leave();
         else node.crash();
+        if (fault.kind === "kill") this.cluster.surroundings.network.closePort(node.nodeId);
         if (fault.kind === "crash" && fault.forgets) this.cluster.forgetRing(node.nodeId);
         this.#later(fault.forMs, () => this.cluster.restart(node));
     }

@@ -71,6 +71,23 @@ const DRAWS: Record<Exclude<FaultKind, "link">, Draw> = {
     forgets: false,
     forMs: random.next() * 5 * tokenMs,
   }),
+  kill: (random, ids, atMs, tokenMs) => ({
+    kind: "kill",
+    atMs,
+    node: random.pick(ids),
+    forMs: random.next() * 3 * tokenMs,
+  }),
+  reject: (random, ids, atMs, tokenMs) => {
+    const one = [random.pick(ids)];
+    const others = random.chance(0.5) ? ids : ids.filter(() => random.chance(0.5));
+    const sides = random.pick([
+      { from: others, to: one },
+      { from: one, to: others },
+      { from: ids, to: ids },
+    ]);
+    const link = random.chance(0.3) ? random.below(2) : null;
+    return { kind: "reject", atMs, ...sides, link, forMs: random.next() * 3 * tokenMs };
+  },
   blackout: (random, _ids, atMs, tokenMs) => ({
     kind: "blackout",
     atMs,
@@ -103,6 +120,8 @@ export function drawFaults(
     ["crash", profile.crashes],
     ["leave", profile.leaves],
     ["blackout", profile.blackouts],
+    ["kill", profile.kills],
+    ["reject", profile.rejections],
   ];
   const sum = rates.reduce((total, [, rate]) => total + rate, 0);
   const faults = drawLinkFaults(random, profile, nodeIds, durationMs);
@@ -131,7 +150,7 @@ function drawLinkFaults(
   for (let atMs = random.exponential(1000 / linkFaults); atMs < durationMs; ) {
     const conditions = random.pick<LinkConditions>([
       { loss: 1 },
-      { loss: random.next() * 0.05 },
+      { loss: random.next() * 0.3 },
       { delayMs: random.next() * 20, jitterMs: random.next() * 5 },
       { duplication: random.next() * 0.5, reordering: random.next() * 0.5 },
       { passesBytes: 600 + random.below(900) },

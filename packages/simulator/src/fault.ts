@@ -1,4 +1,4 @@
-import type { LinkConditions, NetworkConditions } from "./network-conditions.ts";
+import type { LinkConditions, NetworkConditions, Rejection } from "./network-conditions.ts";
 
 /** One fault of a run, known before it begins, so that a run can be repeated without some of them. */
 export type Fault = { readonly atMs: number } & (
@@ -24,6 +24,10 @@ export type Fault = { readonly atMs: number } & (
       readonly nodes: readonly number[];
       readonly forMs: number;
     } & LinkConditions)
+  /** A firewall answers the packets in this direction with "port unreachable". */
+  | ({ readonly kind: "reject"; readonly forMs: number } & Rejection)
+  /** The daemon is killed and restarts later. Meanwhile its host answers "port unreachable". */
+  | { readonly kind: "kill"; readonly node: number; readonly forMs: number }
   /** The node is suspended, and then handles all waiting timers and packets at once. */
   | { readonly kind: "pause"; readonly node: number; readonly forMs: number }
   /** Each packet keeps the node busy. */
@@ -32,7 +36,7 @@ export type Fault = { readonly atMs: number } & (
   | { readonly kind: "clock"; readonly node: number; readonly rate: number; readonly forMs: number }
   /** The node's sends fail, or wait until the fault ends. */
   | { readonly kind: "full"; readonly node: number; readonly refuses: boolean; readonly forMs: number }
-  /** The node dies and restarts later. With `forgets` it loses its ring-id file. */
+  /** The node dies with its host, and restarts later. With `forgets` it loses its ring-id file. */
   | { readonly kind: "crash"; readonly node: number; readonly forgets: boolean; readonly forMs: number }
   /** All nodes die at once, and restart one after the other within `forMs`. */
   | { readonly kind: "blackout"; readonly forMs: number }

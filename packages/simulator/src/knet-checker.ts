@@ -40,7 +40,7 @@ interface Heard {
 /**
  * Checks knet during one life of a node. K1: it delivers only messages that were sent to it, unchanged and once. K2: it
  * delivers every message that arrived completely. K3: a link comes up only after the configured number of pongs, and
- * stays up only while packets arrive. K4: messages take the best link that is up.
+ * stays up only while packets arrive. K4: messages take the best link that is up and has no known fault.
  */
 export class KnetChecks {
   readonly #inboxes = new Map<KnetMessage["sender"], Inbox>();
@@ -64,7 +64,9 @@ export class KnetChecks {
 
   /** Checks K4 when a message is sent to a host on a link. */
   leaves(core: KnetCore, hostId: number, number: number): void {
-    const links = [...core.hosts.get(hostId)!.links].filter((link) => link?.connected);
+    const up = [...core.hosts.get(hostId)!.links].filter((link) => link?.connected);
+    const links = up.filter((link) => !link!.isRefused && !link!.isAvoided);
+    if (links.length === 0) return;
     const best = Math.max(...links.map((link) => link!.times.priority));
     const link = links.find((link) => link!.number === number);
     if (link?.times.priority !== best)

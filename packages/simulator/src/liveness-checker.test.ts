@@ -2,7 +2,14 @@ import { describe, expect, it } from "vitest";
 import { formed, idled, met, type WatchedCluster, wokeUp } from "./liveness-checker.ts";
 import { Scheduler } from "./scheduler.ts";
 
-const TIMES = { tokenTimeoutMs: 1000, consensusMs: 1200, joinMs: 50, holdMs: 180, mergeMs: 200 };
+const TIMES = {
+  tokenTimeoutMs: 1000,
+  consensusMs: 1200,
+  joinMs: 50,
+  holdMs: 180,
+  mergeMs: 200,
+  failureTimeoutMs: 0,
+};
 
 /** A cluster of three nodes that follows the test's script. */
 class HandMade implements WatchedCluster {

@@ -12,7 +12,7 @@ export interface WatchedCluster {
   /** The ring settings of the living nodes. */
   readonly ringConfigs: readonly Pick<
     TotemConfig,
-    "tokenTimeoutMs" | "consensusMs" | "joinMs" | "holdMs" | "mergeMs"
+    "tokenTimeoutMs" | "consensusMs" | "joinMs" | "holdMs" | "mergeMs" | "failureTimeoutMs"
   >[];
   readonly nodes: readonly { readonly pausedForMs: number; readonly clients: readonly WatchedClient[] }[];
   node(id: number): {
@@ -94,7 +94,13 @@ export async function met(cluster: WatchedCluster, ids: readonly number[]): Prom
 /** L3: an idle ring passes its token once in a hold interval. */
 export async function idled(cluster: WatchedCluster): Promise<void> {
   const { scheduler, checks, profile } = cluster.surroundings;
-  const holdMs = Math.min(...cluster.ringConfigs.map((config) => config.holdMs));
+  // With a failure timeout, the token goes round five times within it (spec totem 13.6).
+  const holdMs = Math.min(
+    ...cluster.ringConfigs.flatMap(({ holdMs, failureTimeoutMs }) => [
+      holdMs,
+      failureTimeoutMs / 5 || holdMs,
+    ]),
+  );
   const { tokens } = checks.rings;
   const tokensBefore = tokens.passed;
   await scheduler.runUntil(scheduler.nowMs + IDLE_MS);

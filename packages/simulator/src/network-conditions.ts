@@ -15,3 +15,11 @@ export interface LinkConditions extends Partial<NetworkConditions> {
   /** The longest datagram that gets through, not counting the IP and UDP headers. */
   readonly passesBytes?: number;
 }
+
+/** A firewall that answers "port unreachable" in the place of the receiver. */
+export interface Rejection {
+  readonly from: readonly number[];
+  readonly to: readonly number[];
+  /** The link of knet, or null for all. */
+  readonly link: number | null;
+}

@@ -1,6 +1,6 @@
 import type { Counts } from "./counts.ts";
 import type { EventQueue, Task } from "./event-queue.ts";
-import type { LinkConditions, NetworkConditions } from "./network-conditions.ts";
+import type { LinkConditions, NetworkConditions, Rejection } from "./network-conditions.ts";
 import { type Packet, PacketPool } from "./packet.ts";
 import type { SeededRandom } from "./seeded-random.ts";
 import type { Separation } from "./separation.ts";
@@ -11,6 +11,8 @@ export interface Receiver {
   readonly nodeId: number;
   /** @param packet is valid only during the call, unless the receiver increments `holders` */
   packetArrived(packet: Packet, from: number): void;
+  /** Handles an ICMP "port unreachable" for a packet that was sent to `from` on this link. */
+  portUnreachable(from: number, link: number): void;
 }
 
 /** A fault on one link that affects the packets to and from these nodes. */
@@ -24,6 +26,9 @@ interface LinkTrouble {
 const SELF_DELAY_MS = 0.001;
 /** The maximum extra delay of a reordered or duplicated packet. */
 const REORDER_DELAY_MS = 6;
+/** Linux sends an address one ICMP error in this time, and saves up for a burst of this many. */
+const ICMP_INTERVAL_MS = 1000;
+const ICMP_BURST = 6;
 
 /** Carries packets between nodes, and loses, delays, repeats and damages them as told. */
 export class Network {
@@ -35,6 +40,11 @@ export class Network {
   #benign = false;
   /** The link faults, newest first. The first one that matches a packet applies. */
   #troubles: readonly LinkTrouble[] = [];
+  #rejections: readonly Rejection[] = [];
+  /** The nodes whose daemon is dead while their host runs. */
+  readonly #closedPorts = new Set<number>();
+  /** For each pair of hosts and each link, the time at which the rate limit of ICMP was exhausted. */
+  readonly #icmpExhaustedMs = new Map<string, number>();
 
   constructor(
     readonly queue: EventQueue,
@@ -70,9 +80,24 @@ export class Network {
   /** Ends all link faults. */
   mendLinks(): void {
     this.#troubles = [];
+    this.#rejections = [];
+  }
+
+  /** Puts up a firewall. Returns a function that removes it. */
+  reject(rejection: Rejection): () => void {
+    this.#rejections = [rejection, ...this.#rejections];
+    return () => {
+      this.#rejections = this.#rejections.filter((other) => other !== rejection);
+    };
+  }
+
+  /** Makes a dead node's host answer "port unreachable" until the node is attached again. */
+  closePort(nodeId: number): void {
+    this.#closedPorts.add(nodeId);
   }
 
   attach(node: Receiver): void {
+    this.#closedPorts.delete(node.nodeId);
     this.#nodes[node.nodeId] = node;
   }
 
@@ -163,11 +188,37 @@ export class Network {
     const { from, to, packet } = arrival;
     this.#free.push(arrival);
     const node = this.#nodes[to];
-    if (node !== undefined) {
+    if (node === undefined ? this.#closedPorts.has(to) : this.#isRejected(from, to, packet.link))
+      this.#refuse(from, to, packet.link);
+    else if (node !== undefined) {
       this.trace.packet(this.queue.nowMs, from, to, packet.span);
       node.packetArrived(packet, from);
     }
     this.pool.release(packet);
+  }
+
+  #isRejected(from: number, to: number, link: number): boolean {
+    return (
+      this.#rejections.length > 0 &&
+      this.#rejections.some(
+        (one) => one.from.includes(from) && one.to.includes(to) && (one.link ?? link) === link,
+      )
+    );
+  }
+
+  /** Answers a packet with "port unreachable", if the rate limit allows it. The answer can be lost too. */
+  #refuse(from: number, to: number, link: number): void {
+    const { nowMs } = this.queue;
+    const pair = `${from} ${to} ${link}`;
+    const exhaustedMs = Math.max(
+      this.#icmpExhaustedMs.get(pair) ?? -Infinity,
+      nowMs - ICMP_BURST * ICMP_INTERVAL_MS,
+    );
+    if (nowMs - exhaustedMs < ICMP_INTERVAL_MS) return;
+    this.#icmpExhaustedMs.set(pair, exhaustedMs + ICMP_INTERVAL_MS);
+    if (!this.separation.allows(to, from) || this.random.chance(this.#conditions.loss)) return;
+    this.counts.portsUnreachable++;
+    this.queue.after(this.#delay(this.#conditions), () => this.#nodes[from]?.portUnreachable(to, link));
   }
 }
 

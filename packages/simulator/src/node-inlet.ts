@@ -18,11 +18,15 @@ export class NodeInlet implements Receiver {
   /** Whether a slow node is still processing a packet. */
   #busy = false;
 
-  /** @param take receives the packets, which are valid only during the call */
+  /**
+   * @param take receives the packets, which are valid only during the call
+   * @param refused receives the ICMP errors
+   */
   constructor(
     readonly owner: TransportOwner,
     readonly network: Network,
     readonly take: (packet: Packet, from: number) => void,
+    readonly refused: (from: number, link: number) => void,
   ) {
     this.nodeId = owner.nodeId;
     this.#waiting = new WaitingPackets(network.pool, network.counts);
@@ -39,6 +43,11 @@ export class NodeInlet implements Receiver {
       this.#waiting.add(packet, from);
       if (!this.owner.paused) this.#work();
     } else this.take(packet, from);
+  }
+
+  /** A paused node misses the error, as if the rate limit had suppressed it. */
+  portUnreachable(from: number, link: number): void {
+    if (!this.owner.paused) this.refused(from, link);
   }
 
   /** Processes the waiting packets after a pause. */

@@ -50,7 +50,12 @@ export class NodeKnet implements Transport {
     this.#members = ringMembers(configuration);
     this.#sequences = new SequenceWatch(network.counts);
     this.checks = new KnetChecks(nodeId, envelope === BARE_ENVELOPE);
-    this.inlet = new NodeInlet(owner, network, (packet, from) => this.#take(packet, from));
+    this.inlet = new NodeInlet(
+      owner,
+      network,
+      (packet, from) => this.#take(packet, from),
+      (from, link) => this.core.portUnreachable(link, addressOf(from, link)),
+    );
     this.#tickedMs = loop.now();
     this.#pingBytes = envelope.sealedLength(PING_BYTES);
     const compression = createCompression({ model: "none", level: 0, thresholdBytes: 0 });
@@ -62,6 +67,9 @@ export class NodeKnet implements Transport {
         if (!reachable) this.checks.unreachable(hostId);
       },
       deaf: () => undefined,
+      suspect: (hostId, evidence) => this.#receiver?.suspect(hostId, evidence),
+      heard: (hostId) => this.#receiver?.heard(hostId),
+      pathChanged: (hostId) => this.#receiver?.pathChanged(hostId),
       log: (level, text) => {
         if (level !== "debug") log(text);
       },
@@ -111,11 +119,11 @@ export class NodeKnet implements Transport {
     if (this.#discarded === 0) this.#receiver?.receive(message, `node ${from}`);
   }
 
-  multicast({ bytes, offsets, lengths, count }: PacketBatch): void {
+  multicast({ bytes, offsets, lengths, count, fragmentCopies }: PacketBatch): void {
     for (let i = 0; i < count; i++) {
       const packet = new ByteSpan(bytes.subarray(offsets[i]!, offsets[i]! + lengths[i]!));
       this.ringLog.mcastSent(packet);
-      this.#multicast(packet.bytes);
+      this.#multicast(packet.bytes, fragmentCopies);
     }
   }
 
@@ -123,10 +131,10 @@ export class NodeKnet implements Transport {
     this.#multicast(packet);
   }
 
-  #multicast(packet: Uint8Array): void {
+  #multicast(packet: Uint8Array, fragmentCopies = 1): void {
     this.#sequences.sent(new ByteSpan(packet));
     this.#sending = this.checks.sent(packet, 0, packet.length);
-    this.core.multicast(packet);
+    this.core.multicast(packet, 0, packet.length, fragmentCopies);
     this.#sending = null;
   }
 
@@ -139,6 +147,10 @@ export class NodeKnet implements Transport {
     this.core.send(target, packet.bytes);
     this.#sending = null;
     return true;
+  }
+
+  checkLinks(nodeId: number): void {
+    this.core.checkLinks(nodeId);
   }
 
   /** Puts datagrams on the simulated network, each for all its receivers. */

@@ -30,10 +30,15 @@ export class NodeTransport implements Transport {
     readonly sends: SendQueue,
     readonly ringLog: Pick<RingLog, "mcastSent" | "tokenSent">,
   ) {
-    this.inlet = new NodeInlet(owner, network, (packet, from) => {
-      const name = this.#names[from];
-      if (name !== undefined) this.#receiver?.receive(packet.span, name);
-    });
+    this.inlet = new NodeInlet(
+      owner,
+      network,
+      (packet, from) => {
+        const name = this.#names[from];
+        if (name !== undefined) this.#receiver?.receive(packet.span, name);
+      },
+      (from) => this.#receiver?.suspect(from, "refused"),
+    );
     this.#members = members;
     this.#sequences = new SequenceWatch(network.counts);
     this.#list();

@@ -39,7 +39,9 @@ const OPTIONS = {
   slowdowns: option("slowdowns", "RATE", 100, 0, "a node takes up to 8 ms for each packet"),
   clockChanges: option("clock-changes", "RATE", 100, 0, "a clock runs at 0.9 to 1.1 of its speed"),
   fullQueues: option("full-queues", "RATE", 100, 0, "a node's sends fail, or wait"),
-  crashes: option("crashes", "RATE", 100, 0, "a node dies and starts again"),
+  crashes: option("crashes", "RATE", 100, 0, "a node dies with its host, and starts again"),
+  kills: option("kills", "RATE", 100, 0, "a daemon is killed while its host runs, and starts again"),
+  rejections: option("rejections", "RATE", 100, 0, "a firewall answers: port unreachable"),
   amnesia: option("amnesia", "P", 1, 0, "the ring-id file is gone after a crash"),
   blackouts: option("blackouts", "RATE", 100, 0, "all nodes die at once and start again"),
   leaves: option("leaves", "RATE", 100, 0, "a node leaves in order and starts again"),
@@ -50,6 +52,7 @@ const OPTIONS = {
   groups: option("groups", "COUNT", 10_000, 3, "groups that there are", 1),
   processes: option("processes", "COUNT", 1000, 3, "processes that a node has at most", 1),
   tokenTimeoutMs: option("token-timeout", "MS", HOUR_MS, 0, "0: Corosync's default for that many nodes"),
+  failureTimeoutMs: option("failure-timeout", "MS", HOUR_MS, 0, "how long a node may be silent; 0: not set"),
   sendJoinMs: option("send-join", "MS", HOUR_MS, 0, "joins wait up to this long; large clusters need it"),
   cNodes: option("c-nodes", "COUNT", 384, 0, "the first so many nodes have the defects of the C daemon"),
   voting: option("voting", "COUNT", 1000, 0, "draws quorum settings, and ends with so many partitions"),
@@ -242,6 +245,8 @@ export const PROFILES = {
   },
   /** Chaos over two links of knet. */
   knet: { ...chaos, links: 2, encryption: 0.3, linkFaults: 0.3, tokenTimeoutMs: 1000 },
+  /** Chaos with killed daemons, rejecting firewalls and a failure timeout, so that the failure detector decides. */
+  failures: { ...chaos, kills: 0.3, rejections: 0.2, tokenTimeoutMs: 1000, failureTimeoutMs: 400 },
   /** Chaos with all sequence numbers close to 2^32, so that they wrap again and again. */
   wrap: { ...chaos, wrapWithin: 300 },
 } as const satisfies Record<string, Profile>;

@@ -45,6 +45,8 @@ const FIELDS: Readonly<Record<FaultKind, Readonly<Record<string, Check>>>> = {
   clock: { node, rate: upTo(10, 0.1) },
   full: { node, refuses: flag },
   crash: { node, forgets: flag },
+  kill: { node },
+  reject: { from: nodes, to: nodes, link: (value, count) => (value === null ? null : upTo(7)(value, count)) },
   blackout: {},
   leave: { node },
 };

@@ -74,13 +74,14 @@ export async function runSimulation(options: SimulationOptions): Promise<Simulat
   const start = firstSequences(source(0x3a9), profile);
   const drawn = drawQuorum(source(0x907), profile, nodeIds);
   const quorum = options.quorum ?? drawn;
-  const { tokenTimeoutMs, sendJoinMs } = profile;
+  const { tokenTimeoutMs, failureTimeoutMs, sendJoinMs } = profile;
   const settings: ClusterSettings = {
     version: 1,
     nodeIds,
     ...drawLinks(source(0x11e7), profile),
     quorum,
     tokenTimeoutMs,
+    failureTimeoutMs,
     sendJoinMs,
     heartbeat: NO_HEARTBEAT,
     resources: [],
@@ -220,7 +221,8 @@ function trialsOf(
 /** Whether the profile disturbs only single packets. In that case only a lost token may end a ring (L4). */
 function isSteady(profile: Profile): boolean {
   const { partitions, cuts, spells, pauses, slowdowns, clockChanges, fullQueues, crashes, leaves } = profile;
-  const lasting = profile.deafNodes + profile.deafPairs + profile.blackouts;
+  const lasting =
+    profile.deafNodes + profile.deafPairs + profile.blackouts + profile.kills + profile.rejections;
   const sum =
     partitions + cuts + spells + pauses + slowdowns + clockChanges + fullQueues + crashes + leaves + lasting;
   return sum === 0 && profile.packetMs === 0 && profile.reloads === 0;

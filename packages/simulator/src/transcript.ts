@@ -138,6 +138,7 @@ class Play {
       encrypted: false,
       quorum,
       tokenTimeoutMs: 0,
+      failureTimeoutMs: 0,
       sendJoinMs: 0,
       heartbeat: NO_HEARTBEAT,
       resources: [],

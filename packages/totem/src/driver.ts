@@ -4,6 +4,7 @@ import { PeerComplaints } from "@corosync/crypto";
 import type { TransitionPolicy } from "./group/totem-groups.ts";
 import { memberList, withSender } from "./member-list.ts";
 import type { LogLevel, PacketBatch, RingEnvironment } from "./ring/environment.ts";
+import type { Evidence } from "./ring/failure-detector.ts";
 import type { TotemConfig } from "./ring/totem-config.ts";
 import { Totem } from "./totem.ts";
 import type { TotemBehaviour } from "./totem-behaviour.ts";
@@ -193,6 +194,19 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
     this.totem.multicastSent(ok);
   }
 
+  suspect(nodeId: number, evidence: Evidence): void {
+    this.totem.suspect(nodeId, evidence);
+  }
+
+  heard(nodeId: number): void {
+    this.totem.heard(nodeId);
+  }
+
+  /** Deferred, because a reload changes the links during a delivery. */
+  pathChanged(nodeId: number): void {
+    this.loop.schedule(() => this.totem.pathChanged(nodeId));
+  }
+
   // Calls from the ring
 
   now(): number {
@@ -213,6 +227,10 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
 
   isDeaf(nodeId: number): boolean {
     return this.transport.isDeaf?.(nodeId) ?? false;
+  }
+
+  checkLinks(nodeId: number): void {
+    this.transport.checkLinks?.(nodeId);
   }
 
   multicast(batch: PacketBatch): void {

@@ -31,7 +31,12 @@ export type {
 export type { RingCounters } from "./ring/counters.ts";
 export type { LogLevel, PacketBatch, RingEnvironment } from "./ring/environment.ts";
 export type { MembershipState } from "./ring/ring-core.ts";
-export { type TotemConfig, type TotemSettings, totemConfig } from "./ring/totem-config.ts";
+export {
+  type TotemConfig,
+  type TotemSettings,
+  totemConfig,
+  USUAL_FAILURE_TIMEOUT_MS,
+} from "./ring/totem-config.ts";
 export { RingIdFile, RingIdFileError } from "./ring-id-file.ts";
 export { Totem } from "./totem.ts";
 export { C_TOTEM_BEHAVIOUR, TOTEM_BEHAVIOUR, type TotemBehaviour } from "./totem-behaviour.ts";

@@ -22,6 +22,7 @@ export interface NodesReason<Kind extends string> extends Reason<Kind> {
  * |---|---|---|---|
  * | `started` | this node has just started | | |
  * | `tokenLost` | no token came | the member that passed on the last one | since then |
+ * | `noAnswer` | members did not answer probes, and their daemons had ended or the failure timeout expired | those members | |
  * | `paused` | this process was paused, as when it is stopped or its machine suspended | | the duration |
  * | `shutDown` | a member announced that it was leaving | that member | |
  * | `heard` | a node was heard that was not in the ring | that node | |
@@ -34,6 +35,7 @@ export interface NodesReason<Kind extends string> extends Reason<Kind> {
 export type CauseKind =
   | "started"
   | "tokenLost"
+  | "noAnswer"
   | "paused"
   | "shutDown"
   | "heard"
@@ -49,6 +51,8 @@ export type CauseKind =
  * | kind | what this node knows | `by` | `ms` |
  * |---|---|---|---|
  * | `shutDown` | it announced that it was leaving | | |
+ * | `refused` | its host says that no daemon listens on its port | | |
+ * | `restarted` | a new daemon has taken the place of the one that was a member | | |
  * | `silent` | it was not heard any more | | the duration |
  * | `deaf` | it was heard and does not hear this node | | |
  * | `apart` | it was heard, but it and another member do not hear each other | that member, if it is known | |
@@ -59,6 +63,8 @@ export type CauseKind =
  */
 export type LeftKind =
   | "shutDown"
+  | "refused"
+  | "restarted"
   | "silent"
   | "deaf"
   | "apart"

@@ -70,6 +70,15 @@ export interface TotemBehaviour {
    * only to the representative. In C the token makes 31 more rotations, and all get the cancel (spec totem 10.2).
    */
   readonly restSoon: boolean;
+  /**
+   * A token is sent again as soon as it is later than measured rotations explain, and so is a hold cancel. In C that
+   * takes `token_retransmit`, whatever the network (spec totem 10.7).
+   */
+  readonly measureRotation: boolean;
+  /** Packets become shorter while messages are being lost. In C they are always filled (spec totem 10.8). */
+  readonly shortenPackets: boolean;
+  /** Nodes are probed when the token is overdue, and excluded when they have failed (spec totem 13.6). */
+  readonly detectFailures: boolean;
 }
 
 /** The choices of this implementation. */
@@ -89,6 +98,9 @@ export const TOTEM_BEHAVIOUR: TotemBehaviour = {
   keepOutApart: true,
   sendFromHeldToken: true,
   restSoon: true,
+  measureRotation: true,
+  shortenPackets: true,
+  detectFailures: true,
 };
 
 /** The choices of corosync 3.1.7. */
@@ -108,4 +120,7 @@ export const C_TOTEM_BEHAVIOUR: TotemBehaviour = {
   keepOutApart: false,
   sendFromHeldToken: false,
   restSoon: false,
+  measureRotation: false,
+  shortenPackets: false,
+  detectFailures: false,
 };

@@ -63,6 +63,9 @@ async function openEnd({ open }: TransportNetwork, nodeId: number, members: read
     },
     refused: (from, reason) => heard.push(`${from}: ${reason}`),
     multicastSent: () => undefined,
+    suspect: () => undefined,
+    heard: () => undefined,
+    pathChanged: () => undefined,
   });
   return { transport, heard };
 }

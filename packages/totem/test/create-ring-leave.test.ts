@@ -48,6 +48,9 @@ function lossyNetwork(): OpenTransport {
         },
         refused: (from, reason) => receiver.refused(from, reason),
         multicastSent: (ok) => receiver.multicastSent(ok),
+        suspect: () => undefined,
+        heard: () => undefined,
+        pathChanged: () => undefined,
       });
     return opened;
   };

@@ -92,7 +92,7 @@ describe("other changes of a live ring on sockets", () => {
   it.each([
     ["shorter", 5000, 400],
     ["longer", 400, 1500],
-  ])("finds a dead node after a token timeout made %s", { timeout: 20_000 }, async (_, fromMs, toMs) => {
+  ])("finds a silent node after a token timeout made %s", { timeout: 20_000 }, async (_, fromMs, toMs) => {
     const { nodes } = await openNodes(3, BARE, { settings: () => ({ tokenTimeoutMs: fromMs }) });
     await until(() => isRing(nodes), "a ring of three", 15_000);
     const config = totemConfig(3, { tokenTimeoutMs: toMs });
@@ -100,7 +100,7 @@ describe("other changes of a live ring on sockets", () => {
     // The next visits arm the timers anew.
     nodes[0]!.send("new values");
     await until(() => nodes.every(({ messages }) => messages.length === 1), "delivery");
-    await nodes[2]!.driver.close();
+    nodes[2]!.totem.stop();
     const since = performance.now();
     await until(() => nodes[0]!.totem.state === "gather", "the loss of the token", 15_000);
     const elapsed = performance.now() - since;

@@ -34,7 +34,8 @@ export function sampleCells(title: string, samples: readonly Sample[]): string[]
   ];
 }
 
-function summary(values: readonly number[]): string {
+/** Formats the median of the values, with their range if there are several. */
+export function summary(values: readonly number[]): string {
   if (values.length === 0) return "-";
   const range = `${digits(Math.min(...values))}..${digits(Math.max(...values))}`;
   return `${digits(median(values))}${values.length > 1 ? ` (${range})` : ""}`;

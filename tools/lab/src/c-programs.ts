@@ -19,6 +19,7 @@ export type CProgram =
   | "cpg-in-turn"
   | "cpg-latency"
   | "cpg-members"
+  | "cpg-stall"
   | "cpg-stress"
   | "cpg-zero-copy"
   | "token-watch"

@@ -11,6 +11,8 @@ export interface ConfigOptions {
   readonly ttl?: number;
   /** With transport knet: links of every node, the lab's network and those of `addLink`. Default 1. */
   readonly links?: number;
+  /** With transport knet: the link that gets the highest priority. Default none, which makes link 0 the first choice. */
+  readonly preferredLink?: number;
   /** Cipher and hash as corosync.conf names them. Default none. */
   readonly crypto?: { readonly cipher: string; readonly hash: string };
   readonly tokenTimeoutMs?: number;
@@ -92,8 +94,9 @@ export function corosyncConf(
 function interfaceSection(
   transport: ConfigOptions["transport"],
   networkAddress: string,
-  { broadcast, family, bindnetaddr, ttl }: ConfigOptions,
+  { broadcast, family, bindnetaddr, ttl, preferredLink }: ConfigOptions,
 ): Section | undefined {
+  if (preferredLink !== undefined) return { linknumber: preferredLink, knet_link_priority: 2 };
   if (transport !== "udp") return bindnetaddr === undefined ? undefined : { linknumber: 0, bindnetaddr };
   const group = family === "ipv6" ? "ff15::1:1" : "239.255.1.1";
   return {

@@ -85,11 +85,14 @@ export class Host {
     writeFileSync(file, content, { mode });
   }
 
-  /** Drops a fraction of the incoming packets, except those that the host sends to itself. */
-  async lose(fraction: number): Promise<void> {
+  /**
+   * Drops a fraction of the incoming packets, except those that the host sends to itself.
+   * @param match further conditions, in the words of iptables
+   */
+  async lose(fraction: number, match: readonly string[] = []): Promise<void> {
     if (!(fraction > 0 && fraction <= 1)) throw new RangeError(`loss of ${fraction}: use 0 < fraction <= 1`);
     const random = ["-m", "statistic", "--mode", "random", "--probability", String(fraction)];
-    await this.iptables(["-A", "INPUT", "-i", "eth0", ...random, "-j", "DROP"]);
+    await this.iptables(["-A", "INPUT", "-i", "eth0", ...match, ...random, "-j", "DROP"]);
   }
 
   /** Drops all packets from a network, given in CIDR notation. */

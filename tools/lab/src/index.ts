@@ -19,6 +19,7 @@ export { removeDeadLabs, removeLab } from "./lab-removal.ts";
 export { LineLog, WaitError, type WaitOptions } from "./line-log.ts";
 export { loggedAtMs, type RingView } from "./membership-log.ts";
 export { labPrerequisites, singleTestPrerequisites } from "./prerequisites.ts";
+export { type EndStallWatch, type Stall, stallOf, watchStall } from "./stall-watch.ts";
 export { runStress, type StressResult, type StressRunOptions } from "./stress/stress-run.ts";
 export {
   joinedStress,

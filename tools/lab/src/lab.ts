@@ -95,6 +95,15 @@ export class Lab implements AsyncDisposable {
     await this.host(host).lose(fraction);
   }
 
+  /** Drops a fraction of the datagrams from and to a host on one link, each on its own as a wire would. */
+  async linkLoss(host: number, link: number, fraction: number): Promise<void> {
+    const address = this.identity.linkAddress(host, link);
+    await Promise.all(this.hosts.map((one) => one.run(["ip", "link", "set", "eth0", "gso_max_segs", "1"])));
+    await Promise.all(
+      this.hosts.map((one) => one.lose(fraction, [one.number === host ? "-d" : "-s", address])),
+    );
+  }
+
   /** Starts a program that sees the bridge and the ends of the hosts' cables (`identity.portName`). */
   spawnAtSwitch(command: readonly string[], title: string): LabProcess {
     const args = ["netns", "exec", this.identity.switchNamespace, ...command];

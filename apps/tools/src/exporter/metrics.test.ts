@@ -83,6 +83,14 @@ describe("the metrics of a cluster", () => {
     ]);
   });
 
+  it("have the loss of a link as a ratio", async () => {
+    const nodes = [node(1, [true], { isLocal: true }), node(2, [true])];
+    const state = cluster(nodes, [["stats.knet.node2.link0.ping_loss", 36]]);
+    expect(await samples(state, "corosync_link_loss")).toEqual([
+      'corosync_link_loss_ratio{node_id="2",node="n2",link="0"} 0.36',
+    ]);
+  });
+
   it("are those that the Grafana dashboard shows", async () => {
     const board = readFileSync(new URL("../../grafana/corosync.json", import.meta.url), "utf8");
     const shown = [...board.matchAll(/\b(?:ha_cluster_)?corosync_[a-z_]+/g)].map(([name]) => name);

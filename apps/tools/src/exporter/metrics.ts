@@ -125,6 +125,12 @@ const METRICS: readonly Metric[] = [
     "Mean time from ping to pong on a link (knet)",
     (state) => linkSamples(state, "latency_ave").map(([value, labels]) => [value / 1e6, labels]),
   ],
+  [
+    Gauge,
+    "corosync_link_loss_ratio",
+    "Part of the last 64 pings on a link that got no answer (knet; not on a C daemon)",
+    (state) => linkSamples(state, "ping_loss").map(([value, labels]) => [value / 100, labels]),
+  ],
   ...(
     [
       ["down_count", "downs", "Times that a link was lost"],
@@ -164,6 +170,7 @@ const METRICS: readonly Metric[] = [
     "Packets with messages that this node received",
   ),
   statistic(Counter, "retransmits_total", "srp.mcast_retx", "Packets that this node sent again for another"),
+  statistic(Counter, "tokens_resent_total", "srp.token_retx", "Tokens that this node sent again"),
   statistic(Counter, "tokens_received_total", "srp.orf_token_rx", "Tokens that this node received"),
   statistic(
     Counter,

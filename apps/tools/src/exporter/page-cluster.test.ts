@@ -42,7 +42,9 @@ function state(statistics: Readonly<Record<string, number>>, more: Partial<Clust
 
 describe("what a page shows of a cluster", () => {
   it("has the links as the asked node sees them, and its count of the votes", () => {
-    const shown = pageCluster(state({ "knet.node2.link0.latency_ave": 250 }));
+    const shown = pageCluster(
+      state({ "knet.node2.link0.latency_ave": 250, "knet.node2.link0.ping_loss": 7 }),
+    );
     expect(shown).toMatchObject({
       ringId: "11.2c",
       votes: { present: 2, expected: 3, needed: 2, device: null },
@@ -54,8 +56,8 @@ describe("what a page shows of a cluster", () => {
     ]);
     expect(shown.nodes[0]!.links).toEqual([]);
     expect(shown.nodes[1]!.links).toEqual([
-      { link: 0, address: "10.0.0.2", connected: true, latencyMs: 0.25 },
-      { link: 1, address: "10.0.1.2", connected: false, latencyMs: null },
+      { link: 0, address: "10.0.0.2", connected: true, latencyMs: 0.25, lossPercent: 7 },
+      { link: 1, address: "10.0.1.2", connected: false, latencyMs: null, lossPercent: null },
     ]);
   });
 

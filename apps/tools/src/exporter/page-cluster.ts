@@ -38,7 +38,14 @@ function linksTo(
   return addresses.map((address, link) => {
     const latency = statistics.get(`stats.knet.node${nodeId}.link${link}.latency_ave`);
     const connected = transport === "knet" ? (status?.links[link]?.connected ?? null) : null;
-    return { link, address, connected, latencyMs: latency === undefined ? null : latency / 1000 };
+    const lossPercent = statistics.get(`stats.knet.node${nodeId}.link${link}.ping_loss`) ?? null;
+    return {
+      link,
+      address,
+      connected,
+      latencyMs: latency === undefined ? null : latency / 1000,
+      lossPercent,
+    };
   });
 }
 

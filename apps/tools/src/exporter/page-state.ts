@@ -8,6 +8,8 @@ export interface PageLink {
   /** Whether the link is up, or null if the transport does not report it, as with udpu. */
   readonly connected: boolean | null;
   readonly latencyMs: number | null;
+  /** The part of the recent pings that got no answer, or null if the daemon does not measure it. */
+  readonly lossPercent: number | null;
 }
 
 /** A node of the configuration, or a member that it does not list. */

@@ -71,6 +71,7 @@ const ALWAYS_UP: Readonly<Record<string, Reader>> = {
   latency_max: ["u32", () => 0],
   latency_ave: ["u32", () => 0],
   latency_samples: ["u32", () => 0],
+  ping_loss: ["u32", () => 0],
   up_count: ["u32", () => 1],
   down_count: ["u32", () => 0],
 };
@@ -97,6 +98,8 @@ function ofLink(link: Link, core: KnetCore): Readonly<Record<string, Reader>> {
     latency_max: ["u32", () => counters.latencyMaxUs],
     latency_ave: ["u32", () => link.latencyUs],
     latency_samples: ["u32", () => link.samples],
+    // In percent. C has no such key.
+    ping_loss: ["u32", () => link.lossPercent],
     up_count: ["u32", () => counters.ups],
     // C also counts a link as going down when it is configured.
     down_count: ["u32", () => counters.downs + 1],

@@ -12,10 +12,11 @@ export interface RingStatisticsSource {
   clear(): void;
 }
 
-/** Every counter of the ring and its type; `malformed_rx` is ours, and C has no key for it. */
+/** Every counter of the ring and its type; C has no `token_retx`, and `malformed_rx` has no key. */
 const TYPES: Readonly<Record<Exclude<keyof RingCounters, "malformed_rx">, "u64" | "u32" | "u8">> = {
   orf_token_tx: "u64",
   orf_token_rx: "u64",
+  token_retx: "u64",
   memb_merge_detect_tx: "u64",
   memb_merge_detect_rx: "u64",
   memb_join_tx: "u64",

@@ -63,6 +63,20 @@ const CRYPTO = section("totem", [
 
 const TIMERS = section("totem", [
   ["token", "u32", "3000", "milliseconds without a token until it counts as lost, from 30"],
+  [
+    "failure_timeout",
+    "u32",
+    "0",
+    "milliseconds that a node may be silent, from 200; 0 leaves it to token and consensus",
+    { use: "own" },
+  ],
+  [
+    "trust_port_unreachable",
+    "str",
+    "yes",
+    "exclude a node at once when its host says that no daemon listens",
+    { words: YES_NO, use: "own" },
+  ],
   ["token_coefficient", "u32", "650", "milliseconds added to token for each node beyond the second"],
   ["token_warning", "u32", "75", "percent of token after which a missing one is logged, to 100; 0 is never"],
   [

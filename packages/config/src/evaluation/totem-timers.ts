@@ -27,7 +27,10 @@ export function readTotemTimers(map: ConfigMap, memberCount: number, knet: boole
     return value;
   };
   const tokenRetransmitsBeforeLossConst = u32("token_retransmits_before_loss_const", 4);
-  const tokenTimeoutMs = scaledToken(map, u32("token", 3000), memberCount);
+  const failureTimeoutMs = map.number("totem.failure_timeout", "u32") ?? 0;
+  // The token timeout must not expire before the failure timeout.
+  const tokenTimeoutMs = Math.max(scaledToken(map, u32("token", 3000), memberCount), failureTimeoutMs);
+  map.setNumber("runtime.config.totem.token", "u32", tokenTimeoutMs);
   const tokenRetransmitMs = u32(
     "token_retransmit",
     unsignedOfDouble(tokenTimeoutMs / (tokenRetransmitsBeforeLossConst + 0.2)),
@@ -35,6 +38,7 @@ export function readTotemTimers(map: ConfigMap, memberCount: number, knet: boole
   publishKnetGlobals(map, u32);
   return {
     tokenTimeoutMs,
+    failureTimeoutMs,
     tokenWarningPercent: u32("token_warning", 75, "valid"),
     tokenRetransmitMs,
     tokenRetransmitsBeforeLossConst,
@@ -55,7 +59,8 @@ export function readTotemTimers(map: ConfigMap, memberCount: number, knet: boole
     netMtuBytes: map.number("totem.netmtu", "u32") || (knet ? KNET_NET_MTU_BYTES : UDP_NET_MTU_BYTES),
     cancelTokenHoldOnRetransmit: yesNo(map, "cancel_token_hold_on_retransmit", false),
     blockUnlistedIps: yesNo(map, "block_unlisted_ips", true),
-    // Not a key of the C daemon.
+    // These are not keys of the C daemon.
+    trustPortUnreachable: map.text("totem.trust_port_unreachable") !== "no",
     acceleratedWindowPackets: map.number("totem.accelerated_window", "u32") ?? 0,
   };
 }
@@ -76,9 +81,7 @@ export function readPingTimers(map: ConfigMap, links: readonly Link[], tokenTime
 function scaledToken(map: ConfigMap, tokenMs: number, memberCount: number): number {
   if (memberCount <= 2) return tokenMs;
   const coefficientMs = map.number("totem.token_coefficient", "u32") ?? DEFAULT_TOKEN_COEFFICIENT_MS;
-  const scaledMs = (tokenMs + Math.imul(memberCount - 2, coefficientMs)) >>> 0;
-  map.setNumber("runtime.config.totem.token", "u32", scaledMs);
-  return scaledMs;
+  return (tokenMs + Math.imul(memberCount - 2, coefficientMs)) >>> 0;
 }
 
 function publishKnetGlobals(map: ConfigMap, u32: (name: string, fallback: number) => number): void {

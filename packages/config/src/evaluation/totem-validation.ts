@@ -9,6 +9,7 @@ import type { TotemConfig } from "./totem-timers.ts";
 
 const MIN_TIMEOUT_MS = 30;
 const MIN_HOLD_MS = 14;
+const MIN_FAILURE_TIMEOUT_MS = 200;
 
 /**
  * Checks totem's configuration in the order of the C daemon (spec config 3.8), except that udp and
@@ -71,7 +72,10 @@ export function timerFault(map: ConfigMap, totem: TotemConfig): string | null {
     tooShort("consensus timeout", totem.consensusMs) ??
     consensusFault(totem) ??
     tooShort("merge timeout", totem.mergeMs) ??
-    tooShort("downcheck timeout", totem.downcheckMs)
+    tooShort("downcheck timeout", totem.downcheckMs) ??
+    (totem.failureTimeoutMs === 0
+      ? null
+      : tooShort("failure_timeout", totem.failureTimeoutMs, MIN_FAILURE_TIMEOUT_MS))
   );
 }
 

@@ -27,7 +27,7 @@ export interface KeyRemark {
 
 /** Keys that take a fixed set of words, which neither the parser nor evaluation checks. */
 const UNCHECKED_WORDS =
-  /^totem\.(secauth|clear_node_high_bit|block_unlisted_ips|cancel_token_hold_on_retransmit|interface\.broadcast)$/;
+  /^totem\.(secauth|clear_node_high_bit|block_unlisted_ips|trust_port_unreachable|cancel_token_hold_on_retransmit|interface\.broadcast)$/;
 
 /** Returns remarks on keys that are unknown, have no effect, or have a value that is not read as it seems. */
 export function remarksOnKeys(map: ReadonlyConfigMap): readonly KeyRemark[] {

@@ -14,6 +14,9 @@ const SO_SNDBUFFORCE = 32;
 const SO_RCVBUFFORCE = 33;
 const SOL_UDP = 17;
 const UDP_GRO = 104;
+const SOL_IP = 0;
+const IP_RECVERR = 11;
+const IPV6_RECVERR = 25;
 const SOL_IPV6 = 41;
 const IPV6_V6ONLY = 26;
 const TEXT_BYTES = 46;
@@ -48,6 +51,9 @@ export function datagramCalls(library: ReturnType<typeof koffi.load>): DatagramC
           set(SOL_SOCKET, usual, bufferBytes);
       }
       if (family === AF_INET6) set(SOL_IPV6, IPV6_V6ONLY, 1);
+      // Without this option, a socket that is not connected never hears of ICMP errors.
+      if (family === AF_INET6) set(SOL_IPV6, IPV6_RECVERR, 1);
+      else set(SOL_IP, IP_RECVERR, 1);
       // Linux before 5.0 lacks this option and delivers each datagram separately.
       setOption(descriptor, SOL_UDP, UDP_GRO, Int32Array.of(1), 4);
       check("bind", bind(descriptor, address, addressBytes));
@@ -78,14 +84,15 @@ export function datagramCalls(library: ReturnType<typeof koffi.load>): DatagramC
   };
 }
 
-function watch(descriptor: number, ready: () => void): ReturnType<DatagramCalls["watch"]> {
+function watch(descriptor: number, ready: (hasError: boolean) => void): ReturnType<DatagramCalls["watch"]> {
   let writable = false;
   // libuv calls this outside Node's callback scope: promises would wait for the next callback, and errors be lost.
   const callback = (status: unknown): void => {
-    // libuv has stopped polling because of a socket error. The next read clears the error.
-    if (typeof status === "number" && status < 0) start();
+    // libuv has stopped polling because of a socket error. Reading the error queue clears the error.
+    const hasError = typeof status === "number" && status < 0;
+    if (hasError) start();
     try {
-      ready();
+      ready(hasError);
     } catch (error) {
       setImmediate(() => {
         throw error;

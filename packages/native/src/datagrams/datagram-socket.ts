@@ -20,6 +20,8 @@ export interface DatagramSocketOptions {
   /** The buffer size requested from the kernel for each direction. */
   readonly bufferBytes: number;
   readonly received: DatagramReceiver;
+  /** Called when the host at this numeric address has answered a datagram with ICMP "port unreachable". */
+  readonly portUnreachable?: (address: string) => void;
   /** Called for an asynchronous socket error. The socket keeps working. */
   readonly failed: (reason: string) => void;
   /** Called when the kernel refuses UDP segmentation. From then on, each datagram is sent separately. */

@@ -1,8 +1,9 @@
 import type { DatagramSocket, DatagramSocketOptions, PacketSlices } from "./datagram-socket.ts";
+import { ErrorQueue } from "./error-queue.ts";
 import { type AddressOf, fixedMemory, MessageHeaders, Vectors } from "./message-headers.ts";
 import { SegmentedRun } from "./segmented-run.ts";
 import { ADDRESS_BYTES, type AddressCalls, AddressTexts, writeAddress } from "./socket-addresses.ts";
-import { type Errno, WaitingDatagrams } from "./waiting-datagrams.ts";
+import { type Errno, sendMessages, WaitingDatagrams } from "./waiting-datagrams.ts";
 
 const MSG_DONTWAIT = 0x40;
 const EINTR = 4;
@@ -29,8 +30,11 @@ export interface DatagramCalls extends AddressCalls {
   /** Returns the errno of the last call. */
   errno(): number;
   systemError(call: string, errno: Errno): Error;
-  /** Calls back when the socket can be read, or written if that is asked for. */
-  watch(descriptor: number, ready: () => void): { writable(wanted: boolean): void; close(): void };
+  /** Calls back when the socket can be read, has an error, or can be written if that is asked for. */
+  watch(
+    descriptor: number,
+    ready: (hasError: boolean) => void,
+  ): { writable(wanted: boolean): void; close(): void };
 }
 
 /** A UDP socket that uses `sendmmsg` and `recvmmsg`. The kernel segments runs of packets (UDP_SEGMENT). */
@@ -41,6 +45,7 @@ export class LinuxDatagramSocket implements DatagramSocket {
   readonly #watch: ReturnType<DatagramCalls["watch"]>;
   readonly #texts: AddressTexts;
   readonly #waiting: WaitingDatagrams;
+  readonly #errors: ErrorQueue;
   readonly #run: SegmentedRun;
   readonly #incoming = new MessageHeaders(RECEIVED_MAX);
   readonly #senders = new DataView(fixedMemory(RECEIVED_MAX * ADDRESS_BYTES));
@@ -63,6 +68,7 @@ export class LinuxDatagramSocket implements DatagramSocket {
     this.#texts = new AddressTexts(calls);
     this.#descriptor = opened(calls, options);
     this.#waiting = new WaitingDatagrams(calls, this.#descriptor);
+    this.#errors = new ErrorQueue(calls, this.#descriptor, this.#texts);
     this.#run = new SegmentedRun(calls.addressOf);
     const [senders, slots, vectors] = [
       this.#senders,
@@ -76,7 +82,7 @@ export class LinuxDatagramSocket implements DatagramSocket {
       this.#incoming.setName(i, senders + i * ADDRESS_BYTES, ADDRESS_BYTES);
       this.#incoming.setVectors(i, vectors + i * 16, 1);
     }
-    this.#watch = calls.watch(this.#descriptor, () => this.#ready());
+    this.#watch = calls.watch(this.#descriptor, (hasError) => this.#ready(hasError));
   }
 
   get congested(): boolean {
@@ -131,12 +137,7 @@ export class LinuxDatagramSocket implements DatagramSocket {
   /** Sends to the destinations starting at `next`. Returns how many succeeded, or the negated errno of the first. */
   #send(next: number): number {
     const headers = next === 0 ? this.#outgoing.memory : this.#outgoing.from(next);
-    for (;;) {
-      const sent = this.#calls.sendMessages(this.#descriptor, headers, this.#end - next, MSG_DONTWAIT);
-      if (sent > 0) return sent;
-      const errno = this.#calls.errno();
-      if (errno !== EINTR) return -errno;
-    }
+    return sendMessages(this.#calls, this.#descriptor, headers, this.#end - next);
   }
 
   /** Whether a single packet can be sent where a run failed. If so, segmentation is the problem. */
@@ -187,7 +188,9 @@ export class LinuxDatagramSocket implements DatagramSocket {
     this.#calls.close(this.#descriptor);
   }
 
-  #ready(): void {
+  #ready(hasError: boolean): void {
+    if (hasError) this.#readErrors();
+    if (this.#closed) return;
     if (this.congested) {
       this.#waiting.flush();
       if (!this.congested) this.#watch.writable(false);
@@ -222,8 +225,16 @@ export class LinuxDatagramSocket implements DatagramSocket {
   }
 
   #tell(errno: Errno): void {
-    if (errno !== EAGAIN && errno !== EINTR)
+    // An ICMP error that has just arrived also fails the read.
+    if (errno !== EAGAIN && errno !== EINTR && this.#readErrors() === 0)
       this.#options.failed(this.#calls.systemError("recvmmsg", errno).message);
+  }
+
+  #readErrors(): number {
+    const addresses = new Set<string>();
+    const count = this.#errors.read((address) => addresses.add(address));
+    for (const address of addresses) if (!this.#closed) this.#options.portUnreachable?.(address);
+    return count;
   }
 }
 

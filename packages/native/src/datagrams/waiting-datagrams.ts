@@ -22,6 +22,26 @@ interface Calls {
   errno(): Errno;
 }
 
+/**
+ * Calls `sendmmsg`, and returns how many messages were sent, or the negated errno of the first. An ICMP error about an
+ * earlier datagram fails the next call once, whatever its destination, so a call that fails is repeated.
+ */
+export function sendMessages(
+  calls: Calls,
+  descriptor: number,
+  headers: ArrayBuffer | Uint8Array,
+  count: number,
+): number {
+  for (let isRepeat = false; ; ) {
+    const sent = calls.sendMessages(descriptor, headers, count, MSG_DONTWAIT);
+    if (sent > 0) return sent;
+    const errno = calls.errno();
+    if (errno === EINTR) continue;
+    if (errno === EAGAIN || isRepeat) return -errno;
+    isRepeat = true;
+  }
+}
+
 /** Datagrams that the system had no room for, in the order in which they were sent. */
 export class WaitingDatagrams {
   readonly #calls: Calls;
@@ -78,10 +98,6 @@ export class WaitingDatagrams {
     this.#name.set(address);
     this.#header.setName(0, this.#nameAddress, addressBytes);
     this.#vector.set(0, Number(this.#calls.addressOf(packet)), packet.length);
-    for (;;) {
-      if (this.#calls.sendMessages(this.#descriptor, this.#header.memory, 1, MSG_DONTWAIT) === 1) return 0;
-      const errno = this.#calls.errno();
-      if (errno !== EINTR) return errno;
-    }
+    return Math.max(0, -sendMessages(this.#calls, this.#descriptor, this.#header.memory, 1));
   }
 }

@@ -3,12 +3,15 @@ import { type TotemConfig, type TotemSettings, totemConfig } from "../ring/totem
 const U32_MAX = 0xffffffff;
 /** Corosync's minimum timeout (spec totem section 5). */
 const TIMEOUT_MIN_MS = 30;
+/** A shorter failure timeout leaves no room to repeat a lost probe. */
+const FAILURE_TIMEOUT_MIN_MS = 200;
 
 /** The minimum and maximum of each numeric setting. */
 const LIMITS: {
   readonly [K in keyof TotemConfig as TotemConfig[K] extends number ? K : never]: readonly [number, number];
 } = {
   tokenTimeoutMs: [TIMEOUT_MIN_MS, U32_MAX],
+  failureTimeoutMs: [0, U32_MAX],
   tokenWarningPercent: [0, 100],
   tokenRetransmitMs: [TIMEOUT_MIN_MS, U32_MAX],
   tokenRetransmitsBeforeLossConst: [1, U32_MAX],
@@ -34,6 +37,7 @@ type Switch = { [K in keyof TotemConfig]-?: TotemConfig[K] extends boolean ? K :
 const SWITCHES: Readonly<Record<Switch, true>> = {
   cancelTokenHoldOnRetransmit: true,
   blockUnlistedIps: true,
+  trustPortUnreachable: true,
 };
 
 /**
@@ -73,7 +77,13 @@ function checkWholeNumber(
   );
 }
 
-function checkRelations({ consensusMs, joinMs, tokenRetransmitMs, tokenTimeoutMs }: TotemConfig): void {
+function checkRelations(config: TotemConfig): void {
+  const { consensusMs, joinMs, tokenRetransmitMs, tokenTimeoutMs, failureTimeoutMs } = config;
+  if (failureTimeoutMs > 0 && failureTimeoutMs < FAILURE_TIMEOUT_MIN_MS) {
+    throw new RangeError(
+      `settings: failureTimeoutMs must be 0 or at least ${FAILURE_TIMEOUT_MIN_MS}, but is ${failureTimeoutMs}`,
+    );
+  }
   if (consensusMs < joinMs) {
     throw new RangeError(`settings: consensusMs ${consensusMs} is less than joinMs ${joinMs}`);
   }

@@ -208,9 +208,14 @@ export function isMissed({ peers, members, nodeId }: RingCore): boolean {
   return false;
 }
 
-/** Whether no member is a C node, as their joins show. */
-export function isOfOurs({ members, nodeId, peers }: RingCore): boolean {
-  return members.every((id) => id === nodeId || (peers.get(id)?.unlisted ?? null) !== null);
+/** Whether another node runs this implementation, as its joins show. */
+export function isOurNode({ peers }: RingCore, nodeId: number): boolean {
+  return (peers.get(nodeId)?.unlisted ?? null) !== null;
+}
+
+/** Whether no member is a C node. */
+export function isOfOurs(core: RingCore): boolean {
+  return core.members.every((id) => id === core.nodeId || isOurNode(core, id));
 }
 
 /** The nodes that a join names as apart. Deaf nodes are omitted, because each node can detect them itself. */

@@ -7,10 +7,12 @@ import {
 } from "../wire/commit-token.ts";
 import { sameRing } from "../wire/ring-id-field.ts";
 import { Timer } from "./deadlines.ts";
+import { watchNodes } from "./liveness.ts";
 import { sameNodes, without } from "./node-set.ts";
 import { sendInitialToken } from "./recovery.ts";
 import type { RingCore } from "./ring-core.ts";
 import { sequenceLessThan } from "./sequence.ts";
+import { awaitToken, tokenReturned } from "./token-timing.ts";
 
 /** COMMIT: the commit token collects the old ring of every member (spec totem section 7). */
 
@@ -37,10 +39,14 @@ export function receiveCommitToken(core: RingCore, packet: ByteSpan): void {
         token.memberIndex === token.members.length &&
         sameNodes(token.members, core.newMembers)
       ) {
+        tokenReturned(core);
         core.transitions.recovery(token);
       }
       return;
     case "recovery":
+      // A copy from the first rotation must not start the ring: the ORF token would take the place of the commit token
+      // that this node may still have to send again.
+      if (core.behaviour.measureRotation && token.tokenSeq <= token.members.length) return;
       if (core.isRepresentative && sameRing(token.ringId, core.ringId)) sendInitialToken(core);
       return;
   }
@@ -51,6 +57,7 @@ export function enterCommit(core: RingCore, token: CommitToken): void {
   saveOldRing(core);
   fillEntry(core, token);
   core.newMembers = token.members;
+  watchNodes(core, token.members);
   core.tokenTarget = token.members[token.memberIndex % token.members.length]!;
   core.deadlines.cancel(Timer.join);
   core.deadlines.cancel(Timer.sendJoin);
@@ -80,7 +87,7 @@ export function forwardCommitToken(core: RingCore, token: CommitToken): void {
   if (!core.sendSavedToken()) {
     core.log("warning", `Commit token not sent: node ${core.tokenTarget} is not a configured member`);
   }
-  core.armTokenRetransmit();
+  awaitToken(core);
 }
 
 /** Saves the state of the old ring. It is kept across failed attempts, until OPERATIONAL is entered. */

@@ -2,6 +2,8 @@
 export interface RingCounters {
   orf_token_tx: number;
   orf_token_rx: number;
+  /** ORF and commit tokens that were sent again. C has no such counter. */
+  token_retx: number;
   memb_merge_detect_tx: number;
   memb_merge_detect_rx: number;
   memb_join_tx: number;
@@ -45,6 +47,7 @@ export function newRingCounters(): RingCounters {
   return {
     orf_token_tx: 0,
     orf_token_rx: 0,
+    token_retx: 0,
     memb_merge_detect_tx: 0,
     memb_merge_detect_rx: 0,
     memb_join_tx: 0,

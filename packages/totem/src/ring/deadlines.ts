@@ -11,10 +11,11 @@ export const Timer = {
   heartbeat: 8,
   sendJoin: 9,
   statistics: 10,
+  probe: 11,
 } as const;
 
 export type TimerId = (typeof Timer)[keyof typeof Timer];
-const TIMER_COUNT = 11;
+const TIMER_COUNT = 12;
 
 /**
  * The deadlines of a ring's timers. Arming one only writes a number, because the token timers are re-armed at every

@@ -7,6 +7,11 @@ export class PacketBatch {
   readonly offsets: Uint32Array;
   readonly lengths: Uint32Array;
   count = 0;
+  /**
+   * How often to send each fragment of a packet that needs several datagrams. It is more than 1 for a packet whose
+   * retransmission keeps failing, because all fragments must arrive in one attempt.
+   */
+  fragmentCopies = 1;
 
   constructor(capacity: number) {
     this.offsets = new Uint32Array(capacity);
@@ -51,7 +56,7 @@ export interface RingEnvironment {
   multicast(batch: PacketBatch): void;
   /** Sends a join, leave, merge detect or, in a ring with C nodes, hold cancel to all members, this node included. */
   multicastControl(packet: Uint8Array): void;
-  /** Sends an ORF token, commit token or hold cancel to one node, possibly this one. False if it is not configured. */
+  /** Sends a token, hold cancel or liveness probe to one node, possibly this one. False if it is not configured. */
   sendToken(nodeId: number, token: Uint8Array, length: number): boolean;
   /** Milliseconds of a monotonic clock. */
   now(): number;
@@ -61,6 +66,8 @@ export interface RingEnvironment {
   isListed(nodeId: number): boolean;
   /** Whether the transport hears a node that does not hear this one, even if no ring packets arrive from it. */
   isDeaf?(nodeId: number): boolean;
+  /** Reports that packets to a node seem to be lost, so that the transport can test its links to it. */
+  checkLinks?(nodeId: number): void;
   /** Calls `Ring.wake` at this time or a little later; an earlier request still stands. */
   wakeAt(deadlineMs: number): void;
   /** Stores the ring sequence durably enough to survive a crash of this process. */

@@ -3,9 +3,11 @@ import { newCommitToken } from "../wire/commit-token.ts";
 import { decodeJoin, encodeJoin, type Join, PROCESSOR_COUNT_MAX } from "../wire/join.ts";
 import { isKeptOut, leaveOut, leavers, noteCall, noteHeard, noteSilent, sayApart } from "./apart.ts";
 import { Timer } from "./deadlines.ts";
+import { watchNodes } from "./liveness.ts";
 import { addAll, ascending, isSubset, sameNodes, without } from "./node-set.ts";
 import { causeOf, notePause } from "./reasons.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
+import { noteJoinDuringHold } from "./token-timing.ts";
 
 /** GATHER: nodes exchange joins until all that answer agree on the members of the ring (spec totem section 6). */
 
@@ -19,6 +21,8 @@ export function enterGather(core: RingCore, reason: GatherReason, by: number): v
   if (core.state !== "gather") core.listeningSinceMs = nowMs;
   if (core.state === "operational") endRing(core, reason, by);
   leaveOut(core);
+  core.detector.tokenNeeded(nowMs);
+  watchNodes(core, without(core.processors, core.failed));
   sendJoinSoon(core);
   deadlines.arm(Timer.join, nowMs + config.joinMs);
   deadlines.arm(Timer.consensus, nowMs + config.consensusMs);
@@ -103,12 +107,14 @@ export function receiveJoin(core: RingCore, packet: ByteSpan): void {
   core.tokenRingSequence = Math.max(core.tokenRingSequence, join.ringSequence);
   const older = join.ringSequence < core.ringId.sequence;
   noteHeard(core, join.systemFrom, join.ringSequence, join);
+  if (!join.leave) core.detector.heard(join.systemFrom, core.nowMs);
   switch (core.state) {
     case "operational":
       if (join.failed.includes(core.nodeId)) return;
       if (core.members.includes(join.systemFrom)) {
         if (older) return;
         noteCall(core, join);
+        noteJoinDuringHold(core, join);
       } else if (isKeptOut(core, join.systemFrom)) return;
       processJoin(core, join);
       return;
@@ -219,23 +225,14 @@ function formRingIfAgreed(core: RingCore): void {
 
 /** Discards the progress of an unfinished recovery (spec totem 8.5) and returns to GATHER. */
 export function abandonRecovery(core: RingCore): void {
-  restoreOldRing(core);
+  core.restoreOldRing();
   core.transitions.gather(GatherReason.tokenLostInRecovery);
   core.counters.recovery_token_lost++;
 }
 
-function restoreOldRing(core: RingCore): void {
-  core.aru = core.oldAru;
-  core.highSeqReceived = core.oldHighSeqReceived;
-  core.log(
-    "debug",
-    `Restoring instance->my_aru ${core.aru.toString(16)} my high seq received ${core.highSeqReceived.toString(16)}`,
-  );
-}
-
 /** Enters GATHER to find the reachable nodes, after the interface went down or came up (spec totem 4.2). */
 export function interfaceChanged(core: RingCore): void {
-  if (core.state === "recovery") restoreOldRing(core);
+  if (core.state === "recovery") core.restoreOldRing();
   core.transitions.gather(GatherReason.interfaceChange);
 }
 

@@ -1,4 +1,5 @@
 import { Encapsulated, Mcast, writeMcastHeader } from "../wire/mcast.ts";
+import { noteFullPacket } from "./packet-loss.ts";
 import type { PacketStore } from "./packet-store.ts";
 import { encapsulateNext } from "./recovery.ts";
 import type { RingCore } from "./ring-core.ts";
@@ -8,7 +9,7 @@ import type { RingCore } from "./ring-core.ts";
 /** Packs, numbers and sends new packets (spec totem 10.4). Those of an accelerated window are held back. */
 export function multicastNew(core: RingCore, store: PacketStore, tokenSeq: number, allowed: number): number {
   if (allowed === 0 || !store.ensure((tokenSeq + allowed) >>> 0)) return 0;
-  const { batch, upper, netMtuBytes, nodeId, ringId } = core;
+  const { batch, upper, packetLimitBytes, nodeId, ringId } = core;
   const { slab, view } = store;
   batch.bytes = slab;
   batch.count = 0;
@@ -16,13 +17,14 @@ export function multicastNew(core: RingCore, store: PacketStore, tokenSeq: numbe
   while (batch.count < allowed) {
     const seq = (tokenSeq + batch.count + 1) >>> 0;
     const at = store.slotOffset(seq);
-    const payloadBytes = upper.nextPacket(slab, view, at + Mcast.payloadAt, netMtuBytes);
+    const payloadBytes = upper.nextPacket(slab, view, at + Mcast.payloadAt, packetLimitBytes);
     if (payloadBytes === 0) break;
     writeMcastHeader(view, at, Encapsulated.normal, nodeId, seq, core.thisSeqno, ringId);
     core.thisSeqno = (core.thisSeqno + 1) | 0;
     store.occupy(seq, Mcast.payloadAt + payloadBytes);
     batch.add(at, Mcast.payloadAt + payloadBytes);
   }
+  if (batch.count > 1) noteFullPacket(core);
   core.latePackets = Math.min(core.acceleratedWindowPackets, batch.count);
   const count = batch.count;
   batch.count = count - core.latePackets;

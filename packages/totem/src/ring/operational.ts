@@ -4,6 +4,7 @@ import { formatRingId, isRingIdAt } from "../wire/ring-id-field.ts";
 import { isMissed, isOfOurs, noteSilent, tellDeaf } from "./apart.ts";
 import { Timer } from "./deadlines.ts";
 import { deliverBehindHoles, deliverReceived } from "./delivery.ts";
+import { logFailureTimeout, watchNodes } from "./liveness.ts";
 import { without } from "./node-set.ts";
 import { membershipReason, reasonLine } from "./reasons.ts";
 import type { RingCore } from "./ring-core.ts";
@@ -70,6 +71,9 @@ export function enterOperational(core: RingCore): void {
     core.config.seqnoUnchangedConst === USUAL_SEQNO_UNCHANGED_CONST &&
     isOfOurs(core);
   core.state = "operational";
+  watchNodes(core, core.members);
+  core.detector.installed(core.nowMs);
+  logFailureTimeout(core);
   core.counters.operational_entered++;
   core.counters.continuous_gather = 0;
   core.receivedFlg = true;

@@ -7,6 +7,7 @@ import type {
   Reason,
 } from "../membership-reason.ts";
 import { formatRingId } from "../wire/ring-id-field.ts";
+import type { Failure } from "./failure-detector.ts";
 import { ascending } from "./node-set.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
 
@@ -40,6 +41,21 @@ export function causeOf(core: RingCore, reason: GatherReason, by: number): Reaso
   const when = `${seconds(silentMs)} after the last token`;
   return cause("called", `node ${by} began to look for a new ring ${when}`, [by], silentMs);
 }
+
+/** The cause when this node's failure detector has found failed nodes. */
+export function failureCause(failures: readonly Failure[]): Reason<CauseKind> {
+  const kinds = [...new Set(failures.map(({ kind }) => kind))];
+  const texts = kinds.map((kind) => {
+    const who = nodes(failures.filter((failure) => failure.kind === kind).map(({ nodeId }) => nodeId));
+    return `${who} did not answer (${kind === "silent" ? "failure_timeout expired" : EVIDENCE_TEXTS[kind]})`;
+  });
+  return cause("noAnswer", texts.join(" and "), ascending(failures.map(({ nodeId }) => nodeId)));
+}
+
+const EVIDENCE_TEXTS = {
+  refused: "its host says that no daemon listens",
+  restarted: "its daemon has restarted",
+} as const;
 
 /** The cause when a new ring was explicitly requested. */
 export const FORCED = cause("forced", "somebody asked for a new ring");
@@ -112,6 +128,8 @@ function whyLeft(core: RingCore, id: number): Finding<LeftKind> {
   if (newMembers.includes(id)) return because("elsewhere");
   if (core.leavers.has(id)) return because("shutDown");
   if (apart.get(id)?.cause === "unlisted") return because("unlisted");
+  const evidence = core.detector.evidenceAgainst(id);
+  if (evidence !== null) return because(evidence);
   if (core.environment.isDeaf?.(id) === true) return because("deaf");
   const peer = peers.get(id);
   if (peer?.gaveUp === true) return because("failedToReceive");
@@ -120,7 +138,8 @@ function whyLeft(core: RingCore, id: number): Finding<LeftKind> {
   const heardMs = Math.max(core.lastTokenOfRingMs, peer?.heardMs ?? 0);
   // Count only from the start of GATHER, because nobody sends joins in COMMIT or RECOVERY.
   const missedMs = nowMs - Math.max(core.listeningSinceMs, heardMs);
-  if (peer === undefined || apart.get(id)?.cause === "unheard" || missedMs > config.consensusMs / 2)
+  const isSilent = missedMs > config.consensusMs / 2 || core.detector.isSilent(id, nowMs);
+  if (peer === undefined || apart.get(id)?.cause === "unheard" || isSilent)
     return because("silent", [], nowMs - heardMs);
   if (peer.answeredMs === 0 || apart.get(id)?.cause === "deaf") return because("deaf");
   return because(
@@ -139,6 +158,9 @@ function leftText(kind: LeftKind, { ms, by }: Finding<LeftKind>): string {
   switch (kind) {
     case "shutDown":
       return "shut down";
+    case "refused":
+    case "restarted":
+      return EVIDENCE_TEXTS[kind];
     case "silent":
       return `not heard for ${seconds(ms)}`;
     case "deaf":

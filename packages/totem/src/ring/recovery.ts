@@ -6,6 +6,7 @@ import { isRingIdAt, sameRing } from "../wire/ring-id-field.ts";
 import { SORT_QUEUE_SLOTS } from "./packet-store.ts";
 import type { RingCore } from "./ring-core.ts";
 import { sequenceAtMost, sequenceLessThan } from "./sequence.ts";
+import { awaitToken, tokenReturned } from "./token-timing.ts";
 
 /** Rotations without a message after which no member of a ring in RECOVERY has one left to send. */
 const IDLE_ROTATIONS = 10;
@@ -49,7 +50,6 @@ export function enterRecovery(
     core.setRetransFlg = false;
   }
   core.armTokenTimers();
-  core.armTokenRetransmit();
   core.state = "recovery";
   core.counters.recovery_entered++;
   core.counters.continuous_gather = 0;
@@ -100,6 +100,7 @@ function queueOldMessages(core: RingCore, token: CommitToken): void {
 export function sendInitialToken(core: RingCore): void {
   if (core.originatedOrfToken) return;
   core.originatedOrfToken = true;
+  tokenReturned(core);
   core.log("debug", "Sending initial ORF token");
   core.setRetransFlg = core.retransQueueLength > 0;
   const { savedTokenView, nodeId, ringId, setRetransFlg, sequenceOrigin } = core;
@@ -108,7 +109,7 @@ export function sendInitialToken(core: RingCore): void {
   core.counters.orf_token_tx++;
   core.sendSavedToken();
   core.armTokenTimers();
-  core.armTokenRetransmit();
+  awaitToken(core);
 }
 
 /**

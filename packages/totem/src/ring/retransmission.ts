@@ -1,6 +1,7 @@
 import { OrfToken, RTR_ENTRIES_MAX, RTR_ENTRY_BYTES } from "../wire/orf-token.ts";
 import { isRingIdAt, RING_ID_BYTES, writeRingId } from "../wire/ring-id-field.ts";
 import { multicastBatch } from "./multicast.ts";
+import { fragmentCopies } from "./packet-loss.ts";
 import type { PacketStore } from "./packet-store.ts";
 import type { RingCore } from "./ring-core.ts";
 import { sequenceAtMost, sequenceLessThan } from "./sequence.ts";
@@ -77,7 +78,9 @@ function sendStored(core: RingCore, store: PacketStore): void {
   batch.bytes = store.packet.bytes;
   batch.count = 0;
   batch.add(store.packet.offset, store.packet.length);
+  batch.fragmentCopies = fragmentCopies(core);
   multicastBatch(core);
+  batch.fragmentCopies = 1;
 }
 
 function moveEntry(token: DataView, from: number, to: number): void {

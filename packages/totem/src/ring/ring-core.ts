@@ -7,8 +7,10 @@ import { NO_RING } from "../wire/ring-id-field.ts";
 import { newRingCounters, TokenTimes } from "./counters.ts";
 import { Deadlines, Timer } from "./deadlines.ts";
 import { PacketBatch, type RingEnvironment, type UpperLayer } from "./environment.ts";
+import { FailureDetector } from "./failure-detector.ts";
 import { PacketStore, SORT_QUEUE_SLOTS } from "./packet-store.ts";
 import type { Apart, Peer } from "./peer.ts";
+import { RttEstimator } from "./rtt-estimator.ts";
 import type { TotemConfig } from "./totem-config.ts";
 
 /** The state of a node in the membership protocol (spec totem section 4). */
@@ -31,6 +33,7 @@ export const GatherReason = {
   joinInCommit: [13, "join during commit state"],
   joinInRecovery: [14, "join during recovery"],
   interfaceChange: [15, "interface change"],
+  nodeFailed: [16, "a node has failed"],
 } as const;
 
 export type GatherReason = (typeof GatherReason)[keyof typeof GatherReason];
@@ -158,6 +161,20 @@ export class RingCore {
   savedTokenView = new DataView(this.savedToken.buffer);
   savedTokenLength = 0;
   lastTokenReceivedMs = 0;
+  /** When the saved token was first sent, and when it was last sent. */
+  tokenPassedMs = 0;
+  tokenSentMs = 0;
+  /** Whether the representative may hold the token before it comes back, and whether a member has asked for it. */
+  tokenMayBeHeld = false;
+  tokenRequested = false;
+  /** How long the token had been held when a C member last gave up on it, and the longest hold that follows. */
+  abandonedHoldMs = 0;
+  holdLimitMs = Number.POSITIVE_INFINITY;
+  readonly rtt = new RttEstimator();
+  readonly detector: FailureDetector;
+  /** What the log has said about timeouts that differ among the members. */
+  readonly loggedTokenMismatches = new Set<number>();
+  loggedFailureTimeout = "";
   lastPauseCheckMs = 0;
   /** The length and end time of the latest pause of this process. */
   pause = { ms: 0, endMs: 0 };
@@ -174,6 +191,9 @@ export class RingCore {
   transitions!: Transitions;
   /** Largest totempg packet (net_mtu of spec totem 2.9). */
   readonly netMtuBytes: number;
+  /** The length up to which new packets are filled, and the visits without loss that filled one since it changed. */
+  packetLimitBytes: number;
+  losslessVisits = 0;
   /** Packets of a visit that may follow the token (spec totem section 20). */
   acceleratedWindowPackets: number;
   /** Callbacks that run after each token visit, newest first (spec totem 14.4). */
@@ -189,6 +209,8 @@ export class RingCore {
     readonly behaviour: TotemBehaviour,
   ) {
     this.netMtuBytes = packetBytes - MCAST_HEADERS_BYTES;
+    this.packetLimitBytes = this.netMtuBytes;
+    this.detector = new FailureDetector(config.failureTimeoutMs);
     const strideBytes = (this.netMtuBytes + MCAST_HEADERS_BYTES + 7) & ~7;
     const origin = config.sequenceOrigin ?? 0;
     this.sequenceOrigin = origin;
@@ -208,6 +230,10 @@ export class RingCore {
   reconfigure(config: TotemConfig): void {
     const { missCountConst, acceleratedWindowPackets } = this.config;
     this.config = config;
+    this.holdLimitMs = Number.POSITIVE_INFINITY;
+    this.loggedTokenMismatches.clear();
+    this.detector.reconfigure(config.failureTimeoutMs, this.nowMs);
+    if (this.started) this.armProbe();
     this.batch = packetBatch(config);
     this.acceleratedWindowPackets = acceleratedWindow(config);
     if (
@@ -262,8 +288,18 @@ export class RingCore {
     return total >= tokenTimeoutMs ? 0 : total;
   }
 
-  armTokenRetransmit(): void {
-    this.deadlines.arm(Timer.tokenRetransmit, this.nowMs + this.config.tokenRetransmitMs);
+  armProbe(): void {
+    this.deadlines.arm(Timer.probe, this.detector.nextPollMs(this.nowMs));
+  }
+
+  /** Discards the progress of an unfinished recovery (spec totem 8.5). */
+  restoreOldRing(): void {
+    this.aru = this.oldAru;
+    this.highSeqReceived = this.oldHighSeqReceived;
+    this.log(
+      "debug",
+      `Restoring instance->my_aru ${this.aru.toString(16)} my high seq received ${this.highSeqReceived.toString(16)}`,
+    );
   }
 
   /** Replaces the saved token by a packet that was just encoded. */

@@ -2,7 +2,8 @@ import { type ByteSpan, CodecError } from "@corosync/codec";
 import type { RingId } from "../process-group.ts";
 import { TOTEM_BEHAVIOUR, type TotemBehaviour } from "../totem-behaviour.ts";
 import { checkHeader, describeHeaderFault, HeaderFault, PacketType } from "../wire/header.ts";
-import { decodeHoldCancel, encodeHoldCancel } from "../wire/hold-cancel.ts";
+import { decodeHoldCancel } from "../wire/hold-cancel.ts";
+import { isLivenessProbe } from "../wire/liveness-probe.ts";
 import { decodeMergeDetect } from "../wire/merge-detect.ts";
 import { sameRing } from "../wire/ring-id-field.ts";
 import { enterCommit, forwardCommitToken, receiveCommitToken } from "./commit.ts";
@@ -10,7 +11,9 @@ import type { RingCounters } from "./counters.ts";
 import { Timer } from "./deadlines.ts";
 import { receiveMcast } from "./delivery.ts";
 import type { RingEnvironment, UpperLayer } from "./environment.ts";
+import type { Evidence } from "./failure-detector.ts";
 import { enterGather, foreignTraffic, interfaceChanged, receiveJoin, sendLeave } from "./gather.ts";
+import { receiveProbe, suspect } from "./liveness.ts";
 import { enterOperational } from "./operational.ts";
 import { FORCED } from "./reasons.ts";
 import { enterRecovery } from "./recovery.ts";
@@ -18,6 +21,7 @@ import { GatherReason, type MembershipState, RingCore } from "./ring-core.ts";
 import { type RingObservation, RingView } from "./ring-observation.ts";
 import { clearCounters, STATISTICS_INTERVAL_MS } from "./statistics.ts";
 import { timerExpired, tokenLost } from "./timer-expiry.ts";
+import { expectReleasedToken, pathChanged, sendHoldCancel } from "./token-timing.ts";
 import { receiveOrfToken, releaseToken } from "./token-visit.ts";
 import type { TotemConfig } from "./totem-config.ts";
 
@@ -140,7 +144,30 @@ export class Ring {
    * or `wake`.
    */
   reconfigure(config: TotemConfig): void {
-    this.core.reconfigure(config);
+    const { core } = this;
+    core.nowMs = core.environment.now();
+    core.reconfigure(config);
+  }
+
+  /** Reports evidence that a node's daemon has ended. The ring verifies it before it acts (spec totem 13.6). */
+  suspect(nodeId: number, evidence: Evidence): void {
+    const { core } = this;
+    core.nowMs = core.environment.now();
+    suspect(core, nodeId, evidence);
+  }
+
+  /** Reports that the transport has received a packet of its own from a node. */
+  heard(nodeId: number): void {
+    const { detector, environment } = this.core;
+    detector.heard(nodeId, environment.now());
+  }
+
+  /** Reports that packets to a node take another link from now on, so the last token may have been lost. */
+  pathChanged(nodeId: number): void {
+    const { core } = this;
+    if (!core.started) return;
+    core.nowMs = core.environment.now();
+    pathChanged(core, nodeId);
   }
 
   /** Records whether the transport could pass a multicast to the kernel (spec totem 15.2). */
@@ -213,6 +240,10 @@ export class Ring {
         receiveCommitToken(core, packet);
         return null;
       default:
+        if (isLivenessProbe(packet)) {
+          receiveProbe(core, packet);
+          return null;
+        }
         core.counters.token_hold_cancel_rx++;
         this.receiveHoldCancel(decodeHoldCancel(packet));
         return null;
@@ -230,6 +261,7 @@ export class Ring {
     const { core } = this;
     if (!sameRing(ringId, core.ringId)) return;
     core.seqUnchanged = 0;
+    expectReleasedToken(core);
     // If the token is already circulating, there is no need to resend it.
     if (core.restsSoon && !core.tokenRests) return;
     if (core.isRepresentative && core.state !== "gather" && core.savedTokenLength > 0) releaseToken(core);
@@ -246,10 +278,8 @@ export class Ring {
     if (!core.tokenHeld || !core.started) return;
     core.nowMs = core.environment.now();
     core.tokenHeld = false;
-    core.counters.token_hold_cancel_tx++;
-    const cancel = encodeHoldCancel(core.nodeId, core.ringId);
-    if (core.restsSoon) core.environment.sendToken(core.ringId.representative, cancel, cancel.length);
-    else core.environment.multicastControl(cancel);
+    sendHoldCancel(core);
+    expectReleasedToken(core);
   }
 
   /** Reports that the service layer has synchronized (spec totem section 9, end). */

@@ -1,9 +1,11 @@
 import { Timer, type TimerId } from "./deadlines.ts";
 import { abandonRecovery, consensusExpired, joinTimerExpired, sendJoin } from "./gather.ts";
+import { probeTimerExpired } from "./liveness.ts";
 import { mergeTimerExpired } from "./operational.ts";
 import { notePause } from "./reasons.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
 import { statisticsTimerExpired } from "./statistics.ts";
+import { retransmitTimerExpired, sendTokenAgain } from "./token-timing.ts";
 
 /** Handles a timer that has expired (spec totem section 5). */
 export function timerExpired(core: RingCore, timer: TimerId): void {
@@ -24,12 +26,15 @@ export function timerExpired(core: RingCore, timer: TimerId): void {
         core.deadlines.arm(Timer.tokenWarning, core.nowMs + core.tokenWarningMs);
       break;
     case Timer.tokenRetransmit:
-      if (core.state === "gather") break;
-      core.sendSavedToken();
-      core.armTokenRetransmit();
+      retransmitTimerExpired(core);
       break;
     case Timer.hold:
-      if (core.state === "operational" || core.state === "recovery") core.sendSavedToken();
+      // A token that was released early has a retransmit timer of its own.
+      if (core.behaviour.measureRotation && !core.tokenRests) break;
+      if (core.state === "operational" || core.state === "recovery") sendTokenAgain(core);
+      break;
+    case Timer.probe:
+      probeTimerExpired(core);
       break;
     case Timer.merge:
       mergeTimerExpired(core);

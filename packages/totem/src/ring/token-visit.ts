@@ -7,16 +7,16 @@ import { deliverReceived, freeMessages } from "./delivery.ts";
 import { allowedPackets, guardWindow, mendFlowControl, updateFlowControl } from "./flow-control.ts";
 import { abandonRecovery } from "./gather.ts";
 import { multicastNew, multicastRecovered, sendLatePackets } from "./multicast.ts";
+import { LOSS_ROTATIONS, noteLoss } from "./packet-loss.ts";
 import { SORT_QUEUE_SLOTS } from "./packet-store.ts";
 import { dropRecovered, recoveryTokenVisit } from "./recovery.ts";
 import { answerRequests, isHeldByNobody, requestMissing } from "./retransmission.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
 import { sequenceAtMost, sequenceLessThan } from "./sequence.ts";
+import { armRetransmit, awaitToken, holdMs, sendTokenAgain, tokenReturned } from "./token-timing.ts";
 
 /** The idle rotations after which a ring of only our nodes holds the token. C waits for `seqnoUnchangedConst`. */
 const SOON = 1;
-/** How long such an early hold lasts, which is also the delay that a lost hold cancel causes. */
-const REST_MS = 10;
 
 /**
  * Handles a visit of the ORF token; step numbers refer to spec totem section 10. Idle bookkeeping and freeing come
@@ -44,6 +44,7 @@ export function receiveOrfToken(core: RingCore, packet: ByteSpan): string | null
   }
   if (judgeAcceptedTokensOnly) judgeToken(core, packet);
 
+  tokenReturned(core);
   visit(core, adoptToken(core, packet));
   return null;
 }
@@ -60,8 +61,8 @@ export function releaseToken(core: RingCore): void {
     core.savedTokenView.setUint32(OrfToken.tokenSeqAt, core.tokenSeq, true);
     visit(core, core.savedTokenView);
   } else {
-    core.sendSavedToken();
-    core.armTokenRetransmit();
+    sendTokenAgain(core);
+    armRetransmit(core);
   }
 }
 
@@ -84,6 +85,7 @@ function visit(core: RingCore, token: DataView): void {
   updateFlowControl(core, token, sentEarly.retransmitted + sentEarly.fresh);
   updateAru(core, token, lastAru);
   if (hasFailedToReceive(core, token)) return;
+  if (core.aruCount >= LOSS_ROTATIONS) noteLoss(core, token.getUint32(OrfToken.aruAddrAt, true));
 
   core.tokenSeq = token.getUint32(OrfToken.tokenSeqAt, true);
   token.setUint32(OrfToken.tokenSeqAt, (core.tokenSeq + 1) >>> 0, true);
@@ -95,7 +97,7 @@ function visit(core: RingCore, token: DataView): void {
   if (installs) core.transitions.operational();
   sendLatePackets(core);
   if (core.state === "operational") deliverReceived(core);
-  armAfterVisit(core, forward);
+  armAfterVisit(core, token, forward);
   for (let i = core.tokenSent.length - 1; i >= 0; i--) core.tokenSent[i]!();
 }
 
@@ -156,7 +158,6 @@ function sendPackets(core: RingCore, token: DataView): typeof sent {
   requestMissing(core, token, store, requestLimit(core, tokenSeq));
   allowed = guardWindow(core, tokenSeq, allowed);
   if (recovering) {
-    core.armTokenRetransmit();
     sent.fresh = multicastRecovered(core, tokenSeq, allowed);
   } else {
     sent.fresh = multicastNew(core, store, tokenSeq, allowed);
@@ -229,14 +230,14 @@ function passToken(core: RingCore, token: DataView, forward: boolean): void {
 }
 
 /** Steps 19 and 21. */
-function armAfterVisit(core: RingCore, forward: boolean): void {
-  const { deadlines, config, nowMs } = core;
+function armAfterVisit(core: RingCore, token: DataView, forward: boolean): void {
+  const { deadlines, nowMs } = core;
   core.lastTokenReceivedMs = nowMs;
   core.armTokenTimers();
-  core.armTokenRetransmit();
-  if (core.isRepresentative && core.tokenHeld) {
-    const isIdle = core.seqUnchanged > config.seqnoUnchangedConst;
-    deadlines.arm(Timer.hold, nowMs + (isIdle ? config.holdMs : Math.min(REST_MS, config.holdMs)));
+  awaitToken(core);
+  if (!forward) {
+    const isComplete = token.getUint32(OrfToken.aruAt, true) === token.getUint32(OrfToken.seqAt, true);
+    deadlines.arm(Timer.hold, nowMs + holdMs(core, isComplete));
   }
   armHeartbeat(core, forward);
 }

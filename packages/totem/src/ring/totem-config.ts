@@ -1,11 +1,22 @@
 /** The default of `seqnoUnchangedConst`. */
 export const USUAL_SEQNO_UNCHANGED_CONST = 30;
 
+/** The recommended failure timeout, and the default of nodes that are embedded in a program. */
+export const USUAL_FAILURE_TIMEOUT_MS = 800;
+
 /** The values that govern a ring (spec totem section 5). All of them are positive unless noted. */
 export interface TotemConfig {
   readonly tokenTimeoutMs: number;
+  /**
+   * How long a node may be silent before it is excluded, whatever the size of the ring. With 0, or while a member has
+   * none, that takes `tokenTimeoutMs` plus `consensusMs`. If the members' values differ, the longest applies.
+   */
+  readonly failureTimeoutMs: number;
+  /** Whether a node that does not answer is excluded at once when its host reports "port unreachable". */
+  readonly trustPortUnreachable: boolean;
   /** Percentage of the token timeout after which a missing token is logged; 0 is never. */
   readonly tokenWarningPercent: number;
+  /** The longest time until a token is sent again. The time in use is derived from measured rotations. */
   readonly tokenRetransmitMs: number;
   readonly tokenRetransmitsBeforeLossConst: number;
   readonly holdMs: number;
@@ -44,15 +55,17 @@ export type TotemSettings = Partial<TotemConfig>;
 
 /**
  * A complete configuration for a ring of `nodeCount` nodes: the settings given, and Corosync's
- * defaults for the rest (spec totem section 5). `tokenTimeoutMs` is taken as given; the coefficient
- * per node applies to the default only.
+ * defaults for the rest (spec totem section 5). The coefficient per node applies to the default of
+ * `tokenTimeoutMs` only. The token timeout is raised to the failure timeout, so that it cannot expire first.
  */
 export function totemConfig(nodeCount: number, settings: TotemSettings = {}): TotemConfig {
   const retransmits = settings.tokenRetransmitsBeforeLossConst ?? 4;
-  const token = settings.tokenTimeoutMs ?? 3000 + Math.max(0, nodeCount - 2) * 650;
+  const usualToken = 3000 + Math.max(0, nodeCount - 2) * 650;
+  const token = Math.max(settings.tokenTimeoutMs ?? usualToken, settings.failureTimeoutMs ?? 0);
   const tokenRetransmitMs = settings.tokenRetransmitMs ?? Math.trunc(token / (retransmits + 0.2));
   return {
-    tokenTimeoutMs: token,
+    failureTimeoutMs: 0,
+    trustPortUnreachable: true,
     tokenWarningPercent: 75,
     tokenRetransmitMs,
     tokenRetransmitsBeforeLossConst: retransmits,
@@ -75,5 +88,6 @@ export function totemConfig(nodeCount: number, settings: TotemSettings = {}): To
     blockUnlistedIps: true,
     acceleratedWindowPackets: 0,
     ...settings,
+    tokenTimeoutMs: token,
   };
 }

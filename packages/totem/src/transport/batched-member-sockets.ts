@@ -26,6 +26,7 @@ export type OpenDatagramSocket = (options: {
   readonly port: number;
   readonly bufferBytes: number;
   readonly received: DatagramTaker;
+  readonly portUnreachable: (address: string) => void;
   readonly failed: (reason: string) => void;
   readonly uncut: (reason: string) => void;
 }) => DatagramSocket;
@@ -43,6 +44,7 @@ export class BatchedMemberSockets implements MemberSockets {
     private readonly local: LocalEnd,
     private readonly options: UdpOptions,
     take: DatagramTaker,
+    portUnreachable: (address: string) => void,
   ) {
     const { port, log, peers } = options;
     this.socket = open({
@@ -50,6 +52,7 @@ export class BatchedMemberSockets implements MemberSockets {
       port,
       bufferBytes: SOCKET_BUFFER_BYTES,
       received: take,
+      portUnreachable,
       failed: (reason) => log("error", `UDP receive socket: ${reason}`),
       uncut: (reason) => log("info", `No UDP segmentation offload on this interface (${reason})`),
     });

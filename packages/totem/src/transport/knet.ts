@@ -1,5 +1,5 @@
 import type { ByteSpan } from "@corosync/codec";
-import { type Knet, type KnetNetwork, type KnetOptions, openKnet } from "@corosync/knet";
+import { type HostEvents, type Knet, type KnetNetwork, type KnetOptions, openKnet } from "@corosync/knet";
 import type { LogLevel, PacketBatch } from "../ring/environment.ts";
 import { HEADER_BYTES, TARGET_NODE_ID_AT } from "../wire/header.ts";
 import { PendingDiscard } from "./packet-inlet.ts";
@@ -11,7 +11,10 @@ export type KnetLinks = Omit<KnetNetwork, "hosts">;
 /** The settings of the knet transport. */
 export interface KnetSettings
   extends KnetLinks,
-    Omit<KnetOptions, keyof KnetNetwork | "hostId" | "received" | "reachable" | "deaf" | "log"> {
+    Omit<
+      KnetOptions,
+      keyof KnetNetwork | "hostId" | "received" | "reachable" | "deaf" | "log" | keyof HostEvents
+    > {
   /** Receives knet's own log lines. Default: the ring's log. */
   readonly log?: (level: LogLevel, text: string) => void;
 }
@@ -52,6 +55,7 @@ export class KnetTransport implements Transport {
   /** Use `knet` instead of calling this. */
   static async open(settings: KnetSettings, input: TransportInput): Promise<KnetTransport> {
     let transport: KnetTransport | null = null;
+    const receiver = () => (transport === null ? null : transport.#receiver);
     const opened = await openKnet({
       log: input.log,
       ...settings,
@@ -59,6 +63,9 @@ export class KnetTransport implements Transport {
       hosts: hostsOf(input.members),
       received: (message, from) => transport?.receive(message, from),
       deaf: (nodeId, link, deaf) => transport?.tellDeaf(nodeId, link, deaf),
+      suspect: (nodeId, evidence) => receiver()?.suspect(nodeId, evidence),
+      heard: (nodeId) => receiver()?.heard(nodeId),
+      pathChanged: (nodeId) => receiver()?.pathChanged(nodeId),
     });
     transport = new KnetTransport(settings, input, opened);
     return transport;
@@ -82,8 +89,8 @@ export class KnetTransport implements Transport {
     return this.#members.find((member) => member.nodeId === this.#nodeId)?.addresses ?? [];
   }
 
-  multicast({ bytes, offsets, lengths, count }: PacketBatch): void {
-    for (let i = 0; i < count; i++) this.knet.multicast(bytes, offsets[i]!, lengths[i]!);
+  multicast({ bytes, offsets, lengths, count, fragmentCopies }: PacketBatch): void {
+    for (let i = 0; i < count; i++) this.knet.multicast(bytes, offsets[i]!, lengths[i]!, fragmentCopies);
   }
 
   multicastControl(packet: Uint8Array): void {
@@ -119,6 +126,10 @@ export class KnetTransport implements Transport {
 
   isDeaf(nodeId: number): boolean {
     return this.knet.core.isDeaf(nodeId);
+  }
+
+  checkLinks(nodeId: number): void {
+    this.knet.core.checkLinks(nodeId);
   }
 
   #nameOf(nodeId: number): string {

@@ -12,12 +12,17 @@ export class NodeMemberSockets implements MemberSockets {
   ) {}
 
   /** Binds the sockets. @throws the system's error when the address or port cannot be bound */
-  static async open(local: LocalEnd, options: UdpOptions, take: DatagramTaker): Promise<NodeMemberSockets> {
+  static async open(
+    local: LocalEnd,
+    options: UdpOptions,
+    take: DatagramTaker,
+    portUnreachable: (address: string) => void,
+  ): Promise<NodeMemberSockets> {
     const { nodeId, port, log } = options;
     const receiver = await boundSocket(local, local.address, port);
     const peers = new PeerSockets(nodeId, async (address) => {
       const sender = await boundSocket(local, local.address, 0);
-      return ConnectedSocket.open(sender, local.zoned(address), port);
+      return ConnectedSocket.open(sender, local.zoned(address), port, () => portUnreachable(address));
     });
     const sockets = new NodeMemberSockets(receiver, peers);
     try {
@@ -171,15 +176,28 @@ export class ConnectedSocket {
     readonly socket: Socket,
     private readonly address: string,
     private readonly port: number,
+    private readonly portUnreachable: () => void,
   ) {
     socket.setSendBufferSize(SOCKET_BUFFER_BYTES);
-    // Ignore the ICMP errors that a connected socket reports for a dead peer. The ring's timers detect failures.
-    socket.on("error", () => {});
+    socket.on("error", this.noteError);
   }
 
-  /** @param socket a bound socket; it is connected when this resolves, unless there is no route */
-  static async open(socket: Socket, address: string, port: number): Promise<ConnectedSocket> {
-    const connected = new ConnectedSocket(socket, address, port);
+  /** The kernel reports an ICMP error once, to the next read or send. Other errors are left to the ring's timers. */
+  private readonly noteError: SendOutcome = (error) => {
+    if (error?.code === "ECONNREFUSED") this.portUnreachable();
+  };
+
+  /**
+   * @param socket a bound socket; it is connected when this resolves, unless there is no route
+   * @param portUnreachable called when the destination's host says that no socket has the port
+   */
+  static async open(
+    socket: Socket,
+    address: string,
+    port: number,
+    portUnreachable = (): void => {},
+  ): Promise<ConnectedSocket> {
+    const connected = new ConnectedSocket(socket, address, port, portUnreachable);
     await new Promise<unknown>((resolve) => connected.connect(resolve));
     return connected;
   }
@@ -187,17 +205,21 @@ export class ConnectedSocket {
   /** Sends a slice of `bytes`. A packet that cannot be sent is dropped. */
   send(bytes: Uint8Array, offset: number, length: number): void {
     if (this.blocked || this.state !== "connected") return;
-    this.socket.send(bytes, offset, length);
+    this.socket.send(bytes, offset, length, this.noteError);
   }
 
   /** Sends a packet and reports the result to `outcome`. */
   sendReporting(bytes: Uint8Array, outcome: SendOutcome): void {
+    const sent: SendOutcome = (error) => {
+      this.noteError(error);
+      outcome(error);
+    };
     if (this.blocked) outcome(null);
-    else if (this.state === "connected") this.socket.send(bytes, outcome);
+    else if (this.state === "connected") this.socket.send(bytes, sent);
     else
       this.connect((error) => {
         if (error !== null || this.state !== "connected") outcome(error);
-        else this.socket.send(bytes, outcome);
+        else this.socket.send(bytes, sent);
       });
   }
 

@@ -36,6 +36,15 @@ export interface TransportReceiver {
   refused(from: string, reason: string): void;
   /** Reports whether the kernel accepted a multicast (spec totem 15.2). */
   multicastSent(ok: boolean): void;
+  /**
+   * Reports evidence that a node's daemon has ended: its host answers "port unreachable" on every link that works
+   * ("refused"), or a new daemon has taken its place ("restarted"). A transport need not report any.
+   */
+  suspect(nodeId: number, evidence: "refused" | "restarted"): void;
+  /** Reports a packet from a node that is not for the ring, such as a ping. It shows that the node is alive. */
+  heard(nodeId: number): void;
+  /** Reports that packets to a node take another link from now on. */
+  pathChanged(nodeId: number): void;
 }
 
 /** The status of one link to another node. */
@@ -71,7 +80,7 @@ export interface Transport {
   multicast(batch: PacketBatch): void;
   /** Sends one packet to every other member. The caller does not modify it afterwards. */
   multicastControl(packet: Uint8Array): void;
-  /** Sends a token, valid only during the call, to another member. Returns false if that node is not configured. */
+  /** Sends a token or probe, valid only during the call, to another member. Returns false if that node is not configured. */
   sendToken(nodeId: number, token: Uint8Array, length: number): boolean;
   /**
    * Replaces the member list; this node's own entry must not change. Traffic to and from removed nodes stops at once.
@@ -86,6 +95,11 @@ export interface Transport {
    * only the ring's packets omits this method.
    */
   isDeaf?(nodeId: number): boolean;
+  /**
+   * Tests the links to a node now, because packets to it seem to be lost. It may be called very often. A transport
+   * with a single, unmonitored link omits this method.
+   */
+  checkLinks?(nodeId: number): void;
   /** Drops packets from and to these nodes, to test partitions. Each call replaces the previous list. */
   block(nodeIds: readonly number[]): void;
   /** Discards the packets in the receive buffers (spec totem 13.3). */

@@ -80,8 +80,14 @@ class UdpuTransport implements Transport {
     const { openDatagramSocket } = options;
     transport.sockets =
       openDatagramSocket === null
-        ? await NodeMemberSockets.open(local, options, transport.datagram)
-        : new BatchedMemberSockets(openDatagramSocket, local, options, transport.datagram);
+        ? await NodeMemberSockets.open(local, options, transport.datagram, transport.portUnreachable)
+        : new BatchedMemberSockets(
+            openDatagramSocket,
+            local,
+            options,
+            transport.datagram,
+            transport.portUnreachable,
+          );
     return transport;
   }
 
@@ -137,6 +143,11 @@ class UdpuTransport implements Transport {
     this.inlet.close();
     await this.sockets!.close();
   }
+
+  private readonly portUnreachable = (address: string): void => {
+    const peer = this.peers.find((one) => one.address === address);
+    if (peer !== undefined && !this.closed) this.inlet.receiver?.suspect(peer.nodeId, "refused");
+  };
 
   private readonly datagram = (bytes: Uint8Array, offset: number, length: number, from: string): void => {
     if (this.discard.takes()) return;

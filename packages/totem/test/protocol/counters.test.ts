@@ -36,6 +36,12 @@ const ROWS: readonly CounterRow[] = [
     count: (ring) => ring.recover().token().pass(869),
   },
   {
+    counter: "token_retx",
+    when: "the retransmit timer expires",
+    in: "operational",
+    count: (ring) => ring.token().pass(869),
+  },
+  {
     counter: "orf_token_rx",
     when: "a valid header of that type",
     in: "gather",

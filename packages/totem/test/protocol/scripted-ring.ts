@@ -32,8 +32,16 @@ export interface ScriptedRingOptions {
   readonly source?: PacketSource;
 }
 
-/** Our behaviour in a ring with C nodes, where idle rotations are counted as these tests expect. */
-export const WITH_C_NODES: TotemBehaviour = { ...TOTEM_BEHAVIOUR, restSoon: false };
+/**
+ * Our behaviour with the idle rotations and the timers that the specification gives for C. The tests of sections 10.7
+ * and 13.6 cover the measured timers and the probes, with peers that answer.
+ */
+export const WITH_C_NODES: TotemBehaviour = {
+  ...TOTEM_BEHAVIOUR,
+  restSoon: false,
+  measureRotation: false,
+  detectFailures: false,
+};
 
 /** One ring whose peers, clock and packets a test plays by hand. */
 export class ScriptedRing implements PacketSource {

@@ -59,6 +59,9 @@ const sealed: Entry = (node, packet, flags) => {
       refusals++;
     },
     multicastSent: () => undefined,
+    suspect: () => undefined,
+    heard: () => undefined,
+    pathChanged: () => undefined,
   };
   if ((flags & PacketFlag.unsealed) !== 0) {
     inlet.take(packet, 0, packet.length, ATTACKER);

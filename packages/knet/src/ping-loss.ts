@@ -1,0 +1,56 @@
+/** The number of recent pings over which loss is measured. At the default interval they span about a minute. */
+const WINDOW = 64;
+
+const ANSWERED = -1;
+const UNDECIDED = Number.POSITIVE_INFINITY;
+
+/**
+ * Measures the loss of a link from the answers to its last pings, so both directions count. A ping is lost only if the
+ * host has answered another one, on any link, that was not sent earlier. A host that is paused or dead therefore makes
+ * none of its links look bad, and a late answer corrects the count.
+ */
+export class PingLoss {
+  readonly #sentMs = new Float64Array(WINDOW);
+  /** From when each ping counts as lost. */
+  readonly #lostMs = new Float64Array(WINDOW);
+  #count = 0;
+  #next = 0;
+
+  pinged(nowMs: number): void {
+    this.#sentMs[this.#next] = nowMs;
+    this.#lostMs[this.#next] = UNDECIDED;
+    this.#next = (this.#next + 1) % WINDOW;
+    this.#count = Math.min(this.#count + 1, WINDOW);
+  }
+
+  /** Records the answer to this link's ping of `sentMs`. */
+  answered(sentMs: number): void {
+    for (let i = 0; i < this.#count; i++) if (this.#sentMs[i] === sentMs) this.#lostMs[i] = ANSWERED;
+  }
+
+  /** Records that the host has answered a ping of `sentMs` on some link. Earlier ones are lost from `dueMs` on. */
+  hostAnswered(sentMs: number, dueMs: number): void {
+    for (let i = 0; i < this.#count; i++)
+      if (this.#lostMs[i] === UNDECIDED && this.#sentMs[i]! <= sentMs) this.#lostMs[i] = dueMs;
+  }
+
+  /** The number of lost pings. */
+  lost(nowMs: number): number {
+    let lost = 0;
+    for (let i = 0; i < this.#count; i++)
+      if (this.#lostMs[i] !== ANSWERED && this.#lostMs[i]! <= nowMs) lost++;
+    return lost;
+  }
+
+  /** The lost pings in whole percent of those that are lost or answered. */
+  percent(nowMs: number): number {
+    let decided = 0;
+    for (let i = 0; i < this.#count; i++) if (this.#lostMs[i]! <= nowMs) decided++;
+    return decided === 0 ? 0 : Math.round((100 * this.lost(nowMs)) / decided);
+  }
+
+  clear(): void {
+    this.#count = 0;
+    this.#next = 0;
+  }
+}

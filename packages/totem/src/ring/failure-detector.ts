@@ -1,0 +1,406 @@
+/**
+ * Decides which nodes have failed, before the token and consensus timeouts would (spec totem 13.6).
+ *
+ * A token that comes back shows that all members are alive, so the detector does nothing while the ring runs. When the
+ * token is overdue, it probes the other nodes. A node has failed when it does not answer, is not heard in any other
+ * way, every other node that answers probes says the same, and one of these holds:
+ *
+ * - there is evidence that its daemon has ended. As in JGroups' FD_SOCK2 with VERIFY_SUSPECT2, evidence only raises a
+ *   suspicion, because ICMP is not authenticated and a firewall can send it too;
+ * - it has been silent for the failure timeout, if all members have one.
+ *
+ * A node that is cut off has to notice first. It therefore counts from when it *sent* the last packet that was
+ * answered, as the holder of a lease does, while the others count from when they last *received* one.
+ */
+
+/** The interval at which an active detector is polled, and the shortest interval between probes to one node. */
+const POLL_MS = 20;
+/** The longest interval between probes. Linux sends a host about one ICMP error a second. */
+const PROBE_INTERVAL_MAX_MS = 1000;
+/** The least time for which the token is late before it is overdue. */
+const OVERDUE_MIN_MS = 40;
+/** The least time for which a node is probed in vain before it is unresponsive. */
+const VERIFY_MIN_MS = 100;
+/** The part of the failure timeout after which an unconfirmed node is probed. An idle ring confirms all before. */
+const RENEW_PART = 0.45;
+/** The part of the failure timeout after which a node that has lost the majority gives up. */
+const LEASE_PART = 0.9;
+/** The part of the failure timeout for which a silent node must have been probed while this process was running. */
+const PROBED_PART = 1 / 3;
+
+const NEVER = Number.POSITIVE_INFINITY;
+
+/** Evidence that a daemon has ended: its host answers "port unreachable", or a new daemon has taken its place. */
+export type Evidence = "refused" | "restarted";
+
+/** A node that is to be excluded. */
+export interface Failure {
+  readonly nodeId: number;
+  readonly kind: Evidence | "silent";
+}
+
+/** A node to watch. */
+export interface WatchedNode {
+  readonly nodeId: number;
+  /** False for a C node. */
+  readonly answersProbes: boolean;
+  /** Whether it is in the last ring that this node has installed. */
+  readonly isMember: boolean;
+}
+
+/** A probe to send. */
+export interface Probe {
+  readonly nodeId: number;
+  /** Whether the last probe to this node has not been answered. */
+  readonly isRepeat: boolean;
+}
+
+/** What is known about another node. All times are on this node's clock. */
+class NodeRecord {
+  answersProbes = false;
+  isMember = false;
+  /** When this node sent the last packet that the other is known to have received. */
+  confirmedMs: number;
+  probedMs = -NEVER;
+  /** When the first probe since the last answer was sent. */
+  unansweredSinceMs = NEVER;
+  evidence: Evidence | null = null;
+  evidenceMs = -NEVER;
+  /** The failure timeout that the node has declared: 0 for none, null if it has not said. */
+  timeoutMs: number | null = null;
+  /** Whether the node has yet to confirm this node's failure timeout. */
+  needsTimeout = false;
+  /** The nodes that it last reported as unresponsive, and when. */
+  report: ReadonlyMap<number, number> = new Map();
+  reportMs = -NEVER;
+
+  /** @param heardMs when a packet from the node last arrived */
+  constructor(
+    readonly nodeId: number,
+    public heardMs: number,
+  ) {
+    this.confirmedMs = heardMs;
+  }
+}
+
+export class FailureDetector {
+  /** The failure timeout in effect: the longest among the members, or 0 unless all of them have one. */
+  timeoutMs = 0;
+  #ownTimeoutMs: number;
+  /** The records of the watched nodes, and of those that have failed since the last ring was installed. */
+  readonly #records = new Map<number, NodeRecord>();
+  #watched: readonly NodeRecord[] = [];
+  /** The last rotation of the token. It is applied to the records lazily, so that a visit costs the same in any ring. */
+  #rotationStartMs = -NEVER;
+  #rotationEndMs = -NEVER;
+  #isRotationApplied = true;
+  #overdueMs = NEVER;
+  /** How late the token must be to be overdue, and how long a node is probed. Both grow with a rotation's time. */
+  #graceMs = OVERDUE_MIN_MS;
+  #verifyMs = VERIFY_MIN_MS;
+  /** Until when a node may take the token for held, and so have no reason to send anything. */
+  #idleUntilMs = -NEVER;
+  #lastIdleUntilMs = -NEVER;
+  #announcesSinceMs = NEVER;
+  #pollMs = NEVER;
+
+  /** @param timeoutMs this node's failure timeout, or 0 for none */
+  constructor(timeoutMs: number) {
+    this.#ownTimeoutMs = timeoutMs;
+  }
+
+  /** When to call `poll`. Any input may bring it forward. */
+  nextPollMs(nowMs: number): number {
+    if (this.#watched.length === 0) return NEVER;
+    let dueMs = Math.min(this.#overdueMs, this.#announcesSinceMs);
+    if (this.timeoutMs > 0) dueMs = Math.min(dueMs, this.#rotationStartMs + RENEW_PART * this.timeoutMs);
+    this.#pollMs = dueMs > nowMs ? dueMs : Math.min(this.#pollMs, nowMs + POLL_MS);
+    return this.#pollMs;
+  }
+
+  isTokenOverdue(nowMs: number): boolean {
+    return nowMs >= this.#overdueMs;
+  }
+
+  // ---- the nodes
+
+  /** Replaces the nodes to watch: the other members of the ring, or the candidates for the next. */
+  watch(nodes: readonly WatchedNode[], nowMs: number): void {
+    this.#applyRotation();
+    this.#watched = nodes.map(({ nodeId, answersProbes, isMember }) => {
+      const record = this.#records.get(nodeId) ?? new NodeRecord(nodeId, nowMs);
+      this.#records.set(nodeId, record);
+      record.answersProbes = answersProbes;
+      record.isMember = isMember;
+      if (!answersProbes) record.timeoutMs = 0;
+      return record;
+    });
+    if (nodes.length === 0) this.#pollMs = NEVER;
+    this.#chooseTimeout();
+  }
+
+  /** Forgets the nodes that are not in the ring that was just installed, and tells the others the failure timeout. */
+  installed(nowMs: number): void {
+    this.#records.clear();
+    for (const record of this.#watched) this.#records.set(record.nodeId, record);
+    if (this.#ownTimeoutMs > 0) this.#announce(nowMs);
+  }
+
+  /** Changes this node's failure timeout. */
+  reconfigure(timeoutMs: number, nowMs: number): void {
+    if (timeoutMs === this.#ownTimeoutMs) return;
+    this.#ownTimeoutMs = timeoutMs;
+    this.#announce(nowMs);
+    this.#chooseTimeout();
+  }
+
+  #announce(nowMs: number): void {
+    for (const record of this.#watched) record.needsTimeout = record.answersProbes;
+    this.#announcesSinceMs = nowMs;
+  }
+
+  #chooseTimeout(): void {
+    const declared = this.#watched.filter(({ isMember }) => isMember).map(({ timeoutMs }) => timeoutMs ?? 0);
+    const all = [this.#ownTimeoutMs, ...declared];
+    this.timeoutMs = all.includes(0) ? 0 : Math.max(...all);
+  }
+
+  /** The failure timeouts of the watched nodes by id, or null while some have yet to declare theirs. */
+  get declaredTimeouts(): ReadonlyMap<number, number> | null {
+    if (this.#watched.some(({ timeoutMs }) => timeoutMs === null)) return null;
+    return new Map(this.#watched.map(({ nodeId, timeoutMs }) => [nodeId, timeoutMs!]));
+  }
+
+  // ---- the token
+
+  /** Records that the token, which this node passed on at `sentMs`, has visited all watched nodes. */
+  tokenReturned(sentMs: number, nowMs: number): void {
+    this.#rotationStartMs = sentMs;
+    this.#rotationEndMs = nowMs;
+    this.#isRotationApplied = false;
+  }
+
+  #applyRotation(): void {
+    if (this.#isRotationApplied) return;
+    this.#isRotationApplied = true;
+    for (const record of this.#watched) {
+      record.heardMs = Math.max(record.heardMs, this.#rotationEndMs);
+      record.confirmedMs = Math.max(record.confirmedMs, this.#rotationStartMs);
+      record.unansweredSinceMs = NEVER;
+    }
+  }
+
+  /**
+   * Records that this node has passed the token on, or has begun to hold it.
+   * @param heldUntilMs until when the token may be held before it is missed
+   * @param idleUntilMs the same as other members may see it, whose count of idle rotations differs slightly
+   * @param ptoMs the time after which a rotation is late
+   */
+  tokenPassed(heldUntilMs: number, idleUntilMs: number, ptoMs: number): void {
+    // The grace period leaves time for one retransmission to repair a loss.
+    this.#graceMs = Math.max(OVERDUE_MIN_MS, 1.5 * ptoMs);
+    this.#verifyMs = Math.max(VERIFY_MIN_MS, ptoMs);
+    this.#overdueMs = heldUntilMs + this.#graceMs;
+    // The members after this node last saw the token of its previous visit.
+    this.#idleUntilMs = Math.max(idleUntilMs, this.#lastIdleUntilMs);
+    this.#lastIdleUntilMs = idleUntilMs;
+  }
+
+  /** Records that a token is needed now, because there is something to send or a ring to form. */
+  tokenNeeded(nowMs: number): void {
+    this.#overdueMs = Math.min(this.#overdueMs, nowMs + this.#graceMs);
+  }
+
+  // ---- signs of life and of death
+
+  /** Records a packet from a node. It shows that the node is alive, but not that it hears this one. */
+  heard(nodeId: number, nowMs: number): void {
+    const record = this.#records.get(nodeId);
+    if (record !== undefined) record.heardMs = nowMs;
+  }
+
+  /** Records evidence that a node's daemon has ended. It is void once the node is heard. */
+  suspect(nodeId: number, evidence: Evidence, nowMs: number): void {
+    const record = this.#records.get(nodeId);
+    if (record === undefined) return;
+    record.evidence = evidence;
+    record.evidenceMs = nowMs;
+  }
+
+  /** Records what a probe or an answer says. Returns false if its sender is not watched. */
+  reported(nodeId: number, timeoutMs: number, report: ReadonlyMap<number, number>, nowMs: number): boolean {
+    const record = this.#watched.find((one) => one.nodeId === nodeId);
+    if (record === undefined) return false;
+    record.heardMs = nowMs;
+    record.report = report;
+    record.reportMs = nowMs;
+    if (record.timeoutMs === timeoutMs) return true;
+    record.timeoutMs = timeoutMs;
+    this.#chooseTimeout();
+    return true;
+  }
+
+  /** Records the answer to the probe that was sent at `sentMs`. */
+  answered(nodeId: number, sentMs: number): void {
+    const record = this.#records.get(nodeId);
+    // Any other time is forged, or was sent by an earlier process.
+    if (record === undefined || !(sentMs <= record.probedMs)) return;
+    record.confirmedMs = Math.max(record.confirmedMs, sentMs);
+    record.unansweredSinceMs = NEVER;
+    if (sentMs >= this.#announcesSinceMs) record.needsTimeout = false;
+  }
+
+  // ---- decisions
+
+  /** Returns the nodes to probe now. Call it at `nextPollMs`, and `failures` after it. */
+  poll(nowMs: number): readonly Probe[] {
+    this.#applyRotation();
+    if (this.#isPollLate(nowMs)) this.#excusePause(nowMs);
+    this.#pollMs = NEVER;
+    if (!this.#watched.some(({ needsTimeout }) => needsTimeout)) this.#announcesSinceMs = NEVER;
+    const { suspects, dissenters } = this.#verdict(nowMs);
+    const askMs = this.#backOffMs(Math.max(...suspects.map((record) => this.#quietSinceMs(record))), nowMs);
+    const due = this.#watched.filter(
+      (record) =>
+        this.#isProbeDue(record, nowMs) || (dissenters.includes(record) && nowMs - record.probedMs >= askMs),
+    );
+    return due.map((record) => {
+      const isRepeat = record.unansweredSinceMs < NEVER;
+      record.probedMs = nowMs;
+      record.unansweredSinceMs = Math.min(record.unansweredSinceMs, nowMs);
+      return { nodeId: record.nodeId, isRepeat };
+    });
+  }
+
+  /** Returns the nodes to exclude now. Call it after a poll, and after a report that names a node. */
+  failures(nowMs: number): readonly Failure[] {
+    if (this.#isPollLate(nowMs)) return [];
+    this.#applyRotation();
+    const lost = this.#lostMajority(nowMs);
+    if (lost.length > 0) return lost;
+    const { suspects, dissenters } = this.#verdict(nowMs);
+    return dissenters.length > 0 ? [] : suspects.map((record) => this.#failureOf(record, nowMs)!);
+  }
+
+  /** The nodes that have failed as far as this node can tell, and the others that have not said so of all of them. */
+  #verdict(nowMs: number) {
+    const suspects = this.#watched.filter((record) => this.#failureOf(record, nowMs) !== null);
+    const dissenters = this.#watched.filter(
+      (witness) =>
+        witness.answersProbes &&
+        !suspects.includes(witness) &&
+        !suspects.every((suspect) => this.#agrees(witness, suspect, nowMs)),
+    );
+    return { suspects, dissenters };
+  }
+
+  /** A late poll means that this process was not running. It sent no probes then, and has not read the answers yet. */
+  #isPollLate(nowMs: number): boolean {
+    return nowMs - this.#pollMs > POLL_MS;
+  }
+
+  #excusePause(nowMs: number): void {
+    const lateMs = nowMs - this.#pollMs;
+    for (const record of this.#watched)
+      if (record.unansweredSinceMs < NEVER)
+        record.unansweredSinceMs = Math.min(nowMs, record.unansweredSinceMs + lateMs);
+  }
+
+  #isProbeDue(record: NodeRecord, nowMs: number): boolean {
+    if (record.unansweredSinceMs < NEVER)
+      return nowMs - record.probedMs >= this.#backOffMs(record.unansweredSinceMs, nowMs);
+    if (record.needsTimeout) return true;
+    if (this.#timeoutOf(record) > 0 && nowMs - record.confirmedMs >= RENEW_PART * this.timeoutMs) return true;
+    // A node that has answered is asked again at growing intervals, in case it fails while the ring stands still.
+    const intervalMs = Math.min(
+      Math.max(this.#graceMs, (nowMs - this.#overdueMs) / 2),
+      PROBE_INTERVAL_MAX_MS,
+    );
+    return this.isTokenOverdue(nowMs) && nowMs - record.probedMs >= intervalMs;
+  }
+
+  /** The interval between probes that have been in vain since `sinceMs`. It is 0 if every poll is to send one. */
+  #backOffMs(sinceMs: number, nowMs: number): number {
+    const mostMs = this.timeoutMs > 0 ? this.timeoutMs / 40 : PROBE_INTERVAL_MAX_MS;
+    return Math.max(0, Math.min((nowMs - sinceMs) / 4, mostMs) - POLL_MS);
+  }
+
+  /** The failure timeout that applies to a node, or 0. A candidate from another ring may have a longer one. */
+  #timeoutOf({ timeoutMs }: NodeRecord): number {
+    return this.timeoutMs > 0 && timeoutMs ? Math.max(this.timeoutMs, timeoutMs) : 0;
+  }
+
+  /** Since when a node would have been heard if it were alive, even if it hears nobody: it would be probing too. */
+  #quietSinceMs({ unansweredSinceMs, heardMs }: NodeRecord): number {
+    return Math.max(unansweredSinceMs, heardMs, this.#idleUntilMs + this.#graceMs);
+  }
+
+  #isUnresponsive(record: NodeRecord, nowMs: number): boolean {
+    // The probes of a node that hears nobody become rarer, so the longer it has been heard, the longer it is waited for.
+    // What was heard just before a restart showed came from the new daemon.
+    const hasRestarted = this.evidenceAgainst(record.nodeId) === "restarted";
+    const heardForMs = hasRestarted ? 0 : record.heardMs - record.unansweredSinceMs;
+    return nowMs - this.#quietSinceMs(record) >= Math.max(this.#verifyMs, 2 * heardForMs);
+  }
+
+  /** Whether `sinceMs` lies `part` of the node's failure timeout back, and it was probed for long enough. */
+  #hasExpired(record: NodeRecord, sinceMs: number, part: number, nowMs: number): boolean {
+    const timeoutMs = this.#timeoutOf(record);
+    return (
+      timeoutMs > 0 &&
+      nowMs - sinceMs >= part * timeoutMs &&
+      nowMs - record.unansweredSinceMs >= PROBED_PART * timeoutMs
+    );
+  }
+
+  /** The failure of a node as far as this node alone can tell. */
+  #failureOf(record: NodeRecord, nowMs: number): Failure | null {
+    const { nodeId } = record;
+    const evidence = this.evidenceAgainst(nodeId);
+    if (evidence !== null && this.#isUnresponsive(record, nowMs)) return { nodeId, kind: evidence };
+    return this.#hasExpired(record, record.heardMs, 1, nowMs) ? { nodeId, kind: "silent" } : null;
+  }
+
+  #agrees({ report, reportMs }: NodeRecord, suspect: NodeRecord, nowMs: number): boolean {
+    const silentMs = report.get(suspect.nodeId);
+    if (silentMs === undefined || reportMs < suspect.unansweredSinceMs) return false;
+    return this.#failureOf(suspect, nowMs)!.kind !== "silent" || silentMs >= this.#timeoutOf(suspect);
+  }
+
+  /**
+   * The members that no longer answer, if they are the majority. No witness is needed for them: they can form a ring
+   * without this node, and are about to.
+   */
+  #lostMajority(nowMs: number): readonly Failure[] {
+    const members = this.#watched.filter(({ isMember }) => isMember);
+    const lost = members.filter((record) => this.#hasExpired(record, record.confirmedMs, LEASE_PART, nowMs));
+    return 2 * lost.length > members.length + 1 ? lost.map(({ nodeId }) => ({ nodeId, kind: "silent" })) : [];
+  }
+
+  /** This node's report for the others: the milliseconds of silence of each node that it would agree to exclude. */
+  report(nowMs: number): ReadonlyMap<number, number> {
+    this.#applyRotation();
+    const report = new Map<number, number>();
+    if (this.#isPollLate(nowMs)) return report;
+    for (const record of this.#records.values()) {
+      const hasFailed = !this.#watched.includes(record);
+      if (hasFailed) report.set(record.nodeId, NEVER);
+      else if (this.#isUnresponsive(record, nowMs) || this.#hasExpired(record, record.heardMs, 1, nowMs))
+        report.set(record.nodeId, nowMs - record.heardMs);
+    }
+    return report;
+  }
+
+  /** The evidence that a node's daemon has ended, unless it has been heard since. */
+  evidenceAgainst(nodeId: number): Evidence | null {
+    this.#applyRotation();
+    const record = this.#records.get(nodeId);
+    return record !== undefined && record.evidenceMs >= record.heardMs ? record.evidence : null;
+  }
+
+  /** Whether a node was probed in vain for so long that it counts as silent when another node excludes it. */
+  isSilent(nodeId: number, nowMs: number): boolean {
+    const record = this.#records.get(nodeId);
+    return record !== undefined && this.#hasExpired(record, record.heardMs, PROBED_PART, nowMs);
+  }
+}

@@ -1,0 +1,127 @@
+import type { ByteSpan } from "@corosync/codec";
+import { decodeLivenessProbe, encodeLivenessProbe, type LivenessProbe } from "../wire/liveness-probe.ts";
+import { sameRing } from "../wire/ring-id-field.ts";
+import { isOurNode } from "./apart.ts";
+import { Timer } from "./deadlines.ts";
+import type { Evidence } from "./failure-detector.ts";
+import { addAll, without } from "./node-set.ts";
+import { failureCause } from "./reasons.ts";
+import { GatherReason, type RingCore } from "./ring-core.ts";
+import { sendHoldCancel, sendTokenAgain, tokenMissed } from "./token-timing.ts";
+
+/** Connects the failure detector to the ring: sends and answers probes, and excludes failed nodes (spec totem 13.6). */
+
+/** Token timeouts that differ by more than this factor are logged. Adding a node changes them by less. */
+const TOKEN_MISMATCH_FACTOR = 1.25;
+
+/** Tells the detector which nodes this one is in a ring with, or wants to be. */
+export function watchNodes(core: RingCore, nodeIds: readonly number[]): void {
+  if (!core.behaviour.detectFailures) return;
+  const nodes = without(nodeIds, [core.nodeId]).map((nodeId) => ({
+    nodeId,
+    answersProbes: isOurNode(core, nodeId),
+    isMember: core.members.includes(nodeId),
+  }));
+  core.detector.watch(nodes, core.nowMs);
+  core.armProbe();
+}
+
+/** Passes on the transport's evidence that a node's daemon has ended. */
+export function suspect(core: RingCore, nodeId: number, evidence: Evidence): void {
+  if (evidence === "refused" && !core.config.trustPortUnreachable) return;
+  core.detector.suspect(nodeId, evidence, core.nowMs);
+}
+
+export function probeTimerExpired(core: RingCore): void {
+  const probes = core.detector.poll(core.nowMs);
+  excludeFailed(core);
+  if (probes.length > 0) {
+    const probe = probeOf(core, false, core.nowMs);
+    const bytes = encodeLivenessProbe(probe);
+    for (const { nodeId, isRepeat } of probes) {
+      core.environment.sendToken(nodeId, bytes, bytes.length);
+      if (isRepeat) core.environment.checkLinks?.(nodeId);
+      // A C representative ignores the probe, and may be holding the token.
+      else if (probe.tokenOverdue && nodeId === core.ringId.representative && !isOurNode(core, nodeId))
+        sendHoldCancel(core);
+    }
+  }
+  core.armProbe();
+}
+
+function probeOf(core: RingCore, isAnswer: boolean, sentMs: number): LivenessProbe {
+  const { detector, config, nowMs } = core;
+  return {
+    sender: core.nodeId,
+    isAnswer,
+    tokenOverdue: core.state === "operational" && detector.isTokenOverdue(nowMs),
+    ringId: core.ringId,
+    sentMs,
+    failureTimeoutMs: config.failureTimeoutMs,
+    tokenTimeoutMs: config.tokenTimeoutMs,
+    unresponsive: detector.report(nowMs),
+  };
+}
+
+/** Handles a probe or an answer in any state. */
+export function receiveProbe(core: RingCore, packet: ByteSpan): void {
+  const probe = decodeLivenessProbe(packet);
+  const { sender, sentMs } = probe;
+  // A node that is not watched gets no answer. It has been excluded, or it is probing this daemon's predecessor.
+  if (!core.detector.reported(sender, probe.failureTimeoutMs, probe.unresponsive, core.nowMs)) return;
+  if (probe.isAnswer) core.detector.answered(sender, sentMs);
+  else {
+    const answer = encodeLivenessProbe(probeOf(core, true, sentMs));
+    core.environment.sendToken(sender, answer, answer.length);
+  }
+  if (probe.unresponsive.size > 0) excludeFailed(core);
+  core.armProbe();
+  if (core.state !== "operational" || !sameRing(probe.ringId, core.ringId)) return;
+  logFailureTimeout(core);
+  if (probe.tokenOverdue || core.detector.isTokenOverdue(core.nowMs)) logTokenMismatch(core, probe);
+  if (probe.isAnswer || !probe.tokenOverdue) return;
+  if (core.tokenRests) sendTokenAgain(core);
+  else tokenMissed(core);
+}
+
+function excludeFailed(core: RingCore): void {
+  const failures = core.detector.failures(core.nowMs);
+  if (failures.length === 0) return;
+  const cause = failureCause(failures);
+  core.log("notice", `A processor failed, forming new configuration: ${cause.text}.`);
+  core.cause ??= cause;
+  addAll(core.failed, cause.by);
+  if (core.state === "recovery") core.restoreOldRing();
+  core.transitions.gather(GatherReason.nodeFailed);
+  // The first join only makes the others adopt the failed list. Agreement takes a second one.
+  const agreeMs = Math.min(core.rtt.ptoMs(core.members.length), core.config.joinMs);
+  core.deadlines.arm(Timer.join, core.nowMs + agreeMs);
+}
+
+function logTokenMismatch(core: RingCore, { sender, tokenTimeoutMs }: LivenessProbe): void {
+  const ownMs = core.config.tokenTimeoutMs;
+  const differs = Math.max(ownMs, tokenTimeoutMs) > TOKEN_MISMATCH_FACTOR * Math.min(ownMs, tokenTimeoutMs);
+  if (!differs || core.loggedTokenMismatches.has(sender)) return;
+  core.loggedTokenMismatches.add(sender);
+  core.log(
+    "warning",
+    `The token timeout is ${tokenTimeoutMs} ms on node ${sender} and ${ownMs} ms on this node. Set the same totem.token on all nodes.`,
+  );
+}
+
+/** Logs why this node's failure timeout is not the one in effect, and when it is again. */
+export function logFailureTimeout(core: RingCore): void {
+  const { detector, config } = core;
+  const declared = detector.declaredTimeouts;
+  if (declared === null || config.failureTimeoutMs === 0) return;
+  const deciding = [...declared].filter(([, ms]) => ms === detector.timeoutMs).map(([id]) => `node ${id}`);
+  let text = "";
+  if (detector.timeoutMs === 0)
+    text = `failure_timeout has no effect, because it is not set on ${deciding.join(", ")}. A silent node is excluded after token and consensus, in ${config.tokenTimeoutMs + config.consensusMs} ms.`;
+  else if (detector.timeoutMs !== config.failureTimeoutMs)
+    text = `failure_timeout is ${config.failureTimeoutMs} ms on this node and ${detector.timeoutMs} ms on ${deciding.join(", ")}. The longer one applies.`;
+  if (text === core.loggedFailureTimeout) return;
+  core.loggedFailureTimeout = text;
+  if (text !== "") core.log("warning", text);
+  else core.log("notice", `failure_timeout of ${detector.timeoutMs} ms is in effect.`);
+}

@@ -1,0 +1,33 @@
+import { describe, expect, it } from "vitest";
+import { RttEstimator } from "./rtt-estimator.ts";
+
+function settled(rotationMs: number, hops: number): RttEstimator {
+  const estimator = new RttEstimator();
+  for (let i = 0; i < 100; i++) estimator.returned(rotationMs, hops);
+  return estimator;
+}
+
+describe("the estimate of a rotation (spec totem 10.7)", () => {
+  it("is infinite before the first sample, and three times that sample after it", () => {
+    const estimator = new RttEstimator();
+    expect(estimator.timeoutMs(3)).toBe(Number.POSITIVE_INFINITY);
+    estimator.returned(30, 3);
+    expect(estimator.timeoutMs(3)).toBe(90);
+  });
+
+  it("keeps a margin when all rotations take the same time, and scales with the ring", () => {
+    expect(settled(0.6, 3).ptoMs(3)).toBeCloseTo(3.6);
+    expect(settled(160, 4).ptoMs(4)).toBeCloseTo(180);
+    expect(settled(160, 4).ptoMs(8)).toBeCloseTo(360);
+  });
+
+  it("doubles with each timeout, keeps one step afterwards, and takes no sample from that rotation", () => {
+    const estimator = settled(160, 4);
+    for (let i = 0; i < 3; i++) estimator.timedOut();
+    expect(estimator.timeoutMs(4)).toBeCloseTo(8 * 180);
+    estimator.returned(5000, 4);
+    expect(estimator.timeoutMs(4)).toBeCloseTo(2 * 180);
+    estimator.returned(null, 4);
+    expect(estimator.timeoutMs(4)).toBeCloseTo(180);
+  });
+});

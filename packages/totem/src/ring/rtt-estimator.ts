@@ -1,0 +1,68 @@
+/** The least allowance for variation. Timers have a resolution of 1 ms, and a visit can take as long. */
+const GRANULARITY_MS = 3;
+/** With this much back-off, the timeout is beyond any configured limit. */
+const PTO_COUNT_MAX = 16;
+
+/**
+ * Estimates how long the token takes to come back, and from that when to send it again. It follows RFC 9002, sections
+ * 5 and 6.2, with a rotation as the round trip: Totem does not acknowledge a token, so its return is the only sign that
+ * it arrived. The estimate is kept per hop, so that it stays valid when the ring grows or shrinks.
+ */
+export class RttEstimator {
+  /** Negative before the first sample. */
+  #smoothedRttMs = -1;
+  #rttVarMs = 0;
+  /** The exponent of the back-off, and its value when the current rotation began. */
+  #ptoCount = 0;
+  #initialPtoCount = 0;
+  /** Whether the token was sent again in the current rotation. */
+  #retransmitted = false;
+
+  /** The time after which a rotation counts as late, without back-off. Infinite before the first sample. */
+  ptoMs(hops: number): number {
+    if (this.#smoothedRttMs < 0) return Number.POSITIVE_INFINITY;
+    const rttMs = hops * this.#smoothedRttMs;
+    // On a line with a constant delay the variation tends to 0, so it gets at least RFC 9002's threshold of 9/8.
+    return rttMs + Math.max(4 * hops * this.#rttVarMs, rttMs / 8, GRANULARITY_MS);
+  }
+
+  /** The time until the token is sent again, with back-off. */
+  timeoutMs(hops: number): number {
+    return this.ptoMs(hops) * 2 ** this.#ptoCount;
+  }
+
+  /** Records that the timeout has expired. */
+  timedOut(): void {
+    this.#retransmitted = true;
+    this.#ptoCount = Math.min(this.#ptoCount + 1, PTO_COUNT_MAX);
+  }
+
+  /**
+   * Records that the token has come back.
+   * @param rotationMs the time since it was first sent, or null if it may have been held on the way
+   */
+  returned(rotationMs: number | null, hops: number): void {
+    if (this.#retransmitted) {
+      // The rotation is no sample, because it may contain the wait for the retransmission (Karn's algorithm). One step
+      // of back-off is kept, so that the timeout catches up with a path that has become slower. Keeping all steps would
+      // let one long outage delay the repair of the next loss.
+      this.#ptoCount = Math.min(this.#initialPtoCount + 1, PTO_COUNT_MAX);
+    } else if (rotationMs === null) this.#ptoCount = Math.max(0, this.#ptoCount - 1);
+    else {
+      this.#ptoCount = 0;
+      this.#update(rotationMs / hops);
+    }
+    this.#initialPtoCount = this.#ptoCount;
+    this.#retransmitted = false;
+  }
+
+  #update(latestRttMs: number): void {
+    if (this.#smoothedRttMs < 0) {
+      this.#smoothedRttMs = latestRttMs;
+      this.#rttVarMs = latestRttMs / 2;
+      return;
+    }
+    this.#rttVarMs += (Math.abs(this.#smoothedRttMs - latestRttMs) - this.#rttVarMs) / 4;
+    this.#smoothedRttMs += (latestRttMs - this.#smoothedRttMs) / 8;
+  }
+}

@@ -1,0 +1,138 @@
+import { encodeHoldCancel } from "../wire/hold-cancel.ts";
+import type { Join } from "../wire/join.ts";
+import { Timer } from "./deadlines.ts";
+import { sameNodes } from "./node-set.ts";
+import type { RingCore } from "./ring-core.ts";
+
+/** How long the token is held, when it is expected back, and when it is sent again (spec totem 10.2, 10.7). */
+
+/** How long an early hold lasts, which is also the delay that a lost hold cancel causes in C. */
+const REST_MS = 10;
+/** With a failure timeout, the idle token goes round this often within it, because it shows who is alive. */
+const ROTATIONS_PER_FAILURE_TIMEOUT = 5;
+/** By how many rotations the members' counts of idle rotations can differ. */
+const IDLE_COUNT_SKEW = 2;
+
+/** How long the representative holds the token. @param isComplete whether all members have all messages */
+export function holdMs(core: RingCore, isComplete: boolean): number {
+  const { config, seqUnchanged, detector } = core;
+  const idleRotations = seqUnchanged - config.seqnoUnchangedConst;
+  if (idleRotations <= 0) return Math.min(REST_MS, config.holdMs);
+  // A missing message is requested once in each rotation, so the hold grows slowly while one is missing.
+  const repairMs = isComplete || !core.behaviour.measureRotation ? config.holdMs : idleRotations;
+  const aliveMs = detector.timeoutMs / ROTATIONS_PER_FAILURE_TIMEOUT || config.holdMs;
+  return Math.min(config.holdMs, repairMs, aliveMs, core.holdLimitMs);
+}
+
+/** How long a member waits for the token of an idle ring before it sends its copy again. */
+function idleWaitMs({ config, detector }: RingCore): number {
+  const aliveMs = detector.timeoutMs / (ROTATIONS_PER_FAILURE_TIMEOUT - 1);
+  return Math.min(config.tokenRetransmitMs, aliveMs || config.tokenRetransmitMs);
+}
+
+/** Records that the token has come back, which ends a rotation. */
+export function tokenReturned(core: RingCore): void {
+  const { nowMs, tokenPassedMs, newMembers } = core;
+  if (newMembers.length > 1)
+    core.rtt.returned(core.tokenMayBeHeld ? null : nowMs - tokenPassedMs, newMembers.length);
+  core.detector.tokenReturned(tokenPassedMs, nowMs);
+}
+
+/** Starts to wait for the saved token, which was just sent for the first time or is held by this node. */
+export function awaitToken(core: RingCore): void {
+  const { nowMs, seqUnchanged, config } = core;
+  const isRunning = core.state === "operational";
+  const mayBeHeld = isRunning && (core.isRepresentative ? core.tokenRests : core.tokenHeld);
+  const isIdle = seqUnchanged >= config.seqnoUnchangedConst;
+  const heldMs = !mayBeHeld ? 0 : isIdle ? idleWaitMs(core) : REST_MS;
+  const seemsIdle = isRunning && seqUnchanged >= config.seqnoUnchangedConst - IDLE_COUNT_SKEW;
+  core.tokenPassedMs = core.tokenSentMs = nowMs;
+  core.tokenMayBeHeld = mayBeHeld;
+  core.tokenRequested = false;
+  // The longer a ring has had nothing to send, the less a quick repair is worth the wake-ups of its timer.
+  armRetransmit(core, isIdle ? heldMs : heldMs * Math.max(1, seqUnchanged / 2));
+  const ptoMs = Math.min(core.rtt.ptoMs(core.newMembers.length), config.tokenRetransmitMs);
+  core.detector.tokenPassed(nowMs + heldMs, seemsIdle ? nowMs + idleWaitMs(core) : nowMs, ptoMs);
+  core.armProbe();
+}
+
+/** Sends the saved token. If this node was holding it, a rotation begins. */
+export function sendTokenAgain(core: RingCore): void {
+  const wasHeld = core.tokenRests;
+  core.sendSavedToken();
+  core.tokenSentMs = core.nowMs;
+  if (wasHeld && core.behaviour.measureRotation) awaitToken(core);
+}
+
+/** Arms the retransmit timer. The configured value is the upper limit, and is all that C uses. */
+export function armRetransmit(core: RingCore, heldMs = 0): void {
+  const { tokenRetransmitMs } = core.config;
+  const measuredMs = core.behaviour.measureRotation
+    ? heldMs + core.rtt.timeoutMs(core.newMembers.length)
+    : tokenRetransmitMs;
+  core.deadlines.arm(Timer.tokenRetransmit, core.nowMs + Math.min(measuredMs, tokenRetransmitMs));
+}
+
+export function retransmitTimerExpired(core: RingCore): void {
+  if (core.state === "gather") return;
+  if (!core.tokenRests) core.counters.token_retx++;
+  if (!core.tokenRests && core.behaviour.measureRotation) {
+    core.rtt.timedOut();
+    core.environment.checkLinks?.(core.tokenTarget);
+    // The token may still be held, because the hold cancel was lost.
+    if (core.tokenRequested) sendHoldCancel(core);
+  }
+  sendTokenAgain(core);
+  armRetransmit(core);
+}
+
+/** Sends the saved token again if another member misses the token, and this node's copy had time to arrive. */
+export function tokenMissed(core: RingCore): void {
+  if (core.nowMs - core.tokenSentMs < core.rtt.ptoMs(core.newMembers.length)) return;
+  core.counters.token_retx++;
+  sendTokenAgain(core);
+}
+
+/** Sends the saved token again at once if the path to the successor has changed. */
+export function pathChanged(core: RingCore, nodeId: number): void {
+  if (core.state === "gather" || core.tokenRests || nodeId !== core.tokenTarget) return;
+  if (!core.behaviour.measureRotation) return;
+  core.counters.token_retx++;
+  sendTokenAgain(core);
+}
+
+/** Asks the representative to release the token. */
+export function sendHoldCancel(core: RingCore): void {
+  core.counters.token_hold_cancel_tx++;
+  const cancel = encodeHoldCancel(core.nodeId, core.ringId);
+  if (core.restsSoon) core.environment.sendToken(core.ringId.representative, cancel, cancel.length);
+  else core.environment.multicastControl(cancel);
+}
+
+/** Expects the token within a rotation from now, because a member has asked the representative for it. */
+export function expectReleasedToken(core: RingCore): void {
+  if (core.state !== "operational" || core.isRepresentative || !core.behaviour.measureRotation) return;
+  if (!core.tokenMayBeHeld || core.tokenRequested) return;
+  core.tokenRequested = true;
+  armRetransmit(core);
+  core.detector.tokenNeeded(core.nowMs);
+  core.armProbe();
+}
+
+/**
+ * Shortens the hold if a C member has twice given up on the token after about the same time while this node held it.
+ * Its token timeout is then shorter than this node's hold. Our nodes ask for the token before they give up.
+ */
+export function noteJoinDuringHold(core: RingCore, { systemFrom, processors, failed, unlisted }: Join): void {
+  const isTokenLoss = unlisted === null && failed.length === 0 && sameNodes(processors, core.members);
+  if (!core.tokenRests || !isTokenLoss || !core.behaviour.measureRotation) return;
+  const heldMs = core.nowMs - core.lastTokenReceivedMs;
+  const isRepeat = Math.abs(heldMs - core.abandonedHoldMs) < heldMs / 10;
+  core.abandonedHoldMs = heldMs;
+  if (!isRepeat || heldMs <= 2 * REST_MS) return;
+  core.holdLimitMs = Math.max(REST_MS, heldMs / 5);
+  core.log(
+    "warning",
+    `Node ${systemFrom} gives up on the token after about ${Math.round(heldMs)} ms, but the token timeout of this node is ${core.config.tokenTimeoutMs} ms. Set the same totem.token on all nodes.`,
+  );
+}

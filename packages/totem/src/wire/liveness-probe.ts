@@ -1,0 +1,83 @@
+import { type ByteSpan, CodecError } from "@corosync/codec";
+import type { RingId } from "../process-group.ts";
+import { HEADER_BYTES, NODE_ID_AT, PacketType, writeHeader } from "./header.ts";
+import { PROCESSOR_COUNT_MAX } from "./join.ts";
+import { isRingIdAt, NO_RING, readRingId, writeRingId } from "./ring-id-field.ts";
+
+const FLAGS_AT = 25;
+const RING_ID_AT = 26;
+const SENT_AT = 38;
+const FAILURE_TIMEOUT_AT = 46;
+const TOKEN_TIMEOUT_AT = 50;
+const COUNT_AT = 54;
+const ENTRIES_AT = 56;
+const ENTRY_BYTES = 8;
+const IS_ANSWER = 1;
+const TOKEN_OVERDUE = 2;
+
+/**
+ * Asks a node whether it is alive, or answers that question (spec totem 2.10). On the wire it is a hold cancel for a
+ * ring that cannot exist, which C ignores.
+ */
+export interface LivenessProbe {
+  readonly sender: number;
+  readonly isAnswer: boolean;
+  /** Whether the sender has waited too long for the token of `ringId`. */
+  readonly tokenOverdue: boolean;
+  readonly ringId: RingId;
+  /** When the question was sent, on the clock of the node that asked. An answer repeats it. */
+  readonly sentMs: number;
+  /** The sender's settings. */
+  readonly failureTimeoutMs: number;
+  readonly tokenTimeoutMs: number;
+  /** The nodes that do not answer the sender, each with the milliseconds since the sender last heard it. */
+  readonly unresponsive: ReadonlyMap<number, number>;
+}
+
+/** Whether a packet of the type hold cancel is a probe. */
+export function isLivenessProbe({ view, offset, length }: ByteSpan): boolean {
+  return length > FLAGS_AT && isRingIdAt(view, offset + HEADER_BYTES, NO_RING);
+}
+
+/** @throws CodecError naming the field at fault */
+export function decodeLivenessProbe({ view, offset, length }: ByteSpan): LivenessProbe {
+  if (length < ENTRIES_AT)
+    throw new CodecError("liveness_probe", "length", `${length} bytes, at least ${ENTRIES_AT} needed`);
+  const count = view.getUint16(offset + COUNT_AT, true);
+  if (count > PROCESSOR_COUNT_MAX || ENTRIES_AT + count * ENTRY_BYTES > length)
+    throw new CodecError("liveness_probe", "entries", `${count} entries in ${length} bytes`);
+  const unresponsive = new Map<number, number>();
+  for (let i = 0, at = offset + ENTRIES_AT; i < count; i++, at += ENTRY_BYTES)
+    unresponsive.set(view.getUint32(at, true), view.getUint32(at + 4, true));
+  const flags = view.getUint8(offset + FLAGS_AT);
+  return {
+    sender: view.getUint32(offset + NODE_ID_AT, true),
+    isAnswer: (flags & IS_ANSWER) !== 0,
+    tokenOverdue: (flags & TOKEN_OVERDUE) !== 0,
+    ringId: readRingId(view, offset + RING_ID_AT, "liveness_probe"),
+    sentMs: view.getFloat64(offset + SENT_AT, true),
+    failureTimeoutMs: view.getUint32(offset + FAILURE_TIMEOUT_AT, true),
+    tokenTimeoutMs: view.getUint32(offset + TOKEN_TIMEOUT_AT, true),
+    unresponsive,
+  };
+}
+
+export function encodeLivenessProbe(probe: LivenessProbe): Uint8Array {
+  const bytes = new Uint8Array(ENTRIES_AT + probe.unresponsive.size * ENTRY_BYTES);
+  const view = new DataView(bytes.buffer);
+  writeHeader(view, 0, PacketType.holdCancel, 0, probe.sender);
+  writeRingId(view, HEADER_BYTES, NO_RING);
+  view.setUint8(FLAGS_AT, (probe.isAnswer ? IS_ANSWER : 0) | (probe.tokenOverdue ? TOKEN_OVERDUE : 0));
+  writeRingId(view, RING_ID_AT, probe.ringId);
+  view.setFloat64(SENT_AT, probe.sentMs, true);
+  view.setUint32(FAILURE_TIMEOUT_AT, probe.failureTimeoutMs, true);
+  view.setUint32(TOKEN_TIMEOUT_AT, probe.tokenTimeoutMs, true);
+  view.setUint16(COUNT_AT, probe.unresponsive.size, true);
+  let at = ENTRIES_AT;
+  for (const [nodeId, silentMs] of probe.unresponsive) {
+    view.setUint32(at, nodeId, true);
+    view.setUint32(at + 4, Math.min(silentMs, 0xffff_ffff), true);
+    at += ENTRY_BYTES;
+  }
+  return bytes;
+}

@@ -1,0 +1,244 @@
+import { ByteSpan } from "@corosync/codec";
+import { describe, expect, it } from "vitest";
+import { C_TOTEM_BEHAVIOUR, TOTEM_BEHAVIOUR, type TotemSettings, totemConfig } from "../src/index.ts";
+import { type SentPacket, VirtualNetwork } from "../src/testing/virtual-network.ts";
+import { PacketType, TYPE_AT } from "../src/wire/header.ts";
+import { decodeHoldCancel } from "../src/wire/hold-cancel.ts";
+import { decodeLivenessProbe, encodeLivenessProbe, isLivenessProbe } from "../src/wire/liveness-probe.ts";
+import { NO_RING } from "../src/wire/ring-id-field.ts";
+import { openNodes, SOCKET_KINDS, until } from "./socket-ring.ts";
+
+const IDS = [1, 2, 3];
+
+/** An idle ring of three, with the settings of each node. */
+function ringOf(settings: readonly TotemSettings[] = [], cNodes: readonly number[] = []) {
+  const network = new VirtualNetwork();
+  network.behaviourOf = (id) => (cNodes.includes(id) ? C_TOTEM_BEHAVIOUR : TOTEM_BEHAVIOUR);
+  const nodes = IDS.map((id) => network.add(id, IDS, settings[id - 1]));
+  for (const node of nodes) node.start();
+  network.runUntil(() => network.isRing(IDS));
+  network.run(1000);
+  /** Runs until `done`, and returns how long that took. */
+  const timeUntil = (done: () => boolean): number => {
+    const startMs = network.nowMs;
+    network.runUntil(done);
+    return network.nowMs - startMs;
+  };
+  /** Sends a message from a node, and returns how long it takes until all have it. */
+  const delayOf = (id: number, text = "x"): number => {
+    const counts = nodes.map(({ messages }) => messages.length);
+    nodes[id - 1]!.send(text);
+    return timeUntil(() => nodes.every(({ messages }, i) => messages.length > counts[i]!));
+  };
+  /** Loses the next packet that matches. */
+  const loseOne = (matches: (packet: SentPacket) => boolean): void => {
+    network.filter = (packet) => {
+      if (!matches(packet)) return true;
+      network.filter = () => true;
+      return false;
+    };
+  };
+  return { network, nodes, timeUntil, delayOf, loseOne };
+}
+
+const typeOf = ({ bytes }: SentPacket): number => bytes[TYPE_AT]!;
+
+describe("a liveness probe (spec totem 2.10)", () => {
+  const probe = {
+    sender: 7,
+    isAnswer: true,
+    tokenOverdue: false,
+    ringId: { representative: 2, sequence: 2 ** 33 },
+    sentMs: 1234.5,
+    failureTimeoutMs: 800,
+    tokenTimeoutMs: 3650,
+    unresponsive: new Map([[3, 120]]),
+  };
+  const bytes = encodeLivenessProbe(probe);
+
+  it("is read as it was written, and by C as a hold cancel for no ring", () => {
+    expect(decodeLivenessProbe(new ByteSpan(bytes))).toEqual(probe);
+    expect(decodeHoldCancel(new ByteSpan(bytes))).toEqual(NO_RING);
+  });
+
+  it("is refused when it is cut short", () => {
+    const [node] = ringOf().nodes;
+    for (let length = 26; length < bytes.length; length++) node!.receive(bytes.slice(0, length), "node 7");
+    expect(node!.refused).toHaveLength(bytes.length - 26);
+  });
+
+  it("is never sent in a healthy ring without a failure timeout", () => {
+    const { network, delayOf } = ringOf();
+    let probes = 0;
+    network.filter = (packet) => {
+      if (typeOf(packet) === PacketType.holdCancel && isLivenessProbe(new ByteSpan(packet.bytes))) probes++;
+      return true;
+    };
+    for (const pauseMs of [5, 50, 300, 320, 700, 5000]) {
+      for (const id of IDS) delayOf(id);
+      network.run(pauseMs);
+    }
+    expect(probes).toBe(0);
+  });
+});
+
+describe("lost packets (spec totem 10.7)", () => {
+  it.each(IDS)("delay a message by milliseconds when the token of node %i is lost", (from) => {
+    const { delayOf, loseOne } = ringOf();
+    delayOf(1);
+    loseOne((packet) => packet.from === from && typeOf(packet) === PacketType.orfToken);
+    expect(delayOf(2) + delayOf(1)).toBeLessThan(20);
+  });
+
+  it.each([[[]], [[1]]])("delay it by milliseconds when its hold cancel is lost, with C on %j", (cNodes) => {
+    const { delayOf, loseOne } = ringOf([], cNodes);
+    loseOne((packet) => packet.to === 1 && typeOf(packet) === PacketType.holdCancel);
+    expect(delayOf(3)).toBeLessThan(10);
+  });
+
+  it("are repaired on request when an idle token was lost", () => {
+    const { network, delayOf, loseOne } = ringOf();
+    loseOne((packet) => packet.from === 2 && typeOf(packet) === PacketType.orfToken);
+    expect(delayOf(3)).toBeLessThan(80);
+    expect(network.isRing(IDS)).toBe(true);
+  });
+
+  it("do not end a new ring when the second commit token of the representative is lost", () => {
+    const { network, nodes, timeUntil } = ringOf();
+    let commits = 0;
+    network.filter = (packet) =>
+      packet.from !== 1 || typeOf(packet) !== PacketType.commitToken || ++commits < 2 || commits > 4;
+    nodes[1]!.totem.forceGather();
+    expect(timeUntil(() => network.isRing(IDS))).toBeLessThan(200);
+    expect(commits).toBeGreaterThan(4);
+  });
+});
+
+describe("the length of packets (spec totem 10.8)", () => {
+  it("falls to one datagram under loss, and grows again without", () => {
+    const settings = { netMtuBytes: 65_000 };
+    const { network, delayOf } = ringOf([settings, settings, settings]);
+    const longestOf = (messages: number): number => {
+      let longest = 0;
+      network.filter = ({ bytes }) => {
+        longest = Math.max(longest, bytes.length);
+        return true;
+      };
+      for (let i = 0; i < messages; i++) delayOf(1, "x".repeat(200_000));
+      return longest;
+    };
+    expect(longestOf(1)).toBeGreaterThan(64_000);
+    network.loss = 0.1;
+    longestOf(5);
+    expect(longestOf(1)).toBeLessThan(1300);
+    network.loss = 0;
+    expect(longestOf(80)).toBeGreaterThan(64_000);
+  });
+});
+
+describe("evidence that a daemon has ended (spec totem 13.6)", () => {
+  /** Kills node 3 of a busy ring, and gives node 1 the evidence. */
+  function killed(evidence: "refused" | "restarted", settings: TotemSettings = {}) {
+    const ring = ringOf([settings, settings, settings]);
+    ring.delayOf(1);
+    ring.network.run(5);
+    ring.nodes[2]!.crash();
+    ring.network.run(20);
+    ring.nodes[0]!.totem.suspect(3, evidence);
+    return { ...ring, stallMs: ring.timeUntil(() => ring.network.isRing([1, 2])) };
+  }
+
+  it.each([
+    ["refused", "its host says that no daemon listens"],
+    ["restarted", "its daemon has restarted"],
+  ] as const)("excludes the node at once, and gives the reason: %s", (evidence, text) => {
+    const { nodes, stallMs } = killed(evidence);
+    expect(stallMs).toBeLessThan(200);
+    expect(nodes[0]!.reasons.at(-1)).toMatchObject({
+      cause: { kind: "noAnswer", by: [3] },
+      left: [{ kind: evidence, nodeIds: [3], text }],
+    });
+  });
+
+  it("is ignored with trustPortUnreachable: false", () => {
+    expect(killed("refused", { trustPortUnreachable: false }).stallMs).toBeGreaterThan(7900);
+  });
+
+  it.each([[[]], [[3]]])("does not end a ring in which the node is alive, with C on %j", (cNodes) => {
+    const { network, nodes, delayOf } = ringOf([], cNodes);
+    const { ringId } = nodes[0]!.totem;
+    for (let i = 0; i < 300; i++) {
+      if (i % 100 === 0) delayOf(2);
+      for (const node of nodes) node.totem.suspect(3, "refused");
+      network.run(20);
+    }
+    expect(nodes.map(({ totem }) => totem.ringId)).toEqual([ringId, ringId, ringId]);
+  });
+
+  it.each(SOCKET_KINDS)("comes from udpu when a port is closed, with %s sockets", async (sockets) => {
+    const { nodes } = await openNodes(3, () => null, { sockets });
+    await until(() => nodes.every(({ totem }) => totem.members.length === 3), "a ring of three");
+    await nodes[2]!.driver.close();
+    await until(() => nodes[0]!.totem.members.length === 2, "a ring of two");
+    expect(nodes[0]!.logs.join("\n")).toContain("left: node 3 (its host says that no daemon listens)");
+  });
+});
+
+describe("timeouts that differ among the members (spec totem 13.6)", () => {
+  const [SHORT, LONG] = [{ tokenTimeoutMs: 1000 }, { tokenTimeoutMs: 30_000 }];
+  const warnings = (logs: readonly string[]) => logs.filter((line) => line.startsWith("warning"));
+
+  it.each([
+    ["ours", [], "The token timeout is 30000 ms on node 1 and 1000 ms on this node"],
+    ["C", [1, 2], undefined],
+  ] as const)(
+    "keep an idle ring whose representative is %s and holds the token for too long",
+    (_, cNodes, text) => {
+      const { network, nodes } = ringOf([LONG, LONG, SHORT], cNodes);
+      const { ringId } = nodes[2]!.totem;
+      network.run(60_000);
+      expect(nodes[2]!.totem.ringId).toEqual(ringId);
+      if (text !== undefined) expect(warnings(nodes[2]!.logs)).toContainEqual(expect.stringContaining(text));
+    },
+  );
+
+  it("shorten the hold for a C member that gives up on the token, and name it", () => {
+    const { network, nodes } = ringOf([LONG, LONG, SHORT], [3]);
+    network.run(5000);
+    const { ringId } = nodes[2]!.totem;
+    network.run(60_000);
+    expect(nodes[2]!.totem.ringId).toEqual(ringId);
+    expect(warnings(nodes[0]!.logs)).toEqual([
+      expect.stringContaining("Node 3 gives up on the token after about"),
+    ]);
+  });
+
+  function silenceMs({ network, timeUntil }: ReturnType<typeof ringOf>): number {
+    network.split([1, 2], [3]);
+    return timeUntil(() => network.isRing([1, 2]));
+  }
+  const withTimeouts = (...values: number[]) =>
+    ringOf(values.map((failureTimeoutMs) => ({ failureTimeoutMs })));
+
+  it("apply the longest failure timeout", () => {
+    const ring = withTimeouts(800, 800, 2000);
+    expect(silenceMs(ring)).toBeGreaterThan(1600);
+    expect(ring.nodes[0]!.reasons.at(-1)!.cause.text).toContain("node 3 did not answer");
+    expect(warnings(ring.nodes[0]!.logs)[0]).toContain("800 ms on this node and 2000 ms on node 3");
+  });
+
+  it("apply none while a member has none, and follow a change at run time", () => {
+    const ring = withTimeouts(800, 800, 0);
+    expect(warnings(ring.nodes[0]!.logs)).toEqual([expect.stringContaining("it is not set on node 3")]);
+    ring.nodes[2]!.totem.reconfigure(totemConfig(3, { failureTimeoutMs: 800 }));
+    ring.network.run(1000);
+    expect(ring.nodes[0]!.logs).toContain("notice failure_timeout of 800 ms is in effect.");
+    ring.nodes[2]!.totem.reconfigure(totemConfig(3));
+    ring.network.run(1000);
+    expect(silenceMs(ring)).toBeGreaterThan(7000);
+  });
+
+  it("let a node be silent for a failure timeout that is longer than token and consensus", () => {
+    expect(silenceMs(withTimeouts(20_000, 20_000, 20_000))).toBeGreaterThan(16_000);
+  });
+});

@@ -1,0 +1,169 @@
+#!/usr/bin/env node
+import { spawnSync } from "node:child_process";
+import { join } from "node:path";
+import { setTimeout as pause } from "node:timers/promises";
+import {
+  type ConfigOptions,
+  createLab,
+  type DaemonKind,
+  labProgram,
+  list,
+  runProgram,
+  stallOf,
+  watchStall,
+  whole,
+  word,
+} from "@corosync/lab";
+import { FAULT_MS, playScenario } from "@corosync/simulator";
+import { startEtcdServers, startNatsServers } from "../peer-servers.ts";
+import { formatTable, median, type Sample, summary } from "../sample-table.ts";
+import { runBesideBusyPrograms, simulateBadDay } from "./endurance.ts";
+import { FAULT_CASES, type FaultCase } from "./fault-cases.ts";
+
+/** The kind of daemon on each node. In the mixed ring only node 2 is ours. */
+const RINGS = {
+  C: () => "c",
+  ours: () => "ts",
+  mixed: (node) => (node === 2 ? "ts" : "c"),
+} as const satisfies Record<string, (node: number) => DaemonKind>;
+
+/** The command of each store, how its servers start, and the line with which a server says that it leads. */
+const STORES = {
+  etcd: { command: "etcd", start: startEtcdServers, leads: /became leader at term/ },
+  NATS: { command: "nats-server", start: startNatsServers, leads: /new stream leader for/ },
+} as const;
+
+const COLUMNS = ["C", "ours", "mixed", "etcd", "NATS"] as const;
+const ENCRYPTED_KNET: ConfigOptions = {
+  transport: "knet",
+  crypto: { cipher: "aes256", hash: "sha256" },
+  votequorum: true,
+};
+const STORE_STALL = join(import.meta.dirname, "../../dist/faults/store-stall.js");
+/** In the first seconds C multiplies the timeout of a link by up to ten (spec knet 5.5), and Node compiles our code. */
+const WARM_UP_MS = 10_000;
+const STORE_WATCH_MS = 15_000;
+
+async function measureRing(fault: FaultCase, kindOf: (node: number) => DaemonKind): Promise<number> {
+  const { nodeCount = 3, senders = { nodes: [1, 2], intervalMs: 10, bytes: 8 } } = fault;
+  await using lab = await createLab(undefined, { hostCount: nodeCount });
+  const config = { ...ENCRYPTED_KNET, ...fault.config };
+  if (config.links === 2) await lab.addLink(1);
+  lab.writeConfig(config);
+  const numbers = lab.hosts.map(({ number }) => number);
+  const nodes = lab.hosts.map((host) => host.start(kindOf(host.number)));
+  await Promise.all(nodes.map((node) => node.waitForMembers(numbers, 120_000)));
+  const endWarmUp = await watchStall([lab.host(1)]);
+  await pause(WARM_UP_MS);
+  await endWarmUp();
+  const end = await watchStall(
+    senders.nodes.map((node) => lab.host(node)),
+    senders.intervalMs,
+    senders.bytes,
+  );
+  await pause(500);
+  await fault.inject(lab, { number: nodeCount, kill: () => lab.node(nodeCount).kill() }, config);
+  if (fault.seconds === undefined) await lab.node(1).waitForMembers(numbers.slice(0, -1), 120_000);
+  await pause((fault.seconds ?? 1) * 1000);
+  const { stallMs, medianMs } = await end();
+  return fault.isMedian ? medianMs : stallMs;
+}
+
+async function measureStore(fault: FaultCase, name: keyof typeof STORES): Promise<number> {
+  await using lab = await createLab();
+  const servers = await STORES[name].start(lab);
+  const write = (number: number) =>
+    stallOf([lab.host(number).spawn([process.execPath, STORE_STALL, name.toLowerCase()])]);
+  // The first writer makes the bucket of NATS, which then elects its leader.
+  const endFirst = await write(1);
+  await pause(500);
+  await endFirst();
+  const leaders = servers.filter(({ errors }) => errors.lines.some((line) => STORES[name].leads.test(line)));
+  if (leaders.length !== 1) throw new Error(`${leaders.length} servers of ${name} have been the leader`);
+  const number = servers.indexOf(leaders[0]!) + 1;
+  const end = await write((number % 3) + 1);
+  await pause(500);
+  await fault.inject(lab, { number, kill: () => leaders[0]!.kill("SIGKILL") }, {});
+  await pause(STORE_WATCH_MS);
+  return (await end()).stallMs;
+}
+
+/** This machine cannot run 32 daemons without slowing them down, so they are simulated. */
+async function simulateSilence(nodeCount: number, cNodes: number): Promise<number> {
+  const { stallMs } = await playScenario({
+    nodeCount,
+    profile: {
+      links: 1,
+      delayMs: 0.05,
+      jitterMs: 0.05,
+      failureTimeoutMs: cNodes === nodeCount ? 0 : 800,
+      cNodes,
+    },
+    faults: [{ kind: "partition", sides: [[nodeCount - 1]], atMs: FAULT_MS, forMs: 1e9 }],
+    seconds: cNodes === 0 ? 2 : 51,
+  });
+  return stallMs;
+}
+
+function cells(samples: readonly Sample[]): string[][] {
+  const rows = [...new Set(samples.map(({ row }) => row))].map((row) => {
+    const values = (column: string) =>
+      samples.filter((sample) => sample.row === row && sample.column === column).map(({ value }) => value);
+    const ratio = (column: string, peer: string) =>
+      values(column).length > 0 && values(peer).length > 0
+        ? (median(values(column)) / median(values(peer))).toFixed(3)
+        : "-";
+    return [
+      row,
+      ...COLUMNS.map((column) => summary(values(column))),
+      ratio("ours", "C"),
+      ratio("mixed", "C"),
+      ratio("ours", "etcd"),
+    ];
+  });
+  return [["stall in ms", ...COLUMNS, "ours : C", "mixed : C", "ours : etcd"], ...rows];
+}
+
+const program = labProgram("npm run bench:faults --")
+  .option("--rounds <count>", "of each case; medians are shown", whole(1, 100), 1)
+  .option("--only <text>", "only the rows whose title has this text", "")
+  .option("--contenders <names>", "the columns to measure", list(word(...COLUMNS)), [...COLUMNS])
+  .option("--endurance", "instead, count false exclusions in a simulated day and ten busy minutes", false)
+  .option("--markdown", "print a table for a document", false)
+  .action(async ({ rounds, only, contenders, endurance, markdown }) => {
+    if (endurance) {
+      console.log(`a simulated day of 5 % loss and 100 ms of jitter: ${await simulateBadDay()} new rings`);
+      const { rings, stallMs } = await runBesideBusyPrograms(ENCRYPTED_KNET);
+      console.log(`ten minutes with all processors busy: ${rings} new rings, longest stall ${stallMs} ms`);
+      return;
+    }
+    const columns = contenders.filter((column) => {
+      if (column !== "etcd" && column !== "NATS") return true;
+      const isInstalled = spawnSync(STORES[column].command, ["--version"]).error === undefined;
+      if (!isInstalled)
+        console.error(`${column} is left out: install ${STORES[column].command} to compare with it`);
+      return isInstalled;
+    });
+    const samples: Sample[] = [];
+    const record = (row: string, column: string, value: number): void => {
+      console.error(`${row}, ${column}: ${value.toFixed(1)} ms`);
+      samples.push({ row, column, value });
+    };
+    for (const fault of FAULT_CASES.filter(({ title }) => title.includes(only)))
+      for (let round = 0; round < rounds; round++)
+        for (const column of columns) {
+          if (column === "etcd" || column === "NATS") {
+            if (fault.withStores) record(fault.title, column, await measureStore(fault, column));
+          } else if (column !== "C" || !fault.withoutC)
+            record(fault.title, column, await measureRing(fault, RINGS[column]));
+        }
+    for (const nodeCount of [3, 32]) {
+      const row = `simulated: a host of ${nodeCount} goes silent, ours with \`failure_timeout: 800\``;
+      const cNodes = { C: nodeCount, ours: 0, mixed: nodeCount - 1 };
+      for (const column of row.includes(only) ? columns : [])
+        if (column !== "etcd" && column !== "NATS")
+          record(row, column, await simulateSilence(nodeCount, cNodes[column]));
+    }
+    console.log(formatTable(cells(samples), markdown));
+  });
+await runProgram(program);

@@ -1,0 +1,190 @@
+import { setTimeout as pause } from "node:timers/promises";
+import { describe, expect, it } from "vitest";
+import { type ConfigOptions, type Host, loggedAtMs, watchStall } from "../src/index.ts";
+import { type InteropCluster, type Mix, mixTitle, withCluster } from "./interop-cluster.ts";
+
+const KNET: ConfigOptions = { transport: "knet", votequorum: true };
+const OURS: Mix = ["ts", "ts", "ts"];
+/** How long a ring is watched to show that it stays. An early exclusion from an idle ring takes a second. */
+const WATCH_MS = 2500;
+
+const HIDE_KOFFI = `export const resolve = (name, context, next) => {
+  if (name === "koffi") throw new Error("no such package");
+  return next(name, context);
+}`;
+const asModule = (source: string) => `data:text/javascript,${encodeURIComponent(source)}`;
+const WITHOUT_KOFFI = [
+  "--import",
+  asModule(`import { register } from "node:module"; register(${JSON.stringify(asModule(HIDE_KOFFI))});`),
+];
+
+/** Makes a host answer the UDP packets from these addresses with "port unreachable". */
+function reject(host: Host, ...sources: string[]): Promise<unknown> {
+  return host.run(["iptables", "-w", "-A", "INPUT", "-p", "udp", "-s", sources.join(), "-j", "REJECT"]);
+}
+
+const ringIds = (cluster: InteropCluster) =>
+  cluster.numbers.map((number) => cluster.node(number).ring.ringId);
+
+/** Waits until node 1 or 2 has excluded node 3 for this reason, and has formed a ring without it. */
+async function excludedEarly(
+  cluster: InteropCluster,
+  reason = "its host says that no daemon listens",
+): Promise<void> {
+  const line = new RegExp(`because node 3 did not answer \\(${reason}\\); left: node 3 \\(${reason}\\)`);
+  await Promise.any([1, 2].map((number) => cluster.node(number).waitForLog(line)));
+}
+
+async function keepsItsRing(cluster: InteropCluster, fault: () => Promise<unknown>): Promise<void> {
+  const before = ringIds(cluster);
+  await fault();
+  await pause(WATCH_MS);
+  expect(ringIds(cluster)).toEqual(before);
+  for (const number of cluster.ofKind("ts"))
+    expect(cluster.node(number).log.lines.join()).not.toContain("did not answer");
+}
+
+describe.concurrent("a daemon that is killed while its host runs", () => {
+  it.each([
+    ["knet", "ipv4", true],
+    ["knet", "ipv6", true],
+    ["knet", "ipv4", false],
+    ["knet", "ipv6", false],
+    ["udpu", "ipv4", true],
+    ["udpu", "ipv4", false],
+  ] as const)("is excluded at once over %s and %s, koffi %s", (transport, family, hasKoffi) =>
+    withCluster(OURS, { ...KNET, transport, family }, async (cluster) => {
+      for (const host of cluster.lab.hosts) host.start("ts", hasKoffi ? {} : { nodeArgs: WITHOUT_KOFFI });
+      await cluster.waitForRing(cluster.numbers);
+      expect(cluster.node(1).log.lines.join().includes("koffi is not usable")).toBe(!hasKoffi);
+      await cluster.node(3).kill();
+      await cluster.waitForRing([1, 2]);
+      await excludedEarly(cluster);
+    }),
+  );
+
+  it.each(["knet", "udpu"] as const)(
+    "is excluded at once over %s when only one survivor is ours",
+    (transport) =>
+      withCluster(["c", "ts", "c", "c"], { ...KNET, transport }, async (cluster) => {
+        await cluster.startAll();
+        await cluster.node(3).kill();
+        await cluster.waitForRing([1, 2, 4]);
+        await excludedEarly(cluster);
+      }),
+  );
+
+  it("is excluded when a C daemon takes its place, although no ICMP gets through", () =>
+    withCluster(["ts", "ts", "c"], KNET, async (cluster) => {
+      await cluster.startAll();
+      await cluster.lab.host(3).run(["iptables", "-w", "-A", "OUTPUT", "-p", "icmp", "-j", "DROP"]);
+      await cluster.node(3).kill();
+      cluster.start(3);
+      await excludedEarly(cluster, "its daemon has restarted");
+    }));
+
+  it("is waited for with trust_port_unreachable: no", () =>
+    withCluster(OURS, { ...KNET, totem: { trust_port_unreachable: "no" } }, async (cluster) => {
+      await cluster.startAll();
+      await keepsItsRing(cluster, () => cluster.node(3).kill());
+    }));
+});
+
+describe.concurrent("a firewall that rejects", () => {
+  it.each(["knet", "udpu"] as const)(
+    "does not exclude one of ours that is still heard, over %s",
+    (transport) =>
+      withCluster(OURS, { ...KNET, transport }, async (cluster) => {
+        const { lab } = cluster;
+        await cluster.startAll();
+        await keepsItsRing(cluster, () => reject(lab.host(3), lab.host(1).address, lab.host(2).address));
+      }),
+  );
+
+  it("does not exclude a node that another of ours hears", () =>
+    withCluster(OURS, KNET, async (cluster) => {
+      const [two, three] = [cluster.lab.host(2), cluster.lab.host(3)];
+      await cluster.startAll();
+      await keepsItsRing(cluster, () =>
+        Promise.all([reject(three, two.address), reject(two, three.address)]),
+      );
+    }));
+
+  it("moves the ring to the other link", () =>
+    withCluster(OURS, { ...KNET, links: 2 }, async (cluster) => {
+      const { lab } = cluster;
+      await lab.addLink(1);
+      await cluster.startAll();
+      for (const number of [1, 2]) await cluster.node(number).waitForLog(/host: 3 link: 1 is up/);
+      await keepsItsRing(cluster, () => reject(lab.host(3), `${lab.identity.subnet}.0/24`));
+      await cluster.node(2).waitForLog(/host: 3 \(passive\) best link: 1/);
+    }));
+
+  it("excludes a living node that it cuts off both ways, which gives up its quorum at once too", () =>
+    withCluster(OURS, KNET, async (cluster) => {
+      const [one, two, three] = cluster.lab.hosts as [Host, Host, Host];
+      await cluster.startAll();
+      await Promise.all([
+        reject(three, one.address, two.address),
+        reject(one, three.address),
+        reject(two, three.address),
+      ]);
+      await excludedEarly(cluster);
+      await cluster.node(3).waitForLog(/node 1, node 2 did not answer \(its host says/);
+      await cluster.waitForRing([3]);
+    }));
+
+  it.each([
+    ["one of ours whose own packets are dropped", "ts", true],
+    ["a C node, which sends nothing while it waits for the token", "c", false],
+  ] as const)("excludes %s, although it lives and keeps its quorum", (_, kind, dropsOutput) =>
+    withCluster(["ts", "ts", kind], KNET, async (cluster) => {
+      const [one, two, three] = cluster.lab.hosts as [Host, Host, Host];
+      await cluster.startAll();
+      if (dropsOutput)
+        for (const host of [one, two])
+          await host.run(["iptables", "-w", "-A", "INPUT", "-p", "udp", "-s", three.address, "-j", "DROP"]);
+      await reject(three, one.address, two.address);
+      await excludedEarly(cluster);
+      expect(cluster.node(3).ring.members).toEqual([1, 2, 3]);
+    }),
+  );
+});
+
+describe("a host that goes silent", () => {
+  it("gives up its quorum before the others go on, after failure_timeout", () =>
+    withCluster(OURS, { ...KNET, totem: { failure_timeout: 800 } }, async (cluster) => {
+      await cluster.startAll();
+      await pause(500);
+      const from = cluster.numbers.map((number) => cluster.node(number).log.lines.length);
+      await cluster.lab.cut([3], [1, 2]);
+      const formedMs = async (number: number) =>
+        loggedAtMs(await cluster.node(number).waitForLog(/A new membership/, { from: from[number - 1]! }));
+      expect(await formedMs(3)).toBeLessThanOrEqual(await formedMs(1));
+      await cluster.node(1).waitForLog(/left: node 3 \(not heard for/);
+    }));
+});
+
+describe.concurrent("a preferred link that loses 20 %", () => {
+  it.each([[OURS], [["c", "ts", "ts"] as Mix]].map(([mix]) => [mixTitle(mix!), mix!] as const))(
+    "is avoided and shown: %s",
+    (_, mix) =>
+      withCluster(mix, { ...KNET, links: 2 }, async (cluster) => {
+        const { lab } = cluster;
+        await lab.addLink(1);
+        await cluster.startAll();
+        const two = cluster.node(2);
+        for (const link of [0, 1]) await two.waitForLog(new RegExp(`host: 3 link: ${link} is up`));
+        const end = await watchStall([lab.host(2)]);
+        const from = two.log.lines.length;
+        await lab.linkLoss(3, 0, 0.2);
+        await two.waitForLog(/host: 3 link: 0 has lost \d+ % of its recent pings/, { from });
+        await two.waitForLog(/host: 3 \(passive\) best link: 1/, { from });
+        await end();
+        const loss = await lab
+          .host(2)
+          .run(["corosync-cmapctl", "-m", "stats", "-g", "stats.knet.node3.link0.ping_loss"]);
+        expect(Number(/= (\d+)/.exec(loss)![1])).toBeGreaterThan(0);
+      }),
+  );
+});
