@@ -12,6 +12,7 @@ const { checkScenario, FAILURE_SCENARIOS, PROFILES, runSimulation } = await impo
 );
 let found = null;
 const trials = new Map([
+  ["failures", []],
   ["knet", KNET_TRIALS],
   ["replica", REPLICA_TRIALS],
   ["votequorum", VOTE_TRIALS],

@@ -83,7 +83,7 @@ export class WorkingCopy {
     );
     try {
       await this.#compile(file);
-      return await this.#trials(packageOf(file));
+      return await this.#trials(name.startsWith("failures:") ? "failures" : packageOf(file));
     } finally {
       writeFileSync(path, sound);
       await this.#compile(file);
@@ -101,7 +101,7 @@ export class WorkingCopy {
     if (status !== 0) throw new Error(`${file} does not compile:\n${output}`);
   }
 
-  /** @param {string} name of the package whose faults the trials are for */
+  /** @param {string} name of the package whose faults the trials are for, or "failures" for the scenarios */
   async #trials(name) {
     const simulator = join(this.path, "packages", "simulator", "dist", "index.js");
     const { status, output } = await run(

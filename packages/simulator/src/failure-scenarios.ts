@@ -25,7 +25,7 @@ const ALL = [1, 2, 3];
 const TOKEN_MS = 3650 - 685;
 const SILENCE = { failureTimeoutMs: 800 };
 const REFUSED = "its host says that no daemon listens";
-const SMALLER_PATH = "PMTUD link change";
+const SMALLER_PATH = "link: 0 from 1446";
 
 const kill = (node: number, laterMs = 0): Fault => ({
   kind: "kill",
@@ -97,6 +97,7 @@ function onAnyTransport(links: number): readonly FailureScenario[] {
       faults: [kill(3)],
       seconds: 6,
       sendIntervalMs: 5010,
+      observer: 2,
       stallMaxMs: 1100,
     },
     {
@@ -128,6 +129,7 @@ function onAnyTransport(links: number): readonly FailureScenario[] {
     {
       title: "a host goes silent, and a C member has no failure timeout",
       profile: { ...SILENCE, cNodes: 1 },
+      observer: 2,
       faults: [cutOff(3)],
       seconds: 9,
       sameRingForMs: 8000,
@@ -163,8 +165,8 @@ function onAnyTransport(links: number): readonly FailureScenario[] {
       seconds: 3,
       sameRingForMs: TOKEN_MS,
     },
-    ...[10, 1e6].map((sendIntervalMs) => ({
-      title: `a firewall rejects all packets to a node of ${sendIntervalMs > 10 ? "an idle" : "a busy"} ring, and lets its own pass`,
+    ...[10, 5010, 1e6].map((sendIntervalMs) => ({
+      title: `a firewall rejects all packets to a node of a ring with a message every ${sendIntervalMs} ms, and lets its own pass`,
       faults: [reject(ALL, [3])],
       seconds: 3,
       sendIntervalMs,
@@ -240,6 +242,15 @@ const ON_LINKS: readonly FailureScenario[] = [
     retransmissionsMax: 0.005,
     logged: ["host: 3 link: 1 has lost", "host: 3 (passive) best link: 0"],
     notLogged: ["best link: 1", SMALLER_PATH],
+  },
+  {
+    title: "knet: the only link loses 20 %, which is not taken for a smaller path",
+    profile: { links: 1 },
+    faults: [lose(0, ALL, 0.2)],
+    seconds: 30,
+    messageBytes: 3000,
+    sendIntervalMs: 100,
+    notLogged: [SMALLER_PATH],
   },
   {
     title: "knet: a firewall rejects all packets on the preferred link",
