@@ -9,6 +9,8 @@ const OVERTAKEN_MS = 50;
 
 /** The shortest interval between the pings of `checkLinks`, and the least time that an answer may take. */
 const CHECK_MS = 10;
+/** The interval after such pings that got no answer. It doubles up to ten times this. */
+const UNANSWERED_CHECK_MS = 100;
 /** A link is lossy from this many lost pings on, and until they are down to the second number. */
 const LOSSY_PINGS = 4;
 const CLEAN_PINGS = 1;
@@ -30,6 +32,7 @@ export class Host {
   /** Whether a new process has pinged in the place of the one that sent messages, and has sent none itself yet. */
   hasRestarted = false;
   #checkedMs = Number.NEGATIVE_INFINITY;
+  #checkIntervalMs = CHECK_MS;
   #timedSequence = 0;
   #untimedSequence = 0;
   /** Whether messages came since the last ping that was not timed. */
@@ -58,21 +61,31 @@ export class Host {
     return !same;
   }
 
-  /** Whether the host says "port unreachable", and no link is left on which it might be listening. */
+  /**
+   * Whether the host says "port unreachable" on every link that is up. A link that is down does not count: a firewall
+   * may have rejected it for a long time, which says nothing about why the others are silent now.
+   */
   get refuses(): boolean {
-    const links = this.links.filter((link) => link !== undefined);
-    return links.some((link) => link.isRefused) && links.every((link) => link.isRefused || !link.connected);
+    return this.reachable && this.links.every((link) => !link?.connected || link.isRefused);
   }
 
-  /** Whether to send additional pings now. If so, the next ones have to wait. */
+  /**
+   * Whether to send additional pings now. While the last ones have no answer on any link, more of them would show
+   * nothing about the links, and would only add to the queue of a slow host.
+   */
   takeCheck(nowMs: number): boolean {
-    if (nowMs - this.#checkedMs < CHECK_MS) return false;
+    if (nowMs - this.#checkedMs < this.#checkIntervalMs) return false;
     this.#checkedMs = nowMs;
+    this.#checkIntervalMs = Math.min(
+      Math.max(2 * this.#checkIntervalMs, UNANSWERED_CHECK_MS),
+      10 * UNANSWERED_CHECK_MS,
+    );
     return true;
   }
 
   /** Records that the host has answered the ping of `sentMs`, so that the others of that time are due too. */
   answered(sentMs: number, nowMs: number): void {
+    if (sentMs >= this.#checkedMs) this.#checkIntervalMs = CHECK_MS;
     for (const link of this.links)
       link?.loss.hostAnswered(sentMs + 1, nowMs + CHECK_MS + (2 * link.latencyUs) / 1000);
   }

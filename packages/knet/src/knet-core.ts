@@ -24,6 +24,8 @@ import { PathMtu } from "./path-mtu.ts";
 
 /** At each multiple of this message number all hosts are pinged, so that idle ones keep up (spec knet 5.1). */
 const FORCED_PING_SEQUENCES = 8191;
+/** The time in a ping from a connected socket. It marks the answer, which says nothing about the link's own socket. */
+const CONNECTED_PING_MS = Number.POSITIVE_INFINITY;
 /** The maximum length of a UDP datagram. */
 const DATAGRAM_BYTES_MAX = 65_507;
 /** For each IP version, the size of the IP and UDP headers, and the minimum MTU including those headers. */
@@ -89,6 +91,11 @@ export interface KnetEnvironment extends HostEvents {
    * buffer is still in use after the call. `hostIds` remains the same array until the set of hosts changes.
    */
   send(link: number, hostIds: readonly number[], datagrams: Datagrams): boolean;
+  /**
+   * Sends one datagram from another socket, which is connected to the host. Provide it if only such a socket can tell
+   * `portUnreachable`, as with Node's own.
+   */
+  readonly sendConnected?: ((link: number, hostId: number, datagram: Uint8Array) => void) | undefined;
   /** Called with each received message. The message is valid only during the call. */
   deliver(message: ByteSpan, hostId: number): void;
   /** Called when a host becomes reachable or unreachable. */
@@ -458,6 +465,10 @@ export class KnetCore {
         break;
       case FrameType.Pong:
         count(rx.pong, frame.length);
+        if (frame.timeMs === CONNECTED_PING_MS) {
+          link.acceptsConnected = true;
+          break;
+        }
         link.mtu.pingAnswered(frame.timeMs);
         if (link.hears()) this.#environment.deaf(host.id, link.number, false);
         if (link.answered(frame.timeMs, nowMs)) this.#linkUp(host, link);
@@ -483,12 +494,14 @@ export class KnetCore {
     const host = [...this.#hosts.values()].find(({ links }) => links[number]?.address === address);
     if (host === undefined) return;
     const link = host.links[number]!;
+    if (this.#environment.sendConnected !== undefined && !link.acceptsConnected) return;
     const isNews = link.connected && !link.isRefused;
     // The link stays up, because ICMP is not authenticated. The next answer to a ping ends the refusal.
     link.isRefused = true;
     if (isNews) {
       this.#reroute([host]);
-      this.checkLinks(host.id);
+      // Find out at once whether the other links refuse too, even if the last check has no answer.
+      for (const other of host.links) if (other?.connected) this.#check(other);
     }
     if (host.refuses) this.#environment.suspect?.(host.id, "refused");
   }
@@ -508,7 +521,9 @@ export class KnetCore {
       if (link.isLost(nowMs)) this.#linkDown(link);
       this.#changeMtu(link, () => link.mtu.judgeProbe());
       const hasPinged = link.answers && this.#probe(link, nowMs);
-      if (!hasPinged && link.isPingDue(nowMs)) this.#ping(link, true);
+      if (hasPinged || !link.isPingDue(nowMs)) return;
+      this.#ping(link, true);
+      if (link.connected && !link.acceptsConnected) this.#pingConnected(link);
     });
   }
 
@@ -519,7 +534,27 @@ export class KnetCore {
   checkLinks(hostId: number): void {
     const host = this.#hosts.get(hostId);
     if (!host?.takeCheck(this.#environment.now())) return;
-    for (const link of host.links) if (link !== undefined) this.#ping(link, true, "checked");
+    for (const link of host.links) if (link !== undefined) this.#check(link);
+  }
+
+  #check(link: Link): void {
+    // This one goes first, because a host sends only a few ICMP errors.
+    if (link.acceptsConnected) this.#pingConnected(link);
+    this.#ping(link, true, "checked");
+  }
+
+  #pingConnected({ hostId, number }: Link): void {
+    const { sendConnected } = this.#environment;
+    if (sendConnected === undefined) return;
+    const frame = pingFrame(
+      this.#topology.hostId,
+      number,
+      CONNECTED_PING_MS,
+      this.#sequence,
+      true,
+      this.#compression.kind,
+    );
+    sendConnected(number, hostId, this.#sealed(frame));
   }
 
   #judgeLoss(host: Host, nowMs: number): void {
@@ -558,9 +593,7 @@ export class KnetCore {
 
   /** @param kind the counter for this frame; answers to probes are not counted, as in C */
   #sendFrame(link: Link, kind: "ping" | "pong" | "pmtu" | null, frame: Uint8Array): void {
-    const bytes = new Uint8Array(this.#envelope.sealedLength(frame.length));
-    this.#envelope.seal(frame, 0, frame.length, bytes, 0);
-    if (this.#envelope.overheadBytes > 0) this.counters.txCrypt.packets++;
+    const bytes = this.#sealed(frame);
     if (kind !== null) count(link.counters.tx[kind], bytes.length);
     const lengths = Uint32Array.of(bytes.length);
     this.#environment.send(link.number, [link.hostId], {
@@ -571,8 +604,16 @@ export class KnetCore {
     });
   }
 
+  #sealed(frame: Uint8Array): Uint8Array {
+    const bytes = new Uint8Array(this.#envelope.sealedLength(frame.length));
+    this.#envelope.seal(frame, 0, frame.length, bytes, 0);
+    if (this.#envelope.overheadBytes > 0) this.counters.txCrypt.packets++;
+    return bytes;
+  }
+
   #linkUp(host: Host, link: Link): void {
     link.up();
+    this.#pingConnected(link);
     this.#environment.log("info", `rx: host: ${host.id} link: ${link.number} is up`);
     this.#reroute([host]);
   }

@@ -10,8 +10,6 @@ const BUFFER_BYTES = 8 * 1024 * 1024;
 /** The limit of the send queue. Further datagrams are dropped, as they would be in the kernel's own queue. */
 const WAITING_BYTES_MAX = 32 * 1024 * 1024;
 const USUAL_MTU_BYTES = 1500;
-/** Whether connected sockets can share the port of a link. Other systems choose among them differently. */
-const SHARES_PORTS = process.platform === "linux";
 
 /** Receives a datagram and its sender's numeric address. The bytes are valid only during the call. */
 export type DatagramTaker = (bytes: Uint8Array, offset: number, length: number, from: string) => void;
@@ -24,6 +22,8 @@ export interface LinkSocket {
   setAddresses(addresses: ReadonlyMap<number, string>): void;
   /** Sends as `KnetEnvironment.send` does. */
   send(hostIds: readonly number[], datagrams: Datagrams): boolean;
+  /** Sends as `KnetEnvironment.sendConnected` does. A socket that gets all ICMP errors itself omits this method. */
+  sendConnected?(hostId: number, datagram: Uint8Array): void;
   close(): Promise<void>;
 }
 
@@ -94,14 +94,14 @@ function hasLinkScope(address: string): boolean {
 }
 
 /**
- * Uses Node's own sockets, which make one system call for each datagram. Node reports ICMP errors only on connected
- * sockets, so there is one for each host, with the address and port of the socket that sends. The kernel gives it what
- * comes back from that host, both datagrams and errors.
+ * Uses Node's own socket, which makes one system call for each datagram. Node reports ICMP errors only on connected
+ * sockets, so there is one of those for each host as well. They do not share the link's port, because SO_REUSEADDR
+ * would let any local user bind it too.
  */
 class NodeLinkSocket implements LinkSocket {
   #addresses: ReadonlyMap<number, string> = new Map();
-  /** The connected sockets by the host's address. */
-  readonly #connected = new Map<string, Socket>();
+  /** The connected sockets by host id. */
+  readonly #connected = new Map<number, { address: string; socket: Socket; isConnected: boolean }>();
 
   private constructor(
     private readonly socket: Socket,
@@ -110,9 +110,18 @@ class NodeLinkSocket implements LinkSocket {
   ) {}
 
   static async open(end: LinkEnd, zone: string): Promise<NodeLinkSocket> {
-    // A shared port cannot be found to be in use, so it is first bound without sharing.
-    if (SHARES_PORTS) await closeSocket(await boundSocket(end, zone, false));
-    const socket = await boundSocket(end, zone, SHARES_PORTS);
+    const socket = newSocket(end.address);
+    try {
+      const listening = once(socket, "listening");
+      socket.bind({ address: end.address + zone, port: end.port, exclusive: true });
+      await listening;
+      socket.setRecvBufferSize(BUFFER_BYTES);
+      socket.setSendBufferSize(BUFFER_BYTES);
+    } catch (error) {
+      socket.close();
+      throw error;
+    }
+    socket.on("message", (bytes, from) => end.received(bytes, 0, bytes.length, withoutZone(from.address)));
     socket.on("error", (error) => end.log("error", `UDP socket of ${end.address}: ${error.message}`));
     return new NodeLinkSocket(socket, end, zone);
   }
@@ -123,26 +132,38 @@ class NodeLinkSocket implements LinkSocket {
 
   setAddresses(addresses: ReadonlyMap<number, string>): void {
     this.#addresses = new Map([...addresses].map(([hostId, address]) => [hostId, address + this.zone]));
-    const wanted = new Set(SHARES_PORTS ? addresses.values() : []);
-    for (const [address, socket] of this.#connected) {
-      if (wanted.delete(address)) continue;
-      this.#connected.delete(address);
+    for (const [hostId, { address, socket }] of this.#connected) {
+      if (address === addresses.get(hostId)) continue;
+      this.#connected.delete(hostId);
       socket.close();
     }
-    for (const address of wanted) this.#connected.set(address, this.#connect(address));
+    for (const [hostId, address] of addresses)
+      if (!this.#connected.has(hostId)) this.#connect(hostId, address);
   }
 
-  /** If this fails, as it does without a route, the host is still heard. Only its ICMP errors are missed. */
-  #connect(address: string): Socket {
+  /** If this fails, as it does without a route, only the host's ICMP errors are missed. */
+  #connect(hostId: number, address: string): void {
     const { end, zone } = this;
-    const socket = newSocket(end, true);
-    socket.on("error", ({ code }: NodeJS.ErrnoException) => {
-      if (code === "ECONNREFUSED") end.portUnreachable(address);
+    const socket = newSocket(end.address);
+    const entry = { address, socket, isConnected: false };
+    this.#connected.set(hostId, entry);
+    socket.on("error", (error) => this.#noteError(address, error));
+    socket.once("connect", () => {
+      entry.isConnected = true;
     });
-    socket.bind({ address: end.address + zone, port: end.port, exclusive: true }, () =>
+    socket.bind({ address: end.address + zone, port: 0, exclusive: true }, () =>
       socket.connect(end.port, address + zone),
     );
-    return socket;
+  }
+
+  sendConnected(hostId: number, datagram: Uint8Array): void {
+    const entry = this.#connected.get(hostId);
+    if (entry?.isConnected) entry.socket.send(datagram, (error) => this.#noteError(entry.address, error));
+  }
+
+  /** The kernel reports an ICMP error once, to the next read or send. */
+  #noteError(address: string, error: NodeJS.ErrnoException | null): void {
+    if (error?.code === "ECONNREFUSED") this.end.portUnreachable(address);
   }
 
   send(hostIds: readonly number[], { bytes, offsets, lengths, count }: Datagrams): boolean {
@@ -157,38 +178,19 @@ class NodeLinkSocket implements LinkSocket {
   }
 
   async close(): Promise<void> {
-    await Promise.all([this.socket, ...this.#connected.values()].map(closeSocket));
+    const connected = [...this.#connected.values()].map(({ socket }) => socket);
+    await Promise.all([this.socket, ...connected].map(closeSocket));
   }
 }
 
-/** @throws the system's error when the address or port is unavailable */
-async function boundSocket(end: LinkEnd, zone: string, reuseAddr: boolean): Promise<Socket> {
-  const socket = newSocket(end, reuseAddr);
-  try {
-    const listening = once(socket, "listening");
-    socket.bind({ address: end.address + zone, port: end.port, exclusive: true });
-    await listening;
-  } catch (error) {
-    socket.close();
-    throw error;
-  }
-  return socket;
-}
-
-/** Creates a socket that passes its datagrams to the link. */
-function newSocket({ address, received }: LinkEnd, reuseAddr: boolean): Socket {
+function newSocket(address: string): Socket {
   const type = isIPv6(address) ? "udp6" : "udp4";
   // With numeric addresses and a synchronous lookup, a datagram is sent before `send` returns.
-  const socket = createSocket({
+  return createSocket({
     type,
-    reuseAddr,
     ipv6Only: type === "udp6",
-    recvBufferSize: BUFFER_BYTES,
-    sendBufferSize: BUFFER_BYTES,
     lookup: (name, _options, callback) => callback(null, name, type === "udp6" ? 6 : 4),
   });
-  socket.on("message", (bytes, from) => received(bytes, 0, bytes.length, withoutZone(from.address)));
-  return socket;
 }
 
 function closeSocket(socket: Socket): Promise<void> {

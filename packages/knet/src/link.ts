@@ -92,6 +92,8 @@ export class Link {
   isAvoided = false;
   /** Whether the host has said "port unreachable" here since its last answer. */
   isRefused = false;
+  /** Whether a ping from the connected socket has been answered, so that no firewall rejects that socket's port. */
+  acceptsConnected = false;
   #pingedMs = Number.NEGATIVE_INFINITY;
   #unanswered = false;
   /** The time of the last answer, or -1 if there has been none since the link went down. */
@@ -163,14 +165,14 @@ export class Link {
   /** Records that a ping was sent. */
   pinged(nowMs: number): void {
     this.#pingedMs = nowMs;
+    this.#unanswered = true;
     this.checked(nowMs);
     if (this.#ignoredPings >= 0) this.#ignoredPings++;
   }
 
   /** Records an additional ping. Many of these fit into a short pause of the host, so they do not make it deaf. */
   checked(nowMs: number): void {
-    this.#unanswered = true;
-    this.loss.pinged(nowMs);
+    if (this.connected) this.loss.pinged(nowMs);
   }
 
   /** Records the answer to a ping sent at `sentMs`, and returns whether it brings the link up. */
@@ -212,9 +214,6 @@ export class Link {
   /** Marks the link as up. */
   up(): void {
     this.connected = true;
-    // The pings of the outage say nothing about the link as it is now.
-    this.loss.clear();
-    this.isLossy = this.isAvoided = false;
     this.counters.ups++;
   }
 
@@ -225,6 +224,7 @@ export class Link {
     this.#answeredMs = -1;
     this.#answers = 0;
     this.mtu.restart();
+    this.loss.forgetOutage();
     if (wasUp) this.counters.downs++;
     return wasUp;
   }

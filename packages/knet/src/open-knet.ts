@@ -120,6 +120,12 @@ export class Knet implements AsyncDisposable {
       now: () => performance.now(),
       send: (link, hostIds, datagrams) =>
         this.#links[link]?.socket?.send(this.#unblocked(link, hostIds), datagrams) ?? false,
+      sendConnected: options.openBatchSocket
+        ? undefined
+        : (link, hostId, datagram) => {
+            if (this.#unblocked(link, [hostId]).length > 0)
+              this.#links[link]?.socket?.sendConnected?.(hostId, datagram);
+          },
       deliver: options.received ?? (() => {}),
       reachable: (hostId, reachable) => this.#tellReachable(hostId, reachable),
       deaf: options.deaf ?? (() => {}),

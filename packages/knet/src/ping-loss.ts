@@ -3,6 +3,8 @@ const WINDOW = 64;
 
 const ANSWERED = -1;
 const UNDECIDED = Number.POSITIVE_INFINITY;
+/** Never due, and never decided. */
+const FORGOTTEN = Number.MAX_VALUE;
 
 /**
  * Measures the loss of a link from the answers to its last pings, so both directions count. A ping is lost only if the
@@ -49,8 +51,12 @@ export class PingLoss {
     return decided === 0 ? 0 : Math.round((100 * this.lost(nowMs)) / decided);
   }
 
-  clear(): void {
-    this.#count = 0;
-    this.#next = 0;
+  /** Forgets the pings since the last one that was answered. An outage says nothing about the link once it is over. */
+  forgetOutage(): void {
+    for (let n = 1; n <= this.#count; n++) {
+      const i = (this.#next - n + WINDOW) % WINDOW;
+      if (this.#lostMs[i] === ANSWERED) return;
+      this.#lostMs[i] = FORGOTTEN;
+    }
   }
 }

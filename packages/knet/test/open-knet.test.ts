@@ -65,8 +65,13 @@ describe.each(Object.entries(SOCKETS))("hosts on loopback, with %s", (_name, ope
         [2, 3].map((hostId) => open(hostId, network, { openBatchSocket })),
       );
       await Promise.all([one.knet.reached(2), one.knet.reached(3), three!.knet.reached(1)]);
+      const { links } = one.knet.core.hosts.get(2)!;
+      const isReady = (link: (typeof links)[number]) =>
+        link!.connected && (openBatchSocket !== null || link!.acceptsConnected);
+      await vi.waitFor(() => expect(links.every(isReady)).toBe(true), { timeout: 5000 });
       await two!.knet.close();
       suspects.length = 0;
+      one.knet.core.checkLinks(2);
       for (let i = 0; i < 50; i++) one.knet.multicast(pattern(100, i));
       await vi.waitFor(() =>
         expect([new Set(suspects), three!.received.length]).toEqual([new Set(["2 refused"]), 50]),

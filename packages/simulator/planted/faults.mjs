@@ -466,8 +466,8 @@ export const plantedFaults = [
   fault(
     "failures: the minority does not notice first",
     `${ring}/failure-detector.ts`,
-    "record.confirmedMs, LEASE_PART, nowMs",
-    "record.heardMs, 1.1, nowMs",
+    "nowMs - record.confirmedMs >= part * timeoutMs",
+    "nowMs - record.heardMs >= 1.1 * timeoutMs",
   ),
   fault(
     "failures: a node accuses others after its own pause",

@@ -9,6 +9,8 @@ export interface FailureScenario extends Scenario {
   readonly stallMaxMs?: number;
   /** F2: no node installs a ring before this time. */
   readonly sameRingForMs?: number;
+  /** F2: the observer's node installs no ring after this time. */
+  readonly settledAfterMs?: number;
   /** F3: these nodes install a ring without the others before any of the others goes on without them. */
   readonly noticesFirst?: readonly number[];
   /** F4: the most token retransmissions, as a part of all tokens. */
@@ -74,7 +76,7 @@ function onAnyTransport(links: number): readonly FailureScenario[] {
       faults: [kill(9)],
       seconds: 1,
       sendIntervalMs: 50,
-      stallMaxMs: 220,
+      stallMaxMs: 250,
     },
     {
       title: "a daemon is killed, and only one survivor is ours",
@@ -134,6 +136,47 @@ function onAnyTransport(links: number): readonly FailureScenario[] {
       seconds: 9,
       sameRingForMs: 8000,
     },
+    ...[
+      { from: [1, 2], to: [3] },
+      { from: [3], to: [1, 2] },
+    ].map((sides) => ({
+      title: `with a failure timeout, nothing from ${sides.from} reaches ${sides.to}`,
+      profile: SILENCE,
+      faults: [{ kind: "cut", ...sides, ...FOR_GOOD } as const],
+      seconds: 8,
+      settledAfterMs: 3000,
+      noticesFirst: [3],
+    })),
+    {
+      title: "a second host is cut off while the first is leaving",
+      nodeCount: 5,
+      profile: SILENCE,
+      faults: [cutOff(5), { ...cutOff(4, 5), atMs: FAULT_MS + 750 }],
+      seconds: 3,
+      noticesFirst: [4, 5],
+    },
+    {
+      title: "two hosts are cut off, and one of them dies before they have a ring",
+      nodeCount: 5,
+      profile: SILENCE,
+      faults: [cutOff(4, 5), { kind: "crash", node: 5, forgets: false, ...FOR_GOOD, atMs: FAULT_MS + 600 }],
+      seconds: 3,
+      noticesFirst: [4],
+    },
+    ...[
+      [3, 10],
+      [5, 5],
+      [16, 3],
+    ].map(([nodeCount, packetMs]) => ({
+      title: `one of ${nodeCount} nodes begins to take ${packetMs} ms for each packet`,
+      nodeCount: nodeCount!,
+      faults: [{ kind: "slow", node: 3, packetMs: packetMs!, ...FOR_GOOD } as const],
+      seconds: 10,
+      sendIntervalMs: 100,
+      observer: 2,
+      sameRingForMs: WHOLE_RUN,
+      stallMaxMs: 400,
+    })),
     {
       title: "a node pauses for less than the failure timeout",
       profile: SILENCE,
@@ -261,6 +304,13 @@ const ON_LINKS: readonly FailureScenario[] = [
     stallMaxMs: 20,
   },
   {
+    title: "knet: a node pauses, and a firewall has long rejected its spare link",
+    profile: { links: 2 },
+    faults: [{ ...reject(ALL, ALL, 0), atMs: 5000 }, pause(3, 3000)],
+    seconds: 5,
+    sameRingForMs: WHOLE_RUN,
+  },
+  {
     title: "knet: the only link loses 10 % of the datagrams of long messages",
     profile: { links: 1 },
     faults: [lose(0, [3], 0.1)],
@@ -297,6 +347,9 @@ export async function checkScenario(scenario: FailureScenario): Promise<Scenario
       "F2",
       `node ${first.nodeId} installs a ring of ${first.members} after ${Math.round(first.atMs)} ms`,
     );
+  const last = rings.findLast(({ nodeId }) => nodeId === (scenario.observer ?? 1));
+  if (last !== undefined && last.atMs > (scenario.settledAfterMs ?? WHOLE_RUN))
+    throw new Violation("F2", `node ${last.nodeId} still installs a ring after ${Math.round(last.atMs)} ms`);
   if (noticesFirst !== undefined) {
     const other = rings.findIndex(({ nodeId }) => !noticesFirst.includes(nodeId));
     const late = noticesFirst.find(

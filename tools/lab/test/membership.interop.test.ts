@@ -29,7 +29,7 @@ async function expectConversation(cluster: InteropCluster): Promise<void> {
 /** Our tool's report of the last membership change after a node was killed, by the kind of daemon that it asks. */
 const LAST_CHANGE = {
   c: /This daemon keeps no history of its members/,
-  ts: /\n {4}left: \S+ \(not heard for \d\.\d s\)\n {4}because .*\n$/,
+  ts: /\n {4}left: \S+ \(its host says that no daemon listens\)\n {4}because .*\n$/,
 };
 
 async function historyOf(cluster: InteropCluster, number: number): Promise<string> {
@@ -89,7 +89,7 @@ describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("%s", (_title, 
     }),
   );
 
-  it("sees a killed node go after the token timeout, and takes it back", { timeout: LIMIT_MS }, () =>
+  it("sees a killed node go, and takes it back", { timeout: LIMIT_MS }, () =>
     withCluster(mix, QUICK, async (cluster) => {
       await cluster.startAll();
       for (const victim of oneOfEachKind(cluster)) {

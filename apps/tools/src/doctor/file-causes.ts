@@ -30,7 +30,7 @@ export function causesInFile({ file, daemon }: Evidence): readonly Cause[] {
     causes.push({
       name: "file-setting",
       severity: "advice",
-      text: `The configuration says something that has no effect, or another one. ${sentence(warnings[0]!)}`,
+      text: `The configuration has a setting that may not do what you intend. ${sentence(warnings[0]!)}`,
       evidence: warnings.map(findingText),
       commands: [here(`editor ${file.path}`)],
     });

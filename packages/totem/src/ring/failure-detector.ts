@@ -15,6 +15,8 @@
 
 /** The interval at which an active detector is polled, and the shortest interval between probes to one node. */
 const POLL_MS = 20;
+/** What each node adds to the shortest interval. All probe the same node, which then gets at most 200 a second. */
+const INTERVAL_PER_NODE_MS = 5;
 /** The longest interval between probes. Linux sends a host about one ICMP error a second. */
 const PROBE_INTERVAL_MAX_MS = 1000;
 /** The least time for which the token is late before it is overdue. */
@@ -25,6 +27,8 @@ const VERIFY_MIN_MS = 100;
 const RENEW_PART = 0.45;
 /** The part of the failure timeout after which a node that has lost the majority gives up. */
 const LEASE_PART = 0.9;
+/** The part after which it goes on alone, if the rest of the minority has not formed a ring with it by then. */
+const ALONE_PART = 0.95;
 /** The part of the failure timeout for which a silent node must have been probed while this process was running. */
 const PROBED_PART = 1 / 3;
 
@@ -62,6 +66,8 @@ class NodeRecord {
   /** When this node sent the last packet that the other is known to have received. */
   confirmedMs: number;
   probedMs = -NEVER;
+  /** How long the last answer took. */
+  rttMs = 0;
   /** When the first probe since the last answer was sent. */
   unansweredSinceMs = NEVER;
   evidence: Evidence | null = null;
@@ -84,8 +90,10 @@ class NodeRecord {
 }
 
 export class FailureDetector {
-  /** The failure timeout in effect: the longest among the members, or 0 unless all of them have one. */
+  /** The failure timeout in effect: the longest among the members, or 0 if one of them has none. */
   timeoutMs = 0;
+  /** Whether all members have declared theirs. Until then this node keeps to the timeout, but holds nobody to it. */
+  #isTimeoutAgreed = false;
   #ownTimeoutMs: number;
   /** The records of the watched nodes, and of those that have failed since the last ring was installed. */
   readonly #records = new Map<number, NodeRecord>();
@@ -157,11 +165,13 @@ export class FailureDetector {
   #announce(nowMs: number): void {
     for (const record of this.#watched) record.needsTimeout = record.answersProbes;
     this.#announcesSinceMs = nowMs;
+    this.#pollMs = Math.min(this.#pollMs, nowMs);
   }
 
   #chooseTimeout(): void {
-    const declared = this.#watched.filter(({ isMember }) => isMember).map(({ timeoutMs }) => timeoutMs ?? 0);
-    const all = [this.#ownTimeoutMs, ...declared];
+    const declared = this.#watched.filter(({ isMember }) => isMember).map(({ timeoutMs }) => timeoutMs);
+    const all = [this.#ownTimeoutMs, ...declared.filter((ms) => ms !== null)];
+    this.#isTimeoutAgreed = !declared.includes(null);
     this.timeoutMs = all.includes(0) ? 0 : Math.max(...all);
   }
 
@@ -194,12 +204,12 @@ export class FailureDetector {
    * Records that this node has passed the token on, or has begun to hold it.
    * @param heldUntilMs until when the token may be held before it is missed
    * @param idleUntilMs the same as other members may see it, whose count of idle rotations differs slightly
-   * @param ptoMs the time after which a rotation is late
+   * @param ptoMs the time after which a rotation is late, with back-off, so that a slow ring is not probed for long
    */
   tokenPassed(heldUntilMs: number, idleUntilMs: number, ptoMs: number): void {
     // The grace period leaves time for one retransmission to repair a loss.
     this.#graceMs = Math.max(OVERDUE_MIN_MS, 1.5 * ptoMs);
-    this.#verifyMs = Math.max(VERIFY_MIN_MS, ptoMs);
+    this.#verifyMs = Math.max(VERIFY_MIN_MS, ptoMs, 1.5 * this.#leastIntervalMs);
     this.#overdueMs = heldUntilMs + this.#graceMs;
     // The members after this node last saw the token of its previous visit.
     this.#idleUntilMs = Math.max(idleUntilMs, this.#lastIdleUntilMs);
@@ -241,11 +251,12 @@ export class FailureDetector {
   }
 
   /** Records the answer to the probe that was sent at `sentMs`. */
-  answered(nodeId: number, sentMs: number): void {
+  answered(nodeId: number, sentMs: number, nowMs: number): void {
     const record = this.#records.get(nodeId);
     // Any other time is forged, or was sent by an earlier process.
     if (record === undefined || !(sentMs <= record.probedMs)) return;
     record.confirmedMs = Math.max(record.confirmedMs, sentMs);
+    record.rttMs = nowMs - sentMs;
     record.unansweredSinceMs = NEVER;
     if (sentMs >= this.#announcesSinceMs) record.needsTimeout = false;
   }
@@ -259,10 +270,11 @@ export class FailureDetector {
     this.#pollMs = NEVER;
     if (!this.#watched.some(({ needsTimeout }) => needsTimeout)) this.#announcesSinceMs = NEVER;
     const { suspects, dissenters } = this.#verdict(nowMs);
-    const askMs = this.#backOffMs(Math.max(...suspects.map((record) => this.#quietSinceMs(record))), nowMs);
+    const suspectedMs = Math.max(...suspects.map((record) => this.#quietSinceMs(record)));
     const due = this.#watched.filter(
       (record) =>
-        this.#isProbeDue(record, nowMs) || (dissenters.includes(record) && nowMs - record.probedMs >= askMs),
+        this.#isProbeDue(record, nowMs) ||
+        (dissenters.includes(record) && this.#mayRepeat(record, suspectedMs, nowMs)),
     );
     return due.map((record) => {
       const isRepeat = record.unansweredSinceMs < NEVER;
@@ -307,27 +319,40 @@ export class FailureDetector {
   }
 
   #isProbeDue(record: NodeRecord, nowMs: number): boolean {
-    if (record.unansweredSinceMs < NEVER)
-      return nowMs - record.probedMs >= this.#backOffMs(record.unansweredSinceMs, nowMs);
+    if (record.unansweredSinceMs < NEVER) return this.#mayRepeat(record, record.unansweredSinceMs, nowMs);
     if (record.needsTimeout) return true;
-    if (this.#timeoutOf(record) > 0 && nowMs - record.confirmedMs >= RENEW_PART * this.timeoutMs) return true;
+    if (this.timeoutMs > 0 && nowMs - record.confirmedMs >= RENEW_PART * this.timeoutMs)
+      return this.#mayRepeat(record, nowMs, nowMs);
     // A node that has answered is asked again at growing intervals, in case it fails while the ring stands still.
-    const intervalMs = Math.min(
-      Math.max(this.#graceMs, (nowMs - this.#overdueMs) / 2),
-      PROBE_INTERVAL_MAX_MS,
+    const intervalMs = Math.max(this.#verifyMs, 2 * record.rttMs, (nowMs - this.#overdueMs) / 2);
+    return (
+      this.isTokenOverdue(nowMs) && nowMs - record.probedMs >= Math.min(intervalMs, PROBE_INTERVAL_MAX_MS)
     );
-    return this.isTokenOverdue(nowMs) && nowMs - record.probedMs >= intervalMs;
   }
 
-  /** The interval between probes that have been in vain since `sinceMs`. It is 0 if every poll is to send one. */
-  #backOffMs(sinceMs: number, nowMs: number): number {
-    const mostMs = this.timeoutMs > 0 ? this.timeoutMs / 40 : PROBE_INTERVAL_MAX_MS;
-    return Math.max(0, Math.min((nowMs - sinceMs) / 4, mostMs) - POLL_MS);
+  /**
+   * Whether to send another of the probes that have been in vain since `sinceMs`. They back off, and wait for the last
+   * round trip, because they would otherwise fill the queue of a node or a line that is merely slow. With a failure
+   * timeout there must still be enough of them to outlast random loss.
+   */
+  #mayRepeat({ probedMs, rttMs }: NodeRecord, sinceMs: number, nowMs: number): boolean {
+    const { timeoutMs } = this;
+    const leastMs = this.#leastIntervalMs;
+    const backOffMs = Math.max(leastMs, rttMs, (probedMs - sinceMs) / 2);
+    const mostMs =
+      Math.min(Math.max(leastMs, timeoutMs / 20, rttMs / 2), timeoutMs / 8) || PROBE_INTERVAL_MAX_MS;
+    // Half a poll is allowed for, so that an interval is not rounded up to the next one.
+    return nowMs - probedMs + POLL_MS / 2 >= Math.min(backOffMs, mostMs);
   }
 
-  /** The failure timeout that applies to a node, or 0. A candidate from another ring may have a longer one. */
-  #timeoutOf({ timeoutMs }: NodeRecord): number {
-    return this.timeoutMs > 0 && timeoutMs ? Math.max(this.timeoutMs, timeoutMs) : 0;
+  get #leastIntervalMs(): number {
+    return INTERVAL_PER_NODE_MS * this.#watched.length;
+  }
+
+  /** How long a node may be silent, or 0. A candidate from another ring may have a longer timeout than the members. */
+  #timeoutOf({ timeoutMs, isMember }: NodeRecord): number {
+    if (this.timeoutMs === 0 || (isMember && !this.#isTimeoutAgreed)) return 0;
+    return Math.max(this.timeoutMs, timeoutMs ?? 0);
   }
 
   /** Since when a node would have been heard if it were alive, even if it hears nobody: it would be probing too. */
@@ -340,15 +365,15 @@ export class FailureDetector {
     // What was heard just before a restart showed came from the new daemon.
     const hasRestarted = this.evidenceAgainst(record.nodeId) === "restarted";
     const heardForMs = hasRestarted ? 0 : record.heardMs - record.unansweredSinceMs;
-    return nowMs - this.#quietSinceMs(record) >= Math.max(this.#verifyMs, 2 * heardForMs);
+    return nowMs - this.#quietSinceMs(record) >= Math.max(this.#verifyMs, 3 * heardForMs);
   }
 
-  /** Whether `sinceMs` lies `part` of the node's failure timeout back, and it was probed for long enough. */
-  #hasExpired(record: NodeRecord, sinceMs: number, part: number, nowMs: number): boolean {
+  /** Whether a node has been silent for this part of its timeout, and was probed for long enough. */
+  #isSilent(record: NodeRecord, part: number, nowMs: number): boolean {
     const timeoutMs = this.#timeoutOf(record);
     return (
       timeoutMs > 0 &&
-      nowMs - sinceMs >= part * timeoutMs &&
+      nowMs - record.heardMs >= part * timeoutMs &&
       nowMs - record.unansweredSinceMs >= PROBED_PART * timeoutMs
     );
   }
@@ -358,7 +383,7 @@ export class FailureDetector {
     const { nodeId } = record;
     const evidence = this.evidenceAgainst(nodeId);
     if (evidence !== null && this.#isUnresponsive(record, nowMs)) return { nodeId, kind: evidence };
-    return this.#hasExpired(record, record.heardMs, 1, nowMs) ? { nodeId, kind: "silent" } : null;
+    return this.#isSilent(record, 1, nowMs) ? { nodeId, kind: "silent" } : null;
   }
 
   #agrees({ report, reportMs }: NodeRecord, suspect: NodeRecord, nowMs: number): boolean {
@@ -368,13 +393,24 @@ export class FailureDetector {
   }
 
   /**
-   * The members that no longer answer, if they are the majority. No witness is needed for them: they can form a ring
-   * without this node, and are about to.
+   * The nodes to give up because most members no longer answer. No witness is needed for that: the majority can form a
+   * ring without this node, and is about to. The rest of the minority has until shortly before then to form its own.
    */
   #lostMajority(nowMs: number): readonly Failure[] {
-    const members = this.#watched.filter(({ isMember }) => isMember);
-    const lost = members.filter((record) => this.#hasExpired(record, record.confirmedMs, LEASE_PART, nowMs));
-    return 2 * lost.length > members.length + 1 ? lost.map(({ nodeId }) => ({ nodeId, kind: "silent" })) : [];
+    const { timeoutMs } = this;
+    if (timeoutMs === 0) return [];
+    const members = [...this.#records.values()].filter(({ isMember }) => isMember);
+    const lostFor = (part: number) => {
+      const lost = members.filter(
+        (record) =>
+          nowMs - record.confirmedMs >= part * timeoutMs &&
+          (nowMs - record.unansweredSinceMs >= PROBED_PART * timeoutMs || !this.#watched.includes(record)),
+      );
+      return 2 * lost.length > members.length + 1 ? lost : [];
+    };
+    const lost = lostFor(LEASE_PART).filter((record) => this.#watched.includes(record));
+    const failed = lost.length === 0 && lostFor(ALONE_PART).length > 0 ? this.#watched : lost;
+    return failed.map(({ nodeId }) => ({ nodeId, kind: "silent" }));
   }
 
   /** This node's report for the others: the milliseconds of silence of each node that it would agree to exclude. */
@@ -385,7 +421,7 @@ export class FailureDetector {
     for (const record of this.#records.values()) {
       const hasFailed = !this.#watched.includes(record);
       if (hasFailed) report.set(record.nodeId, NEVER);
-      else if (this.#isUnresponsive(record, nowMs) || this.#hasExpired(record, record.heardMs, 1, nowMs))
+      else if (this.#isUnresponsive(record, nowMs) || this.#isSilent(record, 1, nowMs))
         report.set(record.nodeId, nowMs - record.heardMs);
     }
     return report;
@@ -401,6 +437,6 @@ export class FailureDetector {
   /** Whether a node was probed in vain for so long that it counts as silent when another node excludes it. */
   isSilent(nodeId: number, nowMs: number): boolean {
     const record = this.#records.get(nodeId);
-    return record !== undefined && this.#hasExpired(record, record.heardMs, PROBED_PART, nowMs);
+    return record !== undefined && this.#isSilent(record, PROBED_PART, nowMs);
   }
 }

@@ -1,7 +1,7 @@
 import type { ByteSpan } from "@corosync/codec";
 import { decodeLivenessProbe, encodeLivenessProbe, type LivenessProbe } from "../wire/liveness-probe.ts";
 import { sameRing } from "../wire/ring-id-field.ts";
-import { isOurNode } from "./apart.ts";
+import { isOurNode, noteSilent } from "./apart.ts";
 import { Timer } from "./deadlines.ts";
 import type { Evidence } from "./failure-detector.ts";
 import { addAll, without } from "./node-set.ts";
@@ -39,10 +39,15 @@ export function probeTimerExpired(core: RingCore): void {
     const probe = probeOf(core, false, core.nowMs);
     const bytes = encodeLivenessProbe(probe);
     for (const { nodeId, isRepeat } of probes) {
-      core.environment.sendToken(nodeId, bytes, bytes.length);
       if (isRepeat) core.environment.checkLinks?.(nodeId);
+      core.environment.sendToken(nodeId, bytes, bytes.length);
       // A C representative ignores the probe, and may be holding the token.
-      else if (probe.tokenOverdue && nodeId === core.ringId.representative && !isOurNode(core, nodeId))
+      if (
+        !isRepeat &&
+        probe.tokenOverdue &&
+        nodeId === core.ringId.representative &&
+        !isOurNode(core, nodeId)
+      )
         sendHoldCancel(core);
     }
   }
@@ -69,7 +74,7 @@ export function receiveProbe(core: RingCore, packet: ByteSpan): void {
   const { sender, sentMs } = probe;
   // A node that is not watched gets no answer. It has been excluded, or it is probing this daemon's predecessor.
   if (!core.detector.reported(sender, probe.failureTimeoutMs, probe.unresponsive, core.nowMs)) return;
-  if (probe.isAnswer) core.detector.answered(sender, sentMs);
+  if (probe.isAnswer) core.detector.answered(sender, sentMs, core.nowMs);
   else {
     const answer = encodeLivenessProbe(probeOf(core, true, sentMs));
     core.environment.sendToken(sender, answer, answer.length);
@@ -91,6 +96,9 @@ function excludeFailed(core: RingCore): void {
   core.log("notice", `A processor failed, forming new configuration: ${cause.text}.`);
   core.cause ??= cause;
   addAll(core.failed, cause.by);
+  // The first join must name them as unheard, or a node that still hears this one would keep proposing a ring with it.
+  if (core.state === "operational") core.gatheringSinceMs = core.nowMs;
+  noteSilent(core, cause.by);
   if (core.state === "recovery") core.restoreOldRing();
   core.transitions.gather(GatherReason.nodeFailed);
   // The first join only makes the others adopt the failed list. Agreement takes a second one.

@@ -51,7 +51,7 @@ export function awaitToken(core: RingCore): void {
   core.tokenRequested = false;
   // The longer a ring has had nothing to send, the less a quick repair is worth the wake-ups of its timer.
   armRetransmit(core, isIdle ? heldMs : heldMs * Math.max(1, seqUnchanged / 2));
-  const ptoMs = Math.min(core.rtt.ptoMs(core.newMembers.length), config.tokenRetransmitMs);
+  const ptoMs = Math.min(core.rtt.timeoutMs(core.newMembers.length), config.tokenRetransmitMs);
   core.detector.tokenPassed(nowMs + heldMs, seemsIdle ? nowMs + idleWaitMs(core) : nowMs, ptoMs);
   core.armProbe();
 }
@@ -88,7 +88,7 @@ export function retransmitTimerExpired(core: RingCore): void {
 
 /** Sends the saved token again if another member misses the token, and this node's copy had time to arrive. */
 export function tokenMissed(core: RingCore): void {
-  if (core.nowMs - core.tokenSentMs < core.rtt.ptoMs(core.newMembers.length)) return;
+  if (core.nowMs - core.tokenSentMs < core.rtt.timeoutMs(core.newMembers.length)) return;
   core.counters.token_retx++;
   sendTokenAgain(core);
 }
