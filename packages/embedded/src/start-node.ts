@@ -60,12 +60,13 @@ export async function startNode(
   serve: (service: string, handler: ConnectionHandler) => CarrierServer,
 ): Promise<() => Promise<void>> {
   const { nodeId, members, transport, services = [], log = () => undefined } = options;
+  const followsClock = services.some(({ needsGrowingRingSequence }) => needsGrowingRingSequence);
   const ring = await openTotem({
     nodeId,
     members,
     config: ringConfig(options),
     transport,
-    ringIds: new RingIdFile(options.ringIdDirectory, nodeId),
+    ringIds: new RingIdFile(options.ringIdDirectory, nodeId, followsClock),
     log: (level, text) => log("totem", level, text),
     onFatal: (error) => {
       log("totem", "error", error.message);

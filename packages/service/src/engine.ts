@@ -55,6 +55,11 @@ export interface ServiceEngine {
   readonly ipcName: string | null;
   /** Services of higher priority are unloaded first. */
   readonly unloadPriority: number;
+  /**
+   * True if the service relies on ring sequences that grow even when a node has lost its ring id file. The node then
+   * starts from a sequence that follows its clock.
+   */
+  readonly needsGrowingRingSequence?: boolean;
   readonly requests: readonly RequestHandler[];
   readonly messages: readonly MessageHandler[];
   readonly sync: SyncCallbacks | null;

@@ -1,7 +1,7 @@
 import { mkdtempSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { RingIdFile, RingIdFileError } from "./ring-id-file.ts";
 
 let directory: string;
@@ -23,6 +23,20 @@ describe("RingIdFile", () => {
     file.store(0x1_0000_0005);
     expect([...readFileSync(join(directory, "ringid_3325256705"))]).toEqual([5, 0, 0, 0, 1, 0, 0, 0]);
     expect(file.load()).toBe(0x1_0000_0005);
+  });
+
+  it("follows the clock if asked to, so that a lost file does not take the sequence back", () => {
+    const first = new RingIdFile(directory, 1, true).load();
+    vi.useFakeTimers({ now: Date.now() + 60_000 });
+    try {
+      expect(new RingIdFile(directory, 2, true).load()).toBeGreaterThanOrEqual(first + 4 * 240);
+      new RingIdFile(directory, 2).store(2 * first);
+      expect(new RingIdFile(directory, 2, true).load()).toBe(2 * first);
+      vi.setSystemTime(Date.UTC(2200, 0));
+      expect(new RingIdFile(directory, 3, true).load()).toBe(0);
+    } finally {
+      vi.useRealTimers();
+    }
   });
 
   it("starts over when the file is short or holds more than can be", () => {

@@ -1,10 +1,23 @@
-import { closeSync, constants, ftruncateSync, openSync, readFileSync, writeSync } from "node:fs";
-import { join } from "node:path";
+import {
+  closeSync,
+  constants,
+  fdatasyncSync,
+  fsyncSync,
+  ftruncateSync,
+  openSync,
+  readFileSync,
+  writeSync,
+} from "node:fs";
+import { dirname, join } from "node:path";
 import { RING_SEQUENCE_MAX } from "./wire/ring-id-field.ts";
 
 const FILE_BYTES = 8;
 /** The file is not truncated first, so that the old sequence survives a full disk or a crash. */
 const WRITE_IN_PLACE = constants.O_WRONLY | constants.O_CREAT;
+/** A sequence that follows the clock counts quarters of a second from this time. A ring adds 4, too. */
+const CLOCK_ORIGIN_MS = Date.UTC(2026, 0);
+/** A clock beyond this is wrong, and would use up the numbers that are derived from the sequence. */
+const CLOCK_MAX_MS = Date.UTC(2090, 0);
 
 /** The ring sequence could not be read from or written to stable storage; the process must end with exit code 21. */
 export class RingIdFileError extends Error {
@@ -17,8 +30,14 @@ export class RingIdFileError extends Error {
  */
 export class RingIdFile {
   private readonly path: string;
+  private readonly followsClock: boolean;
 
-  constructor(directory: string, nodeId: number) {
+  /**
+   * @param followsClock whether `load` returns at least a sequence that is derived from the time of day. Sequences then
+   *   grow even if the file is lost, provided that the cluster has averaged fewer than four new rings a second.
+   */
+  constructor(directory: string, nodeId: number, followsClock = false) {
+    this.followsClock = followsClock;
     this.path = join(directory, `ringid_${nodeId}`);
   }
 
@@ -27,6 +46,12 @@ export class RingIdFile {
    * @throws RingIdFileError when the file cannot be created
    */
   load(): number {
+    const nowMs = Date.now();
+    const isUsable = this.followsClock && nowMs < CLOCK_MAX_MS;
+    return Math.max(this.read(), isUsable ? 4 * Math.floor((nowMs - CLOCK_ORIGIN_MS) / 250) : 0);
+  }
+
+  private read(): number {
     try {
       const bytes = readFileSync(this.path);
       if (bytes.length >= FILE_BYTES) {
@@ -38,7 +63,20 @@ export class RingIdFile {
       // An unreadable file counts as missing: C starts from 0 as well.
     }
     this.write(0, `Couldn't create ringid file '${this.path}'`);
+    this.syncDirectory();
     return 0;
+  }
+
+  /** Makes the name of a new file survive a power cut, where the system lets a directory be synced. */
+  private syncDirectory(): void {
+    let fd: number | undefined;
+    try {
+      fd = openSync(dirname(this.path), "r");
+      fsyncSync(fd);
+    } catch {
+      // The file itself is synced, which on journaling file systems includes its name.
+    }
+    if (fd !== undefined) closeSync(fd);
   }
 
   /** @throws RingIdFileError */
@@ -55,6 +93,7 @@ export class RingIdFile {
       try {
         if (writeSync(fd, bytes) !== FILE_BYTES) throw new Error("short write");
         ftruncateSync(fd, FILE_BYTES);
+        fdatasyncSync(fd);
       } finally {
         closeSync(fd);
       }
