@@ -1,7 +1,7 @@
 import { appendFileSync } from "node:fs";
 import { connect } from "@corosync/client";
-import { service as lockService } from "@corosync/lock";
-import { afterEach, describe, expect, it, vi } from "vitest";
+import { leader, service as lockService } from "@corosync/lock";
+import { afterEach, describe, expect, it } from "vitest";
 import { DaemonProcess, READY, type Sandbox, START_MS, twoNodes } from "./daemon-process.ts";
 
 const daemons: DaemonProcess[] = [];
@@ -16,7 +16,7 @@ afterEach(async () => {
 
 async function start(sandbox: Sandbox): Promise<DaemonProcess> {
   // A package of the workspace, by the name that an administrator would write.
-  appendFileSync(sandbox.configPath, "service {\nname: @corosync/lock\n}\n");
+  appendFileSync(sandbox.configPath, "service {\nname: @corosync/lock\nlease_timeout: 1500\n}\n");
   const daemon = new DaemonProcess(["-f", ...sandbox.words]);
   daemons.push(daemon);
   await daemon.logged(READY);
@@ -24,20 +24,24 @@ async function start(sandbox: Sandbox): Promise<DaemonProcess> {
 }
 
 describe("the lock service, loaded by its name", { timeout: START_MS }, () => {
-  it("gives a lock to one program of two nodes, and to the other when the first one's node dies", async () => {
-    sandboxes = twoNodes(() => "transport: udpu\ntoken: 1000", "to_stderr: yes");
-    const [first, second] = await Promise.all(sandboxes.map((sandbox) => start(sandbox)));
-    await second!.logged("Service engine loaded: corosync distributed lock service [16]");
-    const clusters = await Promise.all(sandboxes.map(({ path }) => connect({ socketDirectory: path })));
-    const [one, two] = clusters.map((cluster) => cluster.service(lockService));
-    await Promise.all([first, second].map((daemon) => daemon!.logged("Sync members[2]: 1 2")));
-    const held = await one!.acquire("a");
-    await vi.waitFor(async () => expect((await two!.status("a")).holder?.nodeId).toBe(1), { timeout: 5000 });
-    expect(await two!.tryAcquire("a")).toBeNull();
-    const next = two!.acquire("a");
-    first!.kill("SIGKILL");
-    expect((await next).token).toBeGreaterThan(held.token);
-    expect(held.signal.aborted).toBe(true);
-    for (const cluster of clusters) await cluster.close();
-  });
+  it.each(["SIGKILL", "SIGSTOP"] as const)(
+    "has one leader, who gives up before the next begins when its daemon gets %s",
+    async (signal) => {
+      sandboxes = twoNodes(() => "transport: udpu\ntoken: 1000", "to_stderr: yes");
+      const [first, second] = await Promise.all(sandboxes.map((sandbox) => start(sandbox)));
+      await second!.logged("Service engine loaded: corosync distributed lock service [16]");
+      const clusters = await Promise.all(sandboxes.map(({ path }) => connect({ socketDirectory: path })));
+      const locks = clusters[1]!.service(lockService);
+      await Promise.all([first, second].map((daemon) => daemon!.logged("Sync members[2]: 1 2")));
+      const held = await leader(clusters[0]!, "a");
+      expect((await locks.status("leader:a")).holder).toEqual({ nodeId: 1, token: held.token });
+      expect(await locks.tryAcquire("leader:a")).toBeNull();
+      const next = leader(clusters[1]!, "a");
+      first!.kill(signal);
+      expect((await next).token).toBeGreaterThan(held.token);
+      expect([held.signal.aborted, held.held]).toEqual([true, false]);
+      first!.kill("SIGKILL");
+      for (const cluster of clusters) await cluster.close();
+    },
+  );
 });

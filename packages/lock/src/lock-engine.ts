@@ -1,11 +1,23 @@
 import { ByteSpan } from "@corosync/codec";
 import type { Answer, ServerConnection, ServiceEngine, ServiceHost } from "@corosync/service";
 import { answering, hearing, Outbox, sendEvent } from "@corosync/service";
-import { type Claim, LockTable } from "./lock-table.ts";
+import { defaultLeaseMs, LeaseTable } from "./lock-leases.ts";
+import { CLAIMS_MAX, type Claim, LockTable } from "./lock-table.ts";
 import { decode, EVENT, encode, type LockMessage, MESSAGE } from "./protocol.ts";
 
 /** The maximum number of locks that the clients of one node may hold or wait for. */
 const WISHES_MAX = 16_384;
+
+/** A lock that a client of this node has requested and not released. */
+interface Wish {
+  readonly connection: ServerConnection;
+  readonly number: number;
+  /** Set by the grant. `stopTimer` cancels the release of a lock that is not renewed. */
+  grant?: { readonly name: string; readonly token: bigint; readonly durationMs: number };
+  stopTimer?: () => void;
+  /** The latest renewal, the members that have not confirmed it, and the longest wait that one of them asks for. */
+  renewal?: { readonly request: LockMessage; readonly missing: Set<number>; waitMs: number };
+}
 
 /** The lock service of one node. */
 export class LockEngine implements ServiceEngine {
@@ -15,27 +27,35 @@ export class LockEngine implements ServiceEngine {
   readonly subsystem = "LOCK";
   readonly ipcName = "lock";
   readonly unloadPriority = 0;
+  readonly needsGrowingRingSequence = true;
   readonly #table = new LockTable(this, (claim, event) => this.#tell(claim, event));
   readonly sync = this.#table;
   readonly requests = [
     answering(true, (connection, bytes) => this.#acquire(connection, decode(bytes))),
     answering(false, (connection, bytes) => this.#release(connection, decode(bytes).number)),
     answering(false, (_, bytes) => this.#status(decode(bytes).name)),
+    answering(false, (connection, bytes) => this.#renew(connection, decode(bytes))),
   ];
   readonly messages = [
     hearing(this, (nodeId, bytes) => this.#table.acquired(nodeId, decode(bytes))),
-    hearing(this, (nodeId, bytes) => this.#table.released(nodeId, decode(bytes))),
+    hearing(this, (nodeId, bytes) => this.#released(nodeId, decode(bytes))),
     hearing(this, (nodeId, bytes) => this.#table.claimed(nodeId, decode(bytes))),
     hearing(this, (nodeId, bytes) => this.#table.stated(nodeId, decode(bytes))),
+    hearing(this, (nodeId, bytes) => this.#confirm(nodeId, decode(bytes))),
+    hearing(this, (nodeId, bytes) => this.#confirmed(nodeId, decode(bytes))),
   ];
   host!: ServiceHost;
   #outbox!: Outbox;
-  /** Locks that clients have requested and not released. */
-  readonly #wishes = new Map<string, { readonly connection: ServerConnection; readonly number: number }>();
+  #leases!: LeaseTable;
+  readonly #wishes = new Map<string, Wish>();
+
+  /** @param leaseMs by default, it follows from the ring's timeouts */
+  constructor(readonly leaseMs?: number) {}
 
   start(host: ServiceHost): void {
     this.host = host;
     this.#outbox = new Outbox(host);
+    this.#leases = new LeaseTable(host);
     host.quorum.subscribe(() => this.#sayQuorum());
   }
 
@@ -43,6 +63,7 @@ export class LockEngine implements ServiceEngine {
     this.#table.decide();
     this.#sayQuorum();
     this.#outbox.flush();
+    for (const wish of this.#wishes.values()) if (wish.renewal) this.#askMembers(wish, wish.renewal.request);
   }
 
   connectionClosed(gone: ServerConnection): void {
@@ -62,9 +83,65 @@ export class LockEngine implements ServiceEngine {
   }
 
   #release({ id: client }: ServerConnection, number: number): Answer {
-    if (!this.#wishes.delete(`${client}/${number}`)) return "CS_ERR_NOT_EXIST";
-    this.#outbox.post(MESSAGE.release, () => encode({ client, number }));
+    this.#wishes.get(`${client}/${number}`)?.stopTimer?.();
+    const isKnown = this.#wishes.delete(`${client}/${number}`);
+    // A client that has lost its lock releases it, too. That ends the lease, which the next holder waits for.
+    if (isKnown || this.#outbox.length < CLAIMS_MAX)
+      this.#outbox.post(MESSAGE.release, () => encode({ client, number }));
+    return isKnown ? "CS_OK" : "CS_ERR_NOT_EXIST";
+  }
+
+  #released(nodeId: number, message: LockMessage): void {
+    this.#leases.end(nodeId, message);
+    this.#table.released(nodeId, message);
+  }
+
+  #renew(connection: ServerConnection, request: LockMessage): Answer {
+    const wish = this.#wishes.get(`${connection.id}/${request.number}`);
+    if (wish?.grant === undefined) return "CS_ERR_NOT_EXIST";
+    this.#watchHolder(wish);
+    this.#askMembers(wish, request);
     return "CS_OK";
+  }
+
+  /** Takes the lock from a client that hangs. By its own clock, its lease has ended before. */
+  #watchHolder(wish: Wish): void {
+    wish.stopTimer?.();
+    wish.stopTimer = this.host.setTimer(wish.grant!.durationMs, () => {
+      this.#release(wish.connection, wish.number);
+      sendEvent(wish.connection, EVENT.lost, encode({ number: wish.number, token: wish.grant!.token }));
+    });
+  }
+
+  /** A renewal counts only if all members of a quorate ring confirm it. A new ring is asked when it is synchronized. */
+  #askMembers(wish: Wish, request: LockMessage): void {
+    const { synchronizing } = this.host;
+    wish.renewal = { request, missing: new Set(synchronizing ? [] : this.#table.members), waitMs: 0 };
+    if (!synchronizing) this.#post(MESSAGE.renew, { ...request, ...wish.grant, client: wish.connection.id });
+  }
+
+  #confirm(nodeId: number, renewal: LockMessage): void {
+    const durationMs = this.#leases.renew(nodeId, renewal, this.#table.members, this.#leaseMs);
+    this.#post(MESSAGE.confirm, { ...renewal, durationMs, name: "" });
+  }
+
+  #confirmed(nodeId: number, { client, number, token, ticket, durationMs }: LockMessage): void {
+    const wish = this.#wishes.get(`${client}/${number}`);
+    const renewal = wish?.renewal;
+    if (wish?.grant?.token !== token || renewal?.request.ticket !== ticket) return;
+    renewal.waitMs = Math.max(renewal.waitMs, durationMs);
+    if (!renewal.missing.delete(nodeId) || renewal.missing.size > 0) return;
+    delete wish.renewal;
+    sendEvent(wish.connection, EVENT.renewed, encode({ number, ticket, durationMs: renewal.waitMs }));
+  }
+
+  /** Dropping one of these messages is safe, since it can only make a lease end. */
+  #post(fn: number, message: LockMessage): void {
+    if (this.#outbox.length < CLAIMS_MAX) this.#outbox.post(fn, () => encode(message));
+  }
+
+  get #leaseMs(): number {
+    return this.leaseMs ?? defaultLeaseMs(this.host);
   }
 
   #status(name: string): Answer {
@@ -75,11 +152,18 @@ export class LockEngine implements ServiceEngine {
   }
 
   /** Tells a client of this node that its request was granted or is lost. */
-  #tell({ nodeId, client, number, token }: Claim, event: keyof typeof EVENT): void {
+  #tell({ nodeId, client, number, name, token }: Claim, event: "granted" | "lost"): void {
     const wish = nodeId === this.host.nodeId ? this.#wishes.get(`${client}/${number}`) : undefined;
     if (wish === undefined) return;
-    if (event === "lost") this.#wishes.delete(`${client}/${number}`);
-    sendEvent(wish.connection, EVENT[event], encode({ number, token }));
+    const durationMs = this.#leaseMs;
+    if (event === "lost") {
+      wish.stopTimer?.();
+      this.#wishes.delete(`${client}/${number}`);
+    } else {
+      wish.grant = { name, token, durationMs };
+      this.#watchHolder(wish);
+    }
+    sendEvent(wish.connection, EVENT[event], encode({ number, token, durationMs }));
   }
 
   /** Announces a change of this node's quorum. Locks are granted only when all members have announced quorum. */

@@ -1,18 +1,18 @@
 import { CodecError } from "@corosync/codec";
 import type { ServiceHost, SyncCallbacks, SyncStart } from "@corosync/service";
 import { multicastAll, type OutgoingMessage } from "@corosync/service";
-import { type EVENT, encode, type LockMessage, MESSAGE } from "./protocol.ts";
+import { encode, type LockMessage, MESSAGE } from "./protocol.ts";
 
 /** A lock request that the ring has delivered. */
 export type Claim = LockMessage & { readonly nodeId: number };
 
 /** The limit on claims in a ring, far above normal use. A claim beyond it is lost at once. */
-const CLAIMS_MAX = 100_000;
+export const CLAIMS_MAX = 100_000;
 /** Both halves of a two_node cluster grant locks, so a token's low bits tell which side granted it. */
 const SIDES = 64n;
 /** This side and the next are reserved for the halves of a cluster of two nodes. */
 const FIRST_HALF = 61;
-const keyOf = (nodeId: number, { client, number }: LockMessage) => `${nodeId}/${client}/${number}`;
+export const keyOf = (nodeId: number, { client, number }: LockMessage) => `${nodeId}/${client}/${number}`;
 const max = (a: bigint, b: bigint) => (a > b ? a : b);
 
 /**
@@ -34,6 +34,8 @@ function sideOf(members: readonly number[], { map }: ServiceHost): number {
 export class LockTable implements SyncCallbacks {
   /** Whether this node last told the others that it is quorate. */
   saidQuorate = false;
+  /** The members of the ring. */
+  members: readonly number[] = [];
   readonly #claims = new Map<string, Claim>();
   /** The queue of claims for each lock. Only the first claim can hold the lock. */
   readonly #queues = new Map<string, Set<Claim>>();
@@ -44,7 +46,6 @@ export class LockTable implements SyncCallbacks {
   #side = 0n;
   /** The last ring in which this node could see locks granted. */
   #lineage = 0n;
-  #members: readonly number[] = [];
   /** The latest state that each member has sent in this ring. */
   readonly #states = new Map<number, LockMessage>();
   readonly #heard = new Map<string, Claim>();
@@ -53,7 +54,7 @@ export class LockTable implements SyncCallbacks {
   /** @param changed called when a claim gets its lock, or is lost and removed from the table */
   constructor(
     readonly engine: { readonly host: ServiceHost },
-    readonly changed: (claim: Claim, event: keyof typeof EVENT) => void,
+    readonly changed: (claim: Claim, event: "granted" | "lost") => void,
   ) {}
 
   queue(name: string): Set<Claim> {
@@ -106,7 +107,7 @@ export class LockTable implements SyncCallbacks {
 
   /** Locks are held and granted while all members say that they are quorate. */
   decide(): void {
-    this.#granting = this.#members.every((nodeId) => this.#states.get(nodeId)?.flag === 1);
+    this.#granting = this.members.every((nodeId) => this.#states.get(nodeId)?.flag === 1);
     if (this.#granting) this.#lineage = this.#ring;
     else this.#rebuild([...this.#claims.values()], () => false);
     for (const name of this.#queues.keys()) this.#grant(name);
@@ -115,12 +116,12 @@ export class LockTable implements SyncCallbacks {
   init({ members, ringId }: SyncStart): void {
     const ring = BigInt(ringId.sequence);
     this.#ring = ring;
-    this.#members = members;
+    this.members = members;
     this.#side = BigInt(sideOf(members, this.engine.host));
     this.#states.clear();
     this.#heard.clear();
     // Ring sequences grow in steps of four, and every member writes them to disk before the ring forms.
-    this.#counter = max(this.#counter, (ring / 4n) << 32n);
+    this.#counter = max(this.#counter, (ring / 4n) << 24n);
     const own = [...this.#claims.values()].filter(({ nodeId }) => nodeId === this.engine.host.nodeId);
     this.#unsent = own.map((claim) => ({ fn: MESSAGE.claim, message: () => encode({ ...claim, ring }) }));
     this.#unsent.push({ fn: MESSAGE.state, message: () => this.state() });

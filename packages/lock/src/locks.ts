@@ -1,10 +1,11 @@
 import { abortable, ask, CsError, type ServiceLink, SharedConnection, whenAborted } from "@corosync/service";
-import { decode, EVENT, encode, REQUEST } from "./protocol.ts";
+import { type Clock, Lease, SYSTEM_CLOCK } from "./lease.ts";
+import { decode, EVENT, encode, type LockMessage, REQUEST } from "./protocol.ts";
 
 /** The longest delay of a Node timer, about 24 days. A timer with a longer one expires at once. */
 const TIMER_MAX_MS = 2 ** 31 - 1;
 
-/** A lock that this program holds. */
+/** A lock that this program holds. It is renewed in the background, as long as the program's event loop runs. */
 export interface Lock extends AsyncDisposable {
   readonly name: string;
   /**
@@ -12,14 +13,20 @@ export interface Lock extends AsyncDisposable {
    * so that they can refuse requests from a former holder.
    */
   readonly token: bigint;
-  /** Aborts with a CsError when the lock is lost. Another program may hold it by then. */
+  /** Aborts with a CsError when the lock is lost. Unless this program hangs, that is before the next holder begins. */
   readonly signal: AbortSignal;
-  /** Releases the lock. Resolves when the service has the request, and also if the lock was already lost. */
+  /** Whether the lock is held at this moment. It reads the clock, so it is right even after the program has hung. */
+  readonly held: boolean;
+  /** Releases the lock. Resolves when the service has the request, or else when the lease would have ended. */
   release(): Promise<void>;
 }
 
-/** A request that has not been released or lost yet. */
-type Pending = { readonly granted: (token: bigint) => void; readonly loss: AbortController };
+/** Ways to end the wait for a lock. */
+export interface AcquireOptions {
+  /** The longest time to wait, in milliseconds. By default there is no limit. */
+  readonly waitMs?: number;
+  readonly signal?: AbortSignal;
+}
 
 /**
  * Locks that only one program in the cluster can hold at a time. A program loses its locks with its
@@ -27,85 +34,110 @@ type Pending = { readonly granted: (token: bigint) => void; readonly loss: Abort
  */
 export class Locks {
   readonly #connection: SharedConnection;
-  readonly #pending = new Map<number, Pending>();
+  /** The requests that have not been released or lost yet. */
+  readonly #leases = new Map<number, Lease>();
+  readonly #clock: Clock;
   #lastNumber = 0;
 
-  constructor(link: ServiceLink) {
+  /** @param clock only simulations pass one */
+  constructor(link: ServiceLink, clock = SYSTEM_CLOCK) {
+    this.#clock = clock;
     this.#connection = new SharedConnection(link, {
       resume: async (connection) => {
         connection.onEvent = (event) => this.#told(event.copy());
       },
       lost: (reason) => {
-        for (const number of [...this.#pending.keys()]) this.#lose(number, reason);
+        for (const number of [...this.#leases.keys()]) this.#lose(number, reason);
       },
     });
   }
 
   /**
    * Waits for a lock. Locks are granted in the order of the requests.
-   * @throws CsError CS_ERR_TIMEOUT after `timeoutMs`, CS_ERR_INVALID_PARAM if the name is empty or over 255 bytes,
+   * @throws CsError CS_ERR_TIMEOUT after `waitMs`, CS_ERR_INVALID_PARAM if the name is empty or over 255 bytes,
    *   CS_ERR_NO_RESOURCES if the node has too many requests, CS_ERR_BUSY if the ring has too many, CS_ERR_INTERRUPT if
    *   the lock is lost as soon as it is granted; the signal's reason when it aborts
    */
-  acquire(name: string, options: { timeoutMs?: number; signal?: AbortSignal } = {}): Promise<Lock> {
-    return this.#request(name, 1, options.signal, options.timeoutMs);
+  acquire(name: string, options: AcquireOptions = {}): Promise<Lock> {
+    return this.#request(name, 1, options);
   }
 
   /** Returns the lock if it is free and nobody waits for it, else null. Without quorum no lock is free. */
-  tryAcquire(name: string, signal?: AbortSignal): Promise<Lock | null> {
-    return this.#request(name, 0, signal).catch((error: unknown) => {
+  tryAcquire(name: string, options: AcquireOptions = {}): Promise<Lock | null> {
+    return this.#request(name, 0, options).catch((error: unknown) => {
       if (error instanceof CsError && error.code === "CS_ERR_BUSY") return null;
       throw error;
     });
   }
 
   /** Returns the node and the token of the holder, or null, and how many requests wait. */
-  async status(name: string) {
+  async status(name: string, signal?: AbortSignal) {
     const request = encode({ id: REQUEST.status, name });
-    const answer = await ask(await this.#connection.get(), request, `status of lock ${name}`);
+    const answer = await ask(await this.#connection.get(signal), request, `status of lock ${name}`, signal);
     const { flag, number: nodeId, token, ticket } = decode(answer);
     return { holder: flag === 0 ? null : { nodeId, token }, waiting: Number(ticket) };
   }
 
-  async #request(name: string, flag: 0 | 1, signal?: AbortSignal, timeoutMs = Infinity): Promise<Lock> {
+  async #request(name: string, flag: 0 | 1, { signal, waitMs = Infinity }: AcquireOptions): Promise<Lock> {
     signal?.throwIfAborted();
-    // This aborts when the wait fails for any reason or, after the grant, when the lock is lost.
-    const loss = new AbortController();
-    const expire = () => loss.abort(new CsError("CS_ERR_TIMEOUT", `lock ${name}`));
-    const timer = timeoutMs > TIMER_MAX_MS ? undefined : setTimeout(expire, timeoutMs);
-    const forget = whenAborted(signal, () => loss.abort(signal?.reason));
-    let release = () => Promise.resolve();
+    const lease = new Lease(name, this.#clock, flag === 1);
+    const expire = () => lease.lose(new CsError("CS_ERR_TIMEOUT", `lock ${name}`));
+    const stopTimer = waitMs > TIMER_MAX_MS ? undefined : this.#clock.setTimer(waitMs, expire);
+    const forget = whenAborted(signal, () => lease.lose(signal?.reason));
     try {
-      const connection = await this.#connection.get(loss.signal);
+      const connection = await this.#connection.get(lease.signal);
       this.#lastNumber = (this.#lastNumber + 1) >>> 0;
       const number = this.#lastNumber;
-      release = async () => {
-        if (this.#pending.delete(number))
-          await connection.request(encode({ id: REQUEST.release, number })).catch(() => undefined);
+      const send = (fields: Partial<LockMessage>) =>
+        connection.request(encode({ ...fields, number })).then(ignore, ignore);
+      const giveBack = async () => {
+        if (this.#leases.delete(number)) await send({ id: REQUEST.release });
       };
-      const grant = new Promise<bigint>((granted) => this.#pending.set(number, { granted, loss }));
-      await ask(connection, encode({ id: REQUEST.acquire, number, flag, name }), `lock ${name}`, loss.signal);
-      const token = await abortable(grant, loss.signal);
-      loss.signal.throwIfAborted();
-      return { name, token, signal: loss.signal, release, [Symbol.asyncDispose]: release };
+      this.#leases.set(number, lease);
+      // The program's own listeners run first.
+      whenAborted(lease.signal, () => queueMicrotask(giveBack));
+      lease.sendRenewal = (fields) => void send({ ...fields, id: REQUEST.renew });
+      await ask(
+        connection,
+        encode({ id: REQUEST.acquire, number, flag, name }),
+        `lock ${name}`,
+        lease.signal,
+      );
+      const token = await abortable(lease.begun, lease.signal);
+      lease.signal.throwIfAborted();
+      const release = () => lease.end(giveBack());
+      return {
+        name,
+        token,
+        signal: lease.signal,
+        get held() {
+          return lease.isHeld;
+        },
+        release,
+        [Symbol.asyncDispose]: release,
+      };
     } catch (error) {
-      void release();
+      lease.lose(error);
       throw error;
     } finally {
-      clearTimeout(timer);
+      stopTimer?.();
       forget();
     }
   }
 
   #told(event: Uint8Array): void {
-    const { id, number, token } = decode(event);
-    if (id === EVENT.granted) this.#pending.get(number)?.granted(token);
-    else this.#lose(number, new CsError(token === 0n ? "CS_ERR_BUSY" : "CS_ERR_INTERRUPT", "lock"));
+    const { id, number, token, ticket, durationMs } = decode(event);
+    if (id === EVENT.granted) this.#leases.get(number)?.granted(token, durationMs);
+    else if (id === EVENT.renewed) this.#leases.get(number)?.renewed(Number(ticket), durationMs);
+    else if (token === 0n) this.#lose(number, new CsError("CS_ERR_BUSY", "lock"));
+    else this.#leases.get(number)?.lose(new CsError("CS_ERR_INTERRUPT", "lock"));
   }
 
   #lose(number: number, reason: CsError): void {
-    const pending = this.#pending.get(number);
-    this.#pending.delete(number);
-    pending?.loss.abort(reason);
+    const lease = this.#leases.get(number);
+    this.#leases.delete(number);
+    lease?.lose(reason);
   }
 }
+
+function ignore(): void {}

@@ -67,11 +67,11 @@ describe("Locks", () => {
   it("gives up after its time, and takes a grant that crosses back", async () => {
     const locks = await connect();
     await locks.acquire("a");
-    await expect(locks.acquire("a", { timeoutMs: 20 })).rejects.toMatchObject({ code: "CS_ERR_TIMEOUT" });
-    for (const timeoutMs of [2 ** 31, Number.POSITIVE_INFINITY])
-      await (await locks.acquire(`free ${timeoutMs}`, { timeoutMs })).release();
+    await expect(locks.acquire("a", { waitMs: 20 })).rejects.toMatchObject({ code: "CS_ERR_TIMEOUT" });
+    for (const waitMs of [2 ** 31, Number.POSITIVE_INFINITY])
+      await (await locks.acquire(`free ${waitMs}`, { waitMs })).release();
     delivering = false;
-    const late = locks.acquire("b", { timeoutMs: 20, signal: new AbortController().signal });
+    const late = locks.acquire("b", { waitMs: 20, signal: new AbortController().signal });
     await expect(late).rejects.toMatchObject({ code: "CS_ERR_TIMEOUT" });
     delivering = true;
     settle();

@@ -18,6 +18,10 @@ export interface LockRequest {
   readonly order: number;
   readonly process: number;
   token: bigint;
+  /** The ring of its node when it was made. */
+  readonly askedIn?: RingId;
+  /** The lock, once it is granted. */
+  lock?: { readonly held: boolean };
   state: "waiting" | "held" | "over";
 }
 
@@ -25,7 +29,7 @@ export interface LockRequest {
 export const TELLING_MS = 5;
 
 /**
- * Checks what the lock service promises: one holder of a lock in a ring, none without quorum, tokens that
+ * Checks what the lock service promises: leases that never overlap, one holder in a ring, none without quorum, tokens that
  * grow with each grant in the latest quorate ring, and grants in the order of the requests.
  */
 export class LockChecker {
@@ -58,12 +62,21 @@ export class LockChecker {
     for (const other of this.#waiting)
       if (other.process === request.process && other.name === name && other.order < request.order)
         throw new Violation("lock order", `${name}: ${describe(other)} is overtaken by ${describe(request)}`);
+    // Where every partition is quorate, no lease can exclude a second holder.
+    for (const other of this.nodeCount > 1 ? this.#held : [])
+      if (other.name === name && other.node.alive && other.lock?.held === true)
+        throw new Violation(
+          "lock lease",
+          `${name}: ${describe(request)} begins during the lease of ${describe(other)}`,
+        );
     this.#waiting.delete(request);
     request.state = "held";
     this.#held.add(request);
     if (this.#tokens.has(token)) throw new Violation("lock token", `${token} is granted a second time`);
     this.#tokens.add(token);
     const { ringId } = request.node.totem;
+    // A lease begins a moment after its grant. Between quorate halves, a token has no order unless its ring is known.
+    if (this.nodeCount === 1 && request.askedIn?.sequence !== ringId.sequence) return;
     const highest = this.#highest.get(name);
     if (highest === undefined || token > highest.token) this.#highest.set(name, { token, ringId });
     // A node that lags behind in an older ring is told late, and will hear that the lock is lost.

@@ -1,4 +1,4 @@
-import { type Lock, type Locks, service } from "@corosync/lock";
+import { type Clock, type Lock, Locks, service } from "@corosync/lock";
 import { CsError, type ServiceEngine, soleConnection } from "@corosync/service";
 import type { Cluster } from "./cluster.ts";
 import { LockChecker, type LockRequest, TELLING_MS } from "./lock-checker.ts";
@@ -14,6 +14,8 @@ const RATE = 40;
 const HOLD_MS = 60;
 /** Some locks are held for longer than a ring takes to notice that it is cut off. */
 const LONG_HOLD_MS = 2500;
+/** Short enough that some leases run out while a ring stands still. */
+const LEASE_MS = 1500;
 const PROCESSES = 3;
 /** Time for all waiting processes to get their locks when no more faults happen. */
 const DRAIN_MS = 5000;
@@ -48,7 +50,7 @@ export class LockTrial implements ServiceTrial {
   }
 
   engines(): readonly ServiceEngine[] {
-    return [service.createEngine(new Map())];
+    return [service.createEngine(new Map([["lease_timeout", `${LEASE_MS}`]]))];
   }
 
   start(cluster: Cluster): void {
@@ -145,16 +147,39 @@ export class LockTrial implements ServiceTrial {
 
   async #connected(node: SimulatedNode): Promise<Process> {
     const connection = await node.open(service.ipcName);
-    const locks = service.createClient(soleConnection(connection));
+    const locks = new Locks(soleConnection(connection), this.#clockOf(node));
     const close = () => void connection.close();
     return { node, locks, number: this.#nextProcess++, close, requests: 0 };
+  }
+
+  /** The clock of a process, which is that of its node. Its timers wait while the node is paused. */
+  #clockOf(node: SimulatedNode): Clock {
+    const { queue } = this.#cluster.surroundings.scheduler;
+    return {
+      nowMs: () => node.nowMs(),
+      setTimer: (ms, expired) => {
+        let isWanted = true;
+        queue.after(ms / node.parts.clock.rate, () => this.#turn(node, () => isWanted && expired()));
+        return () => {
+          isWanted = false;
+        };
+      },
+    };
   }
 
   #acquire(process: Process, random: SeededRandom): void {
     const { node, locks, number } = process;
     const name = random.pick(NAMES);
     const order = process.requests++;
-    const request: LockRequest = { node, name, order, process: number, token: 0n, state: "waiting" };
+    const request: LockRequest = {
+      node,
+      name,
+      order,
+      askedIn: { ...node.totem.ringId },
+      process: number,
+      token: 0n,
+      state: "waiting",
+    };
     const patience = random.chance(0.15) ? new AbortController() : null;
     const holdMs = random.exponential(random.chance(0.1) ? LONG_HOLD_MS : HOLD_MS);
     const { queue } = this.#cluster.surroundings.scheduler;
@@ -162,9 +187,8 @@ export class LockTrial implements ServiceTrial {
       queue.after(random.exponential(HOLD_MS), () => this.#turn(node, () => patience.abort()));
     const tries = random.chance(0.2);
     if (!tries) this.checker.asked(request);
-    const asking = tries
-      ? locks.tryAcquire(name, patience?.signal)
-      : locks.acquire(name, patience === null ? {} : { signal: patience.signal });
+    const options = patience === null ? {} : { signal: patience.signal };
+    const asking = tries ? locks.tryAcquire(name, options) : locks.acquire(name, options);
     const guarded = (lock: Lock | null) => this.#guard(() => this.#granted(node, request, lock, holdMs));
     asking.then(guarded, (error: unknown) => this.#refused(request, error));
   }
@@ -172,6 +196,7 @@ export class LockTrial implements ServiceTrial {
   #granted(node: SimulatedNode, request: LockRequest, lock: Lock | null, holdMs: number): void {
     if (lock === null) return;
     request.token = lock.token;
+    request.lock = lock;
     if (lock.signal.aborted) {
       this.checker.over(request);
       return;

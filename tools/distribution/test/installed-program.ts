@@ -5,10 +5,10 @@ import { createMemoryNetwork, createRing } from "@corosync/totem";
 
 await using cluster = await connect();
 const locks = cluster.service(lockService);
-await using lock = await locks.acquire("billing", { timeoutMs: 30_000 });
+await using lock = await locks.acquire("billing", { waitMs: 30_000 });
 const token: bigint = lock.token;
 // Each library brings its own copy of the class.
-const refusal = await locks.acquire("billing", { timeoutMs: 10 }).catch((error: unknown) => error);
+const refusal = await locks.acquire("billing", { waitMs: 10 }).catch((error: unknown) => error);
 const code = refusal instanceof CsError ? refusal.code : refusal;
 
 const members = [{ nodeId: 7, addresses: ["127.0.0.7"] }];

@@ -203,10 +203,11 @@ function lockServiceProtocol(): ServiceProtocol {
     answers: [
       bare(REQUEST.acquire),
       bare(REQUEST.release),
-      { id: REQUEST.status, maxBytes: 56, read: decode },
+      { id: REQUEST.status, maxBytes: 64, read: decode },
+      bare(REQUEST.renew),
     ],
     messages: Object.values(MESSAGE).map(() => decode),
-    readEvent: eventReader({ [EVENT.granted]: decode, [EVENT.lost]: decode }),
+    readEvent: eventReader({ [EVENT.granted]: decode, [EVENT.lost]: decode, [EVENT.renewed]: decode }),
   };
 }
 

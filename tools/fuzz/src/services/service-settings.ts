@@ -183,6 +183,7 @@ export const SERVICES: readonly ServiceSetting[] = [
         lockRequest(REQUEST.acquire, { number: 2, flag: 1, name: "a" }),
         lockRequest(REQUEST.acquire, { number: 3, name: "a" }),
         lockRequest(REQUEST.status, { name: "a" }),
+        lockRequest(REQUEST.renew, { number: 1, flag: 1, ticket: 1n }),
         lockRequest(REQUEST.release, { number: 1 }),
       ],
     ],

@@ -1,0 +1,76 @@
+import type { ServiceHost } from "@corosync/service";
+import { CLAIMS_MAX, keyOf } from "./lock-table.ts";
+import type { LockMessage } from "./protocol.ts";
+
+/** The time to exclude a silent node if the map does not tell: a little more than the defaults for three nodes. */
+const EXCLUSION_MS = 8500;
+
+/** A lease must outlast the time for which the ring stands still when another node falls silent. */
+export function defaultLeaseMs({ map }: ServiceHost): number {
+  const read = (key: string) => map.number(`runtime.config.totem.${key}`, "u32") ?? 0;
+  const exclusionMs = read("failure_timeout") || read("token") + read("consensus") || EXCLUSION_MS;
+  return Math.ceil(1.5 * exclusionMs + 1000);
+}
+
+/**
+ * The leases that this node has confirmed. It confirms no other holder of a lock until the lease is released or has run
+ * out. Any two quorate rings have a node in common, so two leases cannot overlap, however long a holder's engine hangs.
+ */
+export class LeaseTable {
+  /** By the name of the lock, in the order of the last renewals. */
+  readonly #leases = new Map<
+    string,
+    { readonly holder: string; readonly token: bigint; readonly endMs: number }
+  >();
+  readonly #names = new Map<string, string>();
+  readonly #startMs: number;
+
+  constructor(readonly host: ServiceHost) {
+    this.#startMs = host.nowMs();
+  }
+
+  /**
+   * @param ownLeaseMs the length of the leases that this node grants
+   * @returns 0 if the lease is confirmed, and else for how long another one may still last
+   */
+  renew(nodeId: number, renewal: LockMessage, members: readonly number[], ownLeaseMs: number): number {
+    const { name, token, durationMs, flag } = renewal;
+    const nowMs = this.host.nowMs();
+    for (const [oldest, { endMs }] of this.#leases)
+      if (endMs <= nowMs) this.#delete(oldest);
+      else break;
+    const known = this.#leases.get(name);
+    if (known !== undefined && known.token !== token && known.endMs > nowMs)
+      return Math.ceil(known.endMs - nowMs);
+    if (known === undefined && this.#leases.size >= CLAIMS_MAX) return ownLeaseMs;
+    // This node has forgotten what it confirmed before it started, and a holder may be on a node that is away.
+    const forgottenMs = this.#startMs + ownLeaseMs - nowMs;
+    if (flag === 1 && forgottenMs > 0 && !this.#isWhole(members)) return Math.ceil(forgottenMs);
+    const holder = keyOf(nodeId, renewal);
+    this.#delete(name);
+    this.#leases.set(name, { holder, token, endMs: nowMs + durationMs });
+    this.#names.set(holder, name);
+    return 0;
+  }
+
+  /** Ends the lease of a request that has been released. */
+  end(nodeId: number, release: LockMessage): void {
+    const name = this.#names.get(keyOf(nodeId, release));
+    if (name !== undefined) this.#delete(name);
+  }
+
+  #delete(name: string): void {
+    const holder = this.#leases.get(name)?.holder ?? "";
+    // A node that has restarted uses the same numbers again.
+    if (this.#names.get(holder) === name) this.#names.delete(holder);
+    this.#leases.delete(name);
+  }
+
+  #isWhole(members: readonly number[]): boolean {
+    for (let at = 0; ; at++) {
+      const nodeId = this.host.map.number(`nodelist.node.${at}.nodeid`, "u32");
+      if (nodeId === undefined) return true;
+      if (!members.includes(nodeId)) return false;
+    }
+  }
+}
