@@ -81,7 +81,12 @@ export interface Cluster extends AsyncDisposable {
     listener: (event: EventOf<ClusterEvent, T>) => void,
     options?: ListenOptions,
   ): () => void;
-  /** Closes all connections and leaves all groups. */
+  /**
+   * Has `close` wait for `hook` while the connections are still open, so that what was built on the cluster can end in
+   * good order. Returns a function that removes the hook.
+   */
+  beforeClose(hook: () => Promise<void>): () => void;
+  /** Closes what was opened on the cluster, leaves all groups and closes all connections. */
   close(): Promise<void>;
 }
 
@@ -104,7 +109,11 @@ export async function connect(options: ConnectOptions = {}): Promise<Cluster> {
     await link.close();
     throw error;
   }
-  const close = () => link.close();
+  const hooks = new Set<() => Promise<void>>();
+  const close = async () => {
+    if (hooks.size > 0) await Promise.allSettled([...hooks].map((hook) => hook()));
+    await link.close();
+  };
   const cmap = new Cmap(link.of("cmap"));
   const services = {
     quorum: new Quorum(link.of("quorum")),
@@ -124,6 +133,10 @@ export async function connect(options: ConnectOptions = {}): Promise<Cluster> {
     longestPauseMs: link.longestPauseMs,
     service: ({ ipcName, createClient }) => createClient(link.of(ipcName)),
     on: (type, listener, listen) => link.listeners.on(type, listener, listen),
+    beforeClose: (hook) => {
+      hooks.add(hook);
+      return () => void hooks.delete(hook);
+    },
     close,
     [Symbol.asyncDispose]: close,
   };

@@ -27,6 +27,10 @@ export async function requestJoin(
       await ask(connection, request, "cpg join", signal);
       return;
     } catch (error) {
+      if (error instanceof CsError && error.code === "CS_ERR_EXIST") {
+        const advice = `A process with pid ${joiner.pid} on this node is a member already. Processes in different containers can have the same pid; give each its own with the option pid.`;
+        throw new CsError("CS_ERR_EXIST", "cpg join", { advice });
+      }
       const leaving =
         error instanceof CsError && (error.code === "CS_ERR_TRY_AGAIN" || error.code === "CS_ERR_BUSY");
       if (!leaving || attempt === JOIN_ATTEMPTS) throw error;
