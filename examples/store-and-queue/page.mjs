@@ -30,8 +30,8 @@ function tellChanges(response, cluster, map) {
   };
   let last = "";
   const look = () => {
-    const { writable, obstacle } = map.replicated;
-    const state = { writable, obstacle };
+    const { writable, readOnlyReason } = map.replicated;
+    const state = { writable, readOnlyReason };
     if (JSON.stringify(state) === last) return;
     last = JSON.stringify(state);
     response.write(`data: ${last}\n\n`);

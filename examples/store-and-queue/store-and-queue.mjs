@@ -6,24 +6,24 @@ import { replicatedMap } from "@corosync/replica";
 import { showPage } from "./page.mjs";
 
 const cluster = await connect();
-const map = await replicatedMap(cluster, "store and queue", { waitMs: 1000 });
+const map = await replicatedMap(cluster, "store and queue");
 
 const answers = {
-  "GET store": (path) => map.get(path),
-  "PUT store": (path, value) => map.set(path, value),
-  "POST jobs": (_, job) => map.set(`/jobs/${crypto.randomUUID()}`, job),
-  "DELETE jobs": async () => {
+  "GET store": (path, _, limit) => map.read(path, limit),
+  "PUT store": (path, value, limit) => map.set(path, value, limit),
+  "POST jobs": (_, job, limit) => map.set(`/jobs/${crypto.randomUUID()}`, job, limit),
+  "DELETE jobs": async (_path, _body, limit) => {
+    await map.sync(limit);
     // Take the oldest job. If another program took it first, try the next one.
     for (const [id, job] of map.entries("/jobs/"))
-      if (await map.update({ expect: { [id]: job }, delete: [id] })) return job;
+      if (await map.update({ expect: { [id]: job }, delete: [id] }, limit)) return job;
   },
 };
-createServer(async (request, response) => {
+createServer((request, response) => {
   const answer = answers[`${request.method} ${request.url.split("/")[1]}`];
   if (answer === undefined) return showPage(request, response, cluster, map);
-  try {
-    response.end(JSON.stringify((await answer(request.url, await text(request))) ?? null));
-  } catch (error) {
-    response.writeHead(503).end(error.message);
-  }
+  text(request)
+    .then((body) => answer(request.url, body, { waitMs: 1000 }))
+    .then((result) => response.end(JSON.stringify(result ?? null)))
+    .catch((error) => response.writeHead(503).end(error.message));
 }).listen(process.env.PORT, "127.0.0.1", () => console.log(`http://127.0.0.1:${process.env.PORT}/`));

@@ -1,12 +1,12 @@
-export type { Outcome, Place, StateMachine } from "./application.ts";
-export { Keeper } from "./keeper.ts";
-export { type Leadership, leader } from "./leader.ts";
-export { type MapChange, type MapCommand, type MapState, type MapUpdate, mapMachine } from "./map-state.ts";
-export { MemoryDisk } from "./memory-disk.ts";
-export { MemoryLines } from "./memory-lines.ts";
-export type { Door, Invitation, Offer } from "./messages.ts";
-export { Replica } from "./replica.ts";
-export type { Lines, Process, Proposal, ReplicaHost, ReplicaOptions, Take } from "./replica-host.ts";
-export { type Replicated, type ReplicatedEvent, type ReplicateOptions, replicate } from "./replicate.ts";
-export { type ChangesOptions, type ReplicatedMap, replicatedMap } from "./replicated-map.ts";
-export type { Disk, Kept, Save, Saved } from "./storage.ts";
+export type { MapChange, MapEntry, MapUpdate } from "./api/map-state.ts";
+export { type Replicated, type ReplicateOptions, replicate } from "./api/replicate.ts";
+export {
+  type ChangesOptions,
+  type ReplicatedMap,
+  replicatedMap,
+  type SetOptions,
+} from "./api/replicated-map.ts";
+export type { WaitOptions } from "./api/wait-limit.ts";
+export type { ReplicaEvent } from "./protocol/host.ts";
+export type { Serializer } from "./protocol/serializer.ts";
+export type { CommandContext, StateMachine } from "./protocol/state-machine.ts";

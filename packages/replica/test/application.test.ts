@@ -1,70 +1,74 @@
 import { expect, it } from "vitest";
-import { Application } from "../src/application.ts";
-import type { Entry } from "../src/entry-log.ts";
-import { mapMachine } from "../src/index.ts";
+import { mapMachine } from "../src/api/map-state.ts";
+import type { StateMachine } from "../src/index.ts";
+import { Application } from "../src/protocol/application.ts";
+import { bytesOf } from "../src/protocol/messages.ts";
 
-function entry(fields: Partial<Entry>): Entry {
-  return { term: 1, voters: null, from: "", first: 0, timeMs: 0, commands: "", ...fields };
+const PREFIX = { index: 1, digest: 0, terms: [] };
+
+function restored(chunks: Iterable<string>) {
+  const application = new Application(mapMachine(() => undefined));
+  const [first, ...others] = [...chunks].map(bytesOf);
+  const snapshot = application.openSnapshot(first!);
+  for (const chunk of others) snapshot.add(chunk);
+  application.restore(snapshot);
+  return application.state;
 }
 
-const newMap = () => new Application(mapMachine(() => undefined));
-
 it("compares a large state in sections that leave out no item", () => {
-  const map = newMap();
-  const value = "x".repeat(1_500_000);
-  const keys = [..."abcdefg"];
-  for (const key of keys) map.state.set(key, value, null);
-  const sums = (item = 0): string[] => {
-    const { sum, next } = map.checksum(item);
-    return next === 0 ? [sum] : [sum, ...sums(next)];
+  const sumsOf = (changed: number) => {
+    const items = Array.from({ length: 10 }, (_, i) => (i === changed ? "y" : "x").repeat(1_500_000));
+    const machine: StateMachine<string[], never, void> = {
+      initial: () => items,
+      apply: () => undefined,
+      snapshot: (list) => list,
+    };
+    const application = new Application(machine);
+    const sums: string[] = [];
+    for (let first = 0; first > 0 || sums.length === 0; ) {
+      const { sum, next } = application.checksum(first);
+      sums.push(sum);
+      first = next;
+    }
+    return sums;
   };
-  const right = sums();
-  expect(right).toHaveLength(3);
-  for (const key of keys) {
-    map.state.set(key, `${value}y`, null);
-    expect(sums().filter((sum) => !right.includes(sum))).toHaveLength(1);
-    map.state.set(key, value, null);
-  }
+  const unchanged = sumsOf(-1);
+  expect(unchanged.length).toBeGreaterThan(2);
+  for (let changed = 0; changed < 10; changed++) expect(sumsOf(changed)).not.toEqual(unchanged);
 });
 
-it("hands over a map as it was when the transfer began", () => {
-  const [giver, taker] = [newMap(), newMap()];
-  giver.state.set("a", "old", 99);
-  const pieces = giver.pieces();
-  giver.apply(entry({ from: "p", first: 1, commands: '[[["a","new"]],[["b","new"]]]' }), 1, null);
-  expect(giver.state.values.size).toBe(2);
-  taker.restore([...pieces]);
-  expect([...taker.state.values, ...taker.state.ends]).toEqual([
-    ["a", "old"],
-    ["a", 99],
-  ]);
-  expect(taker.has("p", 1)).toBeNull();
+it("hands over a map as it was when the transfer began, with order, revisions and expiry times", () => {
+  const application = new Application(mapMachine(() => undefined));
+  for (let i = 2500; i > 0; i--)
+    application.state.apply(["set", `key\n${i}`, `"${i}"`, i % 2 === 0 ? null : i], 100);
+  const before = [...application.state.entries];
+  const chunks = application.snapshot(PREFIX);
+  application.state.apply(["touch", "key\n1", 9], 100);
+  application.state.apply(["clear", ""], 100);
+  const copy = restored(chunks);
+  expect([...copy.entries]).toEqual(before);
+  expect([copy.revision, copy.nextExpiryMs]).toEqual([2500, 101]);
 });
 
-it("hands over a map of many entries in their order, with the times at which they expire", () => {
-  const [giver, taker] = [newMap(), newMap()];
-  for (let i = 2500; i > 0; i--) giver.state.set(`${i}`, `[${i}]`, i % 7 === 0 ? i : null);
-  taker.restore([...giver.pieces()]);
-  expect([...taker.state.values]).toEqual([...giver.state.values]);
-  expect([taker.state.ends, taker.state.nextEndMs]).toEqual([giver.state.ends, 7]);
+it("treats an expired key as absent before it is removed, and reports its expiry once", () => {
+  const types: string[] = [];
+  const state = mapMachine(({ type }) => types.push(type)).initial();
+  for (const key of ["a", "b", "c"]) state.apply(["set", key, "[5]", 10], 0);
+  expect([state.get("a", 9)?.value, state.get("a", 10)]).toEqual(["[5]", undefined]);
+  expect(state.apply(["increment", "a", 1, "keep"], 10)).toBe(1);
+  expect([state.apply(["touch", "b", 10], 10), state.apply(["delete", "b"], 10)]).toEqual([false, false]);
+  state.apply(["expire"], 10);
+  expect(types.slice(3)).toEqual(["expire", "set", "expire", "expire"]);
+  expect([[...state.entries.keys()], state.nextExpiryMs]).toEqual([["a"], Number.POSITIVE_INFINITY]);
 });
 
-it("refuses a state that JSON would silently empty", () => {
-  const application = new Application({ initial: () => ({ users: [new Set()] }), apply: () => undefined });
-  expect(() => application.pieces()).toThrow("a state with a Set in it needs snapshot and restore");
-});
-
-it("does not apply a command again that came with a merged side while its proposer was away", () => {
-  const machine = {
-    initial: () => [] as number[],
-    apply: (list: number[], item: number) => list.push(item),
-    merge: (ours: number[], theirs: number[]) => [...new Set([...ours, ...theirs])],
-  };
-  const [ours, theirs] = [new Application(machine), new Application(machine)];
-  const command = entry({ from: "p", first: 1, commands: "[[7]]" });
-  theirs.apply(command, 1, null);
-  const side = entry({ from: "q", first: 1, commands: `[${theirs.side()}]` });
-  const entries = [side, entry({ voters: ["q"] }), entry({ voters: ["q", "p"] }), command];
-  for (const [i, each] of entries.entries()) ours.apply(each, i + 1, null);
-  expect(ours.state).toEqual([7]);
+it("refuses a state that would not come back as it is, and versions that do not grow", () => {
+  const machine = { initial: () => ({}), apply: () => undefined };
+  expect(() => new Application({ ...machine, initial: () => [new AbortController()] })).toThrow(
+    "AbortController",
+  );
+  expect(() => new Application({ ...machine, previous: machine, migrate: () => ({}) })).toThrow(
+    "a higher version",
+  );
+  expect(() => new Application({ ...machine, version: 2, previous: machine })).toThrow("needs migrate");
 });

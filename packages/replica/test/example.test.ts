@@ -11,7 +11,7 @@ const EXAMPLE = fileURLToPath(
   new URL("../../../examples/store-and-queue/store-and-queue.mjs", import.meta.url),
 );
 const programs: ChildProcess[] = [];
-const ring = new MemoryCluster(2);
+const ring = new MemoryCluster(3);
 
 afterEach(async () => {
   for (const program of programs.splice(0)) program.kill("SIGKILL");
@@ -56,8 +56,8 @@ it("shares a store and a job queue in 25 lines, and loses nothing when a program
   expect(
     lines.filter((line) => line !== "" && !line.trimStart().startsWith("//")).length,
   ).toBeLessThanOrEqual(25);
-  const nodes = await Promise.all([ring.start(1), ring.start(2)]);
-  const one = await start(nodes[0]!);
+  const nodes = await Promise.all([ring.start(1), ring.start(2), ring.start(3)]);
+  const [one] = await Promise.all([start(nodes[0]!), start(nodes[2]!)]);
   await one.ask("PUT", "store/colour", "green");
   await one.ask("POST", "jobs", "wash");
   const two = await start(nodes[1]!);
@@ -82,6 +82,6 @@ it("gives each job to one program, and tells browsers of each change", async () 
     told += chunk;
     if (told.split('"key":').length > 2 * numbers.length) break;
   }
-  expect(told).toMatch(/^data: {"writable":true,"obstacle":null}\n\ndata: {"nodeId":2}\n\n/);
+  expect(told).toMatch(/^data: {"writable":true,"readOnlyReason":null}\n\ndata: {"nodeId":2}\n\n/);
   expect((await fetch(`${programs[0]!.address}favicon.ico`)).status).toBe(404);
 });

@@ -14,6 +14,7 @@ export interface MemoryNode {
   readonly cluster: Cluster;
   /** The directory through which other programs on this machine connect to the node. */
   readonly socketDirectory: string;
+  readonly map: Icmap;
   /** Stops the node as if its machine had lost power. */
   die(): Promise<void>;
 }
@@ -23,6 +24,8 @@ export class MemoryCluster {
   readonly #network = createMemoryNetwork();
   readonly #members: readonly Member[];
   readonly #sequences = new Map<number, number>();
+  /** A node that starts again has the same sockets, so that programs can reconnect. */
+  readonly #directories = new Map<number, string>();
   readonly #running = new Set<MemoryNode>();
 
   constructor(readonly nodeCount: number) {
@@ -61,7 +64,8 @@ export class MemoryCluster {
         return () => clearTimeout(timer);
       },
     });
-    const socketDirectory = mkdtempSync(join(tmpdir(), "replica-"));
+    const socketDirectory = this.#directories.get(nodeId) ?? mkdtempSync(join(tmpdir(), "replica-"));
+    this.#directories.set(nodeId, socketDirectory);
     await executive.serve((service, handler) =>
       listenStream({ service, handler, address: serviceAddress(service, socketDirectory) }),
     );
@@ -70,12 +74,15 @@ export class MemoryCluster {
     const node: MemoryNode = {
       cluster,
       socketDirectory,
+      map,
       die: async () => {
-        this.#running.delete(node);
+        if (!this.#running.delete(node)) return;
+        const noticed = cluster.connected && new Promise((resolve) => cluster.on("disconnected", resolve));
         await driver.close();
         await executive.close(AbortSignal.abort());
+        await noticed;
+        await new Promise(setImmediate);
         await cluster.close();
-        rmSync(socketDirectory, { recursive: true });
       },
     };
     this.#running.add(node);
@@ -84,5 +91,7 @@ export class MemoryCluster {
 
   async stop(): Promise<void> {
     await Promise.all([...this.#running].map((node) => node.die()));
+    for (const directory of this.#directories.values()) rmSync(directory, { recursive: true });
+    this.#directories.clear();
   }
 }

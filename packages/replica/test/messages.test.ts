@@ -1,37 +1,34 @@
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { decodeHead, decodeMessage, encodeCommands, encodePiece, encodePlace } from "../src/messages.ts";
+import { bytesOf, decodeMessage, encodeMessage, type Message } from "../src/protocol/messages.ts";
 
-it("reads what it writes", () => {
-  expect(decodeMessage(encodeCommands(3, 7, 1_800_000_000_000, 5, '[["ä"]]'))).toEqual({
-    kind: "commands",
-    term: 3,
-    first: 7,
-    timeMs: 1_800_000_000_000,
-    has: 5,
-    commands: '[["ä"]]',
-  });
-  expect(decodeMessage(encodePlace("have", 3, 9))).toEqual({ kind: "have", term: 3, place: 9 });
-  const piece = decodeMessage(encodePiece("1.2.x", 4, 0, "{}"));
-  expect(piece).toMatchObject({ kind: "piece", to: "1.2.x", number: 4, part: 0 });
+const MESSAGES: readonly Message[] = [
+  { kind: "ack", termId: 2 ** 47, ackIndex: 0 },
+  { kind: "commands", termId: 1, ackIndex: 2, sequence: 3, version: 4, timeMs: 1e12, text: "\ufeff1\né" },
+  { kind: "merge", termId: 1, ackIndex: 2, sequence: 3, version: 4, timeMs: 5, text: "é".repeat(50_000) },
+  { kind: "part", transfer: 7, number: 0, ends: 1, body: Buffer.from("a\nb") },
+  { kind: "viewChange", view: "b", after: "a", voters: { current: [[1, "1.a"]], previous: null } },
+  { kind: "offer", transfer: 7, port: 5410, key: "0f".repeat(32) },
+];
+
+it.each(MESSAGES)("reads a message of the kind $kind as it was written", (message) => {
+  expect(decodeMessage(encodeMessage(message))).toEqual(message);
 });
 
-it("takes any bytes for a message or for nothing", () => {
-  const begins = fc.constantFrom(
-    "",
-    "c",
-    "h",
-    "p",
-    '{"kind":"greeting",',
-    '{"kind":"fetch","term":1,',
-    "{",
-    "null",
-  );
+it("refuses a message that lacks a field, or has one of another type", () => {
+  for (const message of MESSAGES.slice(4))
+    for (const field of Object.keys(message))
+      for (const value of [undefined, -1, {}, [[]]])
+        expect(decodeMessage(bytesOf(JSON.stringify({ ...message, [field]: value }))), field).toBeNull();
+});
+
+it("does not throw for damaged bytes", () => {
+  const damage = fc.tuple(fc.constantFrom(...MESSAGES), fc.nat(60), fc.nat(255), fc.nat(100));
   fc.assert(
-    fc.property(begins, fc.uint8Array({ maxLength: 60 }), fc.json(), (begin, bytes, json) => {
-      const text = new TextEncoder().encode(begin + json);
-      for (const message of [bytes, text, new Uint8Array([...text, ...bytes])]) decodeMessage(message);
-      expect(decodeHead(json)).toBeNull();
+    fc.property(damage, ([message, at, byte, length]) => {
+      const bytes = Uint8Array.from(encodeMessage(message).subarray(0, length));
+      bytes[at] = byte;
+      expect(() => decodeMessage(bytes)).not.toThrow();
     }),
   );
 });

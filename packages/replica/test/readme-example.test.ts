@@ -9,11 +9,10 @@ const README = readFileSync(new URL("../README.md", import.meta.url), "utf8");
 /** The code blocks are compiled together, as one program. */
 it("shows examples that are right under the strictness of this repository", async () => {
   const pieces = [...README.matchAll(/```[jt]s[^\n]*\n(.*?)```/gs)].map(([, source]) => source!);
-  expect(pieces).toHaveLength(6);
+  expect(pieces).toHaveLength(7);
   const directory = mkdtempSync(join(import.meta.dirname, "readme-"));
   try {
-    const bills = "declare function sendBills(how: { readonly fence: number }): Promise<void>;\n";
-    writeFileSync(join(directory, "example.ts"), `${bills}${pieces.join("")}console.log(job);\n`);
+    writeFileSync(join(directory, "example.ts"), `${pieces.join("")}console.log(job);\n`);
     const project = { extends: "../../../../tsconfig.tests.json", include: ["*.ts"] };
     writeFileSync(join(directory, "tsconfig.json"), JSON.stringify(project));
     const tsc = await promisify(execFile)("npx", ["tsc", "-p", directory]).catch((error) => error);

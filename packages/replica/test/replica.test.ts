@@ -1,196 +1,367 @@
-import { expect, it } from "vitest";
-import { ShakenGroup } from "./shaken-group.ts";
+import { describe, expect, it } from "vitest";
+import type { StateMachine } from "../src/index.ts";
+import { MemoryDisk, type Mode } from "../src/testing/index.ts";
+import { LIST, type Node, type Program, ShakenGroup } from "./shaken-group.ts";
 
-const RETURN_MS = 3000;
-/** Long enough for members that lost their engines to be removed from the voters. */
-const QUIET_STEPS = 6000;
+const HOUR_MS = 3_600_000;
+let group: ShakenGroup;
+const node = (nodeId: number): Node => group.nodes[nodeId - 1]!;
+const on = (nodeId: number): Program => node(nodeId).programs[0]!;
+const form = (...sides: number[][]) => group.form(sides.map((side) => side.map(node)));
+const eventsOf = ({ events }: Program) => events.map(({ type }) => type);
 
-function settle(group: ShakenGroup): void {
-  group.form([group.nodes]);
-  for (let i = 0; i < QUIET_STEPS; i++) group.step();
+/** Starts a program on each of `nodeIds`, and lets them come to rest. */
+async function begin(nodeCount: number, nodeIds: number[], mode: Mode = "memory"): Promise<void> {
+  group = new ShakenGroup(nodeCount, 1, mode);
+  for (const nodeId of nodeIds) group.start(node(nodeId));
+  await group.run(1000);
 }
 
-/** Whether a majority of every living member's list of voters would survive the death of this program. */
-function isSpare(group: ShakenGroup, pid: number): boolean {
-  const living = group.programs.filter((program) => program.pid !== pid);
-  const ids = living.map(({ replica }) => replica.id);
-  return group.programs.every(({ replica: { voters } }) => {
-    const left = voters.filter((id) => ids.includes(id)).length;
-    return voters.length === 0 || left * 2 > voters.length;
+/** @returns whether the write is acknowledged within 2 seconds */
+async function writes(program: Program): Promise<boolean> {
+  const command = group.propose(program);
+  await group.run(2000);
+  return group.acknowledged.has(command);
+}
+
+function expectAllWrites(...programs: Program[]): void {
+  expect(group.acknowledged.size).toBeGreaterThan(0);
+  for (const { replica } of programs)
+    expect(replica.state).toEqual(expect.arrayContaining([...group.acknowledged]));
+}
+
+describe("an acknowledged write is on a majority of the nodes", () => {
+  it("takes no write from programs on one node, however many they are", async () => {
+    await begin(3, [1, 1, 1]);
+    expect(await writes(on(1))).toBe(false);
+    expect(on(1).replica.readOnlyReason).toBe("there is no majority; waiting for a program on nodes 2, 3");
   });
-}
 
-/** @param merges lets every side write; no program dies then, since an isolated one has the only copy of its writes */
-function shake(seed: number, merges = false): { readonly group: ShakenGroup; readonly acknowledged: number } {
-  const group = new ShakenGroup(2 + (seed % 4), seed, seed % 3 === 0 && !merges ? 0 : RETURN_MS, merges);
-  group.startProgram(group.nodes[0]!);
-  // Some groups have time to work between two faults, others hardly ever.
-  const calm = group.pick([1, 4, 10]);
-  for (let i = 0; i < 6000; i++) {
-    group.step();
-    const chance = group.below(1000 * calm);
-    const node = group.pick(group.nodes);
-    if (group.below(10) === 0 && node.program !== null) group.propose(node.program);
-    if (chance < 6) {
-      const left = group.nodes.filter(() => group.below(2) === 0);
-      const sides = [left, group.nodes.filter((other) => !left.includes(other))];
-      const parts = group.below(2) === 0 ? [group.nodes] : sides.filter(({ length }) => length > 0);
-      group.install(parts);
-      // These engines die after the old ring's last messages, before they can tell that some were left out.
-      for (const each of group.nodes) if (group.returnMs > 0 && group.below(4) === 0) group.loseEngine(each);
-      group.tell(parts);
-    } else if (chance < 8 && node.ring !== null) {
-      if (group.returnMs > 0 || node.program === null || isSpare(group, node.program.pid))
-        group.loseEngine(node);
-    } else if (chance < 14 && node.program === null) group.startProgram(node);
-    else if (chance < 17 && !merges && node.program !== null && isSpare(group, node.program.pid))
-      group.endProgram(node);
-  }
-  const acknowledged = group.acknowledged.size;
-  settle(group);
-  return { group, acknowledged };
-}
+  it.each(["kill", "close"] as const)(
+    "takes no write from the last of three programs after a %s",
+    async (end) => {
+      await begin(3, [1, 2, 3]);
+      for (const nodeId of [2, 3]) {
+        group[end](on(nodeId));
+        await group.run(10_000);
+      }
+      expect(await writes(on(1))).toBe(false);
+      expect(on(1).events.at(-1)).toEqual({
+        type: "readOnly",
+        reason: expect.stringMatching(/waiting for nodes 2, 3$/),
+      });
+    },
+  );
 
-it("keeps replicas equal and loses nothing that it acknowledged, whatever the group does", () => {
-  let total = 0;
-  for (let seed = 1; seed <= 60; seed++) {
-    const { group, acknowledged } = shake(seed);
-    const lists = group.programs.map(({ replica }) => replica.state);
-    const words = `seed ${seed}`;
-    for (const list of lists) expect(list, words).toEqual(lists[0]);
-    for (const command of group.acknowledged) expect(lists[0], words).toContain(command);
-    for (const { replica } of group.programs) expect(replica.writable, words).toBe(true);
-    expect(group.diverged, words).toBe(0);
-    total += acknowledged;
-  }
-  expect(total).toBeGreaterThan(3000);
+  it.each(["memory", "disk"] as const)(
+    "begins with any majority, and survives clean restarts in %s",
+    async (mode) => {
+      group = new ShakenGroup(3, 1, mode);
+      form([1, 2], [3]);
+      for (const nodeId of [1, 2]) group.start(node(nodeId));
+      for (const nodeId of [1, 2, 1]) {
+        expect(await writes(on(nodeId))).toBe(true);
+        group.close(on(nodeId));
+        await group.run(1000);
+        group.start(node(nodeId));
+        await group.run(1000);
+      }
+      expect(await writes(on(2))).toBe(true);
+      expectAllWrites(on(1), on(2));
+    },
+  );
+
+  it("needs no other node in a cluster of one", async () => {
+    await begin(1, [1]);
+    expect(await writes(on(1))).toBe(true);
+  });
+
+  it("follows the list of nodes while writes go on", async () => {
+    group = new ShakenGroup(5, 1);
+    group.reload([1, 2, 3]);
+    for (const each of group.nodes) group.start(each);
+    expect(await writes(on(5))).toBe(true);
+    group.reload([3, 4, 5], [node(1)]);
+    await group.run(1000);
+    expect(on(3).replica.voters).toEqual([1, 2, 3]);
+    group.reload([3, 4, 5]);
+    expect(await writes(on(1))).toBe(true);
+    expect(on(3).replica.voters).toEqual([3, 4, 5]);
+    form([1, 2, 3], [4, 5]);
+    expect([await writes(on(1)), await writes(on(4))]).toEqual([false, true]);
+  });
+
+  it("gives a node's vote to its other program when the first one dies", async () => {
+    await begin(3, [1, 1, 2, 3]);
+    group.kill(on(1));
+    await group.run(1000);
+    form([1, 2], [3]);
+    expect(await writes(on(1))).toBe(true);
+  });
+
+  it("lets a learner write, but neither create a state nor count as a copy", async () => {
+    await begin(3, [1]);
+    const learner = group.start(node(2), { mode: null });
+    expect(await writes(learner)).toBe(false);
+    group.start(node(3));
+    expect(await writes(learner)).toBe(true);
+    group.close(on(3));
+    await group.run(1000);
+    expect(await writes(learner)).toBe(false);
+  });
 });
 
-it("lets every side write where states can be merged, and has all of it when they meet", () => {
-  // With 465, two histories compare their states at the same place.
-  for (const seed of [...Array.from({ length: 30 }, (_, i) => i + 1), 465]) {
-    const { group } = shake(seed, true);
-    const [first, ...others] = group.programs.map(({ replica }) => replica.state);
-    const words = `seed ${seed}`;
-    for (const list of others) expect(list, words).toEqual(first);
-    for (const command of group.acknowledged) expect(first, words).toContain(command);
-    expect(new Set(first).size, words).toBe(first!.length);
-    expect(group.diverged, words).toBe(0);
-  }
-});
+describe("nothing is lost in silence", () => {
+  it.each([[[1]], [[1, 2]], [[1, 2, 3]]])(
+    "keeps the state when new programs on %j come before those that have it",
+    async (early) => {
+      await begin(3, [1, 2, 3]);
+      await writes(on(1));
+      const owners = group.nodes.map((each) => {
+        group.loseEngine(each);
+        return { each, programs: each.programs.splice(0), joins: each.queue.splice(0) };
+      });
+      form([1, 2, 3]);
+      for (const nodeId of early) group.start(node(nodeId));
+      await group.run(10_000);
+      for (const { each, programs, joins } of owners) {
+        each.programs.push(...programs);
+        each.queue.push(...joins);
+        await group.run(1000);
+      }
+      await group.run(2000);
+      expectAllWrites(...group.programs);
+    },
+  );
 
-/** A busy group splits, and some engines die before they can report the messages that they left out. */
-function dieAtHole(seed: number): ShakenGroup {
-  const group = new ShakenGroup(3 + (seed % 3), seed, RETURN_MS);
-  const run = (steps: number, proposes: boolean) => {
-    for (let i = 0; i < steps; i++) {
-      group.step();
-      if (proposes && group.below(8) === 0) group.propose(group.pick(group.programs));
+  it("keeps the state through a rolling restart that does not wait for the new programs", async () => {
+    await begin(3, [1, 2, 3]);
+    await writes(on(1));
+    for (const each of group.nodes) {
+      const [old] = each.programs;
+      group.close(old!);
+      await group.run(5000, () => !each.programs.includes(old!));
+      group.start(each);
     }
+    await group.run(3000);
+    expectAllWrites(...group.programs);
+  });
+
+  it("tells programs that waited for a state when its last copy has gone", async () => {
+    await begin(3, [1, 2, 3]);
+    group.isStrict = false;
+    await writes(on(1));
+    for (const nodeId of [2, 3]) group.kill(on(nodeId));
+    for (const nodeId of [2, 3]) group.start(node(nodeId));
+    await group.run(1000);
+    group.kill(on(1));
+    await group.run(5000);
+    expect(group.failed.map(({ error }) => error!.code)).toContain("CS_ERR_NOT_EXIST");
+    expect(group.programs.filter(({ replica }) => replica.created)).toEqual([]);
+  });
+
+  it.each([
+    ["lost its memory", "memory", () => new MemoryDisk()],
+    ["lost its disk", "disk", () => new MemoryDisk()],
+    ["was restored from a backup", "disk", (backup: MemoryDisk) => backup],
+  ] as const)("does not let a member that %s vote with one that lags", async (_, mode, diskOf) => {
+    await begin(3, [1, 2, 3], mode);
+    const backup = node(2).disk.backUp();
+    form([1, 2], [3]);
+    expect(await writes(on(1))).toBe(true);
+    group.kill(on(2));
+    node(2).disk = diskOf(backup);
+    form([1], [2, 3]);
+    group.start(node(2));
+    expect(await writes(on(2))).toBe(false);
+    form([1, 2, 3]);
+    expect(await writes(on(2))).toBe(true);
+    expectAllWrites(...group.programs);
+  });
+
+  it("keeps a directory with writes that the others lack, after a rollback that nobody could notice", async () => {
+    await begin(3, [1, 2, 3], "disk");
+    group.isStrict = false;
+    const image = node(2).disk.backUp(false);
+    form([1, 2], [3]);
+    await writes(on(1));
+    const [lost] = group.acknowledged;
+    group.kill(on(2));
+    node(2).disk = image;
+    form([1], [2, 3]);
+    group.start(node(2));
+    for (let i = 0; i < 2; i++) {
+      expect(await writes(on(2))).toBe(true);
+      form([2, 3]);
+    }
+    form([1, 2, 3]);
+    await group.run(2000);
+    expect(group.failed.map(({ node, error }) => [node.nodeId, error!.code])).toEqual([[1, "CS_ERR_EXIST"]]);
+    expect(on(2).events).toContainEqual({ type: "conflict", nodeId: 1 });
+    expect(group.start(node(1)).replica.state).toEqual([lost]);
+  });
+
+  it.each(["memory", "disk"] as const)(
+    "reports a lost majority in %s, and goes on only when told to",
+    async (mode) => {
+      await begin(3, [1, 2, 3], mode);
+      await writes(on(1));
+      for (const nodeId of [2, 3]) {
+        group.kill(on(nodeId));
+        node(nodeId).disk = new MemoryDisk();
+        group.start(node(nodeId));
+      }
+      await group.run(10_000);
+      expect(eventsOf(on(1))).toContain("majorityLost");
+      expect(await writes(on(1))).toBe(false);
+      on(1).replica.setRecovering(true);
+      expect(await writes(on(2))).toBe(true);
+      expect(eventsOf(on(3))).toContain("recovered");
+      expectAllWrites(...group.programs);
+    },
+  );
+
+  it("opens a backup on a node of its own, when told that the other nodes are gone", async () => {
+    await begin(3, [1, 2, 3], "disk");
+    await writes(on(1));
+    for (const program of group.programs) group.kill(program);
+    node(1).disk = node(1).disk.backUp();
+    form([1]);
+    const program = group.start(node(1), { nodes: [1], recover: true });
+    await group.run(5000);
+    expect(await writes(program)).toBe(true);
+    expectAllWrites(program);
+  });
+
+  it("has a replica that differs take the state of the others", async () => {
+    await begin(3, [1, 2, 3]);
+    group.isStrict = false;
+    await writes(on(1));
+    on(2).replica.state.push(99);
+    await group.run(15_000);
+    expect(group.programs.map(({ replica }) => replica.state)).toEqual([[1], [1], [1]]);
+    expect(group.programs.map((program) => eventsOf(program).includes("replaced"))).toEqual([
+      false,
+      true,
+      false,
+    ]);
+  });
+});
+
+describe("the shared time", () => {
+  const errorsMs = () => group.programs.map(({ replica }) => Math.abs(replica.timeMs - 1e12 - group.nowMs));
+
+  it.each([1, 2, 3].flatMap((nodeId) => [HOUR_MS, -HOUR_MS].map((skewMs) => [nodeId, skewMs])))(
+    "ignores the clock of node %i, which is wrong by %i ms, also after a power cut",
+    async (nodeId, skewMs) => {
+      group = new ShakenGroup(3, 1, "disk");
+      node(nodeId).skewMs = skewMs;
+      for (let run = 0; run < 2; run++) {
+        for (const each of group.nodes) group.start(each);
+        expect(await writes(on(nodeId))).toBe(true);
+        expect(Math.max(...errorsMs())).toBeLessThan(1000);
+        for (const each of group.nodes) group.cutPower(each);
+        await group.run(5000);
+        form([1, 2, 3]);
+      }
+    },
+  );
+
+  it("does not move when all wall clocks are set", async () => {
+    await begin(3, [1, 2, 3]);
+    for (const each of group.nodes) each.skewMs = HOUR_MS;
+    form([1, 2, 3]);
+    await writes(on(1));
+    expect(Math.max(...errorsMs())).toBeLessThan(1000);
+  });
+});
+
+describe("writable", () => {
+  it("turns false within three seconds when the ring stands still or a majority hangs, without any write", async () => {
+    await begin(3, [1, 2, 3]);
+    group.stopped.add(node(2)).add(node(3));
+    await group.run(3000);
+    expect(on(1).replica.readOnlyReason).toBe("there is no majority; waiting for nodes 2, 3");
+    node(1).ring = null;
+    await group.run(3000);
+    expect(on(1).replica.readOnlyReason).toBe("the ring delivers no messages to this node");
+  });
+
+  it("stays true while a minority hangs and members come and go", async () => {
+    await begin(3, [1, 2, 3]);
+    group.stopped.add(node(3));
+    const visitor = group.start(node(2));
+    expect(await writes(visitor)).toBe(true);
+    group.close(visitor);
+    expect(await writes(on(1))).toBe(true);
+    expect(eventsOf(on(1))).toEqual(["writable"]);
+  });
+});
+
+describe("an upgrade", () => {
+  /** The list with negative numbers. `migrate` gives a wrong result if it runs twice, or not at all. */
+  const NEGATED: StateMachine<number[], number, number> = {
+    ...LIST,
+    apply: (list, command) => list.push(-command),
+    version: 2,
+    previous: LIST,
+    migrate: (list: number[]) => list.map((item) => -item),
   };
-  for (const node of group.nodes) group.startProgram(node);
-  for (let split = 0; split < 4; split++) {
-    run(2500, false);
-    run(group.below(100), true);
-    const sides = group.nodes.map((node) => [node]);
-    group.install(sides);
-    for (const node of group.nodes) if (group.below(2) === 0) group.loseEngine(node);
-    group.tell(sides);
-    group.form([group.nodes]);
-  }
-  settle(group);
-  return group;
-}
-
-it("does not go on with a log that has a hole, though its member cannot know of the hole", () => {
-  for (let seed = 1; seed <= 60; seed++) {
-    const group = dieAtHole(seed);
-    const lists = group.programs.map(({ replica }) => replica.state);
-    for (const list of lists) expect(list, `seed ${seed}`).toEqual(lists[0]);
-    expect(lists[0], `seed ${seed}`).toEqual(expect.arrayContaining([...group.acknowledged]));
-    expect(group.acknowledged.size, `seed ${seed}`).toBeGreaterThan(0);
-    expect(group.diverged, `seed ${seed}`).toBe(0);
-  }
-});
-
-it("has a replica that differs take the state of the others", () => {
-  const group = new ShakenGroup(3, 1, 0);
-  for (const node of group.nodes) group.startProgram(node);
-  for (let i = 0; i < 1000; i++) {
-    group.step();
-    if (i % 50 === 0) group.propose(group.pick(group.programs));
-  }
-  const [, wrong] = group.programs;
-  wrong!.replica.state[0] = -1;
-  for (let i = 0; i < 6000; i++) group.step();
-  expect(group.diverged).toBe(1);
-  const [first, ...others] = group.programs.map(({ replica }) => replica.state);
-  expect(first).not.toContain(-1);
-  for (const list of others) expect(list).toEqual(first);
-  expect(wrong!.replica.writable).toBe(true);
-});
-
-it("merges a side though one of its members dies as the sides meet", () => {
-  for (let steps = 0; steps < 600; steps += 25) {
-    const group = new ShakenGroup(4, 1, 0, true);
-    const run = (count: number) => {
-      for (let i = 0; i < count; i++) group.step();
-    };
-    for (const node of group.nodes) group.startProgram(node);
-    run(2000);
-    group.form([group.nodes.slice(0, 2), group.nodes.slice(2)]);
-    run(1000);
-    for (const program of group.programs) group.propose(program);
-    run(1000);
-    group.form([group.nodes]);
-    run(steps);
-    for (const [i, { replica }] of group.programs.entries())
-      if (replica.writable) expect(replica.state, `${steps}`).toContain(i + 1);
-    for (const index of [0, 2]) group.endProgram(group.nodes[index]!);
-    run(3000);
+  const expectMigrated = () => {
     for (const { replica } of group.programs)
-      expect(replica.state.toSorted(), `${steps}`).toEqual([1, 2, 3, 4]);
-  }
-});
-
-it("counts a member no more that leaves, though its engine goes on", () => {
-  const group = new ShakenGroup(2, 1, RETURN_MS);
-  for (const node of group.nodes) group.startProgram(node);
-  const work = () => {
-    for (let i = 0; i < 3000; i++) group.step();
+      expect(replica.state).toEqual([...group.acknowledged].map((n) => -n));
   };
-  work();
-  const [stays, leaves] = group.programs.map(({ replica }) => replica);
-  expect(stays!.voters).toHaveLength(2);
-  leaves!.leave();
-  work();
-  expect(stays!.voters).toEqual([stays!.id]);
-});
 
-it("begins another history when a majority ends with commands that only it had", () => {
-  const group = new ShakenGroup(3, 1, 0);
-  const [survivor, ...others] = group.nodes;
-  const work = () => {
-    for (let i = 0; i < 2000; i++) {
-      group.step();
-      if (i < 1000 && i % 50 === 0) group.propose(group.pick(group.programs));
+  it.each(["memory", "disk"] as const)("keeps the state in %s while the old programs write", async (mode) => {
+    await begin(3, [1, 2, 3], mode);
+    group.isStrict = false;
+    for (const nodeId of [1, 2, 3]) {
+      expect(await writes(on(3))).toBe(true);
+      group.close(on(nodeId));
+      await group.run(1000);
+      const upgraded = group.start(node(nodeId), {}, NEGATED);
+      await group.run(1000);
+      expect(upgraded.replica.isReady).toBe(true);
+      expect(upgraded.replica.state[0]).toBe(-1);
+      if (nodeId === 2)
+        expect(upgraded.replica.readOnlyReason).toBe("a program on node 3 runs an older version");
     }
-  };
-  for (const node of group.nodes) group.startProgram(node);
-  work();
-  group.form([[survivor!], others]);
-  work();
-  const { replica } = survivor!.program!;
-  const { history } = replica;
-  const lost = others[0]!.program!.replica;
-  expect(lost.history).toBe(history);
-  expect(lost.state.length).toBeGreaterThan(replica.state.length);
+    expect(await writes(on(1))).toBe(true);
+    expectMigrated();
+    expect(group.failed).toEqual([]);
+    group.start(node(1), { mode: null });
+    await group.run(1000);
+    expect(group.failed[0]!.error!.message).toContain(
+      "The state has version 2, and this program has version 1",
+    );
+  });
 
-  for (const node of others) group.endProgram(node);
-  group.form([group.nodes]);
-  for (const node of others) group.startProgram(node);
-  work();
-  expect(replica.writable).toBe(true);
-  expect(replica.history).not.toBe(history);
-  for (const program of group.programs) expect(program.replica.state).toEqual(replica.state);
+  it("migrates directories when all programs start in the new version", async () => {
+    await begin(3, [1, 2, 3], "disk");
+    group.isStrict = false;
+    await writes(on(1));
+    for (const program of group.programs) group.kill(program);
+    for (const each of group.nodes) group.start(each, {}, NEGATED);
+    expect(await writes(on(1))).toBe(true);
+    expectMigrated();
+  });
+
+  it("refuses a new version without migrate instead of beginning anew", async () => {
+    await begin(3, [1, 2, 3]);
+    group.isStrict = false;
+    await writes(on(1));
+    group.start(node(1), {}, { ...LIST, version: 2 });
+    expect(await writes(on(1))).toBe(true);
+    expect(group.failed.map(({ error }) => error!.code)).toEqual(["CS_ERR_VERSION"]);
+  });
+});
+
+it("merges a side though one of its members dies as the sides meet", async () => {
+  await begin(4, [1, 2, 3, 4], "merge");
+  form([1, 2], [3, 4]);
+  for (const nodeId of [1, 1, 3]) expect(await writes(on(nodeId))).toBe(true);
+  form([1, 2, 3, 4]);
+  group.kill(on(3));
+  await group.run(3000);
+  expectAllWrites(...group.programs);
 });

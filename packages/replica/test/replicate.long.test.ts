@@ -1,5 +1,15 @@
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { leader, type MapChange, replicate, replicatedMap, type StateMachine } from "../src/index.ts";
+import { execFile } from "node:child_process";
+import { setTimeout as pause } from "node:timers/promises";
+import { fileURLToPath } from "node:url";
+import { connect } from "@corosync/client";
+import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import {
+  type MapChange,
+  type ReplicateOptions,
+  replicate,
+  replicatedMap,
+  type StateMachine,
+} from "../src/index.ts";
 import { MemoryCluster, type MemoryNode } from "./memory-cluster.ts";
 
 const counter: StateMachine<{ sum: number }, number, number> = {
@@ -11,91 +21,90 @@ const counter: StateMachine<{ sum: number }, number, number> = {
   },
 };
 
+let ring: MemoryCluster;
+let nodes: MemoryNode[];
+beforeEach(async () => {
+  ring = new MemoryCluster(3);
+  nodes = await Promise.all([1, 2, 3].map((nodeId) => ring.start(nodeId)));
+});
+afterEach(() => {
+  vi.restoreAllMocks();
+  return ring.stop();
+});
+
+const sumOn = (nodeId: number, options?: ReplicateOptions) =>
+  replicate(nodes[nodeId - 1]!.cluster, "sum", counter, options);
+const mapOn = <Value>(nodeId: number, options?: ReplicateOptions) =>
+  replicatedMap<Value>(nodes[nodeId - 1]!.cluster, "map", options);
+const twoMaps = <Value>(options?: ReplicateOptions) =>
+  Promise.all([mapOn<Value>(1, options), mapOn<Value>(2, options)]);
+
 describe("a replicated state", () => {
-  let ring: MemoryCluster;
-  let nodes: MemoryNode[];
-  beforeEach(async () => {
-    ring = new MemoryCluster(3);
-    nodes = await Promise.all([1, 2, 3].map((nodeId) => ring.start(nodeId)));
-  });
-  afterEach(() => ring.stop());
-
-  it("begins with one program, and gives those that come later what there is", async () => {
-    const one = await replicate(nodes[0]!.cluster, "sum", counter);
+  it("begins with a majority while a node is down, and gives those that come later what there is", async () => {
+    await nodes[2]!.die();
+    const [one, two] = await Promise.all([sumOn(1), sumOn(2)]);
     expect(await one.propose(4)).toBe(4);
-    const two = await replicate(nodes[1]!.cluster, "sum", counter);
-    expect(two.state).toEqual({ sum: 4 });
-    const results = await Promise.all([one.propose(1), one.propose(1), two.propose(1)]);
-    expect(Math.max(...results)).toBe(7);
     await expect(two.propose(-1)).rejects.toThrow("only upwards");
-    await one.close();
-    expect(await two.propose(1)).toBe(8);
     await two.close();
+    const again = await sumOn(2);
+    expect([again.state, one.created, again.created]).toEqual([{ sum: 4 }, true, false]);
+    expect(await again.propose(1)).toBe(5);
   });
 
-  it("gives each reader of a map a copy, so that modifying it changes no replica", async () => {
-    await using map = await replicatedMap<number[]>(nodes[0]!.cluster, "lists");
-    await map.set("a", [1]);
-    map.get("a")!.push(2);
-    for (const [, list] of map) list.push(3);
-    expect(map.get("a")).toEqual([1]);
-    expect(await map.compareAndSet("a", [1], [4])).toBe(true);
-  });
-
-  it("gives a flood of changes to a reader that takes them, and an error to one that does not", async () => {
-    await using map = await replicatedMap<number>(nodes[0]!.cluster, "flood");
-    const count = async (changes: AsyncIterable<MapChange<number>>) => {
-      let sets = 0;
-      for await (const { type } of changes)
-        if (type === "set") sets++;
-        else break;
-      return sets;
-    };
-    const [taken, neglected] = [count(map.changes()), map.changes()];
-    await map.update({ set: Object.fromEntries(Array.from({ length: 40_000 }, (_, i) => [i, i])) });
-    await map.delete("0");
-    expect(await taken).toBe(40_000);
-    await expect(count(neglected)).rejects.toMatchObject({ code: "CS_ERR_NO_SPACE" });
-  });
-
-  it("refuses members that see the commands or the state in another way", async () => {
-    const one = await replicate(nodes[0]!.cluster, "sum", counter);
+  it("lets two programs with the same pid join on one node", async () => {
+    const [one, other] = await Promise.all([sumOn(1), sumOn(1), sumOn(2)]);
     await one.propose(1);
-    await expect(replicate(nodes[1]!.cluster, "sum", { ...counter, version: "2" })).rejects.toThrow(
-      'CS_ERR_VERSION. the state is kept by version "" of the code, and this is "2"',
+    expect(await other.propose(1)).toBe(2);
+    await nodes[0]!.cluster.cpg.join("plain", { pid: 1 });
+    await expect(nodes[0]!.cluster.cpg.join("plain", { pid: 1 })).rejects.toThrow(/CS_ERR_EXIST.*containers/);
+  });
+
+  it("keeps its state when all daemons restart and a new program joins first", async () => {
+    const reconnect = { initialMs: 1500, maxMs: 1500 };
+    const clusters = await Promise.all(
+      nodes.map(({ socketDirectory }) => connect({ socketDirectory, reconnect })),
     );
-    const restore = (): { sum: number } => {
-      throw new RangeError("no sum");
-    };
-    await expect(
-      replicate(nodes[1]!.cluster, "sum", { ...counter, snapshot: (state) => [state], restore }),
-    ).rejects.toMatchObject({ code: "CS_ERR_VERSION", cause: { message: "no sum" } });
-    expect(await one.propose(1)).toBe(2);
-    await one.close();
+    const owners = await Promise.all(clusters.map((cluster) => replicate(cluster, "sum", counter)));
+    await owners[0]!.propose(100);
+    await Promise.all(nodes.map((node) => node.die()));
+    nodes = await Promise.all([1, 2, 3].map((nodeId) => ring.start(nodeId)));
+    const reader = await sumOn(1);
+    expect([reader.state.sum, await owners[1]!.propose(1)]).toEqual([100, 101]);
+    await Promise.all(clusters.map((cluster) => cluster.close()));
+  });
+
+  it("follows a change of the configuration's nodes", async () => {
+    const [one] = await Promise.all([sumOn(1), sumOn(2), sumOn(3)]);
+    for (const { map } of nodes) map.delete("nodelist.node.2.nodeid");
+    await expect.poll(() => one.voters, { timeout: 10_000 }).toEqual([1, 2]);
   });
 
   it("takes a large state from another member when the first one dies half-way", async () => {
+    await ring.stop();
+    ring = new MemoryCluster(4);
+    nodes = await Promise.all([1, 2, 3].map((nodeId) => ring.start(nodeId)));
+    const voters = { nodes: [1, 2, 3] };
     const item = "x".repeat(100_000);
-    let restart: Promise<unknown> | null = null;
+    let death: Promise<unknown> | null = null;
     const list = (node: MemoryNode): StateMachine<string[], number, void> => ({
       initial: () => [],
       apply: (items, count) => void items.push(...Array<string>(count).fill(item)),
       *snapshot(items) {
         for (const [i, each] of items.entries()) {
           // A comparison of states does not read this far.
-          if (i === 100) restart ??= node.die().then(() => ring.start(nodes.indexOf(node) + 1));
+          if (i === 100) death ??= node.die();
           yield each;
         }
       },
       restore: (items) => [...items],
     });
-    const [one] = await Promise.all(
-      nodes.slice(0, 2).map((node) => replicate(node.cluster, "list", list(node))),
+    const owners = await Promise.all(
+      nodes.map((node) => replicate(node.cluster, "list", list(node), voters)),
     );
-    await one!.propose(500);
-    const joining = replicate(nodes[2]!.cluster, "list", list(nodes[2]!));
-    expect((await joining).state).toHaveLength(500);
-    expect(await restart).not.toBeNull();
+    await owners[0]!.propose(500);
+    const fourth = await ring.start(4);
+    expect((await replicate(fourth.cluster, "list", list(fourth), voters)).state).toHaveLength(500);
+    expect(death).not.toBeNull();
   });
 
   it("hands over a state that is one long text, and refuses a command that fits into no message", async () => {
@@ -103,162 +112,229 @@ describe("a replicated state", () => {
       initial: () => [] as string[],
       apply: (items: string[], item: string) => items.push(item),
     };
-    const one = await replicate(nodes[0]!.cluster, "list", list);
+    const one = await replicate(nodes[0]!.cluster, "list", list, { nodes: [1] });
     await one.propose("+\u{1d11e}".repeat(500_000));
-    const two = await replicate(nodes[1]!.cluster, "list", list);
+    const two = await replicate(nodes[1]!.cluster, "list", list, { nodes: [1] });
     expect(two.state[0] === one.state[0]).toBe(true);
     await expect(one.propose("x".repeat(2 ** 26))).rejects.toMatchObject({ code: "CS_ERR_TOO_BIG" });
   });
 
-  it("refuses a command at once where there is no majority, if that was chosen", async () => {
-    const impatient = { waitMs: 0 };
-    const one = await replicate(nodes[0]!.cluster, "sum", counter, impatient);
-    await replicate(nodes[1]!.cluster, "sum", counter, impatient);
-    const readOnly = new Promise<void>((resolve) => {
-      one.on("readOnly", () => resolve());
+  it("refuses a member that cannot restore the state", async () => {
+    const [one] = await Promise.all([sumOn(1), sumOn(2)]);
+    const restore = (): { sum: number } => {
+      throw new RangeError("no sum");
+    };
+    await expect(
+      replicate(nodes[2]!.cluster, "sum", { ...counter, snapshot: (state) => [state], restore }),
+    ).rejects.toMatchObject({
+      code: "CS_ERR_FAILED_OPERATION",
+      cause: { message: "no sum" },
     });
+    expect(await one.propose(1)).toBe(1);
+  });
+
+  it("goes on after a lost majority when the program decides to", async () => {
+    const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => undefined);
+    const [one] = await Promise.all([sumOn(1), sumOn(2)]);
+    await one.propose(7);
     await nodes[1]!.die();
-    await readOnly;
-    await expect(one.propose(1)).rejects.toMatchObject({ code: "CS_ERR_TRY_AGAIN" });
-    expect(one.state).toEqual({ sum: 0 });
-  });
-
-  it("lets a command that waits for no majority take its time", async () => {
-    const one = await replicate(nodes[0]!.cluster, "sum", counter, { waitMs: 0 });
-    const endMs = performance.now() + 600;
-    let count = 0;
-    while (performance.now() < endMs) expect(await one.propose(1)).toBe(++count);
-    await one.close();
-  });
-
-  it("says so when it has lost its engine, and what that means for a command", async () => {
-    const one = await replicate(nodes[0]!.cluster, "sum", counter);
-    const readOnly = new Promise<void>((resolve) => {
-      one.on("readOnly", () => resolve());
-    });
-    const sent = one.propose(1).then(
-      () => "applied",
-      (error) => error.code,
+    nodes[1] = await ring.start(2);
+    const joining = sumOn(2);
+    await new Promise((resolve) => one.on("majorityLost", resolve));
+    await one.recover();
+    expect((await joining).state).toEqual({ sum: 7 });
+    expect(warn).toHaveBeenCalledWith(
+      expect.stringContaining("the copies on node 2 are gone"),
+      "ReplicaWarning",
     );
-    await nodes[0]!.die();
-    await readOnly;
-    expect(["applied", "CS_ERR_LIBRARY"]).toContain(await sent);
-    await expect(one.propose(1)).rejects.toMatchObject({ code: "CS_ERR_LIBRARY" });
+  });
+});
+
+describe("every wait can end", () => {
+  it("in replicate, which says for which nodes it waits", async () => {
+    await expect(sumOn(1, { waitMs: 200 })).rejects.toThrow(
+      /CS_ERR_TRY_AGAIN.*waiting for a program on nodes 2, 3/,
+    );
+    await expect(sumOn(1, { signal: AbortSignal.timeout(100) })).rejects.toMatchObject({
+      name: "TimeoutError",
+    });
   });
 
-  it("goes on when one of three nodes dies, and takes no writes when two have", async () => {
-    const replicas = await Promise.all(nodes.map(({ cluster }) => replicate(cluster, "sum", counter)));
+  it("in writes and reads without a majority, which then have no effect", async () => {
+    const [one, two] = await twoMaps<number>();
+    await two.close();
+    await expect
+      .poll(() => one.replicated.readOnlyReason)
+      .toBe("there is no majority; waiting for nodes 2, 3");
+    const stop = new AbortController();
+    const aborted = one.set("a", 1, { signal: stop.signal });
+    stop.abort(new Error("enough"));
+    await expect(aborted).rejects.toThrow("enough");
+    await expect(one.read("a", { waitMs: 50 })).rejects.toMatchObject({ code: "CS_ERR_TRY_AGAIN" });
+    await expect(one.set("a", 1, { waitMs: 50 })).rejects.toThrow("The command was not applied");
+    expect(await (await mapOn(3)).read("a")).toBeUndefined();
+  });
+
+  it("in a write while the ring stands still and the map still seems writable", async () => {
+    const [one] = await twoMaps<number>({ waitMs: 5000 });
     await nodes[2]!.die();
-    expect(await replicas[0]!.propose(5)).toBe(5);
-    const readOnly = new Promise<void>((resolve) => {
-      replicas[0]!.on("readOnly", () => resolve());
-    });
-    await nodes[1]!.die();
-    await readOnly;
-    expect(replicas[0]!.writable).toBe(false);
-    const late = replicas[0]!.propose(1);
-    const back = await ring.start(2);
-    const again = await replicate(back.cluster, "sum", counter, { signal: AbortSignal.timeout(2000) }).catch(
-      (error: Error) => error.name,
-    );
-    // Two of the three voters are gone, and node 3 could have continued with one of them.
-    expect(again).toBe("TimeoutError");
-    await ring.start(3);
-    expect(await late).toBe(6);
+    expect(one.replicated.writable).toBe(true);
+    await expect(one.set("a", 1, { waitMs: 50 })).rejects.toThrow("may or may not be applied");
+  });
+
+  it("when the engine is lost", async () => {
+    const [one] = await twoMaps<number>();
+    const outcomes = Promise.allSettled([one.changes().next()]);
+    await nodes[0]!.die();
+    expect(await outcomes).toMatchObject([{ reason: { code: "CS_ERR_LIBRARY" } }]);
+    await expect(one.set("a", 1)).rejects.toMatchObject({ code: "CS_ERR_LIBRARY" });
+    expect(one.replicated.writable).toBe(false);
+  });
+
+  it("when the cluster is closed, which closes its maps in good order", async () => {
+    const [one, two] = await twoMaps<number>();
+    await one.set("a", 1);
+    await nodes[1]!.cluster.close();
+    expect(await two.replicated.ended).toMatchObject({ code: "CS_ERR_BAD_HANDLE" });
+    // Node 2 has handed over its vote, or this would be no quorum.
+    expect(await (await mapOn<number>(3)).increment("a")).toBe(2);
   });
 });
 
 describe("a replicated map", () => {
-  let ring: MemoryCluster;
-  let nodes: MemoryNode[];
-  beforeEach(async () => {
-    ring = new MemoryCluster(2);
-    nodes = await Promise.all([1, 2].map((nodeId) => ring.start(nodeId)));
+  it("reads the latest acknowledged write on any member", async () => {
+    const maps = await Promise.all([mapOn<number>(1), mapOn<number>(2), mapOn<number>(3)]);
+    let behind = 0;
+    for (let i = 0; i < 300; i++) {
+      await maps[i % 3]!.set("a", i);
+      behind += maps.filter((map) => map.get("a") !== i).length;
+      expect(await Promise.all(maps.map((map) => map.read("a")))).toEqual([i, i, i]);
+    }
+    expect(behind, "local reads that were behind").toBeGreaterThan(0);
   });
-  afterEach(() => ring.stop());
 
-  it("sets, compares, changes many keys at once, and tells of it in one order", async () => {
-    const one = await replicatedMap<number>(nodes[0]!.cluster, "stock");
-    await one.set("apples", 3);
-    const two = await replicatedMap<number>(nodes[1]!.cluster, "stock");
-    expect([...two]).toEqual([["apples", 3]]);
+  it("gives back values as they were put, also to a member that joins, and refuses others", async () => {
+    const [one] = await twoMaps<unknown>();
+    const value = {
+      bytes: Buffer.from([0, 255]),
+      at: new Date(5),
+      tags: new Map([[1n, new Set([Infinity])]]),
+    };
+    await one.set("a", value);
+    await one.set("null", null);
+    (one.get("a") as typeof value).tags.clear();
+    const three = await mapOn(3);
+    for (const map of [one, three])
+      expect([...map]).toStrictEqual([
+        ["a", value],
+        ["null", null],
+      ]);
+    for (const refused of [undefined, new (class Order {})(), { run: () => 1 }])
+      await expect(one.set("b", refused)).rejects.toThrow(TypeError);
+  });
+
+  it("sets, compares, counts, changes many keys at once, and reports it in one order", async () => {
+    const [one, two] = await twoMaps<number>();
+    const revision = await one.set("apples", 3);
+    await two.sync();
     const changes = two.changes({ prefix: "a" });
-    expect(
-      await Promise.all([one.compareAndSet("apples", 3, 2), two.compareAndSet("apples", 3, 1)]),
-    ).toContain(false);
-    expect(await one.compareAndSet("pears", null, 5)).toBe(true);
+    const both = await Promise.all([one.compareAndSet("apples", 3, 2), two.compareAndSet("apples", 3, 1)]);
+    expect(both.sort()).toEqual([false, true]);
+    expect(await one.compareAndSet("pears", undefined, 5)).toBe(true);
     expect(await one.compareAndSet("pears", undefined, 6)).toBe(false);
-    expect(await one.update({ expect: { pears: 4 }, delete: ["apples"] })).toBe(false);
-    expect(await one.update({ expect: { pears: 5 }, set: { avocados: 1 }, delete: ["apples"] })).toBe(true);
-    const seen: MapChange<number>[] = [];
-    for await (const change of changes) if (seen.push(change) === 3) break;
-    expect(seen.map(({ type, key }) => `${type} ${key}`)).toEqual([
-      "set apples",
-      "delete apples",
-      "set avocados",
+    expect(await one.update({ expectRevision: { apples: revision }, delete: ["apples"] })).toBe(false);
+    const expectRevision = { apples: one.getEntry("apples")!.revision, avocados: 0 };
+    expect(await one.update({ expectRevision, set: { avocados: 1 }, delete: ["apples"] })).toBe(true);
+    expect([await two.increment("pears", 2), await two.increment("plums")]).toEqual([7, 1]);
+    expect([...two.keys("p")]).toEqual(["pears", "plums"]);
+    expect([await one.delete("plums"), await one.delete("plums"), await one.clear()]).toEqual([
+      true,
+      false,
+      2,
     ]);
-    expect([...one]).toEqual([...two]);
-    await two.close();
-    await one.close();
+    const seen: string[] = [];
+    for await (const { type, key } of changes) if (seen.push(`${type} ${key}`) === 4) break;
+    expect(seen).toEqual(["set apples", "delete apples", "set avocados", "delete avocados"]);
+  });
+
+  it("keeps a time to live through compareAndSet and a wrong clock, renews it, and lets entries expire", async () => {
+    const [one, two] = await twoMaps<number>();
+    await expect(one.set("a", 1, { ttlMs: Number.POSITIVE_INFINITY })).rejects.toThrow(TypeError);
+    await one.set("a", 1, { ttlMs: 600_000 });
+    const { expiresAtMs } = one.getEntry("a")!;
+    vi.spyOn(Date, "now").mockReturnValue(Date.now() + 3_600_000);
+    expect(await two.compareAndSet("a", 1, 2)).toBe(true);
+    expect(two.getEntry("a")).toMatchObject({ value: 2, expiresAtMs });
+    const changes = two.changes();
+    expect([await two.touch("a", 50), await two.touch("b", 50)]).toEqual([true, false]);
+    await pause(60);
+    expect([two.get("a"), two.has("a"), two.size, [...two]]).toEqual([undefined, false, 0, []]);
+    expect((await changes.next()).value).toEqual({ type: "expire", key: "a", was: 2 });
+  });
+
+  it("gives many changes to a reader that takes them, and an error to one that lets a few large ones wait", async () => {
+    const map = await mapOn<string>(1, { nodes: [1] });
+    const count = async (changes: AsyncIterable<MapChange<string>>) => {
+      let sets = 0;
+      for await (const { type } of changes)
+        if (type === "set") sets++;
+        else break;
+      return sets;
+    };
+    const [taken, neglected] = [count(map.changes()), map.changes({ prefix: "large" })];
+    await map.update({ set: Object.fromEntries(Array.from({ length: 150_000 }, (_, i) => [i, ""])) });
+    for (let i = 0; i < 20; i++) await map.set(`large ${i}`, "x".repeat(500_000));
+    await map.delete("0");
+    expect(await taken).toBe(150_020);
+    await expect(count(neglected)).rejects.toMatchObject({ code: "CS_ERR_NO_SPACE" });
   });
 
   it.each([0, false] as const)(
     "hands over a large state while writes go on, with tcpPort %s",
     async (tcpPort) => {
-      const one = await replicatedMap<string>(nodes[0]!.cluster, "large", { tcpPort });
+      const [one] = await twoMaps<string>({ tcpPort });
       const value = "x".repeat(1000);
-      for (let batch = 0; batch < 8; batch++) {
-        const keys = Array.from({ length: 1000 }, (_, i) => `${batch}.${i}`);
-        await one.update({ set: Object.fromEntries(keys.map((key) => [key, value])) });
-      }
-      const joining = replicatedMap<string>(nodes[1]!.cluster, "large");
+      for (let batch = 0; batch < 8; batch++)
+        await one.update({
+          set: Object.fromEntries(Array.from({ length: 1000 }, (_, i) => [`${batch}.${i}`, value])),
+        });
+      const joining = mapOn<string>(3);
       let writes = 0;
       const joined = joining.then(() => true);
-      while (!(await Promise.race([joined, one.set("writes", `${++writes}`)])));
-      const two = await joining;
-      await two.set("writes", "last");
-      expect(two.size).toBe(8001);
+      while ((await Promise.race([joined, one.set("writes", `${++writes}`)])) !== true);
+      await (await joining).set("writes", "last");
+      expect((await joining).size).toBe(8001);
       expect(writes).toBeGreaterThan(1);
     },
   );
 
-  it("lets entries end by the time of the order", async () => {
-    const map = await replicatedMap<string>(nodes[0]!.cluster, "sessions");
-    const changes = map.changes();
-    await expect(map.set("anna", "here", { ttlMs: Number.POSITIVE_INFINITY })).rejects.toThrow(TypeError);
-    await map.set("anna", "here", { ttlMs: 300 });
-    expect(map.get("anna")).toBe("here");
-    const types: string[] = [];
-    for await (const { type } of changes) if (types.push(type) === 2) break;
-    expect(types).toEqual(["set", "expire"]);
-    expect(map.has("anna")).toBe(false);
-    await map.close();
-  });
-
-  it("ends watches and the wait for leadership with an error when the engine is lost", async () => {
-    await leader(nodes[0]!.cluster, "billing");
-    const candidate = leader(nodes[1]!.cluster, "billing");
-    const map = await replicatedMap<number>(nodes[1]!.cluster, "stock");
-    // The candidate has joined by the time that these writes have gone round.
-    for (let count = 0; count < 50; count++) await map.set("apples", count);
-    const outcomes = Promise.allSettled([candidate, map.changes().next()]);
-    await nodes[1]!.die();
-    const lost = { code: "CS_ERR_LIBRARY" };
-    expect(await outcomes).toMatchObject([{ reason: lost }, { reason: lost }]);
-    await expect(map.changes().next()).rejects.toMatchObject(lost);
-  });
-
-  it("has one leader at a time, with tokens that grow", async () => {
-    const first = await leader(nodes[0]!.cluster, "billing");
-    const next = leader(nodes[1]!.cluster, "billing");
-    await expect(
-      Promise.race([next, new Promise((resolve) => setTimeout(resolve, 600, "waits"))]),
-    ).resolves.toBe("waits");
-    expect(first.signal.aborted).toBe(false);
-    await first.resign();
-    expect(first.signal.aborted).toBe(true);
-    const second = await next;
-    expect(second.token).toBeGreaterThan(first.token);
-    await second.resign();
+  it("can be listed, read, written, watched, dumped and restored from the command line", async () => {
+    const program = fileURLToPath(new URL("../bin/corosync-map.js", import.meta.url));
+    const env = { ...process.env, COROSYNC_SOCKET_DIR: nodes[2]!.socketDirectory };
+    const run = (words: string, input = "") =>
+      new Promise<string>((resolve) => {
+        const done = (error: { code?: unknown } | null, out: string, err: string) =>
+          resolve(`${error?.code ?? 0} ${out}${err}`);
+        execFile(process.execPath, [program, ...words.split(" ")], { env }, done).stdin!.end(input);
+      });
+    expect(await run("--wait 500 map list")).toMatch(/^2 corosync-map: .*no program has the state/);
+    const [one] = await twoMaps<unknown>();
+    await one.set("date", new Date(0), { ttlMs: 600_000 });
+    expect(await run("--json map set list [1]")).toBe("0 ");
+    expect(await run("map list")).toBe("0 date\t1970-01-01T00:00:00.000Z\nlist\t[ 1 ]\n");
+    const dump = await run("map dump");
+    await one.clear();
+    expect(await run("map get date")).toBe("1 ");
+    expect(await run("map restore", dump.slice(2))).toBe("0 ");
+    expect(await one.read("date")).toEqual(new Date(0));
+    expect(one.getEntry("date")!.expiresAtMs! - one.replicated.timeMs).toBeGreaterThan(500_000);
+    const watcher = execFile(process.execPath, [program, "map", "watch", "n"], { env });
+    let watched = "";
+    watcher.stdout!.on("data", (text) => {
+      watched += text;
+    });
+    while (watched === "") await one.increment("n");
+    watcher.kill();
+    expect(watched).toMatch(/^set\tn\t\d+\n/);
   });
 });

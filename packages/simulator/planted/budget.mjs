@@ -50,7 +50,7 @@ export const KNET_TRIALS = Array.from({ length: 16 }, (_, i) => ({
 }));
 
 /**
- * The runs for faults of replicas. The rarest fault shows in about one run of twelve.
+ * The runs for faults of replicas. The rarest fault shows in about one run of fourteen.
  *
  * @type {readonly Trial[]}
  */

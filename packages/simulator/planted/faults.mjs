@@ -23,7 +23,8 @@ const replica = "replica/src";
 // - a replica keeps a ring's last messages that only its side received: this needs a gap in those messages, which is
 //   rare in whole clusters. The tests of replicas create many such gaps;
 // - a replica votes for two in one term: both rounds would have to be aborted at the same moment;
-// - a replica writes messages that the ring has not confirmed: it would also have to lose power at a gap.
+// - a replica votes with a directory from a backup: the others would have to be down and behind at the same moment.
+//   The tests of replicas arrange that.
 
 /** @type {readonly PlantedFault[]} */
 export const plantedFaults = [
@@ -291,93 +292,57 @@ export const plantedFaults = [
   ),
   fault(
     "replica: acknowledged by one member alone",
-    `${replica}/replica.ts`,
-    "      this.#append({ term, voters: null, from, first, timeMs, commands });\n",
-    "      this.#append({ term, voters: null, from, first, timeMs, commands });\n      this.#agree(this.#log.last);\n",
+    `${replica}/protocol/replica.ts`,
+    "this.#copy.log.commitTo(progress.commitIndex(this.#group.members));",
+    "this.#copy.log.commitTo(Math.max(progress.commitIndex(this.#group.members), this.#copy.log.lastIndex));",
   ),
   fault(
     "replica: half is a majority",
-    `${replica}/log-choice.ts`,
-    "return count * 2 > voters.length;",
-    "return count * 2 >= voters.length;",
+    `${replica}/protocol/voters.ts`,
+    "return count * 2 > votes.length;",
+    "return count * 2 >= votes.length;",
   ),
   fault(
-    "replica: sent again, applied again",
-    `${replica}/application.ts`,
-    "first + i <= (this.#done.get(from) ?? 0)",
-    "false",
+    "replica: commands that a snapshot may hold are sent again",
+    `${replica}/protocol/proposals.ts`,
+    "this.#requeue(false);",
+    "this.#requeue(true);",
   ),
   fault(
-    "replica: state without what tells repeats",
-    `${replica}/application.ts`,
-    "    this.#done = new Map(done);\n",
-    "    this.#done = new Map(done.map(([id]: [string]) => [id, 0]));\n",
-  ),
-  fault(
-    "replica: shortest log goes on",
-    `${replica}/log-choice.ts`,
-    "one.term > other.term || (one.term === other.term && one.last > other.last)",
-    "one.last < other.last",
+    "replica: any log goes on",
+    `${replica}/protocol/election.ts`,
+    "    const electors = electorsOf(base, reports);\n    if (electors !== null) return continueEpoch(input, base, electors);",
+    "    const electors = electorsOf(base, reports);\n    if (electors !== null) return continueEpoch(input, holders.at(-1)!, electors);",
   ),
   fault(
     "replica: forgets what comes during a transfer",
-    `${replica}/transfer-assembly.ts`,
-    "    else this.held.push({ from, message });\n",
+    `${replica}/protocol/recovery.ts`,
+    "    this.held?.push({ sender, message });\n",
     "",
-  ),
-  fault(
-    "replica: transfer without the latest message",
-    `${replica}/replica.ts`,
-    "log.part(from, log.last)",
-    "log.part(from, log.last - 1)",
-  ),
-  fault(
-    "replica: goes on without the nodes that are away",
-    `${replica}/cluster-nodes.ts`,
-    "return this.listed?.every((nodeId) => this.#isHere(nodeId)) ?? false;",
-    "return this.listed?.some((nodeId) => this.#isHere(nodeId)) ?? false;",
   ),
   fault(
     "replica: expectations are not looked at",
-    `${replica}/map-state.ts`,
-    "!== value) return false;",
-    "=== undefined) return false;",
+    `${replica}/api/map-state.ts`,
+    "for (const [key, wanted] of expect) {",
+    "for (const [key, wanted] of expect.slice(1)) {",
   ),
   fault(
-    "replica: says that it has what is still being written",
-    `${replica}/keeper.ts`,
-    "await this.#disk.append(record());",
-    "{\n      const text = record();\n      if (promise !== null) this.send(promise);\n      await this.#disk.append(text);\n    }",
+    "replica: acknowledges what is still being written",
+    `${replica}/protocol/commit.ts`,
+    "this.hasDisk ? this.log.durableIndex : this.log.lastIndex",
+    "this.log.lastIndex",
   ),
   fault(
-    "replica: counts what is in memory only",
-    `${replica}/replica.ts`,
-    "this.#host, this.#diskName !== null)",
-    "this.#host, false)",
+    "replica: reads do not wait for the ring",
+    `${replica}/protocol/replica.ts`,
+    "    this.#proposals.add(proposal);",
+    "    if (proposal.text === null) proposal.settle({ value: 0 });\n    else this.#proposals.add(proposal);",
   ),
   fault(
-    "replica: goes on without the other disks",
-    `${replica}/replica.ts`,
-    "this.#diskName === null ? isLong : this.#nodes.areDisksHere([...this.#greetings.values()])",
-    "isLong",
-  ),
-  fault(
-    "replica: counts its commands from one in each life",
-    `${replica}/replica.ts`,
-    "this.#life = life + 1;",
-    "this.#life = 1;",
-  ),
-  fault(
-    "replica: a soloist does not wait for receipts",
-    `${replica}/solo.ts`,
-    "    this.#told = log.agreed;\n",
-    "    this.stage.agree(log.last);\n",
-  ),
-  fault(
-    "replica: a soloist's entries are dropped with the ring",
-    `${replica}/solo.ts`,
-    "    log.certain = log.last;\n",
-    "",
+    "replica: the fastest clock sets the time",
+    `${replica}/protocol/election.ts`,
+    "times[(times.length - 1) >> 1]!",
+    "times.at(-1)!",
   ),
   fault(
     "window takes messages twice",

@@ -5,6 +5,7 @@ export { PROFILES, type Profile, type ProfileName } from "./profile.ts";
 export { PLAIN_QUORUM, type QuorumSettings } from "./quorum-settings.ts";
 export { ReplicaTrial } from "./replica-trial.ts";
 export { FAULT_MS, playScenario, type Scenario, type ScenarioOutcome } from "./scenario.ts";
+export { SeededRandom } from "./seeded-random.ts";
 export { runSimulation, type SimulationOptions, type SimulationResult } from "./simulation.ts";
 export type { TraceEvent, TraceReader } from "./trace.ts";
 export { Violation } from "./violation.ts";

@@ -1,24 +1,19 @@
 import { CpgGroup } from "@corosync/cpg";
 import type { ClientConnection } from "@corosync/ipc";
+import type { ReplicaEvent, StateMachine } from "@corosync/replica";
 import {
-  type Disk,
-  type Invitation,
-  Keeper,
-  type Lines,
+  LogWriter,
+  type MapCommand,
   type MapState,
-  type MapUpdate,
   type MemoryDisk,
-  type MemoryLines,
+  type Mode,
   mapMachine,
-  type Outcome,
-  type Process,
-  type Proposal,
   Replica,
   type ReplicaHost,
-  type StateMachine,
-  type Take,
-} from "@corosync/replica";
-import { soleConnection } from "@corosync/service";
+  TICK_MS,
+} from "@corosync/replica/testing";
+import { type CsError, soleConnection } from "@corosync/service";
+import type { ReplicaView } from "./replica-checker.ts";
 import type { SeededRandom } from "./seeded-random.ts";
 import type { SimulatedNode } from "./simulated-node.ts";
 import { Violation } from "./violation.ts";
@@ -27,10 +22,7 @@ import { Violation } from "./violation.ts";
 const KEPT_ENTRIES = 50;
 /** Small enough that a snapshot is written now and then. */
 const LOG_CHARACTERS = 10_000;
-
-/** Small enough that the light load of a simulation leads to solos. */
-const SOLO_ENTRIES = 3;
-const ANNOUNCEMENT = new TextEncoder().encode('{"kind":"solo"');
+const RETURN_MS = 300;
 
 /** A map, with the ids of all writes in their order. */
 interface Shared {
@@ -38,64 +30,72 @@ interface Shared {
   readonly order: number[];
 }
 
-interface SharedWrite {
-  readonly id: number;
-  readonly update: MapUpdate<string>;
-}
+type SharedWrite = readonly [id: number, command: MapCommand];
 
 /** The environment of the processes that hold replicas. */
-export interface ReplicaWorld {
+export interface ReplicaContext {
   readonly nodeIds: readonly number[];
-  readonly lines: MemoryLines<ReplicaProcess>;
-  /** Reports the result of a write that has been applied. */
-  written(id: number, result: boolean): void;
+  readonly mode: Mode;
+  wallClockMs(nodeId: number): number;
   failed(error: unknown): void;
-  /** Reports that a solo is being announced, so that a write can race with the announcement. */
-  announcesSolo(): void;
   /** Runs `work` after a delay, and after any pause of the node, unless the process has died by then. */
   later(process: ReplicaProcess, work: () => void): void;
 }
 
 /** A process that shares a map with others of its kind. It dies with its node. */
-export class ReplicaProcess implements ReplicaHost {
-  readonly replica: Replica<Shared, SharedWrite, boolean>;
+export class ReplicaProcess implements ReplicaHost, ReplicaView {
+  readonly replica: Replica<Shared>;
   readonly groupName = "replica";
-  /** The number of writes already compared, and the state and history that they belong to. */
-  compared = 0;
-  state: Shared | null = null;
-  history = "";
+  /** The number of writes already compared, and the order and epoch that they belong to. */
+  compared = { count: 0, order: [] as readonly number[], epoch: 0 };
+  isClosing = false;
   #killed = false;
+  /** If set, the process's clock moves only with its ticks. */
+  #steppedMs: number | null = null;
   #early: Uint8Array[] = [];
   #connection: ClientConnection | null = null;
   #group: CpgGroup | null = null;
-  readonly #keeper: Keeper | null;
+  readonly #writer: LogWriter | null;
 
   constructor(
     readonly node: SimulatedNode,
     readonly pid: number,
-    readonly world: ReplicaWorld,
+    readonly context: ReplicaContext,
     readonly chance: SeededRandom,
     disk: MemoryDisk | null,
   ) {
-    const { nodeId } = node;
-    this.replica = new Replica(sharedMachine(), { nodeId, pid }, this, {
-      returnMs: 0,
+    const { mode, nodeIds } = context;
+    this.replica = new Replica(sharedMachine(mode), { nodeId: node.nodeId, pid }, this, {
+      mode,
+      nodes: nodeIds,
+      saved: disk?.saved ?? null,
+      returnMs: RETURN_MS,
+      recover: mode === "memory",
       keptEntries: KEPT_ENTRIES,
-      soloEntries: SOLO_ENTRIES,
-      ...(disk === null ? {} : { disk: { name: "disk", saved: disk.saved } }),
     });
-    this.replica.setNodes(world.nodeIds, []);
-    this.#keeper = disk && this.#keep(disk.open((write) => world.later(this, write)));
+    const opened = disk?.open((write) => context.later(this, write));
+    const failed = (error: unknown) => context.failed(error);
+    this.#writer = opened
+      ? new LogWriter(opened, this.replica.persistence!, () => this.#flush(), failed, LOG_CHARACTERS)
+      : null;
   }
 
   get gone(): boolean {
     return !this.node.alive || this.#killed;
   }
 
+  get epoch(): number {
+    return this.replica.epoch;
+  }
+
+  get order(): readonly number[] {
+    return this.replica.state.order;
+  }
+
   async join(): Promise<void> {
     const { replica } = this;
-    await this.#keeper?.begin();
     this.#connection = await this.node.open("cpg");
+    if (this.#killed) return await this.#connection.close();
     const group = await CpgGroup.join(soleConnection(this.#connection), this.groupName, {
       pid: this.pid,
       receiver: {
@@ -111,9 +111,35 @@ export class ReplicaProcess implements ReplicaHost {
     this.#killed = true;
   }
 
-  write(id: number, update: MapUpdate<string>): void {
-    this.replica.propose({ text: JSON.stringify({ id, update }) });
-    this.replica.flush();
+  /** @param write null for a read barrier */
+  propose(write: SharedWrite | null, done: (result: boolean) => void): void {
+    const settle = (outcome: "unknown" | { readonly value: unknown } | { readonly error: unknown }) => {
+      try {
+        if (outcome === "unknown") return;
+        if ("error" in outcome) throw outcome.error;
+        done(outcome.value as boolean);
+      } catch (error) {
+        this.context.failed(error);
+      }
+    };
+    this.#take(() => this.replica.propose({ text: write && JSON.stringify(write), settle }));
+  }
+
+  /** Stops the clock between ticks. A replica that gets no ticks then sends no heartbeats, and misses none. */
+  stepClock(): void {
+    this.#steppedMs ??= this.node.nowMs();
+  }
+
+  tick(): void {
+    if (this.#steppedMs !== null) this.#steppedMs += TICK_MS;
+    this.#take(() => this.replica.tick());
+    this.replica.flush(true);
+    if (this.isClosing && this.replica.hasLeft) this.kill();
+  }
+
+  close(): void {
+    this.isClosing = true;
+    this.#take(() => this.replica.leave());
   }
 
   kill(): void {
@@ -122,82 +148,64 @@ export class ReplicaProcess implements ReplicaHost {
   }
 
   send(message: Uint8Array): void {
-    if (ANNOUNCEMENT.every((byte, i) => message[i] === byte)) this.world.announcesSolo();
     if (this.#group === null) this.#early.push(message);
     else this.#group.multicast(message).catch(() => undefined);
-  }
-
-  promise(message: Uint8Array): void {
-    if (this.#keeper === null) this.send(message);
-    else this.#keeper.promise(message);
   }
 
   stream(messages: Iterable<Uint8Array>): void {
     for (const message of messages) this.send(message);
   }
 
-  invite(term: number, _count: number, take: Take): Lines {
-    const receive: Take = (message) => this.#take(() => take(message));
-    return this.world.lines.invite(this, term, receive, (message) => this.send(message));
+  notify({ type }: ReplicaEvent): void {
+    if (type === "replaced" || (type === "conflict" && this.context.mode !== "memory"))
+      this.context.failed(new Violation("replica", `member ${this.pid} reports "${type}"`));
   }
 
-  accept(_sender: Process, invitation: Invitation, take: Take): Lines {
-    return this.world.lines.accept(this, invitation, (message) => this.#take(() => take(message)));
+  /** After a state in memory has lost its majority, a member may find that it has writes which the others lack. */
+  failed(error: CsError): void {
+    if (error.code === "CS_ERR_EXIST" && this.context.mode === "memory") this.kill();
+    else this.context.failed(new Violation("replica", `member ${this.pid}: ${error.message}`));
   }
 
-  settled(proposal: Proposal, outcome: Outcome): void {
-    if (outcome === "unknown") return;
-    if ("error" in outcome) this.world.failed(outcome.error);
-    else this.world.written((JSON.parse(proposal.text) as SharedWrite).id, outcome.value as boolean);
+  monotonicMs(): number {
+    return this.#steppedMs ?? this.node.nowMs();
   }
 
-  changed(): void {}
-
-  diverged(place: number): void {
-    this.world.failed(new Violation("replica", `member ${this.pid} differs at ${place}`));
-  }
-
-  failed(reason: string): void {
-    this.world.failed(new Violation("replica", `member ${this.pid}: ${reason}`));
-  }
-
-  nowMs(): number {
-    return this.node.nowMs();
-  }
-
-  timeMs(): number {
-    return Math.trunc(this.node.nowMs());
+  wallClockMs(): number {
+    return this.context.wallClockMs(this.node.nodeId);
   }
 
   random(): number {
-    return this.chance.below(0x1_0000_0000);
-  }
-
-  #keep(disk: Disk): Keeper {
-    const failed = (error: unknown): void => this.world.failed(error);
-    return new Keeper(disk, this.replica, (message) => this.send(message), failed, LOG_CHARACTERS);
+    return this.chance.below(2 ** 24) * 2 ** 24 + this.chance.below(2 ** 24);
   }
 
   #take(work: () => void): void {
     if (this.gone) return;
-    try {
-      work();
-      this.replica.flush();
-    } catch (error) {
-      this.world.failed(error);
-    }
+    work();
+    this.#flush();
+  }
+
+  #flush(): void {
+    this.replica.flush();
+    this.#writer?.write();
   }
 }
 
-function sharedMachine(): StateMachine<Shared, SharedWrite, boolean> {
+function sharedMachine(mode: Mode): StateMachine<Shared, SharedWrite, number | boolean> {
   const map = mapMachine(() => undefined);
+  const merge = (ours: Shared, theirs: Shared) => ({
+    ...ours,
+    order: [...new Set([...ours.order, ...theirs.order])],
+  });
   return {
     initial: () => ({ map: map.initial(), order: [] }),
-    apply: (state, { id, update }, at) => {
+    apply: (state, [id, command], context) => {
       state.order.push(id);
-      return map.apply(state.map, update, at);
+      return map.apply(state.map, command, context);
     },
     snapshot: (state) => [state.order, ...map.snapshot!(state.map)],
     restore: ([order, ...items]: Iterable<never>) => ({ map: map.restore!(items), order: order! }),
+    serializer: JSON,
+    ...(mode === "merge" ? { merge } : {}),
   };
 }

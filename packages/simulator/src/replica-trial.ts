@@ -1,7 +1,7 @@
-import { MemoryDisk, MemoryLines } from "@corosync/replica";
+import { MemoryDisk, type Mode, TICK_MS } from "@corosync/replica/testing";
 import type { Cluster } from "./cluster.ts";
 import { ReplicaChecker, type ReplicaWrite } from "./replica-checker.ts";
-import { ReplicaProcess, type ReplicaWorld } from "./replica-process.ts";
+import { type ReplicaContext, ReplicaProcess } from "./replica-process.ts";
 import { SeededRandom } from "./seeded-random.ts";
 import type { ServiceTrial } from "./service-trial.ts";
 import type { SimulatedNode } from "./simulated-node.ts";
@@ -9,20 +9,21 @@ import { Violation } from "./violation.ts";
 
 const FIRST_PID = 1_000_000;
 const KEYS = ["a", "b", "c", "d"];
-const TICK_MS = 250;
-/** Periods of this length alternate between writes on all nodes and writes on one node, which lead to a solo. */
-const PERIOD_MS = 2000;
-/** The longest delay of a message on a line, and the chance that it breaks the line. */
-const LINE = { delayMs: 40, breaks: 0.002 };
 /** The time allowed at the end for the last members to join and for all members to catch up. */
 const DRAIN_MS = 8000;
+/** The wall clocks show this when the run begins, except that of node 1, which is an hour ahead. */
+const WALL_CLOCK_MS = 1e12;
+const WRONG_CLOCK_MS = 3_600_000;
 
-/** Starts and kills processes that write to a shared map, and checks them with `ReplicaChecker`. */
-export class ReplicaTrial implements ServiceTrial, ReplicaWorld {
+/**
+ * Starts, closes and kills processes that write and read a shared map, restores an old backup of node 1's disk now and
+ * then, and checks it all with `ReplicaChecker`.
+ */
+export class ReplicaTrial implements ServiceTrial, ReplicaContext {
   readonly checker: ReplicaChecker;
-  readonly lines = new MemoryLines<ReplicaProcess>((from, to, arrive) =>
-    this.later(to, () => arrive(this.#breaksLine(from, to)), LINE.delayMs),
-  );
+  readonly mode: Mode;
+  /** How often a backup was restored. */
+  restores = 0;
   #cluster!: Cluster;
   readonly #random: SeededRandom;
   #processes: ReplicaProcess[] = [];
@@ -30,21 +31,26 @@ export class ReplicaTrial implements ServiceTrial, ReplicaWorld {
   readonly #deaths: number;
   readonly #diskMs: number;
   readonly #disks = new Map<number, MemoryDisk>();
+  #backup: MemoryDisk | null = null;
   #writes = 0;
   #ended = false;
-  /** The ticks that remain after the load has ended, in which a solo with a broken line is noticed. */
-  #lastTicks = 4;
 
   /**
    * @param rate operations a second
-   * @param options `deaths`: the fraction of operations that kill a process; `diskMs`: as in the profile
+   * @param options `deaths`: the fraction of operations that end a process; `diskMs`: as in the profile; `merges`:
+   *   whether every side may write
    */
   constructor(
     seed: number,
     readonly rate: number,
-    { deaths = 0.004, diskMs = 0 }: { readonly deaths?: number; readonly diskMs?: number } = {},
+    {
+      deaths = 0.008,
+      diskMs = 0,
+      merges = false,
+    }: { deaths?: number; diskMs?: number; merges?: boolean } = {},
   ) {
-    this.checker = new ReplicaChecker(diskMs > 0);
+    this.mode = diskMs > 0 ? "disk" : merges ? "merge" : "memory";
+    this.checker = new ReplicaChecker(this.mode);
     this.#deaths = deaths;
     this.#diskMs = diskMs;
     this.#random = new SeededRandom(seed ^ 0x2e91);
@@ -61,7 +67,7 @@ export class ReplicaTrial implements ServiceTrial, ReplicaWorld {
   /** The nodes whose replica takes writes now. */
   get writableNodes(): readonly number[] {
     return this.nodeIds.filter((id) =>
-      this.#living().some(({ node, replica }) => node.nodeId === id && replica.writable),
+      this.#living().some(({ node, replica }) => node.nodeId === id && replica.readOnlyReason === null),
     );
   }
 
@@ -79,25 +85,29 @@ export class ReplicaTrial implements ServiceTrial, ReplicaWorld {
     const { scheduler } = cluster.surroundings;
     await scheduler.runUntil(scheduler.nowMs + DRAIN_MS);
     const members = this.#living();
-    const { order, map } = members[0]!.replica.state;
-    for (const { replica, pid } of members) {
-      if (!replica.writable)
-        throw new Violation("replica", `member ${pid} is not writable when all is quiet`);
-      if (replica.state.order.length !== order.length)
-        throw new Violation("replica", `member ${pid} lacks writes when all is quiet`);
+    const first = members[0]!;
+    for (const { replica, pid, order } of members) {
+      if (replica.readOnlyReason !== null)
+        throw new Violation(
+          "replica",
+          `member ${pid} is read-only when all is quiet: ${replica.readOnlyReason}`,
+        );
+      if (`${order}` !== `${first.order}`)
+        throw new Violation("replica", `member ${pid} differs when all is quiet`);
     }
-    this.checker.finish(order, new Map([...map.values].map(([key, text]) => [key, Number(text)])));
-  }
-
-  written(id: number, result: boolean): void {
-    const members = this.#living().filter(({ replica }) => replica.writable);
-    const { nowMs } = this.#cluster.surroundings.scheduler;
-    this.checker.ended(
-      id,
-      result,
-      nowMs,
+    const values = [...first.replica.state.map.entries].map(
+      ([key, { value }]) => [key, Number(value)] as const,
+    );
+    this.checker.finish(
+      first,
+      new Map(values),
       members.map(({ pid }) => pid),
     );
+  }
+
+  /** What the wall clock of a node shows. */
+  wallClockMs(nodeId: number): number {
+    return WALL_CLOCK_MS + this.#nowMs + (nodeId === 1 && this.nodeIds.length > 1 ? WRONG_CLOCK_MS : 0);
   }
 
   /** Ends the simulation with this error. */
@@ -105,7 +115,7 @@ export class ReplicaTrial implements ServiceTrial, ReplicaWorld {
     this.#cluster.surroundings.scheduler.fail(error);
   }
 
-  later(process: ReplicaProcess, work: () => void, longestMs = this.#diskMs): void {
+  later(process: ReplicaProcess, work: () => void): void {
     const { scheduler } = this.#cluster.surroundings;
     const run = (): void => {
       if (process.gone) return;
@@ -115,25 +125,21 @@ export class ReplicaTrial implements ServiceTrial, ReplicaWorld {
         work();
       }
     };
-    scheduler.queue.after(this.#random.next() * longestMs, run);
+    scheduler.queue.after(this.#random.next() * this.#diskMs, run);
   }
 
-  announcesSolo(): void {
-    if (this.#ended || !this.#random.chance(0.3)) return;
-    const rival = this.#random.pick(this.#living());
-    this.later(rival, () => this.#write(rival, this.#random), 2);
-  }
-
-  /** A line may carry some more messages after the ring has lost its way between the same nodes. */
-  #breaksLine(from: ReplicaProcess, to: ReplicaProcess): boolean {
-    const { separation } = this.#cluster.surroundings.network;
-    const isCut = !separation.allows(from.node.nodeId, to.node.nodeId);
-    return !this.#ended && this.#random.chance(isCut ? 0.5 : LINE.breaks);
+  get #nowMs(): number {
+    return this.#cluster.surroundings.scheduler.nowMs;
   }
 
   #living(): readonly ReplicaProcess[] {
-    for (const { gone, pid } of this.#processes) if (gone) this.checker.died(pid);
     this.#processes = this.#processes.filter(({ gone }) => !gone);
+    for (const id of this.nodeIds)
+      this.checker.runs(
+        id,
+        this.#processes.some(({ node }) => node.nodeId === id),
+        this.#nowMs,
+      );
     return this.#processes;
   }
 
@@ -150,56 +156,60 @@ export class ReplicaTrial implements ServiceTrial, ReplicaWorld {
     const node = this.#cluster.node(random.pick(this.#cluster.ids));
     if (!node.alive || node.paused) return;
     this.#cluster.surroundings.scheduler.settlePromises();
-    const process = this.#living().find((other) => other.node === node);
+    const here = this.#living().filter((other) => other.node === node);
+    const process = here[random.below(Math.max(1, here.length))];
     if (process === undefined) {
       if (random.chance(0.5)) this.#come(node);
-    } else if (random.chance(this.#deaths)) this.#kill(process, random);
-    else this.#write(this.#soleWriter() ?? process, random);
+    } else if (process.isClosing) return;
+    else if (random.chance(this.#deaths)) this.#endProcess(process, random);
+    else if (this.mode !== "disk" && here.length < 2 && random.chance(2 * this.#deaths)) this.#come(node);
+    else if (random.chance(0.25)) {
+      const check = this.checker.read();
+      process.propose(null, () => check(process));
+    } else this.#write(process, random);
   }
 
-  #soleWriter(): ReplicaProcess | undefined {
-    const period = Math.floor(this.#cluster.surroundings.scheduler.nowMs / PERIOD_MS);
-    if (period % 2 === 0 || this.#diskMs > 0) return undefined;
-    const awake = this.#living().filter(({ node }) => !node.paused);
-    return awake[(period >> 1) % awake.length];
-  }
-
-  /** Kills a process. If processes have disks, it sometimes kills all of them at once. */
-  #kill(process: ReplicaProcess, random: SeededRandom): void {
-    const all = this.#diskMs > 0 && random.chance(0.3);
-    for (const each of all ? this.#living() : [process]) each.kill();
+  /** Closes or kills a process. If processes have disks, it sometimes kills all of them at once. */
+  #endProcess(process: ReplicaProcess, random: SeededRandom): void {
+    if (random.chance(0.5)) process.close();
+    else
+      for (const each of this.mode === "disk" && random.chance(0.3) ? this.#living() : [process]) each.kill();
   }
 
   #come(node: SimulatedNode): void {
-    if (this.#living().some((process) => process.node === node)) return;
     const chance = new SeededRandom(this.#random.below(0x1_0000_0000));
     const process = new ReplicaProcess(node, this.#nextPid++, this, chance, this.#diskOf(node));
     this.#processes.push(process);
+    this.checker.runs(node.nodeId, true, this.#nowMs);
     node.visitors = [...node.visitors.filter(({ gone }) => !gone), process];
     this.#cluster.surroundings.scheduler.settlePromises();
     process.join().catch(() => process.kill());
   }
 
-  /** Returns the node's disk as its previous process left it. */
+  /** Returns the node's disk as its previous process left it, or an older backup of it. */
   #diskOf({ nodeId }: SimulatedNode): MemoryDisk | null {
-    if (this.#diskMs === 0) return null;
-    const disk = this.#disks.get(nodeId) ?? new MemoryDisk();
-    this.#disks.set(nodeId, disk);
+    if (this.mode !== "disk") return null;
+    let disk = this.#disks.get(nodeId) ?? new MemoryDisk();
     disk.cut(this.#random.chance(0.5));
+    if (nodeId === 1 && this.#backup !== null && this.#random.chance(0.5)) {
+      disk = this.#backup.backUp();
+      this.restores++;
+    }
+    this.#disks.set(nodeId, disk);
     return disk;
   }
 
   #write(process: ReplicaProcess, random: SeededRandom): void {
     const id = ++this.#writes;
     const key = random.pick(KEYS);
-    const known = JSON.parse(process.replica.state.map.values.get(key) ?? "null");
+    const known = JSON.parse(process.replica.state.map.entries.get(key)?.value ?? "null");
     const write: ReplicaWrite = { id, key, expected: random.chance(0.5) ? known : undefined, value: id };
-    this.checker.began(write, this.#cluster.surroundings.scheduler.nowMs);
+    this.checker.began(write, this.#nowMs);
     const { expected } = write;
-    process.write(id, {
-      set: { [key]: `${id}` },
-      ...(expected === undefined ? {} : { expect: { [key]: `${expected}` } }),
-    });
+    const expect = expected === undefined ? [] : [[key, expected === null ? null : `${expected}`] as const];
+    process.propose([id, ["update", expect, [], [[key, `${id}`]], null]], (result) =>
+      this.checker.ended(id, result, this.#nowMs, process, this.nodeIds.length),
+    );
   }
 
   /** Ticks all replicas and compares their states. After the load has ended, it also restarts dead processes. */
@@ -207,37 +217,34 @@ export class ReplicaTrial implements ServiceTrial, ReplicaWorld {
     const { scheduler } = this.#cluster.surroundings;
     scheduler.queue.after(TICK_MS, () => {
       scheduler.settlePromises();
-      if (this.#ended)
-        for (const node of this.#cluster.nodes) if (node.alive && !node.paused) this.#come(node);
-      if (this.#ended) this.#lastTicks--;
-      for (const { replica, node } of this.#living()) {
-        if (node.paused) continue;
-        // A tick would make an idle member start a comparison of states, but an idle ring has to stay quiet.
-        if (this.#lastTicks >= 0 || !replica.writable) replica.tick();
-        replica.flush(true);
+      const isMissing = (node: SimulatedNode) => !this.#living().some((process) => process.node === node);
+      const running = this.#cluster.nodes.filter(({ alive, paused }) => alive && !paused);
+      if (this.#ended) for (const node of running.filter(isMissing)) this.#come(node);
+      const living = this.#living();
+      const isSettled = living.every(
+        ({ replica, isClosing }) => replica.isReady && replica.readOnlyReason === null && !isClosing,
+      );
+      // Once all nodes vote, the others are a majority without node 1, so its disk can be lost.
+      if (isSettled && this.mode === "disk" && living.length === this.nodeIds.length && living.length > 2)
+        if (living.every(({ replica }) => replica.members.length === living.length))
+          this.#backup ??= this.#disks.get(1)!.backUp();
+      for (const process of living) {
+        if (this.#ended) process.stepClock();
+        if (process.node.paused) continue;
+        // Ticks make heartbeats, but at the end an idle ring has to stay quiet.
+        if (this.#ended && isSettled) process.replica.flush(true);
+        else process.tick();
+        this.#check(process);
       }
-      this.#compare();
       this.#tick();
     });
   }
 
-  #compare(): void {
-    const members = this.#living().filter(({ replica }) => replica.history !== "");
-    for (const process of members) {
-      const { state, history } = process.replica;
-      if (state !== process.state || history !== process.history) process.compared = 0;
-      process.state = state;
-      process.history = history;
-      this.checker.compare(process.pid, history, state.order, process.compared);
-      process.compared = state.order.length;
-    }
-    const orders = members.map(({ replica }) => replica.state.order);
-    const isOne = new Set(members.map(({ replica }) => replica.history)).size === 1;
-    if (!isOne || members.length < this.#living().length) return;
-    const shortest = orders.reduce((one, other) => (other.length < one.length ? other : one));
-    this.checker.shared(
-      shortest,
-      members.map(({ pid }) => pid),
-    );
+  #check(process: ReplicaProcess): void {
+    const { order, epoch, compared, pid, replica } = process;
+    this.checker.compare(process, order === compared.order && epoch === compared.epoch ? compared.count : 0);
+    process.compared = { count: order.length, order, epoch };
+    // No simulated clock runs twice as fast as it should.
+    this.checker.time(pid, replica.timeMs - WALL_CLOCK_MS - this.#nowMs, this.#nowMs + TICK_MS);
   }
 }

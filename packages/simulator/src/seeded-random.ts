@@ -31,10 +31,12 @@ export class SeededRandom {
     return -Math.log(1 - this.next()) * mean;
   }
 
+  /** Returns one of the items. */
   pick<T>(list: readonly T[]): T {
     return list[this.below(list.length)]!;
   }
 
+  /** Returns the items in a random order. */
   shuffled<T>(list: readonly T[]): T[] {
     const left = [...list];
     return list.map(() => left.splice(this.below(left.length), 1)[0]!);

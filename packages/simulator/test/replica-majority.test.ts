@@ -54,7 +54,7 @@ it.each<[string, number, Partial<QuorumSettings>, number[], number[]]>([
   ["two nodes with a quorum device", 2, { deviceVotes: 1 }, [1], []],
   ["three nodes with a quorum device that prefers the minority", 3, { deviceVotes: 2 }, [1], [2, 3]],
 ])(
-  "counts members and not votes when node 1 is cut off: %s",
+  "counts nodes and not the votes of the quorum when node 1 is cut off: %s",
   async (_, nodeCount, settings, quorate, writable) => {
     const trial = new WatchedTrial(1, 30, { deaths: 0 });
     const split: Fault = { kind: "partition", atMs: SPLIT_MS, sides: [[1]], forMs: LOOK_MS + 500 - SPLIT_MS };

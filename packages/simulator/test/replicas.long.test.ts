@@ -4,13 +4,13 @@ import { PROFILES, type ProfileName, ReplicaTrial, runSimulation } from "../src/
 const RATE = 60;
 
 /** Runs replicas under the faults of a profile, with a light background load. */
-async function run(seed: number, nodeCount: number, name: ProfileName, seconds: number) {
+async function run(seed: number, nodeCount: number, name: ProfileName, seconds: number, merges = false) {
   const { load, diskMs } = PROFILES[name];
-  const trial = new ReplicaTrial(seed, RATE, { diskMs });
+  const trial = new ReplicaTrial(seed, RATE, { diskMs, merges });
   const light = { load: Math.min(load, 5), burst: 4, messageBytes: 2000, replicas: 0 };
   const profile = { ...PROFILES[name], ...light };
   const result = await runSimulation({ seed, nodeCount, durationMs: seconds * 1000, profile, trial });
-  return { result, checker: trial.checker, lines: trial.lines };
+  return { result, checker: trial.checker, restores: trial.restores };
 }
 
 describe("replicas in the simulator", { timeout: 300_000 }, () => {
@@ -27,9 +27,22 @@ describe("replicas in the simulator", { timeout: 300_000 }, () => {
     },
   );
 
-  it("send part of their commands in solos", async () => {
-    const { lines } = await run(1, 3, "calm", 10);
-    expect(lines.commands).toBeGreaterThan(100);
+  it("keep every write on disks of which one is restored from a backup", async () => {
+    let restores = 0;
+    for (let seed = 1; seed <= 6; seed++) {
+      const trial = await run(seed, 3, "disks", 20);
+      expect(trial.result.violation, `seed ${seed}`).toBeNull();
+      restores += trial.restores;
+    }
+    expect(restores).toBeGreaterThan(2);
+  });
+
+  it("merge what every side has written", async () => {
+    for (let seed = 1; seed <= 6; seed++) {
+      const { result, checker } = await run(seed, 2 + (seed % 4), "replicas", 15, true);
+      expect(result.violation, `seed ${seed}`).toBeNull();
+      expect(checker.acknowledged).toBeGreaterThan(100);
+    }
   });
 
   it.each(["replicas", "disks"] as const)(

@@ -62,7 +62,7 @@ describe("the store and the job queue on three nodes", () => {
   it("reads and does not write on a node that is cut off, until it is back", async () => {
     const [one, , three] = pages;
     cluster.stdin!.write("partition 3\n");
-    await shows(three!, /^This node only reads: there is no majority here.* nodes 1, 2 are away/);
+    await shows(three!, /^This node only reads: there is no majority; waiting for nodes 1, 2/);
     await shows(one!, "This node reads and writes.");
     await three!.getByLabel("Job").fill("lost");
     await three!.keyboard.press("Enter");

@@ -2,12 +2,11 @@ import { resolve } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { expect, it } from "vitest";
 import { createLab, type DaemonKind, type Lab, type LabProcess } from "../src/index.ts";
+import { runLinearizability } from "../src/linearizability/run.ts";
 
 const MEMBER = resolve(import.meta.dirname, "../dist/replica-member.js");
 const KINDS: readonly DaemonKind[] = ["c", "ts", "c"];
 const ALL = [1, 2, 3];
-/** Longer than the longest pause of a member between two attempts to reach its daemon, plus 3 s to join. */
-const GIVEN_UP_MS = 5000;
 /** Shorter than the time between two comparisons of states, which would repair replicas that differ. */
 const SOON = { timeout: 3000 };
 
@@ -73,8 +72,6 @@ it("keeps replicas equal and every acknowledged write on C and our daemons, what
   await goesOn(again);
   const counters = await lab.host(2).run(["iptables", "-w", "-nvx", "-L", "INPUT", "1"]);
   expect(Number(counters.trim().split(/\s+/)[1]), "bytes of the state over TCP").toBeGreaterThan(900_000);
-  // The killed member remains a voter until its timeout ends. Losing another one before then would leave no majority.
-  await pause(GIVEN_UP_MS);
 
   await lab.node(1).process.kill("SIGKILL");
   await goesOn(three!);
@@ -85,40 +82,14 @@ it("keeps replicas equal and every acknowledged write on C and our daemons, what
   await expectOneList(members, 3);
 });
 
-it("loses no write of a sole writer whose lines are blocked, or which is stopped, cut off or killed", async () => {
-  await using lab = await createLab();
-  const { members } = await startAll(lab);
-  const [one, two, three] = members as [LabProcess, LabProcess, LabProcess];
-  const firewall = (host: number, words: string) => lab.host(host).run(`iptables -w ${words}`.split(" "));
-  /** Waits until a host has sent more short TCP packets with data than handshakes and transfers explain. */
-  const playsSolo = async (host: number) => {
-    await firewall(host, "-t mangle -I OUTPUT -p tcp -m length --length 100:300");
-    const packets = async () => Number.parseInt(await firewall(host, "-t mangle -nvx -L OUTPUT 1"), 10);
-    await expect.poll(packets, { timeout: 30_000 }).toBeGreaterThan(200);
-  };
-  for (const member of [two, three]) await ask(member, "stop", /^stopped/);
-
-  await playsSolo(1);
-  await firewall(1, "-t raw -A PREROUTING -p tcp -j DROP");
-  await one.errors.waitFor(/list is written through the ring, which is slower: not all members connected/);
-  await goesOn(one);
-  await firewall(1, "-t raw -F");
-
-  await playsSolo(1);
-  process.kill(one.pid, "SIGSTOP");
-  await ask(two, "write", /^added/);
-  process.kill(one.pid, "SIGCONT");
-  await ask(one, "stop", /^stopped/);
-
-  await playsSolo(2);
-  await lab.cut([1, 3], [2]);
-  await ask(three, "write", /^added/);
-  await lab.heal();
-  await ask(two, "stop", /^stopped/);
-
-  await playsSolo(3);
-  await three.kill("SIGKILL");
-  await ask(one, "write", /^added/);
-  await ask(one, "stop", /^stopped/);
-  await expectOneList(members, 2);
-});
+it.each([
+  ["on disk, on C and our daemons", KINDS, true],
+  ["in memory, on our daemons", ["ts", "ts", "ts"], false],
+] as const)(
+  "has linearizable reads and writes under one fault of each kind, %s",
+  async (_, kinds, storage) => {
+    const result = await runLinearizability({ kinds, storage, seed: 1, seconds: 0, report: () => undefined });
+    expect(result.problems).toEqual([]);
+    expect(Math.min(result.reads, result.writes)).toBeGreaterThan(500);
+  },
+);

@@ -1,0 +1,45 @@
+import type { Cluster } from "@corosync/client";
+
+const PREFIX = "nodelist.node.";
+/** A reload changes many keys, and the list is read when they have come to rest. */
+const SETTLE_MS = 100;
+
+/** The first address of each node that the configuration lists, by node id. It is "" for a node that has none. */
+export type NodeList = ReadonlyMap<number, string>;
+
+/** @throws CsError; the signal's reason when it aborts */
+export async function readNodeList({ cmap }: Cluster, signal: AbortSignal): Promise<NodeList> {
+  const keys = new Map<string, string>();
+  for await (const [key, { value }] of cmap.entries(PREFIX, { signal })) keys.set(key, `${value}`);
+  const nodes = new Map<number, string>();
+  for (const [key, nodeId] of keys) {
+    if (!key.endsWith(".nodeid")) continue;
+    const link = [...keys.keys()].find((other) => other.startsWith(key.replace("nodeid", "ring")));
+    nodes.set(Number(nodeId), keys.get(link ?? "") ?? "");
+  }
+  return nodes;
+}
+
+/** Reports the list after each reload and each reconnect, until the signal aborts or the engine is lost for good. */
+export async function watchNodeList(
+  cluster: Cluster,
+  signal: AbortSignal,
+  changed: (nodes: NodeList) => void,
+) {
+  const tracking = await cluster.cmap.track(PREFIX, { prefix: true, signal });
+  let timer: NodeJS.Timeout | undefined;
+  // Reading fails only with the engine, whose return is another event.
+  const read = () => void readNodeList(cluster, signal).then(changed, () => undefined);
+  const follow = async () => {
+    for await (const _events of tracking.batches({ signal })) {
+      clearTimeout(timer);
+      timer = setTimeout(read, SETTLE_MS);
+    }
+  };
+  void follow()
+    .catch(() => undefined)
+    .then(() => {
+      clearTimeout(timer);
+      return tracking.close();
+    });
+}

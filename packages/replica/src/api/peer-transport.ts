@@ -1,0 +1,90 @@
+import type { Socket } from "node:net";
+import { encodeMessage, type Offer } from "../protocol/messages.ts";
+import { acceptPeer, connectToPeer, type Receive, sendFrame } from "./tls-connection.ts";
+
+/** A transfer goes through the group up to this size, so that small states need no connection. */
+const GROUP_BYTES = 1024 * 1024;
+
+/** Carries large transfers past the group, which would bring them to every node and delay all other messages. */
+export class PeerTransport {
+  /** The address or name of each node, from the configuration. */
+  addresses: ReadonlyMap<number, string> = new Map();
+  readonly #outgoing = new Set<Socket>();
+  #incoming: Socket | null = null;
+  /** The last connection was made but did not carry its transfer to the end, as happens with a wrong MTU. */
+  #wasBroken = false;
+  #isClosed = false;
+
+  /**
+   * @param port the TCP port on which this member listens; 0 for any, false for none
+   * @param multicast resolves when the group has room for more
+   * @param warn reports why a transfer has to go through the group
+   */
+  constructor(
+    readonly nodeId: number,
+    readonly port: number | false,
+    readonly multicast: (message: Uint8Array) => Promise<void>,
+    readonly warn: (text: string) => void,
+  ) {}
+
+  /** Sends a transfer. It ends early when the engine or the connection is lost; the receiver then asks again. */
+  async send(transfer: number, messages: Iterable<Uint8Array>): Promise<void> {
+    let socket: Socket | null = null;
+    let bytes = 0;
+    try {
+      for (const message of messages) {
+        if (bytes <= GROUP_BYTES && bytes + message.length > GROUP_BYTES) socket = await this.#open(transfer);
+        if (this.#isClosed) return;
+        bytes += message.length;
+        await (socket === null ? this.multicast(message) : sendFrame(socket, message));
+      }
+    } catch {
+      return;
+    } finally {
+      socket?.end();
+    }
+  }
+
+  /** Accepts the offer of another member. After a broken connection one transfer uses the group. */
+  receive(nodeId: number, offer: Offer, receive: Receive): void {
+    const host = this.addresses.get(nodeId);
+    const declines = this.#wasBroken || this.#isClosed || this.port === false;
+    this.#wasBroken = false;
+    this.#incoming?.destroy();
+    if (declines || host === undefined) return;
+    this.#incoming = connectToPeer(host, offer, receive)
+      .on("secureConnect", () => {
+        this.#wasBroken = true;
+      })
+      .on("end", () => {
+        this.#wasBroken = false;
+      });
+  }
+
+  /** Ends all transfers. */
+  close(): void {
+    this.#isClosed = true;
+    for (const socket of this.#outgoing) socket.destroy();
+    this.#incoming?.destroy();
+  }
+
+  async #open(transfer: number): Promise<Socket | null> {
+    const host = this.addresses.get(this.nodeId);
+    if (this.port === false || host === undefined) return null;
+    try {
+      const socket = await acceptPeer(host, this.port, (endpoint) => {
+        // A multicast fails only when the engine is lost, and the replica hears of that by itself.
+        this.multicast(encodeMessage({ kind: "offer", transfer, ...endpoint })).catch(() => undefined);
+      });
+      this.#outgoing.add(socket);
+      return socket.on("close", () => this.#outgoing.delete(socket));
+    } catch (error) {
+      const { name, message } = error as Error;
+      const reason = name === "AbortError" ? `the receiver did not connect to ${host} by TCP` : message;
+      this.warn(
+        `is sent to a new member through the ring, which is slower: ${reason}. See the option tcpPort.`,
+      );
+      return null;
+    }
+  }
+}

@@ -1,0 +1,50 @@
+import type { ReplicaHost } from "./host.ts";
+import type { Membership } from "./membership.ts";
+import type { Phase } from "./phase.ts";
+
+/** A member that was writable stays so for this long during an election, which normally takes milliseconds. */
+const GRACE_MS = 1000;
+const STALLED = "the ring delivers no messages to this node";
+
+/** Why commands have to wait, and whether that is normally over in a moment. */
+type Delay = readonly [reason: string, isBrief: boolean];
+
+/** Tracks whether a member is writable, and reports each change. */
+export class Availability {
+  readOnlyReason: string | null = "it has not joined its group yet";
+  #writableMs = 0;
+
+  constructor(readonly host: ReplicaHost) {}
+
+  /** @param ownReason why this member could not write even in a working term, or null */
+  update(phase: Phase, group: Membership, ownReason: string | null): void {
+    const nowMs = this.host.monotonicMs();
+    const [delay, isBrief] = delayOf(phase, group) ?? [null, false];
+    const reason = delay ?? ownReason;
+    const wasWritable = this.readOnlyReason === null;
+    if (reason === null) this.#writableMs = nowMs;
+    else if (wasWritable && isBrief && ownReason === null && nowMs - this.#writableMs < GRACE_MS) return;
+    this.readOnlyReason = reason;
+    if (wasWritable !== (reason === null))
+      this.host.notify(reason === null ? { type: "writable" } : { type: "readOnly", reason });
+  }
+}
+
+function delayOf(phase: Phase, group: Membership): Delay | null {
+  switch (phase.name) {
+    case "stopped":
+      return ["this member has stopped", false];
+    case "disconnected":
+      return ["the engine of this node is unreachable", false];
+    case "election":
+      if (phase.result !== null && "reason" in phase.result) return [phase.result.reason, false];
+      return [group.self.status === null ? STALLED : "the members are choosing the log to go on with", true];
+    case "recovery":
+      return ["this member is catching up", true];
+    case "normal":
+      if (!group.isResponsive(group.self)) return [STALLED, group.self.status === null];
+      if (!phase.progress.isEnough(group.members, group.isResponsive))
+        return [`there is no majority; waiting for ${group.nameSilentNodes(phase.term)}`, false];
+      return phase.isOpen ? null : ["a majority is catching up", true];
+  }
+}

@@ -1,0 +1,256 @@
+import { invariant } from "./invariant.ts";
+import type { Voters } from "./voters.ts";
+
+/** Where a state is kept, and whether every side of a partition may write it. All voters must agree on this. */
+export type Mode = "memory" | "disk" | "merge";
+
+/** The first entry of a term. It is the only place where the voters change. */
+export interface TermEntry {
+  readonly kind: "term";
+  readonly term: number;
+  /** A random number. Terms have equal numbers only if a majority was lost or every side may write; ids never do. */
+  readonly id: number;
+  /** The id of the term that created the state, or that last went on without a quorum. */
+  readonly epoch: number;
+  readonly mode: Mode;
+  readonly voters: Voters;
+  /** The version of the state machine with which a new state begins. */
+  readonly version: number;
+  readonly timeMs: number;
+}
+
+/** The commands of one message, one on each line, or the state of a side to merge. A read barrier has no text. */
+export interface CommandsEntry {
+  readonly kind: "commands" | "merge";
+  /** The proposer's random number for this run of its program, and its count of messages in that run. */
+  readonly session: number;
+  readonly sequence: number;
+  /** The version of the state machine that the text is meant for; 0 in a read barrier. */
+  readonly version: number;
+  readonly timeMs: number;
+  readonly text: string;
+}
+
+/** Makes all members compare a section of their states, which begins at this item of the snapshot. */
+export interface CompareEntry {
+  readonly kind: "compare";
+  readonly item: number;
+}
+
+export type Entry = TermEntry | CommandsEntry | CompareEntry;
+
+/** A term entry with its index. */
+export interface TermStart extends TermEntry {
+  readonly index: number;
+}
+
+/** Identifies an entry across logs. */
+export interface Position {
+  readonly index: number;
+  readonly digest: number;
+  readonly term: number;
+  readonly termId: number;
+  readonly epoch: number;
+}
+
+/** What a log must know about the entries that a snapshot replaces. */
+export interface LogPrefix {
+  readonly index: number;
+  readonly digest: number;
+  /** The latest terms up to `index`, oldest first. */
+  readonly terms: readonly TermStart[];
+}
+
+export const KEPT_ENTRIES = 65_536;
+/** The most characters of commands kept for returning members. Unapplied entries are kept regardless. */
+const KEPT_CHARACTERS = 32 * 1024 * 1024;
+/** The log grows this many times as long while a member catches up, so that it need not take the state twice. */
+const CATCH_UP_FACTOR = 6;
+const KEPT_TERMS = 256;
+
+/** The recent entries. Indexes count from 1, and `startIndex <= commitIndex <= certainIndex <= lastIndex`. */
+export class Log {
+  readonly #keptEntries: number;
+  #entries: Entry[] = [];
+  /** For each index from `startIndex` on, a hash of the whole log up to there. */
+  #digests = [0];
+  #terms: TermStart[] = [];
+  #startIndex = 0;
+  #commitIndex = 0;
+  #certainIndex = 0;
+  /** Entries up to here may have been acknowledged although they are not certain. */
+  #pinnedIndex = 0;
+  /** The total length of the texts that are kept. */
+  characters = 0;
+  /** The entries up to here have been handed to the disk. */
+  writtenIndex = 0;
+  /** The entries up to here survive a power cut. */
+  durableIndex = 0;
+
+  constructor(keptEntries: number) {
+    this.#keptEntries = keptEntries;
+  }
+
+  /** The index just before the first entry that is kept. */
+  get startIndex(): number {
+    return this.#startIndex;
+  }
+
+  get commitIndex(): number {
+    return this.#commitIndex;
+  }
+
+  /** The log is known to have no hole up to here. A ring that splits may leave out some of its last messages. */
+  get certainIndex(): number {
+    return this.#certainIndex;
+  }
+
+  get lastIndex(): number {
+    return this.#startIndex + this.#entries.length;
+  }
+
+  /** The term of the last entry, or null if the log has never had one. */
+  get lastTerm(): TermStart | null {
+    return this.#terms.at(-1) ?? null;
+  }
+
+  /** The digests from `certainIndex` to `lastIndex`. */
+  get lastDigests(): number[] {
+    return this.#digests.slice(this.#certainIndex - this.#startIndex);
+  }
+
+  at(index: number): Entry {
+    return this.#entries[index - this.#startIndex - 1]!;
+  }
+
+  /** Returns undefined when the index is not kept. */
+  digestAt(index: number): number | undefined {
+    return this.#digests[index - this.#startIndex];
+  }
+
+  entriesAfter(index: number): Entry[] {
+    return this.#entries.slice(index - this.#startIndex);
+  }
+
+  /** @param index of an entry that is kept */
+  positionOf(index: number): Position {
+    const { term, id, epoch } = this.#terms.findLast((start) => start.index <= index)!;
+    return { index, digest: this.digestAt(index)!, term, termId: id, epoch };
+  }
+
+  /** Whether an entry of another log is also in this one, or in the state that this one builds on. */
+  contains({ index, digest, term, termId, epoch }: Position): boolean {
+    if (index >= this.#startIndex) return this.digestAt(index) === digest;
+    const at = this.#terms.findIndex(({ id }) => id === termId);
+    if (at >= 0) return index < (this.#terms[at + 1]?.index ?? Number.POSITIVE_INFINITY);
+    // The term is too old to be remembered, so only its epoch can tell.
+    const [oldest] = this.#terms;
+    return oldest?.mode !== "merge" && oldest?.epoch === epoch && term < oldest.term && index < oldest.index;
+  }
+
+  prefix(index: number): LogPrefix {
+    const terms = this.#terms.filter((start) => start.index <= index).slice(-KEPT_TERMS);
+    return { index, digest: this.digestAt(index)!, terms };
+  }
+
+  append(entry: Entry): void {
+    this.#digests.push(chain(this.#digests[this.#entries.length]!, entry));
+    this.#entries.push(entry);
+    this.characters += lengthOf(entry);
+    if (entry.kind === "term") this.#terms.push({ ...entry, index: this.lastIndex });
+  }
+
+  certainTo(index: number): void {
+    invariant(index <= this.lastIndex, () => `certain index ${index} is beyond the last, ${this.lastIndex}`);
+    if (index > this.#certainIndex) this.#certainIndex = index;
+  }
+
+  commitTo(index: number): void {
+    this.certainTo(index);
+    if (index > this.#commitIndex) this.#commitIndex = index;
+  }
+
+  /** Keeps all entries through ring changes, because acknowledgements of them may have reached other members. */
+  pin(): void {
+    this.#pinnedIndex = this.lastIndex;
+  }
+
+  /** Discards the entries that may follow a hole. No member has counted an acknowledgement of them from this one. */
+  truncateUncertain(): void {
+    this.truncate(Math.max(this.#certainIndex, this.#pinnedIndex));
+  }
+
+  /** Discards all entries after an index. */
+  truncate(index: number): void {
+    invariant(
+      index >= this.#commitIndex,
+      () => `truncation at ${index} of a log committed to ${this.#commitIndex}`,
+    );
+    for (const entry of this.#entries.splice(index - this.#startIndex)) this.characters -= lengthOf(entry);
+    this.#digests.length = this.#entries.length + 1;
+    while ((this.lastTerm?.index ?? 0) > index) this.#terms.pop();
+    this.#certainIndex = Math.min(this.#certainIndex, index);
+    this.#pinnedIndex = Math.min(this.#pinnedIndex, index);
+    this.writtenIndex = Math.min(this.writtenIndex, index);
+    this.durableIndex = Math.min(this.durableIndex, index);
+  }
+
+  /** When the log exceeds a limit, drops the oldest entries up to `index` until it is within half of both limits. */
+  compact(index: number, isAwaited: boolean): void {
+    const factor = isAwaited ? CATCH_UP_FACTOR : 1;
+    if (this.characters <= factor * KEPT_CHARACTERS && this.#entries.length <= factor * this.#keptEntries)
+      return;
+    invariant(
+      index <= this.#commitIndex,
+      () => `compaction to ${index} of a log committed to ${this.#commitIndex}`,
+    );
+    let count = 0;
+    while (
+      this.#startIndex + count < index &&
+      (this.characters > KEPT_CHARACTERS / 2 || this.#entries.length - count > this.#keptEntries / 2)
+    )
+      this.characters -= lengthOf(this.#entries[count++]!);
+    this.#entries.splice(0, count);
+    this.#digests.splice(0, count);
+    this.#startIndex += count;
+    while (this.#terms.length > KEPT_TERMS && this.#terms[1]!.index <= this.#startIndex) this.#terms.shift();
+  }
+
+  /** Continues from a snapshot. As in Raft, later entries stay if the log agrees with the snapshot up to its end. */
+  restore({ index, digest, terms }: LogPrefix, isFork = false): void {
+    const agrees = !isFork && this.digestAt(index) === digest;
+    const later = agrees ? this.entriesAfter(index) : [];
+    if (!agrees) this.#commitIndex = this.#certainIndex = this.#pinnedIndex = 0;
+    this.#startIndex = index;
+    this.#entries = [];
+    this.#digests = [digest];
+    this.#terms = [...terms];
+    this.characters = this.writtenIndex = this.durableIndex = 0;
+    for (const entry of later) this.append(entry);
+    this.commitTo(index);
+  }
+}
+
+export function isWrite(entry: Entry): boolean {
+  return lengthOf(entry) > 0;
+}
+
+function lengthOf(entry: Entry): number {
+  return entry.kind === "commands" || entry.kind === "merge" ? entry.text.length : 0;
+}
+
+const WORD = 2 ** 32;
+
+/** Extends a digest of 52 bits by an entry. Session and sequence identify commands, so their text is not read. */
+function chain(digest: number, entry: Entry): number {
+  const source = entry.kind === "term" ? entry.id : entry.kind === "compare" ? entry.item : entry.session;
+  const sequence = "sequence" in entry ? entry.sequence : 0;
+  const low = mix(mix(mix(digest, source), sequence), digest / WORD);
+  const high = mix(mix(mix(digest / WORD, source / WORD), sequence), digest);
+  return (high >>> 12) * WORD + (low >>> 0);
+}
+
+function mix(hash: number, word: number): number {
+  const product = Math.imul((hash ^ word) + 0x9e3779b9, 0x85ebca6b);
+  return product ^ (product >>> 15);
+}

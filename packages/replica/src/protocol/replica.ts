@@ -1,0 +1,746 @@
+import { CsError } from "@corosync/service";
+import { Availability } from "./availability.ts";
+import { Progress } from "./commit.ts";
+import { Copy } from "./copy.ts";
+import { elect, isSameLog, type Plan } from "./election.ts";
+import type { Member, Process, ReplicaHost } from "./host.ts";
+import { invariant } from "./invariant.ts";
+import { KEPT_ENTRIES, type Mode, type TermStart } from "./log.ts";
+import { HEARTBEAT_MS, Membership } from "./membership.ts";
+import {
+  type Commands,
+  decodeMessage,
+  encodeMessage,
+  type Fetch,
+  type Message,
+  type Status,
+} from "./messages.ts";
+import { type HardState, Persistence, type Saved } from "./persistence.ts";
+import { type Election, type Normal, type Phase, planOf, type Recovery } from "./phase.ts";
+import { type Proposal, Proposals } from "./proposals.ts";
+import { answer, fetchRequest, IncomingTransfer, transferHead } from "./recovery.ts";
+import { SharedClock } from "./shared-clock.ts";
+import { StateComparison } from "./state-comparison.ts";
+import type { StateMachine } from "./state-machine.ts";
+import { holdsVote, isQuorum, nameNodes, type Voters } from "./voters.ts";
+
+/** The interval between calls of `Replica.tick`. */
+export const TICK_MS = 100;
+/** Votes or a transfer that stall for this long are asked for again. */
+const RETRY_MS = 3000;
+
+/** The options of a replica. */
+export interface ReplicaOptions {
+  /** Null for a learner. */
+  readonly mode: Mode | null;
+  /** The nodes that should vote. */
+  readonly nodes: readonly number[];
+  /** The contents of the disk, in the mode "disk". */
+  readonly saved?: Saved | null;
+  /** How long a member that lost its engine may take to return, before its copy counts as lost. */
+  readonly returnMs: number;
+  /** Whether to call `recover` when the majority is lost. */
+  readonly recover?: boolean;
+  /** How many entries are kept for members that were away. One that was away for longer gets a snapshot. */
+  readonly keptEntries?: number;
+}
+
+/**
+ * One member of a replicated state: group events, messages and time go in; messages and outcomes come out. The group's
+ * total order does the work of Raft's leader. docs/protocol/replica.md describes the protocol.
+ */
+export class Replica<State> {
+  /** What a `LogWriter` needs, in the mode "disk". */
+  readonly persistence: Persistence | null;
+  /** Whether this member was there when the state began as `initial()`. */
+  created = false;
+  readonly #host: ReplicaHost;
+  readonly #options: ReplicaOptions;
+  readonly #hardState: HardState;
+  readonly #proposals = new Proposals();
+  readonly #copy: Copy<State>;
+  readonly #group: Membership;
+  readonly #availability: Availability;
+  readonly #clock: SharedClock;
+  readonly #comparison: StateComparison;
+
+  #phase: Phase = { name: "disconnected" };
+  /** The name of the current view, or "" while this member waits for one to begin. */
+  #view = "";
+  /** The view whose end this member has asked for. */
+  #endedView: string | null = null;
+  #ringNodes: readonly number[] = [];
+  #nodes: readonly number[];
+  #transfer: IncomingTransfer | null = null;
+  #establishedTermId: number | null = null;
+  #knowsOfState = false;
+  #isLeaving = false;
+  #wantsRecovery = false;
+  /** Whether this member's state differs from the majority's, although its log is right. */
+  #differs = false;
+  #ackSentMs = 0;
+  #tickMs: number;
+
+  /** @throws TypeError for an invalid state machine; CsError CS_ERR_VERSION or an error of `restore` for `saved` */
+  constructor(
+    machine: StateMachine<State, never, unknown>,
+    process: Process,
+    host: ReplicaHost,
+    options: ReplicaOptions,
+  ) {
+    const monotonicMs = () => host.monotonicMs();
+    this.#host = host;
+    this.#options = options;
+    this.#nodes = sorted(options.nodes);
+    this.#tickMs = monotonicMs();
+    this.#hardState = { id: `${process.nodeId}.${host.random().toString(36)}`, promised: 0 };
+    this.#group = new Membership(process, monotonicMs);
+    this.#availability = new Availability(host);
+    this.#clock = new SharedClock(monotonicMs);
+    this.#comparison = new StateComparison(monotonicMs);
+    this.#copy = new Copy(machine, options.keptEntries ?? KEPT_ENTRIES, host.random(), this.#proposals, {
+      compare: (item, index) => this.#sendChecksum(item, index),
+      unpinned: () => this.#guard(() => this.#apply()),
+    });
+    this.persistence = options.mode === "disk" ? new Persistence(this.#copy, this.#hardState) : null;
+    if (options.saved) this.persistence?.load(options.saved);
+    this.#copy.applyCommitted();
+  }
+
+  /** Stays the same for as long as the member keeps its log. */
+  get id(): string {
+    return this.#hardState.id;
+  }
+
+  /** The state with all entries that this member knows to be committed. */
+  get state(): State {
+    return this.#copy.application.state;
+  }
+
+  /** Changes when the state is created, or goes on without a quorum. It is 0 while this member has no state. */
+  get epoch(): number {
+    return this.#copy.log.lastTerm?.epoch ?? 0;
+  }
+
+  /** The shared time, in milliseconds since 1970. */
+  get timeMs(): number {
+    return Math.max(this.#clock.nowMs(), this.#copy.application.timeMs);
+  }
+
+  /** Why commands have to wait, or null if they do not. */
+  get readOnlyReason(): string | null {
+    return this.#availability.readOnlyReason;
+  }
+
+  /** The ids of the members that are in the group. */
+  get members(): string[] {
+    return this.#group.members.flatMap(({ lastStatus }) => lastStatus?.id ?? []);
+  }
+
+  /** The nodes that vote. */
+  get voters(): number[] {
+    return this.#copy.log.lastTerm?.voters.current.map(([nodeId]) => nodeId) ?? [];
+  }
+
+  /** Whether this member has the state, and its vote if it should have one. */
+  get isReady(): boolean {
+    const phase = this.#phase;
+    if (phase.name !== "normal" || !phase.isOpen || this.#proposals.hasSide) return false;
+    return this.#group.self.status !== null && this.#group.wantedVoters(phase.term) === null;
+  }
+
+  /** After `leave`: whether the others can do without this member, or staying would not help them. */
+  get hasLeft(): boolean {
+    const phase = this.#phase;
+    const { lastTerm } = this.#copy.log;
+    if (phase.name === "disconnected" || phase.name === "stopped" || lastTerm === null) return true;
+    if (this.#options.mode === "merge") return !this.#proposals.hasSide;
+    if (this.#options.mode !== "memory" || !this.#group.hasSuccessor(lastTerm)) return true;
+    if (phase.name === "election") return phase.result !== null && "reason" in phase.result;
+    const isKnown = this.#group.self.status?.isLeaving === true;
+    if (phase.name !== "normal") return false;
+    return isKnown && phase.progress.isEstablished && !holdsVote(phase.term.voters, this.id);
+  }
+
+  /** The proposals whose outcome is not known yet. */
+  get unsettled(): Proposal[] {
+    return this.#proposals.unsettled;
+  }
+
+  /** Queues a command or a read barrier. Call `flush` afterwards. */
+  propose(proposal: Proposal): void {
+    this.#proposals.add(proposal);
+  }
+
+  /** @returns false if the proposal has been sent, in which case it may still be applied */
+  withdraw(proposal: Proposal): boolean {
+    return this.#proposals.withdraw(proposal);
+  }
+
+  /** Sets the nodes that should vote. */
+  setNodes(nodes: readonly number[]): void {
+    if (sorted(nodes).join() === this.#nodes.join()) return;
+    this.#nodes = sorted(nodes);
+    this.#requestView();
+  }
+
+  /** Hands this member's votes to others, since they would be lost with its memory. See `hasLeft`. */
+  leave(): void {
+    this.#isLeaving = true;
+    if (this.#options.mode === "memory") this.#requestView();
+  }
+
+  /** Starts or stops asking to go on without a quorum. The request ends with the next term. */
+  setRecovering(isWanted: boolean): void {
+    this.#wantsRecovery = isWanted && this.#phase.name === "election";
+  }
+
+  // ---- Inputs ----
+
+  /** Takes the new list of the group's processes after a join or a leave. */
+  membership(processes: readonly Process[]): void {
+    this.#guard(() => {
+      this.#group.update(processes);
+      const phase = this.#phase;
+      if (this.#transfer !== null && !this.#group.members.includes(this.#transfer.source))
+        this.#transfer = null;
+      if (phase.name === "election") this.#elect(phase);
+      this.#report();
+    });
+  }
+
+  /** Handles a new ring. The first call after this member has joined describes the ring that it joined. */
+  configuration(ring: string, nodes: readonly number[]): void {
+    this.#guard(() => {
+      this.#ringNodes = nodes;
+      if (this.#phase.name === "disconnected") return this.#awaitView();
+      // Some of the old ring's last messages may have been left out here and not elsewhere.
+      this.#copy.log.truncateUncertain();
+      this.#beginView(ring, null);
+    });
+  }
+
+  /** Handles the loss of the engine. */
+  disconnected(): void {
+    this.#guard(() => {
+      this.#phase = { name: "disconnected" };
+      this.#view = "";
+      this.#transfer = null;
+      this.#group.update([]);
+      this.#copy.log.pin();
+      this.#report();
+    });
+  }
+
+  /** Handles a group message from any member, including this one. */
+  message(nodeId: number, pid: number, bytes: Uint8Array): void {
+    const sender = this.#group.find(nodeId, pid);
+    const message = decodeMessage(bytes);
+    if (sender === undefined || message === null || this.#phase.name === "disconnected") return;
+    sender.heardMs = this.#host.monotonicMs();
+    this.#guard(() => this.#receive(sender, message, bytes.length));
+  }
+
+  /**
+   * Sends votes, proposals and acknowledgements. Call it after each batch of events, after `propose`, and after a write
+   * to the disk.
+   * @param all whether to send an acknowledgement that is probably not needed
+   * @returns whether such an acknowledgement was held back; if so, call `flush(true)` a few milliseconds later
+   */
+  flush(all = false): boolean {
+    const phase = this.#phase;
+    if (phase.name === "election") this.#vote(phase);
+    if (phase.name !== "normal") return false;
+    if (this.persistence !== null) this.#guard(() => this.#commit(phase));
+    if (phase !== this.#phase) return false;
+    if (phase.isOpen) this.#sendProposals(phase);
+    const { pendingAck } = phase.progress;
+    if (pendingAck === "urgent" || (pendingAck === "canWait" && all)) this.#sendAck(phase);
+    return pendingAck === "canWait" && !all;
+  }
+
+  /** Sends heartbeats, and checks for stalls. Call it every `TICK_MS`, and `flush` afterwards. */
+  tick(): void {
+    this.#guard(() => {
+      const nowMs = this.#host.monotonicMs();
+      this.#group.excuse(Math.max(0, nowMs - this.#tickMs - 2 * TICK_MS));
+      this.#tickMs = nowMs;
+      this.persistence?.requestCommitIndex();
+      const phase = this.#phase;
+      if (phase.name === "election") this.#tickElection(phase, nowMs);
+      if (phase.name === "recovery" || phase.name === "normal") {
+        if (nowMs - this.#ackSentMs >= HEARTBEAT_MS) this.#sendAck(phase);
+        this.#tickTransfer(phase, nowMs);
+      }
+      if (phase.name === "normal") this.#tickNormal(phase);
+      this.#report();
+    });
+  }
+
+  #receive(sender: Member, message: Message, length: number): void {
+    const phase = this.#phase;
+    if (message.kind === "viewChange") {
+      if (message.after === null || message.after === this.#view)
+        this.#beginView(message.view, message.voters);
+    } else if (message.kind === "part" || message.kind === "offer") {
+      const transfer = this.#transfer;
+      if (transfer?.id !== message.transfer || transfer.source !== sender) return;
+      if (message.kind === "offer") this.#host.offered?.(sender, message);
+      else {
+        transfer.take(message, this.#copy.application, this.#host.monotonicMs());
+        this.#considerTransfer();
+      }
+    } else if ("view" in message) {
+      if (message.view === this.#view) this.#receiveInView(sender, message);
+    } else if (phase.name === "normal" || phase.name === "recovery") {
+      if (message.termId !== phase.term.id || sender.status === null) return;
+      if (phase.name === "normal") this.#receiveInSync(phase, sender, message);
+      else this.#receiveBehind(sender, message, length);
+    }
+  }
+
+  // ---- Elections: which log to go on with ----
+
+  /** Asks for the next view. Of several requests to end the same view, only the first has an effect. */
+  #requestView(voters: Voters | null = null): void {
+    if (this.#view === "" || (this.#endedView === this.#view && !this.#isLeaving)) return;
+    this.#endedView = this.#view;
+    this.#send({ kind: "viewChange", view: this.#host.random().toString(36), after: this.#view, voters });
+  }
+
+  /** Asks for a view without knowing which one the others are in. */
+  #awaitView(): void {
+    this.#enterElection("", null);
+    this.#send({ kind: "viewChange", view: this.#host.random().toString(36), after: null, voters: null });
+  }
+
+  #beginView(view: string, requestedVoters: Voters | null): void {
+    this.#enterElection(view, requestedVoters);
+    this.#send(this.#status());
+  }
+
+  #enterElection(view: string, requestedVoters: Voters | null): void {
+    this.#view = view;
+    this.#endedView = null;
+    this.#group.beginView();
+    const sinceMs = this.#host.monotonicMs();
+    const start = { proceeds: false, isForced: false, result: null, votes: new Set<string>() };
+    this.#phase = { name: "election", sinceMs, requestedVoters, ...start, done: new Set() };
+    const head = this.#transfer?.head;
+    if (head?.holds !== "snapshot" || head.isFork) this.#transfer = null;
+    this.#report();
+  }
+
+  #status(): Status {
+    const { log, application, session, hasWrites } = this.#copy;
+    const { lastTerm, lastIndex, lastDigests: digests } = log;
+    return {
+      kind: "status",
+      view: this.#view,
+      ...this.#hardState,
+      session,
+      nonce: this.#host.random(),
+      version: application.ownVersion,
+      mode: this.#options.mode,
+      isLeaving: this.#isLeaving,
+      nodes: this.#nodes,
+      knowsOfState: this.#knowsOfState,
+      timeMs: this.#clock.isSet ? this.timeMs : Math.max(0, Math.floor(this.#host.wallClockMs())),
+      hasSharedTime: this.#clock.isSet,
+      lastTerm,
+      isEstablished:
+        lastTerm !== null && (lastTerm.id === this.#establishedTermId || lastTerm.index <= log.commitIndex),
+      hasWrites,
+      lastIndex,
+      digests,
+    };
+  }
+
+  #receiveInView(sender: Member, message: Extract<Message, { view: string }>): void {
+    if (message.kind === "status" && sender.status === null) {
+      sender.status = sender.lastStatus = message;
+      this.#knowsOfState ||= message.lastTerm !== null;
+      if (this.#phase.name === "normal") this.#report();
+    }
+    const phase = this.#phase;
+    if (phase.name !== "election") return;
+    phase.proceeds ||= message.kind === "proceed";
+    phase.isForced ||= message.kind === "recover";
+    const plan = planOf(phase);
+    if (plan === null) this.#elect(phase);
+    else if (message.kind === "vote" && message.termId === plan.entry.id && sender.status !== null) {
+      if (plan.electors.includes(sender.status.id)) phase.votes.add(sender.status.id);
+      if (isQuorum(plan.quorumOf, (id) => phase.votes.has(id))) this.#beginTerm(plan, phase.isForced);
+    }
+  }
+
+  #elect(phase: Election): void {
+    const { reports, members } = this.#group;
+    const isComplete = reports.length === members.length;
+    if (planOf(phase) !== null || reports.length === 0 || !(isComplete || phase.proceeds)) return;
+    const { requestedVoters, isForced } = phase;
+    phase.result = elect({ reports, isComplete, ringNodes: this.#ringNodes, requestedVoters, isForced });
+    const entry = planOf(phase)?.entry;
+    const { mode } = this.#options;
+    if (entry === undefined) this.#report();
+    else if (mode !== null && mode !== entry.mode) {
+      const advice = `The state is kept ${MODES[entry.mode]}, and this program would keep it ${MODES[mode]}.`;
+      throw new CsError("CS_ERR_INVALID_PARAM", "replica", { advice });
+    }
+    // This member's status came too late to count, and it has already voted for this term or a later one.
+    else if (this.#hardState.promised >= entry.term) this.#awaitView();
+    else this.#hardState.promised = entry.term;
+  }
+
+  /** A vote promises never to take part in an earlier term, so it waits until that promise is on the disk. */
+  #vote(phase: Election): void {
+    const entry = planOf(phase)?.entry;
+    if (entry === undefined || phase.done.has("vote")) return;
+    if (this.persistence !== null && this.persistence.durablePromised < entry.term) return;
+    phase.done.add("vote");
+    this.#send({ kind: "vote", view: this.#view, termId: entry.id });
+  }
+
+  #tickElection(phase: Election, nowMs: number): void {
+    const { result, done } = phase;
+    const elapsedMs = nowMs - phase.sinceMs;
+    const sendOnce = (kind: "proceed" | "recover") => {
+      if (!done.has(kind)) this.#send({ kind, view: this.#view });
+      done.add(kind);
+    };
+    if (this.#view === "") return;
+    if (result === null) {
+      if (elapsedMs >= TICK_MS) sendOnce("proceed");
+    } else if (!("reason" in result)) {
+      const isPresent = (id: string) => this.#group.members.some(({ status }) => status?.id === id);
+      if (elapsedMs > RETRY_MS || !result.electors.every(isPresent)) this.#requestView();
+    } else if (this.#wantsRecovery) sendOnce("recover");
+    else if (result.lost !== null && elapsedMs >= this.#options.returnMs && !done.has("reportLoss")) {
+      done.add("reportLoss");
+      this.#wantsRecovery = this.#options.recover === true;
+      if (result.lost === "state" && !this.#wantsRecovery) {
+        const advice = `The state is lost: ${result.reason}. Opening it again begins an empty one.`;
+        throw new CsError("CS_ERR_NOT_EXIST", "replica", { advice });
+      }
+      this.#host.notify({ type: "majorityLost", reason: result.reason });
+    }
+  }
+
+  #beginTerm({ base, entry }: Plan, isForced: boolean): void {
+    const { log } = this.#copy;
+    invariant(this.#hardState.promised === entry.term, () => `term ${entry.term} after a promise of another`);
+    const term = { ...entry, index: base.lastIndex + 1 };
+    if (log.lastTerm?.epoch !== base.lastTerm?.epoch) this.#clock.reset();
+    this.#clock.observe(entry.timeMs);
+    this.#comparison.forget();
+    this.#wantsRecovery = false;
+    this.created ||= base.lastTerm === null;
+    if (isForced && entry.epoch !== base.lastTerm?.epoch) this.#host.notify({ type: "recovered" });
+    if (log.lastIndex === base.lastIndex && log.digestAt(log.lastIndex) === base.digests.at(-1)) {
+      if (!this.#differs) this.#transfer = null;
+      log.append(entry);
+      this.#becomeNormal(term);
+    } else {
+      const phase: Recovery = { name: "recovery", term, base, failedSources: new Set() };
+      this.#phase = phase;
+      if (this.#transfer === null) this.#fetch(phase);
+      else this.#considerTransfer();
+    }
+  }
+
+  // ---- Normal operation: messages get their indexes ----
+
+  #becomeNormal(term: TermStart): Normal {
+    const { log, session } = this.#copy;
+    invariant(log.lastTerm?.id === term.id, () => `in sync with term ${term.term} without its first entry`);
+    log.certainTo(log.lastIndex);
+    const progress = new Progress(term, log, this.#group.self, session, this.persistence !== null);
+    this.#phase = { name: "normal", term, progress, isOpen: false };
+    return this.#phase;
+  }
+
+  /** All members that are in sync do the same with each message, at the same point of the order. */
+  #receiveInSync(phase: Normal, sender: Member, message: Message): void {
+    const { log } = this.#copy;
+    const isOwn = sender === this.#group.self;
+    if (message.kind === "ack") {
+      if (isOwn && message.ackIndex <= log.lastIndex)
+        phase.progress.ownAckDelivered(message.ackIndex, this.#group.members);
+      this.#acknowledge(phase, sender, message.ackIndex);
+    } else if (message.kind === "commands" || message.kind === "merge") {
+      const { kind, sequence, version, timeMs, text, ackIndex }: Commands = message;
+      if (isOwn) this.#proposals.delivered();
+      log.append({ kind, session: sender.status!.session, sequence, version, timeMs, text });
+      this.#acknowledge(phase, sender, ackIndex);
+    } else if (message.kind === "compare") log.append({ kind: "compare", item: message.item });
+    else if (message.kind === "fetch") this.#serve(phase, sender, message);
+    else if (message.kind === "checksum") {
+      const { index, sum } = message;
+      if (
+        this.#differs ||
+        !this.#comparison.hear(sender.status!.id, index, sum, this.id, phase.term.voters.current)
+      )
+        return;
+      this.#differs = true;
+      this.#host.notify({ type: "replaced" });
+      this.#report();
+    }
+  }
+
+  #acknowledge(phase: Normal, sender: Member, index: number): void {
+    if (index < phase.term.index || index > this.#copy.log.lastIndex) return;
+    const isFirst = sender.matchIndex === 0;
+    sender.matchIndex = Math.max(sender.matchIndex, index);
+    this.#copy.log.certainTo(index);
+    this.#commit(phase);
+    if (isFirst) this.#considerVoters(phase);
+    if (this.readOnlyReason !== null) this.#report();
+  }
+
+  #commit(phase: Normal): void {
+    const { progress, term } = phase;
+    this.#copy.log.commitTo(progress.commitIndex(this.#group.members));
+    this.#apply();
+    if (!progress.isEstablished || this.#establishedTermId === term.id) return;
+    this.#establishedTermId = term.id;
+    this.#considerVoters(phase);
+  }
+
+  #apply(): void {
+    const { log, application } = this.#copy;
+    const phase = this.#phase;
+    const before = application.appliedIndex;
+    this.#copy.applyCommitted();
+    if (application.appliedIndex > before) {
+      if (this.#clock.isSet) this.#clock.observe(application.timeMs);
+      const isAwaited = this.#group.members.some(({ matchIndex }) => matchIndex === 0);
+      // Entries that are not on the disk yet must stay in memory.
+      const written = this.persistence === null ? log.lastIndex : log.writtenIndex;
+      log.compact(Math.min(application.appliedIndex, written), isAwaited);
+    }
+    if (phase.name !== "normal" || phase.isOpen || application.appliedIndex < phase.term.index) return;
+    phase.isOpen = true;
+    this.#proposals.beginTerm();
+    this.#report();
+  }
+
+  #sendProposals({ term, progress }: Normal): void {
+    // A command that is held back while there is no majority can still be withdrawn.
+    const mayWrite =
+      this.readOnlyReason === null || (this.#proposals.hasSide && this.#olderNodes.length === 0);
+    for (let batch = this.#proposals.next(mayWrite); batch !== null; batch = this.#proposals.next(mayWrite)) {
+      const { kind, sequence, commands } = batch;
+      const text = commands.length === 1 ? commands[0]!.text! : commands.map((each) => each.text).join("\n");
+      const version = mayWrite ? this.#copy.application.ownVersion : 0;
+      const ackIndex = progress.takeAck(true);
+      this.#ackSentMs = this.#tickMs;
+      this.#send({ kind, termId: term.id, ackIndex, sequence, version, timeMs: this.timeMs, text });
+    }
+  }
+
+  #sendAck(phase: Normal | Recovery): void {
+    this.#ackSentMs = this.#tickMs;
+    const ackIndex = phase.name === "normal" ? phase.progress.takeAck(false) : 0;
+    this.#send({ kind: "ack", termId: phase.term.id, ackIndex });
+  }
+
+  #considerVoters({ term, progress }: Normal): void {
+    // With merge, the next election takes all who are there, and needs no quorum of the present voters.
+    if (!progress.isEstablished && term.mode !== "merge") return;
+    if (
+      term.mode === "merge" &&
+      this.#group.members.some((m) => m.matchIndex === 0 && this.#group.isResponsive(m))
+    )
+      return;
+    const voters = this.#group.wantedVoters(term);
+    if (voters !== null) this.#requestView(voters);
+  }
+
+  #tickNormal(phase: Normal): void {
+    const { members, isResponsive, self } = this.#group;
+    this.#considerVoters(phase);
+    if (!phase.progress.isEnough(members, isResponsive)) {
+      // Only an election can tell whether the missing voters are lost, or can be done without.
+      const isPresent = (id: string) => members.some(({ lastStatus }) => lastStatus?.id === id);
+      if (!isQuorum(phase.term.voters, isPresent)) this.#requestView();
+    } else if (phase.isOpen) {
+      const { application } = this.#copy;
+      // An empty message of the new version makes all members migrate.
+      if (
+        application.version < application.ownVersion &&
+        this.readOnlyReason === null &&
+        this.unsettled.length === 0
+      )
+        this.propose({ text: null, settle: () => undefined });
+      const item = members.find(isResponsive) === self ? this.#comparison.takeDue() : null;
+      if (item !== null) this.#send({ kind: "compare", termId: phase.term.id, item });
+    }
+  }
+
+  /** The nodes of the members that this member's commands would stop, because they run an older version. */
+  get #olderNodes(): readonly number[] {
+    const { version, ownVersion } = this.#copy.application;
+    if (version === ownVersion) return [];
+    return this.#group.members.flatMap(({ lastStatus, nodeId }) =>
+      (lastStatus?.version ?? 0) < ownVersion ? nodeId : [],
+    );
+  }
+
+  #sendChecksum(item: number, index: number): void {
+    const phase = this.#phase;
+    if (phase.name !== "normal" || index < phase.term.index || this.#differs) return;
+    const sum = this.#comparison.compute(item, this.#copy.application);
+    this.#send({ kind: "checksum", termId: phase.term.id, index, sum });
+  }
+
+  // ---- Recovery: state transfer to members that are behind ----
+
+  #receiveBehind(sender: Member, message: Message, length: number): void {
+    const transfer = this.#transfer;
+    if ("ackIndex" in message) sender.matchIndex = Math.max(sender.matchIndex, message.ackIndex);
+    if (message.kind !== "fetch") transfer?.hold(sender, message, length);
+    else if (message.transfer === transfer?.id) transfer.held = [];
+  }
+
+  #fetch(phase: Normal | Recovery): void {
+    const { members, self, isResponsive } = this.#group;
+    const hasLog = (member: Member) =>
+      phase.name === "normal"
+        ? member.matchIndex > 0
+        : !phase.failedSources.has(member) &&
+          (member.matchIndex > 0 || isSameLog(member.status!, phase.base));
+    const sources = members.filter((member) => member !== self && isResponsive(member) && hasLog(member));
+    // If the few members that have the log hang or are gone, a new election lets a quorum go on without them.
+    if (sources.length === 0) {
+      this.#requestView();
+      return;
+    }
+    const source = sources[this.#host.random() % sources.length]!;
+    const { commitIndex } = this.#copy.log;
+    const id = this.#host.random();
+    this.#transfer = new IncomingTransfer(id, source, phase.term.id, commitIndex, this.#host.monotonicMs());
+    this.#send(fetchRequest(this.#copy, phase.term, this.#transfer, this.#differs));
+  }
+
+  #tickTransfer(phase: Normal | Recovery, nowMs: number): void {
+    const transfer = this.#transfer;
+    if (transfer !== null && nowMs - transfer.movedMs <= RETRY_MS) return;
+    if (transfer !== null && phase.name === "recovery") phase.failedSources.add(transfer.source);
+    this.#transfer = null;
+    if (phase.name === "recovery" || this.#differs) this.#fetch(phase);
+  }
+
+  #serve({ term }: Normal, receiver: Member, request: Fetch): void {
+    const copy = this.#copy;
+    const head = transferHead(copy, request);
+    receiver.transfer = request.transfer;
+    if (!head.hasLastWrite && term.mode !== "merge")
+      this.#host.notify({ type: "conflict", nodeId: receiver.nodeId });
+    if (request.source !== this.id || (this.#differs && head.holds === "snapshot")) return;
+    const { generation } = copy;
+    const isWanted = () =>
+      receiver.transfer === request.transfer &&
+      this.#group.members.includes(receiver) &&
+      generation === copy.generation;
+    this.#host.stream(this.#guarded(answer(copy, request, head, isWanted)), request.transfer);
+  }
+
+  /** The log changes only in a term, because a status must stay true until its election is over. */
+  #considerTransfer(): void {
+    const transfer = this.#transfer;
+    const phase = this.#phase;
+    if (transfer?.head == null || (phase.name !== "recovery" && phase.name !== "normal")) return;
+    const { log } = this.#copy;
+    const { head, snapshot, held } = transfer;
+    if (!head.hasLastWrite && phase.term.mode !== "merge") throw conflict();
+    if (!transfer.isComplete) return;
+    this.#transfer = null;
+    if (snapshot !== null) {
+      // Entries that this member has acknowledged can be kept only if the snapshot reaches its log.
+      if (!head.isFork && snapshot.head.index < log.startIndex) return;
+      if (!head.hasLastWrite) this.#proposeSide();
+      this.#copy.restore(snapshot, head.isFork);
+      this.#differs = false;
+      this.#apply();
+      if (phase.name === "recovery") this.#fetch(phase);
+    } else if (phase.name === "recovery" && held !== null) {
+      log.truncate(transfer.index);
+      for (const entry of transfer.entries) log.append(entry);
+      log.commitTo(head.commitIndex);
+      const normal = this.#becomeNormal(phase.term);
+      for (const { sender, message } of held) this.#receiveInSync(normal, sender, message);
+      this.#commit(normal);
+    }
+  }
+
+  /** Every member of a side proposes its state, because any of them may die. */
+  #proposeSide(): void {
+    const settle: Proposal["settle"] = (outcome) => {
+      if (outcome === "unknown" || !("error" in outcome)) return;
+      throw new Error("the state of this side cannot be merged", { cause: outcome.error });
+    };
+    this.#proposals.addSide({ text: this.#copy.takeSide(), settle });
+  }
+
+  // ---- Reports ----
+
+  #send(message: Message): void {
+    this.#host.send(encodeMessage(message));
+  }
+
+  #report(): void {
+    this.#availability.update(this.#phase, this.#group, this.#ownReason());
+  }
+
+  /** Why this member cannot write although the others can. */
+  #ownReason(): string | null {
+    if (this.#proposals.hasSide) return "the state of this side is being merged";
+    if (this.#differs) return "this copy differs from the others, and is being replaced";
+    const older = this.#olderNodes;
+    return older.length === 0 ? null : `a program on ${nameNodes(older)} runs an older version`;
+  }
+
+  /** Runs a step unless the replica has stopped, and stops it if the step throws. */
+  #guard(step: () => void): void {
+    if (this.#phase.name === "stopped") return;
+    try {
+      step();
+    } catch (cause) {
+      this.#stop(cause);
+    }
+  }
+
+  *#guarded<T>(items: Iterable<T>): Generator<T, void, undefined> {
+    try {
+      yield* items;
+    } catch (cause) {
+      this.#stop(cause);
+    }
+  }
+
+  #stop(cause: unknown): void {
+    this.#phase = { name: "stopped" };
+    this.#report();
+    const advice = `This member cannot go on: ${cause instanceof Error ? cause.message : cause}`;
+    this.#host.failed(
+      cause instanceof CsError ? cause : new CsError("CS_ERR_FAILED_OPERATION", "replica", { advice, cause }),
+    );
+  }
+}
+
+const MODES: Readonly<Record<Mode, string>> = {
+  memory: "in memory",
+  disk: "with storage",
+  merge: "with merge",
+};
+
+function sorted(nodes: readonly number[]): number[] {
+  return [...new Set(nodes)].sort((a, b) => a - b);
+}
+
+function conflict(): CsError {
+  const advice =
+    "This copy holds writes that the state of the other members lacks, so it is left as it is. " +
+    "Save what you need of it; to join the others, start without it.";
+  return new CsError("CS_ERR_EXIST", "replica", { advice });
+}

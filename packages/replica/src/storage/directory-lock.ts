@@ -1,0 +1,54 @@
+import { randomBytes } from "node:crypto";
+import { once } from "node:events";
+import { open, readdir, rm } from "node:fs/promises";
+import { connect, createServer } from "node:net";
+import { join } from "node:path";
+import { CsError } from "@corosync/service";
+
+const PREFIX = ".lock-";
+
+/**
+ * Makes sure that only one member uses a directory. Node has no file locks, and a process id means nothing across
+ * containers. So each user listens on a socket in the directory, which refuses connections once its process has ended.
+ * Of two that start together, at least one finds the other.
+ * @returns a function that releases the directory
+ * @throws CsError CS_ERR_BUSY
+ */
+export async function lockDirectory(directory: string): Promise<() => Promise<void>> {
+  // The path of a socket can have only about 100 bytes, but Linux offers a short one for every open directory.
+  const handle = await open(directory, "r");
+  const base = process.platform === "linux" ? `/proc/self/fd/${handle.fd}` : directory;
+  const own = PREFIX + randomBytes(6).toString("hex");
+  const server = createServer((socket) => socket.destroy()).unref();
+  const unlock = async () => {
+    await new Promise((resolve) => server.close(resolve));
+    await handle.close();
+  };
+  try {
+    await once(server.listen(join(base, own)), "listening");
+    for (const name of await readdir(directory)) {
+      if (!name.startsWith(PREFIX) || name === own) continue;
+      if (await isInUse(join(base, name))) {
+        const advice = "The directory is in use, by another program or another state of this one.";
+        throw new CsError("CS_ERR_BUSY", `storage ${directory}`, { advice });
+      }
+      await rm(join(directory, name), { force: true });
+    }
+  } catch (error) {
+    await unlock();
+    throw error;
+  }
+  return unlock;
+}
+
+async function isInUse(path: string): Promise<boolean> {
+  const socket = connect(path);
+  try {
+    await once(socket, "connect");
+    return true;
+  } catch (error) {
+    return !["ECONNREFUSED", "ENOENT", "ENOTSOCK"].includes((error as NodeJS.ErrnoException).code ?? "");
+  } finally {
+    socket.destroy();
+  }
+}

@@ -1,0 +1,235 @@
+/**
+ * The file `log` of a storage directory: a header, then frames. The first frame names the owner, the next ones hold a
+ * snapshot, and the others the records that followed it.
+ *
+ * A frame that fails its checksum is either a write that a power cut interrupted, which nobody was told of, or damage
+ * to one that was acknowledged. The header tells them apart, as in "Protocol-Aware Recovery for Consensus-Based
+ * Storage": it holds the length of the file that is known to have been synced.
+ */
+import { writeSync } from "node:fs";
+import { type FileHandle, mkdir, open, readdir, realpath, rename, rm } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import { crc32 } from "node:zlib";
+import { CsError } from "@corosync/service";
+import type { Saved } from "../protocol/persistence.ts";
+import { lockDirectory } from "./directory-lock.ts";
+import type { Disk } from "./log-writer.ts";
+
+/** Identifies the state and the node that a directory belongs to. */
+export interface Owner {
+  /** The name of the replicated state. */
+  readonly name: string;
+  readonly nodeId: number;
+}
+
+interface FileHead extends Owner {
+  readonly format: typeof FORMAT;
+  /** The inode and the birth time of the file. A copy of the file has others. */
+  readonly identity: string;
+}
+
+const FORMAT = 1;
+const LOG = "log";
+const NEW_LOG = "log.new";
+/** The header has a block to itself, so that rewriting it cannot tear a frame. */
+const HEADER_BYTES = 4096;
+const LENGTH_BYTES = 6;
+const CHECKSUM_BYTES = 4;
+/** A checksum, the length of the payload, and the kind. */
+const FRAME_HEAD_BYTES = CHECKSUM_BYTES + 4 + 1;
+const KIND = { owner: 1, chunk: 2, record: 3 } as const;
+
+/** A replica's disk. Once a write has resolved, it survives a power cut. */
+export class LogFile implements Disk {
+  /** The contents of the directory when it was opened, or null if nothing had been saved. */
+  saved: Saved | null = null;
+  readonly #directory: string;
+  readonly #owner: Owner;
+  readonly #unlock: () => Promise<void>;
+  #file: FileHandle | null = null;
+  #length = 0;
+
+  private constructor(directory: string, owner: Owner, unlock: () => Promise<void>) {
+    this.#directory = directory;
+    this.#owner = owner;
+    this.#unlock = unlock;
+  }
+
+  /**
+   * Opens a directory, creating it if necessary. A directory that is refused is not changed.
+   * @throws CsError CS_ERR_BUSY when it is in use, CS_ERR_INVALID_PARAM when it belongs to another state or node or
+   *   holds other files, CS_ERR_FAILED_OPERATION when it is damaged or cannot be read
+   */
+  static async open(directory: string, owner: Owner): Promise<LogFile> {
+    let disk: LogFile | undefined;
+    try {
+      const firstCreated = await mkdir(directory, { recursive: true, mode: 0o700 });
+      const path = await realpath(directory);
+      if (firstCreated !== undefined) await syncParents(path, dirname(await realpath(firstCreated)));
+      disk = new LogFile(path, owner, await lockDirectory(path));
+      await disk.#load();
+      return disk;
+    } catch (error) {
+      await disk?.close();
+      throw failure(directory, error);
+    }
+  }
+
+  async append(record: string): Promise<void> {
+    try {
+      const file = this.#file!;
+      const length = this.#length + writeFrame(file, this.#length, KIND.record, record);
+      await file.datasync();
+      this.#length = length;
+      // The next sync makes this durable. Until then the header merely claims less than is true.
+      writeHeader(file, length);
+    } catch (error) {
+      throw failure(this.#directory, error);
+    }
+  }
+
+  async replace(chunks: Iterable<string>, record: () => string | null): Promise<void> {
+    const path = join(this.#directory, NEW_LOG);
+    let file: FileHandle | null = null;
+    try {
+      await rm(path, { force: true });
+      file = await open(path, "wx", 0o600);
+      const head: FileHead = { ...this.#owner, format: FORMAT, identity: await identityOf(file) };
+      let length = HEADER_BYTES + writeFrame(file, HEADER_BYTES, KIND.owner, JSON.stringify(head));
+      for (const chunk of chunks) {
+        length += writeFrame(file, length, KIND.chunk, chunk);
+        await new Promise(setImmediate);
+      }
+      const text = record();
+      if (text === null) return;
+      length += writeFrame(file, length, KIND.record, text);
+      writeHeader(file, length);
+      await file.sync();
+      await rename(path, join(this.#directory, LOG));
+      await syncDirectory(this.#directory);
+      [file, this.#file, this.#length] = [this.#file, file, length];
+    } catch (error) {
+      throw failure(this.#directory, error);
+    } finally {
+      await file?.close();
+    }
+  }
+
+  async close(): Promise<void> {
+    await this.#file?.close();
+    await this.#unlock();
+  }
+
+  async #load(): Promise<void> {
+    const names = await readdir(this.#directory);
+    if (!names.includes(LOG)) {
+      const other = names.find((name) => name !== NEW_LOG && name !== "lost+found" && !name.startsWith("."));
+      if (other === undefined) return;
+      throw refusal(
+        this.#directory,
+        `it has no file "${LOG}", but holds "${other}"; name an empty directory`,
+      );
+    }
+    const file = await open(join(this.#directory, LOG), "r+");
+    this.#file = file;
+    const { frames, length } = await readFrames(file);
+    const payloadsOf = (wanted: number) =>
+      frames.flatMap(({ kind, payload }) => (kind === wanted ? [payload] : []));
+    const { name, nodeId, format, identity } = JSON.parse(`${payloadsOf(KIND.owner)[0]}`) as FileHead;
+    if (format !== FORMAT)
+      throw refusal(this.#directory, `it has format ${format}, and this program reads ${FORMAT}`);
+    if (name !== this.#owner.name || nodeId !== this.#owner.nodeId) {
+      const own = `${this.#owner.name} of node ${this.#owner.nodeId}`;
+      throw refusal(this.#directory, `it belongs to ${name} of node ${nodeId}, and this is ${own}`);
+    }
+    const isCopy = identity !== (await identityOf(file));
+    this.saved = { chunks: payloadsOf(KIND.chunk), records: payloadsOf(KIND.record), isCopy };
+    this.#length = length;
+    // The last frames may have been only in the kernel's cache when their program ended.
+    await file.truncate(length);
+    await file.sync();
+    writeHeader(file, length);
+  }
+}
+
+/** @throws Error when a frame is damaged or missing within the length that was synced */
+async function readFrames(file: FileHandle) {
+  const { size } = await file.stat();
+  const read = async (position: number, length: number) =>
+    position + length > size
+      ? null
+      : (await file.read(Buffer.allocUnsafe(length), 0, length, position)).buffer;
+  const header = await read(0, CHECKSUM_BYTES + LENGTH_BYTES);
+  if (header === null || header.readUInt32LE(0) !== crc32(header.subarray(CHECKSUM_BYTES))) throw damage(0);
+  const frames: { readonly kind: number; readonly payload: Buffer }[] = [];
+  let length = HEADER_BYTES;
+  for (
+    let head = await read(length, FRAME_HEAD_BYTES);
+    head !== null;
+    head = await read(length, FRAME_HEAD_BYTES)
+  ) {
+    const payload = await read(length + FRAME_HEAD_BYTES, head.readUInt32LE(CHECKSUM_BYTES));
+    if (!payload?.length || head.readUInt32LE(0) !== crc32(payload, crc32(head.subarray(CHECKSUM_BYTES))))
+      break;
+    frames.push({ kind: head[FRAME_HEAD_BYTES - 1]!, payload });
+    length += FRAME_HEAD_BYTES + payload.length;
+  }
+  if (length < header.readUIntLE(CHECKSUM_BYTES, LENGTH_BYTES)) throw damage(length);
+  return { frames, length };
+}
+
+/** Writes to the kernel's cache, which takes less time than a trip through the thread pool. @returns the length */
+function writeFrame(file: FileHandle, position: number, kind: number, text: string): number {
+  const frame = Buffer.allocUnsafe(FRAME_HEAD_BYTES + Buffer.byteLength(text));
+  frame.writeUInt32LE(frame.write(text, FRAME_HEAD_BYTES), CHECKSUM_BYTES);
+  frame[FRAME_HEAD_BYTES - 1] = kind;
+  writeChecked(file, position, frame);
+  return frame.length;
+}
+
+function writeHeader(file: FileHandle, syncedLength: number): void {
+  const header = Buffer.alloc(CHECKSUM_BYTES + LENGTH_BYTES);
+  header.writeUIntLE(syncedLength, CHECKSUM_BYTES, LENGTH_BYTES);
+  writeChecked(file, 0, header);
+}
+
+/** Puts the checksum of the other bytes into the first four, and writes them all. */
+function writeChecked({ fd }: FileHandle, position: number, bytes: Buffer): void {
+  bytes.writeUInt32LE(crc32(bytes.subarray(CHECKSUM_BYTES)), 0);
+  for (let done = 0; done < bytes.length; )
+    done += writeSync(fd, bytes, done, bytes.length - done, position + done);
+}
+
+async function identityOf(file: FileHandle): Promise<string> {
+  const { ino, birthtimeNs } = await file.stat({ bigint: true });
+  return `${ino} ${birthtimeNs}`;
+}
+
+async function syncDirectory(path: string): Promise<void> {
+  const directory = await open(path, "r");
+  await directory.sync().finally(() => directory.close());
+}
+
+async function syncParents(path: string, last: string): Promise<void> {
+  for (let child = path; child !== last; child = dirname(child)) await syncDirectory(dirname(child));
+}
+
+function damage(position: number): Error {
+  return new Error(
+    `the file "${LOG}" is damaged at byte ${position}. Move the directory away; the member then takes the others' state`,
+  );
+}
+
+function refusal(directory: string, why: string): CsError {
+  return new CsError("CS_ERR_INVALID_PARAM", `storage ${directory}`, {
+    advice: `The directory cannot be used: ${why}.`,
+  });
+}
+
+function failure(directory: string, cause: unknown): CsError {
+  if (cause instanceof CsError) return cause;
+  return new CsError("CS_ERR_FAILED_OPERATION", `storage ${directory}`, {
+    advice: `${(cause as Error).message}.`,
+    cause,
+  });
+}

@@ -1,0 +1,85 @@
+import { randomBytes } from "node:crypto";
+import { once } from "node:events";
+import { type AddressInfo, createServer, Socket } from "node:net";
+import { expect, it, vi } from "vitest";
+import { PeerTransport } from "../src/api/peer-transport.ts";
+import { connectToPeer, frame, frameReader } from "../src/api/tls-connection.ts";
+import { decodeMessage, type Offer } from "../src/protocol/messages.ts";
+
+const HOST = "127.0.0.1";
+/** The third one crosses the first megabyte. */
+const MESSAGES = [100, 900_000, 300_000, 1, 7, 300_001, 65_536].map((length) => randomBytes(length));
+const ALL = MESSAGES.map((message) => message.toString("base64"));
+
+/** @param before runs before the offer reaches its receiver */
+function transports(
+  port: number | false,
+  before: (offer: Offer) => Promise<unknown> = async () => undefined,
+) {
+  const byGroup: string[] = [];
+  const byConnection: string[] = [];
+  const warnings: string[] = [];
+  const multicast = async (bytes: Uint8Array) => {
+    const message = decodeMessage(bytes);
+    if (message?.kind !== "offer") return void byGroup.push(Buffer.from(bytes).toString("base64"));
+    await before(message);
+    receiver.receive(1, message, (taken) => byConnection.push(Buffer.from(taken).toString("base64")));
+  };
+  const sender = new PeerTransport(1, port, multicast, (text) => warnings.push(text));
+  const receiver = new PeerTransport(2, 0, multicast, (text) => warnings.push(text));
+  sender.addresses = new Map([[1, HOST]]);
+  receiver.addresses = sender.addresses;
+  return { sender, receiver, byGroup, byConnection, warnings };
+}
+
+it("sends the first megabyte through the group and the rest on a connection, which only the key opens", async () => {
+  const stolen: Uint8Array[] = [];
+  const { sender, byGroup, byConnection, warnings } = transports(0, (offer) =>
+    once(
+      connectToPeer(HOST, { ...offer, key: "00".repeat(32) }, (bytes) => stolen.push(bytes)),
+      "error",
+    ),
+  );
+  await sender.send(1, MESSAGES);
+  await vi.waitFor(() => expect(byConnection).toHaveLength(5));
+  expect([...byGroup, ...byConnection]).toEqual(ALL);
+  expect([stolen, warnings]).toEqual([[], []]);
+});
+
+it("uses the group, and says why, when the receiver does not connect", async () => {
+  const { sender, receiver, byGroup, warnings } = transports(0);
+  receiver.addresses = new Map();
+  await sender.send(1, MESSAGES);
+  expect(byGroup).toEqual(ALL);
+  expect(warnings).toEqual([expect.stringContaining("did not connect to 127.0.0.1 by TCP")]);
+});
+
+it("uses the group, and says why, when the port is taken", async () => {
+  const other = createServer().listen(0, HOST);
+  await once(other, "listening");
+  const { sender, byGroup, warnings } = transports((other.address() as AddressInfo).port);
+  await sender.send(1, MESSAGES);
+  other.close();
+  expect(byGroup).toEqual(ALL);
+  expect(warnings).toEqual([expect.stringContaining("EADDRINUSE")]);
+});
+
+it("opens no port when told not to", async () => {
+  const { sender, byGroup, warnings } = transports(false);
+  await sender.send(1, MESSAGES);
+  expect(byGroup).toEqual(ALL);
+  expect(warnings).toEqual([]);
+});
+
+it("finds the messages of a connection however its bytes are cut, and passes none on once it is closed", () => {
+  const bytes = Buffer.concat(["one", "", "close", "late"].map((text) => frame(Buffer.from(text))));
+  for (let length = 1; length <= bytes.length; length++) {
+    const socket = new Socket();
+    const texts: string[] = [];
+    const read = frameReader(socket, (message) => {
+      if (texts.push(Buffer.from(message).toString()) === 3) socket.destroy();
+    });
+    for (let at = 0; at < bytes.length; at += length) read(bytes.subarray(at, at + length));
+    expect(texts).toEqual(["one", "", "close"]);
+  }
+});

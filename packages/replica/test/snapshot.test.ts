@@ -1,0 +1,65 @@
+import fc from "fast-check";
+import { expect, it } from "vitest";
+import { bytesOf } from "../src/protocol/messages.ts";
+import { VALUES } from "../src/protocol/serializer.ts";
+import { readChunk, writeChunks } from "../src/protocol/snapshot.ts";
+
+function roundTrip(items: readonly unknown[]): unknown[] {
+  const read: unknown[] = [];
+  for (const chunk of writeChunks(items, VALUES)) readChunk(bytesOf(chunk), VALUES, read);
+  return read;
+}
+
+it("gives back any value as it was put, through UTF-8", () => {
+  const key = fc.string().filter((text) => text !== "__proto__");
+  const value = fc.anything({
+    key,
+    withBigInt: true,
+    withDate: true,
+    withMap: true,
+    withSet: true,
+    withTypedArray: true,
+  });
+  const text = fc
+    .array(fc.constantFrom("\n", "'", '"', "\ud800", "\udc00", "\ufeff", "é", "<"))
+    .map((list) => list.join(""));
+  fc.assert(
+    fc.property(fc.array(fc.oneof(value, text)), (items) => void expect(roundTrip(items)).toEqual(items)),
+  );
+});
+
+it("keeps buffers, special numbers and cycles, and writes no more of a buffer than its view", () => {
+  const cycle: unknown[] = [];
+  cycle.push(cycle);
+  const view = new Uint16Array(10_000).fill(7).subarray(1, 3);
+  const items = [
+    Buffer.from("abc"),
+    Buffer.alloc(0),
+    view,
+    -0,
+    Number.NaN,
+    -Infinity,
+    null,
+    { a: undefined },
+    cycle,
+  ];
+  expect(roundTrip(items)).toStrictEqual(items);
+  expect(VALUES.stringify(view).length).toBeLessThan(100);
+});
+
+it.each([
+  ["a function", () => 1],
+  ["a symbol", Symbol("s")],
+  ["an instance of a class", new (class Order {})()],
+  ["an instance of a subclass of Map", new (class Cache extends Map {})()],
+  ["an error", new Error("e")],
+  ["a promise", Promise.resolve()],
+])("refuses %s, however deep it is", (_, value) => {
+  expect(() => VALUES.stringify({ list: [new Set([value])] })).toThrow(TypeError);
+});
+
+it("cuts many items into several chunks", () => {
+  const items = Array.from({ length: 50_000 }, (_, i) => (i % 2 === 0 ? `item ${i}` : i));
+  expect([...writeChunks(items, VALUES)].length).toBeGreaterThan(3);
+  expect(roundTrip(items)).toEqual(items);
+});

@@ -1,0 +1,24 @@
+#!/usr/bin/env node
+import { labProgram, number, runProgram, whole } from "../lab-program.ts";
+import { runLinearizability } from "./run.ts";
+
+const program = labProgram("npm run test:linearizability --")
+  .description(
+    "Reads and writes of a replicated map under kills, pauses, partitions, wrong clocks and power cuts",
+  )
+  .option("--minutes <count>", "length of the run", number(0, 120), 10)
+  .option("--seed <number>", "chooses the faults", whole(0, 2 ** 32 - 1), 1)
+  .option("--c-daemons", "run on C Corosync", false)
+  .option("--memory", "keep the map in memory, and never cut the power of all hosts", false)
+  .action(async ({ minutes, seed, cDaemons, memory }) => {
+    const kinds = Array(3).fill(cDaemons ? "c" : "ts");
+    const options = { kinds, storage: !memory, seed, seconds: minutes * 60, report: console.log };
+    const { faults, reads, writes, unknownWrites, problems } = await runLinearizability(options);
+    for (const problem of problems.slice(0, 20)) console.log(problem);
+    const verdict = problems.length === 0 ? "linearizable" : `${problems.length} problems`;
+    console.log(
+      `${faults} faults, ${reads} reads, ${writes} writes, ${unknownWrites} of unknown outcome: ${verdict}`,
+    );
+    if (problems.length > 0) process.exitCode = 1;
+  });
+await runProgram(program);

@@ -1,0 +1,159 @@
+import { rmSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { setTimeout as pause } from "node:timers/promises";
+import { SeededRandom } from "@corosync/simulator";
+import type { DaemonKind } from "../daemon-node.ts";
+import { createLab } from "../lab.ts";
+import type { LabProcess } from "../lab-process.ts";
+import { checkRegister, type Operation } from "./register-checker.ts";
+
+const CLIENT = resolve(import.meta.dirname, "../../dist/linearizability/map-client.js");
+const HOSTS = [1, 2, 3];
+/** The wall clock of the first host is an hour ahead, and that of the second an hour behind. */
+const SKEWS_MS = [3_600_000, -3_600_000, 0];
+const LIMIT = { timeoutMs: 60_000 };
+
+export interface RunOptions {
+  /** The daemon of each of the three hosts. */
+  readonly kinds: readonly DaemonKind[];
+  /** Whether the map is on disk. Only then do all hosts lose power at once. */
+  readonly storage: boolean;
+  readonly seed: number;
+  /** Faults are injected for this long, and at least until each kind has come once. */
+  readonly seconds: number;
+  readonly report: (line: string) => void;
+}
+
+export interface RunResult {
+  readonly faults: number;
+  readonly reads: number;
+  readonly writes: number;
+  readonly unknownWrites: number;
+  readonly problems: readonly string[];
+}
+
+/** Runs clients of a replicated map on three hosts under faults, and checks all that they were told. */
+export async function runLinearizability({
+  kinds,
+  storage,
+  seed,
+  seconds,
+  report,
+}: RunOptions): Promise<RunResult> {
+  await using lab = await createLab();
+  lab.writeConfig({ tokenTimeoutMs: 1000 });
+  const random = new SeededRandom(seed);
+  const everyClient: LabProcess[] = [];
+  const clients = new Map<number, LabProcess>();
+  const directoryOf = (host: number) => join(lab.host(host).directory, "map");
+  const hold = () => pause(200 + random.below(3000));
+  const startClient = (host: number) => {
+    const words = [
+      `c${everyClient.length}`,
+      `${SKEWS_MS[host - 1]}`,
+      ...(storage ? [directoryOf(host)] : []),
+    ];
+    const client = lab.host(host).spawn([process.execPath, CLIENT, ...words], words[0]);
+    everyClient.push(client);
+    clients.set(host, client);
+  };
+  const startDaemon = async (host: number) => {
+    await lab
+      .host(host)
+      .start(kinds[host - 1]!)
+      .process.waitForLog(/ready to provide service/, LIMIT);
+  };
+  const powerOn = (hosts: readonly number[]) =>
+    Promise.all(hosts.map((host) => startDaemon(host).then(() => startClient(host))));
+  const cutPower = async (hosts: readonly number[]) => {
+    await Promise.all(
+      hosts
+        .flatMap((host) => [clients.get(host)!, lab.node(host).process])
+        .map((each) => each.kill("SIGKILL")),
+    );
+    await hold();
+    await powerOn(hosts);
+  };
+  const suspend = async ({ pid }: LabProcess) => {
+    process.kill(pid, "SIGSTOP");
+    await hold().finally(() => process.kill(pid, "SIGCONT"));
+  };
+  const restartClient = async (host: number, signal: NodeJS.Signals, meanwhile: () => unknown = hold) => {
+    await clients.get(host)!.kill(signal);
+    await meanwhile();
+    startClient(host);
+  };
+  const split = async (...parts: number[][]) => {
+    await lab.partition(...parts);
+    await pause(2000).then(hold);
+    await lab.heal();
+  };
+  const faults: Record<string, (host: number) => Promise<unknown>> = {
+    "kill a program": (host) => restartClient(host, "SIGKILL"),
+    "close a program": (host) => restartClient(host, "SIGTERM"),
+    "kill a daemon": (host) =>
+      lab
+        .node(host)
+        .process.kill("SIGKILL")
+        .then(hold)
+        .then(() => startDaemon(host)),
+    "pause a program": (host) => suspend(clients.get(host)!),
+    "pause a daemon": (host) => suspend(lab.node(host).process),
+    "cut off a host": (host) =>
+      split(
+        [host],
+        HOSTS.filter((other) => other !== host),
+      ),
+    "cut all hosts apart": () => split([1], [2], [3]),
+    "cut the power of a host": (host) => cutPower([host]),
+    ...(storage && {
+      "cut the power of all hosts": () => cutPower(HOSTS),
+      "erase a disk": (host) =>
+        restartClient(host, "SIGKILL", () => rmSync(directoryOf(host), { recursive: true })),
+    }),
+  };
+  /** No fault may keep any client from writing once it is over. */
+  const allWrite = () =>
+    Promise.all(
+      [...clients.values()].map((client) =>
+        client.waitForLog(/^written/, { from: client.log.lines.length, ...LIMIT }).catch((cause) => {
+          throw new Error(`${client.title} does not write any more\n${client.errors.tail()}`, { cause });
+        }),
+      ),
+    );
+
+  await powerOn(HOSTS);
+  const names = Object.keys(faults);
+  const startMs = performance.now();
+  let count = 0;
+  for (; count < names.length || performance.now() - startMs < seconds * 1000; count++) {
+    await allWrite();
+    await pause(random.below(1000));
+    const [name, host] = [names[count] ?? random.pick(names), random.pick(HOSTS)];
+    report(`${((performance.now() - startMs) / 1000).toFixed(1)} s: ${name} (${host})`);
+    await faults[name]!(host);
+  }
+  await allWrite();
+  await pause(500);
+  await Promise.all([...clients.values()].map((client) => client.kill("SIGKILL")));
+  return { faults: count, ...checkHistory(everyClient.flatMap(({ log }) => log.lines)) };
+}
+
+function checkHistory(lines: readonly string[]): Omit<RunResult, "faults"> {
+  const problems = lines.filter((line) => line.startsWith("stopped"));
+  const calls = new Map<string, Operation & { readonly key: string }>();
+  for (const [i, line] of lines.entries()) {
+    const [word, key = "", value = "", start, end] = line.split(" ");
+    const call = { key, value: value === "-" ? null : value, startMs: Number(start), endMs: Number(end) };
+    if (word === "read") calls.set(`${i}`, { type: "read", ...call });
+    else if (word === "refused") calls.delete(value);
+    else if (word === "write" || word === "written") calls.set(value, { type: "write", ...call });
+  }
+  const all = [...calls.values()];
+  for (const key of new Set(all.map((call) => call.key)))
+    for (const problem of checkRegister(all.filter((call) => call.key === key)))
+      problems.push(`key ${key}: ${problem}`);
+  const reads = all.filter(({ type }) => type === "read").length;
+  const unknownWrites = all.filter(({ endMs }) => endMs === Infinity).length;
+  return { reads, writes: all.length - reads - unknownWrites, unknownWrites, problems };
+}
