@@ -1,5 +1,6 @@
 #!/usr/bin/env node
 import { spawnSync } from "node:child_process";
+import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import {
   createLab,
@@ -12,13 +13,19 @@ import {
   whole,
 } from "@corosync/lab";
 import { formatTable, type Sample, sampleCells } from "../sample-table.ts";
-import type { WriteRate } from "./write-load.ts";
+import type { CallRate } from "./write-load.ts";
 
-const WRITERS = [1, 64, 512];
-const WRITERS_ON_EACH = [1, 64];
+const CALLERS = [1, 64];
+const STEADY = { perSecond: 200, seconds: 2 };
 const NODES = [1, 2, 3];
 const LIMIT = { timeoutMs: 60_000 };
 const BENCH = join(import.meta.dirname, "../../dist/replica/replica-bench.js");
+
+/** The program on each host that uses a store, and the store's own processes. */
+interface Store {
+  readonly writers: readonly LabProcess[];
+  readonly servers: readonly LabProcess[];
+}
 
 async function startWriter(host: Host, ...words: string[]): Promise<LabProcess> {
   const writer = host.spawn([process.execPath, BENCH, ...words], words[0]);
@@ -28,13 +35,13 @@ async function startWriter(host: Host, ...words: string[]): Promise<LabProcess> 
   return writer;
 }
 
-async function measure(writer: LabProcess, writers: number, seconds: number): Promise<WriteRate> {
+async function measure(writer: LabProcess, call: string, count: number, seconds: number): Promise<CallRate> {
   const from = writer.log.lines.length;
-  writer.write(`${writers} ${seconds}`);
+  writer.write(`${call} ${count} ${seconds}`);
   return JSON.parse((await writer.waitForLog(/^rate /, { from, ...LIMIT })).slice("rate ".length));
 }
 
-async function startNats({ hosts }: Lab): Promise<LabProcess[]> {
+async function startNats({ hosts }: Lab): Promise<Store> {
   const route = ({ address }: Host) => `nats://${address}:6222`;
   const servers = hosts.map((host) =>
     host.spawn([
@@ -46,10 +53,10 @@ async function startNats({ hosts }: Lab): Promise<LabProcess[]> {
   // The first writer makes the bucket.
   const writers: LabProcess[] = [];
   for (const host of hosts) writers.push(await startWriter(host, "nats"));
-  return writers;
+  return { writers, servers };
 }
 
-async function startEtcd({ hosts }: Lab): Promise<LabProcess[]> {
+async function startEtcd({ hosts }: Lab): Promise<Store> {
   const peer = ({ address }: Host) => `http://${address}:2380`;
   const servers = hosts.map((host) =>
     host.spawn([
@@ -59,7 +66,7 @@ async function startEtcd({ hosts }: Lab): Promise<LabProcess[]> {
     ]),
   );
   for (const { errors } of servers) await errors.waitFor(/ready to serve client requests/, LIMIT);
-  return Promise.all(hosts.map((host) => startWriter(host, "etcd")));
+  return { writers: await Promise.all(hosts.map((host) => startWriter(host, "etcd"))), servers };
 }
 
 function isInstalled(program: string): boolean {
@@ -68,53 +75,85 @@ function isInstalled(program: string): boolean {
   return found;
 }
 
-/** Starts all stores on the same hosts. @returns by the name of each store, its writer on every host */
-async function startStores(lab: Lab, storage: boolean): Promise<Map<string, LabProcess[]>> {
+/** Starts all stores on the same hosts. */
+async function startStores(lab: Lab, storage: boolean): Promise<Map<string, Store>> {
+  const { hosts } = lab;
   lab.writeConfig();
-  for (const host of lab.hosts) host.start("ts");
-  for (const host of lab.hosts) await host.node.waitForMembers(NODES);
-  const stores = new Map([["map", await Promise.all(lab.hosts.map((host) => startWriter(host, "map")))]]);
-  const onDisk = (host: Host) => startWriter(host, "map", join(host.directory, "map"));
-  if (storage) stores.set("map on disk", await Promise.all(lab.hosts.map(onDisk)));
+  const daemons = hosts.map((host) => host.start("ts").process);
+  for (const host of hosts) await host.node.waitForMembers(NODES);
+  const startMap = async (servers: LabProcess[], wordsOf: (host: Host) => string[]): Promise<Store> => ({
+    writers: await Promise.all(hosts.map((host) => startWriter(host, ...wordsOf(host)))),
+    servers,
+  });
+  const addresses = hosts.map(({ address }) => address);
+  const stores = new Map([["map", await startMap(daemons, () => ["map"])]]);
+  stores.set("embedded", await startMap([], ({ number }) => ["embedded", `${number}`, ...addresses]));
+  if (storage)
+    stores.set("on disk", await startMap(daemons, ({ directory }) => ["map", join(directory, "map")]));
   if (isInstalled("etcd")) stores.set("etcd", await startEtcd(lab));
   if (isInstalled("nats-server")) stores.set("NATS", await startNats(lab));
   return stores;
 }
 
-/** Measures each store from each host, because it matters whether a writer is beside the leader, then from all. */
-async function measureRound(stores: ReadonlyMap<string, LabProcess[]>, seconds: number): Promise<Sample[]> {
+/** The processor time that all threads of a store's processes have used so far. */
+function processorMs({ writers, servers }: Store): number {
+  const threads = [...writers, ...servers].flatMap(({ pid }) =>
+    readdirSync(`/proc/${pid}/task`).map((thread) => `/proc/${pid}/task/${thread}/schedstat`),
+  );
+  return threads.reduce((sum, path) => sum + Number.parseInt(readFileSync(path, "utf8"), 10) / 1e6, 0);
+}
+
+/** @param node the host of the callers that run in one program; it matters whether they are beside the leader */
+async function measureRound(
+  stores: ReadonlyMap<string, Store>,
+  node: number,
+  seconds: number,
+): Promise<Sample[]> {
   const samples: Sample[] = [];
-  for (const count of WRITERS)
-    for (const node of NODES)
-      for (const [column, writers] of stores) {
-        const { writesPerSecond, medianMs } = await measure(writers[node - 1]!, count, seconds);
-        samples.push({ row: `${count} at once, writes a second`, column, value: writesPerSecond });
-        samples.push({ row: `${count} at once, median ms`, column, value: medianMs });
-      }
-  for (const count of WRITERS_ON_EACH)
-    for (const [column, writers] of stores) {
-      const rates = await Promise.all(writers.map((writer) => measure(writer, count, seconds)));
-      const value = rates.reduce((sum, { writesPerSecond }) => sum + writesPerSecond, 0);
-      samples.push({ row: `${count} on each node, writes a second`, column, value });
-    }
+  const total = async (writers: readonly LabProcess[], call: string, count: number, length = seconds) => {
+    const rates = await Promise.all(writers.map((writer) => measure(writer, call, count, length)));
+    return rates.reduce((sum, { perSecond }) => sum + perSecond, 0);
+  };
+  const measureRow = async (row: string, figureOf: (store: Store) => Promise<number>, leftOut = "") => {
+    for (const [column, store] of stores)
+      if (column !== leftOut) samples.push({ row, column, value: await figureOf(store) });
+  };
+  for (const count of CALLERS)
+    await measureRow(`writes a second, ${count} on each node`, ({ writers }) => total(writers, "set", count));
+  const one = ({ writers }: Store) => [writers[node - 1]!];
+  await measureRow("writes a second, 1 on one node", (store) => total(one(store), "set", 1));
+  // A read of NATS may be answered by a replica that is behind.
+  for (const count of CALLERS)
+    await measureRow(
+      `reads a second, ${count} on one node`,
+      (store) => total(one(store), "read", count),
+      "NATS",
+    );
+  await measureRow(`processor ms of a write, at ${STEADY.perSecond} a second`, async (store) => {
+    const beforeMs = processorMs(store);
+    const rate = await total(store.writers, "steady", STEADY.perSecond / NODES.length, STEADY.seconds);
+    return (processorMs(store) - beforeMs) / (rate * STEADY.seconds);
+  });
   return samples;
 }
 
 const program = labProgram("npm run bench:replica --")
   .description(
-    "Writes of 64 bytes to a replicated map on three daemons, beside NATS KV and etcd on the same hosts",
+    "Writes and reads of 64 bytes in a replicated map on three nodes, beside NATS KV and etcd on the same hosts",
   )
   .option("--seconds <count>", "length of one measurement", number(0.1, 50), 1)
-  .option("--rounds <count>", "measurements from each host", whole(1, 100), 2)
+  .option("--rounds <count>", "measurements of each figure", whole(1, 100), 3)
   .option("--storage", "also with a map that is kept on disk", false)
   .option("--markdown", "print a table for a document", false)
   .action(async ({ seconds, rounds, storage, markdown }) => {
     await using lab = await createLab(undefined, { hostCount: NODES.length });
     const stores = await startStores(lab, storage);
     // The first round does not count: V8 compiles the daemons and all clients during it.
-    await measureRound(stores, seconds);
+    await measureRound(stores, 1, seconds);
     const samples: Sample[] = [];
-    for (let round = 0; round < rounds; round++) samples.push(...(await measureRound(stores, seconds)));
-    console.log(formatTable(sampleCells("writers", samples), markdown));
+    for (let round = 0; round < rounds; round++)
+      samples.push(...(await measureRound(stores, NODES[round % NODES.length]!, seconds)));
+    const withoutRatios = sampleCells("", samples).map((row) => row.slice(0, stores.size + 1));
+    console.log(formatTable(withoutRatios, markdown));
   });
 await runProgram(program);

@@ -30,7 +30,7 @@ const [role, megabytes = "0", host = ""] = process.argv.slice(2);
 const valueCount = (Number(megabytes) * 1e6) / VALUE_BYTES;
 
 async function openMap(): Promise<ReplicatedMap<string>> {
-  return await replicatedMap<string>(await connect(), "large");
+  return await replicatedMap<string>(await connect(), "large", { nodes: [1, 3] });
 }
 
 async function fill(): Promise<void> {
