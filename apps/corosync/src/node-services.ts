@@ -98,8 +98,8 @@ export async function startNodeServices(
   const names = engines.flatMap(({ ipcName }) => ipcName ?? []);
   // Check this first: a second daemon would also find the ring's port in use, but would treat that as temporary.
   await refuseServedNames(names, settings.ipcSocketDirectory);
-  const followsClock = engines.some(({ needsGrowingRingSequence }) => needsGrowingRingSequence);
-  const driver = await openRing(settings, bindAddress, crypto, logs, doors, native, followsClock);
+  const mustGrow = engines.some(({ needsGrowingRingSequence }) => needsGrowingRingSequence);
+  const driver = await openRing(settings, bindAddress, crypto, logs, doors, native, mustGrow);
   ring = driver;
   let executive: Executive | null = null;
   try {
@@ -130,7 +130,7 @@ async function openRing(
   logs: LogSystem,
   doors: DaemonDoors,
   native: Native | null,
-  followsClock: boolean,
+  mustGrow: boolean,
 ): Promise<TotemDriver> {
   const log = logs.subsystem("TOTEM");
   try {
@@ -141,7 +141,7 @@ async function openRing(
       nodeId,
       members,
       discoverMembers,
-      ringIds: new RingIdFile(stateDirectory, nodeId, followsClock),
+      ringIds: new RingIdFile(stateDirectory, nodeId, mustGrow),
       log,
       onFatal: ({ message }: Error) => doors.stop(new DaemonExit(EXIT.storeRingId, message)),
       rest: (ms: number) => void Atomics.wait(NEVER_CHANGED, 0, 0, ms),

@@ -60,13 +60,14 @@ export async function startNode(
   serve: (service: string, handler: ConnectionHandler) => CarrierServer,
 ): Promise<() => Promise<void>> {
   const { nodeId, members, transport, services = [], log = () => undefined } = options;
-  const followsClock = services.some(({ needsGrowingRingSequence }) => needsGrowingRingSequence);
+  const mustGrow = services.some(({ needsGrowingRingSequence }) => needsGrowingRingSequence);
+  const config = ringConfig(options);
   const ring = await openTotem({
     nodeId,
     members,
-    config: ringConfig(options),
+    config,
     transport,
-    ringIds: new RingIdFile(options.ringIdDirectory, nodeId, followsClock),
+    ringIds: new RingIdFile(options.ringIdDirectory, nodeId, mustGrow),
     log: (level, text) => log("totem", level, text),
     onFatal: (error) => {
       log("totem", "error", error.message);
@@ -81,7 +82,7 @@ export async function startNode(
       createQuorumEngine({ providers: { corosync_votequorum: () => createVotequorumEngine() } }),
       ...services,
     ],
-    map: configurationMap(nodeId, members),
+    map: configurationMap(nodeId, members, config),
     log,
     random: () => randomInt(2 ** 32),
     nowMs: () => performance.now(),
@@ -105,8 +106,11 @@ export async function startNode(
 }
 
 /** Builds the configuration keys that the services read. */
-function configurationMap(nodeId: number, members: readonly Member[]): Icmap {
+function configurationMap(nodeId: number, members: readonly Member[], config: TotemConfig): Icmap {
   const map = new Icmap();
+  map.setNumber("totem.failure_timeout", "u32", config.failureTimeoutMs);
+  map.setNumber("runtime.config.totem.token", "u32", config.tokenTimeoutMs);
+  map.setNumber("runtime.config.totem.consensus", "u32", config.consensusMs);
   for (const [position, member] of members.entries()) {
     map.setNumber(`nodelist.node.${position}.nodeid`, "u32", member.nodeId);
     for (const [link, address] of member.addresses.entries())

@@ -8,7 +8,8 @@ const EXCLUSION_MS = 8500;
 /** A lease must outlast the time for which the ring stands still when another node falls silent. */
 export function defaultLeaseMs({ map }: ServiceHost): number {
   const read = (key: string) => map.number(`runtime.config.totem.${key}`, "u32") ?? 0;
-  const exclusionMs = read("failure_timeout") || read("token") + read("consensus") || EXCLUSION_MS;
+  const exclusionMs =
+    map.number("totem.failure_timeout", "u32") || read("token") + read("consensus") || EXCLUSION_MS;
   return Math.ceil(1.5 * exclusionMs + 1000);
 }
 

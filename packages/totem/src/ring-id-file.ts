@@ -30,14 +30,15 @@ export class RingIdFileError extends Error {
  */
 export class RingIdFile {
   private readonly path: string;
-  private readonly followsClock: boolean;
+  private readonly mustGrow: boolean;
 
   /**
-   * @param followsClock whether `load` returns at least a sequence that is derived from the time of day. Sequences then
-   *   grow even if the file is lost, provided that the cluster has averaged fewer than four new rings a second.
+   * @param mustGrow whether sequences must grow even after a power cut or the loss of the file. Each one is then synced,
+   *   so every new ring waits for all members' disks. `load` returns at least a sequence that is derived from the time
+   *   of day, which suffices if the cluster has averaged fewer than four new rings a second.
    */
-  constructor(directory: string, nodeId: number, followsClock = false) {
-    this.followsClock = followsClock;
+  constructor(directory: string, nodeId: number, mustGrow = false) {
+    this.mustGrow = mustGrow;
     this.path = join(directory, `ringid_${nodeId}`);
   }
 
@@ -47,7 +48,7 @@ export class RingIdFile {
    */
   load(): number {
     const nowMs = Date.now();
-    const isUsable = this.followsClock && nowMs < CLOCK_MAX_MS;
+    const isUsable = this.mustGrow && nowMs < CLOCK_MAX_MS;
     return Math.max(this.read(), isUsable ? 4 * Math.floor((nowMs - CLOCK_ORIGIN_MS) / 250) : 0);
   }
 
@@ -63,7 +64,7 @@ export class RingIdFile {
       // An unreadable file counts as missing: C starts from 0 as well.
     }
     this.write(0, `Couldn't create ringid file '${this.path}'`);
-    this.syncDirectory();
+    if (this.mustGrow) this.syncDirectory();
     return 0;
   }
 
@@ -93,7 +94,7 @@ export class RingIdFile {
       try {
         if (writeSync(fd, bytes) !== FILE_BYTES) throw new Error("short write");
         ftruncateSync(fd, FILE_BYTES);
-        fdatasyncSync(fd);
+        if (this.mustGrow) fdatasyncSync(fd);
       } finally {
         closeSync(fd);
       }

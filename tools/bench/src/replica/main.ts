@@ -12,6 +12,7 @@ import {
   runProgram,
   whole,
 } from "@corosync/lab";
+import { startEtcdServers, startNatsServers } from "../peer-servers.ts";
 import { formatTable, type Sample, sampleCells } from "../sample-table.ts";
 import type { CallRate } from "./write-load.ts";
 
@@ -41,32 +42,17 @@ async function measure(writer: LabProcess, call: string, count: number, seconds:
   return JSON.parse((await writer.waitForLog(/^rate /, { from, ...LIMIT })).slice("rate ".length));
 }
 
-async function startNats({ hosts }: Lab): Promise<Store> {
-  const route = ({ address }: Host) => `nats://${address}:6222`;
-  const servers = hosts.map((host) =>
-    host.spawn([
-      ...["nats-server", "-n", `n${host.number}`, "-js", "-sd", join(host.directory, "nats")],
-      ...["--cluster_name", "bench", "--cluster", route(host), "--routes", hosts.map(route).join(",")],
-    ]),
-  );
-  for (const { errors } of servers) await errors.waitFor(/new .*metadata leader/, LIMIT);
+async function startNats(lab: Lab): Promise<Store> {
+  const servers = await startNatsServers(lab);
   // The first writer makes the bucket.
   const writers: LabProcess[] = [];
-  for (const host of hosts) writers.push(await startWriter(host, "nats"));
+  for (const host of lab.hosts) writers.push(await startWriter(host, "nats"));
   return { writers, servers };
 }
 
-async function startEtcd({ hosts }: Lab): Promise<Store> {
-  const peer = ({ address }: Host) => `http://${address}:2380`;
-  const servers = hosts.map((host) =>
-    host.spawn([
-      ...["etcd", "--name", `e${host.number}`, "--data-dir", join(host.directory, "etcd")],
-      ...["--listen-peer-urls", peer(host), "--initial-advertise-peer-urls", peer(host)],
-      ...["--initial-cluster", hosts.map((other) => `e${other.number}=${peer(other)}`).join(",")],
-    ]),
-  );
-  for (const { errors } of servers) await errors.waitFor(/ready to serve client requests/, LIMIT);
-  return { writers: await Promise.all(hosts.map((host) => startWriter(host, "etcd"))), servers };
+async function startEtcd(lab: Lab): Promise<Store> {
+  const servers = await startEtcdServers(lab);
+  return { writers: await Promise.all(lab.hosts.map((host) => startWriter(host, "etcd"))), servers };
 }
 
 function isInstalled(program: string): boolean {
