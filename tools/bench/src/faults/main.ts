@@ -89,18 +89,12 @@ async function measureStore(fault: FaultCase, name: keyof typeof STORES): Promis
 }
 
 /** This machine cannot run 32 daemons without slowing them down, so they are simulated. */
-async function simulateSilence(nodeCount: number, cNodes: number): Promise<number> {
+async function simulateSilence(nodeCount: number): Promise<number> {
   const { stallMs } = await playScenario({
     nodeCount,
-    profile: {
-      links: 1,
-      delayMs: 0.05,
-      jitterMs: 0.05,
-      failureTimeoutMs: cNodes === nodeCount ? 0 : 800,
-      cNodes,
-    },
+    profile: { links: 1, delayMs: 0.05, jitterMs: 0.05, failureTimeoutMs: 800 },
     faults: [{ kind: "partition", sides: [[nodeCount - 1]], atMs: FAULT_MS, forMs: 1e9 }],
-    seconds: cNodes === 0 ? 2 : 51,
+    seconds: 2,
   });
   return stallMs;
 }
@@ -158,11 +152,9 @@ const program = labProgram("npm run bench:faults --")
             record(fault.title, column, await measureRing(fault, RINGS[column]));
         }
     for (const nodeCount of [3, 32]) {
-      const row = `simulated: a host of ${nodeCount} goes silent, ours with \`failure_timeout: 800\``;
-      const cNodes = { C: nodeCount, ours: 0, mixed: nodeCount - 1 };
-      for (const column of row.includes(only) ? columns : [])
-        if (column !== "etcd" && column !== "NATS")
-          record(row, column, await simulateSilence(nodeCount, cNodes[column]));
+      const row = `simulated: one of ${nodeCount} hosts goes silent, with \`failure_timeout: 800\``;
+      if (row.includes(only) && columns.includes("ours"))
+        record(row, "ours", await simulateSilence(nodeCount));
     }
     console.log(formatTable(cells(samples), markdown));
   });
