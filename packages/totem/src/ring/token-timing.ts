@@ -67,9 +67,13 @@ export function sendTokenAgain(core: RingCore): void {
 /** Arms the retransmit timer. The configured value is the upper limit, and is all that C uses. */
 export function armRetransmit(core: RingCore, heldMs = 0): void {
   const { tokenRetransmitMs } = core.config;
-  const measuredMs = core.behaviour.measureRotation
-    ? heldMs + core.rtt.timeoutMs(core.newMembers.length)
-    : tokenRetransmitMs;
+  const hops = core.newMembers.length;
+  // Back-off alone goes only half of the way, so that a lossy ring has more attempts before the token timeout than C's.
+  const backedOffMs = Math.min(
+    core.rtt.timeoutMs(hops),
+    Math.max(core.rtt.ptoMs(hops), tokenRetransmitMs / 2),
+  );
+  const measuredMs = core.behaviour.measureRotation ? heldMs + backedOffMs : tokenRetransmitMs;
   core.deadlines.arm(Timer.tokenRetransmit, core.nowMs + Math.min(measuredMs, tokenRetransmitMs));
 }
 
