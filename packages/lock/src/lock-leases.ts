@@ -70,7 +70,8 @@ export class LeaseTable {
   #isWhole(members: readonly number[]): boolean {
     for (let at = 0; ; at++) {
       const nodeId = this.host.map.number(`nodelist.node.${at}.nodeid`, "u32");
-      if (nodeId === undefined) return true;
+      // A listed node without an id may be away.
+      if (nodeId === undefined) return !this.host.map.has(`nodelist.node.${at}.ring0_addr`);
       if (!members.includes(nodeId)) return false;
     }
   }

@@ -30,6 +30,47 @@ function expectAllWrites(...programs: Program[]): void {
     expect(replica.state).toEqual(expect.arrayContaining([...group.acknowledged]));
 }
 
+describe("a member whose status comes late", () => {
+  /** Runs for 400 ms while a node's programs do not. */
+  async function stall(nodeId: number, meanwhile: () => void): Promise<void> {
+    group.stopped.add(node(nodeId));
+    meanwhile();
+    await group.run(400);
+    group.stopped.clear();
+    await group.run(6000);
+  }
+
+  it("is waited for by a member that closes, so that the restart keeps the majority", async () => {
+    await begin(3, [1, 2]);
+    form([1, 2], [3]);
+    expect(await writes(on(1))).toBe(true);
+    await stall(2, () => group.close(on(1)));
+    group.start(node(1));
+    await group.run(10_000);
+    expect(await writes(on(2))).toBe(true);
+  });
+
+  it("keeps its writes when it meets a state without any", async () => {
+    await begin(3, [1, 2, 3]);
+    group.isStrict = false;
+    await writes(on(1));
+    const holder = on(3);
+    form([1, 2], [3]);
+    await group.run(500);
+    for (const nodeId of [1, 2]) group.kill(on(nodeId));
+    await group.run(500);
+    for (const nodeId of [1, 2]) group.start(node(nodeId));
+    await group.run(1000);
+    group.close(on(1));
+    await group.run(1000);
+    group.start(node(1));
+    await group.run(1000);
+    await stall(3, () => form([1, 2, 3]));
+    expect(group.failed).not.toContain(holder);
+    expectAllWrites(holder);
+  });
+});
+
 describe("an acknowledged write is on a majority of the nodes", () => {
   it("takes no write from programs on one node, however many they are", async () => {
     await begin(3, [1, 1, 1]);

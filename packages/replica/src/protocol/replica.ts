@@ -156,7 +156,11 @@ export class Replica<State> {
     if (phase.name === "disconnected" || phase.name === "stopped" || lastTerm === null) return true;
     if (this.#options.mode === "merge") return !this.#proposals.hasSide;
     if (this.#options.mode !== "memory" || !this.#group.hasSuccessor(lastTerm)) return true;
-    if (phase.name === "election") return phase.result !== null && "reason" in phase.result;
+    if (phase.name === "election") {
+      // A member that is merely slow may still make a quorum.
+      const isComplete = this.#group.members.every(({ status }) => status !== null);
+      return isComplete && phase.result !== null && "reason" in phase.result;
+    }
     const isKnown = this.#group.self.status?.isLeaving === true;
     if (phase.name !== "normal") return false;
     return isKnown && phase.progress.isEstablished && !holdsVote(phase.term.voters, this.id);
@@ -389,6 +393,9 @@ export class Replica<State> {
     }
     // This member's status came too late to count, and it has already voted for this term or a later one.
     else if (this.#hardState.promised >= entry.term) this.#awaitView();
+    // Or it has writes of another epoch, which the election has to know of.
+    else if (this.#group.self.status === null && this.#copy.hasWrites && this.epoch !== entry.epoch)
+      this.#awaitView();
     else this.#hardState.promised = entry.term;
   }
 
