@@ -64,7 +64,7 @@ describe("the maps of a fresh cluster of three, transport udpu", () => {
     const ours = new Set((await listed(cluster.cmap.statistics)).map(anyClient));
     const theirs = dumped("cmap-stats-udpu.txt").map(anyClient);
     const cmapClient = [...ours].filter((key) => !/ipcs\.service[1-9]|schedmiss|membership/.test(key));
-    expect(cmapClient).toEqual([...theirs, "stats.srp.token_retx"]);
+    expect(cmapClient).toEqual([...theirs, "stats.srp.token_retx (u64)"]);
     expect(await cluster.cmap.statistics.get("stats.srp.operational_entered")).not.toMatchObject({
       value: 0n,
     });
