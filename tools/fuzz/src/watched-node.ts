@@ -112,7 +112,7 @@ export class WatchedNode extends VirtualNode {
     holds(from !== OWN || overtaken, `refuses a packet of its own: ${reason}`);
     holds(from.length > 0, `complains about nobody: ${reason}`);
     holds(
-      /^(message|orf_token|mcast|memb_\w+|token_hold_cancel|totempg)[ .:]/.test(reason) &&
+      /^(message|orf_token|mcast|memb_\w+|token_hold_cancel|liveness_probe|totempg)[ .:]/.test(reason) &&
         !/undefined|NaN/.test(reason),
       `complains with "${reason}"`,
     );
