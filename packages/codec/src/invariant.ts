@@ -1,0 +1,20 @@
+/**
+ * A node's own state is inconsistent, which is a bug in this software. It never reports bad input, so code that handles
+ * bad input must let it pass: a node that stops is safer than one that goes on with a corrupt state.
+ */
+export class InvariantError extends Error {
+  override readonly name = "InvariantError";
+}
+
+/**
+ * Throws an `InvariantError`. Call it behind the check, so that the message is built only on failure:
+ *
+ * ```ts
+ * if (next < this.aru) invariantViolated(`aru moves back from ${this.aru} to ${next}`);
+ * ```
+ *
+ * No input from a peer or a client, however hostile, may be able to make the check fail.
+ */
+export function invariantViolated(message: string): never {
+  throw new InvariantError(`invariant violated: ${message}`);
+}
