@@ -2,19 +2,19 @@ import { ConfigError, knetLinks } from "@corosync/config";
 import { TICK_MS } from "@corosync/knet";
 import type { ServiceEngine } from "@corosync/service";
 import type { TotemConfig } from "@corosync/totem";
-import type { ClusterChecks } from "./cluster-checks.ts";
-import { type ClusterSettings, configurationText } from "./configuration-text.ts";
-import type { Counts } from "./counts.ts";
-import type { Network } from "./network.ts";
-import { NodeClock } from "./node-clock.ts";
-import { NodeDisk } from "./node-disk.ts";
+import type { ClusterChecks } from "./checkers/cluster-checks.ts";
+import { SentMessages } from "./checkers/sent-messages.ts";
+import type { Network } from "./network/network.ts";
+import { SendQueue } from "./network/send-queue.ts";
+import { type ClusterSettings, configurationText } from "./node/configuration-text.ts";
+import { NodeClock } from "./node/node-clock.ts";
+import { NodeDisk } from "./node/node-disk.ts";
+import { type NodeContext, SimulatedNode } from "./node/simulated-node.ts";
 import type { Profile } from "./profile.ts";
-import type { Scheduler } from "./scheduler.ts";
-import { SeededRandom } from "./seeded-random.ts";
-import { SendQueue } from "./send-queue.ts";
-import { SentMessages } from "./sent-messages.ts";
-import { type NodeWorld, SimulatedNode } from "./simulated-node.ts";
-import type { Trace } from "./trace.ts";
+import type { Counts } from "./runtime/counts.ts";
+import type { Scheduler } from "./runtime/scheduler.ts";
+import { SeededRandom } from "./runtime/seeded-random.ts";
+import type { Trace } from "./runtime/trace.ts";
 
 /** How long the messages of a process may still arrive after it has ended. */
 const LATE_MESSAGES_MS = 600_000;
@@ -22,8 +22,8 @@ const LATE_MESSAGES_MS = 600_000;
 /** The delay before a node restarts after it was shut down or killed. */
 const RESTART_MS = 700;
 
-/** The surroundings in which a cluster runs. */
-export interface ClusterSurroundings {
+/** The context in which a cluster runs. */
+export interface ClusterContext {
   readonly seed: number;
   readonly scheduler: Scheduler;
   readonly network: Network;
@@ -42,19 +42,21 @@ export interface ClusterSurroundings {
   moreEngines(): readonly ServiceEngine[];
 }
 
-/** The nodes and their disks. A life of a node is one run of its daemon; the disk persists between lives. */
+/**
+ * The nodes and their disks. An incarnation of a node is one run of its daemon; the disk persists between incarnations.
+ */
 export class Cluster {
   readonly ids: readonly number[];
   readonly #nodes = new Map<number, SimulatedNode>();
   readonly #disks: ReadonlyMap<number, NodeDisk>;
-  readonly #world: NodeWorld;
-  #lives = 0;
+  readonly #context: NodeContext;
+  #incarnations = 0;
 
-  constructor(readonly surroundings: ClusterSurroundings) {
-    this.ids = surroundings.nodeIds;
-    const text = configurationText(surroundings.settings);
-    this.#disks = new Map(this.ids.map((id) => [id, new NodeDisk(text, surroundings.firstRingSequence)]));
-    this.#world = this.#makeWorld();
+  constructor(readonly context: ClusterContext) {
+    this.ids = context.nodeIds;
+    const text = configurationText(context.settings);
+    this.#disks = new Map(this.ids.map((id) => [id, new NodeDisk(text, context.firstRingSequence)]));
+    this.#context = this.#makeContext();
   }
 
   /** All nodes, including dead ones in their last state. */
@@ -66,15 +68,15 @@ export class Cluster {
     return this.#nodes.get(id)!;
   }
 
-  /** Begins a life of a node. */
+  /** Begins an incarnation of a node. */
   async start(id: number): Promise<void> {
-    const { seed, profile, network, counts, scheduler } = this.surroundings;
-    // Each life has its own random generator, so that one life does not affect the numbers of another.
-    const random = new SeededRandom(Math.imul(seed ^ (id << 16) ^ this.#lives++, 0x9e3779b1));
+    const { seed, profile, network, counts, scheduler } = this.context;
+    // Each incarnation has its own random generator, so that one incarnation does not affect the numbers of another.
+    const random = new SeededRandom(Math.imul(seed ^ (id << 16) ^ this.#incarnations++, 0x9e3779b1));
     const rate = 1 + (random.next() * 2 - 1) * profile.clockSkew;
     const offsetMs = random.next() * profile.clockOffsetMs;
     if (rate !== 1 || offsetMs !== 0) counts.wrongClocks++;
-    const node = new SimulatedNode(id, this.#world, {
+    const node = new SimulatedNode(id, this.#context, {
       clock: new NodeClock(scheduler.queue, rate, offsetMs),
       sends: new SendQueue(id, network, random, profile.sendFailures, counts),
       random,
@@ -89,7 +91,7 @@ export class Cluster {
 
   /** Restarts a dead node, unless it has been restarted already. */
   restart(node: SimulatedNode): void {
-    const { scheduler, counts } = this.surroundings;
+    const { scheduler, counts } = this.context;
     if (this.#nodes.get(node.nodeId) !== node) return;
     counts.restarts++;
     scheduler.settlePromises();
@@ -104,9 +106,9 @@ export class Cluster {
     return this.#disks.get(id)!;
   }
 
-  /** Deletes a node's ring-id file before its next life. */
+  /** Deletes a node's ring-id file before its next incarnation. */
   forgetRing(id: number): void {
-    this.surroundings.counts.amnesias++;
+    this.context.counts.amnesias++;
     this.disk(id).ringSequence = 0;
   }
 
@@ -130,7 +132,7 @@ export class Cluster {
   /** The longest time that a link needs to come up: the required pongs, plus one that an earlier fault may lose. */
   get linkUpMs(): number {
     const times = this.nodes.flatMap(({ machine }) => knetLinks(machine.running).links);
-    if (this.surroundings.settings.links === 0) return 0;
+    if (this.context.settings.links === 0) return 0;
     return Math.max(
       ...times.map((link) => (link === null ? 0 : (link.pongCount + 2) * (link.pingIntervalMs + TICK_MS))),
     );
@@ -148,19 +150,19 @@ export class Cluster {
 
   /** Records an event of a node. Node 0 stands for the cluster. */
   event(nodeId: number, kind: string, value: number, text: () => string): void {
-    const { trace, scheduler } = this.surroundings;
+    const { trace, scheduler } = this.context;
     trace.add(scheduler.nowMs, nodeId, kind, value, text);
   }
 
-  #makeWorld(): NodeWorld {
-    const { scheduler, network, checks, counts, nodeIds, config } = this.surroundings;
+  #makeContext(): NodeContext {
+    const { scheduler, network, checks, counts, nodeIds, config } = this.context;
     const sent = new SentMessages();
     return {
       queue: scheduler.queue,
       network,
       counts,
       nodeIds,
-      moreEngines: () => this.surroundings.moreEngines(),
+      moreEngines: () => this.context.moreEngines(),
       sequenceOrigin: config.sequenceOrigin ?? 0,
       stopped: (node) => scheduler.queue.after(RESTART_MS, () => this.restart(node)),
       reloaded: (node, configuration) => {
@@ -185,7 +187,7 @@ export class Cluster {
       },
       checks: (nodeId, storedSequence) =>
         checks.begin(nodeId, storedSequence, (...event) => this.event(...event)),
-      clientWorld: (nodeId) => ({
+      clientContext: (nodeId) => ({
         checker: checks.groups,
         counts,
         sent,

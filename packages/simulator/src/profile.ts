@@ -1,5 +1,5 @@
-import type { NetworkConditions } from "./network-conditions.ts";
-import { readNumber } from "./number-option.ts";
+import { readNumber } from "./cli/number-option.ts";
+import type { NetworkConditions } from "./network/network-conditions.ts";
 
 const HOUR_MS = 3_600_000;
 

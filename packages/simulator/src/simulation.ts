@@ -1,26 +1,31 @@
 import type { TotemConfig } from "@corosync/totem";
+import { ClusterChecks } from "./checkers/cluster-checks.ts";
+import { FlowWatch } from "./checkers/flow-watch.ts";
+import { settle } from "./checkers/settlement.ts";
 import { Cluster } from "./cluster.ts";
-import { ClusterChecks } from "./cluster-checks.ts";
-import { type ClusterSettings, configurationText, NO_HEARTBEAT } from "./configuration-text.ts";
-import { Counts } from "./counts.ts";
-import type { Fault } from "./fault.ts";
-import { FaultInjector } from "./fault-injector.ts";
-import { drawFaults, FIRST_FAULT_MS, sparesALink } from "./fault-schedule.ts";
-import { FlowWatch } from "./flow-watch.ts";
-import { LockTrial } from "./lock-trial.ts";
-import { Network } from "./network.ts";
-import { startConfiguration } from "./node-configuration.ts";
+import type { Fault } from "./faults/fault.ts";
+import { FaultInjector } from "./faults/fault-injector.ts";
+import { drawFaults, FIRST_FAULT_MS, sparesALink } from "./faults/fault-schedule.ts";
+import { Network } from "./network/network.ts";
+import { Separation } from "./network/separation.ts";
+import { type ClusterSettings, configurationText, NO_HEARTBEAT } from "./node/configuration-text.ts";
+import { startConfiguration } from "./node/node-configuration.ts";
+import {
+  describeQuorum,
+  drawQuorumSettings,
+  PLAIN_QUORUM,
+  type QuorumSettings,
+} from "./node/quorum-settings.ts";
 import type { Profile } from "./profile.ts";
-import { describeQuorum, drawQuorumSettings, PLAIN_QUORUM, type QuorumSettings } from "./quorum-settings.ts";
-import { ReloadTrial } from "./reload-trial.ts";
-import { ReplicaTrial } from "./replica-trial.ts";
-import { Scheduler } from "./scheduler.ts";
-import { SeededRandom } from "./seeded-random.ts";
-import { Separation } from "./separation.ts";
-import type { ServiceTrial } from "./service-trial.ts";
-import { settle } from "./settlement.ts";
-import { Trace, type TraceEvent, type TraceReader } from "./trace.ts";
-import { Workload } from "./workload.ts";
+import { Counts } from "./runtime/counts.ts";
+import { Scheduler } from "./runtime/scheduler.ts";
+import { SeededRandom } from "./runtime/seeded-random.ts";
+import { Trace, type TraceEvent, type TraceReader } from "./runtime/trace.ts";
+import { CpgWorkload } from "./workloads/cpg-workload.ts";
+import { LockWorkload } from "./workloads/lock-workload.ts";
+import { ReloadWorkload } from "./workloads/reload-workload.ts";
+import { ReplicaWorkload } from "./workloads/replica-workload.ts";
+import type { Workload } from "./workloads/workload.ts";
 
 /** The options of a run: the same ones give the same run. */
 export interface SimulationOptions {
@@ -37,8 +42,8 @@ export interface SimulationOptions {
   readonly noise?: number;
   /** If false, the run ends after `durationMs` and the cluster need not come to rest. */
   readonly settles?: boolean;
-  /** An additional trial, whose services run on all nodes. */
-  readonly trial?: ServiceTrial;
+  /** An additional workload, whose services run on all nodes. */
+  readonly workload?: Workload;
   readonly reader?: TraceReader;
   /** An additional checker. It is called with every event and throws if it finds a violation. */
   readonly check?: (event: TraceEvent) => void;
@@ -115,33 +120,33 @@ export async function runSimulation(options: SimulationOptions): Promise<Simulat
     profile,
     settings,
     firstRingSequence,
-    moreEngines: () => trials.flatMap((trial) => trial.engines()),
+    moreEngines: () => workloads.flatMap((workload) => workload.engines()),
   });
   if (profile.voting > 0) cluster.event(0, "settings", 0, () => describeQuorum(quorum));
-  // The caller's trial ends first: a trial of reloads ends with partitions in which nodes die.
-  const trials = [
-    ...(options.trial === undefined ? [] : [options.trial]),
-    ...trialsOf(seed, profile, nodeCount),
+  // The caller's workload ends first: a workload of reloads ends with partitions in which nodes die.
+  const workloads = [
+    ...(options.workload === undefined ? [] : [options.workload]),
+    ...workloadsOf(seed, profile, nodeCount),
   ];
   const injector = new FaultInjector(cluster);
   const flow = new FlowWatch(cluster);
-  const workload = new Workload(cluster, profile, source(0));
+  const cpg = new CpgWorkload(cluster, profile, source(0));
   let violation: Error | null = null;
   try {
     for (const id of nodeIds) await cluster.start(id);
     injector.start(faults);
     scheduler.queue.after(FIRST_FAULT_MS, () => deafen(separation, nodeIds, profile));
     flow.start();
-    workload.start();
-    for (const trial of trials) trial.start(cluster);
+    cpg.start();
+    for (const workload of workloads) workload.start(cluster);
     await scheduler.runUntil(durationMs);
     injector.end();
-    workload.end();
+    cpg.end();
     flow.end();
-    for (const trial of trials) trial.end();
+    for (const workload of workloads) workload.end();
     if (options.settles !== false) {
       await settle(cluster);
-      for (const trial of trials) await trial.settled(cluster);
+      for (const workload of workloads) await workload.settled(cluster);
     }
   } catch (error) {
     violation = error as Error;
@@ -205,16 +210,16 @@ function ringConfig(settings: ClusterSettings, sequenceOrigin: number): TotemCon
   return { ...totem, sequenceOrigin };
 }
 
-/** The trials that a profile asks for beside processes of CPG. */
-function trialsOf(
+/** The workloads that a profile asks for beside processes of CPG. */
+function workloadsOf(
   seed: number,
   { locks, reloads, replicas, diskMs }: Profile,
   nodeCount: number,
-): readonly ServiceTrial[] {
+): readonly Workload[] {
   return [
-    ...(locks > 0 ? [new LockTrial(seed, nodeCount, locks)] : []),
-    ...(replicas > 0 ? [new ReplicaTrial(seed, replicas, { diskMs })] : []),
-    ...(reloads > 0 ? [new ReloadTrial(seed, reloads)] : []),
+    ...(locks > 0 ? [new LockWorkload(seed, nodeCount, locks)] : []),
+    ...(replicas > 0 ? [new ReplicaWorkload(seed, replicas, { diskMs })] : []),
+    ...(reloads > 0 ? [new ReloadWorkload(seed, reloads)] : []),
   ];
 }
 

@@ -1,17 +1,17 @@
 import { CpgGroup } from "@corosync/cpg";
 import { soleConnection } from "@corosync/service";
+import { ClusterChecks } from "./checkers/cluster-checks.ts";
 import { Cluster } from "./cluster.ts";
-import { ClusterChecks } from "./cluster-checks.ts";
-import { type ClusterSettings, configurationText, NO_HEARTBEAT } from "./configuration-text.ts";
-import { Counts } from "./counts.ts";
-import { Network } from "./network.ts";
-import { startConfiguration } from "./node-configuration.ts";
+import { Network } from "./network/network.ts";
+import { Separation } from "./network/separation.ts";
+import { type ClusterSettings, configurationText, NO_HEARTBEAT } from "./node/configuration-text.ts";
+import { startConfiguration } from "./node/node-configuration.ts";
+import { PLAIN_QUORUM, type QuorumSettings, type QuorumSwitch } from "./node/quorum-settings.ts";
 import { PROFILES, type Profile } from "./profile.ts";
-import { PLAIN_QUORUM, type QuorumSettings, type QuorumSwitch } from "./quorum-settings.ts";
-import { Scheduler } from "./scheduler.ts";
-import { SeededRandom } from "./seeded-random.ts";
-import { Separation } from "./separation.ts";
-import { Trace } from "./trace.ts";
+import { Counts } from "./runtime/counts.ts";
+import { Scheduler } from "./runtime/scheduler.ts";
+import { SeededRandom } from "./runtime/seeded-random.ts";
+import { Trace } from "./runtime/trace.ts";
 
 /** Separates the commands of a block from their output. */
 const DIVIDER = "----";
@@ -219,7 +219,7 @@ class Play {
         break;
       case "heal":
         this.#separation.end();
-        this.#cluster.surroundings.network.mendLinks();
+        this.#cluster.context.network.mendLinks();
         break;
       case "join":
         for (const id of nodes()) await this.#join(id);
@@ -247,7 +247,7 @@ class Play {
   }
 
   #cutLink(word: string | undefined): void {
-    const { network, nodeIds, settings } = this.#cluster.surroundings;
+    const { network, nodeIds, settings } = this.#cluster.context;
     network.trouble(wholeNumber(word ?? "", 0, settings.links - 1), nodeIds, { loss: 1 });
   }
 

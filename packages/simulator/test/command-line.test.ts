@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
-import { readCommand, replayCommand, usage } from "../src/command-line.ts";
+import { readCommand, replayCommand, usage } from "../src/cli/command-line.ts";
+import { formatSchedule, parseSchedule } from "../src/faults/schedule-file.ts";
 import { PROFILES } from "../src/index.ts";
 import { PROFILE_OPTIONS } from "../src/profile.ts";
-import { formatSchedule, parseSchedule } from "../src/schedule-file.ts";
 
 const FAULTS = `[
   { "kind": "partition", "atMs": 5000, "forMs": 2000, "sides": [[1, 2], [3, 4, 5]] },

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import type { RingChecks } from "../src/ring-checks.ts";
+import type { RingChecks } from "../src/checkers/ring-checks.ts";
 import { broken, HandMadeTrace, rejects, ring } from "./hand-made-trace.ts";
 
 const NOBODY = { left: [], joined: [] } as const;
@@ -42,7 +42,7 @@ describe("configurations (spec totem 19)", () => {
     const other = started();
     transitional(other, 4);
     rejects("C1", () => regular(other, 8, [1]));
-    rejects("C1", () => started().delivered(1, { nodeId: 1, life: 1, number: 0, hash: 0 }, 0));
+    rejects("C1", () => started().delivered(1, { nodeId: 1, incarnation: 1, number: 0, hash: 0 }, 0));
   });
 
   it("C2: configurations contain the node itself, are sorted, and their changes add up", () => {
@@ -75,17 +75,17 @@ describe("configurations (spec totem 19)", () => {
 
   it("C3: a ring has one membership, and its lowest node represents it", () => {
     const trace = new HandMadeTrace();
-    const lives = [1, 2, 3].map((id) => trace.begin(id));
-    for (const checks of lives) checks.committed(ring(4));
-    trace.install(lives[0]!, ring(4), [1, 2], []);
-    rejects("C3", () => trace.install(lives[1]!, ring(4), [1, 2, 3], []));
+    const incarnations = [1, 2, 3].map((id) => trace.begin(id));
+    for (const checks of incarnations) checks.committed(ring(4));
+    trace.install(incarnations[0]!, ring(4), [1, 2], []);
+    rejects("C3", () => trace.install(incarnations[1]!, ring(4), [1, 2, 3], []));
     const alone = new HandMadeTrace();
     const second = alone.begin(2);
     second.committed(ring(4));
     rejects("C3", () => alone.install(second, ring(4), [2], []));
   });
 
-  it("C4: ring sequences grow, from life to life while the disk keeps them", () => {
+  it("C4: ring sequences grow, from incarnation to incarnation while the disk keeps them", () => {
     const trace = new HandMadeTrace();
     const [first] = trace.start([1], ring(8));
     rejects("C4", () => transitional(first!, 8, [1]));
@@ -125,19 +125,19 @@ describe("configurations (spec totem 19)", () => {
     rejects("C6", () => unasked.install(second, ring(4), [1, 2], []));
   });
 
-  it("of a node that lost its ring sequence are told from those of its life before", () => {
+  it("of a node that lost its ring sequence are told from those of its incarnation before", () => {
     const trace = new HandMadeTrace();
     const [first] = trace.start([1], ring(4));
-    first!.life.alive = false;
+    first!.incarnation.alive = false;
     const again = trace.begin(1);
     trace.step([again], ring(4), [1], []);
-    expect(again.life.ring).not.toBe(first!.life.ring);
-    expect(again.life.ring?.ambiguous).toBe(false);
+    expect(again.incarnation.ring).not.toBe(first!.incarnation.ring);
+    expect(again.incarnation.ring?.ambiguous).toBe(false);
     // Node 2 is still in the ring whose name is used again: nothing can be promised there.
     const other = new HandMadeTrace();
     const [one, two] = other.start([1, 2], ring(4));
-    one!.life.alive = false;
+    one!.incarnation.alive = false;
     other.step([other.begin(1)], ring(4), [1], []);
-    expect(two!.life.ring?.ambiguous).toBe(true);
+    expect(two!.incarnation.ring?.ambiguous).toBe(true);
   });
 });

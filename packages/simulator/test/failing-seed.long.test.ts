@@ -1,13 +1,13 @@
 import { spawnSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { describe, expect, it } from "vitest";
-import { readCommand } from "../src/command-line.ts";
-import { shrinkFailure } from "../src/failing-seed.ts";
+import { readCommand } from "../src/cli/command-line.ts";
+import { shrinkFailure } from "../src/faults/failing-seed.ts";
+import { shrinkFaults } from "../src/faults/shrink.ts";
 import { runSimulation, type SimulationOptions, type TraceEvent, Violation } from "../src/index.ts";
-import { shrinkFaults } from "../src/shrink.ts";
 import { LIVELY } from "./run-cluster.ts";
 
-const PROGRAM = fileURLToPath(new URL("../dist/main.js", import.meta.url));
+const PROGRAM = fileURLToPath(new URL("../dist/cli/main.js", import.meta.url));
 const HOURS = 0.003;
 
 /** A planted checker: once all are together, node 3 may not see a ring without node 5. */

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import type { Counts } from "../src/counts.ts";
 import type { Fault, Profile, TraceEvent } from "../src/index.ts";
+import type { Counts } from "../src/runtime/counts.ts";
 import { keeps } from "./run-cluster.ts";
 
 /** The name of a counter that shows that a fault has happened. */

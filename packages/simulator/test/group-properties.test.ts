@@ -1,7 +1,7 @@
 import type { CpgChange } from "@corosync/cpg";
 import { describe, expect, it } from "vitest";
-import { GroupChecker, GroupLog } from "../src/group-checker.ts";
-import type { RingChecks } from "../src/ring-checks.ts";
+import { GroupChecker, GroupLog } from "../src/checkers/group-checker.ts";
+import type { RingChecks } from "../src/checkers/ring-checks.ts";
 import { broken, HandMadeTrace, rejects, ring } from "./hand-made-trace.ts";
 
 const process = (name: string) => {
@@ -13,18 +13,18 @@ const change = (reason: CpgChange["reason"]) => (name: string) => ({ ...process(
 /** Processes 1/10 on node 1 and 2/20 on node 2, both in the group and in ring 1.4. */
 function group() {
   const trace = new HandMadeTrace();
-  const lives = trace.start([1, 2], ring(2));
+  const incarnations = trace.start([1, 2], ring(2));
   const checker = new GroupChecker();
-  const logs = lives.map((rings, i) => new GroupLog(["1/10", "2/20"][i]!, "g", checker, rings));
+  const logs = incarnations.map((rings, i) => new GroupLog(["1/10", "2/20"][i]!, "g", checker, rings));
   for (const log of logs) {
     membership(log, ["1/10", "2/20"], [], ["1/10", "2/20"]);
     configuration(log, 2);
   }
   // From here on they see whole views.
-  trace.step(lives, ring(4), [1, 2]);
+  trace.step(incarnations, ring(4), [1, 2]);
   for (const log of logs) configuration(log, 4);
   const [a, b] = logs as [GroupLog, GroupLog];
-  return { trace, lives: lives as RingChecks[], checker, a, b };
+  return { trace, incarnations: incarnations as RingChecks[], checker, a, b };
 }
 
 function membership(
@@ -48,14 +48,14 @@ function configuration(log: GroupLog, sequence: number, members: readonly number
 
 describe("what processes of a group see (spec services-cpg-sam 8)", () => {
   it("the same messages and changes on the same way are accepted", () => {
-    const { trace, lives, a, b } = group();
+    const { trace, incarnations, a, b } = group();
     const accepted = () => {
       for (const log of [a, b]) {
         log.message("1/10", 0);
         membership(log, ["1/10", "1/11", "2/20"], [], ["1/11"]);
         log.message("1/11", 0);
       }
-      trace.step(lives, ring(8), [1, 2]);
+      trace.step(incarnations, ring(8), [1, 2]);
       for (const log of [a, b]) configuration(log, 8);
     };
     expect(broken(accepted)).toBeNull();
@@ -69,29 +69,29 @@ describe("what processes of a group see (spec services-cpg-sam 8)", () => {
       ],
       [["2/20", "1/10"], ["2/20"]],
     ] as const) {
-      const { trace, lives, a, b } = group();
+      const { trace, incarnations, a, b } = group();
       for (const sender of first) a.message(sender, 0);
       for (const sender of second) b.message(sender, 0);
-      trace.step(lives, ring(8), [1, 2]);
+      trace.step(incarnations, ring(8), [1, 2]);
       configuration(a, 8);
       rejects("CPG", () => configuration(b, 8));
     }
   });
 
   it("8.2: nodes that went other ways may differ", () => {
-    const { trace, lives, a, b } = group();
+    const { trace, incarnations, a, b } = group();
     a.message("1/10", 0);
-    trace.step([lives[0]!], ring(8), [1]);
+    trace.step([incarnations[0]!], ring(8), [1]);
     membership(a, ["1/10"], ["2/20"], []);
     configuration(a, 8, [1]);
-    for (const checks of lives) checks.committed(ring(12));
-    for (const checks of lives) trace.install(checks, ring(12), [1, 2], [checks.life.nodeId]);
+    for (const checks of incarnations) checks.committed(ring(12));
+    for (const checks of incarnations) trace.install(checks, ring(12), [1, 2], [checks.incarnation.nodeId]);
     expect(broken(() => configuration(b, 12))).toBeNull();
   });
 
   it("8.2: no process is seen on a node that is not there", () => {
-    const { trace, lives, a } = group();
-    trace.step([lives[0]!], ring(8), [1]);
+    const { trace, incarnations, a } = group();
+    trace.step([incarnations[0]!], ring(8), [1]);
     rejects("CPG", () => configuration(a, 8, [1]));
   });
 
@@ -100,14 +100,14 @@ describe("what processes of a group see (spec services-cpg-sam 8)", () => {
     rejects("CPG", () => membership(group().a, ["1/10", "2/20", "3/1"], [], []));
     rejects("CPG", () => membership(group().a, ["2/20", "1/10"], [], []));
     rejects("CPG", () => membership(group().a, ["1/10", "2/20"], [], ["2/20"]));
-    const { checker, lives } = group();
-    const late = new GroupLog("1/12", "g", checker, lives[0]!);
+    const { checker, incarnations } = group();
+    const late = new GroupLog("1/12", "g", checker, incarnations[0]!);
     rejects("CPG", () => membership(late, ["1/10"], [], ["1/10"]));
   });
 
   it("8.1: LEAVE and PROCDOWN are of processes that left or died, and NODEDOWN of all others", () => {
-    const lives = group();
-    rejects("CPG", () => membership(lives.a, ["1/10"], ["2/20"], [], { left: "procDown" }));
+    const incarnations = group();
+    rejects("CPG", () => membership(incarnations.a, ["1/10"], ["2/20"], [], { left: "procDown" }));
     const left = group();
     left.checker.processEnded("2/20", "leave");
     rejects("CPG", () => membership(left.a, ["1/10"], ["2/20"], [], { left: "procDown" }));

@@ -1,10 +1,10 @@
 import { ByteSpan } from "@corosync/codec";
 import type { RingId } from "@corosync/totem";
 import { expect } from "vitest";
-import { hashView } from "../src/byte-hash.ts";
-import { ClusterRingChecks, type RingChecks } from "../src/ring-checks.ts";
-import { TRAILER_BYTES, writeTrailer } from "../src/ring-message.ts";
-import { Violation } from "../src/violation.ts";
+import { ClusterRingChecks, type RingChecks } from "../src/checkers/ring-checks.ts";
+import { TRAILER_BYTES, writeTrailer } from "../src/checkers/ring-message.ts";
+import { Violation } from "../src/checkers/violation.ts";
+import { hashView } from "../src/runtime/byte-hash.ts";
 
 const CONTENT_BYTES = 4;
 
@@ -37,20 +37,20 @@ export class HandMadeTrace {
 
   /** Starts these nodes and puts them in one ring. */
   start(nodeIds: readonly number[], ringId: RingId): RingChecks[] {
-    const lives = nodeIds.map((id) => this.begin(id));
-    this.step(lives, ringId, nodeIds, []);
-    return lives;
+    const incarnations = nodeIds.map((id) => this.begin(id));
+    this.step(incarnations, ringId, nodeIds, []);
+    return incarnations;
   }
 
-  /** Moves these lives to a ring together. Its other members come from elsewhere. */
+  /** Moves these incarnations to a ring together. Its other members come from elsewhere. */
   step(
-    lives: readonly RingChecks[],
+    incarnations: readonly RingChecks[],
     ringId: RingId,
     members: readonly number[],
-    together: readonly number[] = lives.map(({ life }) => life.nodeId),
+    together: readonly number[] = incarnations.map(({ incarnation }) => incarnation.nodeId),
   ): void {
-    for (const checks of lives) checks.committed(ringId);
-    for (const checks of lives) this.install(checks, ringId, members, together);
+    for (const checks of incarnations) checks.committed(ringId);
+    for (const checks of incarnations) this.install(checks, ringId, members, together);
   }
 
   /** Installs the transitional and the regular configuration, and ends the synchronization. */
@@ -67,7 +67,7 @@ export class HandMadeTrace {
     transitionalWork();
     const joined = members.filter((id) => !together.includes(id));
     checks.changed({ kind: "regular", members, left: [], joined, ringId });
-    checks.life.synchronizing = false;
+    checks.incarnation.synchronizing = false;
   }
 
   /** Multicasts a message and returns its bytes, including the trailer. */
@@ -78,8 +78,8 @@ export class HandMadeTrace {
     const view = new DataView(bytes.buffer);
     view.setUint32(0, number + 1000, true);
     const hash = hashView(view, 0, CONTENT_BYTES);
-    const { nodeId, number: life } = checks.life;
-    writeTrailer(view, CONTENT_BYTES, { nodeId, life, number, hash });
+    const { nodeId, number: incarnation } = checks.incarnation;
+    writeTrailer(view, CONTENT_BYTES, { nodeId, incarnation, number, hash });
     checks.sent(number, hash, null);
     return bytes;
   }
@@ -92,12 +92,17 @@ export class HandMadeTrace {
     continuation = 0,
     seq = -1,
   ): ByteSpan {
-    const { life } = checks;
-    const name = life.committing!.name;
+    const { incarnation } = checks;
+    const name = incarnation.committing!.name;
     const next = seq >= 0 ? seq : (this.#seqs.get(name) ?? 0) + 1;
     this.#seqs.set(name, next);
     const dataBytes = pieces.reduce((sum, { length }) => sum + length, 0);
-    const packet = mcast(life.nodeId, life.committing!.ringName, next, 8 + 2 * pieces.length + dataBytes);
+    const packet = mcast(
+      incarnation.nodeId,
+      incarnation.committing!.ringName,
+      next,
+      8 + 2 * pieces.length + dataBytes,
+    );
     const { view, bytes } = packet;
     view.setUint8(49, fragmented);
     view.setUint8(50, continuation);
@@ -121,8 +126,10 @@ export class HandMadeTrace {
 
   deliver(checks: RingChecks, message: Uint8Array): void {
     const view = new DataView(message.buffer);
-    const [nodeId, life, number, hash] = [0, 4, 8, 12].map((at) => view.getUint32(CONTENT_BYTES + at, true));
-    const trailer = { nodeId: nodeId!, life: life!, number: number!, hash: hash! };
+    const [nodeId, incarnation, number, hash] = [0, 4, 8, 12].map((at) =>
+      view.getUint32(CONTENT_BYTES + at, true),
+    );
+    const trailer = { nodeId: nodeId!, incarnation: incarnation!, number: number!, hash: hash! };
     checks.delivered(nodeId!, trailer, hashView(view, 0, CONTENT_BYTES));
   }
 }

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import {
-  LockTrial,
+  LockWorkload,
   PLAIN_QUORUM,
   PROFILES,
   type Profile,
@@ -12,10 +12,10 @@ import {
 const CHAOS: Profile = { ...PROFILES.chaos, amnesia: 0, load: 5, burst: 4, messageBytes: 2000 };
 
 async function run(seed: number, nodeCount: number, change: Partial<Profile>, seconds: number) {
-  const trial = new LockTrial(seed, nodeCount);
+  const workload = new LockWorkload(seed, nodeCount);
   const profile = { ...CHAOS, ...change };
-  const result = await runSimulation({ seed, nodeCount, durationMs: seconds * 1000, profile, trial });
-  return { result, checker: trial.checker };
+  const result = await runSimulation({ seed, nodeCount, durationMs: seconds * 1000, profile, workload });
+  return { result, checker: workload.checker };
 }
 
 describe("locks in the simulator", { timeout: 120_000 }, () => {
@@ -45,18 +45,18 @@ describe("locks in the simulator", { timeout: 120_000 }, () => {
     const quorum: QuorumSettings = { ...PLAIN_QUORUM, switches: new Set(["two_node"]) };
     let losses = 0;
     for (let seed = 1; seed <= 8; seed++) {
-      const trial = new LockTrial(seed, 1);
+      const workload = new LockWorkload(seed, 1);
       const profile = { ...CHAOS, partitions: 1, crashes: 0.1 };
       const { violation } = await runSimulation({
         seed,
         nodeCount: 2,
         durationMs: 15_000,
         profile,
-        trial,
+        workload,
         quorum,
       });
       expect(violation, `seed ${seed}`).toBeNull();
-      losses += trial.checker.losses;
+      losses += workload.checker.losses;
     }
     expect(losses).toBeGreaterThan(5);
   });

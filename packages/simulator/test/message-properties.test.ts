@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { MessageOrder } from "../src/message-order.ts";
+import { MessageOrder } from "../src/checkers/message-order.ts";
 import { broken, HandMadeTrace, mcast, rejects, ring } from "./hand-made-trace.ts";
 
 /** Puts nodes 1 and 2 in ring 1.4, where node 1 sends `count` messages. */
@@ -105,15 +105,15 @@ describe("messages (spec totem 19)", () => {
     rejects("M9", () => trace.packet(first, [two, one]));
     const queues = pair(0);
     const normal = queues.trace.multicast(queues.first);
-    queues.first.life.synchronizing = true;
+    queues.first.incarnation.synchronizing = true;
     const urgent = queues.trace.multicast(queues.first);
-    queues.first.life.synchronizing = false;
+    queues.first.incarnation.synchronizing = false;
     expect(broken(() => queues.trace.packet(queues.first, [urgent, normal]))).toBeNull();
   });
 
   it("M10: nothing comes before what its sender had delivered", () => {
     const { trace, first, second, messages } = pair(1);
-    const old = first.life.ring!;
+    const old = first.incarnation.ring!;
     for (const checks of [first, second]) trace.deliver(checks, messages[0]!);
     trace.step([first, second], ring(8), [1, 2]);
     trace.deliver(first, trace.send(first));
@@ -123,7 +123,7 @@ describe("messages (spec totem 19)", () => {
     packet.view.setUint16(51, 1, true);
     packet.view.setUint16(53, effect.length, true);
     packet.bytes.set(effect, 55);
-    rejects("M10", () => order.packet(first.life, old, 2, packet.view));
+    rejects("M10", () => order.packet(first.incarnation, old, 2, packet.view));
   });
 });
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { PROFILES, runSimulation, type TraceEvent } from "../src/index.ts";
-import { PLAIN_QUORUM } from "../src/quorum-settings.ts";
+import { PLAIN_QUORUM } from "../src/node/quorum-settings.ts";
 import { holds } from "./run-cluster.ts";
 
 const seconds = (count: number) => count * 1000;

@@ -3,7 +3,7 @@ import { fileURLToPath } from "node:url";
 import { describe, expect, it } from "vitest";
 import { PROFILES, type ProfileName, runSimulation, type TraceReader } from "../src/index.ts";
 
-const PROGRAM = fileURLToPath(new URL("../dist/main.js", import.meta.url));
+const PROGRAM = fileURLToPath(new URL("../dist/cli/main.js", import.meta.url));
 
 const run = (seed: number, profile: ProfileName, seconds: number, reader?: TraceReader) =>
   runSimulation({

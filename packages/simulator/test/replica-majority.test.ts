@@ -7,7 +7,7 @@ import {
   PLAIN_QUORUM,
   PROFILES,
   type QuorumSettings,
-  ReplicaTrial,
+  ReplicaWorkload,
   runSimulation,
 } from "../src/index.ts";
 
@@ -16,12 +16,12 @@ const LOOK_MS = 8000;
 const END_MS = 10_000;
 
 /** Notes which nodes are quorate and which replicas are writable, well after the network has split. */
-class WatchedTrial extends ReplicaTrial {
+class WatchedWorkload extends ReplicaWorkload {
   seen = {};
 
   override start(cluster: Cluster): void {
     super.start(cluster);
-    const { scheduler, settings } = cluster.surroundings;
+    const { scheduler, settings } = cluster.context;
     if (settings.quorum.deviceVotes !== undefined)
       for (const nodeId of cluster.ids) runDevice(cluster, nodeId).catch((error) => this.failed(error));
     scheduler.queue.after(LOOK_MS, () => {
@@ -33,7 +33,7 @@ class WatchedTrial extends ReplicaTrial {
 
 /** A quorum device that gives its votes to the side of node 1. */
 async function runDevice(cluster: Cluster, nodeId: number): Promise<void> {
-  const { scheduler } = cluster.surroundings;
+  const { scheduler } = cluster.context;
   const node = cluster.node(nodeId);
   const pause = (ms: number) =>
     new Promise<void>((resolve) => {
@@ -56,7 +56,7 @@ it.each<[string, number, Partial<QuorumSettings>, number[], number[]]>([
 ])(
   "counts nodes and not the votes of the quorum when node 1 is cut off: %s",
   async (_, nodeCount, settings, quorate, writable) => {
-    const trial = new WatchedTrial(1, 30, { deaths: 0 });
+    const workload = new WatchedWorkload(1, 30, { deaths: 0 });
     const split: Fault = { kind: "partition", atMs: SPLIT_MS, sides: [[1]], forMs: LOOK_MS + 500 - SPLIT_MS };
     const { violation } = await runSimulation({
       seed: 1,
@@ -65,11 +65,11 @@ it.each<[string, number, Partial<QuorumSettings>, number[], number[]]>([
       profile: { ...PROFILES.calm, tokenTimeoutMs: 1000 },
       quorum: { ...PLAIN_QUORUM, ...settings },
       faults: [split],
-      trial,
+      workload,
     });
     expect(violation).toBeNull();
-    expect(trial.seen).toEqual({ quorate, writable });
-    expect(trial.checker.acknowledged).toBeGreaterThan(100);
-    expect(trial.checker.excused).toBe(0);
+    expect(workload.seen).toEqual({ quorate, writable });
+    expect(workload.checker.acknowledged).toBeGreaterThan(100);
+    expect(workload.checker.excused).toBe(0);
   },
 );

@@ -1,16 +1,16 @@
 import { describe, expect, it } from "vitest";
-import { PROFILES, type ProfileName, ReplicaTrial, runSimulation } from "../src/index.ts";
+import { PROFILES, type ProfileName, ReplicaWorkload, runSimulation } from "../src/index.ts";
 
 const RATE = 60;
 
 /** Runs replicas under the faults of a profile, with a light background load. */
 async function run(seed: number, nodeCount: number, name: ProfileName, seconds: number, merges = false) {
   const { load, diskMs } = PROFILES[name];
-  const trial = new ReplicaTrial(seed, RATE, { diskMs, merges });
+  const workload = new ReplicaWorkload(seed, RATE, { diskMs, merges });
   const light = { load: Math.min(load, 5), burst: 4, messageBytes: 2000, replicas: 0 };
   const profile = { ...PROFILES[name], ...light };
-  const result = await runSimulation({ seed, nodeCount, durationMs: seconds * 1000, profile, trial });
-  return { result, checker: trial.checker, restores: trial.restores };
+  const result = await runSimulation({ seed, nodeCount, durationMs: seconds * 1000, profile, workload });
+  return { result, checker: workload.checker, restores: workload.restores };
 }
 
 describe("replicas in the simulator", { timeout: 300_000 }, () => {
@@ -30,9 +30,9 @@ describe("replicas in the simulator", { timeout: 300_000 }, () => {
   it("keep every write on disks of which one is restored from a backup", async () => {
     let restores = 0;
     for (let seed = 1; seed <= 6; seed++) {
-      const trial = await run(seed, 3, "disks", 20);
-      expect(trial.result.violation, `seed ${seed}`).toBeNull();
-      restores += trial.restores;
+      const workload = await run(seed, 3, "disks", 20);
+      expect(workload.result.violation, `seed ${seed}`).toBeNull();
+      restores += workload.restores;
     }
     expect(restores).toBeGreaterThan(2);
   });

@@ -4,20 +4,20 @@ import { soleConnection } from "@corosync/service";
 import { expect, it } from "vitest";
 import { PROFILES, runSimulation, type SimulationOptions } from "../src/index.ts";
 
-type Trial = NonNullable<SimulationOptions["trial"]>;
+type Workload = NonNullable<SimulationOptions["workload"]>;
 
 const SERVICES = ["cfg", "cmap", "cpg", "mon", "pload", "quorum", "votequorum", "wd"];
 const LOAD = 200;
 
 it("all services of the daemon run on the nodes, and do their work in virtual time", async () => {
   const seen: string[] = [];
-  const trial: Trial = {
+  const workload: Workload = {
     engines: () => [],
     start: () => undefined,
     end: () => undefined,
     settled: async (cluster) => {
       const { ids } = cluster;
-      const { scheduler } = cluster.surroundings;
+      const { scheduler } = cluster.context;
       const pass = (ms: number) => scheduler.runUntil(scheduler.nowMs + ms);
       for (const id of ids) {
         const keys = [...cluster.node(id).executive.map.keys("runtime.services.")];
@@ -56,7 +56,7 @@ it("all services of the daemon run on the nodes, and do their work in virtual ti
     nodeCount: 3,
     durationMs: 2000,
     profile: PROFILES.calm,
-    trial,
+    workload,
   });
   expect(violation).toBeNull();
   expect(seen).toEqual(["running", "failed"]);

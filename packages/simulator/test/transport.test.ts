@@ -1,14 +1,14 @@
 import { transportCases } from "@corosync/totem/transport-compliance";
 import { describe, it } from "vitest";
-import { Counts } from "../src/counts.ts";
-import { EventQueue } from "../src/event-queue.ts";
-import { Network } from "../src/network.ts";
-import { NodeTransport } from "../src/node-transport.ts";
+import { Network } from "../src/network/network.ts";
+import { SendQueue } from "../src/network/send-queue.ts";
+import { Separation } from "../src/network/separation.ts";
+import { NodeTransport } from "../src/node/node-transport.ts";
 import { PROFILES } from "../src/profile.ts";
-import { SeededRandom } from "../src/seeded-random.ts";
-import { SendQueue } from "../src/send-queue.ts";
-import { Separation } from "../src/separation.ts";
-import { Trace } from "../src/trace.ts";
+import { Counts } from "../src/runtime/counts.ts";
+import { EventQueue } from "../src/runtime/event-queue.ts";
+import { SeededRandom } from "../src/runtime/seeded-random.ts";
+import { Trace } from "../src/runtime/trace.ts";
 
 describe("the simulated transport", () => {
   it.each(transportCases)("$name", async ({ run }) => {

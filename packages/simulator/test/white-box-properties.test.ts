@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import type { Inner } from "../src/life.ts";
-import type { RingChecks } from "../src/ring-checks.ts";
+import type { RingState } from "../src/checkers/incarnation.ts";
+import type { RingChecks } from "../src/checkers/ring-checks.ts";
 import { broken, HandMadeTrace, mcast, rejects, ring, token } from "./hand-made-trace.ts";
 
 const SIZES = {
@@ -24,7 +24,7 @@ function inside(changes: {
   freedTo?: number;
   undelivered?: number[];
   sizes?: object;
-}): Inner {
+}): RingState {
   return {
     state: changes.state ?? "operational",
     observation: {
@@ -40,8 +40,8 @@ function inside(changes: {
 /** Nodes 1, 2 and 3 in ring 1.4, whose initial token node 1 has sent. */
 function three() {
   const trace = new HandMadeTrace();
-  const lives = trace.start([1, 2, 3], ring(4));
-  const [first, second, third] = lives as [RingChecks, RingChecks, RingChecks];
+  const incarnations = trace.start([1, 2, 3], ring(4));
+  const [first, second, third] = incarnations as [RingChecks, RingChecks, RingChecks];
   first.tokenSent(2, token("1.4", { tokenSeq: 0 }));
   return { trace, first, second, third };
 }
@@ -91,11 +91,11 @@ describe("the ring from inside (spec totem 19, white box)", () => {
 
   it("W3: a packet is freed when all members have it", () => {
     const { first, second, third } = three();
-    first.life.inner = inside({ aru: 5 });
-    third.life.inner = inside({ aru: 4 });
-    second.life.inner = inside({ aru: 5, freedTo: 4 });
+    first.incarnation.ringState = inside({ aru: 5 });
+    third.incarnation.ringState = inside({ aru: 4 });
+    second.incarnation.ringState = inside({ aru: 5, freedTo: 4 });
     expect(broken(() => second.tokenSent(3, token("1.4", { tokenSeq: 1 })))).toBeNull();
-    third.life.inner = inside({ aru: 5, freedTo: 6 });
+    third.incarnation.ringState = inside({ aru: 5, freedTo: 6 });
     rejects("W3", () => third.tokenSent(1, token("1.4", { tokenSeq: 2 })));
   });
 
@@ -117,8 +117,8 @@ describe("the ring from inside (spec totem 19, white box)", () => {
       [[7], "W5"],
     ] as const) {
       const { trace, first, second } = three();
-      first.life.inner = inside({ undelivered: [7, 9] });
-      second.life.inner = inside({ undelivered: [...seqs] });
+      first.incarnation.ringState = inside({ undelivered: [7, 9] });
+      second.incarnation.ringState = inside({ undelivered: [...seqs] });
       for (const checks of [first, second]) checks.committed(ring(8));
       trace.install(first, ring(8), [1, 2], [1, 2]);
       expect(broken(() => trace.install(second, ring(8), [1, 2], [1, 2]))).toBe(property);
@@ -128,13 +128,13 @@ describe("the ring from inside (spec totem 19, white box)", () => {
   it("W6: a token has no effect in GATHER", () => {
     const { trace, second } = three();
     const arrives = token("1.4", { tokenSeq: 0 });
-    second.life.inner = inside({ state: "gather" });
+    second.incarnation.ringState = inside({ state: "gather" });
     second.receives(arrives);
     rejects("W6", () => second.tokenSent(3, token("1.4", { tokenSeq: 1 })));
     rejects("W6", () => trace.send(second));
     second.received();
     second.receives(arrives);
-    second.life.inner = inside({ state: "operational" });
+    second.incarnation.ringState = inside({ state: "operational" });
     rejects("W6", () => second.received());
   });
 
@@ -160,13 +160,13 @@ describe("the ring from inside (spec totem 19, white box)", () => {
       ["callbacks", 65],
     ] as const) {
       const { trace, first } = three();
-      first.life.inner = inside({ sizes: { [name]: size } });
+      first.incarnation.ringState = inside({ sizes: { [name]: size } });
       rejects("memory", () => trace.step([first], ring(8), [1], [1]));
     }
     const { first } = three();
-    first.life.inner = inside({});
+    first.incarnation.ringState = inside({});
     expect(broken(() => first.atRest())).toBeNull();
-    first.life.inner = inside({ sizes: { normalQueueBytes: 1 } });
+    first.incarnation.ringState = inside({ sizes: { normalQueueBytes: 1 } });
     rejects("L1", () => first.atRest());
   });
 });

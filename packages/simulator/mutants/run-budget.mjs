@@ -1,0 +1,43 @@
+// @ts-check
+// Runs the runs of one planted fault: run-budget.mjs SIMULATOR PACKAGE, the built entry of the copy to run and
+// the package in which the fault is.
+// Prints one JSON line: { run, finding } of the first run that breaks a property, or null. The failure scenarios
+// are tried last, and give no run.
+import { pathToFileURL } from "node:url";
+import { KNET_RUNS, REPLICA_RUNS, RUNS, VOTE_RUNS } from "./budget.mjs";
+
+const simulator = process.argv[2] ?? "";
+const { checkScenario, FAILURE_SCENARIOS, PROFILES, runSimulation } = await import(
+  pathToFileURL(simulator).href
+);
+let found = null;
+const runs = new Map([
+  ["failures", []],
+  ["knet", KNET_RUNS],
+  ["replica", REPLICA_RUNS],
+  ["votequorum", VOTE_RUNS],
+]);
+for (const run of runs.get(process.argv[3] ?? "") ?? RUNS) {
+  const { profile, seed, nodes, seconds } = run;
+  const result = await runSimulation({
+    seed,
+    nodeCount: nodes,
+    durationMs: seconds * 1000,
+    profile: PROFILES[profile],
+  });
+  if (result.violation === null) continue;
+  found = { run, finding: result.violation.message };
+  break;
+}
+for (const scenario of found === null ? FAILURE_SCENARIOS : []) {
+  const finding = await checkScenario(scenario).then(
+    () => null,
+    (/** @type {Error} */ error) => error.message,
+  );
+  if (finding === null) continue;
+  found = { run: null, finding: `${finding}, when ${scenario.title}` };
+  break;
+}
+console.log(JSON.stringify(found));
+// Handles that a faulty node left open must not keep the process alive.
+process.exit(0);

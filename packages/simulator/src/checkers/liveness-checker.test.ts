@@ -1,0 +1,191 @@
+import { describe, expect, it } from "vitest";
+import { Scheduler } from "../runtime/scheduler.ts";
+import { formed, idled, met, type WatchedCluster, wokeUp } from "./liveness-checker.ts";
+
+const TIMES = {
+  tokenTimeoutMs: 1000,
+  consensusMs: 1200,
+  joinMs: 50,
+  holdMs: 180,
+  mergeMs: 200,
+  failureTimeoutMs: 0,
+};
+
+/** A cluster of three nodes that follows the test's script. */
+class HandMade implements WatchedCluster {
+  readonly ids = [1, 2, 3];
+  readonly linkUpMs = 0;
+  ringConfigs = [TIMES, TIMES, TIMES];
+  readonly nodes: WatchedCluster["nodes"][number][] = [{ pausedForMs: 0, clients: [] }];
+  readonly context = {
+    scheduler: new Scheduler(),
+    profile: { clockSkew: 0, delayMs: 1, jitterMs: 1 },
+    checks: { rings: { tokens: { passed: 0 }, order: { messages: 0 } } },
+  };
+  #rings: readonly (readonly number[])[] = [[1], [2], [3]];
+  readonly #totems = new Map(
+    this.ids.map((id) => [id, { state: "operational", ringId: { sequence: 4 * id } }]),
+  );
+
+  at(ms: number, work: () => void): this {
+    this.context.scheduler.queue.after(ms, work);
+    return this;
+  }
+
+  ringsAt(ms: number, ...rings: readonly (readonly number[])[]): this {
+    return this.at(ms, () => {
+      this.#rings = rings;
+    });
+  }
+
+  stateAt(ms: number, id: number, state: string, sequence = 4 * id): this {
+    return this.at(ms, () => this.#totems.set(id, { state, ringId: { sequence } }));
+  }
+
+  isOneRing(ids: readonly number[]): boolean {
+    return this.#rings.some((ring) => ring.join() === ids.join());
+  }
+
+  node(id: number) {
+    return { totem: this.#totems.get(id)! };
+  }
+
+  describeStates(): string {
+    return `rings ${this.#rings.map((ids) => ids.join("+")).join(" ")}`;
+  }
+}
+
+describe("L1: every component becomes one ring within a bound", () => {
+  // 1000 + (3 + 2) * 1200 + 10 * 50, and 2000 for the synchronization.
+  const BOUND_MS = 9500;
+
+  it("takes a ring that is there, and one that comes at the last moment", async () => {
+    await formed(new HandMade(), [[1], [2], [3]]);
+    await formed(new HandMade().ringsAt(BOUND_MS, [1, 2, 3]), [[1, 2, 3]]);
+  });
+
+  it("sees a ring that never forms, comes too late, or lacks a node", async () => {
+    const whole = [[1, 2, 3]];
+    await expect(formed(new HandMade(), whole)).rejects.toThrow(
+      "L1: no ring of 1+2+3 after 9500 ms: rings 1 2 3",
+    );
+    await expect(formed(new HandMade().ringsAt(BOUND_MS + 1, [1, 2, 3]), whole)).rejects.toThrow(/^L1: /);
+    await expect(formed(new HandMade().ringsAt(10, [1, 2], [3]), whole)).rejects.toThrow(/^L1: /);
+  });
+
+  it("wants every component, at the same time", async () => {
+    const parts = [[1, 2], [3]];
+    await formed(new HandMade().ringsAt(10, [1, 2], [3]), parts);
+    await expect(formed(new HandMade().ringsAt(10, [1, 2]), parts)).rejects.toThrow(
+      /^L1: no ring of 1\+2 and 3 /,
+    );
+    const inTurn = new HandMade().ringsAt(10, [1, 2]).ringsAt(20, [1], [2], [3]);
+    await expect(formed(inTurn, parts)).rejects.toThrow(/^L1: /);
+  });
+
+  it("gives more time to slow clocks, a node that slept and long timeouts, and no more than they need", async () => {
+    const changes: [extraMs: number, change: (cluster: HandMade) => void][] = [
+      [1500, (cluster) => Object.assign(cluster.context.profile, { clockSkew: 0.1 })],
+      [700, (cluster) => cluster.nodes.push({ pausedForMs: 700, clients: [] })],
+      [3000, (cluster) => cluster.ringConfigs.push({ ...TIMES, tokenTimeoutMs: 4000 })],
+    ];
+    for (const [extraMs, change] of changes)
+      for (const lateMs of [0, 1]) {
+        const cluster = new HandMade().ringsAt(BOUND_MS + extraMs + lateMs, [1, 2, 3]);
+        change(cluster);
+        const verdict = formed(cluster, [[1, 2, 3]]);
+        if (lateMs === 0) await verdict;
+        else await expect(verdict).rejects.toThrow(/^L1: /);
+      }
+  });
+});
+
+describe("L2: rings that hear each other merge within hold and merge", () => {
+  // 180 + 200, plus seven packet delays of 2, plus 1.
+  const BOUND_MS = 395;
+
+  it("takes a node that leaves its ring, or is in another, at the last moment", async () => {
+    await met(new HandMade().stateAt(BOUND_MS, 2, "gather"), [1, 2, 3]);
+    await met(new HandMade().stateAt(BOUND_MS, 2, "operational", 16), [1, 2, 3]);
+  });
+
+  it("sees rings that stay apart, and that move too late", async () => {
+    await expect(met(new HandMade(), [1, 2, 3])).rejects.toThrow(
+      "L2: rings did not meet within 395 ms: rings 1 2 3",
+    );
+    await expect(met(new HandMade().stateAt(BOUND_MS + 1, 2, "gather"), [1, 2, 3])).rejects.toThrow(/^L2: /);
+    await expect(met(new HandMade().stateAt(10, 2, "operational"), [1, 2, 3])).rejects.toThrow(/^L2: /);
+  });
+
+  it("does not take the move of a node that is not among them", async () => {
+    // With six packet delays the bound is 393 ms.
+    await met(new HandMade().stateAt(393, 2, "gather"), [1, 2]);
+    await expect(met(new HandMade().stateAt(10, 3, "gather"), [1, 2])).rejects.toThrow(/^L2: .* 393 ms/);
+  });
+});
+
+describe("L3: an idle ring is quiet, and wakes up for a message", () => {
+  /** Makes the token rotate this many times, spread evenly over the 2000 ms that are watched. */
+  function rotating(rotations: number): HandMade {
+    const cluster = new HandMade();
+    const { tokens } = cluster.context.checks.rings;
+    tokens.passed = 1000; // before it was watched
+    for (let i = 1; i <= rotations; i++)
+      cluster.at((2000 / rotations) * i, () => {
+        tokens.passed += 3;
+      });
+    return cluster;
+  }
+
+  it("takes a rotation in each hold interval, and two more", async () => {
+    await idled(rotating(0));
+    await idled(rotating(13));
+  });
+
+  it("sees a ring that turns faster", async () => {
+    await expect(idled(rotating(14))).rejects.toThrow(
+      /^L3: the idle ring makes 14 rotations in 2000 ms, 13\.1/,
+    );
+    const slower = rotating(13);
+    slower.ringConfigs = [{ ...TIMES, holdMs: 200 }];
+    await expect(idled(slower)).rejects.toThrow(/^L3: .* 13 rotations in 2000 ms, 12 at most/);
+  });
+
+  /** Makes a cluster that orders a client's message after `ms`, or never for null. The token moves meanwhile. */
+  function answering(ms: number | null) {
+    const cluster = new HandMade();
+    const { order } = cluster.context.checks.rings;
+    order.messages = 7; // before it sent
+    cluster.at(5, () => cluster.context.checks.rings.tokens.passed++);
+    const wrong = () => {
+      throw new Error("this client can not send");
+    };
+    cluster.nodes.push({
+      pausedForMs: 0,
+      clients: [
+        { gone: true, group: {}, send: wrong },
+        { gone: false, group: null, send: wrong },
+        {
+          gone: false,
+          group: {},
+          send: () => {
+            if (ms !== null) cluster.at(ms, () => order.messages++);
+          },
+        },
+      ],
+    });
+    return cluster;
+  }
+
+  it("takes a message that goes out after five flights, and a cluster without clients", async () => {
+    await wokeUp(answering(11));
+    await wokeUp(new HandMade());
+  });
+
+  it("sees a message that waits", async () => {
+    await expect(wokeUp(answering(12))).rejects.toThrow(
+      "L3: the idle ring lets a message wait for more than 11 ms",
+    );
+    await expect(wokeUp(answering(null))).rejects.toThrow(/^L3: /);
+  });
+});

@@ -1,0 +1,126 @@
+import type { TotemConfig } from "@corosync/totem";
+import type { Profile } from "../profile.ts";
+import type { Scheduler } from "../runtime/scheduler.ts";
+import { Violation } from "./violation.ts";
+
+/** How long an idle ring is watched. */
+const IDLE_MS = 2000;
+
+/** The parts of a cluster that these checks use. */
+export interface WatchedCluster {
+  readonly ids: readonly number[];
+  /** The ring settings of the living nodes. */
+  readonly ringConfigs: readonly Pick<
+    TotemConfig,
+    "tokenTimeoutMs" | "consensusMs" | "joinMs" | "holdMs" | "mergeMs" | "failureTimeoutMs"
+  >[];
+  readonly nodes: readonly { readonly pausedForMs: number; readonly clients: readonly WatchedClient[] }[];
+  node(id: number): {
+    readonly totem: { readonly state: string; readonly ringId: { readonly sequence: number } };
+  };
+  isOneRing(ids: readonly number[]): boolean;
+  describeStates(): string;
+  /** The time that knet needs to bring a working link up, or 0 without knet. */
+  readonly linkUpMs: number;
+  readonly context: {
+    readonly scheduler: Pick<Scheduler, "nowMs" | "runUntil">;
+    readonly profile: Pick<Profile, "clockSkew" | "delayMs" | "jitterMs">;
+    readonly checks: {
+      readonly rings: {
+        readonly tokens: { readonly passed: number };
+        readonly order: { readonly messages: number };
+      };
+    };
+  };
+}
+
+interface WatchedClient {
+  readonly gone: boolean;
+  readonly group: object | null;
+  send(bytes: number, count: number): void;
+}
+
+/** L1: each component becomes one ring within the time that the membership protocol needs at most. */
+export async function formed(
+  cluster: WatchedCluster,
+  components: readonly (readonly number[])[],
+): Promise<void> {
+  const { scheduler } = cluster.context;
+  const done = (): boolean => components.every((ids) => cluster.isOneRing(ids));
+  const boundMs = formationBoundMs(cluster);
+  if (done() || (await scheduler.runUntil(scheduler.nowMs + boundMs, done))) return;
+  const wanted = components.map((ids) => ids.join("+")).join(" and ");
+  throw new Violation(
+    "L1",
+    `no ring of ${wanted} after ${Math.round(boundMs)} ms: ${cluster.describeStates()}`,
+  );
+}
+
+/**
+ * Returns the bound for L1 (spec totem 19). It allows a token timeout, a consensus timeout for each node that may be
+ * declared failed and for the final agreement, and some join timeouts. It adds time for slow clocks, paused nodes, and
+ * the synchronization with the messages that waited for it.
+ */
+function formationBoundMs({ ids, ringConfigs, nodes, linkUpMs, context }: WatchedCluster): number {
+  const most = (name: "tokenTimeoutMs" | "consensusMs" | "joinMs") =>
+    Math.max(...ringConfigs.map((config) => config[name]));
+  const protocolMs = most("tokenTimeoutMs") + (ids.length + 2) * most("consensusMs") + 10 * most("joinMs");
+  const sleepMs = Math.max(0, ...nodes.map((node) => node.pausedForMs));
+  return protocolMs * (1 + 2 * context.profile.clockSkew) + sleepMs + linkUpMs + 2000;
+}
+
+/** L2: idle rings that can hear each other begin to merge within the hold timeout plus the merge timeout. */
+export async function met(cluster: WatchedCluster, ids: readonly number[]): Promise<void> {
+  const { scheduler, profile } = cluster.context;
+  const rings = new Map(ids.map((id) => [id, cluster.node(id).totem.ringId.sequence]));
+  const moved = (id: number): boolean => {
+    const { state, ringId } = cluster.node(id).totem;
+    return state !== "operational" || ringId.sequence !== rings.get(id);
+  };
+  const flightMs = profile.delayMs + profile.jitterMs;
+  const boundMs =
+    Math.max(...cluster.ringConfigs.map(({ holdMs, mergeMs }) => holdMs + mergeMs)) *
+      (1 + 2 * profile.clockSkew) +
+    (ids.length + 4) * flightMs +
+    cluster.linkUpMs +
+    1;
+  if (await scheduler.runUntil(scheduler.nowMs + boundMs, () => ids.some(moved))) return;
+  throw new Violation(
+    "L2",
+    `rings did not meet within ${Math.round(boundMs)} ms: ${cluster.describeStates()}`,
+  );
+}
+
+/** L3: an idle ring passes its token once in a hold interval. */
+export async function idled(cluster: WatchedCluster): Promise<void> {
+  const { scheduler, checks, profile } = cluster.context;
+  // With a failure timeout, the token goes round five times within it (spec totem 13.6).
+  const holdMs = Math.min(
+    ...cluster.ringConfigs.flatMap(({ holdMs, failureTimeoutMs }) => [
+      holdMs,
+      failureTimeoutMs / 5 || holdMs,
+    ]),
+  );
+  const { tokens } = checks.rings;
+  const tokensBefore = tokens.passed;
+  await scheduler.runUntil(scheduler.nowMs + IDLE_MS);
+  const rotations = (tokens.passed - tokensBefore) / cluster.ids.length;
+  const most = (IDLE_MS * (1 + 2 * profile.clockSkew)) / holdMs + 2;
+  if (rotations > most)
+    throw new Violation("L3", `the idle ring makes ${rotations} rotations in ${IDLE_MS} ms, ${most} at most`);
+}
+
+/** L3: an idle ring wakes up when a client sends a message. This is skipped if no client is in a group. */
+export async function wokeUp(cluster: WatchedCluster): Promise<void> {
+  const { scheduler, checks, profile } = cluster.context;
+  const { order } = checks.rings;
+  const client = cluster.nodes
+    .flatMap(({ clients }) => clients)
+    .find(({ gone, group }) => !gone && group !== null);
+  if (client === undefined) return;
+  const messagesBefore = order.messages;
+  client.send(100, 3);
+  const wakeMs = (cluster.ids.length + 2) * (profile.delayMs + profile.jitterMs) + 1;
+  if (await scheduler.runUntil(scheduler.nowMs + wakeMs, () => order.messages > messagesBefore)) return;
+  throw new Violation("L3", `the idle ring lets a message wait for more than ${wakeMs} ms`);
+}

@@ -1,0 +1,85 @@
+import type { Cluster } from "../cluster.ts";
+import type { NetworkConditions } from "../network/network-conditions.ts";
+import { SeededRandom } from "../runtime/seeded-random.ts";
+import { voteInPartitions } from "../workloads/quorum-workload.ts";
+import { formed, idled, met, wokeUp } from "./liveness-checker.ts";
+import { Violation } from "./violation.ts";
+
+const PERFECT: NetworkConditions = {
+  delayMs: 0,
+  jitterMs: 0,
+  loss: 0,
+  duplication: 0,
+  reordering: 0,
+  corruption: 0,
+};
+
+/** The time allowed for synchronization and for draining the queues after a ring has formed. */
+const DRAIN_MS = 1500;
+/** The time allowed for the last messages to arrive and the ring to become idle. */
+const QUIET_MS = 3000;
+
+/**
+ * Ends all faults and checks that the cluster recovers. First the nodes are kept in one or two components, and one node
+ * may die. Each component must form a ring (L1), and the rings must merge once the network heals (L2). The final ring
+ * must deliver all messages (M7, M8), stay stable (L4) and be quiet when it is idle (L3).
+ */
+export async function settle(cluster: Cluster): Promise<void> {
+  const { scheduler, network, profile, seed, checks } = cluster.context;
+  const random = new SeededRandom(seed ^ 0x5e771e);
+  checks.rings.tokenCopiesMin = Number.POSITIVE_INFINITY;
+  network.separation.end();
+  network.mendLinks();
+  network.conditions = { ...PERFECT, delayMs: profile.delayMs, jitterMs: profile.jitterMs };
+  for (const id of cluster.ids) await makeSound(cluster, id);
+  const wasCalm = cluster.isOneRing();
+  if (!wasCalm || profile.crashes + profile.blackouts > 0) await settleApart(cluster, random);
+  if (profile.voting > 0) await voteInPartitions(cluster, random, profile.voting);
+  await formed(cluster, [cluster.ids]);
+  await scheduler.runUntil(scheduler.nowMs + DRAIN_MS);
+  await keepsOneRing(cluster, async () => {
+    for (const client of cluster.nodes.flatMap(({ clients }) => clients)) client.send(100, 1);
+    await scheduler.runUntil(scheduler.nowMs + QUIET_MS);
+    await idled(cluster);
+    await wokeUp(cluster);
+    await scheduler.runUntil(scheduler.nowMs + QUIET_MS);
+  });
+  checks.votes.settled(cluster.nodes, [cluster.ids]);
+  checks.atRest(cluster.nodes);
+}
+
+async function settleApart(cluster: Cluster, random: SeededRandom): Promise<void> {
+  const { scheduler, network, checks } = cluster.context;
+  const dead = cluster.ids.length > 1 && random.chance(0.6) ? cluster.node(random.pick(cluster.ids)) : null;
+  if (dead !== null) {
+    dead.crash();
+  }
+  const living = cluster.ids.filter((id) => cluster.node(id).alive);
+  const side = living.filter(() => random.chance(0.5));
+  const components = [side, living.filter((id) => !side.includes(id))].filter(({ length }) => length > 0);
+  network.separation.split(components);
+  await formed(cluster, components);
+  for (const client of cluster.nodes.flatMap(({ clients }) => clients)) client.send(100, 2);
+  await scheduler.runUntil(scheduler.nowMs + DRAIN_MS);
+  checks.votes.settled(cluster.nodes, components);
+  network.separation.end();
+  if (components.length > 1) await met(cluster, living);
+  if (dead !== null) await makeSound(cluster, dead.nodeId);
+}
+
+/** Starts the node if it is dead, and ends its slowness and send faults. */
+async function makeSound(cluster: Cluster, id: number): Promise<void> {
+  if (!cluster.node(id).alive) await cluster.start(id);
+  const node = cluster.node(id);
+  node.packetMs = 0;
+  node.parts.sends.becomeReliable();
+}
+
+/** L4: nothing changes the ring while `work` is done. */
+async function keepsOneRing(cluster: Cluster, work: () => Promise<void>): Promise<void> {
+  const { checks } = cluster.context;
+  const before = checks.configurations;
+  await work();
+  if (checks.configurations !== before || !cluster.isOneRing())
+    throw new Violation("L4", `the ring changed without a cause: ${cluster.describeStates()}`);
+}

@@ -1,0 +1,58 @@
+import type { LinkConditions, NetworkConditions, Rejection } from "../network/network-conditions.ts";
+
+/** One fault of a run, known before it begins, so that a run can be repeated without some of them. */
+export type Fault = { readonly atMs: number } & (
+  | {
+      /** Only nodes on the same side hear each other. Nodes that are not listed form one more side. */
+      readonly kind: "partition";
+      readonly sides: readonly (readonly number[])[];
+      readonly forMs: number;
+    }
+  | {
+      /** Nothing arrives in this direction. */
+      readonly kind: "cut";
+      readonly from: readonly number[];
+      readonly to: readonly number[];
+      readonly forMs: number;
+    }
+  /** Changes the network conditions for a while. Conditions that are not given come from the profile. */
+  | ({ readonly kind: "network"; readonly forMs: number } & Partial<NetworkConditions>)
+  /** Changes the conditions of one knet link for a while, for packets to and from these nodes. */
+  | ({
+      readonly kind: "link";
+      readonly link: number;
+      readonly nodes: readonly number[];
+      readonly forMs: number;
+    } & LinkConditions)
+  /** A firewall answers the packets in this direction with "port unreachable". */
+  | ({ readonly kind: "reject"; readonly forMs: number } & Rejection)
+  /** The daemon is killed and restarts later. Meanwhile its host answers "port unreachable". */
+  | { readonly kind: "kill"; readonly node: number; readonly forMs: number }
+  /** The node is suspended, and then handles all waiting timers and packets at once. */
+  | { readonly kind: "pause"; readonly node: number; readonly forMs: number }
+  /** Each packet keeps the node busy. */
+  | { readonly kind: "slow"; readonly node: number; readonly packetMs: number; readonly forMs: number }
+  /** The node's clock runs at this rate. */
+  | { readonly kind: "clock"; readonly node: number; readonly rate: number; readonly forMs: number }
+  /** The node's sends fail, or wait until the fault ends. */
+  | { readonly kind: "full"; readonly node: number; readonly refuses: boolean; readonly forMs: number }
+  /** The node dies with its host, and restarts later. With `forgets` it loses its ring-id file. */
+  | { readonly kind: "crash"; readonly node: number; readonly forgets: boolean; readonly forMs: number }
+  /** All nodes die at once, and restart one after the other within `forMs`. */
+  | { readonly kind: "blackout"; readonly forMs: number }
+  /** The node leaves cleanly and restarts later. */
+  | { readonly kind: "leave"; readonly node: number; readonly forMs: number }
+);
+
+export type FaultKind = Fault["kind"];
+
+export function describeFault({ kind, atMs: _, ...rest }: Fault): string {
+  const details = Object.entries(rest).map(([name, value]) => `${name} ${describe(value)}`);
+  return [kind, ...details].join("  ");
+}
+
+function describe(value: unknown): string {
+  if (typeof value === "number") return String(Number(value.toFixed(3)));
+  if (!Array.isArray(value)) return String(value);
+  return value.map((part) => (Array.isArray(part) ? part.join("+") : String(part))).join(" ") || "nobody";
+}

@@ -1,0 +1,32 @@
+import { ByteSpan } from "@corosync/codec";
+import { TotemDriver, type TotemDriverOptions, type Transport } from "@corosync/totem";
+import type { RingLog } from "../checkers/ring-log.ts";
+
+/** The daemon's driver, extended to give the checkers the events that are not visible on the network. */
+export class NodeDriver extends TotemDriver {
+  constructor(
+    options: TotemDriverOptions,
+    transport: Transport,
+    readonly ringLog: RingLog,
+  ) {
+    super(options, transport);
+  }
+
+  protected override handOver(packet: ByteSpan, from: string): void {
+    const { checks } = this.ringLog;
+    checks.receives(packet);
+    super.handOver(packet, from);
+    checks.received();
+  }
+
+  /** Reports a token that the node sends to itself, because it bypasses the transport. */
+  override sendToken(target: number, token: Uint8Array, length: number): boolean {
+    const { nodeId } = this.ringLog;
+    if (target === nodeId) this.ringLog.tokenSent(nodeId, new ByteSpan(token.slice(0, length)));
+    return super.sendToken(target, token, length);
+  }
+
+  override malformed(from: string, reason: string): void {
+    this.ringLog.checks.complained(from, reason);
+  }
+}

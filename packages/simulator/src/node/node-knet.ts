@@ -1,0 +1,210 @@
+import { ByteSpan } from "@corosync/codec";
+import { type Configuration, inlineKey, knetLinks, ringMembers } from "@corosync/config";
+import { authkeyFromConfig, BARE_ENVELOPE, createEnvelope, type PacketEnvelope } from "@corosync/crypto";
+import { createCompression, type Datagrams, KnetCore, type KnetTopology, TICK_MS } from "@corosync/knet";
+import type { EventLoop, Member, PacketBatch, Transport, TransportReceiver } from "@corosync/totem";
+import { KnetChecks } from "../checkers/knet-checker.ts";
+import type { RingLog } from "../checkers/ring-log.ts";
+import { SequenceWatch } from "../checkers/sequence-watch.ts";
+import type { Network } from "../network/network.ts";
+import type { KnetMessage, Packet } from "../network/packet.ts";
+import type { SendQueue } from "../network/send-queue.ts";
+import { addressOf } from "./configuration-text.ts";
+import { NodeReceiver, type TransportOwner } from "./node-receiver.ts";
+
+const INTERFACE_MTU_BYTES = 1500;
+/** The length of an unencrypted ping. Ring messages are longer, which identifies a ping sent along with one. */
+const PING_BYTES = 26;
+
+/** One incarnation of a node on the simulated network, with the daemon's knet between the ring and its links. */
+export class NodeKnet implements Transport {
+  readonly packetBytes: number;
+  readonly nodeReceiver: NodeReceiver;
+  readonly core: KnetCore;
+  readonly checks: KnetChecks;
+  #configuration: Configuration;
+  #members: readonly Member[];
+  #blocked: readonly number[] = [];
+  #receiver: TransportReceiver | null = null;
+  readonly #sequences: SequenceWatch;
+  /** The message that is being sent, or null for knet's own traffic. */
+  #sending: KnetMessage | null = null;
+  /** The number of waiting datagrams whose messages are to be discarded. */
+  #discarded = 0;
+  #tickedMs: number;
+  readonly #pingBytes: number;
+
+  constructor(
+    readonly owner: TransportOwner,
+    configuration: Configuration,
+    readonly loop: EventLoop,
+    readonly network: Network,
+    readonly sends: SendQueue,
+    readonly ringLog: RingLog,
+    log: (text: string) => void,
+  ) {
+    const { nodeId } = owner;
+    const envelope = envelopeOf(configuration, loop);
+    this.packetBytes = configuration.totem.netMtuBytes;
+    this.#configuration = configuration;
+    this.#members = ringMembers(configuration);
+    this.#sequences = new SequenceWatch(network.counts);
+    this.checks = new KnetChecks(nodeId, envelope === BARE_ENVELOPE);
+    this.nodeReceiver = new NodeReceiver(
+      owner,
+      network,
+      (packet, from) => this.#take(packet, from),
+      (from, link) => this.core.portUnreachable(link, addressOf(from, link)),
+    );
+    this.#tickedMs = loop.now();
+    this.#pingBytes = envelope.sealedLength(PING_BYTES);
+    const compression = createCompression({ model: "none", level: 0, thresholdBytes: 0 });
+    this.core = new KnetCore(this.#topology(), envelope, compression, {
+      now: () => loop.now(),
+      send: (link, hostIds, datagrams) => this.#send(link, hostIds, datagrams),
+      deliver: (message, from) => this.#deliver(message, from),
+      reachable: (hostId, reachable) => {
+        if (!reachable) this.checks.unreachable(hostId);
+      },
+      deaf: () => undefined,
+      suspect: (hostId, evidence) => this.#receiver?.suspect(hostId, evidence),
+      heard: (hostId) => this.#receiver?.heard(hostId),
+      pathChanged: (hostId) => this.#receiver?.pathChanged(hostId),
+      log: (level, text) => {
+        if (level !== "debug") log(text);
+      },
+    });
+  }
+
+  #topology(): KnetTopology {
+    const { links, ...rest } = knetLinks(this.#configuration);
+    return {
+      ...rest,
+      hostId: this.owner.nodeId,
+      hosts: this.#members.map(({ nodeId, addresses }) => ({ hostId: nodeId, addresses })),
+      links: links.map((link) => link && { ...link, interfaceMtuBytes: INTERFACE_MTU_BYTES }),
+    };
+  }
+
+  get congested(): boolean {
+    return this.sends.congested;
+  }
+
+  start(receiver: TransportReceiver): void {
+    this.#receiver = receiver;
+    this.network.attach(this.nodeReceiver);
+    this.loop.setTimer(this.loop.random(TICK_MS), this.#tick);
+  }
+
+  readonly #tick = (): void => {
+    if (this.#receiver === null) return;
+    const nowMs = this.loop.now();
+    this.core.tick();
+    this.checks.looked(this.core, nowMs, Math.max(0, nowMs - this.#tickedMs - TICK_MS));
+    this.#tickedMs = nowMs;
+    this.loop.setTimer(TICK_MS, this.#tick);
+  };
+
+  #take(packet: Packet, from: number): void {
+    if (this.#blocked.includes(from)) return;
+    const { bytes, length } = packet.span;
+    this.checks.arrives(this.core, from, packet, this.loop.now(), () =>
+      this.core.receive(bytes, 0, length, addressOf(from, packet.link)),
+    );
+    if (this.#discarded > 0) this.#discarded--;
+  }
+
+  #deliver(message: ByteSpan, from: number): void {
+    this.checks.handsUp(from, message);
+    if (this.#discarded === 0) this.#receiver?.receive(message, `node ${from}`);
+  }
+
+  multicast({ bytes, offsets, lengths, count, fragmentCopies }: PacketBatch): void {
+    for (let i = 0; i < count; i++) {
+      const packet = new ByteSpan(bytes.subarray(offsets[i]!, offsets[i]! + lengths[i]!));
+      this.ringLog.mcastSent(packet);
+      this.#multicast(packet.bytes, fragmentCopies);
+    }
+  }
+
+  multicastControl(packet: Uint8Array): void {
+    this.#multicast(packet);
+  }
+
+  #multicast(packet: Uint8Array, fragmentCopies = 1): void {
+    this.#sequences.sent(new ByteSpan(packet));
+    this.#sending = this.checks.sent(packet, 0, packet.length);
+    this.core.multicast(packet, 0, packet.length, fragmentCopies);
+    this.#sending = null;
+  }
+
+  sendToken(target: number, token: Uint8Array, length: number): boolean {
+    if (!this.#members.some(({ nodeId }) => nodeId === target)) return false;
+    const packet = new ByteSpan(token.subarray(0, length));
+    this.ringLog.tokenSent(target, packet);
+    this.#sequences.sent(packet);
+    this.#sending = this.checks.sent(token, 0, length);
+    this.core.send(target, packet.bytes);
+    this.#sending = null;
+    return true;
+  }
+
+  checkLinks(nodeId: number): void {
+    this.core.checkLinks(nodeId);
+  }
+
+  /** Puts datagrams on the simulated network, each for all its receivers. */
+  #send(link: number, hostIds: readonly number[], { bytes, offsets, lengths, count }: Datagrams): boolean {
+    const { pool } = this.network;
+    const receivers = hostIds.filter((hostId) => !this.#blocked.includes(hostId));
+    const message = lengths[0]! > this.#pingBytes ? this.#sending : null;
+    if (message !== null && this.#configuration.linkMode === "passive")
+      for (const hostId of hostIds) this.checks.leaves(this.core, hostId, link);
+    for (let i = 0; i < count; i++) {
+      if (!this.sends.accepts()) continue;
+      const packet = pool.copy(bytes, offsets[i]!, lengths[i]!);
+      packet.link = link;
+      packet.message = message;
+      packet.part = i;
+      packet.parts = count;
+      for (const hostId of receivers) this.sends.send(hostId, packet);
+      pool.release(packet);
+    }
+    return false;
+  }
+
+  /** The links of the configuration are applied with the next member list. */
+  set configuration(configuration: Configuration) {
+    this.#configuration = configuration;
+  }
+
+  async setMemberList(members: readonly Member[]): Promise<void> {
+    this.#members = members;
+    this.core.setTopology(this.#topology());
+  }
+
+  block(nodeIds: readonly number[]): void {
+    this.#blocked = nodeIds;
+  }
+
+  discardPending(): void {
+    this.#discarded = this.nodeReceiver.length;
+  }
+
+  async close(): Promise<void> {
+    this.#receiver = null;
+    this.nodeReceiver.clear();
+    this.sends.discard();
+    this.network.detach(this.nodeReceiver);
+  }
+}
+
+function envelopeOf({ crypto, cmap }: Configuration, loop: EventLoop): PacketEnvelope {
+  const { cipher, hash, keySource } = crypto;
+  if (keySource.from === "none") return BARE_ENVELOPE;
+  const key = authkeyFromConfig(inlineKey(cmap)!);
+  const fillRandom = (bytes: Uint8Array): void => {
+    for (let i = 0; i < bytes.length; i++) bytes[i] = loop.random(256);
+  };
+  return createEnvelope({ cipher, hash, key, fillRandom, format: "knet" }) ?? BARE_ENVELOPE;
+}

@@ -1,0 +1,247 @@
+import { type Clock, type Lock, Locks, service } from "@corosync/lock";
+import { CsError, type ServiceEngine, soleConnection } from "@corosync/service";
+import { LockChecker, type LockRequest, TELLING_MS } from "../checkers/lock-checker.ts";
+import { Violation } from "../checkers/violation.ts";
+import type { Cluster } from "../cluster.ts";
+import type { SimulatedNode } from "../node/simulated-node.ts";
+import { SeededRandom } from "../runtime/seeded-random.ts";
+import type { Workload } from "./workload.ts";
+
+const NAMES = ["a", "b", "c"];
+/** The default number of operations per second. */
+const RATE = 40;
+/** For how long a lock is held on average, in virtual ms. */
+const HOLD_MS = 60;
+/** Some locks are held for longer than a ring takes to notice that it is cut off. */
+const LONG_HOLD_MS = 2500;
+/** Short enough that some leases run out while a ring stands still. */
+const LEASE_MS = 1500;
+const PROCESSES = 3;
+/** Time for all waiting processes to get their locks when no more faults happen. */
+const DRAIN_MS = 5000;
+
+/** A process with a connection to the lock service of its node. */
+interface Process {
+  readonly node: SimulatedNode;
+  readonly locks: Locks;
+  readonly number: number;
+  readonly close: () => void;
+  requests: number;
+}
+
+/** Processes that acquire, hold, give up and release locks, and die; checked by `LockChecker`. */
+export class LockWorkload implements Workload {
+  checker!: LockChecker;
+  #cluster!: Cluster;
+  readonly #random: SeededRandom;
+  #processes: Process[] = [];
+  #nextProcess = 1;
+  #ended = false;
+  /** A release function for each lock that is still held. */
+  readonly #holds = new Set<() => void>();
+
+  /** @param nodeCount as for the checker */
+  constructor(
+    seed: number,
+    readonly nodeCount: number,
+    readonly rate: number = RATE,
+  ) {
+    this.#random = new SeededRandom(seed ^ 0x10c4);
+  }
+
+  engines(): readonly ServiceEngine[] {
+    return [service.createEngine(new Map([["lease_timeout", `${LEASE_MS}`]]))];
+  }
+
+  start(cluster: Cluster): void {
+    this.#cluster = cluster;
+    this.checker = new LockChecker(() => cluster.nodes, this.nodeCount);
+    this.#next();
+    this.#watch();
+  }
+
+  end(): void {
+    this.#ended = true;
+    for (const letGo of this.#holds) letGo();
+  }
+
+  async settled(cluster: Cluster): Promise<void> {
+    const { scheduler } = cluster.context;
+    await scheduler.runUntil(scheduler.nowMs + DRAIN_MS);
+    const [left] = this.checker.open;
+    if (left !== undefined)
+      throw new Violation(
+        "lock",
+        `node ${left.node.nodeId}: "${left.name}" is ${left.state} when all is quiet`,
+      );
+    await this.#asksInTurn();
+  }
+
+  /** Checks that locks are granted in order, with requests so far apart in time that their order is certain. */
+  async #asksInTurn(): Promise<void> {
+    const { scheduler } = this.#cluster.context;
+    const order: number[] = [];
+    const processes: Process[] = [];
+    const came = (process: Process) => processes.push(process);
+    const failed = (error: unknown) => scheduler.fail(error);
+    for (const id of this.#cluster.ids) {
+      scheduler.settlePromises();
+      this.#connected(this.#cluster.node(id)).then(came, failed);
+      await scheduler.runUntil(scheduler.nowMs + 100);
+    }
+    const held: Lock[] = [];
+    for (const { locks, number } of processes) {
+      scheduler.settlePromises();
+      const take = (lock: Lock) => {
+        order.push(number);
+        held.push(lock);
+      };
+      locks.acquire("turn").then(take, failed);
+      await scheduler.runUntil(scheduler.nowMs + 500);
+    }
+    for (let turn = 0; turn < processes.length; turn++) {
+      scheduler.settlePromises();
+      held[turn]?.release().catch(failed);
+      await scheduler.runUntil(scheduler.nowMs + 500);
+    }
+    const expected = processes.map(({ number }) => number);
+    if (order.join() !== expected.join())
+      throw new Violation("lock order", `asked by processes ${expected}, granted to ${order}`);
+  }
+
+  #next(): void {
+    const { scheduler } = this.#cluster.context;
+    scheduler.queue.after(this.#random.exponential(1000 / this.rate), () => {
+      if (this.#ended) return;
+      this.#operate(new SeededRandom(this.#random.below(0x1_0000_0000)));
+      this.#next();
+    });
+  }
+
+  /** Only a fault that is seen at two moments in a row counts. */
+  #watch(before: ReadonlySet<string> = new Set()): void {
+    const { scheduler } = this.#cluster.context;
+    scheduler.queue.after(TELLING_MS, () => {
+      this.checker.check(before);
+      if (!this.#ended) this.#watch(this.checker.faults());
+    });
+  }
+
+  #operate(random: SeededRandom): void {
+    const cluster = this.#cluster;
+    this.#processes = this.#processes.filter(({ node }) => node.alive);
+    const node = cluster.node(random.pick(cluster.ids));
+    if (!node.alive || node.paused) return;
+    cluster.context.scheduler.settlePromises();
+    const here = this.#processes.filter((process) => process.node === node);
+    if (here.length === 0 || (here.length < PROCESSES && random.chance(0.1))) {
+      this.#connected(node).then((process) => this.#processes.push(process), ignore);
+    } else if (random.chance(0.03)) {
+      const dead = random.pick(here);
+      this.#processes.splice(this.#processes.indexOf(dead), 1);
+      for (const request of this.checker.open)
+        if (request.process === dead.number) this.checker.released(request);
+      dead.close();
+    } else this.#acquire(random.pick(here), random);
+  }
+
+  async #connected(node: SimulatedNode): Promise<Process> {
+    const connection = await node.open(service.ipcName);
+    const locks = new Locks(soleConnection(connection), this.#clockOf(node));
+    const close = () => void connection.close();
+    return { node, locks, number: this.#nextProcess++, close, requests: 0 };
+  }
+
+  /** The clock of a process, which is that of its node. Its timers wait while the node is paused. */
+  #clockOf(node: SimulatedNode): Clock {
+    const { queue } = this.#cluster.context.scheduler;
+    return {
+      nowMs: () => node.nowMs(),
+      setTimer: (ms, expired) => {
+        let isWanted = true;
+        queue.after(ms / node.parts.clock.rate, () => this.#turn(node, () => isWanted && expired()));
+        return () => {
+          isWanted = false;
+        };
+      },
+    };
+  }
+
+  #acquire(process: Process, random: SeededRandom): void {
+    const { node, locks, number } = process;
+    const name = random.pick(NAMES);
+    const order = process.requests++;
+    const request: LockRequest = {
+      node,
+      name,
+      order,
+      askedIn: { ...node.totem.ringId },
+      process: number,
+      token: 0n,
+      state: "waiting",
+    };
+    const patience = random.chance(0.15) ? new AbortController() : null;
+    const holdMs = random.exponential(random.chance(0.1) ? LONG_HOLD_MS : HOLD_MS);
+    const { queue } = this.#cluster.context.scheduler;
+    if (patience !== null)
+      queue.after(random.exponential(HOLD_MS), () => this.#turn(node, () => patience.abort()));
+    const tries = random.chance(0.2);
+    if (!tries) this.checker.asked(request);
+    const options = patience === null ? {} : { signal: patience.signal };
+    const asking = tries ? locks.tryAcquire(name, options) : locks.acquire(name, options);
+    const guarded = (lock: Lock | null) => this.#guard(() => this.#granted(node, request, lock, holdMs));
+    asking.then(guarded, (error: unknown) => this.#refused(request, error));
+  }
+
+  #granted(node: SimulatedNode, request: LockRequest, lock: Lock | null, holdMs: number): void {
+    if (lock === null) return;
+    request.token = lock.token;
+    request.lock = lock;
+    if (lock.signal.aborted) {
+      this.checker.over(request);
+      return;
+    }
+    this.checker.granted(request);
+    lock.signal.addEventListener("abort", () => {
+      if (request.state === "held") this.checker.over(request);
+    });
+    const { queue } = this.#cluster.context.scheduler;
+    const letGo = () => {
+      if (!this.#holds.delete(letGo)) return;
+      this.#turn(node, () => {
+        if (request.state !== "held") return;
+        this.checker.released(request);
+        lock.release().catch(ignore);
+      });
+    };
+    this.#holds.add(letGo);
+    queue.after(this.#ended ? 0 : holdMs, letGo);
+  }
+
+  #refused(request: LockRequest, error: unknown): void {
+    this.checker.over(request);
+    const expected = error instanceof CsError || (error instanceof Error && error.name === "AbortError");
+    if (!expected) this.#cluster.context.scheduler.fail(error);
+  }
+
+  /** Runs an action of a process. It is deferred while the node is paused, and dropped if the node has died. */
+  #turn(node: SimulatedNode, work: () => void): void {
+    const { scheduler } = this.#cluster.context;
+    if (!node.alive) return;
+    if (node.paused) scheduler.queue.after(node.pausedForMs + 1, () => this.#turn(node, work));
+    else {
+      work();
+      scheduler.settlePromises();
+    }
+  }
+
+  #guard(work: () => void): void {
+    try {
+      work();
+    } catch (error) {
+      this.#cluster.context.scheduler.fail(error);
+    }
+  }
+}
+
+function ignore(): void {}

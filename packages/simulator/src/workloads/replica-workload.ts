@@ -1,0 +1,250 @@
+import { MemoryDisk, type Mode, TICK_MS } from "@corosync/replica/testing";
+import { ReplicaChecker, type ReplicaWrite } from "../checkers/replica-checker.ts";
+import { Violation } from "../checkers/violation.ts";
+import type { Cluster } from "../cluster.ts";
+import type { SimulatedNode } from "../node/simulated-node.ts";
+import { SeededRandom } from "../runtime/seeded-random.ts";
+import { type ReplicaContext, ReplicaProcess } from "./replica-process.ts";
+import type { Workload } from "./workload.ts";
+
+const FIRST_PID = 1_000_000;
+const KEYS = ["a", "b", "c", "d"];
+/** The time allowed at the end for the last members to join and for all members to catch up. */
+const DRAIN_MS = 8000;
+/** The wall clocks show this when the run begins, except that of node 1, which is an hour ahead. */
+const WALL_CLOCK_MS = 1e12;
+const WRONG_CLOCK_MS = 3_600_000;
+
+/**
+ * Starts, closes and kills processes that write and read a shared map, restores an old backup of node 1's disk now and
+ * then, and checks it all with `ReplicaChecker`.
+ */
+export class ReplicaWorkload implements Workload, ReplicaContext {
+  readonly checker: ReplicaChecker;
+  readonly mode: Mode;
+  /** How often a backup was restored. */
+  restores = 0;
+  #cluster!: Cluster;
+  readonly #random: SeededRandom;
+  #processes: ReplicaProcess[] = [];
+  #nextPid = FIRST_PID;
+  readonly #deaths: number;
+  readonly #diskMs: number;
+  readonly #disks = new Map<number, MemoryDisk>();
+  #backup: MemoryDisk | null = null;
+  #writes = 0;
+  #ended = false;
+
+  /**
+   * @param rate operations a second
+   * @param options `deaths`: the fraction of operations that end a process; `diskMs`: as in the profile; `merges`:
+   *   whether every side may write
+   */
+  constructor(
+    seed: number,
+    readonly rate: number,
+    {
+      deaths = 0.008,
+      diskMs = 0,
+      merges = false,
+    }: { deaths?: number; diskMs?: number; merges?: boolean } = {},
+  ) {
+    this.mode = diskMs > 0 ? "disk" : merges ? "merge" : "memory";
+    this.checker = new ReplicaChecker(this.mode);
+    this.#deaths = deaths;
+    this.#diskMs = diskMs;
+    this.#random = new SeededRandom(seed ^ 0x2e91);
+  }
+
+  engines(): readonly [] {
+    return [];
+  }
+
+  get nodeIds(): readonly number[] {
+    return this.#cluster.ids;
+  }
+
+  /** The nodes whose replica takes writes now. */
+  get writableNodes(): readonly number[] {
+    return this.nodeIds.filter((id) =>
+      this.#living().some(({ node, replica }) => node.nodeId === id && replica.readOnlyReason === null),
+    );
+  }
+
+  start(cluster: Cluster): void {
+    this.#cluster = cluster;
+    this.#next();
+    this.#tick();
+  }
+
+  end(): void {
+    this.#ended = true;
+  }
+
+  async settled(cluster: Cluster): Promise<void> {
+    const { scheduler } = cluster.context;
+    await scheduler.runUntil(scheduler.nowMs + DRAIN_MS);
+    const members = this.#living();
+    const first = members[0]!;
+    for (const { replica, pid, order } of members) {
+      if (replica.readOnlyReason !== null)
+        throw new Violation(
+          "replica",
+          `member ${pid} is read-only when all is quiet: ${replica.readOnlyReason}`,
+        );
+      if (`${order}` !== `${first.order}`)
+        throw new Violation("replica", `member ${pid} differs when all is quiet`);
+    }
+    const values = [...first.replica.state.map.entries].map(
+      ([key, { value }]) => [key, Number(value)] as const,
+    );
+    this.checker.finish(
+      first,
+      new Map(values),
+      members.map(({ pid }) => pid),
+    );
+  }
+
+  /** What the wall clock of a node shows. */
+  wallClockMs(nodeId: number): number {
+    return WALL_CLOCK_MS + this.#nowMs + (nodeId === 1 && this.nodeIds.length > 1 ? WRONG_CLOCK_MS : 0);
+  }
+
+  /** Ends the simulation with this error. */
+  failed(error: unknown): void {
+    this.#cluster.context.scheduler.fail(error);
+  }
+
+  later(process: ReplicaProcess, work: () => void): void {
+    const { scheduler } = this.#cluster.context;
+    const run = (): void => {
+      if (process.gone) return;
+      if (process.node.paused) scheduler.queue.after(process.node.pausedForMs, run);
+      else {
+        scheduler.settlePromises();
+        work();
+      }
+    };
+    scheduler.queue.after(this.#random.next() * this.#diskMs, run);
+  }
+
+  get #nowMs(): number {
+    return this.#cluster.context.scheduler.nowMs;
+  }
+
+  #living(): readonly ReplicaProcess[] {
+    this.#processes = this.#processes.filter(({ gone }) => !gone);
+    for (const id of this.nodeIds)
+      this.checker.runs(
+        id,
+        this.#processes.some(({ node }) => node.nodeId === id),
+        this.#nowMs,
+      );
+    return this.#processes;
+  }
+
+  #next(): void {
+    const { scheduler } = this.#cluster.context;
+    scheduler.queue.after(this.#random.exponential(1000 / this.rate), () => {
+      if (this.#ended) return;
+      this.#operate(new SeededRandom(this.#random.below(0x1_0000_0000)));
+      this.#next();
+    });
+  }
+
+  #operate(random: SeededRandom): void {
+    const node = this.#cluster.node(random.pick(this.#cluster.ids));
+    if (!node.alive || node.paused) return;
+    this.#cluster.context.scheduler.settlePromises();
+    const here = this.#living().filter((other) => other.node === node);
+    const process = here[random.below(Math.max(1, here.length))];
+    if (process === undefined) {
+      if (random.chance(0.5)) this.#come(node);
+    } else if (process.isClosing) return;
+    else if (random.chance(this.#deaths)) this.#endProcess(process, random);
+    else if (this.mode !== "disk" && here.length < 2 && random.chance(2 * this.#deaths)) this.#come(node);
+    else if (random.chance(0.25)) {
+      const check = this.checker.read();
+      process.propose(null, () => check(process));
+    } else this.#write(process, random);
+  }
+
+  /** Closes or kills a process. If processes have disks, it sometimes kills all of them at once. */
+  #endProcess(process: ReplicaProcess, random: SeededRandom): void {
+    if (random.chance(0.5)) process.close();
+    else
+      for (const each of this.mode === "disk" && random.chance(0.3) ? this.#living() : [process]) each.kill();
+  }
+
+  #come(node: SimulatedNode): void {
+    const chance = new SeededRandom(this.#random.below(0x1_0000_0000));
+    const process = new ReplicaProcess(node, this.#nextPid++, this, chance, this.#diskOf(node));
+    this.#processes.push(process);
+    this.checker.runs(node.nodeId, true, this.#nowMs);
+    node.visitors = [...node.visitors.filter(({ gone }) => !gone), process];
+    this.#cluster.context.scheduler.settlePromises();
+    process.join().catch(() => process.kill());
+  }
+
+  /** Returns the node's disk as its previous process left it, or an older backup of it. */
+  #diskOf({ nodeId }: SimulatedNode): MemoryDisk | null {
+    if (this.mode !== "disk") return null;
+    let disk = this.#disks.get(nodeId) ?? new MemoryDisk();
+    disk.cut(this.#random.chance(0.5));
+    if (nodeId === 1 && this.#backup !== null && this.#random.chance(0.5)) {
+      disk = this.#backup.backUp();
+      this.restores++;
+    }
+    this.#disks.set(nodeId, disk);
+    return disk;
+  }
+
+  #write(process: ReplicaProcess, random: SeededRandom): void {
+    const id = ++this.#writes;
+    const key = random.pick(KEYS);
+    const known = JSON.parse(process.replica.state.map.entries.get(key)?.value ?? "null");
+    const write: ReplicaWrite = { id, key, expected: random.chance(0.5) ? known : undefined, value: id };
+    this.checker.began(write, this.#nowMs);
+    const { expected } = write;
+    const expect = expected === undefined ? [] : [[key, expected === null ? null : `${expected}`] as const];
+    process.propose([id, ["update", expect, [], [[key, `${id}`]], null]], (result) =>
+      this.checker.ended(id, result, this.#nowMs, process, this.nodeIds.length),
+    );
+  }
+
+  /** Ticks all replicas and compares their states. After the load has ended, it also restarts dead processes. */
+  #tick(): void {
+    const { scheduler } = this.#cluster.context;
+    scheduler.queue.after(TICK_MS, () => {
+      scheduler.settlePromises();
+      const isMissing = (node: SimulatedNode) => !this.#living().some((process) => process.node === node);
+      const running = this.#cluster.nodes.filter(({ alive, paused }) => alive && !paused);
+      if (this.#ended) for (const node of running.filter(isMissing)) this.#come(node);
+      const living = this.#living();
+      const isSettled = living.every(
+        ({ replica, isClosing }) => replica.isReady && replica.readOnlyReason === null && !isClosing,
+      );
+      // Once all nodes vote, the others are a majority without node 1, so its disk can be lost.
+      if (isSettled && this.mode === "disk" && living.length === this.nodeIds.length && living.length > 2)
+        if (living.every(({ replica }) => replica.members.length === living.length))
+          this.#backup ??= this.#disks.get(1)!.backUp();
+      for (const process of living) {
+        if (this.#ended) process.stepClock();
+        if (process.node.paused) continue;
+        // Ticks make heartbeats, but at the end an idle ring has to stay quiet.
+        if (this.#ended && isSettled) process.replica.flush(true);
+        else process.tick();
+        this.#check(process);
+      }
+      this.#tick();
+    });
+  }
+
+  #check(process: ReplicaProcess): void {
+    const { order, epoch, compared, pid, replica } = process;
+    this.checker.compare(process, order === compared.order && epoch === compared.epoch ? compared.count : 0);
+    process.compared = { count: order.length, order, epoch };
+    // No simulated clock runs twice as fast as it should.
+    this.checker.time(pid, replica.timeMs - WALL_CLOCK_MS - this.#nowMs, this.#nowMs + TICK_MS);
+  }
+}

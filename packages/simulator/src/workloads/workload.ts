@@ -1,0 +1,14 @@
+import type { ServiceEngine } from "@corosync/service";
+import type { Cluster } from "../cluster.ts";
+
+/** A test of services in a simulated cluster. It supplies any extra engines, drives them and checks the results. */
+export interface Workload {
+  /** The engines for an incarnation of a node, in the order in which they are started. */
+  engines(): readonly ServiceEngine[];
+  /** Called when the nodes have been started. */
+  start(cluster: Cluster): void;
+  /** Stops starting new operations. Those under way still finish. */
+  end(): void;
+  /** Runs the final checks, once the faults have ended and all nodes are in one ring. @throws Violation */
+  settled(cluster: Cluster): Promise<void>;
+}

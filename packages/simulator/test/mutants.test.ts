@@ -1,0 +1,8 @@
+import { readFileSync } from "node:fs";
+import { expect, it } from "vitest";
+import { mutants } from "../mutants/mutants.mjs";
+
+it.each(mutants)("can be planted: $name", ({ file, from }) => {
+  const source = readFileSync(new URL(`../../${file}`, import.meta.url), "utf8");
+  expect(source.split(from)).toHaveLength(2);
+});

@@ -1,8 +1,0 @@
-import { readFileSync } from "node:fs";
-import { expect, it } from "vitest";
-import { plantedFaults } from "../planted/faults.mjs";
-
-it.each(plantedFaults)("can be planted: $name", ({ file, from }) => {
-  const source = readFileSync(new URL(`../../${file}`, import.meta.url), "utf8");
-  expect(source.split(from)).toHaveLength(2);
-});
