@@ -6,11 +6,8 @@ import { copyFileSync, readdirSync, rmSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { build } from "rolldown";
 
-const MAIN = "-main.js";
 const compiled = fileURLToPath(new URL("dist/", import.meta.url));
-const names = readdirSync(compiled)
-  .filter((file) => file.endsWith(MAIN))
-  .map((file) => file.slice(0, -MAIN.length));
+const names = readdirSync(new URL("bin", import.meta.url)).map((file) => file.replace(".cjs", ""));
 
 const programs = fileURLToPath(new URL("programs", import.meta.url));
 
@@ -18,7 +15,7 @@ rmSync(programs, { recursive: true, force: true });
 // Each program is bundled by itself, because a shared file would make it load what only the others need.
 for (const name of names) {
   await build({
-    input: compiled + name + MAIN,
+    input: `${compiled}${name.replace("corosync-", "")}/main.js`,
     platform: "node",
     // Koffi is optional and has a binary for each architecture, so it is loaded at run time.
     external: ["koffi"],

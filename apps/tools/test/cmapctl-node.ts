@@ -9,7 +9,7 @@ import {
   numberValue,
   stringValue,
 } from "@corosync/icmap";
-import { runCmapctl } from "../src/corosync-cmapctl.ts";
+import { runCmapctl } from "../src/cmapctl/corosync-cmapctl.ts";
 import { checkedOutput } from "./json-lines.ts";
 import { SingleNode } from "./single-node.ts";
 

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { encodeFlightData, FlightRecorder } from "@corosync/blackbox";
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from "vitest";
-import { runBlackbox } from "../src/corosync-blackbox.ts";
+import { runBlackbox } from "../src/blackbox/corosync-blackbox.ts";
 import { checkedOutput } from "./json-lines.ts";
 
 let folder = "";

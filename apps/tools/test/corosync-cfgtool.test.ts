@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { CsError, type CsErrorName } from "@corosync/client";
 import { describe, expect, it } from "vitest";
-import { runCfgtool } from "../src/corosync-cfgtool.ts";
+import { runCfgtool } from "../src/cfgtool/corosync-cfgtool.ts";
 import { clusterOf, KNET, type World } from "./cfgtool-cluster.ts";
 import { checkedOutput } from "./json-lines.ts";
 

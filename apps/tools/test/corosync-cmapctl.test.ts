@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { CsError } from "@corosync/client";
 import { type ClearSubject, createCmapEngine, StatisticsMap } from "@corosync/cmap";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { connectPatiently } from "../src/cmapctl/connect-patiently.ts";
+import { connectWithRetries } from "../src/cmapctl/connect-with-retries.ts";
 import { nodeWith, run } from "./cmapctl-node.ts";
 import { SingleNode } from "./single-node.ts";
 
@@ -132,10 +132,10 @@ describe("corosync-cmapctl without a daemon", () => {
       attempts++;
       return Promise.reject(new CsError("CS_ERR_TRY_AGAIN", "connect"));
     };
-    await expect(connectPatiently(busy, 0)).rejects.toThrow("CS_ERR_TRY_AGAIN");
+    await expect(connectWithRetries(busy, 0)).rejects.toThrow("CS_ERR_TRY_AGAIN");
     expect(attempts).toBe(11);
     await expect(
-      connectPatiently(() => Promise.reject(new CsError("CS_ERR_ACCESS", "connect")), 0),
+      connectWithRetries(() => Promise.reject(new CsError("CS_ERR_ACCESS", "connect")), 0),
     ).rejects.toThrow("CS_ERR_ACCESS");
   });
 });

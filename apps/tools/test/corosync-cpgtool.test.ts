@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { type Cluster, CsError, connect, type GroupEntry } from "@corosync/client";
 import { describe, expect, it, vi } from "vitest";
-import { runCpgtool } from "../src/corosync-cpgtool.ts";
+import { runCpgtool } from "../src/cpgtool/corosync-cpgtool.ts";
 import { checkedOutput } from "./json-lines.ts";
 import { SingleNode } from "./single-node.ts";
 

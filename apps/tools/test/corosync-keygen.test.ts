@@ -11,7 +11,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { type KeygenIo, runKeygen } from "../src/corosync-keygen.ts";
+import { type KeygenIo, runKeygen } from "../src/keygen/corosync-keygen.ts";
 import { checkedOutput } from "./json-lines.ts";
 
 interface KeygenRecord {

@@ -153,7 +153,7 @@ describe("corosync-sam run", { timeout: LONGEST_MS }, () => {
 });
 
 describe("corosync-sam as a process", { timeout: LONGEST_MS }, () => {
-  const MAIN = fileURLToPath(new URL("../dist/corosync-sam-main.js", import.meta.url));
+  const MAIN = fileURLToPath(new URL("../dist/sam/main.js", import.meta.url));
 
   it("goes on supervising when nobody reads what it says", async () => {
     const words = [MAIN, "run", "-d", "0", "-n", "3", ...shell(`echo up >> ${folder}/starts; exit 4`)];

@@ -5,7 +5,7 @@ import {
   type QuorumEvent,
   type VoteInformation,
 } from "@corosync/client";
-import type { QuorumtoolCluster } from "../src/corosync-quorumtool.ts";
+import type { QuorumtoolCluster } from "../src/quorumtool/corosync-quorumtool.ts";
 
 /** The state of a recorded cluster as its first node sees it. Node ids are 1, 2, 3, … unless given. */
 export interface Situation {

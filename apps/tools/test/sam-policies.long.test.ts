@@ -45,7 +45,7 @@ const STATES: Readonly<Record<string, string>> = {
 const INTERVAL_MS = 3_000;
 const SETTLED_MS = 60_000;
 
-const TOOL = fileURLToPath(new URL("../dist/corosync-sam-main.js", import.meta.url));
+const TOOL = fileURLToPath(new URL("../dist/sam/main.js", import.meta.url));
 
 let folder = "";
 let node: PairedDaemon;

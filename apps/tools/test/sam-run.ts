@@ -1,5 +1,5 @@
 import type { SamCluster, Supervisor } from "@corosync/sam";
-import { runSam } from "../src/corosync-sam.ts";
+import { runSam } from "../src/sam/corosync-sam.ts";
 
 const runs: Run[] = [];
 

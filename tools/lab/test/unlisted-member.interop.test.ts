@@ -12,7 +12,10 @@ const START_MS = 60_000;
 
 /** Runs the tool that belongs to a host's daemon. */
 function tool(cluster: InteropCluster, number: number, name: string, ...words: string[]): Promise<string> {
-  const ours = resolve(import.meta.dirname, `../../../apps/tools/dist/${name}-main.js`);
+  const ours = resolve(
+    import.meta.dirname,
+    `../../../apps/tools/dist/${name.replace("corosync-", "")}/main.js`,
+  );
   const program = cluster.mix[number - 1] === "ts" ? [process.execPath, ours] : [`/usr/sbin/${name}`];
   return cluster.lab.host(number).run([...program, ...words], { timeoutMs: ANSWER_MS });
 }

@@ -9,7 +9,7 @@ import type { Cluster } from "@corosync/client";
 import { type ClusterState, readClusterState } from "../cluster-state.ts";
 import { pageFiles } from "../page-files.ts";
 import { hasToken, namesLoopback } from "./access.ts";
-import { DaemonLink } from "./daemon-link.ts";
+import { DaemonConnection } from "./daemon-connection.ts";
 import { metricsText } from "./metrics.ts";
 import { PageFeed } from "./page-feed.ts";
 import { RingWatch } from "./ring-watch.ts";
@@ -33,7 +33,7 @@ export interface ExporterOptions {
   readonly connect: (signal: AbortSignal) => Promise<Cluster>;
   /** Called when the daemon stops answering, and when it answers again. */
   readonly log: (line: string) => void;
-  readonly patienceMs?: number;
+  readonly timeoutMs?: number;
   /** Whether to serve the cluster's web page as well. */
   readonly page?: boolean;
   /** Enables HTTPS and the token. Without it, the page is served only to this machine. */
@@ -47,10 +47,10 @@ type Answer = (response: ServerResponse, query: URLSearchParams) => Promise<void
  * share one reading of the state. While the daemon does not answer, the metrics say `corosync_up 0`.
  */
 export function createExporter(options: ExporterOptions): Server {
-  const { connect, log, patienceMs = PATIENCE_MS, page = false, remote = null } = options;
+  const { connect, log, timeoutMs = PATIENCE_MS, page = false, remote = null } = options;
   const ring = new RingWatch(Date.now);
   const connected = (cluster: Cluster, signal: AbortSignal) => ring.follow(cluster, signal);
-  const link = new DaemonLink({ connect, log, patienceMs, connected });
+  const link = new DaemonConnection({ connect, log, timeoutMs, connected });
   let reading: Promise<ClusterState | null> | null = null;
   const readState = () => {
     reading ??= link
@@ -109,7 +109,7 @@ export function createExporter(options: ExporterOptions): Server {
 const TEXT = { "content-type": "text/plain; charset=utf-8" };
 
 interface PageParts {
-  readonly link: DaemonLink;
+  readonly link: DaemonConnection;
   readonly ring: RingWatch;
   readonly feed: PageFeed;
 }

@@ -1,7 +1,7 @@
 import type { ServerResponse } from "node:http";
 import type { ClusterState } from "../cluster-state.ts";
 import { Browsers } from "./browsers.ts";
-import type { DaemonLink } from "./daemon-link.ts";
+import type { DaemonConnection } from "./daemon-connection.ts";
 import { readGroups } from "./group-reading.ts";
 import { pageCluster, sampleBetween, type TimedState } from "./page-cluster.ts";
 import type { PageMessage } from "./page-state.ts";
@@ -18,7 +18,7 @@ const SAMPLES_MAX = 600;
 
 /** Reads the daemon's state, once for all browsers, and sends them what has changed. */
 export class PageFeed {
-  readonly #link: DaemonLink;
+  readonly #link: DaemonConnection;
   readonly #ring: RingWatch;
   readonly #readState: () => Promise<ClusterState | null>;
   readonly #browsers = new Browsers();
@@ -29,7 +29,7 @@ export class PageFeed {
   #endRest: (reason: "opened" | "closed") => void = () => undefined;
 
   /** @param readState reads the cluster's state, or returns null if the daemon does not answer */
-  constructor(link: DaemonLink, ring: RingWatch, readState: () => Promise<ClusterState | null>) {
+  constructor(link: DaemonConnection, ring: RingWatch, readState: () => Promise<ClusterState | null>) {
     this.#link = link;
     this.#ring = ring;
     this.#readState = readState;

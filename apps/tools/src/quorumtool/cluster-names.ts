@@ -1,6 +1,6 @@
 import { type Cluster, type ConnectOptions, connect } from "@corosync/client";
 import { readNodelist } from "../cluster-state.ts";
-import type { QuorumtoolCluster } from "../corosync-quorumtool.ts";
+import type { QuorumtoolCluster } from "./corosync-quorumtool.ts";
 import type { NodeNaming } from "./node-names.ts";
 
 /** The resolver requires a port, although its service name is not used. */

@@ -1,7 +1,7 @@
 import { setTimeout } from "node:timers/promises";
 import { connect } from "@corosync/client";
+import { toolStreams } from "../tool-streams.ts";
 import { runCfgtool } from "./corosync-cfgtool.ts";
-import { toolStreams } from "./tool-streams.ts";
 
 const streams = toolStreams();
 runCfgtool(process.argv.slice(2), {

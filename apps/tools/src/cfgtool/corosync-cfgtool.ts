@@ -1,8 +1,8 @@
 import { type Cluster, CsError } from "@corosync/client";
-import { readNodes, statusJson, statusLines } from "./cfgtool-status.ts";
-import { type FoundOption, getopt, type OptionSyntax } from "./getopt.ts";
-import { awaitRing } from "./ring-patience.ts";
-import { SUCCESS_JSON, ToolFailure } from "./tool-failure.ts";
+import { type FoundOption, getopt, type OptionSyntax } from "../getopt.ts";
+import { SUCCESS_JSON, ToolFailure } from "../tool-failure.ts";
+import { awaitRing } from "./ring-timeout.ts";
+import { readNodes, statusJson, statusLines } from "./status.ts";
 
 const PROGRAM = "corosync-cfgtool";
 const REASON = "Killed by corosync-cfgtool";

@@ -1,6 +1,6 @@
+import { toolStreams } from "../tool-streams.ts";
+import { quorumtoolCluster } from "./cluster-names.ts";
 import { runQuorumtool } from "./corosync-quorumtool.ts";
-import { quorumtoolCluster } from "./quorumtool/cluster-names.ts";
-import { toolStreams } from "./tool-streams.ts";
 
 /** The Corosync release that this tool reports, for scripts that check it. */
 const VERSION = "3.1.7";

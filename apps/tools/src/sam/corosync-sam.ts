@@ -8,8 +8,8 @@ import {
   type Supervisor,
   supervise,
 } from "@corosync/sam";
-import { getopt, type LongOption, type OptionArgument } from "./getopt.ts";
-import { CheckError, type ProgramHealth, readChecks } from "./sam-checks.ts";
+import { getopt, type LongOption, type OptionArgument } from "../getopt.ts";
+import { CheckError, type ProgramHealth, readChecks } from "./checks.ts";
 
 const PROGRAM = "corosync-sam";
 

@@ -1,8 +1,9 @@
 import { type Cluster, CsError, type QuorumChange, type VoteInformation } from "@corosync/client";
-import { presentQuorum } from "./cluster-state.ts";
-import { historyJson, historyText } from "./quorumtool/history.ts";
-import { type NodeNaming, nodeNames } from "./quorumtool/node-names.ts";
-import { type QuorumtoolOptions, readQuorumtoolOptions } from "./quorumtool/options.ts";
+import { presentQuorum } from "../cluster-state.ts";
+import { SUCCESS_JSON, ToolFailure } from "../tool-failure.ts";
+import { historyJson, historyText } from "./history.ts";
+import { type NodeNaming, nodeNames } from "./node-names.ts";
+import { type QuorumtoolOptions, readQuorumtoolOptions } from "./options.ts";
 import {
   membershipJson,
   membershipText,
@@ -10,8 +11,7 @@ import {
   type ReportedNode,
   statusJson,
   statusText,
-} from "./quorumtool/report.ts";
-import { SUCCESS_JSON, ToolFailure } from "./tool-failure.ts";
+} from "./report.ts";
 
 const EXIT_NOT_QUORATE = 2;
 const VOTEQUORUM = "corosync_votequorum";

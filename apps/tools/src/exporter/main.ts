@@ -1,7 +1,7 @@
 import { isIPv6 } from "node:net";
 import { connect } from "@corosync/client";
-import { type ExporterSettings, readExporterOptions, USAGE } from "./exporter/exporter-options.ts";
-import { failureJson } from "./tool-failure.ts";
+import { failureJson } from "../tool-failure.ts";
+import { type ExporterSettings, readExporterOptions, USAGE } from "./exporter-options.ts";
 
 // This is read before the other options, so that a wrong command line is reported as JSON too.
 const json = process.argv.includes("--json");
@@ -22,7 +22,7 @@ async function run(): Promise<void> {
 /** @throws Error when the certificate and the key do not match */
 async function serve({ host, port, page, remote }: ExporterSettings): Promise<void> {
   // The help and a wrong command line need not wait for HTTP, TLS and the library of metrics to load.
-  const { createExporter } = await import("./exporter/corosync-exporter.ts");
+  const { createExporter } = await import("./corosync-exporter.ts");
   const server = createExporter({
     connect: (signal) => connect({ waitUntilReady: false, services: ["cmap"], signal }),
     log,

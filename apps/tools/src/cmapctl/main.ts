@@ -2,9 +2,9 @@ import { readFileSync } from "node:fs";
 import { createInterface, type Interface } from "node:readline";
 import { buffer } from "node:stream/consumers";
 import { connect } from "@corosync/client";
-import { connectPatiently } from "./cmapctl/connect-patiently.ts";
+import { toolStreams } from "../tool-streams.ts";
+import { connectWithRetries } from "./connect-with-retries.ts";
 import { runCmapctl } from "./corosync-cmapctl.ts";
-import { toolStreams } from "./tool-streams.ts";
 
 const streams = toolStreams();
 /** Reads the user's input while changes are being tracked. */
@@ -13,7 +13,7 @@ runCmapctl(process.argv.slice(2), {
   ...streams,
   connect: () => {
     streams.waitFor("the daemon");
-    return connectPatiently(() => connect({ waitUntilReady: false, services: ["cmap"] }));
+    return connectWithRetries(() => connect({ waitUntilReady: false, services: ["cmap"] }));
   },
   readFile: async (path) => readFileSync(path),
   readStdin: () => buffer(process.stdin),

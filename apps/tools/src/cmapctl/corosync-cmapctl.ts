@@ -1,12 +1,12 @@
 import { type Cluster, type CmapClient, CsError, type CsErrorName } from "@corosync/client";
 import { strerror } from "@corosync/errno";
-import { type Action, type CmapctlCommand, readCommand, SYNTAX } from "./cmapctl/command.ts";
-import { settingsIn } from "./cmapctl/settings-file.ts";
-import { OWN_USAGE, USAGE } from "./cmapctl/usage.ts";
-import { readNumber, typeNamed, ValueError } from "./cmapctl/value-input.ts";
-import { jsonValue, keyLine } from "./cmapctl/value-output.ts";
-import { getopt } from "./getopt.ts";
-import { SUCCESS_JSON, ToolFailure } from "./tool-failure.ts";
+import { getopt } from "../getopt.ts";
+import { SUCCESS_JSON, ToolFailure } from "../tool-failure.ts";
+import { type Action, type CmapctlCommand, readCommand, SYNTAX } from "./options.ts";
+import { settingsIn } from "./settings-file.ts";
+import { OWN_USAGE, USAGE } from "./usage.ts";
+import { readNumber, typeNamed, ValueError } from "./value-input.ts";
+import { jsonValue, keyLine } from "./value-output.ts";
 
 /** Actions that print no keys by themselves. */
 const CHANGES: readonly Action[] = ["set", "delete", "deletePrefix", "load", "clear"];

@@ -3,9 +3,9 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { FlightDataError, flightDataText, levelName, readFlightData } from "@corosync/blackbox";
 import { strerrorWithNumber } from "@corosync/errno";
-import { isCProgram } from "./c-program.ts";
-import { getopt, type OptionSyntax } from "./getopt.ts";
-import { ToolFailure } from "./tool-failure.ts";
+import { isCProgram } from "../c-program.ts";
+import { getopt, type OptionSyntax } from "../getopt.ts";
+import { ToolFailure } from "../tool-failure.ts";
 
 const PROGRAM = "corosync-blackbox";
 const DEFAULT_PID_FILE = "/var/run/corosync.pid";

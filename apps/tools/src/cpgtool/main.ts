@@ -1,6 +1,6 @@
 import { connect } from "@corosync/client";
+import { toolStreams } from "../tool-streams.ts";
 import { runCpgtool } from "./corosync-cpgtool.ts";
-import { toolStreams } from "./tool-streams.ts";
 
 const streams = toolStreams();
 runCpgtool(process.argv.slice(2), {

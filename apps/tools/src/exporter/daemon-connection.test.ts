@@ -1,6 +1,6 @@
 import { type Cluster, CsError } from "@corosync/client";
 import { describe, expect, it } from "vitest";
-import { DaemonLink } from "./daemon-link.ts";
+import { DaemonConnection } from "./daemon-connection.ts";
 
 describe("the connection to a daemon", () => {
   it("is made anew when the daemon hangs or refuses, which is told once", async () => {
@@ -8,7 +8,7 @@ describe("the connection to a daemon", () => {
     let state: "answers" | "hangs" | "refuses" = "answers";
     let [opened, closed] = [0, 0];
     const cluster = { close: async () => void closed++ } as unknown as Cluster;
-    const link = new DaemonLink({
+    const link = new DaemonConnection({
       connect: async () => {
         if (state === "refuses") throw new CsError("CS_ERR_ACCESS", "connect");
         opened++;
@@ -16,7 +16,7 @@ describe("the connection to a daemon", () => {
       },
       connected: async () => undefined,
       log: (line) => log.push(line),
-      patienceMs: 20,
+      timeoutMs: 20,
     });
     const ask = () =>
       link.ask((_, signal) =>
@@ -43,7 +43,12 @@ describe("the connection to a daemon", () => {
     let closed = 0;
     const cluster = { close: async () => void closed++ } as unknown as Cluster;
     const connected = () => Promise.reject(new CsError("CS_ERR_LIBRARY", "quorum trackstart"));
-    const link = new DaemonLink({ connect: async () => cluster, connected, log: () => {}, patienceMs: 1000 });
+    const link = new DaemonConnection({
+      connect: async () => cluster,
+      connected,
+      log: () => {},
+      timeoutMs: 1000,
+    });
     expect(await link.ask(async () => "an answer")).toBeNull();
     expect([closed, link.trouble]).toEqual([1, expect.stringContaining("trackstart")]);
   });

@@ -1,31 +1,31 @@
 import { type Cluster, CsError } from "@corosync/client";
 
-export interface DaemonLinkOptions {
+export interface DaemonConnectionOptions {
   /** Connects to the daemon of this node. */
   readonly connect: (signal: AbortSignal) => Promise<Cluster>;
   /** Called when the daemon stops answering, and when it answers again. */
   readonly log: (line: string) => void;
   /** The timeout for the daemon's answers. */
-  readonly patienceMs: number;
+  readonly timeoutMs: number;
   /** Called for each new connection, to start its subscriptions. @throws CsError */
   readonly connected: (cluster: Cluster, signal: AbortSignal) => Promise<void>;
 }
 
 /** A connection to a daemon that may die, hang or restart. Each request reconnects if necessary. */
-export class DaemonLink {
+export class DaemonConnection {
   /** The reason why the last request failed, or null if it succeeded. */
   trouble: string | null = null;
-  readonly #options: DaemonLinkOptions;
+  readonly #options: DaemonConnectionOptions;
   #cluster: Promise<Cluster> | null = null;
 
-  constructor(options: DaemonLinkOptions) {
+  constructor(options: DaemonConnectionOptions) {
     this.#options = options;
   }
 
   /** Runs a request. Returns null if the daemon does not answer. @throws any error but a CsError or a timeout */
   async ask<T>(question: (cluster: Cluster, signal: AbortSignal) => Promise<T>): Promise<T | null> {
-    const { log, patienceMs } = this.#options;
-    const patience = AbortSignal.timeout(patienceMs);
+    const { log, timeoutMs } = this.#options;
+    const patience = AbortSignal.timeout(timeoutMs);
     const connecting = this.#cluster ?? this.#connect(patience);
     this.#cluster = connecting;
     try {
@@ -35,9 +35,7 @@ export class DaemonLink {
       return answer;
     } catch (error) {
       if (!patience.aborted && !(error instanceof CsError)) throw error;
-      const reason = patience.aborted
-        ? `no answer within ${patienceMs / 1000} s`
-        : (error as CsError).message;
+      const reason = patience.aborted ? `no answer within ${timeoutMs / 1000} s` : (error as CsError).message;
       if (reason !== this.trouble) log(`There are no metrics of the daemon: ${reason}`);
       this.trouble = reason;
       // Another request may already have reconnected.

@@ -1,9 +1,9 @@
 import { parseArgs } from "node:util";
-import { deservesSecondLook, diagnose } from "./doctor/diagnose.ts";
-import { gatherEvidence } from "./doctor/gather-evidence.ts";
-import { reportJson, reportText } from "./doctor/report.ts";
-import { failureJson } from "./tool-failure.ts";
-import { showsColour, toolStreams } from "./tool-streams.ts";
+import { failureJson } from "../tool-failure.ts";
+import { showsColour, toolStreams } from "../tool-streams.ts";
+import { deservesSecondLook, diagnose } from "./diagnose.ts";
+import { gatherEvidence } from "./gather-evidence.ts";
+import { reportJson, reportText } from "./report.ts";
 
 const USAGE = `Usage: corosync-doctor [--all] [--json] [-c FILE]
 

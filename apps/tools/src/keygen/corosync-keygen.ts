@@ -6,8 +6,8 @@ import {
   MIN_AUTHKEY_BYTES,
 } from "@corosync/crypto";
 import { strerror } from "@corosync/errno";
-import { type FoundOption, getopt, type OptionSyntax } from "./getopt.ts";
-import { failureJson, ToolFailure } from "./tool-failure.ts";
+import { type FoundOption, getopt, type OptionSyntax } from "../getopt.ts";
+import { failureJson, ToolFailure } from "../tool-failure.ts";
 
 const PROGRAM = "corosync-keygen";
 const DEFAULT_KEY_FILE = "/etc/corosync/authkey";

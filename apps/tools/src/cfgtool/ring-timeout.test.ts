@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { CsError } from "@corosync/client";
 import { describe, expect, it } from "vitest";
-import { awaitRing } from "./ring-patience.ts";
+import { awaitRing } from "./ring-timeout.ts";
 
 describe("awaitRing", () => {
   it("says what is waited for, and ends", async () => {

@@ -1,5 +1,5 @@
+import { toolStreams } from "../tool-streams.ts";
 import { runBlackbox } from "./corosync-blackbox.ts";
-import { toolStreams } from "./tool-streams.ts";
 
 const streams = toolStreams();
 runBlackbox(process.argv.slice(2), {

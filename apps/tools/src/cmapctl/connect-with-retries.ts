@@ -4,7 +4,7 @@ import { CsError } from "@corosync/client";
 const RETRIES = 10;
 
 /** Connects to an executive that may not be ready yet, with ten retries a second apart (spec config 12.2). */
-export async function connectPatiently<T>(connect: () => Promise<T>, pauseMs = 1000): Promise<T> {
+export async function connectWithRetries<T>(connect: () => Promise<T>, pauseMs = 1000): Promise<T> {
   for (let retries = 0; ; retries++) {
     try {
       return await connect();
