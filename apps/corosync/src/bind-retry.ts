@@ -1,5 +1,5 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { strerrorWithNumber } from "@corosync/errno";
+import { strerrorWithNumber } from "@corosync/codec";
 
 /** The same number of retries as in the C daemon (spec totem 15.2). */
 const RETRIES = 10;

@@ -1,4 +1,4 @@
-import { strerrorWithNumber } from "@corosync/errno";
+import { strerrorWithNumber } from "@corosync/codec";
 import type { Native } from "@corosync/native";
 import type { SubsystemLog } from "./logging/log-system.ts";
 

@@ -6,8 +6,8 @@ import {
   ScheduleMisses,
   StatisticsMap,
 } from "@corosync/cmap";
+import { strerrorWithNumber } from "@corosync/codec";
 import { CipherSuiteError } from "@corosync/crypto";
-import { strerrorWithNumber } from "@corosync/errno";
 import { accessPolicy, createExecutive, type Executive, ServiceLoadError } from "@corosync/executive";
 import { CompressionError } from "@corosync/knet";
 import type { Native } from "@corosync/native";

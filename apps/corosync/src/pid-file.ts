@@ -1,5 +1,5 @@
 import { closeSync, fchmodSync, openSync, readFileSync, unlinkSync, writeSync } from "node:fs";
-import { strerror } from "@corosync/errno";
+import { strerror } from "@corosync/codec";
 import { DaemonExit } from "./daemon-exit.ts";
 import { EXIT } from "./exit-code.ts";
 

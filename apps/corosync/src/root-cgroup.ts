@@ -1,6 +1,6 @@
 import { accessSync, constants, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { strerror } from "@corosync/errno";
+import { strerror } from "@corosync/codec";
 import type { SubsystemLog } from "./logging/log-system.ts";
 
 /** Where every distribution mounts the hierarchy. */

@@ -1,6 +1,7 @@
 import { hostname } from "node:os";
 import { resolve } from "node:path";
 import { chdir } from "node:process";
+import { strerror } from "@corosync/codec";
 import {
   type ConfigError,
   type Configuration,
@@ -8,7 +9,6 @@ import {
   loadConfig,
   readConfiguration,
 } from "@corosync/config";
-import { strerror } from "@corosync/errno";
 import { loadNative, type Native } from "@corosync/native";
 import { KnetTransport } from "@corosync/totem";
 import type { Starter } from "./background.ts";

@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { constants, setPriority } from "node:os";
+import { strerrorWithNumber } from "@corosync/codec";
 import type { SystemSettings } from "@corosync/config";
-import { strerrorWithNumber } from "@corosync/errno";
 import type { Native } from "@corosync/native";
 import type { SubsystemLog } from "./logging/log-system.ts";
 

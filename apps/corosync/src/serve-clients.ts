@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from "node:fs";
 import { dirname } from "node:path";
-import { strerror } from "@corosync/errno";
+import { strerror } from "@corosync/codec";
 import type { Executive } from "@corosync/executive";
 import {
   AddressInUseError,

@@ -1,14 +1,12 @@
 import { createCfgEngine } from "@corosync/cfg";
 import { createCmapEngine, type StatisticsMap } from "@corosync/cmap";
 import { createCpgEngine } from "@corosync/cpg";
-import { createMonEngine } from "@corosync/mon";
 import { createPloadEngine } from "@corosync/pload";
-import { createQuorumEngine } from "@corosync/quorum";
+import { createQuorumEngine, startYkd } from "@corosync/quorum";
+import { createMonEngine, createWdEngine } from "@corosync/resources";
 import type { ServiceEngine } from "@corosync/service";
 import type { TotemDriver } from "@corosync/totem";
 import { createVotequorumEngine } from "@corosync/votequorum";
-import { createWdEngine } from "@corosync/wd";
-import { startYkd } from "@corosync/ykd";
 import { cfgEnvironment, type DaemonDoors } from "./cfg/cfg-environment.ts";
 import type { RingCrypto } from "./cfg/ring-crypto.ts";
 import { DaemonExit } from "./daemon-exit.ts";

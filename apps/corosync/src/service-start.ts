@@ -1,7 +1,7 @@
 import type { Configuration } from "@corosync/config";
 import { createExecutive, LocalRing, ServiceLoadError } from "@corosync/executive";
-import { createMonEngine } from "@corosync/mon";
 import { createQuorumEngine } from "@corosync/quorum";
+import { createMonEngine } from "@corosync/resources";
 import { createVotequorumEngine } from "@corosync/votequorum";
 import { nodeMap } from "./node-map.ts";
 import { machineLoad } from "./services/machine-load.ts";

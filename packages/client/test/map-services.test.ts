@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { createCmapEngine } from "@corosync/cmap";
-import { createMonEngine } from "@corosync/mon";
 import { createPloadEngine } from "@corosync/pload";
+import { createMonEngine } from "@corosync/resources";
 import { expect, it } from "vitest";
 import { connect } from "../src/index.ts";
 import { DaemonRing } from "./daemon-ring.ts";

@@ -51,3 +51,12 @@ export {
   readLogSettings,
 } from "./node/load-config.ts";
 export type { NameService } from "./node/name-service.ts";
+export { storeConfiguration } from "./reload/icmap-values.ts";
+export {
+  NodeReload,
+  type PreparedChange,
+  ReloadRefusal,
+  type ReloadReport,
+  type ReloadTarget,
+} from "./reload/node-reload.ts";
+export { C_RELOAD_BEHAVIOUR, RELOAD_BEHAVIOUR, type ReloadBehaviour } from "./reload/reload-behaviour.ts";

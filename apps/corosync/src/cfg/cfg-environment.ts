@@ -4,9 +4,10 @@ import {
   type Configuration,
   type ConfigurationReading,
   type LogSettings,
+  NodeReload,
+  type ReloadReport,
 } from "@corosync/config";
 import type { Icmap } from "@corosync/icmap";
-import { NodeReload, type ReloadReport } from "@corosync/reload";
 import { DaemonExit } from "../daemon-exit.ts";
 import { EXIT } from "../exit-code.ts";
 import type { StopReason } from "../stop-request.ts";

@@ -1,8 +1,15 @@
-import { type Configuration, knetLinks, type LogSettings, ringMembers } from "@corosync/config";
+import { strerror } from "@corosync/codec";
+import {
+  type Configuration,
+  knetLinks,
+  type LogSettings,
+  type PreparedChange,
+  ReloadRefusal,
+  type ReloadTarget,
+  ringMembers,
+} from "@corosync/config";
 import { AuthkeyError, CipherSuiteError } from "@corosync/crypto";
-import { strerror } from "@corosync/errno";
 import { CompressionError } from "@corosync/knet";
-import { type PreparedChange, ReloadRefusal, type ReloadTarget } from "@corosync/reload";
 import { KnetTransport, type TotemDriver } from "@corosync/totem";
 import { DaemonExit } from "../daemon-exit.ts";
 import { knetCompression } from "../knet-compression.ts";

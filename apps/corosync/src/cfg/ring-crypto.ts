@@ -1,5 +1,5 @@
+import { ReloadRefusal } from "@corosync/config";
 import type { ChangingEnvelope, EnvelopeOptions, PacketEnvelope } from "@corosync/crypto";
-import { ReloadRefusal } from "@corosync/reload";
 
 /** The description and the fingerprint of a combination of cipher, hash and key. */
 export interface Suite {

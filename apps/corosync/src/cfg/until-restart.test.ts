@@ -3,13 +3,14 @@ import {
   type ConfigMap,
   type Configuration,
   evaluate,
+  NodeReload,
   parseConfiguration,
   parseIpAddress,
+  storeConfiguration,
 } from "@corosync/config";
 import type { Icmap } from "@corosync/icmap";
-import { createMonEngine } from "@corosync/mon";
 import { createQuorumEngine } from "@corosync/quorum";
-import { NodeReload, storeConfiguration } from "@corosync/reload";
+import { createMonEngine, createWdEngine } from "@corosync/resources";
 import { encodeRequest, messageId, requestHeader } from "@corosync/service";
 import { TestLink, TestNode } from "@corosync/service/testing";
 import {
@@ -18,7 +19,6 @@ import {
   Votequorum,
   protocol as voting,
 } from "@corosync/votequorum";
-import { createWdEngine } from "@corosync/wd";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { UntilRestart } from "./until-restart.ts";

@@ -1,4 +1,4 @@
-import { strerror } from "@corosync/errno";
+import { strerror } from "@corosync/codec";
 import { FlightDataDump } from "./flight-data-dump.ts";
 import type { LogSystem, SubsystemLog } from "./log-system.ts";
 

@@ -1,5 +1,5 @@
+import { strerrorWithNumber } from "@corosync/codec";
 import type { LogSettings } from "@corosync/config";
-import { strerrorWithNumber } from "@corosync/errno";
 import type { Starter } from "../background.ts";
 import { DaemonExit } from "../daemon-exit.ts";
 import { EXIT } from "../exit-code.ts";

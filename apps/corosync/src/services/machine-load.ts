@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { loadavg } from "node:os";
-import type { MemoryUse, MonEnvironment } from "@corosync/mon";
+import type { MemoryUse, MonEnvironment } from "@corosync/resources";
 
 /** Memory and load of this machine, for the service that watches them. */
 export const machineLoad: MonEnvironment = {

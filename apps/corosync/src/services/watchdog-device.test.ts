@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { Watchdog } from "@corosync/wd";
+import type { Watchdog } from "@corosync/resources";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { watchdogEnvironment } from "./watchdog-device.ts";
 

@@ -1,6 +1,6 @@
 import { accessSync, closeSync, constants, openSync, readFileSync, writeFileSync, writeSync } from "node:fs";
 import { basename, join } from "node:path";
-import type { Watchdog, WdEnvironment } from "@corosync/wd";
+import type { Watchdog, WdEnvironment } from "@corosync/resources";
 
 /** The system paths that the watchdog uses. Tests replace them. */
 export interface WatchdogPlaces {

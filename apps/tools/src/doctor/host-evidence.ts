@@ -2,7 +2,7 @@ import { execFile } from "node:child_process";
 import { accessSync, constants, readdirSync, readFileSync, readlinkSync, statfsSync } from "node:fs";
 import { networkInterfaces } from "node:os";
 import { promisify } from "node:util";
-import { strerror } from "@corosync/errno";
+import { strerror } from "@corosync/codec";
 import { isCProgram } from "../c-program.ts";
 import type { DropRule, HostEvidence, HostInterface } from "./evidence.ts";
 import { iptablesDrops, nftDrops } from "./firewall-rules.ts";

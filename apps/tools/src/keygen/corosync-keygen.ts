@@ -1,11 +1,11 @@
 import { closeSync, fchmodSync, openSync, readSync, writeSync } from "node:fs";
+import { strerror } from "@corosync/codec";
 import {
   DEFAULT_AUTHKEY_BYTES,
   generateAuthkey,
   MAX_AUTHKEY_BYTES,
   MIN_AUTHKEY_BYTES,
 } from "@corosync/crypto";
-import { strerror } from "@corosync/errno";
 import { type FoundOption, getopt, type OptionSyntax } from "../getopt.ts";
 import { failureJson, ToolFailure } from "../tool-failure.ts";
 

@@ -1,6 +1,6 @@
 import { constants } from "node:os";
 import { CsError } from "@corosync/client";
-import { strerror } from "@corosync/errno";
+import { strerror } from "@corosync/codec";
 import {
   type SamCluster,
   type SuperviseOptions,

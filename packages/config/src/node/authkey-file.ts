@@ -1,6 +1,6 @@
 import { closeSync, fstatSync, openSync, readSync, type Stats } from "node:fs";
+import { strerror } from "@corosync/codec";
 import { type Authkey, AuthkeyError, authkeyFromBytes, MAX_AUTHKEY_BYTES } from "@corosync/crypto";
-import { strerror } from "@corosync/errno";
 
 const GROUP_OR_WORLD_READABLE = 0o044;
 

@@ -1,6 +1,6 @@
 import { closeSync, constants, openSync, readdirSync, readSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { strerror } from "@corosync/errno";
+import { strerror } from "@corosync/codec";
 import { ConfigError } from "../config-error.ts";
 import type { FileContent } from "../file/file-outline.ts";
 import type { ConfigurationFiles, PassedOver } from "../file/parse-configuration.ts";

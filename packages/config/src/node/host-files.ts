@@ -1,6 +1,6 @@
 import { accessSync, closeSync, constants, openSync, readSync, statSync } from "node:fs";
 import { resolve } from "node:path";
-import { errorNumber, strerror } from "@corosync/errno";
+import { errorNumber, strerror } from "@corosync/codec";
 import type { ConfigEnvironment, KeyFileFinding, LogFileFailure } from "../evaluation/environment.ts";
 
 /** The length of the longest key; the rest of a longer file is not looked at. */

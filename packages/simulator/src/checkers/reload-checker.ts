@@ -1,6 +1,5 @@
-import { ConfigError } from "@corosync/config";
+import { ConfigError, storeConfiguration } from "@corosync/config";
 import { Icmap } from "@corosync/icmap";
-import { storeConfiguration } from "@corosync/reload";
 import { startConfiguration } from "../node/node-configuration.ts";
 import type { SimulatedNode } from "../node/simulated-node.ts";
 import { configurationKeys, differences } from "./node-state.ts";

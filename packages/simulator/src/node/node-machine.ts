@@ -1,11 +1,17 @@
 import type { CfgEnvironment, ReloadOutcome } from "@corosync/cfg";
-import { ConfigError, type ConfigMap, type Configuration, parseIpAddress } from "@corosync/config";
+import {
+  ConfigError,
+  type ConfigMap,
+  type Configuration,
+  NodeReload,
+  type PreparedChange,
+  parseIpAddress,
+  type ReloadTarget,
+} from "@corosync/config";
 import type { Icmap } from "@corosync/icmap";
-import type { MonEnvironment } from "@corosync/mon";
 import type { PloadEnvironment } from "@corosync/pload";
-import { NodeReload, type PreparedChange, type ReloadTarget } from "@corosync/reload";
+import type { MonEnvironment, WdEnvironment } from "@corosync/resources";
 import type { ExpectedVotesStore } from "@corosync/votequorum";
-import type { WdEnvironment } from "@corosync/wd";
 import { addressOf } from "./configuration-text.ts";
 import { machineOf, readFile } from "./node-configuration.ts";
 import type { NodeDisk } from "./node-disk.ts";

@@ -1,9 +1,9 @@
 import { createCfgEngine } from "@corosync/cfg";
 import { createCmapEngine } from "@corosync/cmap";
 import { C_CPG_BEHAVIOUR, CPG_BEHAVIOUR, type CpgServiceEngine, createCpgEngine } from "@corosync/cpg";
-import { createMonEngine } from "@corosync/mon";
 import { createPloadEngine } from "@corosync/pload";
 import { createQuorumEngine } from "@corosync/quorum";
+import { createMonEngine, createWdEngine } from "@corosync/resources";
 import type { ServiceEngine } from "@corosync/service";
 import {
   C_VOTEQUORUM_BEHAVIOUR,
@@ -11,7 +11,6 @@ import {
   VOTEQUORUM_BEHAVIOUR,
   type VotequorumServiceEngine,
 } from "@corosync/votequorum";
-import { createWdEngine } from "@corosync/wd";
 import type { NodeMachine } from "./node-machine.ts";
 
 /** The service engines that a node runs. */

@@ -1,4 +1,4 @@
-import { type Configuration, ringMembers } from "@corosync/config";
+import { type Configuration, ringMembers, storeConfiguration } from "@corosync/config";
 import { createExecutive, type Executive } from "@corosync/executive";
 import { Icmap } from "@corosync/icmap";
 import {
@@ -7,7 +7,6 @@ import {
   type MemoryCarrier,
   memoryCarrier,
 } from "@corosync/ipc";
-import { storeConfiguration } from "@corosync/reload";
 import type { QuorumState, ServiceEngine } from "@corosync/service";
 import {
   C_TOTEM_BEHAVIOUR,

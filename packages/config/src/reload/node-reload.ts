@@ -1,0 +1,205 @@
+import { type Icmap, MAX_VALUE_BYTES } from "@corosync/icmap";
+import type { ConfigMap } from "../config-map.ts";
+import type { Configuration } from "../evaluation/configuration.ts";
+import type { ConfigEnvironment } from "../evaluation/environment.ts";
+import type { ReloadStage } from "../evaluation/evaluate-reload.ts";
+import { FixedKeys } from "./fixed-keys.ts";
+import { RELOAD_BEHAVIOUR, type ReloadBehaviour } from "./reload-behaviour.ts";
+import { planReload, type ReloadPlan } from "./reload-plan.ts";
+
+const ERROR_KEY = "config.reload_error_message";
+const OK = 1;
+const INVALID_PARAM = 7;
+
+const FAILURES: Readonly<Record<ReloadStage, string>> = {
+  interfaces: "Cannot configure new interface definitions",
+  crypto: "Crypto configuration is not valid",
+  validation: "Configuration is not valid",
+};
+
+/** A change that has been prepared and can no longer be refused. */
+export interface PreparedChange {
+  /**
+   * Applies the change.
+   * @param failed called with failures that become known later
+   * @returns descriptions of the parts that could not be applied
+   */
+  apply(failed: (text: string) => void): readonly string[];
+}
+
+/** The parts of a node that change with its configuration, besides the map. */
+export interface ReloadTarget {
+  /**
+   * Gets everything ready for a configuration, and changes nothing.
+   * @throws ReloadRefusal when that is not possible
+   */
+  prepare(next: Configuration, running: Configuration): PreparedChange;
+  /** Writes a line of the log. */
+  log(subsystem: "CFG" | "TOTEM", level: "error" | "warning" | "notice" | "info", text: string): void;
+}
+
+/** Thrown when a configuration cannot be prepared. The message gives the reason in one sentence. */
+export class ReloadRefusal extends Error {
+  override readonly name = "ReloadRefusal";
+
+  constructor(
+    readonly stage: ReloadStage,
+    reason: string,
+  ) {
+    super(reason);
+  }
+}
+
+/** The result of a reload. */
+export interface ReloadReport {
+  readonly ok: boolean;
+  /** Descriptions of the settings that could not be applied. They have already been logged. */
+  readonly unapplied: readonly string[];
+}
+
+/**
+ * Reloads the configuration of one node in five stages (spec config 8). It reads the file, compares it with the running
+ * configuration, checks and prepares the result, changes the map key by key and the node with it, and announces the
+ * outcome. Nothing else runs on the node from the second stage to the last, and nothing is modified before the fourth.
+ */
+export class NodeReload {
+  readonly #map: Icmap;
+  readonly #target: ReloadTarget;
+  readonly #behaviour: ReloadBehaviour;
+  readonly #fixed: FixedKeys;
+  #running: Configuration;
+  /** The texts under `ERROR_KEY` for the program that asked for the last reload. */
+  #reported: string[] = [];
+
+  /** @param started the configuration that the node started with; the map already contains its keys */
+  constructor(
+    map: Icmap,
+    started: Configuration,
+    target: ReloadTarget,
+    behaviour: ReloadBehaviour = RELOAD_BEHAVIOUR,
+  ) {
+    this.#map = map;
+    this.#running = started;
+    this.#fixed = new FixedKeys(started);
+    this.#target = target;
+    this.#behaviour = behaviour;
+  }
+
+  /** The configuration that the node runs with. */
+  get running(): Configuration {
+    return this.#running;
+  }
+
+  /** Begins a reload, before the file is read. Finish it with `unreadable` or `reload`. */
+  begin(): void {
+    if (this.#behaviour.reportsUnapplied) this.#map.delete(ERROR_KEY);
+    this.#reported = [];
+    this.#map.setNumber("config.totemconfig_reload_in_progress", "u8", 1);
+  }
+
+  /** Ends a reload whose files could not be read or parsed. */
+  unreadable(reason: string): ReloadReport {
+    const text = `Unable to reload config file: ${reason}`;
+    this.#target.log("CFG", "error", text);
+    this.#report([text]);
+    if (this.#behaviour.endsUnreadable) {
+      this.#map.setNumber("config.reload_status", "i32", INVALID_PARAM);
+      this.#map.setNumber("config.totemconfig_reload_in_progress", "u8", 0);
+    }
+    return { ok: false, unapplied: [] };
+  }
+
+  /** Carries out the remaining stages synchronously. */
+  reload(files: ConfigMap, environment: ConfigEnvironment): ReloadReport {
+    this.#map.setNumber("config.reload_in_progress", "u8", 1);
+    const plan = planReload({
+      live: this.#map,
+      running: this.#running,
+      fixed: this.#fixed,
+      files,
+      environment,
+      behaviour: this.#behaviour,
+    });
+    const prepared = this.#prepare(plan);
+    const report = prepared === null ? this.#refuse(plan) : this.#commit(files, plan, prepared);
+    this.#map.setNumber("config.reload_status", "i32", report.ok ? OK : INVALID_PARAM);
+    this.#map.setNumber("config.totemconfig_reload_in_progress", "u8", 0);
+    this.#map.setNumber("config.reload_in_progress", "u8", 0);
+    return report;
+  }
+
+  /** @returns null when the node cannot use the file; the reason has been logged and reported to the client */
+  #prepare({ outcome, fixed }: ReloadPlan): PreparedChange | null {
+    this.#tellFixed(fixed);
+    if (outcome.configuration === null) {
+      for (const text of outcome.addressChanges) this.#target.log("TOTEM", "error", text);
+      this.#tellRefusal(outcome.stage, outcome.reason, outcome.addressChanges);
+      return null;
+    }
+    try {
+      return this.#target.prepare(outcome.configuration, this.#running);
+    } catch (error) {
+      if (!(error instanceof ReloadRefusal)) throw error;
+      this.#tellRefusal(error.stage, error.message);
+      return null;
+    }
+  }
+
+  #tellRefusal(stage: ReloadStage, reason: string, details: readonly string[] = []): void {
+    const text = `${FAILURES[stage]}: ${reason}`;
+    this.#target.log("CFG", "error", text);
+    this.#report([text, ...details]);
+  }
+
+  #tellFixed(keys: readonly string[]): void {
+    for (const key of keys) {
+      this.#target.log(
+        "CFG",
+        "notice",
+        `Modified entry '${key}' in corosync.conf cannot be changed at run-time`,
+      );
+    }
+  }
+
+  #refuse({ deletions }: ReloadPlan): ReloadReport {
+    if (!this.#behaviour.atomic) for (const key of deletions) this.#map.delete(key);
+    return { ok: false, unapplied: [] };
+  }
+
+  #commit(files: ConfigMap, plan: ReloadPlan, prepared: PreparedChange): ReloadReport {
+    const { deletions, values, fixed, outcome } = plan;
+    for (const key of deletions) this.#map.delete(key);
+    for (const [key, value] of values) this.#map.set(key, value);
+    const unapplied = fixed.length === 0 ? [] : [`cannot be changed at run-time: ${fixed.join(", ")}`];
+    if (outcome.configuration !== null) {
+      if (outcome.loggingError !== null) {
+        const text = `The log settings stay as they were: ${outcome.loggingError}`;
+        this.#target.log("CFG", "error", text);
+        unapplied.push(text);
+      }
+      this.#fixed.adopt(files, outcome.configuration, !plan.cryptoFixed);
+      this.#running = outcome.configuration;
+    }
+    const reported = this.#reported;
+    const late = (text: string) => {
+      // Once the next reload has begun, late failures are dropped, because its client did not request this reload.
+      if (reported === this.#reported) this.#report([text]);
+    };
+    unapplied.push(...prepared.apply(late));
+    this.#report(unapplied);
+    return { ok: true, unapplied };
+  }
+
+  /** Adds texts to the report for the program that requested the reload. */
+  #report(texts: readonly string[]): void {
+    if (!this.#behaviour.reportsUnapplied || texts.length === 0) return;
+    this.#reported.push(...texts);
+    // The text is not appended to the key's current value, because any client may write that key.
+    this.#map.setString(ERROR_KEY, asciiText(this.#reported.join("; ")).slice(0, MAX_VALUE_BYTES));
+  }
+}
+
+/** Text quoted from the file may contain any character, but strings in the map have one byte per character. */
+function asciiText(text: string): string {
+  return text.replace(/[^ -~]/g, "?");
+}

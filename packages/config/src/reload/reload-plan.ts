@@ -1,0 +1,191 @@
+import type { Icmap, IcmapValue } from "@corosync/icmap";
+import type { ConfigMap } from "../config-map.ts";
+import type { Configuration } from "../evaluation/configuration.ts";
+import type { ConfigEnvironment } from "../evaluation/environment.ts";
+import type { ReloadStage } from "../evaluation/evaluate-reload.ts";
+import { evaluateReload } from "../evaluation/evaluate-reload.ts";
+import { type FixedKeys, sameValue } from "./fixed-keys.ts";
+import { icmapValue } from "./icmap-values.ts";
+import type { ReloadBehaviour } from "./reload-behaviour.ts";
+
+/** Keys with these prefixes are deleted, in this order, if the file no longer has them (spec config 8, step 5). */
+const SECTION_PREFIXES: readonly string[] = [
+  "logging.",
+  "totem.",
+  "nodelist.",
+  "quorum.",
+  "uidgid.config.",
+  "nozzle.",
+];
+const PING_PREFIX = "runtime.config.totem.interface.";
+
+/** The changes that a reload is about to make to the map of a running node. */
+export interface ReloadPlan {
+  /** Keys to delete, in order. */
+  readonly deletions: readonly string[];
+  /** Keys of the file whose change has to wait for a restart. */
+  readonly fixed: readonly string[];
+  /** Whether the encryption settings are among the keys that may not change. */
+  readonly cryptoFixed: boolean;
+  /** Keys to set, in order; many of them have their value already. */
+  readonly values: readonly (readonly [key: string, value: IcmapValue])[];
+  /** The configuration that follows, or the reason why there is none. */
+  readonly outcome: Planned | Refused;
+}
+
+/** A configuration that the node can switch to. */
+export interface Planned {
+  readonly configuration: Configuration;
+  /** The reason why the previous log settings are kept, or null if the new ones apply. */
+  readonly loggingError: string | null;
+}
+
+/** The reason why the node cannot use the file. */
+export interface Refused {
+  readonly configuration: null;
+  readonly stage: ReloadStage;
+  readonly reason: string;
+  /** Changes of addresses, which the ring logs first. */
+  readonly addressChanges: readonly string[];
+}
+
+/** The input of a plan. */
+export interface ReloadInput {
+  /** The map of the node as it is. */
+  readonly live: Icmap;
+  readonly running: Configuration;
+  readonly fixed: FixedKeys;
+  /** The keys of the files as they are now. */
+  readonly files: ConfigMap;
+  readonly environment: ConfigEnvironment;
+  readonly behaviour: ReloadBehaviour;
+}
+
+/** Compares the files with the running configuration, without changing anything. */
+export function planReload(input: ReloadInput): ReloadPlan {
+  const plan = planWith(input, false);
+  const { configuration } = plan.outcome;
+  // Turning encryption on or off requires a period in which the ring accepts both kinds of packets.
+  const switches = configuration !== null && encrypted(configuration) !== encrypted(input.running);
+  return switches && configuration.transport !== "knet" ? planWith(input, true) : plan;
+}
+
+function encrypted({ crypto }: Configuration): boolean {
+  return crypto.keySource.from !== "none";
+}
+
+function planWith(input: ReloadInput, cryptoFixed: boolean): ReloadPlan {
+  const { files, environment, running, behaviour } = input;
+  const changed = changedFixedKeys(input, cryptoFixed);
+  const evaluated = files.copy();
+  for (const key of changed) {
+    const started = input.fixed.started(key);
+    if (started === undefined) evaluated.delete(key);
+    else evaluated.set(key, started);
+  }
+  const pings = behaviour.pingTimesFromNewToken ? {} : { pingTokenTimeoutMs: running.totem.tokenTimeoutMs };
+  const evaluation = evaluateReload(evaluated, environment, running, pings);
+  const outcome = outcomeOf(running, evaluation);
+  const kept = (key: string) =>
+    files.get(key) !== undefined ||
+    (behaviour.keepsInterfaceKeys && key.startsWith("totem.interface.") && evaluated.get(key) !== undefined);
+  return {
+    deletions: [...deletions(input.live, kept), ...deletionsElsewhere(input)],
+    cryptoFixed,
+    fixed: changed.filter((key) => behaviour.reportsUnapplied || files.get(key) !== undefined),
+    values: outcome.configuration === null ? [] : values(evaluated, new Set(changed), kept),
+    outcome,
+  };
+}
+
+function changedFixedKeys({ files, fixed, behaviour }: ReloadInput, crypto: boolean): readonly string[] {
+  const names = fixed.names(files, behaviour.reportsUnapplied, crypto);
+  return names.filter((key) => !sameValue(files.get(key), fixed.started(key)));
+}
+
+function outcomeOf(running: Configuration, evaluation: ReturnType<typeof evaluateReload>): Planned | Refused {
+  if (evaluation.configuration === null) {
+    const { stage, error } = evaluation;
+    return { configuration: null, stage, reason: error.message, addressChanges: [] };
+  }
+  const { configuration, loggingError } = evaluation;
+  const changes = addressChanges(running, configuration);
+  if (changes.length > 0) {
+    const reason =
+      "To reconfigure an interface it must be deleted and recreated. A working interface needs to be available to corosync at all times";
+    return { configuration: null, stage: "interfaces", reason, addressChanges: changes };
+  }
+  const reason = identityChange(running, configuration);
+  if (reason !== null) return { configuration: null, stage: "validation", reason, addressChanges: [] };
+  return { configuration, loggingError: loggingError?.message ?? null };
+}
+
+/** Detects a change of the node's identity, which a running ring cannot handle. */
+function identityChange(running: Configuration, next: Configuration): string | null {
+  if (next.membersListed !== running.membersListed) {
+    return "A nodelist can not be added or removed at run-time";
+  }
+  if (next.nodeId === running.nodeId) return null;
+  return `The nodeid of this node can not change from ${running.nodeId} to ${next.nodeId} at run-time`;
+}
+
+function deletions(live: Icmap, kept: (key: string) => boolean): string[] {
+  return SECTION_PREFIXES.flatMap((prefix) => [...live.keys(prefix)].filter((key) => !kept(key)));
+}
+
+/** Returns the keys that were removed from the file in sections that C does not check. */
+function deletionsElsewhere({ files, running, behaviour, live }: ReloadInput): string[] {
+  if (!behaviour.removesFromAllSections) return [];
+  const { cmap } = running;
+  return cmap.keys().filter((key) => {
+    if (cmap.position(key) === undefined || files.get(key) !== undefined || !live.has(key)) return false;
+    return !SECTION_PREFIXES.some((prefix) => key.startsWith(prefix));
+  });
+}
+
+/** Ping times come first, because C sets them separately. All values then follow in key order. */
+function values(
+  evaluated: ConfigMap,
+  fixed: ReadonlySet<string>,
+  kept: (key: string) => boolean,
+): ReloadPlan["values"] {
+  const found: [string, IcmapValue][] = [];
+  const pings = evaluated.keysUnder(PING_PREFIX).toReversed();
+  for (const key of [...byLink(pings), ...evaluated.keys()]) {
+    if (fixed.has(key) || (key.startsWith("totem.interface.") && !kept(key))) continue;
+    found.push([key, icmapValue(evaluated.get(key)!)]);
+  }
+  return found;
+}
+
+/** Sorts by link, and keeps each link's timeout before its interval. */
+function byLink(keys: readonly string[]): readonly string[] {
+  const link = (key: string) => Number(key.slice(PING_PREFIX.length).split(".")[0]);
+  return keys.toSorted((a, b) => link(a) - link(b));
+}
+
+/**
+ * Describes changes to the knet transport or to a node's address on an existing link, in the wording of the C daemon
+ * (spec config 8, step 8).
+ */
+function addressChanges(running: Configuration, next: Configuration): readonly string[] {
+  const changes: string[] = [];
+  for (const link of next.links) {
+    const before = running.links.find(({ linkNumber }) => linkNumber === link.linkNumber);
+    if (before === undefined) continue;
+    const { linkNumber } = link;
+    if (before.knet.transport !== link.knet.transport) {
+      changes.push(
+        `New config has different knet transport for link ${linkNumber}. Internal value was NOT changed.`,
+      );
+    }
+    for (const { nodeId, address } of link.members) {
+      const old = before.members.find((member) => member.nodeId === nodeId)?.address;
+      if (old === undefined || old === address) continue;
+      changes.push(
+        `new config has different address for link ${linkNumber} (addr changed from ${old} to ${address}). Internal value was NOT changed.`,
+      );
+    }
+  }
+  return changes;
+}

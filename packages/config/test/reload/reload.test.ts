@@ -1,0 +1,265 @@
+import { describe, expect, it } from "vitest";
+import { ReloadRefusal } from "../../src/index.ts";
+import { printedChange } from "./printed-value.ts";
+import { environmentOf, ReloadHarness } from "./reload-harness.ts";
+
+const environment = environmentOf("g1", ["10.66.0.1"]);
+const NODE = (n: number, address = `10.66.0.${n}`) => `node {\nnodeid: ${n}\nring0_addr: ${address}\n}\n`;
+
+interface Parts {
+  totem?: string;
+  nodes?: string;
+  more?: string;
+}
+
+const file = ({ totem = "", nodes = NODE(1) + NODE(2), more = "" }: Parts = {}) =>
+  `totem {\nversion: 2\ntransport: udpu\n${totem}}\nnodelist {\n${nodes}}\n${more}`;
+
+const ERROR_KEY = "config.reload_error_message";
+
+/** Records all key changes from now on. */
+function events(harness: ReloadHarness): string[] {
+  const found: string[] = [];
+  const all = { add: true, modify: true, delete: true, prefix: true };
+  harness.map.track("", all, (change) => found.push(printedChange(change)));
+  return found;
+}
+
+/** @param reason as the log has it */
+const refused = (reason: string) => [
+  "create> config.totemconfig_reload_in_progress (u8) = 1",
+  "create> config.reload_in_progress (u8) = 1",
+  `create> ${ERROR_KEY} (str) = ${reason}`,
+  "create> config.reload_status (i32) = 7",
+  "modify> config.totemconfig_reload_in_progress (u8) = 0",
+  "modify> config.reload_in_progress (u8) = 0",
+];
+
+it("a reload has five stages: file read, compared, change prepared, applied, everybody told", () => {
+  const harness = new ReloadHarness(file(), environment);
+  const stages = events(harness);
+  const { prepare } = harness;
+  harness.prepare = (next) => {
+    stages.push("prepared");
+    const prepared = prepare.call(harness, next);
+    return {
+      apply: (failed) => {
+        stages.push("applied");
+        return prepared.apply(failed);
+      },
+    };
+  };
+  harness.reload(file({ totem: "join: 60\n" }));
+  expect(stages).toEqual([
+    "create> config.totemconfig_reload_in_progress (u8) = 1",
+    "create> config.reload_in_progress (u8) = 1",
+    "prepared",
+    "delete> nodelist.local_node_pos (u32) = 0",
+    "create> nodelist.local_node_pos (u32) = 0",
+    "modify> runtime.config.totem.join (u32) = 60",
+    "create> totem.join (u32) = 60",
+    "applied",
+    "create> config.reload_status (i32) = 1",
+    "modify> config.totemconfig_reload_in_progress (u8) = 0",
+    "modify> config.reload_in_progress (u8) = 0",
+  ]);
+});
+
+describe("a file that a node can not go on with", () => {
+  it.each([
+    [
+      "a value below its limit",
+      file({ totem: "token: 20\n" }),
+      "Configuration is not valid: parse error in config: The token timeout parameter (20 ms) may not be less than (30 ms).",
+    ],
+    [
+      "a list without this node",
+      file({ nodes: NODE(2) + NODE(3) }),
+      "Configuration is not valid: parse error in config: No valid name found for local host",
+    ],
+    [
+      "another id for this node",
+      file({ nodes: NODE(5, "10.66.0.1") + NODE(2) }),
+      "Configuration is not valid: The nodeid of this node can not change from 1 to 5 at run-time",
+    ],
+    [
+      "a cipher without hash",
+      file({ totem: "crypto_cipher: aes256\n" }),
+      "Crypto configuration is not valid: crypto_cipher requires crypto_hash with value other than none",
+    ],
+    [
+      "no nodelist",
+      "totem {\nversion: 2\ntransport: udp\ninterface {\nringnumber: 0\nbindnetaddr: 10.66.0.0\nmcastaddr: 239.1.1.1\nmcastport: 5405\n}\n}\n",
+      /^Cannot configure new interface definitions|^Configuration is not valid/,
+    ],
+  ])("leaves everything as it was: %s", (_what, text, reason) => {
+    const harness = new ReloadHarness(file(), environment);
+    const found = events(harness);
+    const { running } = harness.node;
+    expect(harness.reload(text)).toEqual({ ok: false, unapplied: [] });
+    expect(harness.logLines.at(-1)).toMatch(/^error {3}\[CFG {3}\] /);
+    const said = harness.logLines.at(-1)!.slice("error   [CFG   ] ".length);
+    expect(found).toEqual(refused(said));
+    if (typeof reason === "string") expect(said).toBe(reason);
+    else expect(said).toMatch(reason);
+    expect(harness.applied).toEqual([]);
+    expect(harness.node.running).toBe(running);
+  });
+
+  it("that cannot be read ends the reload, and the flag of it", () => {
+    const harness = new ReloadHarness(file(), environment);
+    const found = events(harness);
+    expect(harness.reload("junk\n").ok).toBe(false);
+    const reason =
+      "Unable to reload config file: parser error: /etc/corosync/corosync.conf:1: Line is not opening or closing section or key value";
+    expect(found).toEqual(refused(reason).filter((event) => !event.includes("config.reload_in_progress")));
+    expect(harness.logLines).toEqual([`error   [CFG   ] ${reason}`]);
+    expect(harness.reload(file()).ok).toBe(true);
+    expect(harness.map.has(ERROR_KEY)).toBe(false);
+    expect(harness.map.number("config.reload_status", "i32")).toBe(1);
+  });
+
+  it("is one that cannot be prepared", () => {
+    const harness = new ReloadHarness(file(), environment);
+    harness.refusal = new ReloadRefusal("crypto", "the key is gone");
+    expect(harness.reload(file({ totem: "token: 5000\n" })).ok).toBe(false);
+    expect(harness.logLines).toEqual(["error   [CFG   ] Crypto configuration is not valid: the key is gone"]);
+    expect(harness.map.has("totem.token")).toBe(false);
+    expect(harness.map.number("runtime.config.totem.token", "u32")).toBe(3000);
+  });
+
+  it("passes on an error that nobody expected", () => {
+    const harness = new ReloadHarness(file(), environment);
+    harness.refusal = new TypeError("broken");
+    expect(() => harness.reload(file())).toThrow("broken");
+  });
+});
+
+describe("what can not change at run-time", () => {
+  it("is named in the log and to who asked, and the rest is applied", () => {
+    const harness = new ReloadHarness(file(), environment);
+    const text = file({
+      totem: "token: 5000\ncluster_name: other\ninterface {\nlinknumber: 0\nmcastport: 6000\n}\n",
+      more: "system {\nipc_socket_dir: /run/other\n}\n",
+    });
+    const names = ["totem.cluster_name", "system.ipc_socket_dir", "totem.interface.0.mcastport"];
+    const { ok, unapplied } = harness.reload(text);
+    expect(ok).toBe(true);
+    expect(unapplied).toEqual([`cannot be changed at run-time: ${names.join(", ")}`]);
+    expect(harness.map.string(ERROR_KEY)).toBe(unapplied[0]);
+    expect(harness.logLines).toEqual(
+      names.map(
+        (name) => `notice  [CFG   ] Modified entry '${name}' in corosync.conf cannot be changed at run-time`,
+      ),
+    );
+    for (const name of names) expect(harness.map.has(name)).toBe(false);
+    expect(harness.node.running).toMatchObject({ clusterName: null, port: 5405 });
+    expect(harness.node.running.totem.tokenTimeoutMs).toBe(5000);
+  });
+
+  it("goes on when its line is gone, and that is told, too", () => {
+    const harness = new ReloadHarness(file(), environment);
+    harness.reload(file().replace("transport: udpu\n", ""));
+    expect(harness.node.running.transport).toBe("udpu");
+    expect(harness.map.string(ERROR_KEY)).toBe("cannot be changed at run-time: totem.transport");
+    expect(harness.map.has("totem.transport")).toBe(false);
+    harness.reload(file());
+    expect(harness.map.has(ERROR_KEY)).toBe(false);
+    expect(harness.map.string("totem.transport")).toBe("udpu");
+  });
+
+  it("includes whether the ring is encrypted, but not how", () => {
+    const crypto = (hash: string) => file({ totem: `crypto_hash: ${hash}\n` });
+    const bare = new ReloadHarness(file(), environment);
+    expect(bare.reload(crypto("sha256"))).toEqual({
+      ok: true,
+      unapplied: ["cannot be changed at run-time: totem.crypto_hash"],
+    });
+    expect(bare.node.running.crypto.hash).toBe("none");
+    const sealed = new ReloadHarness(crypto("sha256"), environment);
+    expect(sealed.reload(crypto("sha512"))).toEqual({ ok: true, unapplied: [] });
+    expect(sealed.node.running.crypto.hash).toBe("sha512");
+    expect(sealed.reload(file()).unapplied).toEqual(["cannot be changed at run-time: totem.crypto_hash"]);
+    expect(sealed.node.running.crypto.hash).toBe("sha512");
+  });
+
+  it("is compared with the start, not with the file before", () => {
+    const harness = new ReloadHarness(file({ totem: "cluster_name: a\n" }), environment);
+    harness.reload(file({ totem: "cluster_name: b\n" }));
+    harness.reload(file({ totem: "cluster_name: b\n" }));
+    expect(harness.node.running.clusterName).toBe("a");
+    expect(harness.map.string(ERROR_KEY)).toBe("cannot be changed at run-time: totem.cluster_name");
+    expect(harness.reload(file({ totem: "cluster_name: a\n" })).unapplied).toEqual([]);
+  });
+});
+
+describe("an applied file", () => {
+  it("may have log settings that are wrong: they stay as they were, which is told", () => {
+    const harness = new ReloadHarness(file({ more: "logging {\ndebug: on\n}\n" }), environment);
+    const { logging } = harness.node.running;
+    const report = harness.reload(file({ totem: "token: 5000\n", more: "logging {\ndebug: much\n}\n" }));
+    const text = "The log settings stay as they were: parse error in config: unknown value for debug.";
+    expect(report).toEqual({ ok: true, unapplied: [text] });
+    expect(harness.logLines).toEqual([`error   [CFG   ] ${text}`]);
+    expect(harness.node.running.logging).toBe(logging);
+    expect(harness.node.running.totem.tokenTimeoutMs).toBe(5000);
+  });
+
+  it("tells what its application found wrong", () => {
+    const harness = new ReloadHarness(file(), environment);
+    harness.unapplied = ["no socket for 10.66.0.3: ÄNO"];
+    expect(harness.reload(file({ nodes: NODE(1) + NODE(2) + NODE(3) })).unapplied).toEqual(harness.unapplied);
+    expect(harness.map.string(ERROR_KEY)).toBe("no socket for 10.66.0.3: ?NO");
+    harness.failed("nor for 10.66.0.4");
+    expect(harness.map.string(ERROR_KEY)).toBe("no socket for 10.66.0.3: ?NO; nor for 10.66.0.4");
+    harness.unapplied = [];
+    harness.reload(file());
+    expect(harness.map.has(ERROR_KEY)).toBe(false);
+    harness.failed("nor for 10.66.0.5");
+    expect(harness.map.string(ERROR_KEY)).toBe("nor for 10.66.0.5");
+  });
+
+  it("is not told with the next reload what the last one found late", () => {
+    const harness = new ReloadHarness(file(), environment);
+    harness.reload(file({ nodes: NODE(1) + NODE(2) + NODE(3) }));
+    const late = harness.failed;
+    harness.reload(file());
+    late("no socket");
+    expect(harness.map.has(ERROR_KEY)).toBe(false);
+  });
+
+  it("tells that whatever clients store there, and cuts what is too long for a value", () => {
+    const harness = new ReloadHarness(file(), environment);
+    harness.reload(file({ nodes: NODE(1) + NODE(2) + NODE(3) }));
+    harness.map.setString(ERROR_KEY, "x".repeat(16_384));
+    harness.failed("no socket");
+    expect(harness.map.string(ERROR_KEY)).toBe("no socket");
+    harness.failed("y".repeat(20_000));
+    expect(harness.map.string(ERROR_KEY)).toBe(`no socket; ${"y".repeat(16_384 - "no socket; ".length)}`);
+  });
+
+  it("takes away what clients have set beside it", () => {
+    const harness = new ReloadHarness(file(), environment);
+    harness.map.setNumber("totem.token", "u32", 9000);
+    harness.map.setString("anything.else", "stays");
+    harness.reload(file());
+    expect(harness.map.has("totem.token")).toBe(false);
+    expect(harness.map.string("anything.else")).toBe("stays");
+  });
+
+  it("may move this node to another place in the list", () => {
+    const harness = new ReloadHarness(file(), environment);
+    harness.reload(file({ nodes: NODE(3) + NODE(1) }));
+    expect(harness.map.number("nodelist.local_node_pos", "u32")).toBe(1);
+    expect(harness.node.running.members.map(({ nodeId }) => nodeId)).toEqual([3, 1]);
+  });
+
+  it("is compared with its predecessor by node, not by place", () => {
+    const harness = new ReloadHarness(file({ nodes: NODE(1) + NODE(2) + NODE(3) }), environment);
+    expect(harness.reload(file({ nodes: NODE(1) + NODE(3) })).ok).toBe(true);
+    expect(harness.reload(file({ nodes: NODE(1) + NODE(3, "10.66.0.9") })).ok).toBe(false);
+    expect(harness.logLines).toContain(
+      "error   [TOTEM ] new config has different address for link 0 (addr changed from 10.66.0.3 to 10.66.0.9). Internal value was NOT changed.",
+    );
+  });
+});

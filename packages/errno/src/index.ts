@@ -1,1 +1,0 @@
-export { errorNumber, strerror, strerrorWithNumber } from "./strerror.ts";

@@ -1,1 +1,0 @@
-export { createMonEngine, type MemoryUse, type MonEnvironment } from "./mon-engine.ts";

@@ -1,0 +1,307 @@
+import { createWdEngine, type Watchdog } from "@corosync/resources";
+import type { ServiceEngine } from "@corosync/service";
+import { TestNode } from "@corosync/service/testing";
+import { beforeEach, describe, expect, it } from "vitest";
+
+const MY = "resources.process.my.";
+
+let node: TestNode;
+let engine: ServiceEngine;
+/** The actions that the engine has taken on the machine. */
+let deeds: string[];
+let device: "missing" | "refused" | "well" | "untrained";
+beforeEach(() => {
+  node = new TestNode();
+  deeds = [];
+  device = "well";
+  engine = createWdEngine({
+    openWatchdog: (path) => {
+      deeds.push(`open ${path}`);
+      return device === "missing" || device === "refused" ? device : watchdog();
+    },
+    endMachine: (how) => deeds.push(how),
+    monotonicNs: () => node.monotonicNs(),
+  });
+});
+
+function watchdog(): Watchdog {
+  return {
+    setTimeout: (seconds) => {
+      deeds.push(`timeout ${seconds}`);
+      return device === "untrained" ? 60 : seconds;
+    },
+    tickle: () => deeds.push(`tickle ${node.nowMs}`),
+    close: () => deeds.push("close"),
+  };
+}
+
+const start = () => node.start(engine);
+const done = () => deeds.splice(0);
+
+function reload(change: () => void): void {
+  node.map.setNumber("config.reload_in_progress", "u8", 1);
+  change();
+  node.map.setNumber("config.reload_in_progress", "u8", 0);
+}
+
+function resource(path: string, recovery: string, state = "running"): void {
+  node.map.setString(`${path}recovery`, recovery);
+  node.map.setU64(`${path}last_updated`, 0n);
+  node.map.setString(`${path}state`, state);
+}
+
+describe("the watchdog (spec services-quorum-cmap-cfg 7.2)", () => {
+  it.each([
+    [undefined, "warning Watchdog not enabled by configuration"],
+    ["off", "warning Watchdog disabled by configuration"],
+    ["", "warning Watchdog disabled by configuration"],
+  ])("is left alone with watchdog_device %j, while its timer runs", (path, line) => {
+    if (path !== undefined) node.map.setString("resources.watchdog_device", path);
+    start();
+    expect(node.log.splice(0)).toEqual([line, "info no resources configured."]);
+    expect([done(), node.timers.length, node.map.number("resources.watchdog_timeout", "u32")]).toEqual([
+      [],
+      1,
+      6,
+    ]);
+  });
+
+  it.each([
+    ["missing", "warning No watchdog /dev/w, try modprobe <a watchdog>"],
+    ["refused", "warning Watchdog /dev/w exists but couldn't be opened."],
+  ] as const)("that is %s is said", (state, line) => {
+    device = state;
+    node.map.setString("resources.watchdog_device", "/dev/w");
+    start();
+    expect(node.log.splice(0)[0]).toBe(line);
+    node.pass(10_000);
+    expect(done()).toEqual(["open /dev/w"]);
+  });
+
+  it("is opened, told its timeout, tickled twice in it, and closed in the magic way", () => {
+    node.map.setString("resources.watchdog_device", "/dev/w");
+    node.map.setNumber("resources.watchdog_timeout", "u32", 10);
+    start();
+    expect(done()).toEqual(["open /dev/w", "timeout 10"]);
+    expect(node.log.splice(0).filter((line) => line.startsWith("info Watchdog"))).toEqual([
+      "info Watchdog /dev/w is now being tickled by corosync.",
+    ]);
+    node.pass(10_000);
+    expect(done()).toEqual(["tickle 5000", "tickle 10000"]);
+    engine.stop!();
+    node.pass(10_000);
+    expect([done(), node.log.splice(0), node.timers.length]).toEqual([
+      ["close"],
+      ["info magically closing the watchdog."],
+      0,
+    ]);
+  });
+
+  it("is tickled in its own time when it does not follow", () => {
+    device = "untrained";
+    node.map.setString("resources.watchdog_device", "/dev/w");
+    start();
+    expect(node.log.splice(0)).toContain("warning Could not change the Watchdog timeout from 6 to 6 seconds");
+    done();
+    node.pass(60_000);
+    expect(done()).toEqual(["tickle 30000", "tickle 60000"]);
+  });
+
+  it("takes another timeout from the map, and puts back one that is out of range", () => {
+    node.map.setString("resources.watchdog_device", "/dev/w");
+    start();
+    done();
+    node.log.splice(0);
+    node.map.setNumber("resources.watchdog_timeout", "u32", 2);
+    expect([done(), node.log.splice(0)]).toEqual([
+      ["timeout 2"],
+      ["debug The Watchdog timeout is 2 seconds", "debug The tickle timeout is 1000 ms"],
+    ]);
+    node.pass(1000);
+    expect(done()).toEqual(["tickle 1000"]);
+    for (const seconds of [1, 121]) {
+      node.map.setNumber("resources.watchdog_timeout", "u32", seconds);
+      expect(node.log.splice(0)[0]).toBe("warning Set watchdog_timeout is out of range (2..120).");
+      expect(node.map.number("resources.watchdog_timeout", "u32")).toBe(2);
+    }
+  });
+
+  it.each<[change: string, make: () => void]>([
+    ["removes it", () => node.map.delete("resources.watchdog_timeout")],
+    ["has one out of range", () => node.map.setNumber("resources.watchdog_timeout", "u32", 500)],
+  ])("has the usual timeout after a reload that %s, as after a restart", (_change, make) => {
+    node.map.setString("resources.watchdog_device", "/dev/w");
+    node.map.setNumber("resources.watchdog_timeout", "u32", 20);
+    start();
+    done();
+    reload(make);
+    expect(node.map.number("resources.watchdog_timeout", "u32")).toBe(6);
+    expect(done()).toEqual(["timeout 6"]);
+    node.pass(6000);
+    expect(done()).toEqual(["tickle 3000", "tickle 6000"]);
+  });
+
+  it("replaces a timeout of the configuration that is out of range", () => {
+    node.map.setNumber("resources.watchdog_timeout", "u32", 500);
+    start();
+    expect(node.log.splice(0)[0]).toBe("warning Set watchdog_timeout is out of range (2..120).");
+    expect(node.map.number("resources.watchdog_timeout", "u32")).toBe(6);
+  });
+});
+
+describe("watched resources (spec services-quorum-cmap-cfg 7.2)", () => {
+  it("are found at the start and when they come, and get a period", () => {
+    resource("resources.system.load_15min.", "none");
+    start();
+    expect(node.log.splice(0)).toContain(
+      'info Fsm:load_15min event "config_changed", state "stopped" --> "running"',
+    );
+    expect(node.map.u64("resources.system.load_15min.poll_period")).toBe(6000n);
+    resource(MY, "quit");
+    expect(node.log.splice(0)).toEqual(['info Fsm:my event "config_changed", state "stopped" --> "running"']);
+    node.map.setString("resources.other.x.state", "running");
+    node.map.setString("resources.process.x.y.state", "running");
+    expect(node.log.splice(0)).toEqual([]);
+  });
+
+  it("without a recovery are watched when it comes", () => {
+    node.map.setString(`${MY}state`, "running");
+    start();
+    expect(node.log.splice(0)).toEqual([
+      "warning Watchdog not enabled by configuration",
+      "warning resource my missing a recovery key.",
+      "info no resources configured.",
+    ]);
+    node.map.setString(`${MY}recovery`, "reboot");
+    expect(node.log.splice(0)).toEqual(['info Fsm:my event "config_changed", state "stopped" --> "running"']);
+  });
+
+  it.each([
+    ["watchdog", ["alert NOT tickling the watchdog!"], []],
+    ["quit", ["alert NOT tickling the watchdog!"], []],
+    ["reboot", [], ["reboot"]],
+    ["shutdown", [], ["shutdown"]],
+    ["other", [], []],
+  ])("that fail are recovered by %s", (recovery, lines, expected) => {
+    resource(MY, recovery);
+    start();
+    node.map.setString(`${MY}state`, "failed");
+    node.map.setU64(`${MY}last_updated`, 1n);
+    node.log.splice(0);
+    node.pass(5999);
+    expect(node.log.splice(0)).toEqual([]);
+    node.pass(4000);
+    expect(node.log.splice(0)).toEqual([
+      `crit ${recovery} resource "my" failed!`,
+      'info Fsm:my event "failure", state "running" --> "failed"',
+      ...lines,
+    ]);
+    expect(done()).toEqual(expected);
+  });
+
+  it("fail when their monitor is late by half a period", () => {
+    node.map.setU64(`${MY}poll_period`, 1000n);
+    resource(MY, "other");
+    start();
+    node.map.setU64(`${MY}last_updated`, 5_500_000_000n);
+    node.log.splice(0);
+    node.pass(7000);
+    expect(node.log.splice(0)).toEqual([]);
+    node.pass(1000);
+    expect(node.log.splice(0)).toEqual([
+      "error last_updated 1000 ms too late, period:1000.",
+      'crit other resource "my" failed!',
+      'info Fsm:my event "failure", state "running" --> "failed"',
+    ]);
+    node.pass(10_000);
+    expect(node.log.splice(0)).toEqual([]);
+    node.map.setU64(`${MY}last_updated`, node.monotonicNs());
+    node.map.setString(`${MY}state`, "running again");
+    expect(node.log.splice(0)).toEqual(['info Fsm:my event "config_changed", state "failed" --> "running"']);
+  });
+
+  it.each([
+    ["is disabled", () => node.map.setString(`${MY}state`, "disabled")],
+    ["has no last_updated", () => node.map.delete(`${MY}last_updated`)],
+  ])("fail when one %s", (_what, change) => {
+    resource(MY, "other");
+    start();
+    change();
+    node.pass(12_000);
+    expect(node.log.splice(0)).toContain('crit other resource "my" failed!');
+  });
+
+  it("are left alone when their recovery is deleted", () => {
+    resource(MY, "reboot");
+    start();
+    node.map.delete(`${MY}recovery`);
+    node.map.setU64(`${MY}last_updated`, 1n);
+    node.pass(60_000);
+    expect([done(), node.timers.length]).toEqual([[], 1]);
+  });
+
+  it.each<[change: string, make: () => void]>([
+    ["deleted", () => node.map.delete(`${MY}poll_period`)],
+    ["refused", () => node.map.setU64(`${MY}poll_period`, 100n)],
+  ])("have the usual period when theirs is %s", (_change, make) => {
+    node.map.setU64(`${MY}poll_period`, 1000n);
+    resource(MY, "reboot");
+    start();
+    make();
+    node.pass(1000);
+    node.map.setU64(`${MY}last_updated`, node.monotonicNs());
+    // At 6 s it is 5 s old, which would be too late for a period of 1 s.
+    node.pass(5000);
+    expect(done()).toEqual([]);
+    node.pass(6000);
+    expect(done()).toEqual(["reboot"]);
+  });
+
+  it("rest while they are stopped, and go on", () => {
+    resource(MY, "other");
+    start();
+    node.map.setString(`${MY}state`, "stopped");
+    node.map.delete(`${MY}last_updated`);
+    node.pass(60_000);
+    expect(node.log.splice(0).filter((line) => line.startsWith("crit"))).toEqual([]);
+    node.map.setString(`${MY}state`, "running");
+    node.pass(6000);
+    expect(node.log.splice(0).filter((line) => line.startsWith("crit"))).toHaveLength(1);
+  });
+
+  it("follow another period, with the larger one at first", () => {
+    resource(MY, "other");
+    start();
+    node.pass(12_000);
+    node.map.setU64(`${MY}poll_period`, 1000n);
+    node.map.setString(`${MY}state`, "disabled");
+    node.log.splice(0);
+    node.pass(999);
+    expect(node.log.splice(0)).toEqual([]);
+    node.pass(1);
+    expect(node.log.splice(0)[0]).toBe('crit other resource "my" failed!');
+    node.map.setU64(`${MY}poll_period`, 3n);
+    expect(node.log.splice(0)[0]).toBe("warning Could NOT use poll_period:3 ms for resource my");
+  });
+
+  it("are forgotten when their state is deleted, and found again", () => {
+    resource(MY, "other", "disabled");
+    start();
+    node.log.splice(0);
+    node.map.delete(`${MY}current`);
+    node.map.delete(`${MY}state`);
+    node.pass(20_000);
+    expect(node.log.splice(0)).toEqual(['warning resource "my" deleted from cmap!']);
+    node.map.setString(`${MY}state`, "running");
+    expect(node.log.splice(0)).toEqual(['info Fsm:my event "config_changed", state "stopped" --> "running"']);
+  });
+
+  it("are left alone when the service ends", () => {
+    resource(MY, "reboot", "failed");
+    start();
+    engine.stop!();
+    resource("resources.process.late.", "reboot");
+    node.pass(60_000);
+    expect([done(), node.timers.length]).toEqual([[], 0]);
+  });
+});

@@ -1,2 +1,0 @@
-export type { Watchdog, WdEnvironment } from "./tickler.ts";
-export { createWdEngine } from "./wd-engine.ts";

@@ -1,1 +1,0 @@
-export { startYkd, type YkdSurroundings } from "./ykd-provider.ts";
