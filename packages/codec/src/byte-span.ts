@@ -1,5 +1,5 @@
 /**
- * A range of a larger buffer, with a view to read it. Spans are lent: the owner may point one elsewhere as soon as the
+ * A range of a larger buffer, with a view to read it. Spans are borrowed: the owner may point one elsewhere as soon as the
  * call returns, so a receiver must copy any bytes that it wants to keep. This lets a message travel from socket to
  * client without allocating an object.
  */

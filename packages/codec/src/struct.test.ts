@@ -1,6 +1,5 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { readerOf, readInLoop, writeInLoop, writerOf } from "./compiled-fields.ts";
 import {
   array,
   ByteSpan,
@@ -72,23 +71,6 @@ describe("struct", () => {
     expect(() => ringId.encode({ representative: -1, sequence: 0 })).toThrow(/ring id.representative/);
     expect(() => ringId.encode({ representative: 0, sequence: 2 ** 53 })).toThrow(CodecError);
     expect(() => struct("bad", 4, { x: [2, u32] })).toThrow(/bad.x: reaches beyond 4 bytes/);
-  });
-
-  it("reads and writes alike where code may not be made of text", () => {
-    const fields = [
-      ["a", 0, u32],
-      ["b c", 4, ringId],
-      ["flag", 19, u8],
-    ] as const;
-    const value = { a: 7, "b c": { representative: 3, sequence: 2 ** 40 }, flag: 255 };
-    const views = [writerOf(fields), writeInLoop(fields)].map((write) => {
-      const view = new DataView(new ArrayBuffer(24));
-      write(view, 2, value);
-      return view;
-    });
-    expect(views[0]!.buffer).toEqual(views[1]!.buffer);
-    expect(readerOf(fields)(views[0]!, 2)).toEqual(value);
-    expect(readInLoop(fields)(views[0]!, 2)).toEqual(value);
   });
 
   it("refuses a 64-bit number that JavaScript cannot hold exactly", () => {

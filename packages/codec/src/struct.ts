@@ -1,6 +1,5 @@
 import type { ByteSpan } from "./byte-span.ts";
 import { CodecError } from "./codec-error.ts";
-import { type PlacedFields, type Reader, readerOf, type Writer, writerOf } from "./compiled-fields.ts";
 import type { Field } from "./fields.ts";
 
 type Layout = Readonly<Record<string, readonly [offset: number, field: Field<unknown>]>>;
@@ -27,26 +26,24 @@ export interface Struct<T> extends Field<T> {
  * @throws CodecError when a field reaches beyond `size`
  */
 export function struct<const L extends Layout>(name: string, size: number, layout: L): Struct<Values<L>> {
-  const fields = Object.entries(layout).map(([field, [offset, type]]) => [field, offset, type] as const);
-  for (const [field, offset, type] of fields) {
+  const fields = Object.entries(layout).map(([field, [offset, type]]) => ({ field, offset, type }));
+  for (const { field, offset, type } of fields) {
     if (offset < 0 || offset + type.size > size)
       throw new CodecError(name, field, `reaches beyond ${size} bytes`);
   }
-  // These are generated on first use, because a program uses only some of the structures that it loads.
-  let reader: Reader | null = null;
-  let writer: Writer | null = null;
   const read = (view: DataView, at: number): Values<L> => {
-    reader ??= readerOf(fields);
-    return reader(view, at) as Values<L>;
+    const value: Record<string, unknown> = {};
+    for (const { field, offset, type } of fields) value[field] = type.read(view, at + offset);
+    return value as Values<L>;
   };
   /** Writes the fields into bytes that are already zeroed. */
   const fill = (view: DataView, at: number, value: Values<L>): void => {
-    writer ??= writerOf(fields);
-    try {
-      writer(view, at, value);
-    } catch (error) {
-      if (!(error instanceof CodecError)) throw error;
-      throw misfit(name, fields, value) ?? error;
+    for (const { field, offset, type } of fields) {
+      try {
+        type.write(view, at + offset, value[field]);
+      } catch (error) {
+        throw error instanceof CodecError ? new CodecError(name, field, error.message) : error;
+      }
     }
   };
   const write = (view: DataView, at: number, value: Values<L>): void => {
@@ -81,23 +78,6 @@ export function struct<const L extends Layout>(name: string, size: number, layou
       return bytes;
     },
   };
-}
-
-/** Finds the first field whose value does not fit, and returns an error that names the structure and the field. */
-function misfit(
-  name: string,
-  fields: PlacedFields,
-  value: Readonly<Record<string, unknown>>,
-): CodecError | null {
-  for (const [field, , type] of fields) {
-    try {
-      type.write(new DataView(new ArrayBuffer(type.size)), 0, value[field]);
-    } catch (error) {
-      if (error instanceof CodecError) return new CodecError(name, field, error.message);
-      throw error;
-    }
-  }
-  return null;
 }
 
 /** The type of the values that a structure holds. */
