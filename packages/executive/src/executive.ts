@@ -2,7 +2,7 @@ import type { ByteSpan } from "@corosync/codec";
 import { Icmap } from "@corosync/icmap";
 import type { CarrierServer, ConnectionHandler, PeerCredentials } from "@corosync/ipc";
 import { QuorumState, type ServiceEngine, type ServiceHost, type SyncCallbacks } from "@corosync/service";
-import type { ConfigurationChange, ProcessGroups, TotemGroup } from "@corosync/totem";
+import type { ConfigurationChange, ProcessGroups, TotemGroup } from "@corosync/virtual-synchrony";
 import type { AccessPolicy } from "./access-policy.ts";
 import { MemberKeys } from "./map-keys.ts";
 import { MessageRouter } from "./message-router.ts";

@@ -1,4 +1,4 @@
-import { MemoryGroups } from "@corosync/totem";
+import { MemoryGroups } from "@corosync/virtual-synchrony";
 
 /** Options of `LocalRing`. */
 export interface LocalRingOptions {

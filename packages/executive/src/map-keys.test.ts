@@ -1,6 +1,6 @@
 import { Icmap } from "@corosync/icmap";
 import type { ServiceEngine } from "@corosync/service";
-import type { ConfigurationChange } from "@corosync/totem";
+import type { ConfigurationChange } from "@corosync/virtual-synchrony";
 import { describe, expect, it } from "vitest";
 import { MemberKeys, ServiceKeys } from "./map-keys.ts";
 

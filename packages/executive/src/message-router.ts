@@ -1,7 +1,7 @@
 import type { ByteSpan } from "@corosync/codec";
 import type { Icmap } from "@corosync/icmap";
 import { messageId, requestHeader, type ServiceEngine } from "@corosync/service";
-import type { ProcessGroups, TotemGroup } from "@corosync/totem";
+import type { ProcessGroups, TotemGroup } from "@corosync/virtual-synchrony";
 import { ServiceKeys } from "./map-keys.ts";
 import type { RareLog } from "./rare-log.ts";
 

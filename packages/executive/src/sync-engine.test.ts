@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { ByteSpan } from "@corosync/codec";
 import type { SyncCallbacks } from "@corosync/service";
-import type { RingId } from "@corosync/totem";
+import type { RingId } from "@corosync/virtual-synchrony";
 import { describe, expect, it } from "vitest";
 import { SyncEngine } from "./sync-engine.ts";
 import { decodeSyncMessage, encodeBarrier, encodeServiceBuild } from "./sync-messages.ts";

@@ -1,6 +1,6 @@
 import { ByteSpan, CodecError } from "@corosync/codec";
 import type { SyncCallbacks } from "@corosync/service";
-import type { RingId } from "@corosync/totem";
+import type { RingId } from "@corosync/virtual-synchrony";
 import { decodeSyncMessage, encodeBarrier, encodeServiceBuild } from "./sync-messages.ts";
 
 /** The maximum number of distinct services across all nodes. */

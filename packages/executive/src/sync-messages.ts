@@ -1,6 +1,6 @@
 import { type ByteSpan, CodecError, i32, list, struct, u32, u64 } from "@corosync/codec";
 import { requestHeader } from "@corosync/service";
-import type { RingId } from "@corosync/totem";
+import type { RingId } from "@corosync/virtual-synchrony";
 
 // Messages of the group `sync` (spec services-cpg-sam 2.1). Their ids are bare function numbers.
 

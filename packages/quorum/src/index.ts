@@ -1,4 +1,11 @@
-export type { CauseKind, JoinedKind, LeftKind, MembershipReason, NodesReason, Reason } from "@corosync/totem";
+export type {
+  CauseKind,
+  JoinedKind,
+  LeftKind,
+  MembershipReason,
+  NodesReason,
+  Reason,
+} from "@corosync/virtual-synchrony";
 export {
   type MembersChange,
   Quorum,

@@ -1,6 +1,6 @@
 import { Quorum } from "@corosync/quorum";
 import { TestLink } from "@corosync/service/testing";
-import type { MembershipReason } from "@corosync/totem";
+import type { MembershipReason } from "@corosync/virtual-synchrony";
 import { describe, expect, it } from "vitest";
 import { QuorumNode } from "./quorum-node.ts";
 

@@ -2,7 +2,7 @@ import type { ByteSpan } from "@corosync/codec";
 import { createQuorumEngine, protocol, type QuorumEngineOptions } from "@corosync/quorum";
 import { encodeRequest, responseHeader, type ServiceEngine } from "@corosync/service";
 import { TestClient, TestNode } from "@corosync/service/testing";
-import type { MembershipReason } from "@corosync/totem";
+import type { MembershipReason } from "@corosync/virtual-synchrony";
 
 interface Written {
   readonly client: string;

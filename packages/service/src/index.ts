@@ -6,9 +6,9 @@ export {
   csErrorCode,
   type ServerConnection,
 } from "@corosync/ipc";
-export type { LogLevel } from "@corosync/totem";
 export * from "./client/index.ts";
 export type {
+  LogLevel,
   MessageHandler,
   RequestHandler,
   ServiceEngine,

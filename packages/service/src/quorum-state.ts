@@ -1,4 +1,4 @@
-import type { RingId } from "@corosync/totem";
+import type { RingId } from "@corosync/virtual-synchrony";
 
 const NO_RING: RingId = { representative: 0, sequence: 0 };
 

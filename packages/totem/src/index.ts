@@ -1,3 +1,17 @@
+export type {
+  CauseKind,
+  ConfigurationChange,
+  GroupReceiver,
+  JoinedKind,
+  LeftKind,
+  MembershipReason,
+  NodesReason,
+  ProcessGroups,
+  QueueLevel,
+  Reason,
+  RingId,
+  TotemGroup,
+} from "@corosync/virtual-synchrony";
 export { type CreateRingOptions, createRing } from "./create-ring/create-ring.ts";
 export type { RingEvent, RingEvents, RingMembership, RingMessage } from "./create-ring/event-queue.ts";
 export { JoinedRing } from "./create-ring/joined-ring.ts";
@@ -11,23 +25,6 @@ export {
   type TotemDriverOptions,
 } from "./driver.ts";
 export type { GroupCounters } from "./group/totem-groups.ts";
-export type {
-  CauseKind,
-  JoinedKind,
-  LeftKind,
-  MembershipReason,
-  NodesReason,
-  Reason,
-} from "./membership-reason.ts";
-export { MemoryGroups } from "./memory-groups.ts";
-export type {
-  ConfigurationChange,
-  GroupReceiver,
-  ProcessGroups,
-  QueueLevel,
-  RingId,
-  TotemGroup,
-} from "./process-group.ts";
 export type { RingCounters } from "./ring/counters.ts";
 export type { LogLevel, PacketBatch, RingEnvironment } from "./ring/environment.ts";
 export type { MembershipState } from "./ring/ring-core.ts";

@@ -1,7 +1,7 @@
 import { ByteSpan } from "@corosync/codec";
 import type { ServerConnection } from "@corosync/ipc";
 import type { MessageHandler, RequestHandler, ServiceEngine, ServiceHost } from "@corosync/service";
-import type { ConfigurationChange } from "@corosync/totem";
+import type { ConfigurationChange } from "@corosync/virtual-synchrony";
 import { CFG_SERVICE_ID, CRYPTO_PHASE, RING_FN } from "../protocol/message-ids.ts";
 import {
   cryptoReconfigMessage,

@@ -1,6 +1,6 @@
 import type { ServerConnection } from "@corosync/ipc";
 import type { MessageHandler, RequestHandler, ServiceEngine, ServiceHost } from "@corosync/service";
-import type { ConfigurationChange } from "@corosync/totem";
+import type { ConfigurationChange } from "@corosync/virtual-synchrony";
 import { CMAP_SERVICE_ID } from "../protocol/message-ids.ts";
 import { MembershipHistory } from "../statistics/membership-history.ts";
 import { StatisticsMap } from "../statistics/statistics-map.ts";

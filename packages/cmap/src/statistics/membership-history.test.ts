@@ -1,5 +1,5 @@
 import { textOf } from "@corosync/icmap";
-import type { ConfigurationChange, MembershipReason } from "@corosync/totem";
+import type { ConfigurationChange, MembershipReason } from "@corosync/virtual-synchrony";
 import { describe, expect, it } from "vitest";
 import { MembershipHistory } from "./membership-history.ts";
 import { StatisticsMap } from "./statistics-map.ts";

@@ -1,5 +1,5 @@
 import { stringValue } from "@corosync/icmap";
-import type { ConfigurationChange } from "@corosync/totem";
+import type { ConfigurationChange } from "@corosync/virtual-synchrony";
 import type { StatisticsMap } from "./statistics-map.ts";
 
 /** The number of changes that are kept: enough for a day with one change every 86 seconds. */

@@ -10,7 +10,7 @@ import {
   type SubscriptionEvent,
   subscribe,
 } from "@corosync/service";
-import type { MembershipReason } from "@corosync/totem";
+import type { MembershipReason } from "@corosync/virtual-synchrony";
 import { decodeModelOne, decodeNodeList } from "../protocol/events.ts";
 import {
   EVENT_ID,

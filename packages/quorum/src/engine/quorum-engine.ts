@@ -1,6 +1,6 @@
 import type { ServerConnection } from "@corosync/ipc";
 import type { MessageHandler, RequestHandler, ServiceEngine, ServiceHost } from "@corosync/service";
-import type { ConfigurationChange } from "@corosync/totem";
+import type { ConfigurationChange } from "@corosync/virtual-synchrony";
 import type { QuorumNotification } from "../protocol/events.ts";
 import { QUORUM_SERVICE_ID, QUORUM_TYPE } from "../protocol/messages.ts";
 import { ClientRequests } from "./client-requests.ts";

@@ -1,5 +1,5 @@
 import type { SyncCallbacks, SyncStart } from "@corosync/service";
-import type { MembershipReason, NodesReason } from "@corosync/totem";
+import type { MembershipReason, NodesReason } from "@corosync/virtual-synchrony";
 import type { NodeListNotification } from "../protocol/events.ts";
 
 /** The members as the service's own synchronizations show them (spec services-quorum-cmap-cfg 2.2). */

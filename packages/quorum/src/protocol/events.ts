@@ -1,5 +1,5 @@
 import { CodecError, i32, struct, u32, u64 } from "@corosync/codec";
-import type { MembershipReason } from "@corosync/totem";
+import type { MembershipReason } from "@corosync/virtual-synchrony";
 import { readMembershipReason } from "./membership-reason.ts";
 
 // Events (spec services-quorum-cmap-cfg 2.4), 24-byte header included in the size. Encoders write all but the header.

@@ -1,4 +1,4 @@
-import type { MembershipReason, NodesReason, Reason } from "@corosync/totem";
+import type { MembershipReason, NodesReason, Reason } from "@corosync/virtual-synchrony";
 
 /**
  * Clients receive reasons as JSON, since reasons are rare and meant for people. The input is validated because it may

@@ -1,6 +1,6 @@
 import { ByteSpan, CodecError } from "@corosync/codec";
 import type { LogLevel, ServiceHost } from "@corosync/service";
-import type { ConfigurationChange, ProcessGroups, RingId, TotemGroup } from "@corosync/totem";
+import type { ConfigurationChange, ProcessGroups, RingId, TotemGroup } from "@corosync/virtual-synchrony";
 import {
   ATTEMPT_MESSAGE,
   decodeMessage,

@@ -1,6 +1,6 @@
 import { ByteSpan } from "@corosync/codec";
 import { Icmap } from "@corosync/icmap";
-import type { ConfigurationChange } from "@corosync/totem";
+import type { ConfigurationChange } from "@corosync/virtual-synchrony";
 import type { ServiceEngine, ServiceHost } from "../engine.ts";
 import { messageId, writeRequestHeader } from "../message-header.ts";
 import { QuorumState } from "../quorum-state.ts";

@@ -1,4 +1,4 @@
-import { type ConfigurationChange, MemoryGroups } from "@corosync/totem";
+import { type ConfigurationChange, MemoryGroups } from "@corosync/virtual-synchrony";
 import { type OrderedNode, type OrderedRing, TotalOrder } from "./total-order.ts";
 
 /** A message and the group that it is sent to. */

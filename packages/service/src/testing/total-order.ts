@@ -1,4 +1,4 @@
-import type { ConfigurationChange, RingId } from "@corosync/totem";
+import type { ConfigurationChange, RingId } from "@corosync/virtual-synchrony";
 
 /** A ring of nodes in memory. */
 export interface OrderedRing<Message> {

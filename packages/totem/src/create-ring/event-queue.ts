@@ -1,4 +1,4 @@
-import type { RingId } from "../process-group.ts";
+import type { RingId } from "@corosync/virtual-synchrony";
 import { abortable } from "./abortable.ts";
 import { RingError } from "./ring-error.ts";
 

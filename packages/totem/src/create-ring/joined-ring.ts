@@ -1,7 +1,7 @@
 import type { ByteSpan } from "@corosync/codec";
+import type { ConfigurationChange, RingId } from "@corosync/virtual-synchrony";
 import type { TotemDriver } from "../driver.ts";
 import { requireDistinctAddresses } from "../member-list.ts";
-import type { ConfigurationChange, RingId } from "../process-group.ts";
 import type { RingCounters } from "../ring/counters.ts";
 import type { TotemSettings } from "../ring/totem-config.ts";
 import type { Totem } from "../totem.ts";

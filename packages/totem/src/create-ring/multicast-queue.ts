@@ -1,5 +1,5 @@
 import { ByteSpan } from "@corosync/codec";
-import type { ProcessGroups, TotemGroup } from "../process-group.ts";
+import type { ProcessGroups, TotemGroup } from "@corosync/virtual-synchrony";
 import { onAbort } from "./abortable.ts";
 import { RingError } from "./ring-error.ts";
 

@@ -5,7 +5,8 @@ import type {
   ProcessGroups,
   QueueLevel,
   TotemGroup,
-} from "../process-group.ts";
+} from "@corosync/virtual-synchrony";
+import { nextQueueLevel } from "@corosync/virtual-synchrony";
 import type { UpperLayer } from "../ring/environment.ts";
 import type { TotemBehaviour } from "../totem-behaviour.ts";
 import type { GroupSizes } from "../totem-observation.ts";
@@ -314,16 +315,4 @@ function longestUnfinished(family: ReadonlyMap<number, Assembly>): number {
   let longest = 0;
   for (const { unfinishedBytes } of family.values()) longest = Math.max(longest, unfinishedBytes);
   return longest;
-}
-
-/**
- * The level of a queue that is `usedPercent` full. Between the bands the previous level stands, so that
- * a queue at the edge of one does not make it flap (spec totem 14.6).
- */
-export function nextQueueLevel(previous: QueueLevel, usedPercent: number): QueueLevel {
-  if (usedPercent >= 75) return "critical";
-  if (usedPercent < 30) return "low";
-  if (usedPercent > 40 && usedPercent < 50) return "good";
-  if (usedPercent > 60 && usedPercent < 70) return "high";
-  return previous;
 }

@@ -5,7 +5,7 @@ import type {
   MembershipReason,
   NodesReason,
   Reason,
-} from "../membership-reason.ts";
+} from "@corosync/virtual-synchrony";
 import { formatRingId } from "../wire/ring-id-field.ts";
 import type { Failure } from "./failure-detector.ts";
 import { ascending } from "./node-set.ts";

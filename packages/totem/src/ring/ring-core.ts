@@ -1,5 +1,4 @@
-import type { CauseKind, Reason } from "../membership-reason.ts";
-import type { RingId } from "../process-group.ts";
+import type { CauseKind, Reason, RingId } from "@corosync/virtual-synchrony";
 import type { TotemBehaviour } from "../totem-behaviour.ts";
 import type { CommitToken } from "../wire/commit-token.ts";
 import { ORF_TOKEN_BYTES_MAX } from "../wire/orf-token.ts";

@@ -1,4 +1,4 @@
-import type { RingId } from "../process-group.ts";
+import type { RingId } from "@corosync/virtual-synchrony";
 import type { RingCore } from "./ring-core.ts";
 
 /**

@@ -1,5 +1,5 @@
 import { type ByteSpan, CodecError } from "@corosync/codec";
-import type { RingId } from "../process-group.ts";
+import type { RingId } from "@corosync/virtual-synchrony";
 import { TOTEM_BEHAVIOUR, type TotemBehaviour } from "../totem-behaviour.ts";
 import { checkHeader, describeHeaderFault, HeaderFault, PacketType } from "../wire/header.ts";
 import { decodeHoldCancel } from "../wire/hold-cancel.ts";

@@ -1,6 +1,5 @@
 import { ByteSpan } from "@corosync/codec";
-import type { MembershipReason } from "../membership-reason.ts";
-import type { ConfigurationChange } from "../process-group.ts";
+import type { ConfigurationChange, MembershipReason } from "@corosync/virtual-synchrony";
 import type { LogLevel, PacketBatch, RingEnvironment } from "../ring/environment.ts";
 import { type TotemConfig, type TotemSettings, totemConfig } from "../ring/totem-config.ts";
 import { Totem } from "../totem.ts";

@@ -1,5 +1,5 @@
 import { type ByteSpan, CodecError } from "@corosync/codec";
-import type { RingId } from "../process-group.ts";
+import type { RingId } from "@corosync/virtual-synchrony";
 import { PacketType, writeHeader } from "./header.ts";
 import { PROCESSOR_COUNT_MAX } from "./join.ts";
 import { NO_RING, readRingId, writeRingId } from "./ring-id-field.ts";

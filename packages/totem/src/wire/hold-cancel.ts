@@ -1,5 +1,5 @@
 import { type ByteSpan, CodecError } from "@corosync/codec";
-import type { RingId } from "../process-group.ts";
+import type { RingId } from "@corosync/virtual-synchrony";
 import { HEADER_BYTES, PacketType, writeHeader } from "./header.ts";
 import { RING_ID_BYTES, readRingId, writeRingId } from "./ring-id-field.ts";
 

@@ -1,4 +1,4 @@
-import type { RingId } from "../process-group.ts";
+import type { RingId } from "@corosync/virtual-synchrony";
 import { PacketType, writeHeader } from "./header.ts";
 import { writeRingId } from "./ring-id-field.ts";
 

@@ -1,4 +1,4 @@
-import type { RingId } from "../process-group.ts";
+import type { RingId } from "@corosync/virtual-synchrony";
 import { PacketType, writeHeader } from "./header.ts";
 import { RING_ID_BYTES, writeRingId } from "./ring-id-field.ts";
 

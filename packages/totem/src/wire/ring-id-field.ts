@@ -1,5 +1,5 @@
 import { CodecError } from "@corosync/codec";
-import type { RingId } from "../process-group.ts";
+import type { RingId } from "@corosync/virtual-synchrony";
 
 /** A ring id inside a packet: representative u32, sequence u64 (spec totem 2.2). */
 export const RING_ID_BYTES = 12;

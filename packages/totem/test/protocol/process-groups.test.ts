@@ -1,6 +1,6 @@
 import { ByteSpan } from "@corosync/codec";
+import { nextQueueLevel } from "@corosync/virtual-synchrony";
 import { describe, expect, it } from "vitest";
-import { nextQueueLevel } from "../../src/group/totem-groups.ts";
 import { GroupEnd } from "./group-end.ts";
 
 function hand(packets: readonly ByteSpan[], from: number, to: GroupEnd): void {

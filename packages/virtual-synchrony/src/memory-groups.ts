@@ -1,5 +1,4 @@
 import { ByteSpan } from "@corosync/codec";
-import { nextQueueLevel } from "./group/totem-groups.ts";
 import type {
   ConfigurationChange,
   GroupReceiver,
@@ -7,6 +6,7 @@ import type {
   QueueLevel,
   TotemGroup,
 } from "./process-group.ts";
+import { nextQueueLevel } from "./process-group.ts";
 
 /**
  * Process groups in memory, for programs on one host and for tests of services. A subclass decides when a

@@ -1,0 +1,18 @@
+export type {
+  CauseKind,
+  JoinedKind,
+  LeftKind,
+  MembershipReason,
+  NodesReason,
+  Reason,
+} from "./membership-reason.ts";
+export { MemoryGroups } from "./memory-groups.ts";
+export {
+  type ConfigurationChange,
+  type GroupReceiver,
+  nextQueueLevel,
+  type ProcessGroups,
+  type QueueLevel,
+  type RingId,
+  type TotemGroup,
+} from "./process-group.ts";
