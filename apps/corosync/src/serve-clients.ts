@@ -4,7 +4,7 @@ import { strerror } from "@corosync/codec";
 import type { Executive } from "@corosync/executive";
 import {
   AddressInUseError,
-  ConnectionPlaces,
+  ConnectionLimit,
   isAddressServed,
   listenStream,
   serviceAddress,
@@ -29,21 +29,27 @@ export function serveClients(
   native: Native | null,
 ): Promise<void> {
   const log = logs.subsystem("QB");
-  const places = clientPlaces();
-  const askPeer = native?.socketPeer ?? null;
+  const connectionLimit = clientLimit();
+  const getPeerCredentials = native?.socketPeer ?? null;
   const sharedMemory = native?.shareMemory ?? null;
   return executive.serve((service, handler) => {
     const address = serviceAddress(service, socketDirectory ?? undefined);
     log("info", `server name: ${service}`);
-    return listenStream({ service, address, handler, log, askPeer, sharedMemory, places }).catch(
-      (error: unknown) => {
-        if (error instanceof AddressInUseError) throw alreadyRunning(error);
-        const where = socketDirectory === null ? service : address;
-        const reason = `Can't listen for clients at ${where}: ${listenFault(error, address)}`;
-        logs.subsystem("SERV")("error", `Service engine '${service}' failed to load for reason '${reason}'`);
-        throw new DaemonExit(EXIT.serviceStart, reason, { cause: error });
-      },
-    );
+    return listenStream({
+      service,
+      address,
+      handler,
+      log,
+      getPeerCredentials,
+      sharedMemory,
+      connectionLimit,
+    }).catch((error: unknown) => {
+      if (error instanceof AddressInUseError) throw alreadyRunning(error);
+      const where = socketDirectory === null ? service : address;
+      const reason = `Can't listen for clients at ${where}: ${listenFault(error, address)}`;
+      logs.subsystem("SERV")("error", `Service engine '${service}' failed to load for reason '${reason}'`);
+      throw new DaemonExit(EXIT.serviceStart, reason, { cause: error });
+    });
   });
 }
 
@@ -74,9 +80,9 @@ const OWN_FILES = 150;
 const FEWEST_CLIENTS = 16;
 
 /** Limits the number of clients. Each one uses a file descriptor, and some must be left for the daemon. */
-function clientPlaces(): ConnectionPlaces {
-  const places = Math.min(MOST_CLIENTS, openFilesLimit() - OWN_FILES);
-  return new ConnectionPlaces(Math.max(FEWEST_CLIENTS, places));
+function clientLimit(): ConnectionLimit {
+  const files = Math.min(MOST_CLIENTS, openFilesLimit() - OWN_FILES);
+  return new ConnectionLimit(Math.max(FEWEST_CLIENTS, files));
 }
 
 function openFilesLimit(): number {

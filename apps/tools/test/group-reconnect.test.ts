@@ -1,17 +1,17 @@
 import { type Cluster, type CpgGroup, connect, type OpenConnection } from "@corosync/client";
 import { createCpgEngine } from "@corosync/cpg";
 import { createExecutive, type Executive, LocalRing } from "@corosync/executive";
-import { type ConnectionHandler, CsError, type MemoryCarrier, memoryCarrier } from "@corosync/ipc";
+import { type ConnectionHandler, CsError, type MemoryTransport, memoryTransport } from "@corosync/ipc";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 
 /** An executive in this process that is stopped, killed and started again. */
 class Node {
   #ring: LocalRing | null = null;
   #executive: Executive | null = null;
-  readonly #carriers = new Map<string, MemoryCarrier>();
+  readonly #transports = new Map<string, MemoryTransport>();
 
   readonly open: OpenConnection = (service) =>
-    this.#carriers.get(service)?.connect() ??
+    this.#transports.get(service)?.connect() ??
     Promise.reject(new CsError("CS_ERR_LIBRARY", `connect to ${service}`));
 
   async start(nodeId = 1): Promise<void> {
@@ -25,25 +25,25 @@ class Node {
       setTimer: () => () => undefined,
     });
     await this.#executive.serve((service: string, handler: ConnectionHandler) => {
-      const carrier = memoryCarrier(handler);
-      this.#carriers.set(service, carrier);
-      return carrier.server;
+      const transport = memoryTransport(handler);
+      this.#transports.set(service, transport);
+      return transport.server;
     });
   }
 
   /** Stops the executive cleanly, as SIGTERM would. */
   async stop(): Promise<void> {
-    this.#carriers.clear();
+    this.#transports.clear();
     await this.#executive?.close();
     this.#ring?.leave();
   }
 
   /** Ends the executive abruptly, as SIGKILL would. */
   async kill(): Promise<void> {
-    const carriers = [...this.#carriers.values()];
-    this.#carriers.clear();
+    const transports = [...this.#transports.values()];
+    this.#transports.clear();
     this.#ring?.leave();
-    await Promise.all(carriers.map(({ server }) => server.close()));
+    await Promise.all(transports.map(({ server }) => server.close()));
   }
 }
 

@@ -1,5 +1,5 @@
 import { CsError } from "@corosync/service";
-import { TestLink } from "@corosync/service/testing";
+import { TestConnector } from "@corosync/service/testing";
 import { describe, expect, it } from "vitest";
 import { CfgClient, type CfgEnvironment } from "../src/index.ts";
 import { CfgNode } from "./cfg-node.ts";
@@ -7,7 +7,7 @@ import { CfgNode } from "./cfg-node.ts";
 /** Creates an engine and a client. The engine's multicasts are delivered at once. */
 function connected(environment: Partial<CfgEnvironment> = {}): { node: CfgNode; client: CfgClient } {
   const node = new CfgNode(environment);
-  return { node, client: new CfgClient(new TestLink(node.engine, () => node.flush())) };
+  return { node, client: new CfgClient(new TestConnector(node.engine, () => node.flush())) };
 }
 
 describe("the client of cfg", () => {

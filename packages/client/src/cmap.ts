@@ -1,6 +1,6 @@
 import { CmapClient } from "@corosync/cmap";
 import { type LoadOptions, startLoad } from "@corosync/pload";
-import type { ServiceLink } from "@corosync/service";
+import type { ServiceConnector } from "@corosync/service";
 
 /** The configuration map of the node, and its statistics. */
 export class Cmap extends CmapClient {
@@ -8,9 +8,9 @@ export class Cmap extends CmapClient {
   readonly statistics: CmapClient;
 
   /** Only `connect` creates instances. */
-  constructor(link: ServiceLink) {
-    super(link);
-    this.statistics = new CmapClient(link, "stats");
+  constructor(connector: ServiceConnector) {
+    super(connector);
+    this.statistics = new CmapClient(connector, "stats");
   }
 }
 

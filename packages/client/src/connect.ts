@@ -11,8 +11,8 @@ import {
 import { Votequorum } from "@corosync/votequorum";
 import type { ReconnectOptions } from "./back-off.ts";
 import { Cmap, Pload } from "./cmap.ts";
+import { type ClusterEvent, Connections, type OpenConnection } from "./connections.ts";
 import { Cpg } from "./cpg.ts";
-import { type ClusterEvent, Link, type OpenConnection } from "./link.ts";
 import { Membership, type MembershipOptions } from "./membership/membership.ts";
 import { type MembershipRecord, readMembershipHistory } from "./membership/membership-history.ts";
 
@@ -69,7 +69,7 @@ export interface Cluster extends AsyncDisposable {
   /** False after `close`, and from the loss of a connection until it is restored. */
   readonly connected: boolean;
   /** Longest pause between two attempts to reach a lost executive, in ms; 0 without the option `reconnect`. */
-  readonly longestPauseMs: number;
+  readonly maxReconnectDelayMs: number;
   /** Returns the client of a service that another package provides. It closes with the cluster. */
   service<Client>(service: ServiceClient<Client>): Client;
   /**
@@ -98,41 +98,41 @@ export interface Cluster extends AsyncDisposable {
  */
 export async function connect(options: ConnectOptions = {}): Promise<Cluster> {
   const { reconnect = false } = options;
-  const link = new Link({
+  const connections = new Connections({
     open: options.open ?? streams(options),
     waitUntilReady: options.waitUntilReady ?? true,
     reconnect: reconnect === false ? null : reconnect === true ? {} : reconnect,
   });
   try {
-    await findExecutive(link, options.services ?? SERVICES, options.signal);
+    await findExecutive(connections, options.services ?? SERVICES, options.signal);
   } catch (error) {
-    await link.close();
+    await connections.close();
     throw error;
   }
   const hooks = new Set<() => Promise<void>>();
   const close = async () => {
     if (hooks.size > 0) await Promise.allSettled([...hooks].map((hook) => hook()));
-    await link.close();
+    await connections.close();
   };
-  const cmap = new Cmap(link.of("cmap"));
+  const cmap = new Cmap(connections.of("cmap"));
   const services = {
-    quorum: new Quorum(link.of("quorum")),
-    votequorum: new Votequorum(link.of("votequorum")),
+    quorum: new Quorum(connections.of("quorum")),
+    votequorum: new Votequorum(connections.of("votequorum")),
   };
   return {
-    cpg: new Cpg(link.of("cpg")),
+    cpg: new Cpg(connections.of("cpg")),
     cmap,
-    cfg: new CfgClient(link.of("cfg")),
+    cfg: new CfgClient(connections.of("cfg")),
     ...services,
     pload: new Pload(cmap),
     membership: (membership = {}) => Membership.open(services, membership),
     membershipHistory: (signal) => readMembershipHistory(cmap.statistics, signal),
     get connected() {
-      return link.connected;
+      return connections.connected;
     },
-    longestPauseMs: link.longestPauseMs,
-    service: ({ ipcName, createClient }) => createClient(link.of(ipcName)),
-    on: (type, listener, listen) => link.listeners.on(type, listener, listen),
+    maxReconnectDelayMs: connections.maxReconnectDelayMs,
+    service: ({ ipcName, createClient }) => createClient(connections.of(ipcName)),
+    on: (type, listener, listen) => connections.listeners.on(type, listener, listen),
     beforeClose: (hook) => {
       hooks.add(hook);
       return () => void hooks.delete(hook);
@@ -144,7 +144,7 @@ export async function connect(options: ConnectOptions = {}): Promise<Cluster> {
 
 /** Resolves when one of the services has answered. @throws the first error when none did */
 async function findExecutive(
-  link: Link,
+  connections: Connections,
   services: readonly string[],
   signal: AbortSignal | undefined,
 ): Promise<void> {
@@ -154,7 +154,7 @@ async function findExecutive(
   );
   for (const [index, service] of services.entries()) {
     try {
-      await link.of(service).shared(signal);
+      await connections.of(service).shared(signal);
       return;
     } catch (error) {
       signal?.throwIfAborted();

@@ -8,7 +8,7 @@ import {
   readLocalNodeId,
   readMembership,
 } from "@corosync/cpg";
-import type { ServiceLink } from "@corosync/service";
+import type { ServiceConnector } from "@corosync/service";
 
 /** Options of `join`. */
 export interface CpgJoinOptions extends CpgGroupOptions {
@@ -28,10 +28,10 @@ export interface GroupListOptions {
 
 /** Process groups: join them, and see who is in them. */
 export class Cpg {
-  readonly #link: ServiceLink;
+  readonly #connector: ServiceConnector;
 
-  constructor(link: ServiceLink) {
-    this.#link = link;
+  constructor(connector: ServiceConnector) {
+    this.#connector = connector;
   }
 
   /**
@@ -39,21 +39,21 @@ export class Cpg {
    * @throws CsError CS_ERR_EXIST when this process is a member already, CS_ERR_NAME_TOO_LONG
    */
   join(name: GroupName, options: CpgJoinOptions = {}): Promise<CpgGroup> {
-    return CpgGroup.join(this.#link, name, { ...options, pid: options.pid ?? process.pid });
+    return CpgGroup.join(this.#connector, name, { ...options, pid: options.pid ?? process.pid });
   }
 
   /** The members of any group, by node id and pid. */
   async membership(name: GroupName, signal?: AbortSignal): Promise<CpgMember[]> {
-    return readMembership(await this.#link.shared(signal), name, signal);
+    return readMembership(await this.#connector.shared(signal), name, signal);
   }
 
   /** All groups and their processes in the cluster. */
   async *groups(options: GroupListOptions = {}): AsyncGenerator<GroupEntry, void, undefined> {
-    yield* iterateGroups(await this.#link.shared(options.signal), options);
+    yield* iterateGroups(await this.#connector.shared(options.signal), options);
   }
 
   /** The node id of the executive we are connected to. */
   async localNodeId(signal?: AbortSignal): Promise<number> {
-    return readLocalNodeId(await this.#link.shared(signal), signal);
+    return readLocalNodeId(await this.#connector.shared(signal), signal);
   }
 }

@@ -56,7 +56,7 @@ export {
   type ListenOptions,
   type Reconnected,
   type ServiceClient,
-  type ServiceLink,
+  type ServiceConnector,
   type Session,
   type SessionHandler,
   type Subscription,
@@ -79,8 +79,8 @@ export { deviceStateText, voteFlagWords } from "@corosync/votequorum";
 export type { ReconnectOptions } from "./back-off.ts";
 export type { Cmap, Pload } from "./cmap.ts";
 export { type Cluster, type ConnectOptions, connect } from "./connect.ts";
+export type { ClusterEvent, OpenConnection } from "./connections.ts";
 export type { Cpg, CpgJoinOptions, GroupListOptions } from "./cpg.ts";
-export type { ClusterEvent, OpenConnection } from "./link.ts";
-export type { MembershipEvent } from "./membership/event-place.ts";
+export type { MembershipEvent } from "./membership/event-order.ts";
 export type { Membership, MembershipOptions } from "./membership/membership.ts";
 export type { MembershipRecord } from "./membership/membership-history.ts";

@@ -1,16 +1,16 @@
 import { connect, type OpenConnection } from "@corosync/client";
-import { type ConnectionHandler, CsError, type MemoryCarrier, memoryCarrier } from "@corosync/ipc";
+import { type ConnectionHandler, CsError, type MemoryTransport, memoryTransport } from "@corosync/ipc";
 import { describe, expect, it } from "vitest";
 
-/** A service that answers local_get with its node id, over a memory carrier. */
+/** A service that answers local_get with its node id, over a memory transport. */
 class NodeIdService implements ConnectionHandler {
-  readonly carrier: MemoryCarrier = memoryCarrier(this);
+  readonly transport: MemoryTransport = memoryTransport(this);
   /** Errors to refuse the next clients with. */
   readonly refusals: number[] = [];
   opened = 0;
   closed = 0;
 
-  readonly open: OpenConnection = () => this.carrier.connect();
+  readonly open: OpenConnection = () => this.transport.connect();
 
   accept(): number {
     return this.refusals.shift() ?? 0;
@@ -71,15 +71,15 @@ describe("connect", () => {
     const cluster = await connect({
       open: (name) => {
         names.push(name);
-        return service.carrier.connect();
+        return service.transport.connect();
       },
     });
     const question = new Uint8Array(new Int32Array([0, 0, 16, 0]).buffer);
     const counter = cluster.service({
       ipcName: "count",
-      createClient: (link) => ({
+      createClient: (connector) => ({
         count: async () =>
-          new DataView((await (await link.shared()).request(question)).buffer).getUint32(24, true),
+          new DataView((await (await connector.shared()).request(question)).buffer).getUint32(24, true),
       }),
     });
     expect(await counter.count()).toBe(42);
@@ -118,8 +118,8 @@ describe("connect", () => {
 
   it("connects anew for the next question when the connection broke", async () => {
     let service = new NodeIdService();
-    const cluster = await connect({ open: () => service.carrier.connect() });
-    await service.carrier.server.close();
+    const cluster = await connect({ open: () => service.transport.connect() });
+    await service.transport.server.close();
     const first = await cluster.cpg.localNodeId().catch((error: unknown) => error);
     expect(first).toBeInstanceOf(CsError);
     service = new NodeIdService();

@@ -1,17 +1,17 @@
 import { createCpgEngine } from "@corosync/cpg";
-import { type ConnectionHandler, CsError, type MemoryCarrier, memoryCarrier } from "@corosync/ipc";
+import { type ConnectionHandler, CsError, type MemoryTransport, memoryTransport } from "@corosync/ipc";
 import { createQuorumEngine } from "@corosync/quorum";
 import type { ServiceEngine } from "@corosync/service";
 import { TestNode, TestRing } from "@corosync/service/testing";
 import { createVotequorumEngine } from "@corosync/votequorum";
 import type { OpenConnection } from "../src/index.ts";
 
-/** One daemon: the engines of cpg, quorum, votequorum and what the test adds, behind carriers in memory. */
+/** One daemon: the engines of cpg, quorum, votequorum and what the test adds, behind transports in memory. */
 class DaemonNode extends TestNode {
-  readonly #carriers = new Map<string, MemoryCarrier>();
+  readonly #transports = new Map<string, MemoryTransport>();
 
   readonly open: OpenConnection = (service) =>
-    this.#carriers.get(service)?.connect() ??
+    this.#transports.get(service)?.connect() ??
     Promise.reject(new CsError("CS_ERR_LIBRARY", `connect to ${service}`));
 
   constructor(
@@ -30,13 +30,14 @@ class DaemonNode extends TestNode {
     const providers = { votes: cluster.provider };
     for (const engine of [createCpgEngine(), createQuorumEngine({ providers }), ...more]) this.start(engine);
     for (const engine of this.engines)
-      if (engine.ipcName !== null) this.#carriers.set(engine.ipcName, memoryCarrier(this.#handler(engine)));
+      if (engine.ipcName !== null)
+        this.#transports.set(engine.ipcName, memoryTransport(this.#handler(engine)));
   }
 
   /** As in an executive: while services synchronize, requests that need the ring wait. */
   override setSynchronizing(synchronizing: boolean): void {
     super.setSynchronizing(synchronizing);
-    for (const { server } of this.#carriers.values()) {
+    for (const { server } of this.#transports.values()) {
       server.setFlowControl(synchronizing ? 2 : 0, true);
       if (!synchronizing) server.resume();
     }
@@ -44,9 +45,9 @@ class DaemonNode extends TestNode {
 
   /** Stops the daemon as SIGKILL would. */
   async die(): Promise<void> {
-    const carriers = [...this.#carriers.values()];
-    this.#carriers.clear();
-    await Promise.all(carriers.map(({ server }) => server.close()));
+    const transports = [...this.#transports.values()];
+    this.#transports.clear();
+    await Promise.all(transports.map(({ server }) => server.close()));
   }
 
   #handler(engine: ServiceEngine): ConnectionHandler {

@@ -2,8 +2,8 @@ import type { OpenConnection } from "@corosync/client";
 import {
   type ConnectionHandler,
   CsError,
-  type MemoryCarrier,
-  memoryCarrier,
+  type MemoryTransport,
+  memoryTransport,
   type ServerConnection,
 } from "@corosync/ipc";
 
@@ -19,7 +19,7 @@ export class FakeExecutive implements ConnectionHandler {
   /** Errors to refuse the next clients with, as negative errnos. */
   readonly refusals: number[] = [];
   life = 0;
-  #carrier: MemoryCarrier | null = null;
+  #transport: MemoryTransport | null = null;
   readonly #connections = new Set<ServerConnection>();
   readonly #waiting: (() => void)[] = [];
 
@@ -30,7 +30,7 @@ export class FakeExecutive implements ConnectionHandler {
 
   readonly open: OpenConnection = (service) => {
     const served = this.names === null || this.names.includes(service);
-    if (this.#carrier !== null && served) return this.#carrier.connect();
+    if (this.#transport !== null && served) return this.#transport.connect();
     this.refused++;
     for (const look of this.#waiting.splice(0)) look();
     return Promise.reject(new CsError("CS_ERR_LIBRARY", `connect to ${service}`));
@@ -38,13 +38,13 @@ export class FakeExecutive implements ConnectionHandler {
 
   start(): void {
     this.life++;
-    this.#carrier = memoryCarrier(this);
+    this.#transport = memoryTransport(this);
   }
 
   async stop(): Promise<void> {
-    const carrier = this.#carrier;
-    this.#carrier = null;
-    await carrier?.server.close();
+    const transport = this.#transport;
+    this.#transport = null;
+    await transport?.server.close();
   }
 
   /** Resolves after `count` more connection attempts have failed. */

@@ -21,8 +21,8 @@ interface Number {
 /** A subscription to the numbers that the executive sends. */
 const numbers: ServiceClient<ReturnType<typeof subscribe<Number>>> = {
   ipcName: "numbers",
-  createClient: (link) =>
-    subscribe<Number>(link, {
+  createClient: (connector) =>
+    subscribe<Number>(connector, {
       start: async (connection, signal) => {
         await ask(connection, encodeBareRequest(0), "numbers start", signal);
       },
@@ -196,8 +196,8 @@ describe("a cluster that reconnects", () => {
     let refuses = false;
     const stubborn: ServiceClient<ReturnType<typeof subscribe<Number>>> = {
       ipcName: "numbers",
-      createClient: (link) =>
-        subscribe<Number>(link, {
+      createClient: (connector) =>
+        subscribe<Number>(connector, {
           start: () => (refuses ? Promise.reject(new CsError("CS_ERR_EXIST", "start")) : Promise.resolve()),
           decode: () => null,
         }),

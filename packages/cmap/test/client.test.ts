@@ -1,14 +1,14 @@
 import { CmapClient, type CmapTracking, type CmapType, protocol, StatisticsMap } from "@corosync/cmap";
 import { bigValue, numberValue, stringValue } from "@corosync/icmap";
-import { TestLink } from "@corosync/service/testing";
+import { TestConnector } from "@corosync/service/testing";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { CmapNode } from "./cmap-node.ts";
 
 function client(statistics = new StatisticsMap(), handled?: (requestId: number | null) => void) {
   const node = new CmapNode({ statistics });
-  const link = new TestLink(node.engine, handled);
-  return { node, link, cmap: new CmapClient(link), stats: new CmapClient(link, "stats") };
+  const connector = new TestConnector(node.engine, handled);
+  return { node, connector, cmap: new CmapClient(connector), stats: new CmapClient(connector, "stats") };
 }
 
 async function all<T>(items: AsyncIterable<T>): Promise<T[]> {
@@ -200,11 +200,11 @@ describe("tracking through the client", () => {
   });
 
   it("goes on after a reconnect, and says so", async () => {
-    const { cmap, node, link } = client();
+    const { cmap, node, connector } = client();
     const tracking = await cmap.track("k.", { prefix: true });
     node.map.setNumber("k.a", "u8", 1);
     expect(await take(tracking, 1)).toEqual([["add", "k.a", 1, undefined]]);
-    await link.break();
+    await connector.break();
     expect(await take(tracking, 2)).toEqual(["disconnected", "reconnected"]);
     node.map.setNumber("k.a", "u8", 2);
     expect(await take(tracking, 1)).toEqual([["modify", "k.a", 2, 1]]);
@@ -216,7 +216,7 @@ describe("the map of statistics through the client", () => {
     const statistics = new StatisticsMap();
     statistics.add("stats.srp.x", { type: "u64", read: () => bigValue("u64", 7n) });
     statistics.add("stats.name", { type: "str", read: () => stringValue("n") });
-    const { cmap, stats, link } = client(statistics);
+    const { cmap, stats, connector } = client(statistics);
     expect((await all(stats.keys())).map(({ key, length }) => [key, length])).toEqual([
       ["stats.name", 0],
       ["stats.srp.x", 8],
@@ -224,7 +224,7 @@ describe("the map of statistics through the client", () => {
     expect(await stats.get("stats.srp.x")).toMatchObject({ value: 7n });
     expect(await cmap.find("stats.srp.x")).toBeUndefined();
     await expect(stats.set("stats.srp.x", "u64", 0)).rejects.toEqual(code("CS_ERR_ACCESS"));
-    await link.break();
+    await connector.break();
     expect(await stats.get("stats.name")).toMatchObject({ value: "n" });
   });
 

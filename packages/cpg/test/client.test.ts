@@ -300,7 +300,7 @@ describe("events", () => {
   it("in fragments end the group of a receiver that lacks the deliver callback", async () => {
     const { connection, group } = await joined({ receiver: {} as CpgReceiver });
     connection.fragment(100, PARTIAL_TYPE.first, 2, bytes("a"));
-    // The carrier takes the exception and closes the connection.
+    // The transport takes the exception and closes the connection.
     expect(() => connection.fragment(100, PARTIAL_TYPE.last, 2, bytes("b"))).toThrow(TypeError);
     connection.break(null);
     expect(await group.closed).toMatchObject({ code: "CS_ERR_LIBRARY" });

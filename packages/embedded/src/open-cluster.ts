@@ -1,5 +1,5 @@
 import type { Cluster } from "@corosync/client";
-import { type MemoryCarrier, memoryCarrier } from "@corosync/ipc";
+import { type MemoryTransport, memoryTransport } from "@corosync/ipc";
 import { connectNode } from "./connect-node.ts";
 import { connectThread } from "./node-thread.ts";
 import { type NodeOptions, ringConfig, startNode } from "./start-node.ts";
@@ -22,11 +22,11 @@ export interface OpenClusterOptions extends NodeOptions {
  */
 export async function openCluster(options: OpenClusterOptions | URL): Promise<Cluster> {
   if (options instanceof URL) return await connectThread(options);
-  const carriers = new Map<string, MemoryCarrier>();
+  const transports = new Map<string, MemoryTransport>();
   const leave = await startNode(options, (service, handler) => {
-    const carrier = memoryCarrier(handler, { service });
-    carriers.set(service, carrier);
-    return carrier.server;
+    const transport = memoryTransport(handler, { service });
+    transports.set(service, transport);
+    return transport.server;
   });
   const { signal } = options;
   const { failureTimeoutMs, tokenTimeoutMs } = ringConfig(options);
@@ -35,6 +35,6 @@ export async function openCluster(options: OpenClusterOptions | URL): Promise<Cl
     unwatch();
     await leave();
   };
-  const open = (service: string) => carriers.get(service)!.connect();
+  const open = (service: string) => transports.get(service)!.connect();
   return await connectNode({ open, ...(signal === undefined ? {} : { signal }) }, end);
 }

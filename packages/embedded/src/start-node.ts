@@ -3,7 +3,7 @@ import { createCmapEngine } from "@corosync/cmap";
 import { createCpgEngine } from "@corosync/cpg";
 import { createExecutive } from "@corosync/executive";
 import { Icmap } from "@corosync/icmap";
-import type { CarrierServer, ConnectionHandler } from "@corosync/ipc";
+import type { ConnectionHandler, TransportServer } from "@corosync/ipc";
 import { createQuorumEngine } from "@corosync/quorum";
 import type { LogLevel, ServiceEngine } from "@corosync/service";
 import {
@@ -57,7 +57,7 @@ export function ringConfig({ members, settings = {} }: NodeOptions): TotemConfig
  */
 export async function startNode(
   options: NodeOptions,
-  serve: (service: string, handler: ConnectionHandler) => CarrierServer,
+  serve: (service: string, handler: ConnectionHandler) => TransportServer,
 ): Promise<() => Promise<void>> {
   const { nodeId, members, transport, services = [], log = () => undefined } = options;
   const mustGrow = services.some(({ needsGrowingRingSequence }) => needsGrowingRingSequence);

@@ -1,6 +1,6 @@
 import type { ByteSpan } from "@corosync/codec";
 import { Icmap } from "@corosync/icmap";
-import type { CarrierServer, ConnectionHandler, PeerCredentials } from "@corosync/ipc";
+import type { ConnectionHandler, PeerCredentials, TransportServer } from "@corosync/ipc";
 import { QuorumState, type ServiceEngine, type ServiceHost, type SyncCallbacks } from "@corosync/service";
 import type { ConfigurationChange, ProcessGroups, TotemGroup } from "@corosync/virtual-synchrony";
 import type { AccessPolicy } from "./access-policy.ts";
@@ -55,8 +55,11 @@ export interface ExecutiveOptions {
   readonly clients?: ClientObserver;
 }
 
-/** Opens one carrier for a service's listening name. */
-export type Listen = (service: string, handler: ConnectionHandler) => CarrierServer | Promise<CarrierServer>;
+/** Opens one transport for a service's listening name. */
+export type Listen = (
+  service: string,
+  handler: ConnectionHandler,
+) => TransportServer | Promise<TransportServer>;
 
 /** A running host of services. `createExecutive` returns it. */
 export interface Executive {
@@ -67,7 +70,7 @@ export interface Executive {
   readonly quorum: QuorumState;
   /** True from the start, and from each configuration change, to the end of the synchronization. */
   readonly synchronizing: boolean;
-  /** Lets clients of all services connect through one more carrier. */
+  /** Lets clients of all services connect through one more transport. */
   serve(listen: Listen): Promise<void>;
   /** Calls `listener` after each completed synchronization. Returns a function that removes the listener. */
   onSynchronized(listener: (ring: ConfigurationChange) => void): () => void;

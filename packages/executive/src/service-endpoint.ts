@@ -1,10 +1,10 @@
 import type { ByteSpan } from "@corosync/codec";
 import type {
-  CarrierServer,
   ConnectionHandler,
   PeerCredentials,
   RequestOutcome,
   ServerConnection,
+  TransportServer,
 } from "@corosync/ipc";
 import { csErrorCode, responseHeader, type ServiceEngine } from "@corosync/service";
 
@@ -28,9 +28,9 @@ export interface EndpointEnvironment {
   readonly clients: ClientObserver | null;
 }
 
-/** The clients of one service, over all its carriers. */
+/** The clients of one service, over all its transports. */
 export class ServiceEndpoint implements ConnectionHandler {
-  readonly #servers: CarrierServer[] = [];
+  readonly #servers: TransportServer[] = [];
   /** Open connections, oldest first. */
   readonly #connections = new Set<ServerConnection>();
   #word: FlowControlWord = 0;
@@ -43,7 +43,7 @@ export class ServiceEndpoint implements ConnectionHandler {
     readonly environment: EndpointEnvironment,
   ) {}
 
-  attach(server: CarrierServer): void {
+  attach(server: TransportServer): void {
     this.#servers.push(server);
     server.setFlowControl(this.#word, this.#serving);
     server.setTurnShare(this.#turnShare);
@@ -95,7 +95,7 @@ export class ServiceEndpoint implements ConnectionHandler {
     for (const server of this.#servers) server.setTurnShare(share);
   }
 
-  /** Makes the carriers offer the deferred requests again. */
+  /** Makes the transports offer the deferred requests again. */
   offerAgain(): void {
     for (const server of this.#servers) server.resume();
   }

@@ -1,5 +1,5 @@
 import { createExecutive } from "@corosync/executive";
-import { type MemoryCarrier, memoryCarrier, type ServerConnection } from "@corosync/ipc";
+import { type MemoryTransport, memoryTransport, type ServerConnection } from "@corosync/ipc";
 import { CS_OK, encodeBareRequest, type RequestHandler, writeResponseHeader } from "@corosync/service";
 import { BusNode, TotalOrderBus } from "@corosync/service/testing";
 import { expect, it } from "vitest";
@@ -8,7 +8,7 @@ import { silentService } from "./test-cluster.ts";
 const HEADER_BYTES = 24;
 const ANSWERED = 0;
 const WITH_TWO_EVENTS = 1;
-const PUT_OFF_ONCE = 2;
+const DEFERRED_ONCE = 2;
 const UNKNOWN = 3;
 
 function answer(connection: ServerConnection): "done" {
@@ -24,7 +24,7 @@ function requestHandlers(bus: TotalOrderBus): RequestHandler[] {
     for (const id of [1, 2]) writeResponseHeader(connection.event(HEADER_BYTES), id, CS_OK);
     return answer(connection);
   };
-  handlers[PUT_OFF_ONCE] = (connection) => {
+  handlers[DEFERRED_ONCE] = (connection) => {
     if (room) return answer(connection);
     room = true;
     // The token that triggers the retry must not arrive before the request has been deferred.
@@ -47,23 +47,23 @@ async function countersAfter(request: number) {
     nowMs: () => 0,
     setTimer: () => () => undefined,
   });
-  let carrier: MemoryCarrier | null = null;
+  let transport: MemoryTransport | null = null;
   await executive.serve((_service, handler) => {
-    carrier = memoryCarrier(handler);
-    return carrier.server;
+    transport = memoryTransport(handler);
+    return transport.server;
   });
   bus.install([1]);
   bus.settle();
-  const client = await carrier!.connect();
+  const client = await transport!.connect();
   await client.request(encodeBareRequest(request));
   return connections[0]!.counters;
 }
 
 it.each([
-  ["is answered", ANSWERED, { events: 0, putOff: 0, invalidRequests: 0 }],
-  ["causes two events", WITH_TWO_EVENTS, { events: 2, eventsTaken: 2, putOff: 0, invalidRequests: 0 }],
-  ["finds no room on the ring at first", PUT_OFF_ONCE, { events: 0, putOff: 1, invalidRequests: 0 }],
-  ["the service does not have", UNKNOWN, { events: 0, putOff: 0, invalidRequests: 1 }],
+  ["is answered", ANSWERED, { events: 0, deferred: 0, invalidRequests: 0 }],
+  ["causes two events", WITH_TWO_EVENTS, { events: 2, eventsTaken: 2, deferred: 0, invalidRequests: 0 }],
+  ["finds no room on the ring at first", DEFERRED_ONCE, { events: 0, deferred: 1, invalidRequests: 0 }],
+  ["the service does not have", UNKNOWN, { events: 0, deferred: 0, invalidRequests: 1 }],
 ])("a request that %s is counted as that", async (_what, request, counted) => {
   expect(await countersAfter(request)).toMatchObject({ requests: 1, responses: 1, ...counted });
 });

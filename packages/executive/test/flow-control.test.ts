@@ -47,7 +47,7 @@ async function pair(): Promise<StackCluster> {
 
 /** A member on node 1 that stops reading from its connection once it has joined. */
 async function sleeper(cluster: StackCluster, pid: number): Promise<void> {
-  const connection = await cluster.carrier(1).connect();
+  const connection = await cluster.transport(1).connect();
   const joining = CpgGroup.join(soleConnection(connection), "g", { pid });
   await cluster.during(joining);
   connection.pause();
@@ -99,7 +99,7 @@ describe("a client that joins and dies in a loop", () => {
     const sizes = cluster.engines.get(1)!.sizes;
     const times = 300;
     for (let i = 0; i < times; i++) {
-      const connection = await cluster.carrier(1).connect();
+      const connection = await cluster.transport(1).connect();
       await cluster.during(CpgGroup.join(soleConnection(connection), "g", { pid: 7 }));
       await cluster.during(connection.close());
     }
@@ -115,7 +115,7 @@ describe("a client that joins and dies in a loop", () => {
     let deaths = 0;
     const liveAndDie = async (cluster: StackCluster, pid: number) => {
       while (going) {
-        const connection = await cluster.carrier(1 + (pid % 2)).connect();
+        const connection = await cluster.transport(1 + (pid % 2)).connect();
         await CpgGroup.join(soleConnection(connection), "g", { pid });
         await connection.close();
         deaths++;
@@ -191,7 +191,7 @@ describe("while a synchronization runs", () => {
     while (!member.group.flowControlled) await nextTurn();
     expect(cluster.executives.get(1)!.synchronizing).toBe(true);
     for (let number = 0; number < 50; number++) await member.group.multicast(numbered(number, 100));
-    const connection = await cluster.carrier(1).connect();
+    const connection = await cluster.transport(1).connect();
     let joined = false;
     const joining = CpgGroup.join(soleConnection(connection), "g", { pid: 3 }).then((group) => {
       joined = true;

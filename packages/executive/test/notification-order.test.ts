@@ -6,8 +6,8 @@ import { createExecutive, type Executive } from "@corosync/executive";
 import { Icmap } from "@corosync/icmap";
 import {
   type ConnectionHandler,
-  type MemoryCarrier,
-  memoryCarrier,
+  type MemoryTransport,
+  memoryTransport,
   type ServerConnection,
 } from "@corosync/ipc";
 import { createQuorumEngine, protocol as quorum } from "@corosync/quorum";
@@ -108,14 +108,14 @@ function cpgText(event: Uint8Array): string {
   return id === cpg.EVENT_ID.confchg ? "cpg membership" : "cpg message";
 }
 
-const servers: MemoryCarrier["server"][] = [];
+const servers: MemoryTransport["server"][] = [];
 afterEach(() => Promise.all(servers.splice(0).map((server) => server.close())));
 
 /** Nodes of one vote each, and clients of node 1. */
 class QuorumCluster {
   readonly bus = new TotalOrderBus();
   readonly handlers = new Map<string, ConnectionHandler>();
-  readonly carriers = new Map<string, MemoryCarrier>();
+  readonly transports = new Map<string, MemoryTransport>();
   readonly executives = new Map<number, Executive>();
   #log: (() => string)[] = [];
 
@@ -141,13 +141,13 @@ class QuorumCluster {
       setTimer: () => () => undefined,
     });
     await executive.serve((service, handler) => {
-      const carrier = memoryCarrier(handler);
+      const transport = memoryTransport(handler);
       if (nodeId === 1) {
         this.handlers.set(service, handler);
-        this.carriers.set(service, carrier);
+        this.transports.set(service, transport);
       }
-      servers.push(carrier.server);
-      return carrier.server;
+      servers.push(transport.server);
+      return transport.server;
     });
     this.executives.set(nodeId, executive);
     this.form([nodeId]);
@@ -308,7 +308,7 @@ describe("notifications of one change (spec services-quorum-cmap-cfg 2.5)", () =
     cluster.form([1, 2, 3]);
     const seen: string[] = [];
     const connected = async (service: string, describe: (event: Uint8Array) => string) => {
-      const client = await cluster.carriers.get(service)!.connect();
+      const client = await cluster.transports.get(service)!.connect();
       client.onEvent = (event) => seen.push(describe(event.copy()).split(" ").slice(0, 2).join(" "));
       return client;
     };

@@ -75,7 +75,7 @@ class Program {
   ) {}
 
   static async join(cluster: StackCluster): Promise<Program> {
-    const program = new Program(cluster, await cluster.carrier(1).connect());
+    const program = new Program(cluster, await cluster.transport(1).connect());
     const fields = { name: Uint8Array.from(Buffer.from("g")), pid: PID, flags: 0 };
     const error = await program.#ask(encodeRequest(REQUEST_ID.join, protocol.joinRequest, fields));
     expect(error).toBe(OK);

@@ -1,22 +1,22 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { CpgGroup, type CpgServiceEngine, createCpgEngine, type JoinOptions } from "@corosync/cpg";
 import { createExecutive, type Executive } from "@corosync/executive";
-import { type MemoryCarrier, type MemoryCarrierOptions, memoryCarrier } from "@corosync/ipc";
+import { type MemoryTransport, type MemoryTransportOptions, memoryTransport } from "@corosync/ipc";
 import { soleConnection } from "@corosync/service";
 import { BusNode, TotalOrderBus } from "@corosync/service/testing";
 
-/** Executives on a bus, with clients over memory carriers: everything but the network. */
+/** Executives on a bus, with clients over memory transports: everything but the network. */
 export class StackCluster {
   readonly bus = new TotalOrderBus();
   readonly executives = new Map<number, Executive>();
   readonly engines = new Map<number, CpgServiceEngine>();
-  readonly #carriers = new Map<number, MemoryCarrier>();
+  readonly #transports = new Map<number, MemoryTransport>();
   readonly log: string[] = [];
   #nextPid = 1;
   /** Rounds of the ring until now. */
   rounds = 0;
 
-  constructor(readonly carrierOptions: MemoryCarrierOptions = {}) {}
+  constructor(readonly transportOptions: MemoryTransportOptions = {}) {}
 
   async start(...ids: number[]): Promise<void> {
     for (const id of ids) {
@@ -34,9 +34,9 @@ export class StackCluster {
         },
       });
       await executive.serve((_service, handler) => {
-        const carrier = memoryCarrier(handler, this.carrierOptions);
-        this.#carriers.set(id, carrier);
-        return carrier.server;
+        const transport = memoryTransport(handler, this.transportOptions);
+        this.#transports.set(id, transport);
+        return transport.server;
       });
       this.executives.set(id, executive);
     }
@@ -46,15 +46,15 @@ export class StackCluster {
   kill(id: number): void {
     this.bus.remove(id);
     this.executives.delete(id);
-    void this.#carriers.get(id)?.server.close();
+    void this.#transports.get(id)?.server.close();
   }
 
-  carrier(nodeId: number): MemoryCarrier {
-    return this.#carriers.get(nodeId)!;
+  transport(nodeId: number): MemoryTransport {
+    return this.#transports.get(nodeId)!;
   }
 
   async join(nodeId: number, name: string, options: Partial<JoinOptions> = {}): Promise<CpgGroup> {
-    const connection = await this.carrier(nodeId).connect();
+    const connection = await this.transport(nodeId).connect();
     return this.during(CpgGroup.join(soleConnection(connection), name, { pid: this.#nextPid++, ...options }));
   }
 

@@ -1,7 +1,7 @@
 import { ByteSpan } from "@corosync/codec";
 import { type CpgBehaviour, createCpgEngine, protocol } from "@corosync/cpg";
 import { createExecutive, type Executive } from "@corosync/executive";
-import type { CarrierServer, ConnectionHandler, ServerConnection } from "@corosync/ipc";
+import type { ConnectionHandler, ServerConnection, TransportServer } from "@corosync/ipc";
 import {
   encodeBareRequest,
   encodeRequest,
@@ -147,8 +147,8 @@ export class TestClient implements ServerConnection {
   }
 }
 
-/** A carrier whose clients are objects of the test. */
-export class TestServer implements CarrierServer {
+/** A transport whose clients are objects of the test. */
+export class TestServer implements TransportServer {
   word: 0 | 1 | 2 = 0;
   readonly clients = new Set<TestClient>();
 

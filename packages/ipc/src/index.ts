@@ -1,17 +1,14 @@
-export type { EventLoop } from "./byte-channel.ts";
-export type { CarrierLog } from "./carrier-log.ts";
-export type { ClientLimits } from "./client-end.ts";
-export type { ServerLimits } from "./client-limits.ts";
+export type { ClientLimits } from "./client/ipc-client.ts";
+export type { EventLoop } from "./protocol/byte-channel.ts";
 export type {
-  CarrierServer,
   ClientConnection,
   ConnectionHandler,
   PeerCredentials,
   RequestOutcome,
   ServerConnection,
-} from "./connection.ts";
-export { type ConnectionCounters, newConnectionCounters } from "./connection-counters.ts";
-export { ConnectionPlaces } from "./connection-places.ts";
+  TransportServer,
+} from "./protocol/connection.ts";
+export { type ConnectionCounters, newConnectionCounters } from "./protocol/connection.ts";
 export {
   CS_ERROR_NAMES,
   CS_OK,
@@ -19,12 +16,23 @@ export {
   type CsErrorCode,
   type CsErrorName,
   csErrorCode,
-} from "./cs-error.ts";
-export { isAddressServed } from "./edge/address-in-use.ts";
-export { type ConnectStreamOptions, connectStream } from "./edge/connect-stream.ts";
-export { AddressInUseError, type ListenStreamOptions, listenStream } from "./edge/listen-stream.ts";
-export { connectPort, type PortServer, type PortServerOptions, servePorts } from "./edge/port-carrier.ts";
-export { serviceAddress } from "./edge/service-address.ts";
-export type { SharedMemory, SharedWords } from "./edge/shared-memory.ts";
-export type { AskPeer } from "./edge/socket-peer.ts";
-export { type MemoryCarrier, type MemoryCarrierOptions, memoryCarrier } from "./memory-carrier.ts";
+} from "./protocol/cs-error.ts";
+export type { ServerLimits } from "./server/limits.ts";
+export { ConnectionLimit } from "./server/limits.ts";
+export type { TransportLog } from "./server/transport-log.ts";
+export type { SharedMemory, SharedWords } from "./transports/libqb/shared-memory.ts";
+export {
+  type MemoryTransport,
+  type MemoryTransportOptions,
+  memoryTransport,
+} from "./transports/memory/memory-transport.ts";
+export {
+  connectPort,
+  type PortServer,
+  type PortServerOptions,
+  servePorts,
+} from "./transports/port/port-transport.ts";
+export { isAddressServed, serviceAddress } from "./transports/stream/address.ts";
+export { type ConnectStreamOptions, connectStream } from "./transports/stream/connect.ts";
+export { AddressInUseError, type ListenStreamOptions, listenStream } from "./transports/stream/listen.ts";
+export type { GetPeerCredentials } from "./transports/stream/socket-channel.ts";

@@ -1,9 +1,9 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { type ClientConnection, CsError } from "../src/index.ts";
-import { CARRIERS, type CarrierUnderTest, type OpenOptions } from "./carriers.ts";
 import { ASK, Echo, POST } from "./echo.ts";
 import { fillReply, fillRequest, isReply, range, request } from "./messages.ts";
+import { type OpenOptions, TRANSPORTS, type TransportUnderTest } from "./transports.ts";
 
 function post(client: ClientConnection, from: number, to: number, length = 64): void {
   for (let number = from; number < to; number++) {
@@ -28,24 +28,24 @@ async function someTurns(): Promise<void> {
   for (let turn = 0; turn < 30; turn++) await new Promise((resolve) => setImmediate(resolve));
 }
 
-describe.each(CARRIERS)("carrier: $name", (kind) => {
+describe.each(TRANSPORTS)("transport: $name", (kind) => {
   let echo = new Echo();
-  const running: CarrierUnderTest[] = [];
+  const running: TransportUnderTest[] = [];
   const lines: string[] = [];
-  const start = async (options: OpenOptions = {}): Promise<CarrierUnderTest> => {
-    const carrier = await kind.open(echo, {
+  const start = async (options: OpenOptions = {}): Promise<TransportUnderTest> => {
+    const transport = await kind.open(echo, {
       log: (level, text) => lines.push(`${level} ${text}`),
       ...options,
     });
-    running.push(carrier);
-    return carrier;
+    running.push(transport);
+    return transport;
   };
   beforeEach(() => {
     echo = new Echo();
     lines.length = 0;
   });
   afterEach(async () => {
-    for (const carrier of running.splice(0)) await carrier.dispose();
+    for (const transport of running.splice(0)) await transport.dispose();
   });
 
   describe("requests", () => {
@@ -275,7 +275,7 @@ describe.each(CARRIERS)("carrier: $name", (kind) => {
     });
 
     it("close after the answer to a last request, or when the server does nothing", async () => {
-      const { connect } = await start({ clientLimits: { patienceMs: 100 } });
+      const { connect } = await start({ clientLimits: { stallTimeoutMs: 100 } });
       const client = await connect();
       post(client, 0, 50, 1000);
       await client.close(request(ASK, 24, 50));

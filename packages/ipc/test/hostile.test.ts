@@ -1,11 +1,11 @@
 import fc from "fast-check";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import type { ByteSink, IdentityCheck } from "../src/byte-channel.ts";
-import type { ServerLimits } from "../src/client-limits.ts";
-import { encodeFrame, FrameType } from "../src/frame.ts";
-import { encodeHello, FEATURE_PROVE_IDENTITY } from "../src/handshake.ts";
-import { MemoryChannel } from "../src/memory-channel.ts";
-import { ServerEnd } from "../src/server-end.ts";
+import type { ByteSink, IdentityCheck } from "../src/protocol/byte-channel.ts";
+import { encodeFrame, FrameType } from "../src/protocol/frame.ts";
+import { encodeHello, FEATURE_PROVE_IDENTITY } from "../src/protocol/handshake.ts";
+import { IpcServer } from "../src/server/ipc-server.ts";
+import type { ServerLimits } from "../src/server/limits.ts";
+import { MemoryChannel } from "../src/transports/memory/memory-transport.ts";
 import { ASK, Echo } from "./echo.ts";
 import { ManualLoop } from "./manual-loop.ts";
 import { request } from "./messages.ts";
@@ -19,7 +19,7 @@ class RawPeer implements ByteSink {
   got = Buffer.alloc(0);
   over = false;
 
-  constructor(loop: ManualLoop, server: ServerEnd) {
+  constructor(loop: ManualLoop, server: IpcServer) {
     const [near, far] = MemoryChannel.pair(loop);
     this.channel = near;
     near.sink = this;
@@ -43,9 +43,9 @@ describe("a hostile peer", () => {
   let lines: string[] = [];
   let server = newServer();
 
-  function newServer(limits: Partial<ServerLimits> = {}, identity: IdentityCheck | null = null): ServerEnd {
+  function newServer(limits: Partial<ServerLimits> = {}, identity: IdentityCheck | null = null): IpcServer {
     let id = 0;
-    return new ServerEnd({
+    return new IpcServer({
       service: "cpg",
       handler: echo,
       loop,

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { type ClientConnection, memoryCarrier } from "../src/index.ts";
+import { type ClientConnection, memoryTransport } from "../src/index.ts";
 import { ASK, Echo } from "./echo.ts";
 import { ManualLoop } from "./manual-loop.ts";
 import { fillReply, range, request } from "./messages.ts";
@@ -15,7 +15,7 @@ async function connected(loop: ManualLoop, connecting: Promise<ClientConnection>
   return connecting;
 }
 
-describe("memory carrier on an injected loop", () => {
+describe("memory transport on an injected loop", () => {
   it("does the same in the same order each time, and nothing outside the loop's turns", async () => {
     const traces: string[][] = [];
     for (let run = 0; run < 2; run++) {
@@ -23,8 +23,11 @@ describe("memory carrier on an injected loop", () => {
       const echo = new Echo();
       const trace: string[] = [];
       let id = 0;
-      const carrier = memoryCarrier(echo, { loop, nextConnectionId: () => ++id });
-      const clients = [await connected(loop, carrier.connect()), await connected(loop, carrier.connect())];
+      const transport = memoryTransport(echo, { loop, nextConnectionId: () => ++id });
+      const clients = [
+        await connected(loop, transport.connect()),
+        await connected(loop, transport.connect()),
+      ];
       echo.before = (connection, message) => {
         trace.push(`request ${message.u32(16)} of ${connection.id}`);
         for (const other of echo.opened) fillReply(other.event(64), 1, message.u32(16));
@@ -47,21 +50,21 @@ describe("memory carrier on an injected loop", () => {
     const loop = new ManualLoop();
     const echo = new Echo();
     const credentials = { pid: 1, uid: 2, gid: 3 };
-    const carrier = memoryCarrier(echo, { loop, credentials });
-    await connected(loop, carrier.connect());
+    const transport = memoryTransport(echo, { loop, credentials });
+    await connected(loop, transport.connect());
     expect(echo.opened[0]!.credentials).toEqual(credentials);
   });
 
   it("serves clients while the word is not 0 when it is told to", async () => {
     const loop = new ManualLoop();
     const echo = new Echo();
-    const carrier = memoryCarrier(echo, { loop });
-    const client = await connected(loop, carrier.connect());
-    carrier.server.setFlowControl(2);
+    const transport = memoryTransport(echo, { loop });
+    const client = await connected(loop, transport.connect());
+    transport.server.setFlowControl(2);
     void client.request(request(ASK, 24, 5));
     loop.run();
     expect(echo.taken).toEqual([]);
-    carrier.server.setFlowControl(2, true);
+    transport.server.setFlowControl(2, true);
     loop.run();
     expect([echo.taken, client.flowControl]).toEqual([[5], 2]);
   });
@@ -69,9 +72,9 @@ describe("memory carrier on an injected loop", () => {
   it("gives a client that waits for a stuck server up in time", async () => {
     const loop = new ManualLoop();
     const echo = new Echo();
-    const carrier = memoryCarrier(echo, { loop });
-    const client = await connected(loop, carrier.connect());
-    carrier.server.setFlowControl(1);
+    const transport = memoryTransport(echo, { loop });
+    const client = await connected(loop, transport.connect());
+    transport.server.setFlowControl(1);
     client.send(64).write(0, request(ASK, 64));
     const closing = client.close();
     loop.run();
@@ -79,7 +82,7 @@ describe("memory carrier on an injected loop", () => {
     expect(echo.closed).toEqual([]);
     loop.advance(1);
     await closing;
-    carrier.server.setFlowControl(0);
+    transport.server.setFlowControl(0);
     loop.run();
     expect(echo.taken).toEqual([0]);
     expect(echo.closed.length).toBe(1);
@@ -88,15 +91,15 @@ describe("memory carrier on an injected loop", () => {
   it("sends what was on its way before it closes, however slow the server", async () => {
     const loop = new ManualLoop();
     const echo = new Echo();
-    const carrier = memoryCarrier(echo, { loop });
-    const client = await connected(loop, carrier.connect());
-    carrier.server.setFlowControl(1);
+    const transport = memoryTransport(echo, { loop });
+    const client = await connected(loop, transport.connect());
+    transport.server.setFlowControl(1);
     loop.run();
     for (const number of range(0, 10)) client.send(300_000).write(0, request(ASK, 300_000, number));
     loop.run();
     const closing = client.close();
     loop.advance(29_999);
-    carrier.server.setFlowControl(0);
+    transport.server.setFlowControl(0);
     loop.run();
     await closing;
     expect(echo.taken).toEqual(range(0, 10));
@@ -104,9 +107,9 @@ describe("memory carrier on an injected loop", () => {
 
   it("gives a server up that takes nothing for half a minute", async () => {
     const loop = new ManualLoop();
-    const carrier = memoryCarrier(new Echo(), { loop });
-    const client = await connected(loop, carrier.connect());
-    carrier.server.setFlowControl(1);
+    const transport = memoryTransport(new Echo(), { loop });
+    const client = await connected(loop, transport.connect());
+    transport.server.setFlowControl(1);
     loop.run();
     for (const number of range(0, 10)) client.send(300_000).write(0, request(ASK, 300_000, number));
     loop.run();
@@ -127,8 +130,8 @@ describe("memory carrier on an injected loop", () => {
   it("fails a question whose answer lies behind events that the program does not take", async () => {
     const loop = new ManualLoop();
     const echo = new Echo();
-    const carrier = memoryCarrier(echo, { loop, clientLimits: { heldBytes: 500 } });
-    const client = await connected(loop, carrier.connect());
+    const transport = memoryTransport(echo, { loop, clientLimits: { heldBytes: 500 } });
+    const client = await connected(loop, transport.connect());
     let events = 0;
     client.onEvent = () => events++;
     const ask = async (patient: boolean) => {
@@ -150,8 +153,8 @@ describe("memory carrier on an injected loop", () => {
   });
 
   it("refuses to connect once the server is closed", async () => {
-    const carrier = memoryCarrier(new Echo());
-    await carrier.server.close();
-    await expect(carrier.connect()).rejects.toMatchObject({ code: "CS_ERR_LIBRARY" });
+    const transport = memoryTransport(new Echo());
+    await transport.server.close();
+    await expect(transport.connect()).rejects.toMatchObject({ code: "CS_ERR_LIBRARY" });
   });
 });

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { memoryCarrier } from "../src/index.ts";
+import { memoryTransport } from "../src/index.ts";
 import { Echo } from "./echo.ts";
 import { ManualLoop } from "./manual-loop.ts";
 import { fillReply, range } from "./messages.ts";
@@ -14,13 +14,13 @@ async function slowReaders(count: number) {
   const loop = new ManualLoop();
   const echo = new Echo();
   const lines: string[] = [];
-  const carrier = memoryCarrier(echo, {
+  const transport = memoryTransport(echo, {
     loop,
     log: (_level, text) => lines.push(text),
     limits: { totalQueuedBytes: LIMIT_BYTES },
   });
   const join = async (index: number) => {
-    const connecting = carrier.connect();
+    const connecting = transport.connect();
     loop.run();
     const client = await connecting;
     const reader = { client, served: echo.opened[index]!, told: 0, read: 0, slow: true };

@@ -13,17 +13,17 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { inspect } from "node:util";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { encodeFrame, FrameType } from "../src/frame.ts";
-import { encodeHello } from "../src/handshake.ts";
 import {
   AddressInUseError,
-  type AskPeer,
-  type CarrierServer,
   connectStream,
+  type GetPeerCredentials,
   isAddressServed,
   listenStream,
   serviceAddress,
+  type TransportServer,
 } from "../src/index.ts";
+import { encodeFrame, FrameType } from "../src/protocol/frame.ts";
+import { encodeHello } from "../src/protocol/handshake.ts";
 import { ASK, Echo, POST } from "./echo.ts";
 import { fillReply, isReply, range, request } from "./messages.ts";
 
@@ -56,17 +56,17 @@ it("says where nobody answers, and what to do", async () => {
   expect(inspect(error)).not.toContain("x00");
 });
 
-describe("stream carrier", () => {
+describe("stream transport", () => {
   let directory = "";
   let abstract = "";
   let path = "";
-  const servers: (CarrierServer | Server)[] = [];
+  const servers: (TransportServer | Server)[] = [];
   const listen = async (
     address: string,
     handler = new Echo(),
-    askPeer: AskPeer | null = null,
-  ): Promise<CarrierServer> => {
-    const server = await listenStream({ service: "test", address, handler, askPeer });
+    getPeerCredentials: GetPeerCredentials | null = null,
+  ): Promise<TransportServer> => {
+    const server = await listenStream({ service: "test", address, handler, getPeerCredentials });
     servers.push(server);
     return server;
   };
@@ -218,9 +218,9 @@ describe("stream carrier", () => {
     const echo = new Echo();
     const server = await listen(abstract, echo);
     let open = false;
-    let putOff = false;
+    let deferred = false;
     echo.before = () => {
-      putOff ||= !open;
+      deferred ||= !open;
       return open ? "done" : "later";
     };
     const socket = dial({ path: abstract });
@@ -233,7 +233,7 @@ describe("stream carrier", () => {
     await new Promise<void>((resolve) => {
       socket.write(Buffer.concat(frames), () => resolve());
     });
-    await echo.until(() => putOff);
+    await echo.until(() => deferred);
     socket.destroy();
     await new Promise((resolve) => socket.once("close", resolve));
     open = true;

@@ -17,7 +17,7 @@ export const service: ServicePackage & ServiceClient<Locks> = {
       throw new RangeError(`lease_timeout must be between 100 and 9999999 ms, but is "${text}"`);
     return new LockEngine(text === undefined ? undefined : Number(text));
   },
-  createClient: (link) => new Locks(link),
+  createClient: (connector) => new Locks(connector),
 };
 
 /** The client of each cluster, so that a program's candidacies share one connection. */

@@ -1,6 +1,6 @@
 import { ByteSpan } from "@corosync/codec";
-import type { Answer, ServerConnection, ServiceEngine, ServiceHost } from "@corosync/service";
-import { answering, hearing, Outbox, sendEvent } from "@corosync/service";
+import type { RequestResult, ServerConnection, ServiceEngine, ServiceHost } from "@corosync/service";
+import { messageHandler, Outbox, requestHandler, sendEvent } from "@corosync/service";
 import { defaultLeaseMs, LeaseTable } from "./lock-leases.ts";
 import { CLAIMS_MAX, type Claim, LockTable } from "./lock-table.ts";
 import { decode, EVENT, encode, type LockMessage, MESSAGE } from "./protocol.ts";
@@ -31,18 +31,18 @@ export class LockEngine implements ServiceEngine {
   readonly #table = new LockTable(this, (claim, event) => this.#tell(claim, event));
   readonly sync = this.#table;
   readonly requests = [
-    answering(true, (connection, bytes) => this.#acquire(connection, decode(bytes))),
-    answering(false, (connection, bytes) => this.#release(connection, decode(bytes).number)),
-    answering(false, (_, bytes) => this.#status(decode(bytes).name)),
-    answering(false, (connection, bytes) => this.#renew(connection, decode(bytes))),
+    requestHandler(true, (connection, bytes) => this.#acquire(connection, decode(bytes))),
+    requestHandler(false, (connection, bytes) => this.#release(connection, decode(bytes).number)),
+    requestHandler(false, (_, bytes) => this.#status(decode(bytes).name)),
+    requestHandler(false, (connection, bytes) => this.#renew(connection, decode(bytes))),
   ];
   readonly messages = [
-    hearing(this, (nodeId, bytes) => this.#table.acquired(nodeId, decode(bytes))),
-    hearing(this, (nodeId, bytes) => this.#released(nodeId, decode(bytes))),
-    hearing(this, (nodeId, bytes) => this.#table.claimed(nodeId, decode(bytes))),
-    hearing(this, (nodeId, bytes) => this.#table.stated(nodeId, decode(bytes))),
-    hearing(this, (nodeId, bytes) => this.#confirm(nodeId, decode(bytes))),
-    hearing(this, (nodeId, bytes) => this.#confirmed(nodeId, decode(bytes))),
+    messageHandler(this, (nodeId, bytes) => this.#table.acquired(nodeId, decode(bytes))),
+    messageHandler(this, (nodeId, bytes) => this.#released(nodeId, decode(bytes))),
+    messageHandler(this, (nodeId, bytes) => this.#table.claimed(nodeId, decode(bytes))),
+    messageHandler(this, (nodeId, bytes) => this.#table.stated(nodeId, decode(bytes))),
+    messageHandler(this, (nodeId, bytes) => this.#confirm(nodeId, decode(bytes))),
+    messageHandler(this, (nodeId, bytes) => this.#confirmed(nodeId, decode(bytes))),
   ];
   host!: ServiceHost;
   #outbox!: Outbox;
@@ -71,7 +71,7 @@ export class LockEngine implements ServiceEngine {
       if (connection === gone) this.#release(connection, number);
   }
 
-  #acquire(connection: ServerConnection, { number, flag, name }: LockMessage): Answer {
+  #acquire(connection: ServerConnection, { number, flag, name }: LockMessage): RequestResult {
     const wish = `${connection.id}/${number}`;
     if (name === "") return "CS_ERR_INVALID_PARAM";
     if (this.#wishes.has(wish)) return "CS_ERR_EXIST";
@@ -82,7 +82,7 @@ export class LockEngine implements ServiceEngine {
     return "CS_OK";
   }
 
-  #release({ id: client }: ServerConnection, number: number): Answer {
+  #release({ id: client }: ServerConnection, number: number): RequestResult {
     this.#wishes.get(`${client}/${number}`)?.stopTimer?.();
     const isKnown = this.#wishes.delete(`${client}/${number}`);
     // A client that has lost its lock releases it, too. That ends the lease, which the next holder waits for.
@@ -96,7 +96,7 @@ export class LockEngine implements ServiceEngine {
     this.#table.released(nodeId, message);
   }
 
-  #renew(connection: ServerConnection, request: LockMessage): Answer {
+  #renew(connection: ServerConnection, request: LockMessage): RequestResult {
     const wish = this.#wishes.get(`${connection.id}/${request.number}`);
     if (wish?.grant === undefined) return "CS_ERR_NOT_EXIST";
     this.#watchHolder(wish);
@@ -144,7 +144,7 @@ export class LockEngine implements ServiceEngine {
     return this.leaseMs ?? defaultLeaseMs(this.host);
   }
 
-  #status(name: string): Answer {
+  #status(name: string): RequestResult {
     const queue = this.#table.queue(name);
     const [first] = queue;
     if (first === undefined || first.token === 0n) return encode({ ticket: BigInt(queue.size) });

@@ -1,4 +1,11 @@
-import { abortable, ask, CsError, type ServiceLink, SharedConnection, whenAborted } from "@corosync/service";
+import {
+  abortable,
+  ask,
+  CsError,
+  type ServiceConnector,
+  SharedConnection,
+  whenAborted,
+} from "@corosync/service";
 import { type Clock, Lease, SYSTEM_CLOCK } from "./lease.ts";
 import { decode, EVENT, encode, type LockMessage, REQUEST } from "./protocol.ts";
 
@@ -40,9 +47,9 @@ export class Locks {
   #lastNumber = 0;
 
   /** @param clock only simulations pass one */
-  constructor(link: ServiceLink, clock = SYSTEM_CLOCK) {
+  constructor(connector: ServiceConnector, clock = SYSTEM_CLOCK) {
     this.#clock = clock;
-    this.#connection = new SharedConnection(link, {
+    this.#connection = new SharedConnection(connector, {
       resume: async (connection) => {
         connection.onEvent = (event) => this.#told(event.copy());
       },

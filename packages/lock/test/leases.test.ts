@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { type Clock, type Lock, Locks, service } from "@corosync/lock";
-import { TestLink, TestNode } from "@corosync/service/testing";
+import { TestConnector, TestNode } from "@corosync/service/testing";
 import { beforeEach, expect, it } from "vitest";
 import { LockCluster } from "./lock-cluster.ts";
 
@@ -20,7 +20,7 @@ class Program implements Clock {
   lock: Lock | null = null;
 
   constructor(nodeId: number) {
-    this.locks = new Locks(new TestLink(cluster.node(nodeId).engine), this);
+    this.locks = new Locks(new TestConnector(cluster.node(nodeId).engine), this);
     programs.push(this);
     this.locks.acquire("a").then(
       (lock) => {

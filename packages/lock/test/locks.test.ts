@@ -1,6 +1,6 @@
 import { service } from "@corosync/lock";
-import type { ServiceLink } from "@corosync/service";
-import { TestLink } from "@corosync/service/testing";
+import type { ServiceConnector } from "@corosync/service";
+import { TestConnector } from "@corosync/service/testing";
 import { beforeEach, describe, expect, it, vi } from "vitest";
 import { LockCluster } from "./lock-cluster.ts";
 
@@ -15,8 +15,8 @@ beforeEach(() => {
 });
 
 const settle = () => delivering && cluster.settle();
-const newLink = () => new TestLink(cluster.node(1).engine, settle);
-const connect = async () => service.createClient(newLink());
+const newConnector = () => new TestConnector(cluster.node(1).engine, settle);
+const connect = async () => service.createClient(newConnector());
 
 describe("Locks", () => {
   it("acquires, tells its token, and releases", async () => {
@@ -114,44 +114,44 @@ describe("Locks", () => {
   });
 
   it("loses everything with its connection, and the engine lets go of it", async () => {
-    const [link, others] = [newLink(), await connect()];
-    const locks = service.createClient(link);
+    const [connector, others] = [newConnector(), await connect()];
+    const locks = service.createClient(connector);
     const lock = await locks.acquire("a");
     const held = await others.acquire("b");
     const waiting = locks.acquire("b");
     waiting.catch(() => undefined);
     await locks.status("b");
-    await link.close();
+    await connector.close();
     await expect(waiting).rejects.toMatchObject({ name: "CsError" });
     expect(lock.signal.aborted).toBe(true);
     await held.release();
     for (const name of ["a", "b"]) expect(await others.status(name)).toEqual({ holder: null, waiting: 0 });
   });
 
-  it("goes on with a new connection where the link makes one", async () => {
-    const link = newLink();
-    const locks = service.createClient(link);
+  it("goes on with a new connection where the connector makes one", async () => {
+    const connector = newConnector();
+    const locks = service.createClient(connector);
     const lock = await locks.acquire("a");
     const waiting = new Promise<Awaited<typeof lock>>((resolve) =>
       lock.signal.addEventListener("abort", () => resolve(locks.acquire("b"))),
     );
-    await link.break();
+    await connector.break();
     expect((await waiting).name).toBe("b");
   });
 
-  it("fails as the link does, and tries again with the next request", async () => {
+  it("fails as the connector does, and tries again with the next request", async () => {
     let attempts = 0;
-    const link: ServiceLink = {
+    const connector: ServiceConnector = {
       shared: () => Promise.reject(new Error("nobody there")),
       session: async (handler) => {
         if (++attempts === 1) {
           handler.ended(new Error("nobody there"));
           throw new Error("nobody there");
         }
-        return newLink().session(handler);
+        return newConnector().session(handler);
       },
     };
-    const locks = service.createClient(link);
+    const locks = service.createClient(connector);
     await expect(locks.acquire("a")).rejects.toMatchObject({ code: "CS_ERR_LIBRARY" });
     expect((await locks.acquire("a")).name).toBe("a");
   });

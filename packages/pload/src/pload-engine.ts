@@ -1,7 +1,7 @@
 import { ByteSpan, CodecError, i32, struct, u32 } from "@corosync/codec";
 import {
-  hearing,
   type MessageHandler,
+  messageHandler,
   Outbox,
   type ServiceEngine,
   type ServiceHost,
@@ -63,7 +63,7 @@ class PloadEngine implements ServiceEngine {
   readonly requests = [];
   readonly sync = null;
   readonly messages: readonly MessageHandler[] = [
-    hearing(this, (nodeId, message) => this.#started(nodeId, message)),
+    messageHandler(this, (nodeId, message) => this.#started(nodeId, message)),
     () => this.#mcastDelivered(),
   ];
   host!: ServiceHost;

@@ -1,10 +1,10 @@
 import { Quorum } from "@corosync/quorum";
-import { TestLink } from "@corosync/service/testing";
+import { TestConnector } from "@corosync/service/testing";
 import type { MembershipReason } from "@corosync/virtual-synchrony";
 import { describe, expect, it } from "vitest";
 import { QuorumNode } from "./quorum-node.ts";
 
-const clientOf = (node: QuorumNode) => new Quorum(new TestLink(node.engine));
+const clientOf = (node: QuorumNode) => new Quorum(new TestConnector(node.engine));
 
 describe("the client of the quorum service", () => {
   it("asks whether the node is quorate, and whether somebody decides", async () => {

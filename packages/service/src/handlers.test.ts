@@ -2,13 +2,13 @@ import { ByteSpan, CodecError } from "@corosync/codec";
 import type { ServerConnection } from "@corosync/ipc";
 import { describe, expect, it } from "vitest";
 import {
-  type Answer,
-  answering,
-  hearing,
+  messageHandler,
+  type RequestResult,
+  requestHandler,
   responseHeader,
   type ServiceHost,
-  sendAnswer,
   sendEvent,
+  sendResponse,
 } from "./index.ts";
 
 /** A connection that records its output, in memory that is filled with stale bytes. */
@@ -31,14 +31,14 @@ function connection() {
 
 const request = (id: number) => new ByteSpan(new Uint8Array(new Int32Array([id, 0, 16, 0]).buffer));
 
-function answerOf(answer: () => Answer) {
+function answerOf(answer: () => RequestResult) {
   const { server, written } = connection();
-  const outcome = answering(false, answer).handle(server, request(7));
+  const outcome = requestHandler(false, answer).handle(server, request(7));
   const bytes = written[0]?.copy();
   return { outcome, bytes, header: bytes === undefined ? null : responseHeader.decode(bytes) };
 }
 
-describe("answering", () => {
+describe("requestHandler", () => {
   it("answers success and errors with a bare header", () => {
     expect(answerOf(() => "CS_OK")).toMatchObject({ outcome: "done", header: { id: 7, size: 24, error: 1 } });
     expect(answerOf(() => "CS_ERR_EXIST").header).toEqual({ id: 7, size: 24, error: 14 });
@@ -57,8 +57,8 @@ describe("answering", () => {
   it("leaves what is pending to the engine, which answers in the same way", () => {
     expect(answerOf(() => "pending")).toEqual({ outcome: "done", bytes: undefined, header: null });
     const { server, written } = connection();
-    sendAnswer(server, 7, "CS_ERR_EXIST");
-    sendAnswer(server, 8, new Uint8Array(28).fill(5));
+    sendResponse(server, 7, "CS_ERR_EXIST");
+    sendResponse(server, 8, new Uint8Array(28).fill(5));
     expect(written.map((bytes) => responseHeader.decode(bytes.copy()))).toEqual([
       { id: 7, size: 24, error: 14 },
       { id: 8, size: 28, error: 1 },
@@ -77,7 +77,7 @@ describe("answering", () => {
   });
 });
 
-describe("hearing", () => {
+describe("messageHandler", () => {
   const complaints: string[] = [];
   const host = {
     logRarely: (level: string, subject: string, text: string) =>
@@ -86,7 +86,7 @@ describe("hearing", () => {
 
   it("hands the bytes on, and logs those that do not decode with their sender", () => {
     const heard: string[] = [];
-    const handler = hearing({ host }, (nodeId, message) => {
+    const handler = messageHandler({ host }, (nodeId, message) => {
       if (message.length < 17) throw new CodecError("x", "size", "too short");
       heard.push(`${nodeId}: ${message.length}`);
     });

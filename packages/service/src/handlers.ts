@@ -6,10 +6,10 @@ import { responseHeader } from "./message-header.ts";
 /**
  * The result of a request: success, an error, or a response with fields of its own. `later` means that the request
  * waits for room on the ring. `pending` means that the result depends on the ring, and the engine will call
- * `sendAnswer`. Responses must keep the order of the requests, so until then the engine must return `later` for any
+ * `sendResponse`. Responses must keep the order of the requests, so until then the engine must return `later` for any
  * request of that connection whose response would come first.
  */
-export type Answer = "CS_OK" | CsErrorName | Uint8Array | "later" | "pending";
+export type RequestResult = "CS_OK" | CsErrorName | Uint8Array | "later" | "pending";
 
 /**
  * Creates a request handler that sends the result of `answer` as the response, and fills in the header. A request that
@@ -18,16 +18,16 @@ export type Answer = "CS_OK" | CsErrorName | Uint8Array | "later" | "pending";
  * @param flowControl see `RequestHandler`
  * @param answer receives the request's bytes, which are valid only during the call
  */
-export function answering(
+export function requestHandler(
   flowControl: boolean,
-  answer: (connection: ServerConnection, request: Uint8Array) => Answer,
+  answer: (connection: ServerConnection, request: Uint8Array) => RequestResult,
 ): RequestHandler {
   return {
     flowControl,
     handle(connection, request) {
       const outcome = decoded(() => answer(connection, request.subarray())) ?? "CS_ERR_INVALID_PARAM";
       if (outcome === "later") return "later";
-      if (outcome !== "pending") sendAnswer(connection, request.i32(0), outcome);
+      if (outcome !== "pending") sendResponse(connection, request.i32(0), outcome);
       return "done";
     },
   };
@@ -38,10 +38,10 @@ export function answering(
  * @param id the id of the request
  * @param answer the result; if it is a response, this function supplies its header (the first 24 bytes)
  */
-export function sendAnswer(
+export function sendResponse(
   connection: ServerConnection,
   id: number,
-  answer: Exclude<Answer, "later" | "pending">,
+  answer: Exclude<RequestResult, "later" | "pending">,
 ): void {
   const isResponse = typeof answer !== "string";
   const size = isResponse ? answer.length : responseHeader.size;
@@ -58,7 +58,7 @@ export function sendAnswer(
  * @param engine its `host` is read only when a message arrives, so it need not be set yet
  * @param heard receives the message's bytes, which are valid only during the call
  */
-export function hearing(
+export function messageHandler(
   engine: { readonly host: ServiceHost },
   heard: (nodeId: number, message: Uint8Array) => void,
 ): MessageHandler {

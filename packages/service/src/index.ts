@@ -16,7 +16,7 @@ export type {
   SyncCallbacks,
   SyncStart,
 } from "./engine.ts";
-export { type Answer, answering, hearing, sendAnswer, sendEvent } from "./handlers.ts";
+export { messageHandler, type RequestResult, requestHandler, sendEvent, sendResponse } from "./handlers.ts";
 export {
   messageId,
   requestHeader,

@@ -1,4 +1,4 @@
-import type { ServiceLink } from "./client/index.ts";
+import type { ServiceConnector } from "./client/index.ts";
 import type { ServiceEngine } from "./engine.ts";
 
 /** The keys of a `service` section of corosync.conf except `name`, by their paths within the section. */
@@ -22,8 +22,8 @@ export interface ServiceClient<Client> {
   readonly ipcName: string;
   /**
    * Creates the client that a program uses.
-   * @param link opens connections that close with the cluster object that owns the client. If reconnecting is enabled,
+   * @param connector opens connections that close with the cluster object that owns the client. If reconnecting is enabled,
    *   they are restored after a restart of the executive.
    */
-  createClient(link: ServiceLink): Client;
+  createClient(connector: ServiceConnector): Client;
 }

@@ -1,7 +1,7 @@
 import { ByteSpan } from "@corosync/codec";
 import type { ServerConnection } from "@corosync/ipc";
 import { responseHeader } from "@corosync/service";
-import { TestLink } from "@corosync/service/testing";
+import { TestConnector } from "@corosync/service/testing";
 import { QuorumDevice, Votequorum } from "@corosync/votequorum";
 import { describe, expect, it } from "vitest";
 import { VoteCluster } from "./vote-cluster.ts";
@@ -18,8 +18,8 @@ function pair() {
     });
   cluster.form([1, 2]);
   const { engine } = cluster.nodes.get(1)!;
-  const link = new TestLink(engine, () => cluster.settle());
-  return { engine, link, client: new Votequorum(link), cluster };
+  const connector = new TestConnector(engine, () => cluster.settle());
+  return { engine, connector, client: new Votequorum(connector), cluster };
 }
 
 async function take(events: AsyncIterable<{ readonly type: string }>, count: number): Promise<unknown[]> {
@@ -120,9 +120,9 @@ describe("the client of a quorum device", () => {
   it("is registered again on a new connection, after its daemon has forgotten it", async () => {
     const first = pair();
     const second = pair();
-    const device = await QuorumDevice.register(first.link, "QD");
+    const device = await QuorumDevice.register(first.connector, "QD");
     await device.poll(true);
-    await first.link.break(second.link);
+    await first.connector.break(second.connector);
     await device.poll(true);
     expect((await second.client.information()).device).toMatchObject({ name: "QD", castsVote: true });
     const types = (await take(device.events, 6)).map((event) => (event as { type: string }).type);

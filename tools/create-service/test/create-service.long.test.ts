@@ -98,7 +98,7 @@ describe("a service as it is made", { timeout: 120_000 }, () => {
     expect(readFileSync(join(copy, "packages/next/src/engine.ts"), "utf8")).toContain("readonly id = 9;");
   });
 
-  it.each(["map", "error", "service-link", "service-host"])(
+  it.each(["map", "error", "service-connector", "service-host"])(
     "can be called %s, as something that its sources use",
     (name) => {
       createService(copy, { name });

@@ -37,10 +37,9 @@ export const { TotemGroups } = await part<
 export const { PacketInlet } = await part<
   typeof import("../../../packages/totem/dist/transport/packet-inlet.js")
 >("totem", "transport/packet-inlet");
-export const { FrameReader } = await part<typeof import("../../../packages/ipc/dist/frame-reader.js")>(
-  "ipc",
-  "frame-reader",
-);
+export const { FrameReader } = await part<
+  typeof import("../../../packages/ipc/dist/protocol/frame-reader.js")
+>("ipc", "protocol/frame-reader");
 export const cpgRing = await part<typeof import("../../../packages/cpg/dist/protocol/ring-messages.js")>(
   "cpg",
   "protocol/ring-messages",

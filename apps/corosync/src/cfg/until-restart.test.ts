@@ -12,7 +12,7 @@ import type { Icmap } from "@corosync/icmap";
 import { createQuorumEngine } from "@corosync/quorum";
 import { createMonEngine, createWdEngine } from "@corosync/resources";
 import { encodeRequest, messageId, requestHeader } from "@corosync/service";
-import { TestLink, TestNode } from "@corosync/service/testing";
+import { TestConnector, TestNode } from "@corosync/service/testing";
 import {
   createVotequorumEngine,
   type ExpectedVotesStore,
@@ -185,7 +185,7 @@ function start(file: File, expectedVotesStore: ExpectedVotesStore) {
     /** The state that the node reports, including its options. */
     state: async () => {
       const { waitForAllStatus } = votequorum.view!;
-      return { ...(await new Votequorum(new TestLink(votequorum)).information()), waitForAllStatus };
+      return { ...(await new Votequorum(new TestConnector(votequorum)).information()), waitForAllStatus };
     },
   };
 }

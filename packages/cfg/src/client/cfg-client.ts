@@ -4,7 +4,7 @@ import {
   decodeResponse,
   encodeBareRequest,
   encodeRequest,
-  type ServiceLink,
+  type ServiceConnector,
   type Subscription,
   type SubscriptionEvent,
   subscribe,
@@ -30,10 +30,10 @@ import { type ShutdownKind, type ShutdownTest, shutdownTestKind } from "./shutdo
  * engine refuses it or the connection is lost, and the signal's reason if the signal aborts.
  */
 export class CfgClient {
-  readonly #link: ServiceLink;
+  readonly #connector: ServiceConnector;
 
-  constructor(link: ServiceLink) {
-    this.#link = link;
+  constructor(connector: ServiceConnector) {
+    this.#connector = connector;
   }
 
   /** Returns the id of the node that this program is connected to. */
@@ -109,7 +109,7 @@ export class CfgClient {
   /** Subscribes to shutdown requests: while subscribed, this program is asked before the local daemon shuts down. */
   trackShutdown(signal?: AbortSignal): Promise<Subscription<SubscriptionEvent<ShutdownTest>>> {
     let current: ClientConnection | null = null;
-    return subscribe<ShutdownTest>(this.#link, {
+    return subscribe<ShutdownTest>(this.#connector, {
       start: async (connection, closing) => {
         current = connection;
         const request = encodeRequest(REQUEST_ID.trackStart, trackStartRequest, { flags: 0 });
@@ -126,12 +126,12 @@ export class CfgClient {
   }
 
   async #ask(request: Uint8Array, operation: string, signal: AbortSignal | undefined): Promise<Uint8Array> {
-    return ask(await this.#link.shared(signal), request, operation, signal);
+    return ask(await this.#connector.shared(signal), request, operation, signal);
   }
 
   /** Sends a slow request on its own connection, because responses come in order and it would delay the others. */
   async #askAlone(request: Uint8Array, operation: string, signal: AbortSignal | undefined): Promise<void> {
-    const session = await this.#link.session(
+    const session = await this.#connector.session(
       {
         resume: async (connection, closing) => {
           await ask(connection, request, operation, closing);

@@ -8,9 +8,14 @@ import {
   type SubscriptionEvent,
 } from "@corosync/service";
 import type { Votequorum, VotequorumEvent } from "@corosync/votequorum";
-import { type MembershipEvent, STEP } from "./event-place.ts";
+import {
+  type MembershipEvent,
+  placedGroupEvents,
+  placedQuorumEvents,
+  placedVoteEvents,
+  STEP,
+} from "./event-order.ts";
 import { type MergeInput, mergeInOrder } from "./ordered-merge.ts";
-import { placedGroupEvents, placedQuorumEvents, placedVoteEvents } from "./placed-events.ts";
 
 /** Options of `membership`. */
 export interface MembershipOptions {

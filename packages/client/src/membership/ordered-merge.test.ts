@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { type MembershipEvent, type Placed, STEP } from "./event-place.ts";
+import { type MembershipEvent, type Placed, STEP } from "./event-order.ts";
 import { type MergeInput, mergeInOrder } from "./ordered-merge.ts";
 
 /** A fake event, identified by its service and a text. */

@@ -1,5 +1,5 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { comparePlaces, type MembershipEvent, type Place, type Placed } from "./event-place.ts";
+import { comparePlaces, type MembershipEvent, type Place, type Placed } from "./event-order.ts";
 
 /** Events of one connection, in its own order. */
 export interface MergeInput {

@@ -7,7 +7,7 @@ import {
   csErrorCode,
   encodeRequest,
   responseError,
-  type ServiceLink,
+  type ServiceConnector,
 } from "@corosync/service";
 import { REQUEST_ID } from "../protocol/message-ids.ts";
 import { adjustRequest, deleteRequest, encodeSetRequest, getRequest } from "../protocol/requests.ts";
@@ -32,15 +32,15 @@ export interface CmapListOptions {
  * fails throws a `CsError` with Corosync's error code.
  */
 export class CmapClient {
-  readonly #link: ServiceLink;
+  readonly #connector: ServiceConnector;
   readonly #map: CmapMapName;
   readonly #access: MapAccess;
 
   /** @param map the map to use, by default icmap */
-  constructor(link: ServiceLink, map: CmapMapName = "icmap") {
-    this.#link = link;
+  constructor(connector: ServiceConnector, map: CmapMapName = "icmap") {
+    this.#connector = connector;
     this.#map = map;
-    this.#access = new MapAccess(link, map);
+    this.#access = new MapAccess(connector, map);
   }
 
   /**
@@ -136,7 +136,7 @@ export class CmapClient {
    * tracking has begun. Tracking resumes after a reconnect, but changes made in between are not reported.
    */
   track(keys: string | readonly string[], options: CmapTrackOptions = {}): Promise<CmapTracking> {
-    return trackKeys(this.#link, this.#map, typeof keys === "string" ? [keys] : keys, options);
+    return trackKeys(this.#connector, this.#map, typeof keys === "string" ? [keys] : keys, options);
   }
 
   async #length(connection: ClientConnection, key: string, signal: AbortSignal | undefined): Promise<number> {

@@ -1,5 +1,5 @@
 import type { ClientConnection } from "@corosync/ipc";
-import { ask, CsError, encodeRequest, type ServiceLink, SharedConnection } from "@corosync/service";
+import { ask, CsError, encodeRequest, type ServiceConnector, SharedConnection } from "@corosync/service";
 import { KEY_MAX_BYTES } from "../protocol/mar-name.ts";
 import { MAP_NUMBER, REQUEST_ID } from "../protocol/message-ids.ts";
 import { setCurrentMapRequest } from "../protocol/requests.ts";
@@ -20,22 +20,22 @@ export async function selectMap(
 
 /**
  * Provides the connection for requests to one map. A connection uses one map at a time, so only icmap can use the
- * link's shared connection.
+ * connector's shared connection.
  */
 export class MapAccess {
-  readonly #link: ServiceLink;
+  readonly #connector: ServiceConnector;
   readonly #own: SharedConnection | null;
 
-  constructor(link: ServiceLink, map: CmapMapName) {
-    this.#link = link;
+  constructor(connector: ServiceConnector, map: CmapMapName) {
+    this.#connector = connector;
     const resume = (connection: ClientConnection, signal: AbortSignal) => selectMap(connection, map, signal);
-    this.#own = map === "icmap" ? null : new SharedConnection(link, { resume });
+    this.#own = map === "icmap" ? null : new SharedConnection(connector, { resume });
   }
 
   /** @throws CsError when the service cannot be reached; the signal's reason when it aborts */
   connection(signal: AbortSignal | undefined): Promise<ClientConnection> {
     if (signal?.aborted) return Promise.reject(signal.reason);
-    return this.#own === null ? this.#link.shared(signal) : this.#own.get(signal);
+    return this.#own === null ? this.#connector.shared(signal) : this.#own.get(signal);
   }
 }
 

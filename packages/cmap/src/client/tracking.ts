@@ -4,7 +4,7 @@ import {
   abortable,
   encodeRequest,
   requireOk,
-  type ServiceLink,
+  type ServiceConnector,
   type Subscription,
   type SubscriptionEvent,
   subscribe,
@@ -50,7 +50,7 @@ const CHANGE_BYTES = 256;
 
 /** Tracks keys of a map on one connection. @throws CsError CS_ERR_NOT_SUPPORTED if the map lacks such tracking */
 export function trackKeys(
-  link: ServiceLink,
+  connector: ServiceConnector,
   map: CmapMapName,
   keys: readonly string[],
   options: CmapTrackOptions,
@@ -64,7 +64,7 @@ export function trackKeys(
       cookie: BigInt(index),
     }),
   );
-  return subscribe<CmapChange>(link, {
+  return subscribe<CmapChange>(connector, {
     start: (connection, starting) => start(connection, map, requests, starting),
     decode: decodeChange,
     sizeOf: (event) =>

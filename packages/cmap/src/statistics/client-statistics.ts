@@ -68,7 +68,7 @@ function clientStatistics(
     ["queueing", count("i32", () => (counters.eventsWaiting > 0 ? 1 : 0))],
     ["queued", count("u32", () => counters.eventsWaiting)],
     ["invalid_request", count("u64", () => counters.invalidRequests)],
-    ["overload", count("u64", () => counters.putOff)],
+    ["overload", count("u64", () => counters.deferred)],
     ["sent", count("u32", () => counters.eventsTaken)],
     ["procname", { type: "str", read: () => name }],
     ["requests", count("u64", () => counters.requests)],

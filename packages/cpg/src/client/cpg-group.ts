@@ -13,7 +13,7 @@ import {
   encodeRequest,
   type IterationOptions,
   type ListenOptions,
-  type ServiceLink,
+  type ServiceConnector,
   type Session,
 } from "@corosync/service";
 import { MAX_MESSAGE_BYTES, REQUEST_ID } from "../protocol/message-ids.ts";
@@ -75,12 +75,12 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
    * Joins a group on a dedicated connection, which closes with the group. Resolves when this process's join has been
    * delivered, which is the group's first event.
    *
-   * @throws CsError CS_ERR_EXIST when the pid is already in the group, CS_ERR_NAME_TOO_LONG, or any error of the link;
+   * @throws CsError CS_ERR_EXIST when the pid is already in the group, CS_ERR_NAME_TOO_LONG, or any error of the connector;
    *   the signal's reason when it aborts
    */
-  static async join(link: ServiceLink, name: GroupName, options: JoinOptions): Promise<CpgGroup> {
+  static async join(connector: ServiceConnector, name: GroupName, options: JoinOptions): Promise<CpgGroup> {
     const group = new CpgGroup(groupNameBytes(name, "cpg join"), options);
-    group.#session = await link.session(
+    group.#session = await connector.session(
       {
         resume: (connection, signal) => group.#resume(connection, signal),
         disconnected: (error) => group.#disconnected(error),

@@ -5,7 +5,7 @@ import {
   encodeBareRequest,
   encodeRequest,
   responseHeader,
-  type ServiceLink,
+  type ServiceConnector,
   type Subscription,
   type SubscriptionEvent,
   subscribe,
@@ -59,10 +59,10 @@ export type QuorumEvent = QuorumChange | MembersChange;
 
 /** Tells whether this node is quorate, and who the members are. */
 export class Quorum {
-  readonly #link: ServiceLink;
+  readonly #connector: ServiceConnector;
 
-  constructor(link: ServiceLink) {
-    this.#link = link;
+  constructor(connector: ServiceConnector) {
+    this.#connector = connector;
   }
 
   /**
@@ -72,7 +72,7 @@ export class Quorum {
   async isQuorate(signal?: AbortSignal): Promise<boolean> {
     const operation = "quorum getquorate";
     const request = encodeBareRequest(REQUEST_ID.getQuorate);
-    const response = await ask(await this.#link.shared(signal), request, operation, signal);
+    const response = await ask(await this.#connector.shared(signal), request, operation, signal);
     return decodeResponse(response, getQuorateResponse, operation).quorate !== 0;
   }
 
@@ -83,7 +83,7 @@ export class Quorum {
   async hasProvider(signal?: AbortSignal): Promise<boolean> {
     const operation = "quorum gettype";
     const request = encodeBareRequest(REQUEST_ID.getType);
-    const response = await ask(await this.#link.shared(signal), request, operation, signal);
+    const response = await ask(await this.#connector.shared(signal), request, operation, signal);
     return decodeResponse(response, getTypeResponse, operation).quorumType !== QUORUM_TYPE.free;
   }
 
@@ -95,7 +95,7 @@ export class Quorum {
   track(
     options: { readonly signal?: AbortSignal } = {},
   ): Promise<Subscription<SubscriptionEvent<QuorumEvent>>> {
-    return subscribe<QuorumEvent>(this.#link, {
+    return subscribe<QuorumEvent>(this.#connector, {
       ...options,
       start: async (connection, signal) => {
         const model = encodeRequest(REQUEST_ID.modelGetType, modelGetTypeRequest, { model: MODEL.v1 });

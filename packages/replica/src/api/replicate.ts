@@ -121,7 +121,7 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
       mode: options.learner === true ? null : mode,
       nodes: options.nodes ?? [...nodeList.keys()],
       saved: disk?.saved ?? null,
-      returnMs: cluster.longestPauseMs + JOIN_MS,
+      returnMs: cluster.maxReconnectDelayMs + JOIN_MS,
       recover: options.recover ?? false,
     });
     if (disk !== null) disk.saved = null;
@@ -347,7 +347,7 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
     if (event.type === "recovered")
       this.#warn("goes on without its majority, and may lack acknowledged writes");
     if (event.type === "conflict") this.#warn(`lacks writes that a program on node ${event.nodeId} has`);
-    this.#listeners.tell(event);
+    this.#listeners.emit(event);
   }
 
   #submit(
@@ -458,7 +458,7 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
     this.#stopped.abort(this.#refusal);
     for (const proposal of this.#replica.unsettled.reverse()) this.#giveUp(proposal, this.#refusal);
     for (const check of this.#conditions) check();
-    if (wasWritable) this.#listeners.tell({ type: "readOnly", reason: this.#refusal.message });
+    if (wasWritable) this.#listeners.emit({ type: "readOnly", reason: this.#refusal.message });
     this.#released = this.#release();
   }
 

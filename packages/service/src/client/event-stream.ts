@@ -97,7 +97,7 @@ export class EventStream<E extends TypedEvent> implements Events<E> {
   push(event: E): void {
     if (this.#ended) return;
     if (!this.#listeners.isEmpty && !this.#handingOver) {
-      this.#listeners.tell(event);
+      this.#listeners.emit(event);
       if (!this.#iterated) return;
     }
     this.#events.push(event);
@@ -198,7 +198,7 @@ export class EventStream<E extends TypedEvent> implements Events<E> {
     queueMicrotask(() => {
       this.#handingOver = false;
       const waiting = this.#iterated ? this.#events.slice(this.#taken) : this.#takeAll();
-      for (const event of waiting) this.#listeners.tell(event);
+      for (const event of waiting) this.#listeners.emit(event);
     });
   }
 

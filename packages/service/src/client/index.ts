@@ -8,10 +8,16 @@ export {
   type IterationOptions,
 } from "./event-stream.ts";
 export { type EventOf, type EventType, Listeners, type ListenOptions, type TypedEvent } from "./listeners.ts";
-export { ask, decodeResponse, encodeBareRequest, encodeRequest, requireOk } from "./questions.ts";
-export type { Disconnected, Reconnected, ServiceLink, Session, SessionHandler } from "./service-link.ts";
+export { ask, decodeResponse, encodeBareRequest, encodeRequest, requireOk } from "./requests.ts";
+export type {
+  Disconnected,
+  Reconnected,
+  ServiceConnector,
+  Session,
+  SessionHandler,
+} from "./service-connector.ts";
+export { soleConnection } from "./service-connector.ts";
 export { SharedConnection, type SharedConnectionOptions } from "./shared-connection.ts";
-export { soleConnection } from "./sole-connection.ts";
 export {
   type Subscription,
   type SubscriptionEvent,

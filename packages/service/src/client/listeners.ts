@@ -44,7 +44,7 @@ export class Listeners<E extends TypedEvent> {
   }
 
   /** Calls the event's listeners. Their exceptions surface as uncaught, and do not affect the connection. */
-  tell(event: E): void {
+  emit(event: E): void {
     const listeners = this.#byType.get(event.type);
     if (listeners === undefined) return;
     for (const listener of [...listeners]) {

@@ -1,6 +1,6 @@
 import { type ClientConnection, CsError } from "@corosync/ipc";
 import { abortable } from "./abortable.ts";
-import type { ServiceLink, SessionHandler } from "./service-link.ts";
+import type { ServiceConnector, SessionHandler } from "./service-connector.ts";
 
 /** Options for the connections that a `SharedConnection` hands out. */
 export interface SharedConnectionOptions {
@@ -15,12 +15,12 @@ export interface SharedConnectionOptions {
  * During a reconnect, callers wait.
  */
 export class SharedConnection {
-  readonly #link: Pick<ServiceLink, "session">;
+  readonly #connector: Pick<ServiceConnector, "session">;
   readonly #options: SharedConnectionOptions;
   #session: SharedSession | null = null;
 
-  constructor(link: Pick<ServiceLink, "session">, options: SharedConnectionOptions = {}) {
-    this.#link = link;
+  constructor(connector: Pick<ServiceConnector, "session">, options: SharedConnectionOptions = {}) {
+    this.#connector = connector;
     this.#options = options;
   }
 
@@ -36,7 +36,7 @@ export class SharedConnection {
     });
     this.#session = session;
     // The caller's signal is not passed, because other callers wait too. A failure is reported to all of them.
-    this.#link.session(session).catch((error: Error) => session.ended(error));
+    this.#connector.session(session).catch((error: Error) => session.ended(error));
     return session;
   }
 }
@@ -66,7 +66,7 @@ class SharedSession implements SessionHandler {
     this.#options.lost?.(error);
   }
 
-  /** Called twice when the first connection fails: by the link, and again with the error that the link throws. */
+  /** Called twice when the first connection fails: by the connector, and again with the error that the connector throws. */
   ended(cause: Error | null): void {
     if (this.#isOver) return;
     this.#isOver = true;

@@ -2,7 +2,13 @@ import { type ByteSpan, CodecError } from "@corosync/codec";
 import type { ClientConnection, CsError } from "@corosync/ipc";
 import { EventStream, type EventStreamOptions, type Events } from "./event-stream.ts";
 import type { TypedEvent } from "./listeners.ts";
-import type { Disconnected, Reconnected, ServiceLink, Session, SessionHandler } from "./service-link.ts";
+import type {
+  Disconnected,
+  Reconnected,
+  ServiceConnector,
+  Session,
+  SessionHandler,
+} from "./service-connector.ts";
 
 /** Describes how to request a service's events and how to decode them. */
 export interface SubscriptionOptions<E extends TypedEvent> extends EventStreamOptions<SubscriptionEvent<E>> {
@@ -17,7 +23,7 @@ export interface SubscriptionOptions<E extends TypedEvent> extends EventStreamOp
 export type SubscriptionEvent<E extends TypedEvent> = E | Disconnected | Reconnected;
 
 /**
- * The events of a service, on a dedicated connection. If the link reconnects, the stream continues: it yields
+ * The events of a service, on a dedicated connection. If the connector reconnects, the stream continues: it yields
  * `disconnected`, and then `reconnected` before the first event of the new connection. Otherwise a lost connection ends
  * the stream with the error.
  */
@@ -32,14 +38,14 @@ export interface Subscription<E extends TypedEvent> extends Events<E>, AsyncDisp
 
 /**
  * Subscribes to a service's events. Resolves once the executive has accepted the subscription.
- * @throws any error of `link.session` or `start`
+ * @throws any error of `connector.session` or `start`
  */
 export async function subscribe<E extends TypedEvent>(
-  link: ServiceLink,
+  connector: ServiceConnector,
   options: SubscriptionOptions<E>,
 ): Promise<Subscription<SubscriptionEvent<E>>> {
   const subscription = new OpenSubscription<E>(options);
-  await subscription.open(link);
+  await subscription.open(connector);
   return subscription;
 }
 
@@ -62,8 +68,8 @@ class OpenSubscription<E extends TypedEvent>
     });
   }
 
-  async open(link: ServiceLink): Promise<void> {
-    this.#session = await link.session(this, this.#options.signal);
+  async open(connector: ServiceConnector): Promise<void> {
+    this.#session = await connector.session(this, this.#options.signal);
     this.#follow();
   }
 

@@ -1,5 +1,5 @@
 export { TestClient } from "./test-client.ts";
-export { TestLink } from "./test-link.ts";
+export { TestConnector } from "./test-connector.ts";
 export { type RingMessage, TestNode } from "./test-node.ts";
 export { TestRing } from "./test-ring.ts";
 export { type OrderedNode, type OrderedRing, TotalOrder } from "./total-order.ts";

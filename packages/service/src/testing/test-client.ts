@@ -5,7 +5,7 @@ import { requestHeader, responseHeader } from "../message-header.ts";
 
 let connections = 0;
 
-/** A client that calls an engine directly, without a carrier, and records its responses and events. */
+/** A client that calls an engine directly, without a transport, and records its responses and events. */
 export class TestClient implements ServerConnection {
   readonly id = ++connections;
   readonly credentials: PeerCredentials | null = null;
@@ -68,7 +68,7 @@ function checkedHeader(bytes: Uint8Array) {
   return header;
 }
 
-/** Reserves memory that looks recycled: only the header is zeroed, which is all that a carrier promises. */
+/** Reserves memory that looks recycled: only the header is zeroed, which is all that a transport promises. */
 function reserve(written: ByteSpan[], length: number): ByteSpan {
   const span = new ByteSpan(new Uint8Array(length + 5).fill(0xee), 5, length);
   span.bytes.fill(0, 5, 29);

@@ -4,8 +4,8 @@ import { Icmap } from "@corosync/icmap";
 import {
   type ClientConnection,
   type EventLoop as ClientLoop,
-  type MemoryCarrier,
-  memoryCarrier,
+  type MemoryTransport,
+  memoryTransport,
 } from "@corosync/ipc";
 import type { QuorumState, ServiceEngine } from "@corosync/service";
 import {
@@ -101,8 +101,8 @@ export class SimulatedNode implements TransportOwner, MachineOwner {
   alive = true;
   readonly disk: NodeDisk;
   #pausedUntilMs = 0;
-  /** The carriers by the IPC name of their service. */
-  readonly #carriers = new Map<string, MemoryCarrier>();
+  /** The transports by the IPC name of their service. */
+  readonly #transports = new Map<string, MemoryTransport>();
   readonly #loop: ClientLoop;
 
   constructor(
@@ -154,16 +154,16 @@ export class SimulatedNode implements TransportOwner, MachineOwner {
     let connections = 1;
     await this.executive.serve((service, handler) => {
       const nextConnectionId = () => connections++;
-      const carrier = memoryCarrier(handler, { service, loop: this.#loop, nextConnectionId });
-      this.#carriers.set(service, carrier);
-      return carrier.server;
+      const transport = memoryTransport(handler, { service, loop: this.#loop, nextConnectionId });
+      this.#transports.set(service, transport);
+      return transport.server;
     });
     this.#driver.start();
   }
 
   /** Connects a process to the service with this IPC name. */
   open(service: string): Promise<ClientConnection> {
-    return this.#carriers.get(service)!.connect();
+    return this.#transports.get(service)!.connect();
   }
 
   /** Starts a process that joins a group. */
@@ -176,7 +176,7 @@ export class SimulatedNode implements TransportOwner, MachineOwner {
       this.ringLog.checks,
     );
     this.clients = [...this.clients.filter(({ gone }) => !gone), client];
-    client.start(this.#carriers.get(CPG_NAME)!.connect());
+    client.start(this.#transports.get(CPG_NAME)!.connect());
   }
 
   /** Suspends the node for a while. Afterwards it handles the due timers and then the waiting packets. */

@@ -5,7 +5,7 @@ import {
   ask,
   CsError,
   encodeRequest,
-  type ServiceLink,
+  type ServiceConnector,
   type Subscription,
   type SubscriptionEvent,
   subscribe,
@@ -46,9 +46,13 @@ export class QuorumDevice implements AsyncDisposable {
    *   not allow a device, CS_ERR_TRY_AGAIN while another one is registering, CS_ERR_INVALID_PARAM for a name that is
    *   not 1 to 254 bytes long
    */
-  static async register(link: ServiceLink, name: string, signal?: AbortSignal): Promise<QuorumDevice> {
+  static async register(
+    connector: ServiceConnector,
+    name: string,
+    signal?: AbortSignal,
+  ): Promise<QuorumDevice> {
     const device = new QuorumDevice(deviceNameToWire(name, "votequorum qdevice_register"));
-    device.#events = await subscribe<VotequorumEvent>(link, {
+    device.#events = await subscribe<VotequorumEvent>(connector, {
       start: (connection, life) => device.#start(connection, life),
       decode: (event) => device.#decode(event),
       ...(signal === undefined ? {} : { signal }),

@@ -3,7 +3,7 @@ import {
   ask,
   decodeResponse,
   encodeRequest,
-  type ServiceLink,
+  type ServiceConnector,
   type Subscription,
   type SubscriptionEvent,
   subscribe,
@@ -23,10 +23,10 @@ import { decodeEvent, startTracking, type VotequorumEvent } from "./votequorum-e
 
 /** Shows and changes votes. The service exists when `quorum.provider` is `corosync_votequorum`. */
 export class Votequorum {
-  readonly #link: ServiceLink;
+  readonly #connector: ServiceConnector;
 
-  constructor(link: ServiceLink) {
-    this.#link = link;
+  constructor(connector: ServiceConnector) {
+    this.#connector = connector;
   }
 
   /**
@@ -37,7 +37,7 @@ export class Votequorum {
   async information(nodeId = 0, signal?: AbortSignal): Promise<VoteInformation> {
     const operation = "votequorum getinfo";
     const request = encodeRequest(REQUEST_ID.getInfo, getInfoRequest, { nodeId });
-    const response = await ask(await this.#link.shared(signal), request, operation, signal);
+    const response = await ask(await this.#connector.shared(signal), request, operation, signal);
     return voteInformation(decodeResponse(response, getInfoResponse, operation));
   }
 
@@ -68,12 +68,16 @@ export class Votequorum {
   track(
     options: { readonly signal?: AbortSignal } = {},
   ): Promise<Subscription<SubscriptionEvent<VotequorumEvent>>> {
-    return subscribe<VotequorumEvent>(this.#link, { ...options, start: startTracking, decode: decodeEvent });
+    return subscribe<VotequorumEvent>(this.#connector, {
+      ...options,
+      start: startTracking,
+      decode: decodeEvent,
+    });
   }
 
   /** Makes this process the quorum device of its node. @throws the errors of `QuorumDevice.register` */
   registerDevice(name: string, signal?: AbortSignal): Promise<QuorumDevice> {
-    return QuorumDevice.register(this.#link, name, signal);
+    return QuorumDevice.register(this.#connector, name, signal);
   }
 
   /**
@@ -94,6 +98,6 @@ export class Votequorum {
     signal: AbortSignal | undefined,
   ): Promise<void> {
     const request = encodeRequest(id, layout, fields);
-    await ask(await this.#link.shared(signal), request, operation, signal);
+    await ask(await this.#connector.shared(signal), request, operation, signal);
   }
 }

@@ -56,7 +56,7 @@ export class ServiceClient implements ServerConnection {
     this.door.connectionClosed(this);
   }
 
-  /** Sends a request that a carrier would accept: it has a header, the correct size and a non-negative id. */
+  /** Sends a request that a transport would accept: it has a header, the correct size and a non-negative id. */
   send(bytes: Uint8Array): void {
     if (bytes.length < requestHeader.size) return;
     const request = bytes.slice();

@@ -167,7 +167,7 @@ export class ServiceNode {
     timer.expired();
   }
 
-  /** The executive's layer between the carriers and a service, including flow control (spec ipc 8.3). */
+  /** The executive's layer between the transports and a service, including flow control (spec ipc 8.3). */
   #doorOf(service: ServiceEngine): ServiceDoor {
     const known = this.#doors.get(service);
     if (known !== undefined) return known;

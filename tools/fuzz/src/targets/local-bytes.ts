@@ -53,7 +53,7 @@ function framesOf(chunks: readonly Uint8Array[]): string[] {
 /** Cuts a stream into chunks, whose sizes the first bytes give, and checks that the frames stay the same. */
 export const framesTarget: Target = {
   name: "ipc-frames",
-  covers: ["packages/ipc/dist/frame-reader.js", "packages/ipc/dist/frame.js"],
+  covers: ["packages/ipc/dist/protocol/frame-reader.js", "packages/ipc/dist/protocol/frame.js"],
   seeds: [
     Uint8Array.of(3, 7, 1, 2, 3, 0, 0, 0, 0, 0, 0, 0, 1, 2, 3, 0, 0, 0, 0, 2, 0, 0, 0),
     Uint8Array.of(1, 9, 2, 0, 0, 0, 0, 3, 0, 0, 0, 9, 9),

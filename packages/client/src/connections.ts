@@ -1,0 +1,169 @@
+import type { ClientConnection } from "@corosync/ipc";
+import {
+  CsError,
+  type Disconnected,
+  Listeners,
+  pause,
+  type Reconnected,
+  type ServiceConnector,
+  type Session,
+  type SessionHandler,
+  SharedConnection,
+  whenAborted,
+} from "@corosync/service";
+import { BackOff, type ReconnectOptions } from "./back-off.ts";
+import { isPassing, ReconnectingSession, type SessionEnvironment } from "./reconnecting-session.ts";
+
+/** Opens a connection to a service of the executive. */
+export type OpenConnection = (service: string, signal: AbortSignal | undefined) => Promise<ClientConnection>;
+
+/** Events about a program's connections as a whole. */
+export type ClusterEvent = Disconnected | Reconnected;
+
+export interface ConnectionsOptions {
+  readonly open: OpenConnection;
+  /** Whether to retry while the executive is not accepting clients yet. */
+  readonly waitUntilReady: boolean;
+  readonly reconnect: ReconnectOptions | null;
+}
+
+const RETRY_MS = 50;
+
+/** The connections of one cluster object: one per service for requests, and one per session. */
+export class Connections implements SessionEnvironment {
+  readonly reconnect: ReconnectOptions | null;
+  readonly maxReconnectDelayMs: number;
+  readonly listeners = new Listeners<ClusterEvent>();
+  readonly #options: ConnectionsOptions;
+  readonly #life = new AbortController();
+  readonly #sessions = new Set<ReconnectingSession>();
+  readonly #shared = new Map<string, SharedConnection>();
+  /** The sessions that are trying to reconnect. */
+  readonly #away = new Set<ReconnectingSession>();
+  /** Callbacks that run when the executive accepts a connection again. */
+  readonly #whenReached = new Set<() => void>();
+  /** False from the loss of a connection until the next one opens, to whichever service. */
+  #reached = true;
+  #lost = false;
+
+  constructor(options: ConnectionsOptions) {
+    this.#options = options;
+    this.reconnect = options.reconnect;
+    // Creating a `BackOff` here reports invalid pauses at once, rather than when they are first needed.
+    this.maxReconnectDelayMs = this.reconnect === null ? 0 : new BackOff(this.reconnect).maxMs;
+  }
+
+  /** Whether no connection is missing. */
+  get connected(): boolean {
+    return !this.#lost && !this.#life.signal.aborted;
+  }
+
+  /** Connections for the client of one service. */
+  of(service: string): ServiceConnector {
+    return {
+      shared: (signal) => this.#sharedConnection(service, signal),
+      session: (handler, signal) => this.#openSession(service, handler, signal),
+    };
+  }
+
+  /** This is not async, because every request passes through here and each async function adds three microtasks. */
+  #sharedConnection(service: string, signal: AbortSignal | undefined): Promise<ClientConnection> {
+    if (this.#life.signal.aborted) return Promise.reject(closedError(service));
+    let shared = this.#shared.get(service);
+    if (shared === undefined) {
+      shared = new SharedConnection(this.of(service));
+      this.#shared.set(service, shared);
+    }
+    return shared.get(signal);
+  }
+
+  async #openSession(service: string, handler: SessionHandler, signal?: AbortSignal): Promise<Session> {
+    this.#checkOpen(service);
+    const session = new ReconnectingSession(service, handler, this);
+    this.#sessions.add(session);
+    await session.start(signal);
+    return session;
+  }
+
+  /** Opens a connection to the service. With `waitUntilReady`, it retries until the service accepts clients. */
+  async open(service: string, signal: AbortSignal): Promise<ClientConnection> {
+    const either = AbortSignal.any([this.#life.signal, signal]);
+    for (;;) {
+      either.throwIfAborted();
+      try {
+        const connection = await this.#options.open(service, either);
+        if (!either.aborted) return this.#opened(connection);
+        void connection.close();
+      } catch (error) {
+        const starting = error instanceof CsError && error.code === "CS_ERR_TRY_AGAIN";
+        if (!starting || !this.#options.waitUntilReady) throw error;
+        await pause(RETRY_MS, either);
+      }
+    }
+  }
+
+  async openFirst(service: string, signal: AbortSignal): Promise<ClientConnection> {
+    const backOff = this.reconnect === null ? null : new BackOff(this.reconnect);
+    for (;;) {
+      try {
+        return await this.open(service, signal);
+      } catch (error) {
+        if (backOff === null || this.#reached || signal.aborted || !isPassing(error)) throw error;
+      }
+      await this.reachedOr(backOff.next(), signal);
+    }
+  }
+
+  async reachedOr(ms: number, signal: AbortSignal): Promise<void> {
+    const waiting = new AbortController();
+    const end = () => waiting.abort();
+    this.#whenReached.add(end);
+    const forget = whenAborted(signal, end);
+    await pause(ms, waiting.signal).catch(() => undefined);
+    this.#whenReached.delete(end);
+    forget();
+    signal.throwIfAborted();
+  }
+
+  lost(session: ReconnectingSession, error: CsError): void {
+    this.#reached = false;
+    if (this.reconnect !== null) this.#away.add(session);
+    if (this.#lost) return;
+    this.#lost = true;
+    this.listeners.emit({ type: "disconnected", error });
+  }
+
+  back(session: ReconnectingSession): void {
+    if (!this.#away.delete(session) || this.#away.size > 0) return;
+    if (!this.#lost || this.#life.signal.aborted) return;
+    this.#lost = false;
+    this.listeners.emit({ type: "reconnected" });
+  }
+
+  over(session: ReconnectingSession): void {
+    this.#sessions.delete(session);
+    this.back(session);
+  }
+
+  async close(): Promise<void> {
+    this.#life.abort(new CsError("CS_ERR_BAD_HANDLE", "the cluster was closed"));
+    await Promise.all([...this.#sessions].map((session) => session.close()));
+  }
+
+  /** Without `reconnect`, any connection that opens ends the loss. */
+  #opened(connection: ClientConnection): ClientConnection {
+    if (this.reconnect === null) this.#lost = false;
+    const isBack = !this.#reached;
+    this.#reached = true;
+    if (isBack) for (const reached of this.#whenReached) reached();
+    return connection;
+  }
+
+  #checkOpen(service: string): void {
+    if (this.#life.signal.aborted) throw closedError(service);
+  }
+}
+
+function closedError(service: string): CsError {
+  return new CsError("CS_ERR_BAD_HANDLE", `connect to ${service}`);
+}

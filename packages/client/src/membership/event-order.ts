@@ -1,0 +1,155 @@
+import type { CpgEvent, CpgGroup } from "@corosync/cpg";
+import type { QuorumEvent } from "@corosync/quorum";
+import type { Disconnected, Reconnected, SubscriptionEvent } from "@corosync/service";
+import type { VotequorumEvent } from "@corosync/votequorum";
+
+/** The events of a service, without those about its connection. */
+export type Said<E> = Exclude<E, Disconnected | Reconnected>;
+
+/** An event of one of a node's services, in the one order that `Cluster.membership` gives them. */
+export type MembershipEvent =
+  | { readonly type: "cpg"; readonly group: CpgGroup; readonly event: Said<CpgEvent> }
+  | { readonly type: "quorum"; readonly event: QuorumEvent }
+  | { readonly type: "votequorum"; readonly event: VotequorumEvent }
+  | Disconnected
+  | Reconnected;
+
+/**
+ * The steps of a change of membership, in the order in which the engine takes them (services synchronize by
+ * their ids) and in which a program sees them.
+ */
+export const STEP = {
+  /** CPG: processes that came and went with their nodes. */
+  processes: 0,
+  /** CPG: the ring's configuration. */
+  configuration: 1,
+  /** Quorum: the members, and the nodes that joined and left. */
+  members: 2,
+  /** Votequorum: the members. */
+  voters: 3,
+  /** Quorum: whether this node is quorate. */
+  decision: 4,
+  /** Votequorum: the same, and the state of every node. */
+  votes: 5,
+  /** Everything that is not part of a change: messages and other events in the ring. */
+  after: 6,
+} as const;
+
+/** Where an event belongs: the ring's sequence number, which only grows, and the step. */
+export interface Place {
+  readonly ring: number;
+  readonly step: number;
+}
+
+/** An event with its place. The place is null for `disconnected` and `reconnected`. */
+export interface Placed {
+  readonly place: Place | null;
+  readonly event: MembershipEvent;
+}
+
+/** Negative when `a` comes first. */
+export function comparePlaces(a: Place, b: Place): number {
+  return a.ring - b.ring || a.step - b.step;
+}
+
+/** The maximum number of a group's events that may wait for their configuration. */
+const MAX_HELD = 1024;
+
+/**
+ * Assigns places to a group's events. Each configuration identifies the ring. Processes that leave or join with their
+ * nodes are reported just before it and belong to it; if it never arrives, they go at the end of the previous ring.
+ * @throws Error when the group reports no configuration
+ */
+export async function* placedGroupEvents(
+  group: CpgGroup,
+  events: AsyncIterable<CpgEvent>,
+): AsyncGenerator<Placed, void, undefined> {
+  let ring: number | null = null;
+  let held: Said<CpgEvent>[] = [];
+  const at = (place: Place, event: Said<CpgEvent>): Placed => ({
+    place,
+    event: { type: "cpg", group, event },
+  });
+  const release = (place: Place): Placed[] => {
+    const released = held.map((event) => at(place, event));
+    held = [];
+    return released;
+  };
+  const lastOnes = () => release({ ring: ring ?? 0, step: STEP.after });
+  try {
+    for await (const event of events) {
+      if (event.type === "disconnected" || event.type === "reconnected") {
+        yield* lastOnes();
+        ring = null;
+        yield { place: null, event };
+      } else if (event.type === "configuration") {
+        ring = event.ringId.sequence;
+        yield* release({ ring, step: STEP.processes });
+        yield at({ ring, step: STEP.configuration }, event);
+      } else if (ring === null || held.length > 0 || comesWithNodes(event)) {
+        held.push(event);
+        if (held.length > MAX_HELD) {
+          held = [];
+          throw new Error("a group whose configuration was taken before, or not asked for, has no place");
+        }
+      } else yield at({ ring, step: STEP.after }, event);
+    }
+  } catch (error) {
+    yield* lastOnes();
+    throw error;
+  }
+  yield* lastOnes();
+}
+
+function comesWithNodes(event: CpgEvent): boolean {
+  if (event.type !== "membership") return false;
+  const { left, joined } = event;
+  return left.some(({ reason }) => reason === "nodeDown") || joined.some(({ reason }) => reason === "nodeUp");
+}
+
+/** Events of the quorum service. @param decides whether a decision follows each list of members */
+export async function* placedQuorumEvents(
+  events: AsyncIterable<SubscriptionEvent<QuorumEvent>>,
+  decides: boolean,
+): AsyncGenerator<Placed, void, undefined> {
+  let ring = 0;
+  let awaited = false;
+  for await (const event of events) {
+    if (event.type === "disconnected" || event.type === "reconnected") yield { place: null, event };
+    else if (event.type === "members") {
+      ring = event.ringId.sequence;
+      awaited = decides;
+      yield { place: { ring, step: STEP.members }, event: { type: "quorum", event } };
+    } else {
+      // When tracking starts within a change, the first event tells the decision of the previous ring.
+      const ofThisRing = event.ringId.sequence === ring;
+      const step = !awaited ? STEP.after : ofThisRing ? STEP.decision : STEP.members;
+      if (ofThisRing) awaited = false;
+      yield { place: { ring, step }, event: { type: "quorum", event } };
+    }
+  }
+}
+
+/** Events of votequorum. Its decision names no ring: it is the first one after the list of members. */
+export async function* placedVoteEvents(
+  events: AsyncIterable<SubscriptionEvent<VotequorumEvent>>,
+): AsyncGenerator<Placed, void, undefined> {
+  let ring = 0;
+  let awaited = false;
+  for await (const event of events) {
+    if (event.type === "disconnected" || event.type === "reconnected") {
+      yield { place: null, event };
+      continue;
+    }
+    let step: number = awaited ? STEP.voters : STEP.after;
+    if (event.type === "members") {
+      ring = event.ringId.sequence;
+      awaited = true;
+      step = STEP.voters;
+    } else if (event.type === "quorum" && awaited) {
+      awaited = false;
+      step = STEP.votes;
+    }
+    yield { place: { ring, step }, event: { type: "votequorum", event } };
+  }
+}

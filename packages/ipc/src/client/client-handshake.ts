@@ -1,0 +1,171 @@
+import type { ByteChannel, ByteSink, IdentityProof } from "../protocol/byte-channel.ts";
+import { CsError } from "../protocol/cs-error.ts";
+import { csErrorOfErrno, describeErrno } from "../protocol/errno.ts";
+import { encodeFrame, FrameType, frameTypeName, ProtocolError } from "../protocol/frame.ts";
+import { FrameReader } from "../protocol/frame-reader.ts";
+import {
+  ANSWER_HEAD_BYTES,
+  answerLength,
+  decodeAnswer,
+  encodeHello,
+  FEATURE_PROVE_IDENTITY,
+  LIBQB_REPLY_BYTES,
+  type RingBufferPaths,
+  SHARED_MEMORY_CONNECTION_TYPE,
+  type StreamAnswer,
+} from "../protocol/handshake.ts";
+
+const CHALLENGE_BYTES = 16;
+
+/** A connection that the server has accepted, before its first message. */
+export interface HandshakeResult {
+  readonly maxMessageBytes: number;
+  /** Holds any bytes that arrived after the handshake. */
+  readonly reader: FrameReader;
+  /** The rings that carry all further messages. Present only when the server is a C daemon. */
+  readonly rings?: RingBufferPaths;
+}
+
+export interface ClientHandshakeOptions {
+  /** The name of the operation in error messages, such as `"connect to cpg"`. */
+  readonly operation: string;
+  /** Longest message this client wants to exchange, in bytes. */
+  readonly maxMessageBytes: number;
+  /** Proves this client's identity; null if it cannot be proved. */
+  readonly proof: IdentityProof | null;
+  /** Called once; a client that is refused gets a `CsError`. */
+  readonly done: (outcome: HandshakeResult | Error) => void;
+}
+
+/** The client's part of the handshake (spec ipc 10.5): hello, answer, and proof of identity when asked. */
+export class ClientHandshake implements ByteSink {
+  readonly #channel: ByteChannel;
+  readonly #options: ClientHandshakeOptions;
+  readonly #answer = new Uint8Array(LIBQB_REPLY_BYTES);
+  #answerLength = 0;
+  #answerBytes = 0;
+  #maxMessageBytes = 0;
+  #reader: FrameReader | null = null;
+  #challenge: Uint8Array | null = null;
+  #over = false;
+
+  constructor(channel: ByteChannel, options: ClientHandshakeOptions) {
+    this.#channel = channel;
+    this.#options = options;
+  }
+
+  /** Sends the hello. */
+  start(): void {
+    this.#channel.write(
+      encodeHello(this.#options.maxMessageBytes, this.#options.proof === null ? 0 : FEATURE_PROVE_IDENTITY),
+    );
+  }
+
+  received(bytes: Uint8Array): void {
+    if (this.#over) return;
+    try {
+      if (this.#reader === null) this.#receiveAnswer(bytes);
+      else {
+        this.#reader.push(bytes);
+        this.#receiveFrame(this.#reader);
+      }
+    } catch (error) {
+      this.#fail(new CsError("CS_ERR_LIBRARY", this.#options.operation, { cause: error }));
+    }
+  }
+
+  written(): void {}
+
+  ended(error: Error | null): void {
+    const cause = error ?? new Error("the server closed the connection during the handshake");
+    this.#fail(new CsError("CS_ERR_LIBRARY", this.#options.operation, { cause }));
+  }
+
+  gone(): void {}
+
+  #receiveAnswer(bytes: Uint8Array): void {
+    const rest = this.#takeAnswer(bytes);
+    if (this.#answerBytes === 0 || this.#answerLength < this.#answerBytes) return;
+    const answer = decodeAnswer(this.#answer.subarray(0, this.#answerBytes));
+    if (answer.error < 0) this.#refused(answer.error);
+    else if (answer.kind === "stream") this.#agreed(answer, rest);
+    else if (answer.connectionType === SHARED_MEMORY_CONNECTION_TYPE) {
+      const { maxMessageBytes, paths } = answer;
+      this.#end({ maxMessageBytes, reader: new FrameReader(maxMessageBytes), rings: paths });
+    } else {
+      const cause = new Error("the daemon speaks over sockets of libqb (qb_ipc_type)");
+      this.#fail(new CsError("CS_ERR_NOT_SUPPORTED", this.#options.operation, { cause }));
+    }
+  }
+
+  /** Collects the answer's bytes; returns those after it. */
+  #takeAnswer(bytes: Uint8Array): Uint8Array {
+    let at = 0;
+    while (at < bytes.length) {
+      const wanted = this.#answerBytes || ANSWER_HEAD_BYTES;
+      const count = Math.min(wanted - this.#answerLength, bytes.length - at);
+      this.#answer.set(bytes.subarray(at, at + count), this.#answerLength);
+      this.#answerLength += count;
+      at += count;
+      if (this.#answerLength < wanted || this.#answerBytes !== 0) break;
+      this.#answerBytes = answerLength(this.#answer);
+      if (this.#answerBytes === 0) throw new ProtocolError("the server's answer is none of corosync's");
+    }
+    return bytes.subarray(at);
+  }
+
+  #agreed(answer: StreamAnswer, rest: Uint8Array): void {
+    this.#maxMessageBytes = answer.maxMessageBytes;
+    this.#reader = new FrameReader(answer.maxMessageBytes);
+    this.#reader.push(rest);
+    if ((answer.features & FEATURE_PROVE_IDENTITY) === 0) this.#finish(this.#reader);
+    else this.#receiveFrame(this.#reader);
+  }
+
+  #receiveFrame(reader: FrameReader): void {
+    if (!reader.peek()) return;
+    const { type, body } = reader;
+    if (type === FrameType.identityChallenge && this.#challenge === null && body.length === CHALLENGE_BYTES) {
+      this.#challenge = body.copy();
+      reader.advance();
+      this.#show(this.#challenge);
+    } else if (type === FrameType.admission && this.#challenge !== null && body.length === 4) {
+      const error = body.i32(0);
+      reader.advance();
+      if (error < 0) this.#refused(error);
+      else this.#finish(reader);
+    } else throw new ProtocolError(`${frameTypeName(type)} frame of ${body.length} bytes in the handshake`);
+  }
+
+  #show(challenge: Uint8Array): void {
+    const proof = this.#options.proof;
+    if (proof === null)
+      throw new ProtocolError("the server asks for a proof of identity that was not offered");
+    const tell = (): void => {
+      if (!this.#over) this.#channel.write(encodeFrame(FrameType.identityProof, new Uint8Array(0)));
+    };
+    proof.show(challenge).then(tell, tell);
+  }
+
+  #refused(error: number): void {
+    const cause = new Error(`the server answered ${describeErrno(error)}`);
+    this.#fail(new CsError(csErrorOfErrno(-error), this.#options.operation, { cause }));
+  }
+
+  #finish(reader: FrameReader): void {
+    this.#end({ maxMessageBytes: this.#maxMessageBytes, reader });
+  }
+
+  #fail(error: Error): void {
+    if (this.#over) return;
+    this.#channel.destroy();
+    this.#end(error);
+  }
+
+  #end(outcome: HandshakeResult | Error): void {
+    if (this.#over) return;
+    this.#over = true;
+    if (this.#challenge !== null) this.#options.proof?.withdraw(this.#challenge).catch(() => undefined);
+    this.#options.done(outcome);
+  }
+}

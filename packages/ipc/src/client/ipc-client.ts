@@ -1,0 +1,356 @@
+import type { ByteSpan } from "@corosync/codec";
+import type { ByteChannel, ByteSink, EventLoop } from "../protocol/byte-channel.ts";
+import type { ClientConnection } from "../protocol/connection.ts";
+import { CsError } from "../protocol/cs-error.ts";
+import {
+  checkMessage,
+  FrameType,
+  frameTypeName,
+  ProtocolError,
+  REQUEST_HEADER_BYTES,
+  RESPONSE_HEADER_BYTES,
+} from "../protocol/frame.ts";
+import type { FrameReader } from "../protocol/frame-reader.ts";
+import { ChunkPool, OutputBuffer } from "../protocol/output-buffer.ts";
+import type { HandshakeResult } from "./client-handshake.ts";
+import { HeldEvents, ResponseQueue } from "./queues.ts";
+
+/** The limits of one client connection. */
+export interface ClientLimits {
+  /** `drained` waits until no more than this is pending, in bytes. Default 256 KiB. */
+  readonly lowWaterBytes: number;
+  /** Beyond this many pending bytes `send` fails with CS_ERR_TRY_AGAIN. Default 64 MiB. */
+  readonly pendingBytes: number;
+  /** The maximum number of unanswered requests. Default 65536. */
+  readonly outstandingRequests: number;
+  /** The most bytes of events to buffer while paused and waiting for a response or `drained`. Default 64 MiB. */
+  readonly heldBytes: number;
+  /** How long `close` waits for the server to disconnect after all data was sent, in ms. Default 2 s. */
+  readonly lingerMs: number;
+  /**
+   * How long the connection may stall before it is aborted, in ms. It stalls when the server reads none of the data
+   * that `close` is still sending, or when the program waits for a response without reading the events that precede it.
+   * Default 30 s.
+   */
+  readonly stallTimeoutMs: number;
+}
+
+const DEFAULT_CLIENT_LIMITS: ClientLimits = {
+  lowWaterBytes: 256 * 1024,
+  pendingBytes: 64 * 1024 * 1024,
+  outstandingRequests: 65_536,
+  heldBytes: 64 * 1024 * 1024,
+  lingerMs: 2000,
+  stallTimeoutMs: 30_000,
+};
+
+interface DrainWaiter {
+  readonly resolve: () => void;
+  readonly reject: (error: Error) => void;
+}
+
+/** `closing`: `close` was called and the server has not closed its end yet. */
+type State = "open" | "closing" | "closed";
+
+/** The client's end of a connection over any kind of channel. */
+export class IpcClient implements ClientConnection, ByteSink {
+  readonly maxMessageBytes: number;
+  readonly closed: Promise<Error | null>;
+  onEvent: ((event: ByteSpan) => void) | null = null;
+  #flowControl = 0;
+  readonly #channel: ByteChannel;
+  readonly #loop: EventLoop;
+  readonly #limits: ClientLimits;
+  readonly #reader: FrameReader;
+  readonly #output: OutputBuffer;
+  readonly #held: HeldEvents;
+  readonly #answers = new ResponseQueue();
+  #drains: DrainWaiter[] = [];
+  #state: State = "open";
+  #paused = false;
+  #serverGone = false;
+  #channelPaused = false;
+  #awake = false;
+  #error: Error | null = null;
+  #resolveClosed!: (error: Error | null) => void;
+  /** Cancels the timer that waits either for the program to read events or, after `close`, for the server. */
+  #cancelTimer: (() => void) | null = null;
+  readonly #turn = (): void => {
+    this.#awake = false;
+    this.#work();
+  };
+  #sending = false;
+  readonly #sendGathered = (): void => {
+    this.#sending = false;
+    this.#work();
+  };
+
+  constructor(
+    channel: ByteChannel,
+    handshake: HandshakeResult,
+    loop: EventLoop,
+    limits?: Partial<ClientLimits>,
+  ) {
+    this.#channel = channel;
+    this.#loop = loop;
+    this.#limits = { ...DEFAULT_CLIENT_LIMITS, ...limits };
+    this.maxMessageBytes = handshake.maxMessageBytes;
+    this.#reader = handshake.reader;
+    this.#output = new OutputBuffer(new ChunkPool(), (bytes) => channel.write(bytes));
+    this.#held = new HeldEvents(this.#limits.heldBytes);
+    this.closed = new Promise((resolve) => {
+      this.#resolveClosed = resolve;
+    });
+    if (handshake.reader.bufferedBytes > 0) this.#wake();
+  }
+
+  get flowControl(): number {
+    return this.#channel.flowControl ?? this.#flowControl;
+  }
+
+  get pendingBytes(): number {
+    return this.#output.pendingBytes;
+  }
+
+  /** @throws CsError when the length is out of bounds, too much is pending or the connection is gone */
+  send(length: number): ByteSpan {
+    this.#checkOpen("send");
+    if (length > this.maxMessageBytes) throw new CsError("CS_ERR_TOO_BIG", `send of ${length} bytes`);
+    if (length < REQUEST_HEADER_BYTES) throw new CsError("CS_ERR_INVALID_PARAM", `send of ${length} bytes`);
+    if (this.#output.pendingBytes + length > this.#limits.pendingBytes)
+      throw new CsError("CS_ERR_TRY_AGAIN", "send");
+    this.#sendSoon();
+    return this.#output.reserve(FrameType.request, length);
+  }
+
+  request(bytes: Uint8Array): Promise<Uint8Array> {
+    return new Promise((resolve, reject) => {
+      if (this.#answers.length >= this.#limits.outstandingRequests)
+        throw new CsError("CS_ERR_TRY_AGAIN", "request");
+      this.send(bytes.length).write(0, bytes);
+      this.#answers.push(resolve, reject);
+      this.#channel.expectResponse?.();
+      this.#loop.answerExpected?.();
+    });
+  }
+
+  async drained(): Promise<void> {
+    this.#checkOpen("drained");
+    if (this.pendingBytes <= this.#limits.lowWaterBytes) return;
+    await new Promise<void>((resolve, reject) => {
+      this.#drains.push({ resolve, reject });
+      this.#wake();
+    });
+  }
+
+  pause(): void {
+    this.#paused = true;
+    this.#wake();
+  }
+
+  resume(): void {
+    this.#paused = false;
+    if (this.#state === "open") this.#forgetTimer();
+    this.#wake();
+  }
+
+  /** Reads the remaining data even while paused, so that the end of the connection is reached. */
+  readOn(): void {
+    this.#serverGone = true;
+    this.#wake();
+  }
+
+  async close(lastRequest?: Uint8Array): Promise<void> {
+    if (lastRequest !== undefined) await this.#askLast(lastRequest);
+    if (this.#state === "open") {
+      this.#state = "closing";
+      this.#output.flushAll();
+      this.#rejectAll(new CsError("CS_ERR_LIBRARY", "the connection was closed"));
+      this.#channel.end();
+      this.#setChannelPaused(false);
+      this.#linger();
+    }
+    await this.closed;
+  }
+
+  /** Sends a last request and waits for the response. Aborts the connection if the server stalls for too long. */
+  async #askLast(request: Uint8Array): Promise<void> {
+    const answer = this.request(request);
+    let cancel: () => void;
+    const watch = (before: number): void => {
+      cancel = this.#loop.setTimer(this.#limits.stallTimeoutMs, () => {
+        if (this.pendingBytes < before) {
+          watch(this.pendingBytes);
+          return;
+        }
+        this.#state = "closing";
+        this.#rejectAll(new CsError("CS_ERR_LIBRARY", "the server does not answer"));
+        this.#channel.destroy();
+      });
+    };
+    watch(this.pendingBytes);
+    await answer.catch(() => undefined);
+    cancel!();
+  }
+
+  /** Aborts a closing connection when the server neither reads the remaining data nor disconnects in time. */
+  #linger(): void {
+    const before = this.pendingBytes;
+    const { lingerMs, stallTimeoutMs } = this.#limits;
+    this.#forgetTimer();
+    this.#cancelTimer = this.#loop.setTimer(before === 0 ? lingerMs : stallTimeoutMs, () => {
+      if (this.pendingBytes < before) this.#linger();
+      else this.#channel.destroy();
+    });
+  }
+
+  received(bytes: Uint8Array): void {
+    if (this.#state !== "open") return;
+    this.#reader.push(bytes);
+    this.#takeFrames();
+  }
+
+  written(): void {
+    this.#output.written();
+    if (this.#state === "closing" && this.#error === null && this.pendingBytes === 0) this.#linger();
+    if (this.#state !== "open") return;
+    if (this.#output.queuedBytes > 0) this.#wake();
+    if (this.#drains.length === 0 || this.pendingBytes > this.#limits.lowWaterBytes) return;
+    const drains = this.#drains;
+    this.#drains = [];
+    for (const drain of drains) drain.resolve();
+  }
+
+  ended(error: Error | null): void {
+    if (this.#state === "open") this.#break(error ?? new Error("the server closed the connection"));
+    else this.#channel.destroy();
+  }
+
+  gone(): void {
+    this.#forgetTimer();
+    if (this.#state === "open") this.#break(new Error("the connection broke"));
+    this.#state = "closed";
+    this.#output.drop();
+    this.#resolveClosed(this.#error);
+  }
+
+  #checkOpen(operation: string): void {
+    if (this.#state === "open") return;
+    throw new CsError("CS_ERR_LIBRARY", operation, {
+      cause: this.#error ?? new Error("the connection was closed"),
+    });
+  }
+
+  #wake(): void {
+    if (this.#awake || this.#state !== "open") return;
+    this.#awake = true;
+    this.#loop.schedule(this.#turn);
+  }
+
+  /** Sends the buffered messages in one batch as soon as the program yields. */
+  #sendSoon(): void {
+    if (this.#loop.soon === undefined) this.#wake();
+    else if (!this.#sending) {
+      this.#sending = true;
+      this.#loop.soon(this.#sendGathered);
+    }
+  }
+
+  #work(): void {
+    if (this.#state !== "open") return;
+    this.#output.flush();
+    this.#takeFrames();
+  }
+
+  #takeFrames(): void {
+    try {
+      while (this.#state === "open" && this.#takeFrame());
+    } catch (error) {
+      this.#break(error instanceof Error ? error : new Error(String(error)));
+    }
+  }
+
+  get #holdsBack(): boolean {
+    return this.#paused && !this.#serverGone;
+  }
+
+  /** @returns whether there may be more */
+  #takeFrame(): boolean {
+    if (!this.#holdsBack) {
+      const held = this.#held.take();
+      if (held !== null) {
+        this.onEvent?.(held);
+        return true;
+      }
+    }
+    // Keep reading during `drained`: the server may not read requests until this client has read its events.
+    const wanted = !this.#holdsBack || this.#answers.length > 0 || this.#drains.length > 0;
+    if (wanted && this.#reader.peek()) {
+      if (this.#take()) return true;
+      this.#setChannelPaused(true);
+      return false;
+    }
+    this.#setChannelPaused(!wanted);
+    return false;
+  }
+
+  /** Consumes the reader's current frame. Returns false if the frame must wait until `resume`. */
+  #take(): boolean {
+    const { type, body } = this.#reader;
+    if (type === FrameType.event) {
+      checkMessage("event", body, RESPONSE_HEADER_BYTES);
+      if (this.#holdsBack && !this.#held.keep(body)) {
+        this.#awaitProgram();
+        return false;
+      }
+      this.#reader.advance();
+      if (!this.#holdsBack) this.onEvent?.(body);
+    } else if (type === FrameType.response) {
+      checkMessage("response", body, RESPONSE_HEADER_BYTES);
+      if (!this.#answers.answer(body.copy())) throw new ProtocolError("response without a request");
+      this.#reader.advance();
+    } else if (type === FrameType.flowControl && body.length === 4) {
+      this.#flowControl = body.u32(0);
+      this.#reader.advance();
+    } else throw new ProtocolError(`${frameTypeName(type)} frame of ${body.length} bytes from the server`);
+    return true;
+  }
+
+  /** Starts the timeout for a program whose event buffer is full while more events precede its response. */
+  #awaitProgram(): void {
+    this.#cancelTimer ??= this.#loop.setTimer(this.#limits.stallTimeoutMs, () => {
+      this.#cancelTimer = null;
+      if (this.#answers.length > 0)
+        this.#break(new Error("the program takes no events, and an answer cannot come before them"));
+    });
+  }
+
+  #forgetTimer(): void {
+    this.#cancelTimer?.();
+    this.#cancelTimer = null;
+  }
+
+  #setChannelPaused(paused: boolean): void {
+    if (this.#channelPaused === paused) return;
+    this.#channelPaused = paused;
+    if (paused) this.#channel.pause();
+    else this.#channel.resume();
+  }
+
+  /** The connection failed; `closed` resolves when the channel is gone. */
+  #break(cause: Error): void {
+    if (this.#state !== "open") return;
+    this.#state = "closing";
+    this.#error =
+      cause instanceof CsError ? cause : new CsError("CS_ERR_LIBRARY", "connection lost", { cause });
+    this.#rejectAll(this.#error);
+    this.#channel.destroy();
+  }
+
+  #rejectAll(error: Error): void {
+    this.#answers.rejectAll(error);
+    const drains = this.#drains;
+    this.#drains = [];
+    for (const drain of drains) drain.reject(error);
+  }
+}

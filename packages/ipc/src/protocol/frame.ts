@@ -1,0 +1,76 @@
+import type { ByteSpan } from "@corosync/codec";
+
+/**
+ * Frames of the stream transport (spec ipc 10.5): u32 body length, u8 type, u8 flags (0), u16 reserved
+ * (0), then the body; little-endian.
+ */
+export const FRAME_HEADER_BYTES = 8;
+
+export const FrameType = {
+  request: 0,
+  response: 1,
+  event: 2,
+  /** Body: u32 flow-control word (spec ipc 5.6). */
+  flowControl: 3,
+  /** Body: 16 random bytes that name the proof. */
+  identityChallenge: 16,
+  /** No body: the proof is in place. */
+  identityProof: 17,
+  /** Body: i32, 0 or the negative errno of a refusal. Ends the identification. */
+  admission: 18,
+} as const;
+
+export type FrameType = (typeof FrameType)[keyof typeof FrameType];
+
+const NAMES: readonly (string | undefined)[] = Object.entries(FrameType).reduce<(string | undefined)[]>(
+  (names, [name, type]) => {
+    names[type] = name;
+    return names;
+  },
+  [],
+);
+
+export function isFrameType(type: number): type is FrameType {
+  return NAMES[type] !== undefined;
+}
+
+/** Names a frame type for the log, such as `request`. An unknown type is shown by its number. */
+export function frameTypeName(type: number): string {
+  return NAMES[type] ?? `type ${type}`;
+}
+
+/** Writes a frame's header at `at`. */
+export function writeFrameHeader(view: DataView, at: number, type: FrameType, lengthBytes: number): void {
+  view.setUint32(at, lengthBytes, true);
+  view.setUint32(at + 4, type, true);
+}
+
+/** Encodes a frame into a new array. Used for the few frames that are not messages. */
+export function encodeFrame(type: FrameType, body: Uint8Array): Uint8Array {
+  const frame = new Uint8Array(FRAME_HEADER_BYTES + body.length);
+  writeFrameHeader(new DataView(frame.buffer), 0, type, body.length);
+  frame.set(body, FRAME_HEADER_BYTES);
+  return frame;
+}
+
+/** The peer violated the transport's protocol, so the connection cannot continue. */
+export class ProtocolError extends Error {
+  override readonly name = "ProtocolError";
+}
+
+/** The size of a request header: i32 id at 0, i32 size at 8 (spec ipc 4). */
+export const REQUEST_HEADER_BYTES = 16;
+/** The size of a response or event header: the fields of a request header, and i32 error at 16. */
+export const RESPONSE_HEADER_BYTES = 24;
+
+/** The id of a request that asks to be disconnected; all other negative ids are reserved. */
+export const DISCONNECT_ID = -3;
+
+/** @throws ProtocolError unless the header's size is the message's length */
+export function checkMessage(kind: string, message: ByteSpan, headerBytes: number): void {
+  if (message.length < headerBytes)
+    throw new ProtocolError(`${kind} of ${message.length} bytes is shorter than its header`);
+  const size = message.i32(8);
+  if (size !== message.length)
+    throw new ProtocolError(`${kind} ${message.i32(0)} says ${size} bytes and has ${message.length}`);
+}

@@ -1,0 +1,170 @@
+/**
+ * The exchange between the two ends before the first message (spec ipc 3.1, 3.2, 10.5). All integers are
+ * little-endian; libqb's structures are those of its 64-bit ABI.
+ */
+export const HELLO_BYTES = 24;
+export const STREAM_ANSWER_BYTES = 40;
+export const LIBQB_REPLY_BYTES = 12328;
+/** The part of an answer that tells its kind and length. */
+export const ANSWER_HEAD_BYTES = 16;
+
+const STREAM_VERSION = 1;
+/** In a hello, the client offers to prove its identity with a directory. In an answer, the server demands that. */
+export const FEATURE_PROVE_IDENTITY = 1;
+
+/** libqb raises the message limit that a client requests to at least this value. */
+const LEAST_MAX_MESSAGE_BYTES = 12328;
+
+const AUTHENTICATE = -1;
+const MAGIC = 0x50495354; // "TSIP"
+const STREAM_CONNECTION_TYPE = 0x5453;
+/** The type of a connection whose messages go through shared memory. */
+export const SHARED_MEMORY_CONNECTION_TYPE = 1;
+const LIBQB_PATHS_AT = 40;
+const LIBQB_PATH_BYTES = 4096;
+
+/** The first bytes from a peer, which is one of our clients, a libqb client, or neither. */
+export type Hello =
+  | {
+      readonly kind: "stream";
+      readonly version: number;
+      readonly features: number;
+      readonly maxMessageBytes: number;
+    }
+  | { readonly kind: "libqb"; readonly maxMessageBytes: number }
+  | { readonly kind: "unknown"; readonly id: number };
+
+export function encodeHello(maxMessageBytes: number, features: number): Uint8Array {
+  const bytes = new Uint8Array(HELLO_BYTES);
+  const view = new DataView(bytes.buffer);
+  view.setInt32(0, AUTHENTICATE, true);
+  view.setUint32(4, MAGIC, true);
+  view.setInt32(8, HELLO_BYTES, true);
+  view.setUint32(12, STREAM_VERSION, true);
+  view.setUint32(16, maxMessageBytes, true);
+  view.setUint32(20, features, true);
+  return bytes;
+}
+
+/** Reads the 24 bytes of a hello. libqb checks nothing but the id, and never looks at padding. */
+export function decodeHello(bytes: Uint8Array): Hello {
+  const view = new DataView(bytes.buffer, bytes.byteOffset, HELLO_BYTES);
+  const id = view.getInt32(0, true);
+  if (id !== AUTHENTICATE) return { kind: "unknown", id };
+  const maxMessageBytes = Math.max(view.getUint32(16, true), LEAST_MAX_MESSAGE_BYTES);
+  if (view.getUint32(4, true) !== MAGIC) return { kind: "libqb", maxMessageBytes };
+  return {
+    kind: "stream",
+    version: view.getUint32(12, true),
+    features: view.getUint32(20, true),
+    maxMessageBytes,
+  };
+}
+
+export interface StreamAnswer {
+  /** 0 or a negative errno. */
+  readonly error: number;
+  readonly features: number;
+  readonly maxMessageBytes: number;
+  readonly connectionNumber: number;
+}
+
+export function encodeStreamAnswer(answer: StreamAnswer): Uint8Array {
+  const bytes = new Uint8Array(STREAM_ANSWER_BYTES);
+  const view = new DataView(bytes.buffer);
+  view.setInt32(0, AUTHENTICATE, true);
+  view.setUint32(4, MAGIC, true);
+  view.setInt32(8, STREAM_ANSWER_BYTES, true);
+  view.setUint32(12, STREAM_VERSION, true);
+  view.setInt32(16, answer.error, true);
+  view.setUint32(20, answer.features, true);
+  view.setUint32(24, STREAM_CONNECTION_TYPE, true);
+  view.setUint32(28, answer.maxMessageBytes, true);
+  view.setUint32(32, answer.connectionNumber >>> 0, true);
+  view.setUint32(36, Math.floor(answer.connectionNumber / 0x1_0000_0000), true);
+  return bytes;
+}
+
+/** libqb's answer that refuses a client with a negative errno. */
+export function encodeLibqbRefusal(error: number): Uint8Array {
+  return libqbAnswer(error).bytes;
+}
+
+/** The rings of a client. Each is given as the common prefix of its two file names, up to 255 bytes long. */
+export interface RingBufferPaths {
+  readonly request: string;
+  readonly response: string;
+  readonly event: string;
+}
+
+/** Where a client that uses libqb finds its rings (spec ipc 3.2). */
+export interface LibqbReply {
+  readonly maxMessageBytes: number;
+  readonly connectionNumber: number;
+  readonly paths: RingBufferPaths;
+}
+
+/** libqb's answer that accepts a client. */
+export function encodeLibqbReply({ maxMessageBytes, connectionNumber, paths }: LibqbReply): Uint8Array {
+  const { bytes, view } = libqbAnswer(0);
+  view.setUint32(24, SHARED_MEMORY_CONNECTION_TYPE, true);
+  view.setUint32(28, maxMessageBytes, true);
+  view.setUint32(32, connectionNumber >>> 0, true);
+  view.setUint32(36, Math.floor(connectionNumber / 0x1_0000_0000), true);
+  const text = new TextEncoder();
+  [paths.request, paths.response, paths.event].forEach((path, index) => {
+    text.encodeInto(path, bytes.subarray(LIBQB_PATHS_AT + index * LIBQB_PATH_BYTES));
+  });
+  return bytes;
+}
+
+function pathAt(bytes: Uint8Array, index: number): string {
+  const start = LIBQB_PATHS_AT + index * LIBQB_PATH_BYTES;
+  const path = bytes.subarray(start, start + LIBQB_PATH_BYTES);
+  return new TextDecoder().decode(path.subarray(0, path.indexOf(0)));
+}
+
+function libqbAnswer(error: number): { bytes: Uint8Array; view: DataView } {
+  const bytes = new Uint8Array(LIBQB_REPLY_BYTES);
+  const view = new DataView(bytes.buffer);
+  view.setInt32(0, AUTHENTICATE, true);
+  view.setInt32(8, LIBQB_REPLY_BYTES, true);
+  view.setInt32(16, error, true);
+  return { bytes, view };
+}
+
+/** The answer to a hello, either from one of our daemons or from one that only speaks libqb. */
+export type Answer =
+  | ({ readonly kind: "stream" } & StreamAnswer)
+  | ({ readonly kind: "libqb"; readonly error: number; readonly connectionType: number } & LibqbReply);
+
+/** Returns the total length of the answer that starts with these 16 bytes, or 0 if they are invalid. */
+export function answerLength(head: Uint8Array): number {
+  const view = new DataView(head.buffer, head.byteOffset, ANSWER_HEAD_BYTES);
+  const size = view.getInt32(8, true);
+  if (view.getInt32(0, true) !== AUTHENTICATE) return 0;
+  const expected = view.getUint32(4, true) === MAGIC ? STREAM_ANSWER_BYTES : LIBQB_REPLY_BYTES;
+  return size === expected ? size : 0;
+}
+
+/** Decodes a complete answer, whose length is given by `answerLength`. */
+export function decodeAnswer(bytes: Uint8Array): Answer {
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  const error = view.getInt32(16, true);
+  if (bytes.length === LIBQB_REPLY_BYTES)
+    return {
+      kind: "libqb",
+      error,
+      connectionType: view.getInt32(24, true),
+      maxMessageBytes: view.getUint32(28, true),
+      connectionNumber: view.getUint32(32, true) + view.getUint32(36, true) * 0x1_0000_0000,
+      paths: { request: pathAt(bytes, 0), response: pathAt(bytes, 1), event: pathAt(bytes, 2) },
+    };
+  return {
+    kind: "stream",
+    error,
+    features: view.getUint32(20, true),
+    maxMessageBytes: view.getUint32(28, true),
+    connectionNumber: view.getUint32(32, true) + view.getUint32(36, true) * 0x1_0000_0000,
+  };
+}

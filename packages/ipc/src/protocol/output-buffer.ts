@@ -1,0 +1,185 @@
+import { ByteSpan } from "@corosync/codec";
+import { FRAME_HEADER_BYTES, type FrameType, writeFrameHeader } from "./frame.ts";
+
+/** A buffer that collects the output for one write. */
+export interface Chunk {
+  readonly bytes: Uint8Array;
+  readonly view: DataView;
+  /** Bytes filled so far, from the start. */
+  used: number;
+}
+
+/** A larger frame gets a chunk of its own, because combining it with other frames gains nothing. */
+export const LARGE_FRAME_BYTES = 32 * 1024;
+
+/** The size of the largest chunk that the pool keeps. Sizes are powers of two, so that chunks can be reused. */
+const LARGEST_KEPT_BYTES = 2 * 1024 * 1024;
+
+function newChunk(lengthBytes: number): Chunk {
+  const bytes = new Uint8Array(lengthBytes);
+  return { bytes, view: new DataView(bytes.buffer), used: 0 };
+}
+
+/**
+ * A pool of chunks shared by all connections of one end. Chunks are always handed out zeroed, so that data sent to one
+ * client cannot leak into the padding of another client's messages.
+ */
+export class ChunkPool {
+  /** Free chunks by the binary logarithm of their length. */
+  readonly #free: Chunk[][] = Array.from({ length: 32 }, () => []);
+  #freeBytes = 0;
+  readonly #chunkBytes: number;
+  readonly #maxFreeBytes: number;
+
+  constructor(chunkBytes = 64 * 1024, maxFreeBytes = 4 * 1024 * 1024) {
+    this.#chunkBytes = chunkBytes;
+    this.#maxFreeBytes = maxFreeBytes;
+  }
+
+  /** Returns an empty chunk that is at least as large as both `leastBytes` and `usualBytes`. */
+  take(leastBytes: number, usualBytes = this.#chunkBytes): Chunk {
+    const bits = 32 - Math.clz32(Math.max(leastBytes, usualBytes) - 1);
+    const chunk = this.#free[bits]!.pop();
+    if (chunk === undefined) return newChunk(1 << bits);
+    this.#freeBytes -= chunk.bytes.length;
+    return chunk;
+  }
+
+  giveBack(chunk: Chunk): void {
+    const lengthBytes = chunk.bytes.length;
+    if (lengthBytes > LARGEST_KEPT_BYTES || this.#freeBytes + lengthBytes > this.#maxFreeBytes) return;
+    chunk.bytes.fill(0, 0, chunk.used);
+    chunk.used = 0;
+    this.#freeBytes += lengthBytes;
+    this.#free[31 - Math.clz32(lengthBytes)]!.push(chunk);
+  }
+}
+
+/** No more data is passed to a channel while it holds this many unsent bytes (spec ipc 10.5). */
+const MAX_UNSENT_BYTES = 1024 * 1024;
+
+/** The size of a turn's first chunk. Larger chunks would waste memory when many clients get one event each. */
+const SMALL_CHUNK_BYTES = 2048;
+
+/** The total number of bytes pending in several buffers. */
+export interface Backlog {
+  bytes: number;
+}
+
+/**
+ * Collects frames into chunks, in order, and passes each chunk to a channel in one write. Chunks that the channel
+ * cannot accept yet are queued.
+ */
+export class OutputBuffer {
+  #queuedBytes = 0;
+  #unsentBytes = 0;
+  #filling: Chunk | null = null;
+  readonly #full: Chunk[] = [];
+  readonly #unsent: Chunk[] = [];
+  readonly #span = new ByteSpan(new Uint8Array(0));
+  readonly #pool: ChunkPool;
+  readonly #write: (bytes: Uint8Array) => void;
+  readonly #backlog: Backlog;
+
+  /**
+   * @param write passes bytes to the channel; `written` follows for each call, in order
+   * @param backlog a shared total to which this buffer adds its pending bytes
+   */
+  constructor(pool: ChunkPool, write: (bytes: Uint8Array) => void, backlog: Backlog = { bytes: 0 }) {
+    this.#pool = pool;
+    this.#write = write;
+    this.#backlog = backlog;
+  }
+
+  /** Bytes not handed to the channel yet. */
+  get queuedBytes(): number {
+    return this.#queuedBytes;
+  }
+
+  /** Bytes reserved that have not left the channel. */
+  get pendingBytes(): number {
+    return this.#queuedBytes + this.#unsentBytes;
+  }
+
+  /** Appends a frame with a zeroed body of `lengthBytes`, to be filled before the next call. */
+  reserve(type: FrameType, lengthBytes: number): ByteSpan {
+    const frameBytes = FRAME_HEADER_BYTES + lengthBytes;
+    const chunk = frameBytes > LARGE_FRAME_BYTES ? this.#ownChunk(frameBytes) : this.#roomFor(frameBytes);
+    const at = chunk.used;
+    writeFrameHeader(chunk.view, at, type, lengthBytes);
+    chunk.used = at + frameBytes;
+    this.#queuedBytes += frameBytes;
+    this.#backlog.bytes += frameBytes;
+    return this.#span.pointAt(chunk.bytes, chunk.view, at + FRAME_HEADER_BYTES, lengthBytes);
+  }
+
+  /** Hands over as much as the channel may hold. */
+  flush(): void {
+    while (this.#queuedBytes > 0 && this.#unsentBytes < MAX_UNSENT_BYTES) this.#handOver();
+  }
+
+  /** Hands over everything, before the channel is ended. */
+  flushAll(): void {
+    while (this.#queuedBytes > 0) this.#handOver();
+  }
+
+  /** The oldest write has left the channel. */
+  written(): void {
+    const chunk = this.#unsent.shift();
+    if (chunk === undefined) return;
+    this.#unsentBytes -= chunk.used;
+    this.#backlog.bytes -= chunk.used;
+    this.#pool.giveBack(chunk);
+  }
+
+  /** Discards all data. Chunks are not returned to the pool, because the channel may still read them. */
+  drop(): void {
+    this.#backlog.bytes -= this.pendingBytes;
+    this.#full.length = 0;
+    this.#unsent.length = 0;
+    this.#filling = null;
+    this.#queuedBytes = 0;
+    this.#unsentBytes = 0;
+  }
+
+  #handOver(): void {
+    let chunk = this.#full.shift();
+    if (chunk === undefined) {
+      chunk = this.#filling!;
+      this.#filling = null;
+    }
+    this.#queuedBytes -= chunk.used;
+    this.#unsentBytes += chunk.used;
+    this.#unsent.push(chunk);
+    this.#write(chunk.bytes.subarray(0, chunk.used));
+  }
+
+  #roomFor(frameBytes: number): Chunk {
+    const filling = this.#filling;
+    if (filling === null) this.#filling = this.#pool.take(frameBytes, SMALL_CHUNK_BYTES);
+    else if (filling.used + frameBytes <= filling.bytes.length) return filling;
+    else if (filling.bytes.length <= SMALL_CHUNK_BYTES) this.#filling = this.#grown(filling, frameBytes);
+    else {
+      this.#full.push(filling);
+      this.#filling = this.#pool.take(frameBytes);
+    }
+    return this.#filling!;
+  }
+
+  /** Moves the bytes of a small chunk to one of the usual size, so that they stay one write. */
+  #grown(small: Chunk, frameBytes: number): Chunk {
+    const chunk = this.#pool.take(small.used + frameBytes);
+    chunk.bytes.set(small.bytes.subarray(0, small.used));
+    chunk.used = small.used;
+    this.#pool.giveBack(small);
+    return chunk;
+  }
+
+  #ownChunk(frameBytes: number): Chunk {
+    if (this.#filling !== null) this.#full.push(this.#filling);
+    this.#filling = null;
+    const chunk = this.#pool.take(frameBytes);
+    this.#full.push(chunk);
+    return chunk;
+  }
+}

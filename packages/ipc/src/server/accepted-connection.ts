@@ -1,0 +1,337 @@
+import { ByteSpan } from "@corosync/codec";
+import type { ByteChannel, ByteSink, EventLoop } from "../protocol/byte-channel.ts";
+import type { ConnectionHandler, PeerCredentials, ServerConnection } from "../protocol/connection.ts";
+import { newConnectionCounters } from "../protocol/connection.ts";
+import {
+  checkMessage,
+  DISCONNECT_ID,
+  FRAME_HEADER_BYTES,
+  FrameType,
+  frameTypeName,
+  ProtocolError,
+  REQUEST_HEADER_BYTES,
+  RESPONSE_HEADER_BYTES,
+} from "../protocol/frame.ts";
+import { FrameReader } from "../protocol/frame-reader.ts";
+import type { ChunkPool } from "../protocol/output-buffer.ts";
+import type { BacklogMonitor, Reader } from "./backlog-monitor.ts";
+import { RequestThrottle } from "./request-throttle.ts";
+import { type Output, outputTo } from "./split-output.ts";
+import type { ClientErrorLog } from "./transport-log.ts";
+
+/**
+ * `open`; `draining`: the client is gone, the requests it sent are still handled; `closing`: we
+ * disconnect it, the handler is told in the next turn; `closed`: the handler was told.
+ */
+type State = "open" | "draining" | "closing" | "closed";
+
+/** A client that has been accepted. */
+export interface AcceptedClient {
+  readonly id: number;
+  readonly credentials: PeerCredentials | null;
+  readonly maxMessageBytes: number;
+  readonly clientLibrary?: "libqb";
+}
+
+/** The server end of a service, as its connections use it. */
+interface Server {
+  readonly handler: ConnectionHandler;
+  readonly loop: EventLoop;
+  readonly limits: {
+    readonly queuedBytes: number;
+    readonly requestsPerTurn: number;
+    readonly bytesPerTurn: number;
+    readonly lingerMs: number;
+  };
+  readonly clientErrors: ClientErrorLog;
+  readonly pool: ChunkPool;
+  readonly backlogMonitor: BacklogMonitor;
+  readonly serving: boolean;
+  readonly turnShare: number;
+  wake(connection: AcceptedConnection): void;
+  tellClosed(connection: AcceptedConnection): void;
+  forget(peer: ByteSink): void;
+}
+
+/** The executive's end of one client connection. */
+export class AcceptedConnection implements ServerConnection, ByteSink, Reader {
+  readonly id: number;
+  readonly credentials: PeerCredentials | null;
+  declare readonly clientLibrary?: "libqb";
+  readonly counters = newConnectionCounters();
+  readonly #server: Server;
+  readonly #channel: ByteChannel;
+  readonly #maxMessageBytes: number;
+  readonly #reader: FrameReader;
+  readonly #output: Output;
+  #state: State = "open";
+  #channelGone = false;
+  /** Whether the buffered output is still sent when the client is disconnected. */
+  #flushLast = false;
+  /** Whether the handler answered `later` and has not been asked again. */
+  #deferred = false;
+  #paused = false;
+  readonly #throttle: RequestThrottle;
+  #awake = false;
+  /** The flow-control word that was last sent to the client. */
+  #toldFlowControl = 0;
+  #read = false;
+  #requestsLeft: number;
+  #bytesLeft: number;
+  #cancelLinger: (() => void) | null = null;
+
+  constructor(server: Server, channel: ByteChannel, client: AcceptedClient) {
+    this.id = client.id;
+    this.credentials = client.credentials;
+    if (client.clientLibrary !== undefined) this.clientLibrary = client.clientLibrary;
+    this.#server = server;
+    this.#channel = channel;
+    this.#maxMessageBytes = client.maxMessageBytes;
+    this.#reader = new FrameReader(client.maxMessageBytes);
+    this.#output = outputTo(channel, server.pool, server.backlogMonitor.backlog);
+    this.#throttle = new RequestThrottle(server.limits.queuedBytes / 2, server.loop, () => this.wake());
+    this.#requestsLeft = server.limits.requestsPerTurn;
+    this.#bytesLeft = server.limits.bytesPerTurn;
+  }
+
+  /** Bytes that wait for the client or are on their way to it. */
+  get pendingBytes(): number {
+    return this.#output.pendingBytes;
+  }
+
+  /** Whether the client has read anything since the last call. */
+  hasRead(): boolean {
+    const read = this.#read;
+    this.#read = false;
+    return read;
+  }
+
+  /** Disconnects a client that does not read, and discards its queued output at once. */
+  giveUp(reason: string): void {
+    this.#output.drop();
+    this.#drop(reason);
+  }
+
+  get open(): boolean {
+    return this.#state === "open";
+  }
+
+  respond(length: number): ByteSpan {
+    this.counters.responses++;
+    return this.#reserve(FrameType.response, length);
+  }
+
+  event(length: number): ByteSpan {
+    this.counters.events++;
+    this.counters.eventsWaiting++;
+    return this.#reserve(FrameType.event, length);
+  }
+
+  close(reason: string): void {
+    if (this.#state !== "open") return;
+    this.#server.clientErrors.report(`client ${this.id} disconnected: ${reason}`);
+    this.dismiss();
+  }
+
+  /** Sends the buffered output and disconnects, without logging. */
+  dismiss(): void {
+    if (this.#state === "draining") this.#finish();
+    if (this.#state !== "open") return;
+    this.#state = "closing";
+    this.#flushLast = true;
+    this.wake();
+  }
+
+  /** Sends the client the flow-control word (spec ipc 5.6) in its next turn, if it differs from the last one sent. */
+  tellFlowControl(word: number): void {
+    this.counters.flowControl = word;
+    if (word !== 0) this.counters.flowControlCount++;
+    this.wake();
+  }
+
+  /** Offers a deferred request to the handler again in the next turn. */
+  offerAgain(): void {
+    if (!this.#deferred) return;
+    this.#deferred = false;
+    this.wake();
+  }
+
+  /** Schedules a turn for this connection. */
+  wake(): void {
+    if (this.#awake) return;
+    this.#awake = true;
+    this.#server.wake(this);
+  }
+
+  /** The connection's share of one turn of the event loop. */
+  turn(): void {
+    this.#awake = false;
+    this.#server.backlogMonitor.check();
+    const { limits, turnShare } = this.#server;
+    this.#requestsLeft = limits.requestsPerTurn * turnShare;
+    this.#bytesLeft = limits.bytesPerTurn * turnShare;
+    if (this.#state === "open" || this.#state === "draining") this.#work();
+    if (this.#state === "closing") this.#finish();
+    else if (this.#state === "open") this.#flush();
+  }
+
+  received(bytes: Uint8Array): void {
+    if (this.#state !== "open") return;
+    this.#reader.push(bytes);
+    this.#work();
+    this.wake();
+  }
+
+  written(): void {
+    if (this.#state !== "open") return;
+    this.#output.written();
+    this.#read = true;
+    this.#throttle.taken();
+    if (this.#output.pendingBytes === 0) this.#allTaken();
+    if (this.#output.queuedBytes > 0) this.wake();
+  }
+
+  ended(error: Error | null): void {
+    if (this.#state !== "open") return;
+    if (error instanceof ProtocolError) {
+      this.#drop(error.message);
+      return;
+    }
+    this.#state = "draining";
+    this.#output.drop();
+    this.wake();
+  }
+
+  gone(): void {
+    this.ended(null);
+    this.#channelGone = true;
+    this.#forgetIfDone();
+  }
+
+  #flush(): void {
+    const { flowControl } = this.counters;
+    if (flowControl !== this.#toldFlowControl) {
+      this.#toldFlowControl = flowControl;
+      this.#output.reserve(FrameType.flowControl, 4).setU32(0, flowControl);
+    }
+    this.#output.flush();
+  }
+
+  #reserve(type: FrameType, length: number): ByteSpan {
+    if (length < RESPONSE_HEADER_BYTES)
+      throw new RangeError(`a ${frameTypeName(type)} of ${length} bytes has no room for its header`);
+    if (this.#state !== "open") return new ByteSpan(new Uint8Array(length));
+    if (length > this.#maxMessageBytes)
+      return this.#breakOff(length, `${length} bytes exceed its message limit of ${this.#maxMessageBytes}`);
+    const queuedBytes = this.#output.queuedBytes + FRAME_HEADER_BYTES + length;
+    const limit = this.#server.limits.queuedBytes;
+    if (queuedBytes > limit)
+      return this.#breakOff(
+        length,
+        `it does not read: ${queuedBytes} bytes would wait, the limit is ${limit}`,
+      );
+    this.wake();
+    return this.#output.reserve(type, length);
+  }
+
+  #breakOff(length: number, reason: string): ByteSpan {
+    this.#drop(reason);
+    return new ByteSpan(new Uint8Array(length));
+  }
+
+  /** Records that the client has received all buffered output. */
+  #allTaken(): void {
+    const { counters } = this;
+    counters.eventsTaken += counters.eventsWaiting;
+    counters.eventsWaiting = 0;
+  }
+
+  /** Handles what has been received, as far as flow control and this turn's share allow. */
+  #work(): void {
+    let left: "none" | "more" | "waiting" = "none";
+    try {
+      left = this.#handleRequests();
+    } catch (error) {
+      this.#drop(error instanceof Error ? error.message : String(error));
+    }
+    if (this.#state === "closing" || this.#state === "closed") return;
+    if (left !== "none") {
+      this.#setPaused(true);
+      if (left === "more") this.wake();
+    } else if (this.#state === "draining") this.#finish();
+    else this.#setPaused(false);
+  }
+
+  /** @returns whether requests remain: `more` for the next turn, `waiting` if they are blocked, or `none` */
+  #handleRequests(): "none" | "more" | "waiting" {
+    const server = this.#server;
+    const reader = this.#reader;
+    while (reader.peek()) {
+      if (this.#deferred || !server.serving) return "waiting";
+      if (this.#throttle.holds(this.#output.queuedBytes)) return "waiting";
+      if (this.#requestsLeft <= 0 || this.#bytesLeft <= 0) return "more";
+      const request = reader.body;
+      this.#checkRequest(reader.type, request);
+      if (server.handler.request(this, request) === "later") {
+        this.#deferred = true;
+        this.counters.deferred++;
+        return "waiting";
+      }
+      this.counters.requests++;
+      this.#requestsLeft--;
+      this.#bytesLeft -= request.length;
+      reader.advance();
+      if (this.#state === "closing" || this.#state === "closed") return "none";
+    }
+    return "none";
+  }
+
+  #checkRequest(type: FrameType, request: ByteSpan): void {
+    if (type !== FrameType.request) throw new ProtocolError(`${frameTypeName(type)} frame from a client`);
+    checkMessage("request", request, REQUEST_HEADER_BYTES);
+    const id = request.i32(0);
+    if (id === DISCONNECT_ID) throw new ProtocolError("it asked for it");
+    if (id < 0) throw new ProtocolError(`request has the reserved id ${id}`);
+  }
+
+  /** Logs the reason and disconnects a client that broke the rules or whose handler failed. */
+  #drop(reason: string): void {
+    if (this.#state === "closing" || this.#state === "closed") return;
+    this.#server.clientErrors.report(`client ${this.id} disconnected: ${reason}`);
+    this.#state = "closing";
+    this.wake();
+  }
+
+  #setPaused(paused: boolean): void {
+    if (this.#paused === paused) return;
+    this.#paused = paused;
+    if (paused) this.#channel.pause();
+    else this.#channel.resume();
+  }
+
+  #finish(): void {
+    const broken = this.#state === "closing" && !this.#flushLast;
+    if (this.#flushLast) this.#output.flushAll();
+    this.#state = "closed";
+    this.#throttle.end();
+    this.#output.drop();
+    if (broken) this.#channel.destroy();
+    else {
+      this.#channel.end();
+      this.#setPaused(false);
+    }
+    this.#server.tellClosed(this);
+    if (!this.#channelGone)
+      this.#cancelLinger = this.#server.loop.setTimer(this.#server.limits.lingerMs, () =>
+        this.#channel.destroy(),
+      );
+    this.#forgetIfDone();
+  }
+
+  #forgetIfDone(): void {
+    if (this.#state !== "closed" || !this.#channelGone) return;
+    this.#cancelLinger?.();
+    this.#cancelLinger = null;
+    this.#server.forget(this);
+  }
+}

@@ -1,0 +1,189 @@
+import type {
+  ByteChannel,
+  ByteSink,
+  EventLoop,
+  IdentityCheck,
+  LibqbAcceptor,
+} from "../protocol/byte-channel.ts";
+import type { ConnectionHandler, PeerCredentials, TransportServer } from "../protocol/connection.ts";
+import { Errno } from "../protocol/errno.ts";
+import { ChunkPool } from "../protocol/output-buffer.ts";
+import { type AcceptedClient, AcceptedConnection } from "./accepted-connection.ts";
+import { BacklogMonitor } from "./backlog-monitor.ts";
+import { ConnectionLimit, DEFAULT_SERVER_LIMITS, type ServerLimits } from "./limits.ts";
+import { ServerHandshake } from "./server-handshake.ts";
+import { ClientErrorLog, type TransportLog } from "./transport-log.ts";
+
+export interface IpcServerOptions {
+  readonly service: string;
+  readonly handler: ConnectionHandler;
+  readonly loop: EventLoop;
+  readonly log: TransportLog;
+  readonly limits?: Partial<ServerLimits> | undefined;
+  /** A connection limit that services may share. By default `limits.connections` applies to this service alone. */
+  readonly connectionLimit?: ConnectionLimit | undefined;
+  /** Checks the identity of clients whose credentials are not known otherwise. */
+  readonly identity?: IdentityCheck | null;
+  /** Creates rings for libqb clients. Without it they are refused. */
+  readonly libqb?: LibqbAcceptor | null;
+  /** The credentials of clients that come without any of their own. */
+  readonly knownCredentials?: PeerCredentials | null;
+  /** Returns connection ids that are unique within the process. */
+  readonly nextConnectionId: () => number;
+}
+
+/**
+ * The server end of one service over any kind of channel: all its clients and their flow control.
+ * docs/protocol/ipc.md has the handshake and the frames.
+ */
+export class IpcServer implements TransportServer {
+  readonly handler: ConnectionHandler;
+  readonly loop: EventLoop;
+  readonly limits: ServerLimits;
+  readonly identity: IdentityCheck | null;
+  readonly libqb: LibqbAcceptor | null;
+  readonly knownCredentials: PeerCredentials | null;
+  readonly clientErrors: ClientErrorLog;
+  readonly pool = new ChunkPool();
+  readonly backlogMonitor: BacklogMonitor;
+  /** The flow-control word (spec ipc 5.6). */
+  flowControl: 0 | 1 | 2 = 0;
+  /** Whether requests are passed to the handler. Otherwise they wait. */
+  serving = true;
+  /** The share of its limits that a client may use in a turn. */
+  turnShare = 1;
+  closing = false;
+  readonly #log: TransportLog;
+  readonly #nextConnectionId: () => number;
+  readonly #connectionLimit: ConnectionLimit;
+  readonly #admissions = new Set<ServerHandshake>();
+  readonly #connections = new Set<AcceptedConnection>();
+  #awake: AcceptedConnection[] = [];
+  #turning: AcceptedConnection[] = [];
+  readonly #runTurns = (): void => this.#turns();
+  /** Resolves the promise of `close` when the last peer has gone. */
+  #allGone: (() => void) | null = null;
+  #closed: Promise<void> | null = null;
+
+  constructor(options: IpcServerOptions) {
+    this.handler = options.handler;
+    this.loop = options.loop;
+    this.limits = { ...DEFAULT_SERVER_LIMITS, ...options.limits };
+    this.#connectionLimit = options.connectionLimit ?? new ConnectionLimit(this.limits.connections);
+    this.backlogMonitor = new BacklogMonitor(this.limits.totalQueuedBytes, this.#connections, this.loop);
+    this.identity = options.identity ?? null;
+    this.libqb = options.libqb ?? null;
+    this.knownCredentials = options.knownCredentials ?? null;
+    this.clientErrors = new ClientErrorLog(options.service, options.log, options.loop);
+    this.#log = options.log;
+    this.#nextConnectionId = options.nextConnectionId;
+  }
+
+  /**
+   * Takes over a channel that a client opened.
+   * @param credentials the client's identity; null if the client has to prove it
+   */
+  accept(channel: ByteChannel, credentials: PeerCredentials | null = this.knownCredentials): void {
+    if (this.closing) {
+      channel.destroy();
+      return;
+    }
+    const admission = new ServerHandshake(this, channel, this.#nextConnectionId(), credentials);
+    this.#admissions.add(admission);
+    channel.sink = admission;
+    if (this.#connectionLimit.take(admission, credentials)) return;
+    this.clientErrors.report(`connection refused: there are ${this.#connectionLimit.taken} already`);
+    admission.break();
+  }
+
+  /** Takes `count` more places for a peer in the handshake. Returns false if too few are free. */
+  reserveFiles(admission: ServerHandshake, count: number, credentials: PeerCredentials): boolean {
+    return this.#connectionLimit.takeMore(admission, count, credentials);
+  }
+
+  /** Creates the connection for a peer that has finished its handshake. */
+  admit(admission: ServerHandshake, channel: ByteChannel, client: AcceptedClient): void {
+    this.#admissions.delete(admission);
+    const connection = new AcceptedConnection(this, channel, client);
+    this.#connections.add(connection);
+    this.#connectionLimit.establish(admission, connection);
+    channel.sink = connection;
+    try {
+      this.handler.connectionOpened(connection);
+    } catch (error) {
+      connection.close(`its service failed: ${String(error)}`);
+    }
+    if (this.flowControl !== 0) connection.tellFlowControl(this.flowControl);
+  }
+
+  /** Gives the connection a share of the next turn. */
+  wake(connection: AcceptedConnection): void {
+    this.#awake.push(connection);
+    if (this.#awake.length === 1) this.loop.schedule(this.#runTurns);
+  }
+
+  /** Asks the handler whether to let a client in: 0 or a negative errno. */
+  ask(credentials: PeerCredentials | null): number {
+    if (this.closing) return -Errno.ENOSYS;
+    try {
+      const error = this.handler.accept(credentials);
+      return error > 0 ? -error : error;
+    } catch (error) {
+      this.#log("error", `ipc: the service failed to judge a client: ${String(error)}`);
+      return -Errno.ENOSYS;
+    }
+  }
+
+  tellClosed(connection: AcceptedConnection): void {
+    try {
+      this.handler.connectionClosed(connection);
+    } catch (error) {
+      this.#log("error", `ipc: the service failed to let go of client ${connection.id}: ${String(error)}`);
+    }
+  }
+
+  forget(peer: ByteSink): void {
+    this.#connectionLimit.leave(peer);
+    if (peer instanceof AcceptedConnection) this.#connections.delete(peer);
+    else if (peer instanceof ServerHandshake) this.#admissions.delete(peer);
+    if (this.#connections.size + this.#admissions.size === 0) this.#allGone?.();
+  }
+
+  setFlowControl(word: 0 | 1 | 2, serving = word === 0): void {
+    const resumed = serving && !this.serving;
+    this.serving = serving;
+    if (resumed) for (const connection of this.#connections) connection.wake();
+    if (this.flowControl === word) return;
+    this.flowControl = word;
+    for (const connection of this.#connections) connection.tellFlowControl(word);
+  }
+
+  setTurnShare(share: number): void {
+    this.turnShare = share;
+  }
+
+  resume(): void {
+    for (const connection of this.#connections) connection.offerAgain();
+  }
+
+  /** Disconnects everyone; resolves when all channels are gone. */
+  close(): Promise<void> {
+    if (this.#closed !== null) return this.#closed;
+    this.closing = true;
+    this.#closed = new Promise((resolve) => {
+      this.#allGone = resolve;
+    });
+    for (const admission of this.#admissions) admission.break();
+    for (const connection of this.#connections) connection.dismiss();
+    if (this.#connections.size + this.#admissions.size === 0) this.#allGone?.();
+    return this.#closed;
+  }
+
+  #turns(): void {
+    const turning = this.#awake;
+    this.#awake = this.#turning;
+    this.#turning = turning;
+    for (const connection of turning) connection.turn();
+    turning.length = 0;
+  }
+}

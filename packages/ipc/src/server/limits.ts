@@ -1,0 +1,119 @@
+import type { PeerCredentials } from "../protocol/connection.ts";
+
+/** Limits on the resources that the clients of one service may use. */
+export interface ServerLimits {
+  /** Longest message, header included, in bytes; clients may ask for less. Default 1 MiB. */
+  readonly maxMessageBytes: number;
+  /** The most connections at a time, including those in the handshake. Ignored with shared places. Default 1024. */
+  readonly connections: number;
+  /**
+   * The most bytes of events that may be queued for one client before it is disconnected. Above half of this limit, the
+   * client's requests are delayed as long as it keeps reading. Default 64 MiB.
+   */
+  readonly queuedBytes: number;
+  /**
+   * The most bytes of events that may be queued for all clients of the service together. Above this limit, clients that
+   * do not read are disconnected, starting with the longest queue. Above twice the limit, clients that do read are
+   * disconnected too. Default 256 MiB.
+   */
+  readonly totalQueuedBytes: number;
+  /** The most requests that are handled per client in one turn of the event loop. Default 512. */
+  readonly requestsPerTurn: number;
+  /** Bytes of requests after which a client's turn is over. Default 256 KiB. */
+  readonly bytesPerTurn: number;
+  /** How long a peer may take to complete the handshake, in ms. Default 10 s. */
+  readonly helloTimeoutMs: number;
+  /** How long a closed connection may take to send the rest of its data, in ms. Default 1 s. */
+  readonly lingerMs: number;
+}
+
+export const DEFAULT_SERVER_LIMITS: ServerLimits = {
+  maxMessageBytes: 1024 * 1024,
+  connections: 1024,
+  queuedBytes: 64 * 1024 * 1024,
+  totalQueuedBytes: 256 * 1024 * 1024,
+  requestsPerTurn: 512,
+  bytesPerTurn: 256 * 1024,
+  helloTimeoutMs: 10_000,
+  lingerMs: 1000,
+};
+
+/** Extra places reserved for root, so that an administrator's tools still work when all other places are taken. */
+export const ROOT_RESERVE = 64;
+const ROOT_UID = 0;
+
+/** A peer that has not finished its handshake. */
+export interface PendingConnection {
+  /** Closes this connection at once, to make room for a new client. */
+  evict(): void;
+}
+
+/**
+ * Counts the open files used by the connections of all services. Each file takes one place. When all places are taken,
+ * a new client replaces the one that has waited longest without finishing its handshake.
+ */
+export class ConnectionLimit {
+  readonly #limit: number;
+  /** The number of places of each connection. */
+  readonly #takenBy = new Map<object, number>();
+  #takenCount = 0;
+  readonly #pending = new Set<PendingConnection>();
+
+  constructor(limit: number) {
+    this.#limit = limit;
+  }
+
+  /** The total number of places in use. */
+  get taken(): number {
+    return this.#takenCount;
+  }
+
+  /**
+   * Takes a place for a new connection.
+   * @returns false when there is none
+   */
+  take(pending: PendingConnection, credentials: PeerCredentials | null): boolean {
+    if (this.#takenCount >= this.#limitFor(credentials)) {
+      const [longest] = this.#pending;
+      if (longest === undefined) return false;
+      this.leave(longest);
+      longest.evict();
+    }
+    this.#give(pending, 1);
+    this.#pending.add(pending);
+    return true;
+  }
+
+  /**
+   * Takes further places for a connection that needs more than one.
+   * @returns false when there are too few
+   */
+  takeMore(pending: PendingConnection, count: number, credentials: PeerCredentials | null): boolean {
+    if (this.#takenCount + count > this.#limitFor(credentials)) return false;
+    this.#give(pending, (this.#takenBy.get(pending) ?? 0) + count);
+    return true;
+  }
+
+  /** Transfers a peer's places to `client` when the handshake has finished. */
+  establish(pending: PendingConnection, client: object): void {
+    const count = this.#takenBy.get(pending) ?? 1;
+    this.leave(pending);
+    this.#give(client, count);
+  }
+
+  /** Gives back the places of a connection that has ended. */
+  leave(peer: PendingConnection | object): void {
+    this.#give(peer, 0);
+    this.#pending.delete(peer as PendingConnection);
+  }
+
+  #limitFor(credentials: PeerCredentials | null): number {
+    return credentials?.uid === ROOT_UID ? this.#limit + ROOT_RESERVE : this.#limit;
+  }
+
+  #give(peer: object, count: number): void {
+    this.#takenCount += count - (this.#takenBy.get(peer) ?? 0);
+    if (count === 0) this.#takenBy.delete(peer);
+    else this.#takenBy.set(peer, count);
+  }
+}

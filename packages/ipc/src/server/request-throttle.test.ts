@@ -1,0 +1,61 @@
+import { expect, it } from "vitest";
+import { RequestThrottle } from "./request-throttle.ts";
+
+const LIMIT_BYTES = 100;
+
+/** A throttle whose timer and turns the test controls. */
+function throttled() {
+  let timer: (() => void) | null = null;
+  let released = 0;
+  const loop = {
+    schedule: (task: () => void) => task(),
+    setTimer: (_ms: number, task: () => void) => {
+      timer = task;
+      return () => {
+        timer = null;
+      };
+    },
+  };
+  const throttle = new RequestThrottle(LIMIT_BYTES, loop, () => released++);
+  const expire = () => {
+    const task = timer;
+    timer = null;
+    task?.();
+  };
+  return { throttle, expire, hasTimer: () => timer !== null, releases: () => released };
+}
+
+it("holds requests while more than the limit waits for a client that reads", () => {
+  const { throttle, expire, releases } = throttled();
+  expect(throttle.holds(LIMIT_BYTES)).toBe(false);
+  for (let i = 0; i < 3; i++) {
+    expect(throttle.holds(LIMIT_BYTES + 1)).toBe(true);
+    throttle.taken();
+    expect(releases()).toBe(i + 1);
+    expect(throttle.holds(LIMIT_BYTES + 1)).toBe(true);
+    expire();
+    expect(releases()).toBe(i + 1);
+  }
+  throttle.taken();
+  expect(throttle.holds(LIMIT_BYTES)).toBe(false);
+});
+
+it("lets requests of a client go on that took nothing for a second, until it reads again", () => {
+  const { throttle, expire, releases } = throttled();
+  expect(throttle.holds(LIMIT_BYTES + 1)).toBe(true);
+  expire();
+  expect(releases()).toBe(1);
+  expect(throttle.holds(LIMIT_BYTES + 50)).toBe(false);
+  throttle.taken();
+  expect(throttle.holds(LIMIT_BYTES + 1)).toBe(true);
+});
+
+it("has no timer while nothing is held, nor when the client is gone", () => {
+  const { throttle, hasTimer } = throttled();
+  throttle.holds(LIMIT_BYTES);
+  expect(hasTimer()).toBe(false);
+  throttle.holds(LIMIT_BYTES + 1);
+  expect(hasTimer()).toBe(true);
+  throttle.end();
+  expect(hasTimer()).toBe(false);
+});

@@ -1,0 +1,62 @@
+import type { EventLoop } from "../protocol/byte-channel.ts";
+
+/** A client that has read nothing for this long may be waiting for its requests to be handled first. */
+const PATIENCE_MS = 1000;
+
+/**
+ * Delays a client's requests while many events are queued for it. Requests usually cause more events, and a client that
+ * floods itself should be slowed down, not disconnected. A client that does not read at all may continue, because it
+ * may read only after it has sent. It then either resumes reading or exceeds its queue limit.
+ */
+export class RequestThrottle {
+  readonly #limitBytes: number;
+  readonly #loop: EventLoop;
+  readonly #release: () => void;
+  /** Whether the client's requests are being delayed. */
+  #holding = false;
+  #mayReadLater = false;
+  #tookSome = false;
+  #cancelTimer: (() => void) | null = null;
+
+  /** @param limitBytes the queue size above which requests wait @param release schedules the delayed requests */
+  constructor(limitBytes: number, loop: EventLoop, release: () => void) {
+    this.#limitBytes = limitBytes;
+    this.#loop = loop;
+    this.#release = release;
+  }
+
+  /** Whether requests must wait, given the number of bytes queued for the client. */
+  holds(queuedBytes: number): boolean {
+    this.#holding = queuedBytes > this.#limitBytes && !this.#mayReadLater;
+    if (this.#holding) this.#watch();
+    return this.#holding;
+  }
+
+  /** Records that the client has read some output. */
+  taken(): void {
+    this.#tookSome = true;
+    this.#mayReadLater = false;
+    if (this.#holding) this.#release();
+  }
+
+  /** Cancels the timer when the client has disconnected. */
+  end(): void {
+    this.#cancelTimer?.();
+    this.#cancelTimer = null;
+  }
+
+  #watch(): void {
+    if (this.#cancelTimer !== null) return;
+    this.#tookSome = false;
+    this.#cancelTimer = this.#loop.setTimer(PATIENCE_MS, () => {
+      this.#cancelTimer = null;
+      if (!this.#holding) return;
+      if (this.#tookSome) {
+        this.#watch();
+        return;
+      }
+      this.#mayReadLater = true;
+      this.#release();
+    });
+  }
+}

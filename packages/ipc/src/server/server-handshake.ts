@@ -1,0 +1,255 @@
+import type {
+  ByteChannel,
+  ByteSink,
+  EventLoop,
+  IdentityCheck,
+  LibqbAcceptor,
+  LibqbConnection,
+} from "../protocol/byte-channel.ts";
+import type { PeerCredentials } from "../protocol/connection.ts";
+import { describeErrno, Errno, errnoOf } from "../protocol/errno.ts";
+import { encodeFrame, FrameType, frameTypeName } from "../protocol/frame.ts";
+import { FrameReader } from "../protocol/frame-reader.ts";
+import {
+  decodeHello,
+  encodeLibqbRefusal,
+  encodeStreamAnswer,
+  FEATURE_PROVE_IDENTITY,
+  HELLO_BYTES,
+  type Hello,
+} from "../protocol/handshake.ts";
+import type { AcceptedClient } from "./accepted-connection.ts";
+import type { PendingConnection } from "./limits.ts";
+import type { ClientErrorLog } from "./transport-log.ts";
+
+/** The number of open files that a libqb client needs in addition to its socket. */
+const LIBQB_FILES = 6;
+
+/** The longest frame body accepted from an unidentified peer. The proof itself has no body. */
+const MAX_PROOF_BYTES = 64;
+
+/**
+ * `hello`: waiting for the client's first bytes; `proof`: waiting for its proof of identity; `checking`: checking the
+ * proof or creating the rings; `over`: the client was admitted or refused.
+ */
+type State = "hello" | "proof" | "checking" | "over";
+
+type StreamHello = Extract<Hello, { kind: "stream" }>;
+
+/** The parts of the server end that the handshake uses. */
+interface Server {
+  readonly loop: EventLoop;
+  readonly limits: { readonly maxMessageBytes: number; readonly helloTimeoutMs: number };
+  readonly identity: IdentityCheck | null;
+  readonly libqb: LibqbAcceptor | null;
+  readonly clientErrors: ClientErrorLog;
+  ask(credentials: PeerCredentials | null): number;
+  reserveFiles(admission: ServerHandshake, count: number, credentials: PeerCredentials): boolean;
+  admit(admission: ServerHandshake, channel: ByteChannel, client: AcceptedClient): void;
+  forget(peer: ByteSink): void;
+}
+
+/**
+ * The server's side of the handshake. It determines the kind of client and its user, asks the handler whether to accept
+ * it, and sends the answer (spec ipc 3, 10.2, 10.5).
+ */
+export class ServerHandshake implements ByteSink, PendingConnection {
+  readonly #server: Server;
+  readonly #channel: ByteChannel;
+  readonly #id: number;
+  /** Null when the client has to prove its identity. */
+  readonly #credentials: PeerCredentials | null;
+  readonly #hello = new Uint8Array(HELLO_BYTES);
+  #helloLength = 0;
+  #state: State = "hello";
+  #maxMessageBytes = 0;
+  #challenge: Uint8Array | null = null;
+  readonly #reader = new FrameReader(MAX_PROOF_BYTES);
+  readonly #cancelTimeout: () => void;
+
+  constructor(server: Server, channel: ByteChannel, id: number, credentials: PeerCredentials | null) {
+    this.#server = server;
+    this.#channel = channel;
+    this.#id = id;
+    this.#credentials = credentials;
+    this.#cancelTimeout = server.loop.setTimer(server.limits.helloTimeoutMs, () => this.#timedOut());
+  }
+
+  received(bytes: Uint8Array): void {
+    if (this.#state === "hello") this.#receiveHello(bytes);
+    else if (this.#state === "proof") this.#receiveProof(bytes);
+    else if (this.#state === "checking") this.#drop("sent more before it was identified");
+  }
+
+  written(): void {}
+
+  ended(): void {
+    this.break();
+  }
+
+  gone(): void {
+    this.#state = "over";
+    this.#cancelTimeout();
+    this.#server.forget(this);
+  }
+
+  evict(): void {
+    this.#drop("did not introduce itself, and others came");
+    this.break();
+  }
+
+  /** Aborts the connection, whatever the state. */
+  break(): void {
+    this.#state = "over";
+    this.#channel.destroy();
+  }
+
+  #receiveHello(bytes: Uint8Array): void {
+    if (this.#helloLength + bytes.length > HELLO_BYTES) {
+      this.#drop(`sent more than the ${HELLO_BYTES} bytes of a hello`);
+      return;
+    }
+    this.#hello.set(bytes, this.#helloLength);
+    this.#helloLength += bytes.length;
+    if (this.#helloLength < HELLO_BYTES) return;
+    const hello = decodeHello(this.#hello);
+    if (hello.kind === "stream") this.#greetStream(hello);
+    else if (hello.kind === "libqb") this.#greetLibqb(hello.maxMessageBytes);
+    else this.#drop(`its first bytes are no hello (id ${hello.id})`);
+  }
+
+  /** Gives a libqb client its rings, or refuses it if shared memory is not available. */
+  #greetLibqb(maxMessageBytes: number): void {
+    const credentials = this.#credentials;
+    const { libqb, limits } = this.#server;
+    if (libqb === null || credentials === null) {
+      this.#refuseLibqb("uses libqb's shared memory, which is not served", -Errno.ENOTSUP);
+      return;
+    }
+    const error = this.#server.ask(credentials);
+    if (error !== 0) {
+      this.#refuse(encodeLibqbRefusal(error));
+      return;
+    }
+    if (!this.#server.reserveFiles(this, LIBQB_FILES, credentials)) {
+      this.#refuseLibqb("needs more open files than there are left", -Errno.EMFILE);
+      return;
+    }
+    this.#maxMessageBytes = Math.min(maxMessageBytes, limits.maxMessageBytes);
+    this.#state = "checking";
+    libqb({ id: this.#id, credentials, maxMessageBytes: this.#maxMessageBytes }).then(
+      (connection) => this.#enterLibqb(connection, credentials),
+      (error: unknown) => this.#refuseLibqb(`gets no shared memory: ${reasonOf(error)}`, errnoOf(error)),
+    );
+  }
+
+  #enterLibqb(connection: LibqbConnection, credentials: PeerCredentials): void {
+    if (this.#state !== "checking") connection.close();
+    else this.#admit(connection.reply, credentials, connection);
+  }
+
+  #refuseLibqb(reason: string, error: number): void {
+    if (this.#state === "over") return;
+    this.#server.clientErrors.report(`client ${this.#id} ${reason}: ${describeErrno(error)}`);
+    this.#refuse(encodeLibqbRefusal(error));
+  }
+
+  #greetStream(hello: StreamHello): void {
+    this.#maxMessageBytes = Math.min(hello.maxMessageBytes, this.#server.limits.maxMessageBytes);
+    const credentials = this.#credentials;
+    const identity = credentials === null ? this.#server.identity : null;
+    if (hello.version === 0) this.#refuse(this.#answer(-Errno.EINVAL, 0));
+    else if (identity !== null && (hello.features & FEATURE_PROVE_IDENTITY) !== 0) {
+      this.#challenge = identity.challenge();
+      this.#state = "proof";
+      this.#channel.write(this.#answer(0, FEATURE_PROVE_IDENTITY));
+      this.#channel.write(encodeFrame(FrameType.identityChallenge, this.#challenge));
+    } else {
+      const error = this.#server.ask(credentials);
+      if (error !== 0) this.#refuse(this.#answer(error, 0));
+      else this.#admit(this.#answer(0, 0), credentials);
+    }
+  }
+
+  #receiveProof(bytes: Uint8Array): void {
+    try {
+      this.#reader.push(bytes);
+      if (!this.#reader.peek()) return;
+    } catch (error) {
+      this.#drop(reasonOf(error));
+      return;
+    }
+    if (this.#reader.type !== FrameType.identityProof) {
+      this.#drop(`sent a ${frameTypeName(this.#reader.type)} frame before it was identified`);
+      return;
+    }
+    this.#reader.advance();
+    if (this.#reader.bufferedBytes > 0) {
+      this.#drop("sent more before it was identified");
+      return;
+    }
+    this.#state = "checking";
+    this.#server.identity!.owner(this.#challenge!).then(
+      (credentials) => this.#identified(credentials),
+      (error: unknown) => this.#drop(`its identity cannot be checked: ${String(error)}`),
+    );
+  }
+
+  #identified(credentials: PeerCredentials | null): void {
+    if (this.#state !== "checking") return;
+    const error = this.#server.ask(credentials);
+    const verdict = new Uint8Array(4);
+    new DataView(verdict.buffer).setInt32(0, error, true);
+    const frame = encodeFrame(FrameType.admission, verdict);
+    if (error !== 0) this.#refuse(frame);
+    else this.#admit(frame, credentials);
+  }
+
+  #answer(error: number, features: number): Uint8Array {
+    return encodeStreamAnswer({
+      error,
+      features,
+      maxMessageBytes: error === 0 ? this.#maxMessageBytes : 0,
+      connectionNumber: error === 0 ? this.#id : 0,
+    });
+  }
+
+  /** The answer goes out before the handler learns of the connection (spec ipc 3.6). */
+  #admit(answer: Uint8Array, credentials: PeerCredentials | null, libqb?: LibqbConnection): void {
+    this.#state = "over";
+    this.#cancelTimeout();
+    this.#channel.write(answer);
+    const channel = libqb?.attach(this.#channel) ?? this.#channel;
+    this.#server.admit(this, channel, {
+      id: this.#id,
+      credentials,
+      maxMessageBytes: this.#maxMessageBytes,
+      ...(libqb && { clientLibrary: "libqb" }),
+    });
+  }
+
+  /** Sends a refusal. The peer has until the handshake timeout to read it and disconnect. */
+  #refuse(answer: Uint8Array): void {
+    this.#state = "over";
+    this.#channel.write(answer);
+    this.#channel.end();
+  }
+
+  #timedOut(): void {
+    if (this.#state !== "over")
+      this.#server.clientErrors.report(
+        `client ${this.#id} disconnected: it did not introduce itself in time`,
+      );
+    this.break();
+  }
+
+  #drop(reason: string): void {
+    if (this.#state === "over") return;
+    this.#server.clientErrors.report(`client ${this.#id} disconnected: it ${reason}`);
+    this.break();
+  }
+}
+
+function reasonOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}

@@ -1,0 +1,38 @@
+import { expect, it } from "vitest";
+import type { ByteChannel } from "../protocol/byte-channel.ts";
+import { FRAME_HEADER_BYTES, FrameType } from "../protocol/frame.ts";
+import { ChunkPool } from "../protocol/output-buffer.ts";
+import { outputTo } from "./split-output.ts";
+
+/** A channel that records each write, and never reports an event as written. */
+function channelOf(seen: string[]): ByteChannel {
+  const take = (way: string) => (bytes: Uint8Array) => {
+    for (let at = 0; at < bytes.length; at += FRAME_HEADER_BYTES + 4)
+      seen.push(`${way} ${bytes[at + FRAME_HEADER_BYTES]}`);
+  };
+  const nothing = () => undefined;
+  return {
+    sink: { received: nothing, written: nothing, ended: nothing, gone: nothing },
+    write: take("event"),
+    writeResponses: take("answer"),
+    pause: nothing,
+    resume: nothing,
+    end: nothing,
+    destroy: nothing,
+  };
+}
+
+// After a response, a C program checks for the related events without waiting for them.
+it("writes events before answers, and answers although events wait", () => {
+  const seen: string[] = [];
+  const output = outputTo(channelOf(seen), new ChunkPool(), { bytes: 0 });
+  const put = (type: FrameType, number: number) => output.reserve(type, 4).setU32(0, number);
+  put(FrameType.event, 1);
+  put(FrameType.response, 2);
+  put(FrameType.event, 3);
+  output.flush();
+  expect(seen).toEqual(["event 1", "event 3", "answer 2"]);
+  put(FrameType.response, 4);
+  output.flush();
+  expect(seen.slice(3)).toEqual(["answer 4"]);
+});

@@ -1,0 +1,66 @@
+import type { ByteSpan } from "@corosync/codec";
+import type { ByteChannel } from "../protocol/byte-channel.ts";
+import { FrameType } from "../protocol/frame.ts";
+import type { ChunkPool } from "../protocol/output-buffer.ts";
+import { type Backlog, OutputBuffer } from "../protocol/output-buffer.ts";
+
+/** The output of a connection. It either keeps all frames in order, or lets responses overtake events. */
+export type Output = Pick<
+  OutputBuffer,
+  "queuedBytes" | "pendingBytes" | "reserve" | "flush" | "flushAll" | "written" | "drop"
+>;
+
+/** @param backlog a shared total to which the queued bytes are added */
+export function outputTo(channel: ByteChannel, pool: ChunkPool, backlog: Backlog): Output {
+  const events = new OutputBuffer(pool, (bytes) => channel.write(bytes), backlog);
+  if (channel.writeResponses === undefined) return events;
+  const answers = new OutputBuffer(pool, (bytes) => {
+    // Flush events first, so that a client that has its response also finds the events that its request caused.
+    events.flush();
+    channel.writeResponses!(bytes);
+    answers.written();
+  });
+  return new SplitOutput(events, answers);
+}
+
+/** Sends responses however many events are queued, because a client may await one without reading events. */
+class SplitOutput implements Output {
+  readonly #events: OutputBuffer;
+  readonly #answers: OutputBuffer;
+
+  constructor(events: OutputBuffer, answers: OutputBuffer) {
+    this.#events = events;
+    this.#answers = answers;
+  }
+
+  get queuedBytes(): number {
+    return this.#events.queuedBytes;
+  }
+
+  get pendingBytes(): number {
+    return this.#events.pendingBytes;
+  }
+
+  reserve(type: FrameType, lengthBytes: number): ByteSpan {
+    return (type === FrameType.event ? this.#events : this.#answers).reserve(type, lengthBytes);
+  }
+
+  flush(): void {
+    this.#answers.flushAll();
+    this.#events.flush();
+  }
+
+  flushAll(): void {
+    this.#events.flushAll();
+    this.#answers.flushAll();
+  }
+
+  written(): void {
+    this.#events.written();
+  }
+
+  drop(): void {
+    this.#answers.drop();
+    this.#events.drop();
+  }
+}

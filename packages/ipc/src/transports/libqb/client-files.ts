@@ -1,0 +1,186 @@
+import { closeSync, constants, openSync, readSync, writeSync } from "node:fs";
+import { ProtocolError } from "../../protocol/frame.ts";
+import type { RingBufferPaths } from "../../protocol/handshake.ts";
+import type { ClientRingBuffers, OutgoingRingBuffer, ResponseRingBuffer } from "./client-channel.ts";
+import { COMMITTED, MESSAGE_HEADER_BYTES, type ReadableRingBuffer, RingBufferHeader } from "./ring-buffer.ts";
+import { checkedPaths, checkRingBufferFile, removeLeftovers } from "./ring-buffer-paths.ts";
+
+const READ_AND_WRITE = constants.O_RDWR | constants.O_NOFOLLOW;
+
+/**
+ * Opens the rings that a daemon has created for this client, using only Node's own API (spec ipc 10.4).
+ * @param told the paths that the daemon sent
+ * @throws ProtocolError if the rings do not belong to this client, or the system error
+ */
+export function openRingBuffers(told: RingBufferPaths): ClientRingBuffers {
+  const paths = checkedPaths(told);
+  const descriptors: number[] = [];
+  const close = () => {
+    for (const descriptor of descriptors.splice(0)) closeSync(descriptor);
+    removeLeftovers(paths);
+  };
+  const openFile = (path: string) => {
+    const descriptor = openSync(path, READ_AND_WRITE);
+    descriptors.push(descriptor);
+    checkRingBufferFile(descriptor, path);
+    return descriptor;
+  };
+  const open = <R>(path: string, kind: new (header: number, data: number) => R) =>
+    new kind(openFile(`${path}-header`), openFile(`${path}-data`));
+  try {
+    return {
+      request: open(paths.request, RequestFiles),
+      response: open(paths.response, ResponseFiles),
+      event: open(paths.event, EventFiles),
+      close,
+    };
+  } catch (error) {
+    close();
+    throw error;
+  }
+}
+
+/**
+ * A ring whose other end is a C daemon. The daemon counts messages with atomic operations, which Node cannot perform on
+ * a file. So this class writes header words only when a concurrent change by the daemon is harmless.
+ */
+class OpenedRingBuffer {
+  readonly wordCount: number;
+  readonly #header: number;
+  readonly #data: number;
+  readonly #number = new DataView(new ArrayBuffer(4));
+  constructor(header: number, data: number) {
+    this.#header = header;
+    this.#data = data;
+    this.wordCount = this.headerWord(RingBufferHeader.wordCount);
+  }
+
+  read(into: Uint8Array, fromWord: number): void {
+    const at = fromWord * 4;
+    const tillEnd = Math.min(into.length, this.wordCount * 4 - at);
+    this.#readAt(into.subarray(0, tillEnd), at);
+    if (tillEnd < into.length) this.#readAt(into.subarray(tillEnd), 0);
+  }
+
+  write(bytes: Uint8Array, fromWord: number): void {
+    const at = fromWord * 4;
+    const tillEnd = Math.min(bytes.length, this.wordCount * 4 - at);
+    writeSync(this.#data, bytes, 0, tillEnd, at);
+    if (tillEnd < bytes.length) writeSync(this.#data, bytes, tillEnd, bytes.length - tillEnd, 0);
+  }
+
+  /** Whether the daemon's write position is `word`. It is read twice, because a read is not atomic. */
+  protected isWrittenUpTo(word: number): boolean {
+    return (
+      this.headerWord(RingBufferHeader.writeWord) === word &&
+      this.headerWord(RingBufferHeader.writeWord) === word
+    );
+  }
+
+  protected headerWord(at: number): number {
+    readSync(this.#header, this.#number, 0, 4, at);
+    return this.#number.getUint32(0, true);
+  }
+
+  /** Writes a header word. The write is not atomic, so the daemon may see it half done. */
+  protected setHeaderWord(at: number, value: number): void {
+    this.#number.setUint32(0, value, true);
+    writeSync(this.#header, this.#number, 0, 4, at);
+  }
+
+  protected setHeaderByte(at: number, value: number): void {
+    this.#number.setUint8(0, value);
+    writeSync(this.#header, this.#number, 0, 1, at);
+  }
+
+  #readAt(into: Uint8Array, at: number): void {
+    if (readSync(this.#data, into, 0, into.length, at) !== into.length)
+      throw new ProtocolError("the files of the connection's rings are shorter than they say");
+  }
+}
+
+class RequestFiles extends OpenedRingBuffer implements OutgoingRingBuffer {
+  get messageCount(): number {
+    return this.headerWord(RingBufferHeader.messageCount);
+  }
+
+  get flowControl(): number {
+    return this.headerWord(RingBufferHeader.flowControl);
+  }
+
+  readWord(): number {
+    return this.headerWord(RingBufferHeader.readWord);
+  }
+
+  /** Call this only after the daemon has read all earlier messages, because only then is the count stable. */
+  post(nextWord: number, count: number): void {
+    this.setHeaderWord(RingBufferHeader.writeWord, nextWord);
+    this.setHeaderWord(RingBufferHeader.messageCount, count);
+  }
+}
+
+/** A ring that this client reads. The daemon may check the read position at any moment. */
+class IncomingRingBuffer extends OpenedRingBuffer {
+  /** The read position that was last published to the daemon. */
+  #released = 0;
+
+  protected releaseAll(nextWord: number): void {
+    this.setHeaderWord(RingBufferHeader.readWord, nextWord);
+    this.#released = nextWord;
+  }
+
+  /** Advances the read position by changing a single byte, if the result lies between the old and new positions. */
+  protected releaseSome(nextWord: number): void {
+    const stepsMost = (nextWord - this.#released + this.wordCount) % this.wordCount;
+    for (const byte of [2, 1]) {
+      const value = (nextWord >>> (8 * byte)) & 0xff;
+      const word = (this.#released & ~(0xff << (8 * byte))) | (value << (8 * byte));
+      const steps = (word - this.#released + this.wordCount) % this.wordCount;
+      if (steps === 0 || steps > stepsMost || word >= this.wordCount) continue;
+      this.setHeaderByte(RingBufferHeader.readWord + byte, value);
+      this.#released = word;
+      return;
+    }
+  }
+}
+
+class EventFiles extends IncomingRingBuffer implements ReadableRingBuffer {
+  /**
+   * When the ring is empty, the daemon checks the count and treats the ring as full unless it is 0. Resetting the count
+   * may lose concurrent increments. That is harmless, because each event is also announced on the socket.
+   */
+  release(nextWord: number): void {
+    this.setHeaderWord(RingBufferHeader.messageCount, 0);
+    // An empty ring holds nothing that the daemon could overwrite.
+    if (this.isWrittenUpTo(nextWord)) this.releaseAll(nextWord);
+    else this.releaseSome(nextWord);
+  }
+}
+
+/**
+ * The response ring. The daemon does not signal responses, and counts each one only after it has become visible. It
+ * checks the count only when the ring is empty. So the ring is marked empty only when all responses have been counted;
+ * until then, the space of the last response is not released.
+ */
+class ResponseFiles extends IncomingRingBuffer implements ResponseRingBuffer {
+  readonly #nextHeader = new DataView(new ArrayBuffer(MESSAGE_HEADER_BYTES));
+  #lastWord = 0;
+  /** The number of responses read since the count was last reset. */
+  #taken = 0;
+
+  holdsMessage(atWord: number): boolean {
+    if (this.headerWord(RingBufferHeader.writeWord) === atWord) return false;
+    this.read(new Uint8Array(this.#nextHeader.buffer), atWord);
+    return this.#nextHeader.getUint32(4, true) === COMMITTED;
+  }
+
+  release(nextWord: number, count: number): void {
+    this.#taken += count;
+    if (this.isWrittenUpTo(nextWord) && this.headerWord(RingBufferHeader.messageCount) === this.#taken) {
+      this.#taken = 0;
+      this.setHeaderWord(RingBufferHeader.messageCount, 0);
+      this.releaseAll(nextWord);
+    } else this.releaseSome(this.#lastWord);
+    this.#lastWord = nextWord;
+  }
+}

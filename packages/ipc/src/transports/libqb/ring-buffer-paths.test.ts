@@ -1,0 +1,78 @@
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { closeSync, existsSync, mkdirSync, openSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { afterEach, beforeEach, expect, it, vi } from "vitest";
+import { ProtocolError } from "../../protocol/frame.ts";
+import type { RingBufferPaths } from "../../protocol/handshake.ts";
+import { checkedPaths, checkRingBufferFile, removeLeftovers } from "./ring-buffer-paths.ts";
+
+const FOLDER = `/dev/shm/qb-${process.pid}-1-2-test`;
+
+beforeEach(() => mkdirSync(FOLDER));
+afterEach(() => {
+  vi.restoreAllMocks();
+  rmSync(FOLDER, { recursive: true, force: true });
+});
+
+function ringsIn(folder: string): RingBufferPaths {
+  const [request, response, event] = ["request", "response", "event"].map(
+    (ring) => `${folder}/qb-${ring}-cmap`,
+  );
+  return { request: request!, response: response!, event: event! };
+}
+
+/** Pretends that this process's files belong to another user. */
+function beSomebodyElse(): void {
+  const uid = process.geteuid!();
+  vi.spyOn(process as Required<typeof process>, "geteuid").mockReturnValue(uid + 1);
+}
+
+it("takes rings in a folder of this client's, and the names of older daemons", () => {
+  expect(checkedPaths(ringsIn(FOLDER))).toEqual(ringsIn(FOLDER));
+  const names = { request: "a-request", response: "a-response", event: "a-event" };
+  expect(checkedPaths(names).event).toBe("/dev/shm/qb-a-event");
+});
+
+it.each<[string, (rings: RingBufferPaths) => RingBufferPaths]>([
+  ["one of them elsewhere", (rings) => ({ ...rings, response: "/dev/shm/PostgreSQL.1" })],
+  ["one of them in another folder", (rings) => ({ ...rings, event: `${FOLDER}2/qb-event-cmap` })],
+  ["one twice", (rings) => ({ ...rings, event: rings.request })],
+  ["all in a folder with another name", () => ringsIn("/dev/shm/qb-x")],
+  ["a way up", () => ringsIn("/dev/shm/qb-1-x/../../../tmp")],
+  ["a name and a way", () => ({ request: "a", response: "b", event: "../c" })],
+])("refuses %s", (_title, change) => {
+  expect(() => checkedPaths(change(ringsIn(FOLDER)))).toThrow(ProtocolError);
+});
+
+it("refuses a folder, a link to one and a file that belong to somebody else", () => {
+  const file = `${FOLDER}/qb-request-cmap-header`;
+  writeFileSync(file, "");
+  const descriptor = openSync(file, "r");
+  checkRingBufferFile(descriptor, file);
+  const link = `/dev/shm/qb-${process.pid}-1-2-link`;
+  symlinkSync(FOLDER, link);
+  expect(() => checkedPaths(ringsIn(link))).toThrow(ProtocolError);
+  rmSync(link);
+  beSomebodyElse();
+  expect(() => checkedPaths(ringsIn(FOLDER))).toThrow(ProtocolError);
+  expect(() => checkRingBufferFile(descriptor, file)).toThrow(ProtocolError);
+  closeSync(descriptor);
+});
+
+it("removes what a daemon has left that is dead, also before its parent knows", async () => {
+  const header = `${ringsIn(FOLDER).request}-header`;
+  writeFileSync(header, "");
+  removeLeftovers(ringsIn(FOLDER));
+  expect(existsSync(header)).toBe(true);
+
+  // `sleep` never reaps the child that the shell started, so the child stays a zombie.
+  const parent = spawn("sh", ["-c", "true & echo $!; exec sleep 60"]);
+  const [dead] = await once(parent.stdout, "data");
+  const folder = `/dev/shm/qb-${Number(dead)}-1-2-test`;
+  mkdirSync(folder);
+  await vi.waitUntil(() => {
+    removeLeftovers(ringsIn(folder));
+    return !existsSync(folder);
+  });
+  parent.kill();
+});

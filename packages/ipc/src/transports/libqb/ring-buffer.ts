@@ -1,0 +1,265 @@
+import { FRAME_HEADER_BYTES, type FrameType, ProtocolError, writeFrameHeader } from "../../protocol/frame.ts";
+
+/** A circular buffer of 32-bit words that holds messages (spec ipc 5.3). */
+interface RingBuffer {
+  readonly wordCount: number;
+}
+
+/** A ring as its one writer sees it. */
+export interface WritableRingBuffer extends RingBuffer {
+  /** Writes starting at `fromWord`, and wraps around at the end. */
+  write(bytes: Uint8Array, fromWord: number): void;
+  /** The position of the oldest message that the reader still needs, as reported by the reader. */
+  readWord(): number;
+  /** Tells the reader that `count` more messages are there. @param nextWord where the next one will be */
+  post(nextWord: number, count: number): void;
+}
+
+/** A ring as its one reader sees it. */
+export interface ReadableRingBuffer extends RingBuffer {
+  /** Reads starting at `fromWord`, and wraps around at the end. */
+  read(into: Uint8Array, fromWord: number): void;
+  /** Gives the room of `count` messages back to the writer. @param nextWord where the next one will be */
+  release(nextWord: number, count: number): void;
+}
+
+/** Byte offsets in a ring's header file (spec ipc 5.2). */
+export const RingBufferHeader = {
+  /** Word where the next message goes. */
+  writeWord: 0,
+  /** Word of the oldest message. */
+  readWord: 4,
+  wordCount: 8,
+  headerPath: 12,
+  dataPath: 4108,
+  /** The number of processes that have the ring open. */
+  referenceCount: 8204,
+  /** The number of messages in the ring, as the value of a POSIX semaphore. */
+  messageCount: 8208,
+  /** Marks the semaphore as shared between processes. */
+  semaphoreShared: 8216,
+  /** The flow-control word, in the ring of requests. */
+  flowControl: 8240,
+} as const;
+
+export const RING_BUFFER_HEADER_BYTES = 8252;
+/** The size of a message's header, which holds its length and a mark. */
+export const MESSAGE_HEADER_BYTES = 8;
+/** The mark of a completely written message. */
+export const COMMITTED = 0xa1a1a1a1;
+/** libqb adds this to the longest message, for its header and a free word. */
+const MARGIN_BYTES = 12;
+
+/** Words that a message takes with its header. */
+export function messageWords(lengthBytes: number): number {
+  return (MESSAGE_HEADER_BYTES + lengthBytes + 3) >>> 2;
+}
+
+/** An upper bound on the number of messages in a ring of this size, since each needs at least a header. */
+export function maxMessageCount(wordCount: number): number {
+  return Math.ceil((wordCount * 4) / MESSAGE_HEADER_BYTES);
+}
+
+/** The length of the data file. The client computes it too, and must get the same result (spec ipc 5.1). */
+export function dataFileBytes(maxMessageBytes: number, pageBytes: number): number {
+  return Math.ceil((maxMessageBytes + MARGIN_BYTES + 1) / pageBytes) * pageBytes;
+}
+
+/** The number of bytes to read ahead per message. Most requests are shorter. */
+const SHORT_BYTES = 512;
+/** The most bytes to read ahead for several messages together. */
+const LONG_BYTES = 16 * 1024;
+
+/** Reads messages from a ring. It publishes its read position, but relies only on its private copy. */
+export class RingBufferReader {
+  readonly #ring: ReadableRingBuffer;
+  readonly #type: FrameType;
+  readonly #maxMessageBytes: number;
+  #readWord = 0;
+  /** The number of messages that were read but whose space has not been released. */
+  #unreleased = 0;
+
+  /** @param type the frame type to give to the messages */
+  constructor(ring: ReadableRingBuffer, type: FrameType, maxMessageBytes: number) {
+    this.#ring = ring;
+    this.#type = type;
+    this.#maxMessageBytes = maxMessageBytes;
+  }
+
+  /** Where the next message is, or will be. */
+  get readWord(): number {
+    return this.#readWord;
+  }
+
+  /**
+   * Reads at least one of the messages that the writer has announced. `release` frees their space.
+   * @param count the number of messages available
+   * @returns copies of some of the messages as frames, and their number
+   * @throws ProtocolError when there is no valid message at the read position
+   */
+  take(count: number): { count: number; frames: Uint8Array } {
+    let bytes = this.#read(Math.min(count * SHORT_BYTES, LONG_BYTES));
+    const firstBytes = MESSAGE_HEADER_BYTES + this.#lengthAt(bytes, 0);
+    if (firstBytes > bytes.length) bytes = this.#read(firstBytes);
+    const view = new DataView(bytes.buffer);
+    let taken = 0;
+    let at = 0;
+    let end = 0;
+    while (taken < count && at + MESSAGE_HEADER_BYTES <= bytes.length) {
+      const lengthBytes = this.#lengthAt(bytes, at);
+      if (at + MESSAGE_HEADER_BYTES + lengthBytes > bytes.length) break;
+      // Messages in a ring are word-aligned; frames are not.
+      if (end !== at) bytes.copyWithin(end, at, at + MESSAGE_HEADER_BYTES + lengthBytes);
+      writeFrameHeader(view, end, this.#type, lengthBytes);
+      end += FRAME_HEADER_BYTES + lengthBytes;
+      at += messageWords(lengthBytes) * 4;
+      taken++;
+    }
+    if (taken === 0) throw new ProtocolError("it changes a message while it is read");
+    this.#readWord = (this.#readWord + at / 4) % this.#ring.wordCount;
+    this.#unreleased += taken;
+    return { count: taken, frames: bytes.subarray(0, end) };
+  }
+
+  /** Returns the space of all messages read so far to the writer. */
+  release(): void {
+    if (this.#unreleased === 0) return;
+    this.#ring.release(this.#readWord, this.#unreleased);
+    this.#unreleased = 0;
+  }
+
+  #read(lengthBytes: number): Uint8Array {
+    const bytes = new Uint8Array(Math.min(lengthBytes, this.#ring.wordCount * 4));
+    this.#ring.read(bytes, this.#readWord);
+    return bytes;
+  }
+
+  #lengthAt(bytes: Uint8Array, at: number): number {
+    const view = new DataView(bytes.buffer, at, MESSAGE_HEADER_BYTES);
+    if (view.getUint32(4, true) !== COMMITTED)
+      throw new ProtocolError("it told of a message that is not in its ring");
+    const lengthBytes = view.getUint32(0, true);
+    if (lengthBytes > this.#maxMessageBytes)
+      throw new ProtocolError(
+        `message of ${lengthBytes} bytes exceeds its message limit of ${this.#maxMessageBytes}`,
+      );
+    return lengthBytes;
+  }
+}
+
+/** Writes messages into a ring. It publishes its write position, but relies only on its private copy. */
+export class RingBufferWriter {
+  readonly #ring: WritableRingBuffer;
+  #writeWord = 0;
+  /** The reader's position when it was last checked. */
+  #readWord = 0;
+
+  constructor(ring: WritableRingBuffer) {
+    this.#ring = ring;
+  }
+
+  /**
+   * Writes as many frames as fit into the ring. A frame header is as long as a message header, so it is converted in
+   * place and the frames need no extra copy.
+   * @param frames complete frames, starting at `at`
+   * @param most the maximum number of messages to write
+   * @returns how many messages were written, and where the rest begins
+   * @throws ProtocolError when the reader's position is outside the ring
+   */
+  write(frames: Uint8Array, at: number, most = Number.POSITIVE_INFINITY): { count: number; next: number } {
+    const view = new DataView(frames.buffer, frames.byteOffset, frames.byteLength);
+    let count = 0;
+    let next = at;
+    /** The bytes between `start` and `next` are already in the ring's format, and are written together. */
+    let start = at;
+    while (next < frames.length && count < most) {
+      const lengthBytes = view.getUint32(next, true);
+      const startWord = this.#writeWord + ((next - start) >>> 2);
+      if (!this.#hasRoom(startWord, lengthBytes)) break;
+      view.setUint32(next + 4, COMMITTED, true);
+      next += FRAME_HEADER_BYTES + lengthBytes;
+      count++;
+      // Messages in a ring are word-aligned; frames are not.
+      if (lengthBytes % 4 !== 0) {
+        this.#put(frames.subarray(start, next));
+        start = next;
+      }
+    }
+    if (next > start) this.#put(frames.subarray(start, next));
+    if (count > 0) this.#ring.post(this.#writeWord, count);
+    return { count, next };
+  }
+
+  #put(messages: Uint8Array): void {
+    this.#ring.write(messages, this.#writeWord);
+    this.#writeWord = (this.#writeWord + ((messages.length + 3) >>> 2)) % this.#ring.wordCount;
+  }
+
+  /** Whether a message fits at position `word`, which may lie beyond the end of the data. */
+  #hasRoom(word: number, lengthBytes: number): boolean {
+    if (this.#fits(word, lengthBytes)) return true;
+    const { wordCount } = this.#ring;
+    this.#readWord = this.#ring.readWord();
+    if (this.#readWord >= wordCount)
+      throw new ProtocolError(`it reads at word ${this.#readWord} of a ring of ${wordCount}`);
+    return this.#fits(word, lengthBytes);
+  }
+
+  /** One word always stays free: a full ring would look like an empty one. */
+  #fits(word: number, lengthBytes: number): boolean {
+    const { wordCount } = this.#ring;
+    const usedWords = (word - this.#readWord + wordCount) % wordCount;
+    return messageWords(lengthBytes) <= wordCount - 1 - usedWords;
+  }
+}
+
+/** A queue of frames that wait for room in a ring. */
+export class WriteQueue {
+  readonly #writer: RingBufferWriter;
+  readonly #written: () => void;
+  readonly #chunks: Uint8Array[] = [];
+  /** How far the first chunk was written. */
+  #at = 0;
+
+  /** @param written called for each chunk, in order, once all of it is in the ring */
+  constructor(writer: RingBufferWriter, written: () => void) {
+    this.#writer = writer;
+    this.#written = written;
+  }
+
+  get isEmpty(): boolean {
+    return this.#chunks.length === 0;
+  }
+
+  /** @param frames complete frames, which the caller must not change until they have been written */
+  push(frames: Uint8Array): void {
+    this.#chunks.push(frames);
+  }
+
+  /** Writes as many frames as fit. @returns the number of messages written */
+  move(): number {
+    let moved = 0;
+    while (this.#chunks.length > 0) {
+      const chunk = this.#chunks[0]!;
+      const { count, next } = this.#writer.write(chunk, this.#at);
+      moved += count;
+      this.#at = next;
+      if (next < chunk.length) break;
+      this.#chunks.shift();
+      this.#at = 0;
+      this.#written();
+    }
+    return moved;
+  }
+
+  /** Copies the queued frames, so that the caller can reuse their memory. */
+  detach(): void {
+    this.#chunks.forEach((chunk, index) => {
+      this.#chunks[index] = chunk.slice();
+    });
+  }
+
+  drop(): void {
+    this.#chunks.length = 0;
+  }
+}

@@ -1,0 +1,154 @@
+import {
+  chmodSync,
+  chownSync,
+  closeSync,
+  fchownSync,
+  ftruncateSync,
+  mkdtempSync,
+  openSync,
+  statfsSync,
+  writeSync,
+} from "node:fs";
+import type { LibqbClient, LibqbConnection } from "../../protocol/byte-channel.ts";
+import type { PeerCredentials } from "../../protocol/connection.ts";
+import { Errno } from "../../protocol/errno.ts";
+import { encodeLibqbReply, type RingBufferPaths } from "../../protocol/handshake.ts";
+import { nodeLoop } from "../node-loop.ts";
+import { FileRingBuffer } from "./file-ring-buffer.ts";
+import { MappedRingBuffer } from "./mapped-ring-buffer.ts";
+import { dataFileBytes, RING_BUFFER_HEADER_BYTES, RingBufferHeader } from "./ring-buffer.ts";
+import { removeRingBuffers } from "./ring-buffer-paths.ts";
+import { LibqbServerChannel, type RingBuffers } from "./server-channel.ts";
+import type { SharedMemory } from "./shared-memory.ts";
+
+/** Creates the shared-memory rings for a libqb client. @throws the system error */
+export function createLibqbConnection(
+  memory: SharedMemory,
+  service: string,
+  { id, credentials, maxMessageBytes }: LibqbClient,
+): LibqbConnection {
+  const rings = createRingBufferFiles(memory, service, credentials, maxMessageBytes);
+  return {
+    reply: encodeLibqbReply({ maxMessageBytes, connectionNumber: id, paths: rings.paths }),
+    attach: (socket) => new LibqbServerChannel(socket, rings, maxMessageBytes, nodeLoop),
+    close: () => rings.close(),
+  };
+}
+
+/** Where C programs and their daemon share memory. */
+const PLACE = "/dev/shm";
+
+/** RingBuffers with the paths by which the client opens them. */
+export interface RingBufferFiles extends RingBuffers {
+  readonly paths: RingBufferPaths;
+}
+
+/**
+ * Creates the files of a client's rings, which only its user may open (spec ipc 5.1).
+ * @throws the system error
+ */
+export function createRingBufferFiles(
+  memory: SharedMemory,
+  service: string,
+  client: PeerCredentials,
+  maxMessageBytes: number,
+): RingBufferFiles {
+  let freeBytes = freeBytesOf(PLACE);
+  const directory = mkdtempSync(`${PLACE}/qb-${process.pid}-${client.pid}-`);
+  const pathOf = (name: string) => `${directory}/qb-${name}-${service}`;
+  const paths: RingBufferPaths = {
+    request: pathOf("request"),
+    response: pathOf("response"),
+    event: pathOf("event"),
+  };
+  const descriptors: number[] = [];
+  const rings: FileRingBuffer[] = [];
+  const trusted = memory.touchable && mayEndThisProcess(client);
+  const close = () => {
+    for (const ring of rings) ring.leave();
+    for (const descriptor of descriptors) closeSync(descriptor);
+    removeRingBuffers(paths);
+  };
+  const createFile = (path: string, lengthBytes: number) => {
+    // Check for space now: the client allocates the file later, and the daemon would not learn of a failure.
+    if (lengthBytes > freeBytes) throw noRoom(path, lengthBytes, freeBytes);
+    freeBytes -= lengthBytes;
+    const descriptor = openSync(path, "wx+", 0o600);
+    descriptors.push(descriptor);
+    giveTo(client, (uid, gid) => fchownSync(descriptor, uid, gid));
+    ftruncateSync(descriptor, lengthBytes);
+    return descriptor;
+  };
+  const create = (path: string) => {
+    const dataBytes = dataFileBytes(maxMessageBytes, memory.pageBytes);
+    const header = createFile(`${path}-header`, RING_BUFFER_HEADER_BYTES);
+    const data = createFile(`${path}-data`, dataBytes);
+    initRingBuffer(header, data, path, dataBytes / 4, memory.semaphoreShared);
+    const words = memory.shareWords(header, RING_BUFFER_HEADER_BYTES);
+    const ring = trusted
+      ? new MappedRingBuffer(header, data, words, dataBytes / 4, () => memory.shareWords(data, dataBytes))
+      : new FileRingBuffer(header, data, words, dataBytes / 4);
+    rings.push(ring);
+    return ring;
+  };
+  try {
+    const request = create(paths.request);
+    const response = create(paths.response);
+    const event = create(paths.event);
+    // Change the owner last: an owner could replace the folder with a link and have the files created elsewhere.
+    chmodSync(directory, 0o770);
+    giveTo(client, (uid, gid) => chownSync(directory, uid, gid));
+    return {
+      request,
+      response,
+      event,
+      paths,
+      setFlowControl: (word) => request.setFlowControl(word),
+      close,
+    };
+  } catch (error) {
+    close();
+    throw error;
+  }
+}
+
+/** Whether the client could kill this process anyway, because it runs as root or as the same user. */
+function mayEndThisProcess({ uid }: PeerCredentials): boolean {
+  return uid === 0 || uid === process.geteuid?.();
+}
+
+function freeBytesOf(place: string): number {
+  const { blocks, bavail, bsize } = statfsSync(place);
+  // A tmpfs without a size limit reports zero blocks.
+  return blocks === 0 ? Number.POSITIVE_INFINITY : bavail * bsize;
+}
+
+function noRoom(path: string, lengthBytes: number, freeBytes: number): Error {
+  const text = `no room for ${path}: it needs ${lengthBytes} bytes, and ${PLACE} has ${freeBytes} left`;
+  return Object.assign(new Error(text), { errno: -Errno.ENOSPC });
+}
+
+/** Initializes a new ring the way libqb expects. */
+function initRingBuffer(
+  header: number,
+  data: number,
+  path: string,
+  wordCount: number,
+  semaphoreShared: number,
+): void {
+  writeWord(data, 0, 5);
+  writeWord(header, RingBufferHeader.wordCount, wordCount);
+  writeWord(header, RingBufferHeader.referenceCount, 1);
+  writeWord(header, RingBufferHeader.semaphoreShared, semaphoreShared);
+  writeSync(header, `${path}-header`, RingBufferHeader.headerPath);
+  writeSync(header, `${path}-data`, RingBufferHeader.dataPath);
+}
+
+/** Makes the client the owner. A non-root executive serves only its own user, who already owns the files. */
+function giveTo(client: PeerCredentials, change: (uid: number, gid: number) => void): void {
+  if (process.geteuid?.() === 0) change(client.uid, client.gid);
+}
+
+function writeWord(descriptor: number, at: number, value: number): void {
+  writeSync(descriptor, new Uint32Array([value]), 0, 4, at);
+}

@@ -1,0 +1,173 @@
+import { connectChannel } from "../../client/connect-channel.ts";
+import type { ClientLimits } from "../../client/ipc-client.ts";
+import { type ByteChannel, type ByteSink, type EventLoop, NO_SINK } from "../../protocol/byte-channel.ts";
+import type {
+  ClientConnection,
+  ConnectionHandler,
+  PeerCredentials,
+  TransportServer,
+} from "../../protocol/connection.ts";
+import { CsError } from "../../protocol/cs-error.ts";
+import { IpcServer } from "../../server/ipc-server.ts";
+import { DEFAULT_SERVER_LIMITS, type ServerLimits } from "../../server/limits.ts";
+import type { TransportLog } from "../../server/transport-log.ts";
+import { nextConnectionId, nodeLoop } from "../node-loop.ts";
+
+/** Options of a transport in memory. */
+export interface MemoryTransportOptions {
+  /** The service's name, for log lines. */
+  readonly service?: string;
+  /** The event loop, by default Node's. A simulator injects its own. */
+  readonly loop?: EventLoop;
+  readonly log?: TransportLog;
+  readonly limits?: Partial<ServerLimits>;
+  readonly clientLimits?: Partial<ClientLimits>;
+  /** The credentials of every client, for the server. Default null. */
+  readonly credentials?: PeerCredentials | null;
+  /** Returns connection ids that are unique within the process. The default is a counter. */
+  readonly nextConnectionId?: () => number;
+}
+
+/** Both ends of a transport within the process. */
+export interface MemoryTransport {
+  readonly server: TransportServer;
+  /** @throws CsError when the server refuses, or was closed */
+  connect(): Promise<ClientConnection>;
+}
+
+/**
+ * A transport within the process, for simulations and tests: the same protocol over a pipe in memory.
+ * With an injected loop nothing in it depends on time or on the operating system.
+ */
+export function memoryTransport(
+  handler: ConnectionHandler,
+  options: MemoryTransportOptions = {},
+): MemoryTransport {
+  const loop = options.loop ?? nodeLoop;
+  const server = new IpcServer({
+    service: options.service ?? "memory",
+    handler,
+    loop,
+    log: options.log ?? (() => undefined),
+    limits: options.limits,
+    knownCredentials: options.credentials ?? null,
+    nextConnectionId: options.nextConnectionId ?? nextConnectionId,
+  });
+  const operation = `connect to ${options.service ?? "memory"}`;
+  const connect = (): Promise<ClientConnection> => {
+    if (server.closing) return Promise.reject(new CsError("CS_ERR_LIBRARY", operation));
+    const [near, far] = MemoryChannel.pair(loop);
+    server.accept(far);
+    return connectChannel(near, {
+      operation,
+      maxMessageBytes: options.limits?.maxMessageBytes ?? DEFAULT_SERVER_LIMITS.maxMessageBytes,
+      loop,
+      limits: options.clientLimits,
+    });
+  };
+  return { server, connect };
+}
+
+const SHORT_BYTES = 1024;
+const SLAB_BYTES = 8 * 1024;
+
+/** One end of a pipe within the process. Bytes written at one end arrive at the other in a later turn. */
+export class MemoryChannel implements ByteChannel {
+  sink: ByteSink = NO_SINK;
+  #other: MemoryChannel = this;
+  readonly #loop: EventLoop;
+  /** Bytes from the other end that were not received yet; null is the end of the stream. */
+  #inbox: (Uint8Array | null)[] = [];
+  #slab = new Uint8Array(0);
+  #slabAt = 0;
+  #paused = false;
+  #scheduled = false;
+  /** Whether this end has sent the end of the stream, through `end` or `destroy`. */
+  #endSent = false;
+  #endReceived = false;
+  #gone = false;
+  readonly #run = (): void => this.#deliver();
+
+  private constructor(loop: EventLoop) {
+    this.#loop = loop;
+  }
+
+  static pair(loop: EventLoop): [MemoryChannel, MemoryChannel] {
+    const one = new MemoryChannel(loop);
+    const two = new MemoryChannel(loop);
+    one.#other = two;
+    two.#other = one;
+    return [one, two];
+  }
+
+  write(bytes: Uint8Array): void {
+    if (!this.#endSent) this.#other.#put(this.#copy(bytes));
+  }
+
+  /** Copies bytes for the receiver to own. Short copies share an allocation, which is never reused. */
+  #copy(bytes: Uint8Array): Uint8Array {
+    const { length } = bytes;
+    if (length > SHORT_BYTES) return bytes.slice();
+    if (this.#slabAt + length > this.#slab.length) {
+      this.#slab = new Uint8Array(SLAB_BYTES);
+      this.#slabAt = 0;
+    }
+    const copy = this.#slab.subarray(this.#slabAt, this.#slabAt + length);
+    copy.set(bytes);
+    this.#slabAt += length;
+    return copy;
+  }
+
+  pause(): void {
+    this.#paused = true;
+  }
+
+  resume(): void {
+    this.#paused = false;
+    this.#schedule();
+  }
+
+  end(): void {
+    if (this.#endSent) return;
+    this.#endSent = true;
+    this.#other.#put(null);
+    this.#schedule();
+  }
+
+  destroy(): void {
+    this.end();
+    this.#inbox = [];
+    this.#endReceived = true;
+    this.#schedule();
+  }
+
+  #put(item: Uint8Array | null): void {
+    if (this.#endReceived) return;
+    this.#inbox.push(item);
+    this.#schedule();
+  }
+
+  #schedule(): void {
+    if (this.#scheduled || this.#gone) return;
+    this.#scheduled = true;
+    this.#loop.schedule(this.#run);
+  }
+
+  #deliver(): void {
+    this.#scheduled = false;
+    while (!this.#paused && this.#inbox.length > 0) {
+      const item = this.#inbox.shift()!;
+      if (item === null) {
+        this.#endReceived = true;
+        this.#inbox = [];
+        this.sink.ended(null);
+      } else {
+        this.#other.sink.written();
+        this.sink.received(item);
+      }
+    }
+    if (!this.#endSent || !this.#endReceived || this.#gone) return;
+    this.#gone = true;
+    this.sink.gone();
+  }
+}

@@ -1,0 +1,143 @@
+import type { MessagePort } from "node:worker_threads";
+import { connectChannel } from "../../client/connect-channel.ts";
+import type { ClientLimits } from "../../client/ipc-client.ts";
+import { type ByteChannel, type ByteSink, NO_SINK } from "../../protocol/byte-channel.ts";
+import type { ClientConnection, ConnectionHandler, TransportServer } from "../../protocol/connection.ts";
+import { IpcServer } from "../../server/ipc-server.ts";
+import { DEFAULT_SERVER_LIMITS, type ServerLimits } from "../../server/limits.ts";
+import type { TransportLog } from "../../server/transport-log.ts";
+import { nextConnectionId, nodeLoop } from "../node-loop.ts";
+
+/** Options for serving clients in other threads. */
+export interface PortServerOptions {
+  /** The service's name, for log lines. */
+  readonly service: string;
+  readonly handler: ConnectionHandler;
+  readonly log?: TransportLog;
+  readonly limits?: Partial<ServerLimits>;
+}
+
+/** A service for clients in other threads of the program. */
+export interface PortServer {
+  readonly server: TransportServer;
+  /** Accepts a client, which passes the other end of the port to `connectPort`. */
+  accept(port: MessagePort): void;
+}
+
+/** Serves clients that are in other threads of the program. */
+export function servePorts({ service, handler, log, limits }: PortServerOptions): PortServer {
+  const server = new IpcServer({
+    service,
+    handler,
+    loop: nodeLoop,
+    log: log ?? (() => undefined),
+    limits,
+    nextConnectionId,
+  });
+  return { server, accept: (port) => server.accept(new PortChannel(port)) };
+}
+
+/**
+ * Connects to a service in another thread, which has the other end of the port.
+ * @throws CsError when it refuses, or the thread has ended
+ */
+export function connectPort(
+  port: MessagePort,
+  service: string,
+  limits?: Partial<ClientLimits>,
+): Promise<ClientConnection> {
+  return connectChannel(new PortChannel(port), {
+    operation: `connect to ${service}`,
+    maxMessageBytes: DEFAULT_SERVER_LIMITS.maxMessageBytes,
+    loop: nodeLoop,
+    limits,
+  });
+}
+
+/** Data, the end of the stream (null), or the number of writes that the other end has received. */
+type PortMessage = Uint8Array | null | number;
+
+/** A message port as a byte channel, for two threads of one program. */
+export class PortChannel implements ByteChannel {
+  sink: ByteSink = NO_SINK;
+  readonly #port: MessagePort;
+  /** Messages that arrived while the channel was paused. */
+  #inbox: (Uint8Array | null)[] = [];
+  #paused = false;
+  #endSent = false;
+  #endReceived = false;
+  #closed = false;
+  /** The number of writes received in this turn. They are acknowledged together. */
+  #taken = 0;
+
+  constructor(port: MessagePort) {
+    this.#port = port;
+    port.on("message", (message: PortMessage) => {
+      if (typeof message === "number") for (let i = 0; i < message; i++) this.sink.written();
+      else {
+        this.#inbox.push(message);
+        this.#deliver();
+      }
+    });
+    port.on("close", () => {
+      this.#closed = true;
+      this.#paused = false;
+      // The other thread may have exited without ending the stream.
+      if (!this.#endReceived) this.#inbox.push(null);
+      this.#deliver();
+      this.sink.gone();
+    });
+  }
+
+  write(bytes: Uint8Array): void {
+    if (this.#endSent) return;
+    const copy = bytes.slice();
+    this.#port.postMessage(copy, [copy.buffer]);
+  }
+
+  pause(): void {
+    this.#paused = true;
+  }
+
+  resume(): void {
+    if (!this.#paused) return;
+    this.#paused = false;
+    setImmediate(() => this.#deliver());
+  }
+
+  end(): void {
+    if (this.#endSent) return;
+    this.#endSent = true;
+    this.#port.postMessage(null);
+    if (this.#endReceived) this.#port.close();
+  }
+
+  destroy(): void {
+    this.end();
+    this.#inbox = [];
+    this.#port.close();
+  }
+
+  #deliver(): void {
+    while (!this.#paused && this.#inbox.length > 0) {
+      const bytes = this.#inbox.shift()!;
+      if (bytes === null) this.#end();
+      else {
+        if (this.#taken++ === 0) setImmediate(() => this.#tellTaken());
+        this.sink.received(bytes);
+      }
+    }
+  }
+
+  #tellTaken(): void {
+    if (!this.#closed) this.#port.postMessage(this.#taken);
+    this.#taken = 0;
+  }
+
+  #end(): void {
+    if (this.#endReceived) return;
+    this.#endReceived = true;
+    this.sink.ended(null);
+    if (this.#endSent) this.#port.close();
+  }
+}

@@ -1,0 +1,49 @@
+import { connect } from "node:net";
+import { join } from "node:path";
+
+/** The size of a Unix socket's name, in bytes. */
+const SUN_PATH_BYTES = 108;
+
+/**
+ * Returns the address on which a service listens: libqb's abstract name or, given a directory, the path of the socket
+ * file (spec ipc 2.2). Trailing NULs are part of an abstract name, and Node's handling of them changed in version 22,
+ * so the name is padded to its full length here.
+ *
+ * @throws RangeError when the name does not fit a Unix address
+ */
+export function serviceAddress(service: string, directory?: string): string {
+  const lengthBytes = Buffer.byteLength(service);
+  if (lengthBytes === 0 || service.includes("\0")) throw new RangeError(`"${service}" is no service name`);
+  if (directory === undefined) {
+    if (lengthBytes > SUN_PATH_BYTES - 1)
+      throw new RangeError(`service name of ${lengthBytes} bytes exceeds ${SUN_PATH_BYTES - 1}`);
+    return `\0${service}${"\0".repeat(SUN_PATH_BYTES - 1 - lengthBytes)}`;
+  }
+  const path = join(directory, service);
+  if (Buffer.byteLength(path) > SUN_PATH_BYTES - 1)
+    throw new RangeError(`socket path ${path} exceeds ${SUN_PATH_BYTES - 1} bytes`);
+  return path;
+}
+
+/** Formats an address for display: `@cpg` for an abstract name, or the path. */
+export function describeAddress(address: string): string {
+  return address.startsWith("\0") ? `@${address.replaceAll("\0", "")}` : address;
+}
+
+/** The errors of `connect` that mean that no process is listening. */
+const NOBODY = new Set(["ECONNREFUSED", "ENOENT", "ENOTDIR"]);
+
+/**
+ * Whether a process listens on an address from `serviceAddress`. The result is also true when this user is denied
+ * access, because the address is unavailable in that case too.
+ */
+export function isAddressServed(address: string): Promise<boolean> {
+  return new Promise((resolve) => {
+    const probe = connect({ path: address });
+    probe.once("connect", () => {
+      probe.destroy();
+      resolve(true);
+    });
+    probe.once("error", ({ code }: NodeJS.ErrnoException) => resolve(!NOBODY.has(code ?? "")));
+  });
+}

@@ -1,0 +1,118 @@
+import { connect, type Socket } from "node:net";
+import { ClientHandshake, type HandshakeResult } from "../../client/client-handshake.ts";
+import { type ClientLimits, IpcClient } from "../../client/ipc-client.ts";
+import type { ByteChannel } from "../../protocol/byte-channel.ts";
+import type { ClientConnection } from "../../protocol/connection.ts";
+import { CsError } from "../../protocol/cs-error.ts";
+import { csErrorOfErrno } from "../../protocol/errno.ts";
+import { LibqbClientChannel } from "../libqb/client-channel.ts";
+import { openRingBuffers } from "../libqb/client-files.ts";
+import { clientLoop } from "../node-loop.ts";
+import { describeAddress } from "./address.ts";
+import { canProveIdentity, shmIdentityProof } from "./identity.ts";
+import { noticeLossWhilePaused, SocketChannel } from "./socket-channel.ts";
+
+/** The address that a client connects to, and the limits of the connection. */
+export interface ConnectStreamOptions {
+  /** An address returned by `serviceAddress`. */
+  readonly address: string;
+  /** The name of the attempt, for error messages. Default `connect to @cpg`. */
+  readonly operation?: string;
+  readonly signal?: AbortSignal;
+  /** Longest message wanted, in bytes; the server may allow less. Default 1 MiB. */
+  readonly maxMessageBytes?: number;
+  readonly limits?: Partial<ClientLimits>;
+}
+
+/**
+ * Connects to a service of the executive.
+ *
+ * @throws CsError by the table of spec ipc 7.6: CS_ERR_LIBRARY when nobody listens, CS_ERR_ACCESS,
+ *   CS_ERR_TRY_AGAIN and so on when the executive refuses; the signal's reason when it aborts
+ */
+export function connectStream(options: ConnectStreamOptions): Promise<ClientConnection> {
+  const operation = options.operation ?? `connect to ${describeAddress(options.address)}`;
+  return new Promise((resolve, reject) => {
+    options.signal?.throwIfAborted();
+    const socket = connect({ path: options.address, allowHalfOpen: true });
+    const abort = (): void => {
+      reject(options.signal?.reason);
+      socket.destroy();
+    };
+    options.signal?.addEventListener("abort", abort, { once: true });
+    const done = (outcome: ClientConnection | Error): void => {
+      options.signal?.removeEventListener("abort", abort);
+      if (outcome instanceof Error) reject(outcome);
+      else resolve(outcome);
+    };
+    const refused = (error: NodeJS.ErrnoException): void => {
+      done(unreached(error, operation, describeAddress(options.address)));
+    };
+    socket.once("error", refused);
+    socket.once("connect", () => {
+      socket.off("error", refused);
+      greet(socket, operation, options, done);
+    });
+  });
+}
+
+/** Builds the error for a failed connect. It gives advice for the most common cause: no engine is running. */
+function unreached({ code = "", errno }: NodeJS.ErrnoException, operation: string, address: string): CsError {
+  // Node's own error contains the padded socket name, which is mostly NUL bytes.
+  const cause = Object.assign(new Error(`connect ${code} ${address}`), { code, errno, syscall: "connect" });
+  const nobody = code === "ECONNREFUSED" || code === "ENOENT";
+  const advice = `Nobody answers at ${address}. Start a Corosync engine, by "systemctl start corosync" or "corosync -f"; one that runs does not have this service. For the cluster of "npm start", set COROSYNC_SOCKET_DIR as it printed.`;
+  return new CsError(csErrorOfErrno(code), operation, nobody ? { cause, advice } : { cause });
+}
+
+/** Chooses how messages travel: through the socket, or the rings of a C daemon. */
+function wayOf(
+  socket: SocketChannel,
+  { rings, maxMessageBytes }: HandshakeResult,
+  operation: string,
+): ByteChannel | CsError {
+  if (rings === undefined) return socket;
+  try {
+    return new LibqbClientChannel(socket, openRingBuffers(rings), maxMessageBytes, clientLoop);
+  } catch (error) {
+    socket.destroy();
+    const { code = "" } = error as NodeJS.ErrnoException;
+    return new CsError(csErrorOfErrno(code), operation, { cause: error });
+  }
+}
+
+/** Performs the client's handshake on a connected socket. */
+export function greet(
+  socket: Socket,
+  operation: string,
+  options: ConnectStreamOptions,
+  done: (outcome: ClientConnection | Error) => void,
+): void {
+  const channel: SocketChannel = new SocketChannel(socket, {
+    received: (bytes) => handshake.received(bytes),
+    written: () => undefined,
+    ended: (error) => handshake.ended(error),
+    gone: () => undefined,
+  });
+  const handshake = new ClientHandshake(channel, {
+    operation,
+    maxMessageBytes: options.maxMessageBytes ?? 1024 * 1024,
+    proof: canProveIdentity() ? shmIdentityProof : null,
+    done: (outcome) => {
+      if (outcome instanceof Error) {
+        done(outcome);
+        return;
+      }
+      const way = wayOf(channel, outcome, operation);
+      if (way instanceof Error) {
+        done(way);
+        return;
+      }
+      const client = new IpcClient(way, outcome, clientLoop, options.limits);
+      way.sink = client;
+      noticeLossWhilePaused(socket, () => client.readOn());
+      done(client);
+    },
+  });
+  handshake.start();
+}

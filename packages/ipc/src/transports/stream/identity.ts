@@ -1,0 +1,45 @@
+// Node loads `promises` when it is first used, and most clients are never asked for a proof.
+import { accessSync, constants, promises as files } from "node:fs";
+import type { IdentityCheck, IdentityProof } from "../../protocol/byte-channel.ts";
+import type { PeerCredentials } from "../../protocol/connection.ts";
+
+/**
+ * A client proves its user by creating a directory here (spec ipc 10.5). A file would prove nothing, because the client
+ * could hard-link another user's file. The process id stays unknown (0).
+ */
+const PLACE = "/dev/shm";
+
+function proofPath(challenge: Uint8Array): string {
+  return `${PLACE}/.cs-id-${Buffer.from(challenge).toString("hex")}`;
+}
+
+/** Whether this process may create proofs in /dev/shm. */
+export function canProveIdentity(): boolean {
+  try {
+    accessSync(PLACE, constants.W_OK | constants.X_OK);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+export const shmIdentityProof: IdentityProof = {
+  async show(challenge) {
+    await files.mkdir(proofPath(challenge), { mode: 0o700 }).catch(() => undefined);
+  },
+  async withdraw(challenge) {
+    await files.rmdir(proofPath(challenge)).catch(() => undefined);
+  },
+};
+
+export const shmIdentityCheck: IdentityCheck = {
+  // Using the global `crypto` spares every client from loading node:crypto.
+  challenge: () => crypto.getRandomValues(new Uint8Array(16)),
+  async owner(challenge): Promise<PeerCredentials | null> {
+    const path = proofPath(challenge);
+    const found = await files.lstat(path).catch(() => null);
+    if (found === null || !found.isDirectory()) return null;
+    await files.rmdir(path).catch(() => undefined);
+    return { pid: 0, uid: found.uid, gid: found.gid };
+  },
+};

@@ -1,0 +1,132 @@
+import { chmodSync, lstatSync, rmSync } from "node:fs";
+import { createServer, type Server } from "node:net";
+import { NO_SINK } from "../../protocol/byte-channel.ts";
+import type { ConnectionHandler, TransportServer } from "../../protocol/connection.ts";
+import { IpcServer } from "../../server/ipc-server.ts";
+import type { ConnectionLimit, ServerLimits } from "../../server/limits.ts";
+import type { TransportLog } from "../../server/transport-log.ts";
+import { libqbAcceptor } from "../libqb/acceptor.ts";
+import type { SharedMemory } from "../libqb/shared-memory.ts";
+import { nextConnectionId, nodeLoop } from "../node-loop.ts";
+import { describeAddress, isAddressServed } from "./address.ts";
+import { canProveIdentity, shmIdentityCheck } from "./identity.ts";
+import { type GetPeerCredentials, SocketChannel, socketPeer } from "./socket-channel.ts";
+
+/** libqb's backlog (spec ipc 2.2). */
+const BACKLOG = 128;
+
+/** The address of a service, and its handler. */
+export interface ListenStreamOptions {
+  /** The service's name, for log lines. */
+  readonly service: string;
+  /** An address returned by `serviceAddress`. */
+  readonly address: string;
+  readonly handler: ConnectionHandler;
+  readonly log?: TransportLog;
+  /** Asks the kernel for a client's credentials. Without it, clients prove their user, and their pid is unknown. */
+  readonly getPeerCredentials?: GetPeerCredentials | null;
+  /** Provides shared memory. Programs that use libqb are refused unless both this and `getPeerCredentials` are given. */
+  readonly sharedMemory?: (() => SharedMemory | null) | null;
+  /** Longest message, header included, in bytes. Default 1 MiB. */
+  readonly maxMessageBytes?: number;
+  readonly limits?: Partial<ServerLimits>;
+  /** A connection limit shared with other services. By default the service has its own. */
+  readonly connectionLimit?: ConnectionLimit;
+}
+
+/** Another process listens on the address: another executive runs on this host. */
+export class AddressInUseError extends Error {
+  override readonly name = "AddressInUseError";
+
+  constructor(readonly address: string) {
+    super(`address ${describeAddress(address)} is in use by another process`);
+  }
+}
+
+/**
+ * Serves one service on a Unix stream socket. A socket file left behind by a dead process is removed first.
+ *
+ * @throws AddressInUseError when another process already listens on the address
+ */
+export async function listenStream(options: ListenStreamOptions): Promise<TransportServer> {
+  const log = options.log ?? (() => undefined);
+  const getPeerCredentials = options.getPeerCredentials ?? null;
+  const identity = canProveIdentity() ? shmIdentityCheck : null;
+  if (identity === null && getPeerCredentials === null)
+    log("warning", `ipc ${options.service}: without /dev/shm nothing tells who the clients are`);
+  const limits =
+    options.maxMessageBytes === undefined
+      ? options.limits
+      : { ...options.limits, maxMessageBytes: options.maxMessageBytes };
+  const end = new IpcServer({
+    service: options.service,
+    handler: options.handler,
+    loop: nodeLoop,
+    log,
+    limits,
+    connectionLimit: options.connectionLimit,
+    identity,
+    libqb: getPeerCredentials === null ? null : libqbAcceptor(options.service, options.sharedMemory ?? null),
+    nextConnectionId,
+  });
+  const listener = createServer({ allowHalfOpen: true }, (socket) =>
+    end.accept(new SocketChannel(socket, NO_SINK), socketPeer(socket, getPeerCredentials)),
+  );
+  await listenOn(listener, options.address);
+  listener.on("error", (error) => log("error", `ipc ${options.service}: ${error.message}`));
+  return new StreamServer(end, listener);
+}
+
+class StreamServer implements TransportServer {
+  readonly #end: IpcServer;
+  readonly #listener: Server;
+
+  constructor(end: IpcServer, listener: Server) {
+    this.#end = end;
+    this.#listener = listener;
+  }
+
+  setFlowControl(word: 0 | 1 | 2, serving?: boolean): void {
+    this.#end.setFlowControl(word, serving);
+  }
+
+  setTurnShare(share: number): void {
+    this.#end.setTurnShare(share);
+  }
+
+  resume(): void {
+    this.#end.resume();
+  }
+
+  async close(): Promise<void> {
+    const stopped = new Promise<void>((resolve) => {
+      this.#listener.close(() => resolve());
+    });
+    await Promise.all([this.#end.close(), stopped]);
+  }
+}
+
+async function listenOn(listener: Server, address: string): Promise<void> {
+  const isFile = !address.startsWith("\0");
+  try {
+    await tryListen(listener, address);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== "EADDRINUSE") throw error;
+    if (!isFile || !lstatSync(address).isSocket() || (await isAddressServed(address)))
+      throw new AddressInUseError(address);
+    // The file may have been removed in the meantime.
+    rmSync(address, { force: true });
+    await tryListen(listener, address);
+  }
+  if (isFile) chmodSync(address, 0o777);
+}
+
+function tryListen(listener: Server, address: string): Promise<void> {
+  return new Promise((resolve, reject) => {
+    listener.once("error", reject);
+    listener.listen({ path: address, backlog: BACKLOG }, () => {
+      listener.off("error", reject);
+      resolve();
+    });
+  });
+}

@@ -1,0 +1,138 @@
+import { randomInt } from "node:crypto";
+import { once } from "node:events";
+import { existsSync, mkdtempSync, readdirSync, rmSync, truncateSync } from "node:fs";
+import { connect, type Socket } from "node:net";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { afterEach, beforeEach, expect, it, vi } from "vitest";
+import { listenStream, type SharedMemory, serviceAddress, type TransportServer } from "../src/index.ts";
+import { decodeAnswer, encodeHello, LIBQB_REPLY_BYTES, type LibqbReply } from "../src/protocol/handshake.ts";
+import { ASK, Echo } from "./echo.ts";
+import { askOwnProcess, connectLibqb, memoryOfFiles, withoutMagic } from "./libqb-transport.ts";
+import { isReply, request } from "./messages.ts";
+
+let directory: string;
+let echo: Echo;
+let lines: string[];
+let server: TransportServer;
+
+beforeEach(async () => {
+  directory = mkdtempSync(join(tmpdir(), "corosync-ipc-"));
+  echo = new Echo();
+  lines = [];
+  server = await listen(memoryOfFiles);
+});
+
+afterEach(async () => {
+  await server.close();
+  rmSync(directory, { recursive: true, force: true });
+});
+
+function listen(memory: SharedMemory): Promise<TransportServer> {
+  return listenStream({
+    service: "test",
+    address: serviceAddress("test", directory),
+    handler: echo,
+    log: (_level, text) => lines.push(text),
+    getPeerCredentials: askOwnProcess,
+    sharedMemory: () => memory,
+  });
+}
+
+/** How many clients of this process have rings; others may come and go meanwhile. */
+function ringFolders(): number {
+  return readdirSync("/dev/shm").filter((name) => name.startsWith(`qb-${process.pid}-`)).length;
+}
+
+/** An accepted libqb client that is free to break the protocol. */
+async function intruder(): Promise<{ socket: Socket; paths: LibqbReply["paths"] }> {
+  const socket = connect(serviceAddress("test", directory));
+  socket.on("error", () => undefined);
+  socket.write(withoutMagic(encodeHello(1_048_576, 0)));
+  let reply = Buffer.alloc(0);
+  while (reply.length < LIBQB_REPLY_BYTES) {
+    const [bytes] = (await once(socket, "data")) as [Buffer];
+    reply = Buffer.concat([reply, bytes]);
+  }
+  const answer = decodeAnswer(new Uint8Array(reply));
+  if (answer.kind !== "libqb") throw new Error("not let in");
+  return { socket, paths: answer.paths };
+}
+
+const ATTEMPTS: readonly [string, (paths: LibqbReply["paths"]) => Uint8Array, RegExp][] = [
+  ["tells of a request that is not there", () => Uint8Array.of(1), /a message that is not in its ring/],
+  [
+    "tells of more requests than can be there",
+    () => new Uint8Array(200_000),
+    /not in its ring|more than its ring can hold/,
+  ],
+  [
+    "cuts off its requests",
+    ({ request }) => {
+      truncateSync(`${request}-data`, randomInt(4096));
+      return Uint8Array.of(1);
+    },
+    /it cut off the files of its rings|not in its ring/,
+  ],
+  [
+    "cuts off what tells of its requests",
+    ({ request }) => {
+      truncateSync(`${request}-header`, randomInt(4));
+      return Uint8Array.of(1);
+    },
+    /a message that is not in its ring/,
+  ],
+  [
+    "cuts off everything",
+    ({ request, response, event }) => {
+      for (const ring of [request, response, event])
+        for (const part of ["header", "data"]) truncateSync(`${ring}-${part}`, randomInt(4));
+      return Uint8Array.of(1);
+    },
+    /it cut off the files of its rings/,
+  ],
+];
+
+it.each(ATTEMPTS)("who %s is disconnected, and others are not", async (_title, attempt, reason) => {
+  const other = await connectLibqb(serviceAddress("test", directory));
+  const { socket, paths } = await intruder();
+  expect(existsSync(`${paths.event}-header`)).toBe(true);
+  socket.write(attempt(paths));
+  await once(socket, "close");
+  expect(lines).toEqual([expect.stringMatching(reason)]);
+  await vi.waitUntil(() => !existsSync(dirname(paths.request)));
+  expect(isReply(await other.request(request(ASK, 24, 1)), 1)).toBe(true);
+  await other.close();
+});
+
+it("keeps answers that find no room until the client has taken others", async () => {
+  const client = await connectLibqb(serviceAddress("test", directory));
+  const answers = Array.from({ length: 40 }, (_, n) => client.request(request(ASK, 60_000, n)));
+  expect((await Promise.all(answers)).every((answer, n) => isReply(answer, n))).toBe(true);
+  await client.close();
+});
+
+it("leaves nothing of a client in shared memory when it ends", async () => {
+  const before = ringFolders();
+  const clients = await Promise.all([1, 2, 3].map(() => connectLibqb(serviceAddress("test", directory))));
+  expect(ringFolders()).toBe(before + 3);
+  await clients[0]!.close();
+  await server.close();
+  expect(ringFolders()).toBe(before);
+});
+
+it("refuses a client with the system's error when there is no room for its rings", async () => {
+  await server.close();
+  server = await listen({
+    ...memoryOfFiles,
+    shareWords() {
+      throw Object.assign(new Error("no room"), { errno: -28 });
+    },
+  });
+  const before = ringFolders();
+  await expect(connectLibqb(serviceAddress("test", directory))).rejects.toMatchObject({
+    code: "CS_ERR_NO_SPACE",
+  });
+  expect(ringFolders()).toBe(before);
+  expect(lines).toEqual([expect.stringMatching(/gets no shared memory: no room: -28 \(ENOSPC\)/)]);
+});

@@ -1,0 +1,85 @@
+import { ByteSpan } from "@corosync/codec";
+import { expect, it } from "vitest";
+import { IpcClient } from "../src/client/ipc-client.ts";
+import type { ByteChannel } from "../src/protocol/byte-channel.ts";
+import { FrameReader } from "../src/protocol/frame-reader.ts";
+import { type ClientRingBuffers, LibqbClientChannel } from "../src/transports/libqb/client-channel.ts";
+import { COMMITTED, MESSAGE_HEADER_BYTES } from "../src/transports/libqb/ring-buffer.ts";
+import { ManualLoop } from "./manual-loop.ts";
+import { fillReply, request } from "./messages.ts";
+
+const MAX_MESSAGE_BYTES = 1024;
+const EVENT_BYTES = 40;
+
+/** A client on the rings of a C daemon that does nothing by itself. */
+function clientOfStandingDaemon() {
+  const loop = new ManualLoop();
+  const events = new Uint8Array(4096);
+  const requests = { wordCount: 1024, messageCount: 0, flowControl: 0 };
+  const rings: ClientRingBuffers = {
+    request: Object.assign(requests, {
+      write: () => undefined,
+      readWord: () => 0,
+      post(_nextWord: number, count: number) {
+        requests.messageCount += count;
+      },
+    }),
+    response: { wordCount: 1024, holdsMessage: () => false, read: () => undefined, release: () => undefined },
+    event: {
+      wordCount: 1024,
+      read: (into, fromWord) => into.set(events.subarray(fromWord * 4, fromWord * 4 + into.length)),
+      release: () => undefined,
+    },
+    close: () => undefined,
+  };
+  const nothing = () => undefined;
+  const socket: ByteChannel & { destroyed: boolean } = {
+    sink: { received: nothing, written: nothing, ended: nothing, gone: nothing },
+    destroyed: false,
+    write: nothing,
+    pause: nothing,
+    resume: nothing,
+    end: nothing,
+    destroy() {
+      this.destroyed = true;
+    },
+  };
+  const channel = new LibqbClientChannel(socket, rings, MAX_MESSAGE_BYTES, loop);
+  const handshake = { maxMessageBytes: MAX_MESSAGE_BYTES, reader: new FrameReader(MAX_MESSAGE_BYTES) };
+  const client = new IpcClient(channel, handshake, loop);
+  channel.sink = client;
+  return { loop, events, requests, socket, client };
+}
+
+it("does not leave before a daemon that stands still has taken what was sent", () => {
+  const { loop, requests, socket, client } = clientOfStandingDaemon();
+  client.send(40).write(0, request(2, 40));
+  loop.run();
+  expect([requests.messageCount, client.pendingBytes > 0]).toEqual([1, true]);
+  void client.close();
+  for (let second = 0; second < 20; second++) loop.advance(1000);
+  expect(socket.destroyed).toBe(false);
+  requests.messageCount = 0;
+  loop.advance(10);
+  expect([client.pendingBytes, socket.destroyed]).toEqual([0, true]);
+});
+
+it("takes the events that a daemon has left, although they were paused", () => {
+  const { loop, events, socket, client } = clientOfStandingDaemon();
+  const numbers: number[] = [];
+  client.onEvent = (event) => numbers.push(event.u32(24));
+  client.pause();
+  loop.run();
+  for (const number of [0, 1, 2]) {
+    const at = number * (MESSAGE_HEADER_BYTES + EVENT_BYTES);
+    const header = new DataView(events.buffer, at);
+    header.setUint32(0, EVENT_BYTES, true);
+    header.setUint32(4, COMMITTED, true);
+    fillReply(new ByteSpan(events, at + MESSAGE_HEADER_BYTES, EVENT_BYTES), 9, number);
+  }
+  socket.sink.received(new Uint8Array(3));
+  loop.run();
+  expect(numbers).toEqual([]);
+  socket.sink.ended(null);
+  expect(numbers).toEqual([0, 1, 2]);
+});

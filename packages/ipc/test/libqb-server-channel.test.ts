@@ -1,0 +1,159 @@
+import { describe, expect, it, vi } from "vitest";
+import { type ByteChannel, NO_SINK } from "../src/protocol/byte-channel.ts";
+import { encodeFrame, FrameType } from "../src/protocol/frame.ts";
+import { FrameReader } from "../src/protocol/frame-reader.ts";
+import { dataFileBytes, RingBufferReader, RingBufferWriter } from "../src/transports/libqb/ring-buffer.ts";
+import { LibqbServerChannel } from "../src/transports/libqb/server-channel.ts";
+import { ManualLoop } from "./manual-loop.ts";
+import { MemoryRingBuffer } from "./memory-ring-buffer.ts";
+
+const MAX_BYTES = 10_000;
+const WORDS = dataFileBytes(MAX_BYTES, 4096) / 4;
+
+const QUIET: Omit<ByteChannel, "sink"> = {
+  write: () => undefined,
+  pause: () => undefined,
+  resume: () => undefined,
+  end: () => undefined,
+  destroy: () => undefined,
+};
+
+/** A libqb client, and a service that answers each request 2 ms later with an event of the same length. */
+class Program {
+  sent = 0;
+  read = 0;
+  /** The number of requests that the service has received. */
+  taken = 0;
+  readonly loop = new ManualLoop();
+  readonly #request = new MemoryRingBuffer(WORDS);
+  readonly #event = new MemoryRingBuffer(WORDS);
+  readonly #requests = new RingBufferWriter(this.#request);
+  readonly #events = new RingBufferReader(this.#event, FrameType.event, MAX_BYTES);
+  readonly #channel: LibqbServerChannel;
+  readonly #frame: Uint8Array;
+  #told = 0;
+
+  constructor(lengthBytes: number) {
+    this.#frame = encodeFrame(FrameType.request, new Uint8Array(lengthBytes));
+    const socket: ByteChannel = {
+      ...QUIET,
+      sink: NO_SINK,
+      write: (notices) => {
+        this.#told += notices.length;
+        this.loop.schedule(() => socket.sink.written());
+      },
+    };
+    const rings = {
+      request: this.#request,
+      response: new MemoryRingBuffer(WORDS),
+      event: this.#event,
+      setFlowControl: () => undefined,
+      close: () => undefined,
+    };
+    this.#channel = new LibqbServerChannel(socket, rings, MAX_BYTES, this.loop);
+    const reader = new FrameReader(MAX_BYTES);
+    const received = (frames: Uint8Array) => {
+      reader.push(frames);
+      for (; reader.peek(); reader.advance()) {
+        this.taken++;
+        const event = encodeFrame(FrameType.event, reader.body.copy());
+        this.loop.setTimer(2, () => this.#channel.write(event));
+      }
+    };
+    this.#channel.sink = { ...NO_SINK, received };
+  }
+
+  /** Sends one request if there is room. With `inTurn`, it then reads the available events. */
+  send(inTurn: boolean): void {
+    if (this.#requests.write(this.#frame.slice(), 0).count === 0) return;
+    this.sent++;
+    const there = inTurn ? this.#told : 0;
+    // The service sees the request while the program is still reading, before the event ring has room again.
+    this.#channel.received(Uint8Array.of(0));
+    this.readEvents(there);
+  }
+
+  readEvents(count = this.#told): void {
+    this.#told -= count;
+    for (let left = count; left > 0; this.#events.release()) {
+      const taken = this.#events.take(left).count;
+      left -= taken;
+      this.read += taken;
+    }
+  }
+}
+
+describe("the rings of a program that uses libqb", () => {
+  it.each([64, 3_000, 6_000, 10_000])(
+    "keep a program in step that sends and reads in turn %i bytes",
+    (lengthBytes) => {
+      const program = new Program(lengthBytes);
+      let most = 0;
+      for (let ms = 0; program.sent < 500 && ms < 5000; ms++) {
+        for (let tries = 0; tries < 20; tries++) {
+          program.send(true);
+          program.loop.run();
+        }
+        program.loop.advance(1);
+        most = Math.max(most, program.taken - program.read);
+      }
+      expect(program.sent).toBeGreaterThanOrEqual(500);
+      expect(most).toBeLessThanOrEqual(50);
+    },
+  );
+
+  it("do not make a program wait for long that reads when it has sent all", () => {
+    const program = new Program(10_000);
+    for (let ms = 0; program.sent < 60 && ms < 500; ms++) {
+      program.send(false);
+      program.loop.run();
+      program.loop.advance(1);
+    }
+    expect(program.sent).toBe(60);
+    for (let ms = 0; program.read < 60 && ms < 5000; ms++) {
+      program.readEvents();
+      program.loop.advance(1);
+    }
+    expect(program.read).toBe(60);
+  });
+
+  it("give a program that asks at once again its answers before others have their turn, but not for ever", () => {
+    const request = new MemoryRingBuffer(WORDS);
+    const writer = new RingBufferWriter(request);
+    const ask = () => writer.write(encodeFrame(FrameType.request, new Uint8Array(16)), 0).count;
+    const loop = new ManualLoop();
+    const socket: ByteChannel = { ...QUIET, sink: NO_SINK };
+    const rings = {
+      request: Object.assign(request, { awaitMessages: ask }),
+      response: new MemoryRingBuffer(WORDS),
+      event: new MemoryRingBuffer(WORDS),
+      setFlowControl: () => undefined,
+      close: () => undefined,
+    };
+    const channel = new LibqbServerChannel(socket, rings, MAX_BYTES, loop);
+    let asked = 0;
+    let answered = 0;
+    channel.sink = { ...NO_SINK, received: () => void asked++ };
+    /** Runs a turn of the event loop in which the socket announces `told` requests. */
+    const turn = (told: number) => {
+      channel.received(new Uint8Array(told));
+      for (; answered < asked; answered++)
+        channel.writeResponses(encodeFrame(FrameType.response, new Uint8Array(24)));
+      return asked;
+    };
+    ask();
+    expect(turn(1)).toBe(9);
+    expect(turn(8)).toBe(9);
+    ask();
+    expect(turn(1)).toBe(18);
+    turn(8);
+    const inVain = vi.fn(() => 0);
+    rings.request.awaitMessages = inVain;
+    for (let n = 0; n < 18; n++) {
+      expect(inVain).toHaveBeenCalledTimes(n === 0 ? 0 : 1);
+      ask();
+      turn(1);
+    }
+    expect(inVain).toHaveBeenCalledTimes(2);
+  });
+});

@@ -1,0 +1,70 @@
+import { once } from "node:events";
+import { readSync, writeSync } from "node:fs";
+import { connect } from "node:net";
+import {
+  type ClientConnection,
+  type ClientLimits,
+  CsError,
+  type GetPeerCredentials,
+  type SharedMemory,
+} from "../src/index.ts";
+import { greet } from "../src/transports/stream/connect.ts";
+
+/** Within one process, updates of a word need not be atomic, and there is no sleeping process to wake. */
+export const memoryOfFiles: SharedMemory = {
+  pageBytes: 4096,
+  touchable: false,
+  semaphoreShared: 0x80,
+  shareWords(descriptor) {
+    const word = new DataView(new ArrayBuffer(4));
+    const add = (at: number, amount: number) => {
+      if (readSync(descriptor, word, 0, 4, at) !== 4) throw new Error("EFAULT: the file was cut off");
+      word.setInt32(0, word.getInt32(0, true) + amount, true);
+      writeSync(descriptor, word, 0, 4, at);
+    };
+    return {
+      add,
+      clear(at) {
+        add(at, 0);
+        writeSync(descriptor, new Uint8Array(4), 0, 4, at);
+      },
+      wake: () => undefined,
+      memory: () => new ArrayBuffer(0),
+      unmap: () => undefined,
+    };
+  },
+};
+
+export const askOwnProcess: GetPeerCredentials = () => ({
+  pid: process.pid,
+  uid: process.geteuid!(),
+  gid: process.getegid!(),
+});
+
+/** Turns our client's hello into that of a libqb client by zeroing the fields in libqb's padding. */
+export function withoutMagic(hello: Uint8Array): Uint8Array {
+  const plain = hello.slice();
+  for (const padding of [4, 12, 20]) plain.fill(0, padding, padding + 4);
+  return plain;
+}
+
+/** Connects the way a libqb client does. */
+export async function connectLibqb(
+  address: string,
+  limits: Partial<ClientLimits> = {},
+): Promise<ClientConnection> {
+  const socket = connect({ path: address, allowHalfOpen: true });
+  await once(socket, "connect").catch((cause: unknown) => {
+    throw new CsError("CS_ERR_LIBRARY", "connect", { cause });
+  });
+  const write = socket.write.bind(socket) as (bytes: Uint8Array) => boolean;
+  socket.write = (hello: Uint8Array) => {
+    Reflect.deleteProperty(socket, "write");
+    return write(withoutMagic(hello));
+  };
+  return new Promise((resolve, reject) => {
+    greet(socket, "connect to test", { address, limits }, (outcome) =>
+      outcome instanceof Error ? reject(outcome) : resolve(outcome),
+    );
+  });
+}

@@ -1,0 +1,69 @@
+import { closeSync, openSync } from "node:fs";
+import fc from "fast-check";
+import { afterAll, expect, it } from "vitest";
+import type { SharedWords } from "../src/index.ts";
+import { encodeFrame, FrameType } from "../src/protocol/frame.ts";
+import { FrameReader } from "../src/protocol/frame-reader.ts";
+import { MappedRingBuffer } from "../src/transports/libqb/mapped-ring-buffer.ts";
+import {
+  RING_BUFFER_HEADER_BYTES,
+  RingBufferHeader,
+  RingBufferReader,
+  RingBufferWriter,
+} from "../src/transports/libqb/ring-buffer.ts";
+
+const WORDS = 1024;
+const nothing = openSync("/dev/null", "r+");
+afterAll(() => closeSync(nothing));
+
+/** A ring in memory, with a record of its wake-up calls. */
+function newRing() {
+  const header = new ArrayBuffer(RING_BUFFER_HEADER_BYTES);
+  const woken: number[] = [];
+  const words = (memory: ArrayBuffer): SharedWords => ({
+    add: () => undefined,
+    clear: () => undefined,
+    wake: (at, count) => woken.push(at, count),
+    memory: () => memory,
+    unmap: () => undefined,
+  });
+  const data = new ArrayBuffer(WORDS * 4);
+  const ring = new MappedRingBuffer(nothing, nothing, words(header), WORDS, () => words(data));
+  return { ring, header: new DataView(header), woken };
+}
+
+it("a ring in memory carries all messages in order, and shows both ends where it stands", () => {
+  const lengths = fc.array(fc.integer({ min: 0, max: 900 }), { minLength: 1, maxLength: 100 });
+  fc.assert(
+    fc.property(lengths, fc.integer({ min: 1, max: 9 }), (all, most) => {
+      const { ring, header } = newRing();
+      const writer = new RingBufferWriter(ring);
+      const reader = new RingBufferReader(ring, FrameType.event, 1000);
+      const messages = all.map((length, n) => Uint8Array.from({ length }, (_, i) => n + i));
+      const frames = Buffer.concat(messages.map((message) => encodeFrame(FrameType.event, message)));
+      const got = new FrameReader(1000);
+      const seen: Uint8Array[] = [];
+      for (let at = 0; at < frames.length || ring.messageCount() > 0; ) {
+        at = writer.write(frames, at, most).next;
+        if (ring.messageCount() > 0) got.push(reader.take(ring.messageCount()).frames);
+        reader.release();
+        for (; got.peek(); got.advance()) seen.push(got.body.copy());
+      }
+      expect(seen).toEqual(messages);
+      const ends = [RingBufferHeader.writeWord, RingBufferHeader.readWord].map((at) =>
+        header.getUint32(at, true),
+      );
+      expect(ends).toEqual([reader.readWord, reader.readWord]);
+      expect(ring.readWord()).toBe(reader.readWord);
+    }),
+  );
+});
+
+it("a ring in memory calls the system only where somebody waits", () => {
+  const { ring, header, woken } = newRing();
+  ring.post(3, 1);
+  expect(woken).toEqual([]);
+  header.setUint32(RingBufferHeader.messageCount + 4, 1, true);
+  ring.post(6, 2);
+  expect(woken).toEqual([RingBufferHeader.messageCount, 2]);
+});

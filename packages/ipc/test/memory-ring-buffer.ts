@@ -1,0 +1,45 @@
+import type { WritableRingBuffer } from "../src/transports/libqb/ring-buffer.ts";
+import type { IncomingRingBuffer } from "../src/transports/libqb/server-channel.ts";
+
+/** Both ends of a ring in memory, whose reader marks what it has taken as libqb's does. */
+export class MemoryRingBuffer implements IncomingRingBuffer, WritableRingBuffer {
+  readonly wordCount: number;
+  readonly data: Uint8Array;
+  writeWord = 0;
+  releasedWord = 0;
+  messages = 0;
+
+  constructor(wordCount: number) {
+    this.wordCount = wordCount;
+    this.data = new Uint8Array(wordCount * 4);
+    this.data[0] = 5;
+  }
+
+  read(into: Uint8Array, fromWord: number): void {
+    for (let i = 0; i < into.length; i++) into[i] = this.data[(fromWord * 4 + i) % this.data.length]!;
+  }
+
+  write(bytes: Uint8Array, fromWord: number): void {
+    for (let i = 0; i < bytes.length; i++) this.data[(fromWord * 4 + i) % this.data.length] = bytes[i]!;
+  }
+
+  messageCount(): number {
+    return this.messages;
+  }
+
+  readWord(): number {
+    return this.releasedWord;
+  }
+
+  post(nextWord: number, count: number): void {
+    this.writeWord = nextWord;
+    this.messages += count;
+  }
+
+  release(nextWord: number, count: number): void {
+    // Our reader does not need libqb's marks, because it only reads messages that were announced.
+    if (count === 1) this.write(Uint8Array.of(0, 0, 0, 0, 0xd0, 0xd0, 0xd0, 0xd0), this.releasedWord);
+    this.releasedWord = nextWord;
+    this.messages -= count;
+  }
+}

@@ -1,0 +1,117 @@
+import { readFileSync } from "node:fs";
+import fc from "fast-check";
+import { describe, expect, it } from "vitest";
+import { encodeFrame, FRAME_HEADER_BYTES, FrameType, ProtocolError } from "../src/protocol/frame.ts";
+import { FrameReader } from "../src/protocol/frame-reader.ts";
+import { dataFileBytes, RingBufferReader, RingBufferWriter } from "../src/transports/libqb/ring-buffer.ts";
+import { MemoryRingBuffer } from "./memory-ring-buffer.ts";
+
+interface Step {
+  readonly op: string;
+  readonly len: number;
+  /** libqb's return value: a length, or a negative errno. */
+  readonly rc: number;
+  readonly write_pt: number;
+  readonly read_pt: number;
+  readonly word_size: number;
+  readonly messageCount: number;
+  readonly dataHex: string;
+}
+
+const recorded: readonly Step[] = JSON.parse(
+  readFileSync(new URL("./vectors/ring.json", import.meta.url), "utf8"),
+).steps;
+
+/** The n-th message that the recording program wrote. */
+function payload(n: number, lengthBytes: number): Uint8Array {
+  return Uint8Array.from({ length: lengthBytes }, (_, i) => 0x10 + n + i);
+}
+
+describe("a ring of libqb", () => {
+  it(`has the same bytes as libqb's after each of ${recorded.length} steps`, () => {
+    const ring = new MemoryRingBuffer(dataFileBytes(recorded[0]!.len, 4096) / 4);
+    const writer = new RingBufferWriter(ring);
+    const reader = new RingBufferReader(ring, FrameType.request, 4096);
+    const waiting: Uint8Array[] = [];
+    let writes = 0;
+    for (const [index, step] of recorded.entries()) {
+      if (step.op === "write") {
+        const message = payload(writes++, step.len);
+        const { count } = writer.write(encodeFrame(FrameType.event, message), 0);
+        expect({ index, count }).toEqual({ index, count: step.rc > 0 ? 1 : 0 });
+        if (count === 1) waiting.push(message);
+      } else if (step.op === "read" && step.rc > 0) {
+        const { count, frames } = reader.take(1);
+        reader.release();
+        expect(count).toBe(1);
+        expect(frames).toEqual(encodeFrame(FrameType.request, waiting.shift()!));
+      }
+      expect({ index, ...numbers(ring) }).toEqual({
+        index,
+        writeWord: step.write_pt,
+        readWord: step.read_pt,
+        wordCount: step.word_size,
+        messageCount: step.messageCount,
+      });
+      expect(Buffer.from(ring.data).toString("hex")).toBe(step.dataHex);
+    }
+  });
+
+  it("carries all messages in order, however they are written and read", () => {
+    const lengths = fc.array(fc.integer({ min: 0, max: 900 }), { minLength: 1, maxLength: 200 });
+    fc.assert(
+      fc.property(
+        lengths,
+        fc.integer({ min: 1, max: 9 }),
+        fc.integer({ min: 1, max: 9 }),
+        (all, most, few) => {
+          const ring = new MemoryRingBuffer(1024);
+          const writer = new RingBufferWriter(ring);
+          const reader = new RingBufferReader(ring, FrameType.event, 1000);
+          const messages = all.map((length, n) => payload(n, length));
+          const frames = Buffer.concat(messages.map((message) => encodeFrame(FrameType.event, message)));
+          const got = new FrameReader(1000);
+          const seen: Uint8Array[] = [];
+          for (let at = 0; at < frames.length || ring.messages > 0; ) {
+            at = writer.write(frames, at, most).next;
+            if (ring.messages > 0) got.push(reader.take(Math.min(few, ring.messages)).frames);
+            reader.release();
+            for (; got.peek(); got.advance()) seen.push(got.body.copy());
+          }
+          expect(seen).toEqual(messages);
+        },
+      ),
+    );
+  });
+
+  it("does not believe a message that is not there, too long, or changes while it is read", () => {
+    const ring = new MemoryRingBuffer(1024);
+    const reader = new RingBufferReader(ring, FrameType.request, 1000);
+    expect(() => reader.take(1)).toThrow(ProtocolError);
+    const put = (lengthBytes: number) => {
+      ring.write(new Uint8Array(Uint32Array.of(lengthBytes, 0xa1a1a1a1).buffer), 0);
+    };
+    put(1001);
+    expect(() => reader.take(1)).toThrow(/message of 1001 bytes exceeds its message limit of 1000/);
+    put(600);
+    const { read } = ring;
+    ring.read = (into, fromWord) => {
+      read.call(ring, into, fromWord);
+      put(900);
+    };
+    expect(() => reader.take(1)).toThrow(/changes a message/);
+  });
+
+  it("does not believe a reader that is nowhere", () => {
+    const ring = new MemoryRingBuffer(1024);
+    const writer = new RingBufferWriter(ring);
+    const frame = encodeFrame(FrameType.event, new Uint8Array(4096 - 3 * FRAME_HEADER_BYTES));
+    expect(writer.write(frame, 0).count).toBe(1);
+    ring.releasedWord = 1024;
+    expect(() => writer.write(frame, 0)).toThrow(/it reads at word 1024 of a ring of 1024/);
+  });
+});
+
+function numbers({ writeWord, releasedWord, wordCount, messages }: MemoryRingBuffer) {
+  return { writeWord, readWord: releasedWord, wordCount, messageCount: messages };
+}

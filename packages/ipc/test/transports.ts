@@ -1,0 +1,125 @@
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { MessageChannel } from "node:worker_threads";
+import {
+  type ClientConnection,
+  type ClientLimits,
+  type ConnectionHandler,
+  connectPort,
+  connectStream,
+  listenStream,
+  memoryTransport,
+  type ServerLimits,
+  servePorts,
+  serviceAddress,
+  type TransportLog,
+  type TransportServer,
+} from "../src/index.ts";
+import { ROOT_RESERVE } from "../src/server/limits.ts";
+import { askOwnProcess, connectLibqb, memoryOfFiles } from "./libqb-transport.ts";
+
+export interface TransportUnderTest {
+  readonly server: TransportServer;
+  connect(): Promise<ClientConnection>;
+  dispose(): Promise<void>;
+}
+
+export interface OpenOptions {
+  readonly limits?: Partial<ServerLimits>;
+  readonly clientLimits?: Partial<ClientLimits>;
+  readonly log?: TransportLog;
+}
+
+export interface TransportKind {
+  readonly name: string;
+  /** Whether clients still receive data sent before the server closed. libqb checks for the close first. */
+  readonly readsAfterTheEnd: boolean;
+  open(handler: ConnectionHandler, options?: OpenOptions): Promise<TransportUnderTest>;
+}
+
+const memory: TransportKind = {
+  name: "memory",
+  readsAfterTheEnd: true,
+  open(handler, options = {}) {
+    const transport = memoryTransport(handler, options);
+    return Promise.resolve({ ...transport, dispose: () => transport.server.close() });
+  },
+};
+
+const port: TransportKind = {
+  name: "message ports",
+  readsAfterTheEnd: true,
+  open(handler, { clientLimits, ...options } = {}) {
+    const { server, accept } = servePorts({ service: "test", handler, ...options });
+    const connect = () => {
+      const { port1, port2 } = new MessageChannel();
+      accept(port2);
+      return connectPort(port1, "test", clientLimits);
+    };
+    return Promise.resolve({ server, connect, dispose: () => server.close() });
+  },
+};
+
+function stream(name: string, address: (directory: string) => string): TransportKind {
+  return {
+    name,
+    readsAfterTheEnd: true,
+    async open(handler, { clientLimits, ...options } = {}) {
+      const directory = mkdtempSync(join(tmpdir(), "corosync-ipc-"));
+      const path = address(directory);
+      const server = await listenStream({ service: "test", address: path, handler, ...options });
+      return {
+        server,
+        connect: () => connectStream({ address: path, ...(clientLimits && { limits: clientLimits }) }),
+        async dispose() {
+          await server.close();
+          rmSync(directory, { recursive: true, force: true });
+        },
+      };
+    },
+  };
+}
+
+/** The number of places that each libqb client takes. */
+const FILES_OF_LIBQB = 7;
+
+/** The connection limit that admits this many clients from this process. */
+function placesOf(clients: number): number {
+  return FILES_OF_LIBQB * clients - (process.geteuid!() === 0 ? ROOT_RESERVE : 0);
+}
+
+/** The transport that C programs use. */
+const libqb: TransportKind = {
+  name: "rings of libqb",
+  readsAfterTheEnd: false,
+  async open(handler, { clientLimits, limits, ...options } = {}) {
+    const directory = mkdtempSync(join(tmpdir(), "corosync-ipc-"));
+    const address = serviceAddress("test", directory);
+    const server = await listenStream({
+      service: "test",
+      address,
+      handler,
+      getPeerCredentials: askOwnProcess,
+      sharedMemory: () => memoryOfFiles,
+      ...options,
+      ...(limits && { limits: { ...limits, connections: placesOf(limits.connections ?? 1024) } }),
+    });
+    return {
+      server,
+      connect: () => connectLibqb(address, clientLimits),
+      async dispose() {
+        await server.close();
+        rmSync(directory, { recursive: true, force: true });
+      },
+    };
+  },
+};
+
+export const TRANSPORTS: readonly TransportKind[] = [
+  memory,
+  port,
+  libqb,
+  stream("stream, socket file", (directory) => serviceAddress("test", directory)),
+  stream("stream, abstract name", (directory) => serviceAddress(directory.replaceAll("/", "_"))),
+];

@@ -1,0 +1,99 @@
+import { type ClientConnection, CsError, type MemoryTransport, memoryTransport } from "@corosync/ipc";
+import type { ServiceConnector, Session, SessionHandler } from "../client/service-connector.ts";
+import { soleConnection } from "../client/service-connector.ts";
+import type { ServiceEngine } from "../engine.ts";
+
+/** A connector to an engine in the same process. The test can break its connections. */
+export class TestConnector implements ServiceConnector {
+  #engine: ServiceEngine;
+  #handled: (requestId: number | null) => void;
+  #transport: MemoryTransport;
+  #shared: Promise<ClientConnection> | null = null;
+  #connections: ClientConnection[] = [];
+  /** For each session, a function that reconnects it. */
+  readonly #reopen = new Set<() => Promise<void>>();
+  #breaking = false;
+
+  /**
+   * @param handled is called after each request that the engine has handled, and with null when a client has
+   *   disconnected. Use it to deliver the engine's multicasts.
+   */
+  constructor(engine: ServiceEngine, handled: (requestId: number | null) => void = () => undefined) {
+    this.#handled = handled;
+    this.#engine = engine;
+    this.#transport = this.#serve();
+  }
+
+  shared(): Promise<ClientConnection> {
+    this.#shared ??= this.#connect();
+    return this.#shared;
+  }
+
+  async session(handler: SessionHandler, signal?: AbortSignal): Promise<Session> {
+    const open = async () =>
+      soleConnection(await this.#connect()).session(
+        {
+          resume: (connection, life) => handler.resume(connection, life),
+          ended: (error) => this.#breaking || handler.ended(error),
+        },
+        signal,
+      );
+    let session = await open();
+    const reopen = async () => {
+      handler.disconnected?.(new CsError("CS_ERR_LIBRARY", "connection lost"));
+      session = await open();
+      handler.reconnected?.();
+    };
+    this.#reopen.add(reopen);
+    return {
+      close: () => {
+        this.#reopen.delete(reopen);
+        return session.close();
+      },
+    };
+  }
+
+  /** Breaks all connections. New ones go to the engine of `other`. Resolves when all sessions have reconnected. */
+  async break(other: TestConnector = this): Promise<void> {
+    const { server } = this.#transport;
+    const lost = this.#connections;
+    this.#connections = [];
+    this.#shared = null;
+    this.#engine = other.#engine;
+    this.#handled = other.#handled;
+    this.#transport = this.#serve();
+    this.#breaking = true;
+    await Promise.all([server.close(), ...lost.map(({ closed }) => closed)]);
+    this.#breaking = false;
+    for (const reopen of this.#reopen) await reopen();
+  }
+
+  /** The service closes every connection for good. */
+  async close(): Promise<void> {
+    await this.#transport.server.close();
+  }
+
+  async #connect(): Promise<ClientConnection> {
+    const connection = await this.#transport.connect();
+    this.#connections.push(connection);
+    return connection;
+  }
+
+  #serve(): MemoryTransport {
+    const engine = this.#engine;
+    return memoryTransport({
+      accept: () => 0,
+      connectionOpened: (connection) => engine.connectionOpened?.(connection),
+      request: (connection, request) => {
+        const id = request.i32(0);
+        const outcome = engine.requests[id]!.handle(connection, request);
+        this.#handled(id);
+        return outcome;
+      },
+      connectionClosed: (connection) => {
+        engine.connectionClosed?.(connection);
+        this.#handled(null);
+      },
+    });
+  }
+}
