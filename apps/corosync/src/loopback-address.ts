@@ -23,7 +23,7 @@ export function loopbackFault({
   const other = members.find(({ address }) => !isLoopback(address));
   if (localNode === null || own === undefined || other === undefined || !isLoopback(own.address)) return null;
   const key = `nodelist.node.${localNode.position}.ring0_addr`;
-  const name = cmap.text(key);
+  const name = cmap.string(key);
   const reason =
     name === undefined || name === own.address
       ? "Give this node the address that the others reach it by."

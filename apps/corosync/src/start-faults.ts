@@ -73,10 +73,10 @@ function keyNamedIn(text: string, map: ReadonlyConfigMap): string | null {
 }
 
 function ofLinks(map: ReadonlyConfigMap): readonly StartFault[] {
-  if ((map.text("totem.transport") ?? "knet") !== "knet") return [];
+  if ((map.string("totem.transport") ?? "knet") !== "knet") return [];
   return map
     .keysUnder("totem.interface.")
-    .filter((key) => key.endsWith(".knet_transport") && map.text(key) === "sctp")
+    .filter((key) => key.endsWith(".knet_transport") && map.string(key) === "sctp")
     .map((key) => ({
       severity: "error",
       key,
@@ -89,7 +89,7 @@ function ofLinks(map: ReadonlyConfigMap): readonly StartFault[] {
 
 function ofQuorumProvider(map: ReadonlyConfigMap): readonly StartFault[] {
   const key = "quorum.provider";
-  const provider = map.text(key);
+  const provider = map.string(key);
   const words = KEY_CATALOGUE.find(({ path }) => path === key)?.words ?? [];
   if (provider === undefined || words.includes(provider)) return [];
   const reason = `The providers are ${words.join(", ")}.`;

@@ -1,7 +1,7 @@
-import { volatileTotem } from "@corosync/config";
+import { storeConfiguration, volatileTotem } from "@corosync/config";
 import type { Icmap } from "@corosync/icmap";
 import type { TotemConfig } from "@corosync/totem";
-import { sectionKeys, storeKeys } from "./node-map.ts";
+import { sectionKeys } from "./node-map.ts";
 
 const SECTION = "totem.";
 const RELOADING = "config.reload_in_progress";
@@ -33,7 +33,7 @@ export function followTotemKeys(map: Icmap, ring: ChangingRing): void {
       ring.log("error", fault);
       return;
     }
-    storeKeys(map, published);
+    storeConfiguration(map, published);
     ring.reconfigure(totem);
   });
 }

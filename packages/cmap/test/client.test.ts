@@ -76,7 +76,7 @@ describe("values through the client", () => {
 
   it("that are no UTF-8 keep their bytes", async () => {
     const { cmap, node } = client();
-    node.map.setString("a.b", "\xff\xfe");
+    node.map.set("a.b", stringValue(Uint8Array.of(0xff, 0xfe)));
     expect(await cmap.get("a.b")).toEqual({
       type: "str",
       value: "\ufffd\ufffd",

@@ -148,6 +148,7 @@ describe("the cluster name", () => {
 
   it.each([
     ["another name", "bank", "bank", '"bank"'],
+    ["a name that is not ASCII", "größe-東京", "größe-東京", '"größe-東京"'],
     ["no name", null, "", '""'],
     ["a name of two lines", "a\nb", "a\nb", '"a\\nb"'],
     ["a long name", "x".repeat(1000), "x".repeat(255), `"${"x".repeat(255)}"`],

@@ -1,5 +1,6 @@
 import { readFileSync } from "node:fs";
 import { inspect } from "node:util";
+import { stringValue } from "@corosync/icmap";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { ConfigMap } from "./config-map.ts";
@@ -18,10 +19,10 @@ describe("ConfigMap", () => {
   it("gives values of the type asked for only", () => {
     const map = new ConfigMap();
     map.setNumber("a.b", "u8", 1);
-    map.setString("a.c", "\xc3\xa9");
+    map.setString("a.c", "é");
     expect(map.number("a.b", "u8")).toBe(1);
     expect(map.number("a.b", "u32")).toBeUndefined();
-    expect(map.text("a.b")).toBeUndefined();
+    expect(map.string("a.b")).toBeUndefined();
     expect(map.string("a.c")).toBe("é");
   });
 
@@ -42,11 +43,11 @@ describe("ConfigMap", () => {
 
   it("stores only names that cmap allows", () => {
     const map = new ConfigMap();
-    expect(() => map.store("ab", { type: "str", value: "" }, POSITION)).toThrow(
+    expect(() => map.store("ab", stringValue(""), POSITION)).toThrow(
       `Can't store key "ab" into icmap, returned error is CS_ERR_NAME_TOO_LONG`,
     );
-    expect(() => map.store("a b", { type: "str", value: "" }, POSITION)).toThrow();
-    map.store("a-Z_0./:", { type: "str", value: "x" }, POSITION);
+    expect(() => map.store("a b", stringValue(""), POSITION)).toThrow();
+    map.store("a-Z_0./:", stringValue("x"), POSITION);
     expect(map.size).toBe(1);
   });
 

@@ -1,45 +1,33 @@
-import { displayText } from "./byte-text.ts";
+import { type Icmap, type IcmapValue, isValidKey, plainValue, TypedMap } from "@corosync/icmap";
 import { type FilePosition, quotingError } from "./config-error.ts";
 import type { ServiceSection } from "./file/service-section.ts";
-
-/** The integer types of a cmap value that fit a JavaScript number. */
-export type CmapNumberType = "i8" | "u8" | "i16" | "u16" | "i32" | "u32";
-
-/**
- * A typed value of the configuration map. A string has one character for each byte of the file
- * (`displayText` decodes it), without the NUL that C stores after it.
- */
-export type CmapValue =
-  | { readonly type: CmapNumberType; readonly value: number }
-  | { readonly type: "u64"; readonly value: bigint }
-  | { readonly type: "str"; readonly value: string };
 
 /** Longest key name that can be stored from a file; cmap's own limit is one more. */
 export const MAX_KEY_CHARACTERS = 254;
 /** The configuration key whose value is the authkey itself. */
 const SECRET_KEY = "totem.key";
-const VALID_KEY = /^[a-zA-Z0-9._/:-]{3,255}$/;
 
 /** The read-only part of `ConfigMap`. */
 export type ReadonlyConfigMap = Omit<
   ConfigMap,
-  "set" | "delete" | "setNumber" | "setString" | "store" | "addService"
+  "set" | "delete" | "setNumber" | "setU64" | "setString" | "store" | "addService"
 >;
 
 /**
  * The configuration as typed cmap keys. Keys are sorted by their bytes, and every rule about "the first node" refers to
  * this order (spec config 1.5).
  */
-export class ConfigMap implements Iterable<[key: string, value: CmapValue]> {
-  readonly #values = new Map<string, CmapValue>();
+export class ConfigMap extends TypedMap implements Iterable<[key: string, value: IcmapValue]> {
+  readonly #values = new Map<string, IcmapValue>();
   readonly #positions = new Map<string, FilePosition>();
   readonly #services: ServiceSection[] = [];
   #sorted: readonly string[] | null = null;
 
   /** Used by logs, errors and debuggers: shows everything but the cluster's secret. */
-  [Symbol.for("nodejs.util.inspect.custom")](): ReadonlyMap<string, CmapValue> {
-    const shown = new Map(this.#values);
-    if (shown.has(SECRET_KEY)) shown.set(SECRET_KEY, { type: "str", value: "[hidden]" });
+  [Symbol.for("nodejs.util.inspect.custom")](): ReadonlyMap<string, unknown> {
+    const shown = new Map<string, unknown>();
+    for (const [key, value] of this)
+      shown.set(key, { type: value.type, value: key === SECRET_KEY ? "[hidden]" : plainValue(value) });
     return shown;
   }
 
@@ -58,33 +46,15 @@ export class ConfigMap implements Iterable<[key: string, value: CmapValue]> {
   }
 
   /** The value under a key, with its type. */
-  get(key: string): CmapValue | undefined {
+  get(key: string): IcmapValue | undefined {
     return this.#values.get(key);
-  }
-
-  /** Returns the text of a key, one character per byte, or undefined if it is absent or not a string. */
-  text(key: string): string | undefined {
-    const found = this.#values.get(key);
-    return found?.type === "str" ? found.value : undefined;
-  }
-
-  /** The text under a key, read as UTF-8. */
-  string(key: string): string | undefined {
-    const found = this.text(key);
-    return found === undefined ? undefined : displayText(found);
-  }
-
-  /** The number under a key; undefined when it is absent or of another type, as cmap's getters do. */
-  number(key: string, type: CmapNumberType): number | undefined {
-    const found = this.#values.get(key);
-    return found?.type === type ? found.value : undefined;
   }
 
   /**
    * Stores a value; the name of the key is not checked.
    * @param position where the value comes from; left out for one that no line of a file gives
    */
-  set(key: string, value: CmapValue, position?: FilePosition): void {
+  set(key: string, value: IcmapValue, position?: FilePosition): void {
     if (!this.#values.has(key)) this.#sorted = null;
     this.#values.set(key, value);
     if (position === undefined) this.#positions.delete(key);
@@ -110,22 +80,12 @@ export class ConfigMap implements Iterable<[key: string, value: CmapValue]> {
     return this.#positions.get(key);
   }
 
-  /** Stores a number. */
-  setNumber(key: string, type: CmapNumberType, value: number): void {
-    this.set(key, { type, value });
-  }
-
-  /** Stores a text, one character per byte. */
-  setString(key: string, value: string): void {
-    this.set(key, { type: "str", value });
-  }
-
   /**
    * Stores a key that came from a file.
    * @throws LineError when cmap does not allow the name (spec config 1.5)
    */
-  store(key: string, value: CmapValue, position: FilePosition): void {
-    if (!VALID_KEY.test(key)) {
+  store(key: string, value: IcmapValue, position: FilePosition): void {
+    if (!isValidKey(key)) {
       throw quotingError(`Can't store key "${key}" into icmap, returned error is CS_ERR_NAME_TOO_LONG`);
     }
     this.set(key, value, position);
@@ -153,7 +113,15 @@ export class ConfigMap implements Iterable<[key: string, value: CmapValue]> {
   }
 
   /** Keys and values, in the order of the keys' bytes. */
-  *[Symbol.iterator](): Iterator<[key: string, value: CmapValue]> {
+  *[Symbol.iterator](): Iterator<[key: string, value: IcmapValue]> {
     for (const key of this.keys()) yield [key, this.#values.get(key)!];
   }
+}
+
+/** Copies the keys of a configuration into a node's map. */
+export function storeConfiguration(
+  map: Icmap,
+  keys: Iterable<readonly [key: string, value: IcmapValue]>,
+): void {
+  for (const [key, value] of keys) map.set(key, value);
 }

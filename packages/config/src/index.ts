@@ -1,8 +1,7 @@
-export { bytesOfText, displayText, storedText } from "./byte-text.ts";
-export type { CatalogueKey, KeyType, KeyUse } from "./catalogue/catalogue-key.ts";
+export type { CatalogueKey, IntegerType, KeyType, KeyUse } from "./catalogue/catalogue-key.ts";
 export { KEY_CATALOGUE } from "./catalogue/key-catalogue.ts";
 export { ConfigError, type ConfigExitCode, type ConfigStep, type FilePosition } from "./config-error.ts";
-export { type CmapNumberType, type CmapValue, ConfigMap, type ReadonlyConfigMap } from "./config-map.ts";
+export { ConfigMap, type ReadonlyConfigMap, storeConfiguration } from "./config-map.ts";
 export { findBindAddress } from "./evaluation/bind-address.ts";
 export type { Configuration, LinkSettings, Member, MulticastSettings } from "./evaluation/configuration.ts";
 export {
@@ -51,7 +50,6 @@ export {
   readLogSettings,
 } from "./node/load-config.ts";
 export type { NameService } from "./node/name-service.ts";
-export { storeConfiguration } from "./reload/icmap-values.ts";
 export {
   NodeReload,
   type PreparedChange,

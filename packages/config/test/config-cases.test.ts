@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
+import { type IcmapValue, plainValue } from "@corosync/icmap";
 import { describe, expect, it } from "vitest";
-import type { CmapValue, ConfigMap } from "../src/index.ts";
-import { displayText } from "../src/index.ts";
+import type { ConfigMap } from "../src/index.ts";
 import { type ConfigCase, configCases } from "./config-cases.ts";
 import { knownDifferences } from "./known-differences.ts";
 import { outcomeOf, withoutSourcePositions } from "./printed-outcome.ts";
@@ -12,8 +12,8 @@ const COMPATIBILITY = new URL("../../../docs/compatibility.md", import.meta.url)
 const SERVICE_KEYS =
   /^(runtime\.votequorum\.|resources\.(watchdog_timeout|.*\.(state|poll_period|current)) )/;
 
-function printed([key, value]: [key: string, value: CmapValue]): string {
-  return `${key} (${value.type}) = ${value.type === "str" ? displayText(value.value) : value.value}`;
+function printed([key, value]: [key: string, value: IcmapValue]): string {
+  return `${key} (${value.type}) = ${plainValue(value)}`;
 }
 
 function keysOf(map: ConfigMap | null): string[] {

@@ -29,6 +29,15 @@ export interface IcmapValue {
 /** The maximum length of a value in bytes, not counting a string's NUL (spec services-quorum-cmap-cfg 4.1). */
 export const MAX_VALUE_BYTES = 16384;
 
+const encoder = new TextEncoder();
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
+const VALID_KEY = /^[a-zA-Z0-9._/:-]{3,255}$/;
+
+/** Whether a key has 3 to 255 characters from `a-z A-Z 0-9 . _ / : -`. */
+export function isValidKey(key: string): boolean {
+  return VALID_KEY.test(key);
+}
+
 const SIZES: Readonly<Record<IcmapNumberType | IcmapBigType, number>> = {
   i8: 1,
   u8: 1,
@@ -66,15 +75,18 @@ export function bigValue(type: IcmapBigType, number: bigint): IcmapValue {
   return { type, bytes };
 }
 
-/** Creates a string value, one byte per character. @throws IcmapError for a NUL or a character above 0xFF */
-export function stringValue(text: string): IcmapValue {
-  const bytes = new Uint8Array(text.length + 1);
-  for (let i = 0; i < text.length; i++) {
-    const character = text.charCodeAt(i);
-    if (character === 0 || character > 0xff)
-      throw new IcmapError("CS_ERR_INVALID_PARAM", `character ${i} of a string does not fit a byte`);
-    bytes[i] = character;
+/**
+ * Creates a string value. Text is encoded as UTF-8; bytes are stored as they are.
+ * @throws IcmapError CS_ERR_INVALID_PARAM if it contains a NUL
+ */
+export function stringValue(text: string | Uint8Array): IcmapValue {
+  const content = typeof text === "string" ? encoder.encode(text) : text;
+  const nul = content.indexOf(0);
+  if (nul !== -1) {
+    throw new IcmapError("CS_ERR_INVALID_PARAM", `a string must not contain a NUL, but byte ${nul} is one`);
   }
+  const bytes = new Uint8Array(content.length + 1);
+  bytes.set(content);
   return { type: "str", bytes };
 }
 
@@ -99,7 +111,7 @@ export function numberOf({ type, bytes }: IcmapValue): number {
     case "dbl":
       return view.getFloat64(0, true);
     default:
-      throw new TypeError(`a value of type ${type} is no JavaScript number`);
+      throw new TypeError(`expected a number of up to 32 bits or a float, but the type is ${type}`);
   }
 }
 
@@ -108,14 +120,25 @@ export function bigOf({ type, bytes }: IcmapValue): bigint {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   if (type === "i64") return view.getBigInt64(0, true);
   if (type === "u64") return view.getBigUint64(0, true);
-  throw new TypeError(`a value of type ${type} has not 64 bits`);
+  throw new TypeError(`expected a 64-bit integer, but the type is ${type}`);
 }
 
-/** The text of a string value, one character per byte, without its NUL. */
-export function textOf({ bytes }: IcmapValue): string {
-  let text = "";
-  for (let i = 0; i < bytes.length && bytes[i] !== 0; i++) text += String.fromCharCode(bytes[i]!);
-  return text;
+/** Returns the bytes of a string value without its NUL, as a view. Use it where invalid UTF-8 must be preserved. */
+export function stringBytes({ bytes }: IcmapValue): Uint8Array {
+  const nul = bytes.indexOf(0);
+  return nul === -1 ? bytes : bytes.subarray(0, nul);
+}
+
+/** Decodes a string value as UTF-8. Invalid bytes become U+FFFD. */
+export function textOf(value: IcmapValue): string {
+  return decoder.decode(stringBytes(value));
+}
+
+/** Decodes a value of any type: to a bigint for i64 and u64, a string for str, bytes for bin, and else a number. */
+export function plainValue(value: IcmapValue): number | bigint | string | Uint8Array {
+  if (value.type === "bin") return value.bytes;
+  if (value.type === "str") return textOf(value);
+  return value.type === "i64" || value.type === "u64" ? bigOf(value) : numberOf(value);
 }
 
 /**
@@ -125,7 +148,10 @@ export function textOf({ bytes }: IcmapValue): string {
 export function checkedValue({ type, bytes }: IcmapValue): IcmapValue {
   const size = sizeOfType(type);
   if (size !== undefined && bytes.length !== size)
-    throw new IcmapError("CS_ERR_INVALID_PARAM", `${bytes.length} bytes for a value of type ${type}`);
+    throw new IcmapError(
+      "CS_ERR_INVALID_PARAM",
+      `a ${type} must be ${size} bytes long, but is ${bytes.length}`,
+    );
   if (type !== "str") {
     if (bytes.length > MAX_VALUE_BYTES) throw tooLong(bytes.length);
     return { type, bytes: new Uint8Array(bytes) };
@@ -134,7 +160,10 @@ export function checkedValue({ type, bytes }: IcmapValue): IcmapValue {
   const length = nul === -1 ? bytes.length : nul;
   if (length > MAX_VALUE_BYTES) throw tooLong(length);
   if (bytes.length > length + 1)
-    throw new IcmapError("CS_ERR_INVALID_PARAM", `a string of ${bytes.length} bytes has a NUL at ${nul}`);
+    throw new IcmapError(
+      "CS_ERR_INVALID_PARAM",
+      `a string must end at its first NUL, but continues after byte ${nul}`,
+    );
   const own = new Uint8Array(length + 1);
   own.set(bytes.subarray(0, length));
   return { type, bytes: own };
@@ -152,10 +181,13 @@ export function adjustedValue(value: IcmapValue, step: number): IcmapValue {
   const { type } = value;
   if (type === "i64" || type === "u64") return bigValue(type, bigOf(value) + BigInt(step));
   if (type === "flt" || type === "dbl" || type === "str" || type === "bin")
-    throw new IcmapError("CS_ERR_INVALID_PARAM", `a value of type ${type} cannot be counted`);
+    throw new IcmapError("CS_ERR_INVALID_PARAM", `only integers can be adjusted, but the type is ${type}`);
   return numberValue(type, numberOf(value) + step);
 }
 
 function tooLong(length: number): IcmapError {
-  return new IcmapError("CS_ERR_INVALID_PARAM", `a value of ${length} bytes exceeds ${MAX_VALUE_BYTES}`);
+  return new IcmapError(
+    "CS_ERR_INVALID_PARAM",
+    `a value must be at most ${MAX_VALUE_BYTES} bytes long, but is ${length}`,
+  );
 }

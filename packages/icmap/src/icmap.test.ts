@@ -24,7 +24,7 @@ describe("values (spec services-quorum-cmap-cfg 4.1)", () => {
     expect(map.number("key.dbl", "dbl")).toBe(0.1);
     expect(map.u64("key.u64")).toBe(2n ** 64n - 1n);
     expect(map.string("key.str")).toBe("h\xe9");
-    expect(map.get("key.str")).toEqual({ type: "str", bytes: Uint8Array.of(0x68, 0xe9, 0) });
+    expect(map.get("key.str")).toEqual({ type: "str", bytes: Uint8Array.of(0x68, 0xc3, 0xa9, 0) });
     expect(map.get("key.none")).toBeUndefined();
   });
 

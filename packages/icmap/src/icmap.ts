@@ -5,17 +5,12 @@ import {
   checkedValue,
   equalValues,
   IcmapError,
-  type IcmapNumberType,
   type IcmapValue,
-  numberOf,
-  numberValue,
-  stringValue,
-  textOf,
+  isValidKey,
 } from "./icmap-value.ts";
 import { SortedMap } from "./sorted-map.ts";
 import { type ChangeListener, type TrackedEvents, Trackers } from "./trackers.ts";
-
-const VALID_KEY = /^[a-zA-Z0-9._/:-]{3,255}$/;
+import { TypedMap } from "./typed-map.ts";
 
 /** An internal counter under a key of type u64. Counting is cheap, because it is encoded only when read. */
 export class IcmapCounter {
@@ -31,7 +26,7 @@ export class IcmapCounter {
     this.#trackers = trackers;
   }
 
-  /** Adds one. Trackers are not told the old value, as in C (spec services-quorum-cmap-cfg 4.4). */
+  /** Adds one. Trackers do not get the old value, as in C (spec services-quorum-cmap-cfg 4.4). */
   increment(): void {
     this.value++;
     const generation = this.#trackers.generation("modify");
@@ -39,7 +34,8 @@ export class IcmapCounter {
       this.#generation = generation;
       this.#tracked = this.#trackers.match("modify", this.#key);
     }
-    if (this.#tracked) this.#trackers.tell({ event: "modify", key: this.#key, new: this.read(), old: null });
+    if (this.#tracked)
+      this.#trackers.notify({ event: "modify", key: this.#key, new: this.read(), old: null });
   }
 
   /** The count as a value of the map. */
@@ -52,7 +48,7 @@ export class IcmapCounter {
  * The map of one node (spec services-quorum-cmap-cfg 4.1 to 4.4). All operations are synchronous. Listeners are called
  * before a change returns, and may change the map themselves.
  */
-export class Icmap {
+export class Icmap extends TypedMap {
   readonly #values = new SortedMap<IcmapValue | IcmapCounter>();
   readonly #trackers = new Trackers();
   readonly #readOnlyKeys = new Set<string>();
@@ -80,24 +76,6 @@ export class Icmap {
     return found instanceof IcmapCounter ? found.read() : found;
   }
 
-  /** The number under a key; undefined when it is absent or of another type. */
-  number(key: string, type: IcmapNumberType): number | undefined {
-    const found = this.get(key);
-    return found?.type === type ? numberOf(found) : undefined;
-  }
-
-  /** The unsigned number of 64 bits under a key; undefined when it is absent or of another type. */
-  u64(key: string): bigint | undefined {
-    const found = this.get(key);
-    return found?.type === "u64" ? bigOf(found) : undefined;
-  }
-
-  /** Returns the text of a key, one character per byte, or undefined if it is absent or not a string. */
-  string(key: string): string | undefined {
-    const found = this.get(key);
-    return found?.type === "str" ? textOf(found) : undefined;
-  }
-
   /**
    * Stores a value. If the key already has this value, no tracker is notified.
    * @throws IcmapError CS_ERR_NAME_TOO_LONG for a new key with an invalid name, CS_ERR_INVALID_PARAM for a value that
@@ -107,26 +85,11 @@ export class Icmap {
     this.#store(key, checkedValue(value));
   }
 
-  /** Stores a number; it wraps to its type. @throws IcmapError as `set` */
-  setNumber(key: string, type: IcmapNumberType, number: number): void {
-    this.#store(key, numberValue(type, number));
-  }
-
-  /** Stores an unsigned number of 64 bits. @throws IcmapError as `set` */
-  setU64(key: string, number: bigint): void {
-    this.#store(key, bigValue("u64", number));
-  }
-
-  /** Stores a text, one byte per character. @throws IcmapError as `set` */
-  setString(key: string, text: string): void {
-    this.set(key, stringValue(text));
-  }
-
-  /** Removes a key. Trackers are told while it is still there, as in C (4.4). @returns whether it was there */
+  /** Removes a key. Trackers are notified while it still exists, as in C (4.4). @returns whether it was there */
   delete(key: string): boolean {
     const old = this.get(key);
     if (old === undefined) return false;
-    this.#trackers.tell({ event: "delete", key, new: null, old });
+    this.#trackers.notify({ event: "delete", key, new: null, old });
     // A listener may have changed it, or removed it already.
     const last = this.get(key);
     if (last === undefined) return true;
@@ -141,7 +104,7 @@ export class Icmap {
    */
   adjust(key: string, step: number): void {
     const old = this.get(key);
-    if (old === undefined) throw new IcmapError("CS_ERR_NOT_EXIST", `no key ${key}`);
+    if (old === undefined) throw new IcmapError("CS_ERR_NOT_EXIST", `key "${key}" does not exist`);
     this.#store(key, adjustedValue(old, step));
   }
 
@@ -190,7 +153,7 @@ export class Icmap {
   #store(key: string, value: IcmapValue): void {
     const found = this.#values.get(key);
     if (found instanceof IcmapCounter && value.type === "u64") {
-      // The owner of the counter goes on from this value.
+      // The owner of the counter continues from this value.
       found.value = Number(bigOf(value));
       return;
     }
@@ -200,11 +163,14 @@ export class Icmap {
   #put(key: string, stored: IcmapValue | IcmapCounter, value: IcmapValue): void {
     const old = this.get(key) ?? null;
     if (old === null) {
-      if (!VALID_KEY.test(key)) throw new IcmapError("CS_ERR_NAME_TOO_LONG", `no key can be named "${key}"`);
+      if (!isValidKey(key)) {
+        const reason = `"${key}" is not a valid key: use 3 to 255 characters from a-z A-Z 0-9 . _ / : -`;
+        throw new IcmapError("CS_ERR_NAME_TOO_LONG", reason);
+      }
       this.#byteLength += key.length;
     } else if (stored === value && equalValues(old, value)) return;
     this.#values.set(key, stored);
     this.#byteLength += value.bytes.length - (old?.bytes.length ?? 0);
-    this.#trackers.tell({ event: old === null ? "add" : "modify", key, new: value, old });
+    this.#trackers.notify({ event: old === null ? "add" : "modify", key, new: value, old });
   }
 }

@@ -8,7 +8,7 @@ export interface IcmapChange {
   readonly old: IcmapValue | null;
 }
 
-/** Which changes a tracker is told of. */
+/** Which changes a tracker is notified of. */
 export interface TrackedEvents {
   readonly add?: boolean;
   readonly modify?: boolean;
@@ -64,14 +64,14 @@ export class Trackers {
   }
 
   /** Notifies all trackers that match the change. */
-  tell(change: IcmapChange): void {
+  notify(change: IcmapChange): void {
     // A listener may add or remove trackers, including its own. Those trackers are not notified of this change.
     for (const tracker of this.#byEvent[change.event].matching(change.key))
       if (tracker.active) tracker.listener(change);
   }
 }
 
-/** The trackers that are told of one kind of change. */
+/** The trackers that are notified of one kind of change. */
 class EventTrackers {
   /** The trackers of each key or prefix, oldest first. */
   readonly #tracked = new Map<string, Set<Tracker>>();

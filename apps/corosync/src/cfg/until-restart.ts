@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import type { Configuration } from "@corosync/config";
+import { plainValue } from "@corosync/icmap";
 
 /** Keys that votequorum reads only at startup (spec quorum 3.3), although the map accepts changes, as in C. */
 const VOTEQUORUM_KEYS: readonly string[] = [
@@ -36,7 +37,7 @@ export class UntilRestart {
     const started = this.#started;
     const keys: string[] = [];
     if (started.totem.blockUnlistedIps !== next.totem.blockUnlistedIps) keys.push("totem.block_unlisted_ips");
-    if (started.quorum.get("quorum.provider")?.value === "corosync_votequorum") {
+    if (started.cmap.string("quorum.provider") === "corosync_votequorum") {
       const changed = (key: string) => voteOption(started, key) !== voteOption(next, key);
       const moreVotes = givesMoreVotes(next);
       this.#hadMoreVotes ||= moreVotes;
@@ -51,19 +52,20 @@ export class UntilRestart {
 
 function givesMoreVotes({ cmap, membersListed }: Configuration): boolean {
   // Without a nodelist, quorum.votes gives the votes of this node.
-  if (!membersListed && Number(cmap.get("quorum.votes")?.value) > 1) return true;
-  for (const [key, { value }] of cmap)
-    if (key.startsWith("nodelist.node.") && key.endsWith(".quorum_votes") && Number(value) > 1) return true;
-  return false;
+  if (!membersListed && (cmap.number("quorum.votes", "u32") ?? 0) > 1) return true;
+  return cmap
+    .keysUnder("nodelist.node.")
+    .some((key) => key.endsWith(".quorum_votes") && (cmap.number(key, "u32") ?? 0) > 1);
 }
 
 function voteOption({ quorum }: Configuration, key: string): unknown {
-  const value = quorum.get(key)?.value;
+  const found = quorum.get(key);
+  const value = found && plainValue(found);
   return value === 0 && key !== UNLIKE_ABSENT_WHEN_0 ? undefined : value;
 }
 
 function watchdog({ cmap }: Configuration): unknown {
-  const device = cmap.get(WATCHDOG_DEVICE)?.value;
+  const device = cmap.string(WATCHDOG_DEVICE);
   return device === "off" ? undefined : device;
 }
 

@@ -1,7 +1,13 @@
-import { ConfigError, type LogSettings, type ReadonlyConfigMap, readLogSettings } from "@corosync/config";
+import {
+  ConfigError,
+  type LogSettings,
+  type ReadonlyConfigMap,
+  readLogSettings,
+  storeConfiguration,
+} from "@corosync/config";
 import type { Icmap } from "@corosync/icmap";
 import { DaemonExit } from "../daemon-exit.ts";
-import { sectionKeys, storeKeys } from "../node-map.ts";
+import { sectionKeys } from "../node-map.ts";
 
 const SECTION = "logging.";
 const RELOADING = "config.reload_in_progress";
@@ -60,7 +66,7 @@ export class LogKeys {
       const wanted = file.keysUnder(SECTION);
       const gone = [...this.#map.keys(SECTION)].filter((key) => !wanted.includes(key));
       for (const key of gone) this.#map.delete(key);
-      storeKeys(
+      storeConfiguration(
         this.#map,
         wanted.map((key) => [key, file.get(key)!]),
       );

@@ -11,6 +11,7 @@ import {
   readAuthkey,
 } from "@corosync/config";
 import { type Authkey, AuthkeyError, authkeyFromConfig } from "@corosync/crypto";
+import { numberOf, plainValue, textOf } from "@corosync/icmap";
 import { askDaemon } from "./ask-daemon.ts";
 import { readDaemonLog } from "./daemon-log.ts";
 import type { DaemonAnswers, Evidence, FileEvidence, HostInterface, Probe, Settings } from "./evidence.ts";
@@ -139,9 +140,9 @@ function settingsOf(configuration: Configuration): Settings {
       members: members.map(({ nodeId, name, address }) => ({ nodeId, name: name ?? address, address })),
     })),
     quorum: Object.fromEntries(
-      [...quorum].map(([key, { value }]) => [
+      [...quorum].map(([key, value]) => [
         key.replace(/^quorum\./, ""),
-        typeof value === "bigint" ? Number(value) : value,
+        value.type === "str" ? textOf(value) : numberOf(value),
       ]),
     ),
     votes: Object.fromEntries(votes),
@@ -171,7 +172,7 @@ function notLoaded({ cmap }: Configuration, map: ReadonlyMap<string, CmapValue>)
   const changed = cmap
     .keys()
     .filter((key) => isCompared(key) && cmap.position(key) !== undefined)
-    .filter((key) => String(cmap.get(key)?.value) !== String(map.get(key)?.value));
+    .filter((key) => String(plainValue(cmap.get(key)!)) !== String(map.get(key)?.value));
   const gone = [...map.keys()].filter(
     (key) => /^nodelist\.node\.\d+\.nodeid$/.test(key) && cmap.get(key) === undefined,
   );

@@ -8,6 +8,7 @@ import {
   numberOf,
   numberValue,
   sizeOfType,
+  textOf,
 } from "@corosync/icmap";
 import { CsError } from "@corosync/service";
 
@@ -45,7 +46,6 @@ const BIG_RANGES: Readonly<Record<IcmapBigType, readonly [bigint, bigint]>> = {
   u64: [0n, 2n ** 64n - 1n],
 };
 
-const utf8 = new TextDecoder("utf-8", { ignoreBOM: true });
 const encoder = new TextEncoder();
 
 /** Converts a stored value for programs. @throws CsError CS_ERR_MESSAGE_ERROR if its bytes do not fit its type */
@@ -56,8 +56,7 @@ export function cmapValue(value: IcmapValue, operation: string): CmapValue {
   if (type === "bin") return { type, value: bytes, bytes };
   if (type === "i64" || type === "u64") return { type, value: bigOf(value), bytes };
   if (type !== "str") return { type, value: numberOf(value), bytes };
-  const nul = bytes.indexOf(0);
-  return { type, value: utf8.decode(nul === -1 ? bytes : bytes.subarray(0, nul)), bytes };
+  return { type, value: textOf(value), bytes };
 }
 
 /** Makes a value of the map from the input of a program. @throws RangeError when it does not fit the type */

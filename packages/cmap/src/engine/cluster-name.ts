@@ -4,7 +4,7 @@ import type { MapItem } from "../protocol/ring-messages.ts";
 
 const KEY = "totem.cluster_name";
 /** Longer names are cut off in the map and in the log. */
-const SHOWN_MAX_BYTES = 255;
+const SHOWN_MAX_CHARACTERS = 255;
 
 /** Returns the item that announces this node's cluster name. C Corosync ignores the item, and sends none. */
 export function clusterNameItem({ map }: ServiceHost): MapItem {
@@ -24,7 +24,7 @@ export function compareClusterName(host: ServiceHost, nodeId: number, items: rea
     host.map.delete(key);
     return;
   }
-  const shown = theirs.slice(0, SHOWN_MAX_BYTES);
+  const shown = theirs.slice(0, SHOWN_MAX_CHARACTERS);
   host.map.setString(key, shown);
   const text = `Node ${nodeId} has the cluster name ${JSON.stringify(shown)}, and this node has ${JSON.stringify(ours)}: do they belong to the same cluster?`;
   host.logRarely("warning", `cluster name ${nodeId}`, text);

@@ -15,7 +15,7 @@ export class ClientStatistics {
   readonly #clients = new Map<number, Client>();
   #closed = 0;
 
-  /** @param processName returns the name of a client's process, with one character for each byte */
+  /** @param processName returns the name of a client's process */
   constructor(statistics: StatisticsMap, processName: (pid: number) => string) {
     this.#statistics = statistics;
     this.#processName = processName;

@@ -1,7 +1,10 @@
-import type { CmapNumberType } from "../config-map.ts";
+import type { IcmapNumberType } from "@corosync/icmap";
+
+/** The integer types of up to 32 bits. */
+export type IntegerType = Exclude<IcmapNumberType, "flt" | "dbl">;
 
 /** The types that a key can have; `str` is any text. */
-export type KeyType = CmapNumberType | "u64" | "str";
+export type KeyType = IntegerType | "u64" | "str";
 
 /**
  * The effect of a key in this version. A `used` key takes effect. An `own` key is our extension, which C only stores. A

@@ -1,4 +1,3 @@
-import { displayText } from "../byte-text.ts";
 import type { FilePosition } from "../config-error.ts";
 import type { ReadonlyConfigMap } from "../config-map.ts";
 import { catalogueKey, filePath, isUnknownKey, legacyMeaning } from "./key-catalogue.ts";
@@ -38,7 +37,7 @@ export function unusedKeys(map: ReadonlyConfigMap): readonly UnusedKey[] {
 /** Whether a key loads the package of a service, or is for the service itself. */
 function isOfService(map: ReadonlyConfigMap, key: string, { line }: FilePosition): boolean {
   if (!key.startsWith("service.")) return false;
-  const name = displayText(key.slice("service.".length));
+  const name = key.slice("service.".length);
   return map.services.some(
     ({ position, settings }) => settings.has(name) || (name === "name" && position.line === line),
   );
@@ -46,7 +45,7 @@ function isOfService(map: ReadonlyConfigMap, key: string, { line }: FilePosition
 
 /** Returns the warnings about unused keys that are logged at startup. */
 export function unusedKeyWarnings(unused: readonly UnusedKey[]): readonly string[] {
-  const named = ({ key, position }: UnusedKey) => `${displayText(key)} (${position.file}:${position.line})`;
+  const named = ({ key, position }: UnusedKey) => `${key} (${position.file}:${position.line})`;
   const past = unused.filter(({ kind }) => kind === "never");
   const texts = past.map((one) => `${named(one)} has no effect: ${one.meaning}`);
   const together: readonly (readonly [UnusedKey["kind"], string])[] = [

@@ -1,4 +1,5 @@
-import type { CmapValue, ReadonlyConfigMap } from "../config-map.ts";
+import type { IcmapValue } from "@corosync/icmap";
+import type { ReadonlyConfigMap } from "../config-map.ts";
 import type { ServiceSection } from "../file/service-section.ts";
 import type { CryptoSettings } from "./crypto-settings.ts";
 import type { IpFamily } from "./ip-address.ts";
@@ -85,7 +86,7 @@ export interface Configuration {
   readonly logging: LogSettings;
   readonly system: SystemSettings;
   /** The keys of the quorum section, which the quorum service reads. */
-  readonly quorum: ReadonlyMap<string, CmapValue>;
+  readonly quorum: ReadonlyMap<string, IcmapValue>;
   /** The packages of services to load, in this order. */
   readonly services: readonly ServiceSection[];
   /** The whole configuration as cmap keys, including those that evaluation adds. */

@@ -1,4 +1,4 @@
-import { bytesOfText, displayText } from "../byte-text.ts";
+import { stringBytes } from "@corosync/icmap";
 import type { ConfigMap, ReadonlyConfigMap } from "../config-map.ts";
 import type { ConfigEnvironment } from "./environment.ts";
 import { type TotemDraft, totemError } from "./totem-draft.ts";
@@ -38,13 +38,13 @@ export function readCrypto(
   { map, environment, withoutNodelist, warnings }: TotemDraft,
   stateDirectory: string,
 ): CryptoSettings {
-  const secauth = map.text("totem.secauth");
+  const secauth = map.string("totem.secauth");
   if (withoutNodelist && secauth === undefined) warnings.add("secauthUnset");
   // 2.x encrypts unless told not to (spec config 6.1).
   const secure = withoutNodelist ? secauth !== "off" : secauth === "on";
-  const cipher = word(CIPHERS, map.text("totem.crypto_cipher")) ?? (secure ? "aes256" : "none");
+  const cipher = word(CIPHERS, map.string("totem.crypto_cipher")) ?? (secure ? "aes256" : "none");
   const secureHash = withoutNodelist ? "sha1" : "sha256";
-  const hash = word(HASHES, map.text("totem.crypto_hash")) ?? (secure ? secureHash : "none");
+  const hash = word(HASHES, map.string("totem.crypto_hash")) ?? (secure ? secureHash : "none");
   if (cipher !== "none" && hash === "none") {
     throw totemError("crypto_cipher requires crypto_hash with value other than none");
   }
@@ -58,15 +58,15 @@ export function readCrypto(
 }
 
 function findKey(map: ConfigMap, environment: ConfigEnvironment, stateDirectory: string): KeySource {
-  const configured = map.text("totem.keyfile");
-  const inline = map.text("totem.key");
-  if (configured === undefined && inline !== undefined) {
+  const configured = map.string("totem.keyfile");
+  const inline = inlineKey(map);
+  if (configured === undefined && inline !== null) {
     // C counts the NUL after the text as a byte of the key.
     if (inline.length + 1 > MAX_KEY_BYTES) throw totemError("key is too long");
     if (inline.length + 1 < MIN_KEY_BYTES) throw totemError("key is too short");
     return { from: "configuration" };
   }
-  const path = configured === undefined ? environment.defaultKeyFile : displayText(configured);
+  const path = configured ?? environment.defaultKeyFile;
   const found = environment.readKeyFile(path, stateDirectory);
   if ("failed" in found) throw totemError(`Could not ${found.failed} ${path}: ${found.reason}`);
   if (found.lengthBytes < MIN_KEY_BYTES) {
@@ -85,6 +85,6 @@ function word<W extends string>(words: readonly W[], value: string | undefined):
  * @returns null when the configuration has no such key
  */
 export function inlineKey(map: ReadonlyConfigMap): Uint8Array | null {
-  const text = map.text("totem.key");
-  return text === undefined ? null : bytesOfText(text);
+  const value = map.get("totem.key");
+  return value?.type === "str" ? stringBytes(value).slice() : null;
 }

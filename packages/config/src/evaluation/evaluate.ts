@@ -85,7 +85,7 @@ export function configuration(
     transport,
     totem,
     clusterName: map.string("totem.cluster_name") ?? null,
-    configVersion: configVersion(map),
+    configVersion: map.u64("totem.config_version") ?? 0n,
     nodeId: draft.nodeId,
     localNode: position === undefined ? null : { position, name: nodeName(map, position) },
     members: links[0]!.members,
@@ -136,12 +136,7 @@ function multicast({ multicastAddress, ttl }: Link, broadcast: boolean): Multica
   return multicastAddress === null ? null : { address: multicastAddress.text, ttl, broadcast };
 }
 
-function configVersion(map: ConfigMap): bigint {
-  const value = map.get("totem.config_version");
-  return value?.type === "u64" ? value.value : 0n;
-}
-
 function linkMode(map: ConfigMap): Configuration["linkMode"] {
-  const word = map.text("totem.link_mode");
+  const word = map.string("totem.link_mode");
   return word === "active" || word === "rr" ? word : "passive";
 }

@@ -1,4 +1,3 @@
-import { displayText } from "../byte-text.ts";
 import { filePath } from "../catalogue/key-catalogue.ts";
 import type { FilePosition } from "../config-error.ts";
 import type { ReadonlyConfigMap } from "../config-map.ts";
@@ -44,7 +43,7 @@ export function ineffectiveSettings(map: ReadonlyConfigMap): readonly Ineffectiv
 /** Returns the warnings about ineffective settings that are logged at startup. */
 export function ineffectiveSettingWarnings(map: ReadonlyConfigMap): readonly string[] {
   return ineffectiveSettings(map).map(
-    ({ key, position, says }) => `${displayText(key)} (${position.file}:${position.line}) ${says}`,
+    ({ key, position, says }) => `${key} (${position.file}:${position.line}) ${says}`,
   );
 }
 
@@ -60,19 +59,19 @@ function ofKnet(key: string, transport: string): Says | null {
 function ofMulticast(map: ReadonlyConfigMap, key: string, transport: string): Says | null {
   const path = filePath(key);
   const isAddress = path === "totem.interface.mcastaddr";
-  const isBroadcast = path === "totem.interface.broadcast" && map.text(key) === "yes";
+  const isBroadcast = path === "totem.interface.broadcast" && map.string(key) === "yes";
   if (!isAddress && !isBroadcast) return null;
   if (transport !== "udp") {
     const says = `has no effect with transport ${transport}`;
     return { at: "key", says, reason: "Only transport udp sends by multicast or broadcast." };
   }
   const broadcast = key.replace(/\.mcastaddr$/, ".broadcast");
-  if (isBroadcast || map.text(broadcast) !== "yes") return null;
+  if (isBroadcast || map.string(broadcast) !== "yes") return null;
   return { at: "key", says: "has no effect with broadcast: yes", reason: "Packets go to everybody instead." };
 }
 
 function ofWord(map: ReadonlyConfigMap, key: string): Says | null {
-  if (key === "system.qb_ipc_type" && map.text(key) === "socket") {
+  if (key === "system.qb_ipc_type" && map.string(key) === "socket") {
     const reason =
       "It is the only way for programs that use libqb; Pacemaker does not take sockets from C either.";
     return { at: "value", says: "socket has no effect: shared memory is used", reason };
@@ -91,13 +90,17 @@ function ofQuorum(map: ReadonlyConfigMap, key: string): Says | null {
   const without = (name: string, reason: string): Says => {
     return { at: "key", says: `has no effect without ${name}`, reason };
   };
-  if (map.text("quorum.provider") === undefined) {
+  if (map.string("quorum.provider") === undefined) {
     return without(
       "quorum.provider",
       "Nobody counts votes, and every node is quorate: provider: corosync_votequorum",
     );
   }
-  if (key.startsWith("quorum.device.") && key !== "quorum.device.model" && !map.text("quorum.device.model")) {
+  if (
+    key.startsWith("quorum.device.") &&
+    key !== "quorum.device.model" &&
+    !map.string("quorum.device.model")
+  ) {
     return without("quorum.device.model", "It says which device it is: model: net");
   }
   if (key === "quorum.last_man_standing_window" && !isOn(map, "quorum.last_man_standing")) {
@@ -130,7 +133,7 @@ function repeatedAddresses(map: ReadonlyConfigMap): ReadonlyMap<string, Says> {
     if (earlier === undefined) first.set(address, key);
     else {
       const reason = "Packets to these nodes reach the same daemon: each node has an address of its own.";
-      repeated.set(key, { at: "value", says: `is the same as ${displayText(earlier)}`, reason });
+      repeated.set(key, { at: "value", says: `is the same as ${earlier}`, reason });
     }
   }
   return repeated;

@@ -1,3 +1,4 @@
+import { stringBytes } from "@corosync/icmap";
 import type { ConfigMap } from "../config-map.ts";
 import { type IpAddress, type IpFamily, ipAddress } from "./ip-address.ts";
 import { DEFAULT_PING_PRECISION, DEFAULT_PONG_COUNT, DEFAULT_PORT, type Link, MAX_MEMBERS } from "./link.ts";
@@ -42,15 +43,15 @@ function linkNumber(text: string): number {
 function readLink(draft: TotemDraft, link: Link): void {
   const { map } = draft;
   const prefix = `totem.interface.${link.linkNumber}.`;
-  const bind = map.text(`${prefix}bindnetaddr`);
+  const bind = map.string(`${prefix}bindnetaddr`);
   if (bind !== undefined) link.bindAddress = draft.resolve(bind, "bindnet");
   readMulticast(draft, link, prefix);
-  if (map.text(`${prefix}broadcast`) === "yes") draft.broadcast = true;
+  if (map.string(`${prefix}broadcast`) === "yes") draft.broadcast = true;
 
   const portStep = draft.broadcast ? 2 : 1;
   link.port = map.number(`${prefix}mcastport`, "u16") ?? DEFAULT_PORT + portStep * link.linkNumber;
   link.ttl = map.number(`${prefix}ttl`, "u8") ?? 1;
-  const knetTransport = map.text(`${prefix}knet_transport`) ?? "udp";
+  const knetTransport = map.string(`${prefix}knet_transport`) ?? "udp";
   if (knetTransport !== "udp" && knetTransport !== "sctp") {
     throw totemError("Unrecognised knet_transport. expected 'udp' or 'sctp'");
   }
@@ -65,15 +66,15 @@ function readLink(draft: TotemDraft, link: Link): void {
 }
 
 function readMulticast(draft: TotemDraft, link: Link, prefix: string): void {
-  const configured = draft.map.text(`${prefix}mcastaddr`);
+  const configured = draft.map.string(`${prefix}mcastaddr`);
   if (configured !== undefined) {
     link.multicastAddress = draft.resolve(configured, "mcast");
     return;
   }
-  const clusterName = draft.map.text("totem.cluster_name");
+  const clusterName = draft.map.get("totem.cluster_name");
   if (draft.transport !== "udp" || clusterName === undefined) return;
   const family = draft.link(0).bindAddress?.family ?? "ipv4";
-  link.multicastAddress = automaticMulticastAddress(clusterName, link.linkNumber, family);
+  link.multicastAddress = automaticMulticastAddress(stringBytes(clusterName), link.linkNumber, family);
 }
 
 /** The `member` sections of 2.x, which count only where there is no nodelist. */
@@ -81,7 +82,7 @@ function readMembers(draft: TotemDraft, link: Link, prefix: string): void {
   const { map } = draft;
   const keys = map.keysUnder(`${prefix}member.`);
   if (keys.length === 0) return;
-  if (map.text("nodelist.node.0.ring0_addr") !== undefined) {
+  if (map.string("nodelist.node.0.ring0_addr") !== undefined) {
     draft.warnings.add("membersIgnored");
     return;
   }
@@ -89,7 +90,7 @@ function readMembers(draft: TotemDraft, link: Link, prefix: string): void {
   if (keys.length > MAX_MEMBERS)
     throw totemError(`more than ${MAX_MEMBERS} members of link ${link.linkNumber}`);
   link.members = keys.map((key, position) => {
-    return { nodeId: 0, position, address: draft.resolve(map.text(key) ?? "", "node") };
+    return { nodeId: 0, position, address: draft.resolve(map.string(key) ?? "", "node") };
   });
 }
 
@@ -97,7 +98,7 @@ function readMembers(draft: TotemDraft, link: Link, prefix: string): void {
 function publishMulticast({ map, configuredLinks }: TotemDraft): void {
   for (const { linkNumber, multicastAddress, port } of configuredLinks) {
     const prefix = `totem.interface.${linkNumber}.`;
-    if (map.text(`${prefix}mcastaddr`) === undefined && multicastAddress !== null) {
+    if (map.string(`${prefix}mcastaddr`) === undefined && multicastAddress !== null) {
       map.setString(`${prefix}mcastaddr`, multicastAddress.text);
     }
     if (map.number(`${prefix}mcastport`, "u16") === undefined) {
@@ -108,13 +109,11 @@ function publishMulticast({ map, configuredLinks }: TotemDraft): void {
 
 /**
  * The multicast address of a cluster that configures none (spec config 3.6).
- * @param clusterName one character per byte; C adds them up as signed chars
+ * @param clusterName C adds up its bytes as signed chars
  */
-function automaticMulticastAddress(clusterName: string, linkNumber: number, family: IpFamily): IpAddress {
+function automaticMulticastAddress(clusterName: Uint8Array, linkNumber: number, family: IpFamily): IpAddress {
   let sum = 0;
-  for (let at = 0; at < clusterName.length; at++) {
-    sum = ((sum << 1) + ((clusterName.charCodeAt(at) << 24) >> 24)) | 0;
-  }
+  for (const byte of clusterName) sum = ((sum << 1) + ((byte << 24) >> 24)) | 0;
   const id = ((sum & 0xffff) + linkNumber) & 0xffff;
   // C uses "% 0xFF", so the last byte is never 255.
   if (family === "ipv4") return ipAddress(Uint8Array.of(239, 192, id >> 8, id % 0xff));

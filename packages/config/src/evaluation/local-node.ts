@@ -1,4 +1,3 @@
-import { storedText } from "../byte-text.ts";
 import type { ReadonlyConfigMap } from "../config-map.ts";
 import type { ConfigEnvironment } from "./environment.ts";
 import { sameAddress } from "./ip-address.ts";
@@ -17,7 +16,7 @@ interface Candidate {
 export function findLocalNode(map: ReadonlyConfigMap, environment: ConfigEnvironment): number | null {
   const candidates = localNodeCandidates(map);
   return (
-    byHostName(candidates, storedText(environment.hostName)) ??
+    byHostName(candidates, environment.hostName) ??
     byInterface(candidates, environment) ??
     byResolution(candidates, environment)
   );
@@ -27,7 +26,7 @@ export function findLocalNode(map: ReadonlyConfigMap, environment: ConfigEnviron
 export function localNodeCandidates(map: ReadonlyConfigMap): readonly Candidate[] {
   const candidates: Candidate[] = [];
   for (const { key, position, name } of nodeKeys(map)) {
-    const text = name === "name" || name === "ring0_addr" ? map.text(key) : undefined;
+    const text = name === "name" || name === "ring0_addr" ? map.string(key) : undefined;
     if (text !== undefined) candidates.push({ position, text });
   }
   return candidates;
@@ -52,8 +51,7 @@ function byHostName(candidates: readonly Candidate[], hostName: string): number 
 }
 
 function byInterface(candidates: readonly Candidate[], environment: ConfigEnvironment): number | null {
-  for (const { address, hostName } of environment.interfaces) {
-    const name = hostName === null ? null : storedText(hostName);
+  for (const { address, hostName: name } of environment.interfaces) {
     const found =
       (name === null ? null : (positionOf(candidates, name) ?? positionOf(candidates, firstLabel(name)))) ??
       positionOf(candidates, address.text);

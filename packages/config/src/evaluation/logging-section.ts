@@ -1,4 +1,3 @@
-import { displayText } from "../byte-text.ts";
 import { SYSLOG_FACILITIES } from "../catalogue/other-keys.ts";
 import { ConfigError } from "../config-error.ts";
 import type { ReadonlyConfigMap } from "../config-map.ts";
@@ -28,7 +27,7 @@ export function readLoggingSection(
   section: string,
   environment: LogFiles,
 ): SectionLogSettings {
-  const value = (name: string): string | undefined => map.text(`${section}.${name}`);
+  const value = (name: string): string | undefined => map.string(`${section}.${name}`);
   const isTopLevel = section === "logging";
   const toStderr = destination("to_stderr", value("to_stderr"));
   const toSyslog = destination("to_syslog", value("to_syslog"));
@@ -77,9 +76,8 @@ function priority(word: string | undefined, complaint: string): LogLevel | undef
   return level;
 }
 
-function openedLogFile(text: string | undefined, environment: LogFiles): string | undefined {
-  if (text === undefined) return undefined;
-  const path = displayText(text);
+function openedLogFile(path: string | undefined, environment: LogFiles): string | undefined {
+  if (path === undefined) return undefined;
   const failure = environment.openLogFile(path);
   if (failure === null) return path;
   throw loggingError(`Can't open logfile '${path}' for reason: ${failure.reason} (${failure.errno})`);

@@ -1,4 +1,3 @@
-import { displayText } from "../byte-text.ts";
 import type { ReadonlyConfigMap } from "../config-map.ts";
 import type { ConfigEnvironment } from "./environment.ts";
 import { type IpAddress, mappedIpv4, parseIpAddress } from "./ip-address.ts";
@@ -10,7 +9,7 @@ export type IpVersion = "ipv4" | "ipv6" | "ipv4-6" | "ipv6-4";
 /** Returns the addresses for a configured name or numeric address, in the resolver's order. */
 export function allAddresses(text: string, environment: ConfigEnvironment): readonly IpAddress[] {
   const numeric = parseIpAddress(text);
-  return numeric === null ? environment.resolve(displayText(text)) : [numeric];
+  return numeric === null ? environment.resolve(text) : [numeric];
 }
 
 /** Returns the address that totem uses for a name or numeric address (spec config 3.3), or null. */
@@ -36,13 +35,13 @@ export function resolveAddress(
 export function namesToResolve(map: ReadonlyConfigMap): Set<string> {
   const names = new Set<string>();
   const add = (key: string): void => {
-    const text = map.text(key);
-    if (text !== undefined && parseIpAddress(text) === null) names.add(displayText(text));
+    const text = map.string(key);
+    if (text !== undefined && parseIpAddress(text) === null) names.add(text);
   };
   for (const { key, position, name } of nodeKeys(map)) {
     if (/^ring[0-9]+_addr$/.test(name)) add(key);
     // The name of a node is resolved if the node has no address.
-    if (name === "name" && map.text(`nodelist.node.${position}.ring0_addr`) === undefined) add(key);
+    if (name === "name" && map.string(`nodelist.node.${position}.ring0_addr`) === undefined) add(key);
   }
   for (const key of map.keysUnder("totem.interface.")) {
     if (/\.(bindnetaddr|mcastaddr|member\.[0-9]+)$/.test(key)) add(key);
@@ -69,7 +68,7 @@ export function automaticNodeId(
 export function nodeIdOfAddress({ family, bytes }: IpAddress, map: ReadonlyConfigMap): number | null {
   if (family !== "ipv4") return null;
   const [a = 0, b = 0, c = 0, d = 0] = bytes;
-  const clearHighBit = map.text("totem.clear_node_high_bit") === "yes";
+  const clearHighBit = map.string("totem.clear_node_high_bit") === "yes";
   const high = clearHighBit ? a & 0x7f : a;
   const nodeId = ((high << 24) | (b << 16) | (c << 8) | d) >>> 0;
   return nodeId === 0xffff_ffff ? null : nodeId;

@@ -32,7 +32,7 @@ export function* ringAddresses(
   const prefix = `nodelist.node.${position}.`;
   for (const key of map.keysUnder(prefix)) {
     const match = RING_ADDRESS.exec(key.slice(prefix.length));
-    const address = map.text(key);
+    const address = map.string(key);
     if (match !== null && address !== undefined) yield { linkNumber: Number(match[1]), address };
   }
 }

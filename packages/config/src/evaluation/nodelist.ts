@@ -1,4 +1,3 @@
-import { displayText } from "../byte-text.ts";
 import { type Link, MAX_MEMBERS } from "./link.ts";
 import { automaticNodeId, resolveAddress } from "./name-resolution.ts";
 import { nodePositions, ringAddresses } from "./node-keys.ts";
@@ -26,9 +25,9 @@ function readLocalNodeId(draft: TotemDraft, position: number): void {
   if (draft.nodeId !== 0) return;
   if (transport === "knet") throw totemError("Knet requires an explicit nodeid for the local node");
   // If bindnetaddr is set and the node has no address, C uses the node's name as its address.
-  const standIn = map.text("totem.interface.0.bindnetaddr") === undefined ? "ring0_addr" : "name";
+  const standIn = map.string("totem.interface.0.bindnetaddr") === undefined ? "ring0_addr" : "name";
   const address =
-    map.text(`nodelist.node.${position}.ring0_addr`) ?? map.text(`nodelist.node.${position}.${standIn}`);
+    map.string(`nodelist.node.${position}.ring0_addr`) ?? map.string(`nodelist.node.${position}.${standIn}`);
   const nodeId = automaticNodeId(address, map, environment);
   if (nodeId === null) throw totemError("An IPV6 network requires that a node ID be specified");
   draft.nodeId = nodeId;
@@ -37,7 +36,7 @@ function readLocalNodeId(draft: TotemDraft, position: number): void {
 function readNode(draft: TotemDraft, position: number): void {
   for (const { linkNumber, address } of ringAddresses(draft.map, position)) {
     const link = draft.link(linkNumber);
-    const nodeId = memberNodeId(draft, position, displayText(address));
+    const nodeId = memberNodeId(draft, position, address);
     addMember(link, { nodeId, position, address: draft.resolve(address, "node") });
   }
 }
@@ -58,7 +57,7 @@ function memberNodeId(
     }
     return configured;
   }
-  const first = map.text(`nodelist.node.${position}.ring0_addr`);
+  const first = map.string(`nodelist.node.${position}.ring0_addr`);
   if (configured !== 0 || first === undefined) return configured;
   const nodeId = automaticNodeId(first, map, environment);
   if (nodeId === null) {
@@ -81,7 +80,7 @@ function readLocalAddresses(
   position: number,
 ): void {
   for (const link of configuredLinks) {
-    const text = map.text(`nodelist.node.${position}.ring${link.linkNumber}_addr`);
+    const text = map.string(`nodelist.node.${position}.ring${link.linkNumber}_addr`);
     const address = text === undefined ? null : resolveAddress(text, ipVersion, environment);
     if (address === null) continue;
     link.localAddress = address;

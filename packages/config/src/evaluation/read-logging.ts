@@ -26,7 +26,7 @@ export function readLogging(map: ReadonlyConfigMap, environment: LogFiles): LogS
     fileLine,
     functionName,
     blackbox,
-    json: destination("json", map.text("logging.json")) ?? false,
+    json: destination("json", map.string("logging.json")) ?? false,
     toStderr: top.toStderr ?? true,
     toSyslog: top.toSyslog ?? true,
     // The facility is global: a section that names one sets it for all subsystems (spec config 9.5).
@@ -64,13 +64,13 @@ function readSubsystems(map: ReadonlyConfigMap, environment: LogFiles): Map<stri
 }
 
 function timestampOption(map: ReadonlyConfigMap): LogSettings["timestamp"] {
-  const word = map.text("logging.timestamp") ?? "hires";
+  const word = map.string("logging.timestamp") ?? "hires";
   if (word === "on" || word === "off" || word === "hires") return word;
   throw loggingError("unknown value for timestamp");
 }
 
 function onOff(map: ReadonlyConfigMap, name: string, fallback: boolean): boolean {
-  const word = map.text(`logging.${name}`);
+  const word = map.string(`logging.${name}`);
   if (word === undefined) return fallback;
   if (word === "on" || word === "off") return word === "on";
   throw loggingError(`unknown value for ${name}`);

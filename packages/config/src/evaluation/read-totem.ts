@@ -1,3 +1,4 @@
+import { stringBytes } from "@corosync/icmap";
 import type { ConfigMap } from "../config-map.ts";
 import { type CryptoSettings, readCrypto } from "./crypto-settings.ts";
 import type { ConfigEnvironment } from "./environment.ts";
@@ -30,7 +31,8 @@ export function readTotem(
 ): TotemReading {
   const draft = newDraft(map, environment);
   const crypto = readCrypto(draft, stateDirectory);
-  if ((map.text("totem.link_mode")?.length ?? 0) > MAX_LINK_MODE_BYTES) {
+  const linkMode = map.get("totem.link_mode");
+  if (linkMode !== undefined && stringBytes(linkMode).length > MAX_LINK_MODE_BYTES) {
     throw totemError("totem.link_mode is too long");
   }
   readNodes(draft);
@@ -82,19 +84,19 @@ function readNodes(draft: TotemDraft): void {
 function readListedNodes(draft: TotemDraft): void {
   const { map } = draft;
   if (map.number("totem.nodeid", "u32") !== undefined) draft.warnings.add("nodeIdSet");
-  const nodeIsListed = map.text("nodelist.node.0.ring0_addr") !== undefined;
-  const bindIsConfigured = map.text("totem.interface.0.bindnetaddr") !== undefined;
+  const nodeIsListed = map.string("nodelist.node.0.ring0_addr") !== undefined;
+  const bindIsConfigured = map.string("totem.interface.0.bindnetaddr") !== undefined;
   const localPosition = publishLocalNode(draft, nodeIsListed || !bindIsConfigured);
   if (bindIsConfigured && nodeIsListed) draft.warnings.add("bindnetaddrIgnored");
   if (localPosition !== null) bindLinksFromNodelist(map, localPosition);
   readInterfaceLinks(draft);
-  if (nodeIsListed || map.text("nodelist.node.0.name") !== undefined) {
+  if (nodeIsListed || map.string("nodelist.node.0.name") !== undefined) {
     readNodelist(draft, localPosition ?? publishLocalNode(draft, true));
   }
 }
 
 function readTransport(map: ConfigMap, withoutNodelist: boolean): Transport {
-  const word = map.text("totem.transport") ?? (withoutNodelist ? "udp" : "knet");
+  const word = map.string("totem.transport") ?? (withoutNodelist ? "udp" : "knet");
   if (word === "udpu" || word === "udp" || word === "knet") return word;
   throw totemError("Invalid transport type. Should be udpu, udp or knet");
 }

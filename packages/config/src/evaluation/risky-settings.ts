@@ -22,7 +22,7 @@ export function riskySettings(map: ReadonlyConfigMap): readonly RiskySetting[] {
 function twoNodeWithMoreNodes(map: ReadonlyConfigMap): readonly RiskySetting[] {
   const key = "quorum.two_node";
   const nodeCount = nodePositions(map).length;
-  const countsVotes = map.text("quorum.provider") === "corosync_votequorum";
+  const countsVotes = map.string("quorum.provider") === "corosync_votequorum";
   if (!countsVotes || !map.number(key, "u8") || nodeCount <= 2) return [];
   return [
     {

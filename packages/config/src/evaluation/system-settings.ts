@@ -1,4 +1,3 @@
-import { displayText } from "../byte-text.ts";
 import { ConfigError } from "../config-error.ts";
 import type { ReadonlyConfigMap } from "../config-map.ts";
 import type { ConfigEnvironment } from "./environment.ts";
@@ -44,16 +43,16 @@ export function readSystem(
   environment: ConfigEnvironment,
   testOnly: boolean,
 ): SystemSettings {
-  const ipcType = map.text("system.qb_ipc_type");
-  const cgroup = map.text("system.move_to_root_cgroup");
+  const ipcType = map.string("system.qb_ipc_type");
+  const cgroup = map.string("system.move_to_root_cgroup");
   return {
     stateDirectory: readStateDirectory(map, environment),
     ipcSocketDirectory: map.string("system.ipc_socket_dir") || null,
     ipcType: ipcType === "shm" || ipcType === "socket" ? ipcType : "native",
-    realtimeScheduling: (map.text("system.sched_rr") ?? "yes") === "yes",
-    priority: priority(map.text("system.priority"), testOnly),
+    realtimeScheduling: (map.string("system.sched_rr") ?? "yes") === "yes",
+    priority: priority(map.string("system.priority"), testOnly),
     moveToRootCgroup: cgroup === "yes" || cgroup === "no" ? cgroup : "auto",
-    allowKnetHandleFallback: map.text("system.allow_knet_handle_fallback") === "yes",
+    allowKnetHandleFallback: map.string("system.allow_knet_handle_fallback") === "yes",
   };
 }
 
@@ -63,5 +62,5 @@ function priority(word: string | undefined, testOnly: boolean): SystemSettings["
   const value = INTEGER.test(word) ? Number(word) : word === "" ? 0 : Number.NaN;
   if (value >= -MAX_I32 - 1 && value <= MAX_I32) return value;
   if (testOnly) return null;
-  throw new ConfigError("system", `Priority value ${displayText(word)} is invalid`);
+  throw new ConfigError("system", `Priority value ${word} is invalid`);
 }

@@ -1,4 +1,3 @@
-import { displayText } from "../byte-text.ts";
 import { ConfigError } from "../config-error.ts";
 import type { ConfigMap } from "../config-map.ts";
 import type { ConfigEnvironment } from "./environment.ts";
@@ -43,7 +42,7 @@ export class TotemDraft {
   /** @param role what the address is, for the error */
   resolve(text: string, role: "node" | "bindnet" | "mcast"): IpAddress {
     const address = resolveAddress(text, this.ipVersion, this.environment);
-    if (address === null) throw totemError(`failed to parse ${role} address '${displayText(text)}'`);
+    if (address === null) throw totemError(`failed to parse ${role} address '${text}'`);
     return address;
   }
 }
@@ -83,7 +82,7 @@ export function totemError(message: string): ConfigError {
 }
 
 function ipVersion(map: ConfigMap, transport: Transport): IpVersion {
-  switch (map.text("totem.ip_version")) {
+  switch (map.string("totem.ip_version")) {
     case "ipv4":
       return "ipv4";
     case "ipv6":

@@ -60,7 +60,7 @@ export function readTotemTimers(map: ConfigMap, memberCount: number, knet: boole
     cancelTokenHoldOnRetransmit: yesNo(map, "cancel_token_hold_on_retransmit", false),
     blockUnlistedIps: yesNo(map, "block_unlisted_ips", true),
     // These are not keys of the C daemon.
-    trustPortUnreachable: map.text("totem.trust_port_unreachable") !== "no",
+    trustPortUnreachable: map.string("totem.trust_port_unreachable") !== "no",
     acceleratedWindowPackets: map.number("totem.accelerated_window", "u32") ?? 0,
   };
 }
@@ -90,12 +90,12 @@ function publishKnetGlobals(map: ConfigMap, u32: (name: string, fallback: number
   u32("knet_compression_threshold", 0);
   const level = map.number("totem.knet_compression_level", "i32") ?? 0;
   map.setNumber("runtime.config.totem.knet_compression_level", "i32", level);
-  const model = map.text("totem.knet_compression_model") ?? "none";
+  const model = map.string("totem.knet_compression_model") ?? "none";
   map.setString("runtime.config.totem.knet_compression_model", model);
 }
 
 function yesNo(map: ConfigMap, name: string, fallback: boolean): boolean {
-  const word = map.text(`totem.${name}`);
+  const word = map.string(`totem.${name}`);
   const value = word === "yes" || (word !== "no" && fallback);
   map.setNumber(`runtime.config.totem.${name}`, "u32", value ? 1 : 0);
   return value;

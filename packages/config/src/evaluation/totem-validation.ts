@@ -1,4 +1,3 @@
-import { displayText } from "../byte-text.ts";
 import { ConfigError } from "../config-error.ts";
 import type { ConfigMap } from "../config-map.ts";
 import { isMulticastAddress } from "./interface-links.ts";
@@ -100,7 +99,7 @@ function membershipFault(map: ConfigMap, links: readonly Link[]): string | null 
   const memberCount = links[0]!.members.length;
   if (links.length > 1) {
     for (let position = 0; position < memberCount; position++) {
-      if (map.text(`nodelist.node.${position}.name`) === undefined) {
+      if (map.string(`nodelist.node.${position}.name`) === undefined) {
         return "for a multi-link configuration, all nodes must have a 'name' attribute";
       }
     }
@@ -137,9 +136,7 @@ function rejectRepeatedNodeIds(map: ConfigMap): void {
 }
 
 function rejectLinkMode(map: ConfigMap): void {
-  const mode = map.text("totem.link_mode") ?? "passive";
+  const mode = map.string("totem.link_mode") ?? "passive";
   if (mode === "active" || mode === "rr" || mode === "passive") return;
-  throw refusal(
-    `The Knet link mode "${displayText(mode)}" specified is invalid.  It must be active, passive or rr.`,
-  );
+  throw refusal(`The Knet link mode "${mode}" specified is invalid.  It must be active, passive or rr.`);
 }

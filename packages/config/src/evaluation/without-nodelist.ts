@@ -14,8 +14,8 @@ const FIRST_PROVISIONAL_NODE_ID = 0xffff_0000;
  */
 export function isWithoutNodelist(map: ReadonlyConfigMap): boolean {
   if (map.keysUnder("nodelist.").length > 0) return false;
-  if (map.text("totem.interface.0.bindnetaddr") === undefined) return false;
-  const transport = map.text("totem.transport") ?? "udp";
+  if (map.string("totem.interface.0.bindnetaddr") === undefined) return false;
+  const transport = map.string("totem.transport") ?? "udp";
   if (transport === "udpu") return map.keysUnder("totem.interface.0.member.").length > 0;
   return transport === "udp";
 }
@@ -63,7 +63,7 @@ function members({ map, nodeId }: TotemDraft, link: Link, bound: IpAddress): Lin
 function dropOtherRings(draft: TotemDraft): void {
   const others = draft.configuredLinks.filter(({ linkNumber }) => linkNumber > 0);
   if (others.length === 0) return;
-  const mode = draft.map.text("totem.rrp_mode") ?? "none";
+  const mode = draft.map.string("totem.rrp_mode") ?? "none";
   if (mode === "none") {
     throw totemError(
       `parse error in config: ${others.length + 1} is too many configured interfaces for the rrp_mode setting none.`,

@@ -1,4 +1,5 @@
 import { LineError } from "../config-error.ts";
+import { displayText } from "./byte-text.ts";
 
 /** Looks up local users and groups; null when there is no such name. */
 export interface AccountLookup {
@@ -26,7 +27,7 @@ function accountNumber(kind: "uid" | "gid", value: string, accounts: AccountLook
     const number = Number(value);
     if (number >= 0 && number <= MAX_ID) return Math.abs(number);
   }
-  const found = kind === "uid" ? accounts.userId(value) : accounts.groupId(value);
+  const found = kind === "uid" ? accounts.userId(displayText(value)) : accounts.groupId(displayText(value));
   if (found !== null) return found;
   throw new LineError(
     kind === "uid"

@@ -1,6 +1,5 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { storedText } from "../byte-text.ts";
 import { ConfigError, LineError } from "../config-error.ts";
 import { readSections, type SectionReader } from "./grammar.ts";
 
@@ -127,7 +126,7 @@ describe("readSections", () => {
     fc.assert(
       fc.property(value, (text) => {
         // Whatever trim removes beyond blanks would not be removed by the grammar.
-        expect(read(`k: ${text}\n`)).toEqual([`k = ${storedText(text)} @0`]);
+        expect(read(`k: ${text}\n`)).toEqual([`k = ${Buffer.from(text).toString("latin1")} @0`]);
       }),
     );
   });

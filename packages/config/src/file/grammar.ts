@@ -1,6 +1,6 @@
-import { displayText } from "../byte-text.ts";
 import { ConfigError, type FilePosition, LineError, UNPRINTABLE_ERROR } from "../config-error.ts";
 import { MAX_KEY_CHARACTERS } from "../config-map.ts";
+import { displayText } from "./byte-text.ts";
 import { cutLines, lineText } from "./lines.ts";
 
 /** Longest text of a parser error that C can print, file name included (spec config 1.8). */

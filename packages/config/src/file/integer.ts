@@ -1,5 +1,5 @@
+import type { IntegerType } from "../catalogue/catalogue-key.ts";
 import { quotingError } from "../config-error.ts";
-import type { CmapNumberType } from "../config-map.ts";
 
 const SIGNED_DECIMAL = /^[ \t\n\v\f\r]*([+-]?)([0-9]+)$/;
 const UNSIGNED_DECIMAL = /^[ \t\n\v\f\r]*\+?([0-9]+)$/;
@@ -7,7 +7,7 @@ const MAX_U64 = 0xffff_ffff_ffff_ffffn;
 /** More digits than any value in range has; longer ones need not be converted. */
 const MAX_DIGITS = 20;
 
-const RANGES: Readonly<Record<CmapNumberType, readonly [minimum: number, maximum: number]>> = {
+const RANGES: Readonly<Record<IntegerType, readonly [minimum: number, maximum: number]>> = {
   i8: [-0x80, 0x7f],
   u8: [0, 0xff],
   i16: [-0x8000, 0x7fff],
@@ -22,7 +22,7 @@ const RANGES: Readonly<Record<CmapNumberType, readonly [minimum: number, maximum
  * @param maximum the upper limit, if it is lower than that of the type
  * @throws LineError for invalid syntax and for a value out of range
  */
-export function parseInteger(key: string, text: string, type: CmapNumberType, maximum?: number): number {
+export function parseInteger(key: string, text: string, type: IntegerType, maximum?: number): number {
   const [least, most] = RANGES[type];
   const limit = maximum ?? most;
   const match = SIGNED_DECIMAL.exec(text);

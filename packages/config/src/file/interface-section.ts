@@ -1,5 +1,7 @@
+import { type IcmapValue, numberValue } from "@corosync/icmap";
 import type { FilePosition } from "../config-error.ts";
-import type { CmapValue, ConfigMap } from "../config-map.ts";
+import type { ConfigMap } from "../config-map.ts";
+import { rawString } from "./byte-text.ts";
 import { parseInteger } from "./integer.ts";
 import { INTERFACE_NUMBERS, INTERFACE_TEXTS } from "./key-types.ts";
 
@@ -12,7 +14,7 @@ const SECTION = "totem.interface.";
 export class InterfaceSection {
   private linkNumber: number | null = null;
   private ringNumber = 0;
-  private readonly values = new Map<string, { value: CmapValue; position: FilePosition }>();
+  private readonly values = new Map<string, { value: IcmapValue; position: FilePosition }>();
   private readonly members: { address: string; position: FilePosition }[] = [];
 
   /** @param ringNumbers whether `ringnumber` tells the sections apart, as in 2.x */
@@ -29,7 +31,7 @@ export class InterfaceSection {
     if (number !== undefined) {
       const value = parseInteger(path, text, number.type, number.maximum);
       if (name === "linknumber") this.linkNumber = value;
-      else this.values.set(name, { value: { type: number.type, value }, position });
+      else this.values.set(name, { value: numberValue(number.type, value), position });
       return true;
     }
     if (this.ringNumbers && name === "ringnumber" && /^[0-7]$/.test(text)) {
@@ -37,7 +39,7 @@ export class InterfaceSection {
       return true;
     }
     if (!INTERFACE_TEXTS.has(name)) return false;
-    this.values.set(name, { value: { type: "str", value: text }, position });
+    this.values.set(name, { value: rawString(text), position });
     return true;
   }
 
@@ -50,7 +52,7 @@ export class InterfaceSection {
     const link = `${SECTION}${this.linkNumber ?? this.ringNumber}.`;
     for (const [name, { value, position }] of this.values) map.set(link + name, value, position);
     this.members.reverse().forEach(({ address, position }, index) => {
-      map.set(`${link}member.${index}`, { type: "str", value: address }, position);
+      map.set(`${link}member.${index}`, rawString(address), position);
     });
   }
 }

@@ -1,6 +1,7 @@
-import type { KeyType } from "../catalogue/catalogue-key.ts";
+import { bigValue, type IcmapValue, numberValue } from "@corosync/icmap";
+import type { IntegerType, KeyType } from "../catalogue/catalogue-key.ts";
 import { KEY_CATALOGUE } from "../catalogue/key-catalogue.ts";
-import type { CmapNumberType, CmapValue } from "../config-map.ts";
+import { rawString } from "./byte-text.ts";
 import { parseInteger, parseUnsigned64 } from "./integer.ts";
 
 /** Keys that are not strings, by their path in the file (spec config 2). */
@@ -16,7 +17,7 @@ const interfaceKeys = KEY_CATALOGUE.filter(({ path }) => path.startsWith(INTERFA
 /** The numeric keys of an interface section, with any limits below those of their types (spec config 2.2). */
 export const INTERFACE_NUMBERS: ReadonlyMap<
   string,
-  { readonly type: CmapNumberType; readonly maximum: number | undefined }
+  { readonly type: IntegerType; readonly maximum: number | undefined }
 > = new Map(
   interfaceKeys.flatMap(({ name, type, maximum }) =>
     type === "str" || type === "u64" ? [] : [[name, { type, maximum }]],
@@ -35,8 +36,8 @@ export const INTERFACE_TEXTS: ReadonlySet<string> = new Set([
  * Converts the text of a key to its stored value.
  * @throws LineError when it is not a valid number of the type
  */
-export function typedValue(key: string, text: string, type: KeyType): CmapValue {
-  if (type === "str") return { type: "str", value: text };
-  if (type === "u64") return { type, value: parseUnsigned64(key, text) };
-  return { type, value: parseInteger(key, text, type) };
+export function typedValue(key: string, text: string, type: KeyType): IcmapValue {
+  if (type === "str") return rawString(text);
+  if (type === "u64") return bigValue(type, parseUnsigned64(key, text));
+  return numberValue(type, parseInteger(key, text, type));
 }

@@ -1,5 +1,5 @@
-import { byteText } from "../byte-text.ts";
 import { LineError } from "../config-error.ts";
+import { byteText } from "./byte-text.ts";
 
 /** C reads lines into a buffer of 511 characters and needs room for the newline (spec config 1.1). */
 const MAX_LINE_BYTES = 510;

@@ -1,5 +1,6 @@
 import { type FilePosition, LineError } from "../config-error.ts";
 import { type ConfigMap, MAX_KEY_CHARACTERS } from "../config-map.ts";
+import { rawString } from "./byte-text.ts";
 
 interface LoggerKey {
   readonly name: string;
@@ -38,7 +39,7 @@ export class LoggerSection {
     // Keys are stored in reverse, so the first one wins. The order also decides which error is found first.
     for (const { name, value, position } of [...this.keys.reverse(), ...names]) {
       const key = `${prefix}.${name}`.slice(0, MAX_KEY_CHARACTERS);
-      map.store(key, { type: "str", value }, position);
+      map.store(key, rawString(value), position);
     }
   }
 

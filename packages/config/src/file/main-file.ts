@@ -1,3 +1,4 @@
+import { numberValue } from "@corosync/icmap";
 import type { KeyType } from "../catalogue/catalogue-key.ts";
 import { type FilePosition, LineError } from "../config-error.ts";
 import { type ConfigMap, MAX_KEY_CHARACTERS } from "../config-map.ts";
@@ -124,7 +125,7 @@ export class MainFileReader implements SectionReader<FileState> {
       throw new LineError("uidgid: Only uid and gid are allowed items");
     }
     const kind = path === "uidgid.uid" ? "uid" : "gid";
-    this.map.set(accessKey(kind, value, this.accounts), { type: "u8", value: 1 }, position);
+    this.map.set(accessKey(kind, value, this.accounts), numberValue("u8", 1), position);
   }
 
   private addNodeKey(path: string, value: string, position: FilePosition): void {

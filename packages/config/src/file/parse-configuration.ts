@@ -1,3 +1,4 @@
+import { numberValue } from "@corosync/icmap";
 import { type ConfigError, type FilePosition, LineError } from "../config-error.ts";
 import { ConfigMap } from "../config-map.ts";
 import { type AccountLookup, accessKey } from "./accounts.ts";
@@ -58,7 +59,7 @@ class UidgidFileReader implements SectionReader<null> {
       throw new LineError("uidgid: Only uid and gid are allowed items");
     }
     const kind = path === "uidgid.uid" ? "uid" : "gid";
-    this.map.set(accessKey(kind, value, this.accounts), { type: "u8", value: 1 }, position);
+    this.map.set(accessKey(kind, value, this.accounts), numberValue("u8", 1), position);
   }
 
   leave(): void {

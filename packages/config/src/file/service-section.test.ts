@@ -1,3 +1,4 @@
+import { stringValue } from "@corosync/icmap";
 import { describe, expect, it } from "vitest";
 import { unusedKeys } from "../catalogue/unused-keys.ts";
 import { parseConfiguration } from "./parse-configuration.ts";
@@ -44,8 +45,8 @@ describe("service sections", () => {
   it("leave in cmap what C stores: the keys of all, the last of each name", () => {
     const map = parse("service {", "name: a", "x: 1", "}", "service {", "name: b", "}");
     expect([...map]).toEqual([
-      ["service.name", { type: "str", value: "b" }],
-      ["service.x", { type: "str", value: "1" }],
+      ["service.name", stringValue("b")],
+      ["service.x", stringValue("1")],
     ]);
   });
 

@@ -1,5 +1,5 @@
-import { displayText } from "../byte-text.ts";
 import type { FilePosition } from "../config-error.ts";
+import { displayText } from "./byte-text.ts";
 
 /** A `service` section that names a package to load. */
 export interface ServiceSection {

@@ -1,4 +1,4 @@
-import { displayText } from "../byte-text.ts";
+import { plainValue } from "@corosync/icmap";
 import { catalogueKey, filePath } from "../catalogue/key-catalogue.ts";
 import type { ReadonlyConfigMap } from "../config-map.ts";
 import { ACCEPTED_RANGES } from "./accepted-ranges.ts";
@@ -10,7 +10,7 @@ type Keys = NonNullable<Diagnosis["keys"]>;
 
 function textOf(map: ReadonlyConfigMap, key: string): string {
   const found = map.get(key);
-  return found === undefined ? "" : found.type === "str" ? displayText(found.value) : String(found.value);
+  return found === undefined ? "" : String(plainValue(found));
 }
 
 /** Selects these keys, regardless of their values. */
@@ -237,7 +237,7 @@ const NODES: readonly Diagnosis[] = [
     mark: "value",
     shown: ({ map, environment, part }) => {
       const keys = ringKeys(map, part(1));
-      const other = keys.filter((key) => means(map.text(key) ?? "", part(2), environment));
+      const other = keys.filter((key) => means(map.string(key) ?? "", part(2), environment));
       return [...other, ...keys];
     },
     reason: ({ map, part }) =>

@@ -1,4 +1,3 @@
-import { displayText } from "../byte-text.ts";
 import type { ConfigError, FilePosition } from "../config-error.ts";
 import type { ConfigMap } from "../config-map.ts";
 import type { ConfigEnvironment } from "../evaluation/environment.ts";
@@ -41,7 +40,7 @@ export function findAll(
   const faulty = new Set([...findings, ...evaluated].map(({ line }) => line));
   const remarks = remarksOnKeys(map).flatMap(({ key, mark, ...said }): Finding[] => {
     const position = map.position(key);
-    const about = { ...said, key: displayText(key) };
+    const about = { ...said, key };
     const remark = { ...about, ...place(source, position, mark, files.main.path) };
     // An error on this line already explains the `#`.
     return remark.reason === HASH_IS_VALUE && faulty.has(remark.line) ? [] : [remark];
@@ -213,7 +212,7 @@ function diagnosed(
   const finding: Finding = {
     severity: "error",
     ...where,
-    key: key === null ? null : displayText(key),
+    key,
     text,
     reason: reasons.filter((one) => one !== "").join(" "),
     suggestion: suggestion?.(context) ?? value,

@@ -1,4 +1,3 @@
-import { displayText } from "../byte-text.ts";
 import type { CatalogueKey } from "../catalogue/catalogue-key.ts";
 import {
   CATALOGUE_SECTIONS,
@@ -40,25 +39,25 @@ export function remarksOnKeys(map: ReadonlyConfigMap): readonly KeyRemark[] {
     const entry = catalogueKey(path);
     const remark = entry === undefined ? unknownKey(key, path) : ineffectiveWord(map, key, entry);
     if (remark !== null) remarks.push(remark);
-    const value = beforeHash(`: ${displayText(map.text(key) ?? "")}`);
+    const value = beforeHash(`: ${map.string(key) ?? ""}`);
     if (value !== null) remarks.push(hashInValue(key, value));
   }
   return remarks;
 }
 
 function hashInValue(key: string, value: string): KeyRemark {
-  const text = `the value of ${displayText(key)} goes on behind the #`;
+  const text = `the value of ${key} goes on behind the #`;
   return { severity: "warning", key, mark: "value", text, reason: HASH_IS_VALUE, suggestion: value };
 }
 
 function unusedKey({ key, kind, meaning }: UnusedKey): KeyRemark {
-  const name = displayText(key);
+  const name = key;
   const text = kind === "never" ? `${name} has no effect` : `this version does not use ${name}`;
   return { severity: "warning", key, mark: "key", text, reason: `It is for: ${meaning}.`, suggestion: null };
 }
 
 function ineffectiveSetting({ key, at, says, reason }: IneffectiveSetting): KeyRemark {
-  const text = `${displayText(key)} ${says}`;
+  const text = `${key} ${says}`;
   return { severity: "warning", key, mark: at, text, reason, suggestion: null };
 }
 
@@ -76,7 +75,7 @@ function unknownKey(key: string, path: string): KeyRemark | null {
     severity: meant === null ? "note" : "warning",
     key,
     mark: "key",
-    text: known ? `unknown key ${displayText(key)}` : `unknown section of ${displayText(key)}`,
+    text: known ? `unknown key ${key}` : `unknown section of ${key}`,
     reason: known || meant === null ? stored : `${stored} The section may be meant to be ${meant}.`,
     suggestion: known ? meant : null,
   };
@@ -94,7 +93,7 @@ function ineffectiveWord(
     severity: "warning",
     key,
     mark: "value",
-    text: `${displayText(key)}: "${value}" is none of ${words.join(", ")}`,
+    text: `${key}: "${value}" is none of ${words.join(", ")}`,
     reason: `It counts as the default: ${fallback ?? "none"}.`,
     suggestion: nearest(value, words),
   };

@@ -13,7 +13,7 @@ export function nodeNames({ map }: DiagnosisContext): readonly string[] {
 /** One key of each node without name. */
 export function namelessNodes({ map }: DiagnosisContext): readonly string[] {
   return inFileOrder(map, /^nodelist\.node\.[0-9]+\.ring0_addr$/).filter(
-    (key) => map.text(key.replace(/ring0_addr$/, "name")) === undefined,
+    (key) => map.string(key.replace(/ring0_addr$/, "name")) === undefined,
   );
 }
 

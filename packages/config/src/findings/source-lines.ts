@@ -1,9 +1,10 @@
-import { displayText } from "../byte-text.ts";
 import type { ConfigError, FilePosition } from "../config-error.ts";
 import type { FileContent } from "../file/file-outline.ts";
 import { cutLines } from "../file/lines.ts";
 import type { ConfigurationFiles } from "../file/parse-configuration.ts";
 import { HIDDEN, secretPieces, withoutSecret } from "./secret-lines.ts";
+
+const utf8 = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /** Longest part of a line that is shown. */
 const SHOWN_BYTES = 510;
@@ -56,7 +57,7 @@ export class SourceLines {
       this.lines.set(position.file, lines);
     }
     const bytes = lines[position.line - 1] ?? new Uint8Array(0);
-    return displayText(String.fromCharCode(...bytes.subarray(0, SHOWN_BYTES + 1)));
+    return utf8.decode(bytes.subarray(0, SHOWN_BYTES + 1));
   }
 }
 

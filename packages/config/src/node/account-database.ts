@@ -1,5 +1,4 @@
 import { readFileSync } from "node:fs";
-import { storedText } from "../byte-text.ts";
 import type { AccountLookup } from "../file/accounts.ts";
 
 /**
@@ -35,8 +34,7 @@ function readNames(file: string): ReadonlyMap<string, number> {
   }
   for (const line of text.split("\n")) {
     const [name = "", , id = ""] = line.split(":");
-    const key = storedText(name);
-    if (/^[0-9]{1,10}$/.test(id) && !names.has(key)) names.set(key, Number(id));
+    if (/^[0-9]{1,10}$/.test(id) && !names.has(name)) names.set(name, Number(id));
   }
   return names;
 }

@@ -1,6 +1,5 @@
 import { lookup, lookupService } from "node:dns/promises";
 import { networkInterfaces } from "node:os";
-import { displayText } from "../byte-text.ts";
 import type { ReadonlyConfigMap } from "../config-map.ts";
 import type { ConfigEnvironment, InterfaceAddress } from "../evaluation/environment.ts";
 import { type IpAddress, parseIpAddress } from "../evaluation/ip-address.ts";
@@ -61,7 +60,7 @@ export async function resolveNames(
   let { interfaces } = environment;
   const alone = { ...environment, resolve: () => [] };
   if (map.keysUnder("nodelist.node.").length > 0 && findLocalNode(map, alone) === null) {
-    for (const { text } of localNodeCandidates(map)) names.add(displayText(text));
+    for (const { text } of localNodeCandidates(map)) names.add(text);
     interfaces = await Promise.all(
       interfaces.map(async (own): Promise<InterfaceAddress> => {
         return { ...own, hostName: await service.hostName(own.address) };

@@ -21,7 +21,7 @@ describe("reading the configuration of a daemon that runs", () => {
   it("is done within the call when all addresses are numbers", () => {
     writeFileSync(path, withNode(`name: ${hostname()}\nring0_addr: 127.0.0.1`));
     const { files, environment } = readConfiguration(path);
-    expect(files.text("nodelist.node.0.ring0_addr")).toBe("127.0.0.1");
+    expect(files.string("nodelist.node.0.ring0_addr")).toBe("127.0.0.1");
     expect(environment).not.toBeInstanceOf(Promise);
   });
 
@@ -40,7 +40,7 @@ describe("reading the configuration of a daemon that runs", () => {
     expect(environment).toBeInstanceOf(Promise);
     expect((await environment).resolve("some.example")[0]?.text).toBe("192.0.2.7");
     expect(asked).toEqual(["some.example"]);
-    expect(files.text("nodelist.node.0.ring0_addr")).toBe("some.example");
+    expect(files.string("nodelist.node.0.ring0_addr")).toBe("some.example");
   });
 
   it("names what is wrong with the file", () => {

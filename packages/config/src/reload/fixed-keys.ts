@@ -1,4 +1,5 @@
-import type { CmapValue, ReadonlyConfigMap } from "../config-map.ts";
+import { equalValues, type IcmapValue } from "@corosync/icmap";
+import type { ReadonlyConfigMap } from "../config-map.ts";
 import type { Configuration } from "../evaluation/configuration.ts";
 
 /** Keys that cannot change while the daemon runs, in the order in which C reports them (spec config 8, step 6). */
@@ -33,7 +34,7 @@ const INTERFACE_KEY = /^totem\.interface\.([0-9]+)\.(.+)$/;
 
 /** The keys that cannot change while the daemon runs, with their values from the file that it started with. */
 export class FixedKeys {
-  readonly #started = new Map<string, CmapValue>();
+  readonly #started = new Map<string, IcmapValue>();
   readonly #links: Set<number>;
   readonly #listed: boolean;
 
@@ -45,7 +46,7 @@ export class FixedKeys {
   }
 
   /** Returns the value that the daemon runs with, or undefined if it uses the default. */
-  started(key: string): CmapValue | undefined {
+  started(key: string): IcmapValue | undefined {
     return this.#started.get(key);
   }
 
@@ -93,6 +94,6 @@ export class FixedKeys {
 }
 
 /** Whether two values of a key are the same. */
-export function sameValue(a: CmapValue | undefined, b: CmapValue | undefined): boolean {
-  return a?.type === b?.type && a?.value === b?.value;
+export function sameValue(a: IcmapValue | undefined, b: IcmapValue | undefined): boolean {
+  return a === undefined || b === undefined ? a === b : equalValues(a, b);
 }

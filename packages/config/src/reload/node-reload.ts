@@ -1,4 +1,4 @@
-import { type Icmap, MAX_VALUE_BYTES } from "@corosync/icmap";
+import { type Icmap, MAX_VALUE_BYTES, stringValue } from "@corosync/icmap";
 import type { ConfigMap } from "../config-map.ts";
 import type { Configuration } from "../evaluation/configuration.ts";
 import type { ConfigEnvironment } from "../evaluation/environment.ts";
@@ -130,28 +130,28 @@ export class NodeReload {
 
   /** @returns null when the node cannot use the file; the reason has been logged and reported to the client */
   #prepare({ outcome, fixed }: ReloadPlan): PreparedChange | null {
-    this.#tellFixed(fixed);
+    this.#reportFixed(fixed);
     if (outcome.configuration === null) {
       for (const text of outcome.addressChanges) this.#target.log("TOTEM", "error", text);
-      this.#tellRefusal(outcome.stage, outcome.reason, outcome.addressChanges);
+      this.#reportRefusal(outcome.stage, outcome.reason, outcome.addressChanges);
       return null;
     }
     try {
       return this.#target.prepare(outcome.configuration, this.#running);
     } catch (error) {
       if (!(error instanceof ReloadRefusal)) throw error;
-      this.#tellRefusal(error.stage, error.message);
+      this.#reportRefusal(error.stage, error.message);
       return null;
     }
   }
 
-  #tellRefusal(stage: ReloadStage, reason: string, details: readonly string[] = []): void {
+  #reportRefusal(stage: ReloadStage, reason: string, details: readonly string[] = []): void {
     const text = `${FAILURES[stage]}: ${reason}`;
     this.#target.log("CFG", "error", text);
     this.#report([text, ...details]);
   }
 
-  #tellFixed(keys: readonly string[]): void {
+  #reportFixed(keys: readonly string[]): void {
     for (const key of keys) {
       this.#target.log(
         "CFG",
@@ -195,11 +195,7 @@ export class NodeReload {
     if (!this.#behaviour.reportsUnapplied || texts.length === 0) return;
     this.#reported.push(...texts);
     // The text is not appended to the key's current value, because any client may write that key.
-    this.#map.setString(ERROR_KEY, asciiText(this.#reported.join("; ")).slice(0, MAX_VALUE_BYTES));
+    const text = this.#reported.join("; ").replace(/\p{Cc}/gu, "?");
+    this.#map.set(ERROR_KEY, stringValue(new TextEncoder().encode(text).subarray(0, MAX_VALUE_BYTES)));
   }
-}
-
-/** Text quoted from the file may contain any character, but strings in the map have one byte per character. */
-function asciiText(text: string): string {
-  return text.replace(/[^ -~]/g, "?");
 }

@@ -5,7 +5,6 @@ import type { ConfigEnvironment } from "../evaluation/environment.ts";
 import type { ReloadStage } from "../evaluation/evaluate-reload.ts";
 import { evaluateReload } from "../evaluation/evaluate-reload.ts";
 import { type FixedKeys, sameValue } from "./fixed-keys.ts";
-import { icmapValue } from "./icmap-values.ts";
 import type { ReloadBehaviour } from "./reload-behaviour.ts";
 
 /** Keys with these prefixes are deleted, in this order, if the file no longer has them (spec config 8, step 5). */
@@ -153,7 +152,7 @@ function values(
   const pings = evaluated.keysUnder(PING_PREFIX).toReversed();
   for (const key of [...byLink(pings), ...evaluated.keys()]) {
     if (fixed.has(key) || (key.startsWith("totem.interface.") && !kept(key))) continue;
-    found.push([key, icmapValue(evaluated.get(key)!)]);
+    found.push([key, evaluated.get(key)!]);
   }
   return found;
 }

@@ -209,9 +209,9 @@ describe("an applied file", () => {
     const harness = new ReloadHarness(file(), environment);
     harness.unapplied = ["no socket for 10.66.0.3: ÄNO"];
     expect(harness.reload(file({ nodes: NODE(1) + NODE(2) + NODE(3) })).unapplied).toEqual(harness.unapplied);
-    expect(harness.map.string(ERROR_KEY)).toBe("no socket for 10.66.0.3: ?NO");
+    expect(harness.map.string(ERROR_KEY)).toBe("no socket for 10.66.0.3: ÄNO");
     harness.failed("nor for 10.66.0.4");
-    expect(harness.map.string(ERROR_KEY)).toBe("no socket for 10.66.0.3: ?NO; nor for 10.66.0.4");
+    expect(harness.map.string(ERROR_KEY)).toBe("no socket for 10.66.0.3: ÄNO; nor for 10.66.0.4");
     harness.unapplied = [];
     harness.reload(file());
     expect(harness.map.has(ERROR_KEY)).toBe(false);

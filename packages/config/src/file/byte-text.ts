@@ -1,10 +1,11 @@
+import { type IcmapValue, stringValue } from "@corosync/icmap";
+
 const CHUNK_BYTES = 4096;
 const utf8 = new TextDecoder("utf-8", { ignoreBOM: true });
-const encoder = new TextEncoder();
 
 /**
- * Converts bytes to text with one character per byte. The file has no known encoding, so everything read from it is
- * kept in this form (spec config 1) and decoded only for people and resolvers. TextDecoder's "latin1" cannot be used:
+ * Converts bytes to text with one character per byte. The file has no known encoding and C's limits count bytes
+ * (spec config 1), so the parser works on this form. TextDecoder's "latin1" cannot be used:
  * it is windows-1252, which changes the bytes 0x80 to 0x9f.
  */
 export function byteText(bytes: Uint8Array): string {
@@ -16,7 +17,7 @@ export function byteText(bytes: Uint8Array): string {
 }
 
 /** Converts text with one character per byte back to bytes. */
-export function bytesOfText(text: string): Uint8Array {
+function bytesOfText(text: string): Uint8Array {
   return Uint8Array.from(text, (character) => character.charCodeAt(0));
 }
 
@@ -25,7 +26,7 @@ export function displayText(text: string): string {
   return utf8.decode(bytesOfText(text));
 }
 
-/** Encodes a string as UTF-8 with one character per byte. This is the inverse of `displayText`. */
-export function storedText(text: string): string {
-  return byteText(encoder.encode(text));
+/** Creates a string value with exactly the bytes that the text stands for. */
+export function rawString(text: string): IcmapValue {
+  return stringValue(bytesOfText(text));
 }
