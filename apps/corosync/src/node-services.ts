@@ -144,7 +144,7 @@ async function openRing(
       ringIds: new RingIdFile(stateDirectory, nodeId, mustGrow),
       log,
       onFatal: ({ message }: Error) => doors.stop(new DaemonExit(EXIT.storeRingId, message)),
-      rest: (ms: number) => void Atomics.wait(NEVER_CHANGED, 0, 0, ms),
+      sleep: (ms: number) => void Atomics.wait(NEVER_CHANGED, 0, 0, ms),
     };
     return await withBindRetries(
       () => openTotem(options),

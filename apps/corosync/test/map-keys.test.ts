@@ -79,7 +79,7 @@ describe("the maps of a fresh cluster of three, transport udpu", () => {
     });
     expect(history!.at(-1)).toMatchObject({
       members: [1, 2, 3],
-      reason: { cause: { kind: "heard" }, left: [] },
+      reason: { cause: { kind: "foreignNode" }, left: [] },
     });
     expect(Math.abs(Date.now() - history!.at(-1)!.time.getTime())).toBeLessThan(600_000);
   });

@@ -227,7 +227,7 @@ describe("corosync-quorumtool --history", () => {
     kind: "tokenLost",
     by: [3],
     ms: 1000,
-    text: "no token came for 1.0 s after one from node 3",
+    text: "no token was received from node 3 for 1.0 s",
   } as const;
   const record: MembershipRecord = {
     time: new Date(2026, 10, 2, 9, 5, 7, 89),
@@ -242,7 +242,7 @@ describe("corosync-quorumtool --history", () => {
       exit: 0,
       stdout: `2026-11-02 09:05:07.089  g1, node 9  (ring 1.1c)
     left: g3 (not heard for 2.2 s)
-    because no token came for 1.0 s after one from g3
+    because no token was received from g3 for 1.0 s
 `,
       stderr: "",
     });

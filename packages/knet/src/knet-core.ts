@@ -101,7 +101,7 @@ export interface KnetEnvironment extends HostEvents {
   /** Called when a host becomes reachable or unreachable. */
   reachable(hostId: number, reachable: boolean): void;
   /** Called when a host that we hear on a link does not hear us there, and when it hears us again. */
-  deaf(hostId: number, link: number, deaf: boolean): void;
+  oneWay(hostId: number, link: number, isOneWay: boolean): void;
   /** Receives log lines. Lines that libknet also logs have the same wording. */
   log(level: LogLevel, text: string): void;
 }
@@ -137,7 +137,7 @@ export class KnetCore {
   #sequence = 0;
   /** Longest datagram that passes on all active links, and the data MTU that was logged last. */
   #datagramBytes = 0;
-  #toldMtuBytes = 0;
+  #loggedMtuBytes = 0;
   #tickedMs: number;
 
   /** @param envelope an envelope in the format "knet"; a `ChangingEnvelope` may be changed while in use */
@@ -162,10 +162,10 @@ export class KnetCore {
   }
 
   /** Whether we currently hear a host that does not hear us on any link. */
-  isDeaf(hostId: number): boolean {
+  isOneWay(hostId: number): boolean {
     const host = this.#hosts.get(hostId);
     const nowMs = this.#environment.now();
-    return host?.reachable === false && host.links.some((link) => link?.isDeaf(nowMs));
+    return host?.reachable === false && host.links.some((link) => link?.isOneWay(nowMs));
   }
 
   /** The number of message bytes that currently fit in one datagram. */
@@ -368,11 +368,11 @@ export class KnetCore {
     frame.length = this.#envelope.open(bytes, offset, length, frame.bytes, 0);
     const openedMs = this.#environment.now();
     if (frame.length < 0) {
-      this.#refuse(from, "Unable to decrypt packet: another authkey?");
+      this.#refuse(from, "Unable to decrypt packet: check authkey, crypto_cipher and crypto_hash");
       return;
     }
     if (frame.length < FRAME_BYTES_MIN || frame.version !== VERSION) {
-      this.#refuse(from, "Packet is none of knet: is it encrypted, and this node's are not?");
+      this.#refuse(from, "Packet is not a knet frame: check whether only the sender uses encryption");
       return;
     }
     const host = this.#hosts.get(frame.hostId);
@@ -403,7 +403,7 @@ export class KnetCore {
     if (link === undefined || frame.length <= DATA_HEADER_BYTES) {
       this.#refuse(
         from,
-        link ? "Message without content" : "Unable to determine source link for data packet",
+        link ? "Data packet has no payload" : "Unable to determine source link for data packet",
       );
       return;
     }
@@ -459,7 +459,7 @@ export class KnetCore {
         count(rx.ping, frame.length);
         this.#sendFrame(link, "pong", frame.answer(FrameType.Pong, this.#topology.hostId));
         host.pinged(frame.pingSequence, frame.timed, nowMs);
-        if (link.heard(nowMs)) this.#environment.deaf(host.id, link.number, true);
+        if (link.heard(nowMs)) this.#environment.oneWay(host.id, link.number, true);
         if (frame.pingCompression !== 0) host.compression = frame.pingCompression;
         if (host.hasRestarted) this.#environment.suspect?.(host.id, "restarted");
         break;
@@ -470,7 +470,7 @@ export class KnetCore {
           break;
         }
         link.mtu.pingAnswered(frame.timeMs);
-        if (link.hears()) this.#environment.deaf(host.id, link.number, false);
+        if (link.hears()) this.#environment.oneWay(host.id, link.number, false);
         if (link.answered(frame.timeMs, nowMs)) this.#linkUp(host, link);
         if (frame.timeMs <= nowMs) host.answered(frame.timeMs, nowMs);
         this.#judgeLoss(host, nowMs);
@@ -514,7 +514,7 @@ export class KnetCore {
     const pauseMs = nowMs - this.#tickedMs - TICK_MS;
     this.#tickedMs = nowMs;
     // A change of cipher or hash changes the room that is left for data.
-    this.#tellMtu();
+    this.#logMtu();
     this.#eachLink((link) => {
       // Answers that arrived while the process was paused have not been read yet.
       if (pauseMs > TICK_MS) link.excuse(pauseMs);
@@ -561,7 +561,11 @@ export class KnetCore {
     for (const { number, isLossy, lossPercent } of host.judgeLoss(nowMs)) {
       const name = `link: host: ${host.id} link: ${number}`;
       if (isLossy) this.#environment.log("warning", `${name} has lost ${lossPercent} % of its recent pings`);
-      else this.#environment.log("notice", `${name} no longer loses pings`);
+      else
+        this.#environment.log(
+          "notice",
+          `${name} is no longer lossy: it has lost ${lossPercent} % of its recent pings`,
+        );
     }
     this.#reroute([host]);
   }
@@ -654,17 +658,17 @@ export class KnetCore {
       return { link: number, links, hostIds: links.map(({ hostId }) => hostId) };
     });
     if (active.length > 0) this.#datagramBytes = Math.min(...active.map(({ mtu }) => mtu.passingBytes));
-    this.#tellMtu();
+    this.#logMtu();
     const before = this.#reached;
     this.#reached = new Set(active.map(({ hostId }) => hostId));
     for (const id of before) if (!this.#reached.has(id)) this.#environment.reachable(id, false);
     for (const id of this.#reached) if (!before.has(id)) this.#environment.reachable(id, true);
   }
 
-  #tellMtu(): void {
+  #logMtu(): void {
     const { dataMtuBytes } = this;
-    if (this.#datagramBytes === 0 || dataMtuBytes === this.#toldMtuBytes) return;
-    this.#toldMtuBytes = dataMtuBytes;
+    if (this.#datagramBytes === 0 || dataMtuBytes === this.#loggedMtuBytes) return;
+    this.#loggedMtuBytes = dataMtuBytes;
     this.#environment.log("info", `pmtud: Global data MTU changed to: ${dataMtuBytes}`);
   }
 

@@ -4,8 +4,8 @@ import { PingLoss } from "./ping-loss.ts";
 /** The interval at which `KnetCore.tick` must be called to check the links. */
 export const TICK_MS = 200;
 
-/** A host that pings us but ignores this many of our pings is deaf. On a lossy link it takes twice as many. */
-const DEAF_PINGS = 8;
+/** A link is one-way when the host pings us but ignores this many of our pings, or twice as many if it is lossy. */
+const ONE_WAY_PINGS = 8;
 
 /** The priority of a link and the settings for monitoring it. They are the same for all hosts (spec knet 4.2). */
 export interface LinkTimes {
@@ -101,7 +101,7 @@ export class Link {
   #answers = 0;
   /** The number of our pings that the host has ignored while pinging us, or -1 while it answers. */
   #ignoredPings = -1;
-  #deaf = false;
+  #oneWay = false;
   #heardMs = Number.NEGATIVE_INFINITY;
 
   constructor(
@@ -121,8 +121,8 @@ export class Link {
   }
 
   /** Whether the host has pinged us recently but does not hear us. */
-  isDeaf(nowMs: number): boolean {
-    return this.#deaf && this.#isHeard(nowMs);
+  isOneWay(nowMs: number): boolean {
+    return this.#oneWay && this.#isHeard(nowMs);
   }
 
   #isHeard(nowMs: number): boolean {
@@ -130,24 +130,24 @@ export class Link {
   }
 
   /**
-   * Records a ping from the host, which should therefore hear our pings too. Returns true at the moment when the host
-   * turns out to be deaf.
+   * Records a ping from the host, which should therefore hear our pings too. Returns true at the moment when the link
+   * turns out to be one-way.
    */
   heard(nowMs: number): boolean {
     // A host that was silent itself may not have been there to answer.
     if (this.#ignoredPings < 0 || !this.#isHeard(nowMs)) this.#ignoredPings = 0;
     this.#heardMs = nowMs;
-    if (this.#deaf || this.#ignoredPings < DEAF_PINGS * (this.isLossy ? 2 : 1)) return false;
-    this.#deaf = true;
+    if (this.#oneWay || this.#ignoredPings < ONE_WAY_PINGS * (this.isLossy ? 2 : 1)) return false;
+    this.#oneWay = true;
     return true;
   }
 
-  /** Records that the host has answered, and returns whether it counted as deaf until now. */
+  /** Records that the host has answered, and returns whether the link counted as one-way until now. */
   hears(): boolean {
-    const wasDeaf = this.#deaf;
-    this.#deaf = false;
+    const wasOneWay = this.#oneWay;
+    this.#oneWay = false;
     this.#ignoredPings = -1;
-    return wasDeaf;
+    return wasOneWay;
   }
 
   /**
@@ -170,7 +170,7 @@ export class Link {
     if (this.#ignoredPings >= 0) this.#ignoredPings++;
   }
 
-  /** Records an additional ping. Many of these fit into a short pause of the host, so they do not make it deaf. */
+  /** Records an additional ping. Many of these fit into a short pause of the host, so they do not count as ignored. */
   checked(nowMs: number): void {
     if (this.connected) this.loss.pinged(nowMs);
   }

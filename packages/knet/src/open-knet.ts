@@ -54,7 +54,7 @@ export interface KnetOptions extends KnetNetwork, HostEvents {
   /** Called when a host becomes reachable or unreachable. */
   readonly reachable?: (hostId: number, reachable: boolean) => void;
   /** Called when a host that we hear on a link does not hear us (its port may be closed), and when that ends. */
-  readonly deaf?: (hostId: number, link: number, deaf: boolean) => void;
+  readonly oneWay?: (hostId: number, link: number, isOneWay: boolean) => void;
   /** Takes log lines; without it there is no log. */
   readonly log?: (level: LogLevel, text: string) => void;
   /** `openDatagramSocket` of `@corosync/native`; without it Node's own sockets are used. */
@@ -128,7 +128,7 @@ export class Knet implements AsyncDisposable {
           },
       deliver: options.received ?? (() => {}),
       reachable: (hostId, reachable) => this.#tellReachable(hostId, reachable),
-      deaf: options.deaf ?? (() => {}),
+      oneWay: options.oneWay ?? (() => {}),
       suspect: (hostId, evidence) => options.suspect?.(hostId, evidence),
       heard: (hostId) => options.heard?.(hostId),
       pathChanged: (hostId) => options.pathChanged?.(hostId),

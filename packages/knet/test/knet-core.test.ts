@@ -213,29 +213,29 @@ describe("links", () => {
   it("tell of a host that is heard and hears nothing, until it answers or is silent", () => {
     const network = new VirtualLinks(3, 1);
     const { core, log } = network.host(1);
-    const told = () => log.filter((line) => /deaf|hears/.test(line));
-    network.links[0]!.deaf.add(2);
-    network.until(() => core.isDeaf(2), 8000);
-    expect(told()).toEqual(["2 is deaf on 0"]);
-    // A host that hears nothing cannot detect that others are deaf.
+    const reported = () => log.filter((line) => /(one|two)-way/.test(line));
+    network.links[0]!.dropsTo.add(2);
+    network.until(() => core.isOneWay(2), 8000);
+    expect(reported()).toEqual(["2 is one-way on 0"]);
+    // A host that hears nothing cannot detect that the link is one-way.
     network.run(30_000);
-    expect(network.host(2).log.filter((line) => line.includes("deaf"))).toEqual([]);
-    network.links[0]!.deaf.clear();
+    expect(network.host(2).log.filter((line) => line.includes("one-way"))).toEqual([]);
+    network.links[0]!.dropsTo.clear();
     network.until(() => network.host(1).reachable.has(2));
-    expect([told(), core.isDeaf(2)]).toEqual([["2 is deaf on 0", "2 hears on 0"], false]);
+    expect([reported(), core.isOneWay(2)]).toEqual([["2 is one-way on 0", "2 is two-way on 0"], false]);
 
     // Its port is closed while it is connected, and then it dies.
-    network.links[0]!.deaf.add(2);
-    network.until(() => core.isDeaf(2), 8000);
+    network.links[0]!.dropsTo.add(2);
+    network.until(() => core.isOneWay(2), 8000);
     network.host(2).paused = true;
-    network.until(() => !core.isDeaf(2), 3000);
-    // A host that dies at once was not deaf.
+    network.until(() => !core.isOneWay(2), 3000);
+    // A host that dies is not taken for a one-way link.
     network.host(3).paused = true;
     network.run(30_000);
-    expect(told()).toEqual(["2 is deaf on 0", "2 hears on 0", "2 is deaf on 0"]);
+    expect(reported()).toEqual(["2 is one-way on 0", "2 is two-way on 0", "2 is one-way on 0"]);
   });
 
-  it("take no host for deaf that was cut off, or that starts anew", () => {
+  it("are not reported as one-way after a cut or a restart", () => {
     const network = connected(2, 1);
     const { core, log } = network.host(1);
     network.links[0]!.cut = true;
@@ -246,10 +246,10 @@ describe("links", () => {
     network.run(20_000);
     network.start(2);
     network.until(() => network.host(1).reachable.has(2));
-    expect([log.filter((line) => line.includes("deaf")), core.isDeaf(2)]).toEqual([[], false]);
+    expect([log.filter((line) => line.includes("one-way")), core.isOneWay(2)]).toEqual([[], false]);
   });
 
-  it("take no host for deaf where every fifth packet is lost", () => {
+  it("are not reported as one-way when every fifth packet is lost", () => {
     const network = new VirtualLinks(2, 1);
     let random = 7;
     network.links[0]!.loses = () => {
@@ -257,7 +257,7 @@ describe("links", () => {
       return random % 5 === 0;
     };
     network.run(3_600_000);
-    expect(network.host(1).log.filter((line) => line.includes("deaf"))).toEqual([]);
+    expect(network.host(1).log.filter((line) => line.includes("one-way"))).toEqual([]);
   });
 
   it("stay up when this process stands still for seconds", () => {
@@ -398,8 +398,10 @@ describe("what others send", () => {
     const network = new VirtualLinks(3, 1, {}, (hostId) => envelope(hostId === 3 ? 9 : 1));
     network.run(5000);
     expect([...network.host(1).reachable]).toEqual([2]);
-    const lines = network.host(1).log.filter((line) => line.includes("another authkey?"));
-    expect(lines[0]).toBe("rx: Unable to decrypt packet: another authkey? (from 10.0.0.3)");
+    const lines = network.host(1).log.filter((line) => line.includes("check authkey"));
+    expect(lines[0]).toBe(
+      "rx: Unable to decrypt packet: check authkey, crypto_cipher and crypto_hash (from 10.0.0.3)",
+    );
     expect(lines.length).toBeLessThan(7);
   });
 
@@ -555,7 +557,7 @@ describe("a change of key", () => {
     const frame = new Uint8Array(stale.sealedLength(40));
     stale.seal(pattern(40), 0, 40, frame, 0);
     network.host(1).core.receive(frame, 0, frame.length, "10.0.0.2");
-    expect(network.host(1).log.at(-1)).toContain("another authkey?");
+    expect(network.host(1).log.at(-1)).toContain("check authkey");
   });
 });
 

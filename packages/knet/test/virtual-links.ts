@@ -16,7 +16,7 @@ export interface VirtualLink {
   /** How many times each datagram arrives. */
   copies: number;
   /** Hosts that receive nothing, as if their port were closed. */
-  readonly deaf: Set<number>;
+  readonly dropsTo: Set<number>;
 }
 
 export interface VirtualHost {
@@ -59,7 +59,7 @@ export class VirtualLinks {
       delayMs: 0.2,
       loses: () => false,
       copies: 1,
-      deaf: new Set<number>(),
+      dropsTo: new Set<number>(),
     }));
     this.topology = {
       hosts: Array.from({ length: count }, (_, i) => ({
@@ -96,7 +96,7 @@ export class VirtualLinks {
       send: (link, hostIds, datagrams) => this.#send(hostId, link, hostIds, datagrams),
       deliver: (message, from) => received.push({ from, message: message.copy() }),
       reachable: (other, is) => (is ? reachable.add(other) : reachable.delete(other)),
-      deaf: (other, link, is) => log.push(`${other} ${is ? "is deaf" : "hears"} on ${link}`),
+      oneWay: (other, link, is) => log.push(`${other} is ${is ? "one-way" : "two-way"} on ${link}`),
       suspect: (other, evidence) => log.push(`${other} is suspected: ${evidence}`),
       log: (_level, text) => log.push(text),
     });
@@ -112,12 +112,12 @@ export class VirtualLinks {
   }
 
   #send(from: number, link: number, to: readonly number[], datagrams: Datagrams): boolean {
-    const { cut, passesBytes, delayMs, loses, copies, deaf } = this.links[link]!;
+    const { cut, passesBytes, delayMs, loses, copies, dropsTo } = this.links[link]!;
     for (const hostId of to) {
       for (let i = 0; i < datagrams.count; i++) {
         const at = datagrams.offsets[i]!;
         const bytes = datagrams.bytes.slice(at, at + datagrams.lengths[i]!);
-        if (cut || bytes.length > passesBytes || deaf.has(hostId) || loses()) continue;
+        if (cut || bytes.length > passesBytes || dropsTo.has(hostId) || loses()) continue;
         const arrive = () => {
           const host = this.hosts.get(hostId);
           if (host?.paused) this.#at(this.nowMs + 1, arrive);

@@ -70,14 +70,14 @@ export const mutants = [
   mutant(
     "messages behind holes of all senders",
     `${ring}/delivery.ts`,
-    "if (core.deliverMembers.includes(systemFrom)) handUp",
-    "if (systemFrom >= 0) handUp",
+    "if (core.deliverMembers.includes(systemFrom)) deliver",
+    "if (systemFrom >= 0) deliver",
   ),
   mutant(
     "messages behind holes dropped at some",
     `${ring}/delivery.ts`,
-    "if (core.deliverMembers.includes(systemFrom)) handUp",
-    "if (core.nodeId !== 2 && core.deliverMembers.includes(systemFrom)) handUp",
+    "if (core.deliverMembers.includes(systemFrom)) deliver",
+    "if (core.nodeId !== 2 && core.deliverMembers.includes(systemFrom)) deliver",
   ),
   mutant(
     "old messages after the regular configuration",
@@ -185,8 +185,8 @@ export const mutants = [
   mutant(
     "held token not woken",
     `${ring}/token-timing.ts`,
-    "  if (core.restsSoon) core.environment.sendToken(core.ringId.representative, cancel, cancel.length);\n",
-    "  if (core.restsSoon) return;\n",
+    "  if (core.holdsEarly) core.environment.sendToken(core.ringId.representative, cancel, cancel.length);\n",
+    "  if (core.holdsEarly) return;\n",
   ),
   mutant(
     "token sequence not counted",

@@ -10,7 +10,7 @@ import { encodeMergeDetect } from "./wire/merge-detect.ts";
 const MEMBERS = [{ nodeId: 1, addresses: ["127.0.0.1"] }];
 
 /** A driver that shows which packets its ring is given. */
-async function watched(rest?: (ms: number) => void) {
+async function watched(sleep?: (ms: number) => void) {
   const config = totemConfig(1);
   const log = (): void => undefined;
   const open = createMemoryNetwork().transport;
@@ -25,7 +25,7 @@ async function watched(rest?: (ms: number) => void) {
       onFatal: (error) => {
         throw error;
       },
-      ...(rest === undefined ? {} : { rest }),
+      ...(sleep === undefined ? {} : { sleep }),
     },
     transport,
   );
@@ -48,7 +48,7 @@ it("names the address of another node that has this node's id, and hears nothing
   for (const one of packets) driver.receive(one, "192.0.2.9");
   expect(passed).toHaveLength(1);
   expect(malformed.mock.calls).toEqual([
-    ["192.0.2.9", "its node id is 1, as that of this node: each node needs one of its own"],
+    ["192.0.2.9", "the sender has the same node id as this node (1); node ids must be unique"],
   ]);
 });
 
@@ -93,13 +93,13 @@ it("holds tokens, in their order, while the system has not taken what was sent",
   expect(passed.slice(2)).toEqual(["token 2", "token 3", "token 5"]);
 });
 
-it("rests once before each visit that could send more, and reads what was said meanwhile", async () => {
-  const rest = vi.fn();
-  const { driver, passed } = await watched(rest);
+it("sleeps once before each visit that could send more, then reads the messages queued meanwhile", async () => {
+  const sleep = vi.fn();
+  const { driver, passed } = await watched(sleep);
   const couldSendMore = vi.spyOn(driver.totem, "couldSendMore", "get").mockReturnValue(true);
   for (const mark of [1, 2]) {
     driver.receive(packet(PacketType.orfToken, mark), "a");
-    expect(rest).toHaveBeenCalledTimes(mark);
+    expect(sleep).toHaveBeenCalledTimes(mark);
     await setImmediate();
     expect(passed).toHaveLength(mark - 1);
     for (let i = 0; i < 3; i++) await setImmediate();
@@ -108,5 +108,5 @@ it("rests once before each visit that could send more, and reads what was said m
   couldSendMore.mockReturnValue(false);
   driver.receive(packet(PacketType.orfToken, 3), "a");
   expect(passed).toEqual(["token 1", "token 2", "token 3"]);
-  expect(rest).toHaveBeenCalledTimes(2);
+  expect(sleep).toHaveBeenCalledTimes(2);
 });

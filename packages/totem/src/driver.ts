@@ -14,12 +14,12 @@ import { introduces, PacketType, TYPE_AT } from "./wire/header.ts";
 /** The most tokens that are queued. Any more would be duplicates. */
 const WAITING_TOKENS_MAX = 8;
 /** The interval at which a congested transport is checked, in milliseconds. */
-const CONGESTION_LOOK_MS = 1;
+const CONGESTION_POLL_MS = 1;
 /**
  * The pause before a visit that has room for more messages. A token that returns at once finds only a message or two,
  * yet costs every node as much as one that finds thirty, and takes CPU time from the programs that multicast.
  */
-const REST_MS = 0.05;
+const BATCHING_PAUSE_MS = 0.05;
 
 /** The clock, timers and random numbers, either real or simulated. */
 export interface EventLoop {
@@ -78,7 +78,7 @@ export interface TotemDriverOptions {
    * Sleeps for `ms` milliseconds, so that other programs can queue more messages. Omit it when the programs that
    * multicast run in this process.
    */
-  readonly rest?: (ms: number) => void;
+  readonly sleep?: (ms: number) => void;
 }
 
 /** Options of `openTotem`. */
@@ -119,7 +119,7 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
   private toSelf: Uint8Array[] = [];
   /** A token was let through in this turn, or the transport is congested. */
   private tokensWait = false;
-  private rested = false;
+  private hasPaused = false;
   private readonly tokens: { readonly packet: ByteSpan; readonly from: string }[] = [];
 
   /** @param transport opened for the same members */
@@ -179,7 +179,7 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
     const { nodeId } = this.options;
     if (introduces(packet, nodeId)) {
       // Two nodes with the same id ignore each other. Without this warning each would silently run alone.
-      this.refused(from, `its node id is ${nodeId}, as that of this node: each node needs one of its own`);
+      this.refused(from, `the sender has the same node id as this node (${nodeId}); node ids must be unique`);
       return;
     }
     if (this.options.discoverMembers) this.discover(packet, from);
@@ -225,8 +225,8 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
     return this.options.discoverMembers === true || this.listed.some((member) => member.nodeId === nodeId);
   }
 
-  isDeaf(nodeId: number): boolean {
-    return this.transport.isDeaf?.(nodeId) ?? false;
+  isOneWay(nodeId: number): boolean {
+    return this.transport.isOneWay?.(nodeId) ?? false;
   }
 
   checkLinks(nodeId: number): void {
@@ -309,16 +309,16 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
     if (this.tokensWait) return false;
     this.tokensWait = true;
     if (this.transport.congested) {
-      this.loop.setTimer(CONGESTION_LOOK_MS, this.nextToken);
+      this.loop.setTimer(CONGESTION_POLL_MS, this.nextToken);
       return false;
     }
-    this.rested = !this.rested && this.options.rest !== undefined && this.totem.couldSendMore;
-    if (this.rested) {
-      this.options.rest!(REST_MS);
+    this.hasPaused = !this.hasPaused && this.options.sleep !== undefined && this.totem.couldSendMore;
+    if (this.hasPaused) {
+      this.options.sleep!(BATCHING_PAUSE_MS);
       // Wait two turns: the first reads the messages that programs sent during the pause.
       this.loop.schedule(() => this.loop.schedule(this.nextToken));
     } else this.loop.schedule(this.nextToken);
-    return !this.rested;
+    return !this.hasPaused;
   }
 
   private readonly nextToken = (): void => {
@@ -336,6 +336,8 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
   private discover(packet: ByteSpan, from: string): void {
     const found = withSender(this.listed, this.options.nodeId, packet, from);
     if (found === null) return;
-    this.setMemberList(found).catch((error: Error) => this.log("error", `New member: ${error.message}`));
+    this.setMemberList(found).catch((error: Error) =>
+      this.log("error", `Could not add the discovered member: ${error.message}`),
+    );
   }
 }

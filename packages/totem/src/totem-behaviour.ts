@@ -59,7 +59,7 @@ export interface TotemBehaviour {
    * A node is kept out of the ring if a member does not list or hear it, or if it does not hear a member. C forms a new
    * ring whenever it hears such a node.
    */
-  readonly keepOutApart: boolean;
+  readonly handlePartialPartitions: boolean;
   /**
    * A representative that holds the idle token sends its queued messages before it releases the token. In C the token
    * goes round first (spec totem 10.2).
@@ -69,7 +69,7 @@ export interface TotemBehaviour {
    * In a ring of only our nodes, the token is held as soon as all members have all messages, and a hold cancel goes
    * only to the representative. In C the token makes 31 more rotations, and all get the cancel (spec totem 10.2).
    */
-  readonly restSoon: boolean;
+  readonly holdEarly: boolean;
   /**
    * A token is sent again as soon as it is later than measured rotations explain, and so is a hold cancel. In C that
    * takes `token_retransmit`, whatever the network (spec totem 10.7).
@@ -95,9 +95,9 @@ export const TOTEM_BEHAVIOUR: TotemBehaviour = {
   answerOnlyNews: true,
   dropOvertakenJoins: true,
   takeBackFailed: true,
-  keepOutApart: true,
+  handlePartialPartitions: true,
   sendFromHeldToken: true,
-  restSoon: true,
+  holdEarly: true,
   measureRotation: true,
   shortenPackets: true,
   detectFailures: true,
@@ -117,9 +117,9 @@ export const C_TOTEM_BEHAVIOUR: TotemBehaviour = {
   answerOnlyNews: false,
   dropOvertakenJoins: false,
   takeBackFailed: false,
-  keepOutApart: false,
+  handlePartialPartitions: false,
   sendFromHeldToken: false,
-  restSoon: false,
+  holdEarly: false,
   measureRotation: false,
   shortenPackets: false,
   detectFailures: false,

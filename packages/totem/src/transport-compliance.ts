@@ -210,11 +210,11 @@ export const transportCases: readonly TransportCase[] = [
   },
 ];
 
-/** Checks that a message from `sender` now reaches `witness`, but not `deaf`. */
-async function notHeard(network: TransportNetwork, sender: End, deaf: End, witness: End): Promise<void> {
+/** Checks that a message from `sender` now reaches `witness`, but not `blocker`. */
+async function notHeard(network: TransportNetwork, sender: End, blocker: End, witness: End): Promise<void> {
   sender.transport.multicastControl(packet(CONTROL, "unheard"));
   await network.until(() => witness.heard.some((text) => text.startsWith("unheard")));
   witness.transport.multicastControl(packet(CONTROL, "then"));
-  await network.until(() => deaf.heard.some((text) => text.startsWith("then")));
-  ok(!deaf.heard.some((text) => text.startsWith("unheard")), "it is heard all the same");
+  await network.until(() => blocker.heard.some((text) => text.startsWith("then")));
+  ok(!blocker.heard.some((text) => text.startsWith("unheard")), "it is heard all the same");
 }

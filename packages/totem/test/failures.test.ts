@@ -149,7 +149,7 @@ describe("evidence that a daemon has ended (spec totem 13.6)", () => {
   }
 
   it.each([
-    ["refused", "its host says that no daemon listens"],
+    ["refused", "its host reports that the port is closed"],
     ["restarted", "its daemon has restarted"],
   ] as const)("excludes the node at once, and gives the reason: %s", (evidence, text) => {
     const { nodes, stallMs } = killed(evidence);
@@ -180,7 +180,7 @@ describe("evidence that a daemon has ended (spec totem 13.6)", () => {
     await until(() => nodes.every(({ totem }) => totem.members.length === 3), "a ring of three");
     await nodes[2]!.driver.close();
     await until(() => nodes[0]!.totem.members.length === 2, "a ring of two");
-    expect(nodes[0]!.logs.join("\n")).toContain("left: node 3 (its host says that no daemon listens)");
+    expect(nodes[0]!.logs.join("\n")).toContain("left: node 3 (its host reports that the port is closed)");
   });
 });
 

@@ -40,7 +40,7 @@ describe("the reason of a membership", () => {
     network.add(2, IDS).start();
     const [first] = reasons(network, [1, 2]);
     expect(first).toMatchObject({
-      cause: { kind: "heard", by: [2], text: "node 2 was heard, which was not in the ring" },
+      cause: { kind: "foreignNode", by: [2], text: "node 2 was detected outside the ring" },
       joined: [{ kind: "merged", nodeIds: [2], text: "came from ring 2.5" }],
     });
   });
@@ -52,7 +52,7 @@ describe("the reason of a membership", () => {
     alone.forget().receive(join(1, [1], [], alone.ring.ringId.sequence));
     expect(alone.ring.state).toBe("commit");
     alone.recover().install();
-    expect(alone.reason).toMatchObject({ cause: { kind: "called", by: [1] }, left: [], joined: [] });
+    expect(alone.reason).toMatchObject({ cause: { kind: "joinReceived", by: [1] }, left: [], joined: [] });
   });
 
   it("is a lost token when a node dies, with who passed on the last one and since when the node is silent", () => {
@@ -61,7 +61,7 @@ describe("the reason of a membership", () => {
     const diedMs = network.nowMs;
     for (const { cause, left, joined } of reasons(network, [1, 2])) {
       // The node whose timer expires first calls the other.
-      expect(["tokenLost", "called"]).toContain(cause.kind);
+      expect(["tokenLost", "joinReceived"]).toContain(cause.kind);
       // An idle token takes a retransmission timeout for a rotation.
       expect(cause.ms).toBeGreaterThan(3650 - 869);
       expect(cause.ms).toBeLessThanOrEqual(3650);
@@ -96,7 +96,7 @@ describe("the reason of a membership", () => {
     network.heal();
     const [first, , third] = reasons(network, IDS);
     expect(first).toMatchObject({
-      cause: { kind: "heard", by: [3] },
+      cause: { kind: "foreignNode", by: [3] },
       left: [],
       joined: [{ kind: "merged" }],
     });
@@ -109,13 +109,15 @@ describe("the reason of a membership", () => {
     const network = ring();
     network.filter = ({ to }) => to !== 3;
     for (const { left } of reasons(network, [1, 2]))
-      expect(left).toMatchObject([{ kind: "deaf", nodeIds: [3] }]);
+      expect(left).toMatchObject([{ kind: "oneWayLink", nodeIds: [3] }]);
 
     const parted = ring();
     parted.filter = ({ from, to }) => from + to !== 5;
     parted.runUntil(() => parted.isRing([1, 2]) || parted.isRing([1, 3]));
     const other = parted.isRing([1, 2]) ? 2 : 3;
-    expect(reasonOf(parted, 1).left).toMatchObject([{ kind: "apart", nodeIds: [5 - other], by: [other] }]);
+    expect(reasonOf(parted, 1).left).toMatchObject([
+      { kind: "partialPartition", nodeIds: [5 - other], by: [other] },
+    ]);
   });
 
   it("is the nodelist when a node is taken out of it", () => {
@@ -139,7 +141,7 @@ describe("the reason of a membership", () => {
     network.nodes.get(1)!.totem.forceGather();
     const [first, second] = reasons(network, IDS);
     expect(first).toMatchObject({ cause: { kind: "forced" }, left: [], joined: [] });
-    expect(second!.cause).toMatchObject({ kind: "called", by: [1] });
+    expect(second!.cause).toMatchObject({ kind: "joinReceived", by: [1] });
   });
 
   it("stands in the log", () => {

@@ -21,16 +21,16 @@ export interface NodesReason<Kind extends string> extends Reason<Kind> {
  * | kind | what happened | `by` | `ms` |
  * |---|---|---|---|
  * | `started` | this node has just started | | |
- * | `tokenLost` | no token came | the member that passed on the last one | since then |
+ * | `tokenLost` | no token was received | the member that passed on the last one | since then |
  * | `noAnswer` | members did not answer probes, and their daemons had ended or the failure timeout expired | those members | |
  * | `paused` | this process was paused, as when it is stopped or its machine suspended | | the duration |
  * | `shutDown` | a member announced that it was leaving | that member | |
- * | `heard` | a node was heard that was not in the ring | that node | |
- * | `called` | a member looked for a new ring | that member | since the last token |
- * | `failedToReceive` | this node could not get a message that others had | | |
- * | `messageLost` | no member had a message that the ring counted | | |
+ * | `foreignNode` | a node was detected outside the ring | that node | |
+ * | `joinReceived` | a member sent a join to start a membership change | that member | since the last token |
+ * | `failedToReceive` | this node failed to receive a message that the others had | | |
+ * | `messageLost` | no member could retransmit a missing message | | |
  * | `interfaceChanged` | the network interface went down or came up | | |
- * | `forced` | somebody asked for a new ring | | |
+ * | `forced` | a new ring was requested | | |
  */
 export type CauseKind =
   | "started"
@@ -38,8 +38,8 @@ export type CauseKind =
   | "noAnswer"
   | "paused"
   | "shutDown"
-  | "heard"
-  | "called"
+  | "foreignNode"
+  | "joinReceived"
   | "failedToReceive"
   | "messageLost"
   | "interfaceChanged"
@@ -51,14 +51,14 @@ export type CauseKind =
  * | kind | what this node knows | `by` | `ms` |
  * |---|---|---|---|
  * | `shutDown` | it announced that it was leaving | | |
- * | `refused` | its host says that no daemon listens on its port | | |
- * | `restarted` | a new daemon has taken the place of the one that was a member | | |
+ * | `refused` | its host reports that the port is closed | | |
+ * | `restarted` | a new daemon has replaced the one that was a member | | |
  * | `silent` | it was not heard any more | | the duration |
- * | `deaf` | it was heard and does not hear this node | | |
- * | `apart` | it was heard, but it and another member do not hear each other | that member, if it is known | |
+ * | `oneWayLink` | it was heard and does not hear this node | | |
+ * | `partialPartition` | it was heard, but it and another member do not hear each other | that member, if it is known | |
  * | `unlisted` | the nodelist of this node does not have it any more | | |
- * | `elsewhere` | it comes from another ring: it went on without this node, or has restarted | | |
- * | `failedToReceive` | it could not get a message that others had, and gave up | | |
+ * | `otherRing` | it comes from another ring: it went on without this node, or has restarted | | |
+ * | `failedToReceive` | it failed to receive a message that the others had, and gave up | | |
  * | `leftBehind` | this node failed to receive, and continues alone | | |
  */
 export type LeftKind =
@@ -66,10 +66,10 @@ export type LeftKind =
   | "refused"
   | "restarted"
   | "silent"
-  | "deaf"
-  | "apart"
+  | "oneWayLink"
+  | "partialPartition"
   | "unlisted"
-  | "elsewhere"
+  | "otherRing"
   | "failedToReceive"
   | "leftBehind";
 

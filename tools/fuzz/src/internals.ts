@@ -34,9 +34,9 @@ export const wire = {
 export const { TotemGroups } = await part<
   typeof import("../../../packages/totem/dist/group/totem-groups.js")
 >("totem", "group/totem-groups");
-export const { PacketInlet } = await part<
-  typeof import("../../../packages/totem/dist/transport/packet-inlet.js")
->("totem", "transport/packet-inlet");
+export const { PacketReceiver } = await part<
+  typeof import("../../../packages/totem/dist/transport/packet-receiver.js")
+>("totem", "transport/packet-receiver");
 export const { FrameReader } = await part<
   typeof import("../../../packages/ipc/dist/protocol/frame-reader.js")
 >("ipc", "protocol/frame-reader");

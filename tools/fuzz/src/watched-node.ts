@@ -108,7 +108,7 @@ export class WatchedNode extends VirtualNode {
   override malformed(from: string, reason: string): void {
     super.malformed(from, reason);
     // A forged token can overtake the node's own token, which is then rightly refused as old.
-    const overtaken = /^orf_token\.seq: \d+ lies before /.test(reason);
+    const overtaken = /^orf_token\.seq: \d+ is below /.test(reason);
     holds(from !== OWN || overtaken, `refuses a packet of its own: ${reason}`);
     holds(from.length > 0, `complains about nobody: ${reason}`);
     holds(

@@ -32,7 +32,9 @@ describe("a node whose firewall lets nothing in", () => {
         for (const number of [1, 2])
           await cluster
             .node(number)
-            .waitForLog(/Node 3 is heard but does not hear us: is UDP port \d+ open there\?/);
+            .waitForLog(
+              /Node 3 reaches this node but does not receive our packets\. Check that UDP port \d+ is open there/,
+            );
         await cluster.waitForRing([1, 2]);
         const { formedCount } = cluster.node(1).ring;
         await waitForCalls(host, CALLS);
@@ -40,7 +42,7 @@ describe("a node whose firewall lets nothing in", () => {
 
         await host.run(["iptables", "-w", "-D", ...RULE]);
         await cluster.waitForRing(cluster.numbers);
-        await cluster.node(1).waitForLog(/Node 3 hears us/);
+        await cluster.node(1).waitForLog(/Node 3 receives our packets again/);
       }),
   );
 
@@ -50,12 +52,16 @@ describe("a node whose firewall lets nothing in", () => {
       const host = cluster.lab.host(3);
       await host.run(["iptables", "-w", "-A", ...RULE]);
       const first = cluster.node(1);
-      await first.waitForLog(/Node 3 is heard but does not hear us: is UDP port 5405 open there\?/);
+      await first.waitForLog(
+        /Node 3 reaches this node but does not receive our packets\. Check that UDP port 5405 is open there/,
+      );
       await cluster.waitForRing([1, 2]);
-      await first.waitForLog(/The ring was formed because .*; left: node 3 \(heard, but deaf to this node\)/);
+      await first.waitForLog(
+        /The ring was formed because .*; left: node 3 \(one-way link: it does not receive from this node\)/,
+      );
       await host.run(["iptables", "-w", "-D", ...RULE]);
       await cluster.waitForRing(cluster.numbers);
-      await first.waitForLog(/Node 3 hears us/);
+      await first.waitForLog(/Node 3 receives our packets again/);
     }),
   );
 });
@@ -84,7 +90,7 @@ describe.concurrent("two nodes that do not hear each other, while a third hears 
         const reasons = recorded.match(/The ring was formed because .*/g) ?? [];
         expect(reasons).toHaveLength(cluster.node(1).ring.formedCount);
         expect(reasons[0]).toContain("this node has started");
-        expect(reasons[before[0]!]).toContain("left: node 3 (heard, but out of touch with node 2)");
+        expect(reasons[before[0]!]).toContain("left: node 3 (partial partition: cut off from node 2)");
         expect(reasons.at(-1)).toMatch(/joined: .*node 3 \(came from /);
       }),
   );

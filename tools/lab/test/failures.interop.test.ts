@@ -29,7 +29,7 @@ const ringIds = (cluster: InteropCluster) =>
 /** Waits until node 1 or 2 has excluded node 3 for this reason, and has formed a ring without it. */
 async function excludedEarly(
   cluster: InteropCluster,
-  reason = "its host says that no daemon listens",
+  reason = "its host reports that the port is closed",
 ): Promise<void> {
   const line = new RegExp(`because node 3 did not answer \\(${reason}\\); left: node 3 \\(${reason}\\)`);
   await Promise.any([1, 2].map((number) => cluster.node(number).waitForLog(line)));

@@ -84,7 +84,9 @@ describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("a running ring
     await cfgtool(cluster, theirs, "-R");
     cluster.start(3);
     const address = lab.host(3).address.replaceAll(".", "\\.");
-    const named = new RegExp(`KNET.*Unable to decrypt packet: another authkey\\? \\(from ${address}\\)`);
+    const named = new RegExp(
+      `KNET.*Unable to decrypt packet: check authkey, crypto_cipher and crypto_hash \\(from ${address}\\)`,
+    );
     await cluster.node(ours).waitForLog(named);
     await cluster.node(3).kill();
     lab.writeConfig(KNET);

@@ -48,8 +48,8 @@ describe("a new node that one member does not list", () => {
     const mix: Mix = ["ts", "ts", "ts"];
     return withCluster(mix, { ...CONFIG, hosts: ALL }, async (cluster) => {
       await addAtOneNode(cluster);
-      await cluster.node(1).waitForLog(/Node 3 can not join node 2, whose nodelist does not have it/);
-      await cluster.node(2).waitForLog(/Node 3 is to join and is not in the nodelist of this node/);
+      await cluster.node(1).waitForLog(/Node 3 cannot join: it is not in the nodelist of node 2/);
+      await cluster.node(2).waitForLog(/Node 3 cannot join: it is not in the nodelist of this node/);
       await cluster.waitForRing([1, 2]);
       for (const number of [1, 2]) await expectAnswers(cluster, number);
       cluster.lab.writeConfig({ ...CONFIG, hosts: ALL }, [2]);
@@ -62,7 +62,9 @@ describe("a new node that one member does not list", () => {
     const mix: Mix = ["ts", "c", "ts"];
     return withCluster(mix, { ...CONFIG, hosts: ALL }, async (cluster) => {
       await addAtOneNode(cluster);
-      await cluster.node(1).waitForLog(/Node 3 is heard here and not by node 2: is it in the nodelist there/);
+      await cluster
+        .node(1)
+        .waitForLog(/Node 3 reaches this node but not node 2\. Check that it is in the nodelist there/);
       await expectAnswers(cluster, 1);
       cluster.lab.writeConfig({ ...CONFIG, hosts: ALL }, [2]);
       await tool(cluster, 1, "corosync-cfgtool", "-R");

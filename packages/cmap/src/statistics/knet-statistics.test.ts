@@ -44,7 +44,7 @@ function open() {
     send: () => false,
     deliver: () => undefined,
     reachable: () => undefined,
-    deaf: () => undefined,
+    oneWay: () => undefined,
     log: () => undefined,
   });
   const map = new StatisticsMap();

@@ -44,7 +44,7 @@ describe("the history of the membership in the statistics", () => {
     const history = new MembershipHistory(statistics, () => new Date(nowMs).toISOString());
     const members = Array.from({ length: nodeCount }, (_, index) => index + 2);
     const lost: MembershipReason = {
-      cause: { kind: "tokenLost", by: [1], ms: 3000, text: "no token came for 3.0 s after one from node 1" },
+      cause: { kind: "tokenLost", by: [1], ms: 3000, text: "no token was received from node 1 for 3.0 s" },
       left: [{ kind: "silent", nodeIds: [1], by: [], ms: 6600, text: "not heard for 6.6 s" }],
       joined: [],
     };

@@ -74,7 +74,7 @@ const TIMERS = section("totem", [
     "trust_port_unreachable",
     "str",
     "yes",
-    "exclude a node at once when its host says that no daemon listens",
+    "exclude a node at once when its host reports that the port is closed",
     { words: YES_NO, use: "own" },
   ],
   ["token_coefficient", "u32", "650", "milliseconds added to token for each node beyond the second"],

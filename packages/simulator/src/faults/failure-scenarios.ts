@@ -26,7 +26,7 @@ const ALL = [1, 2, 3];
 /** The token timeout of three nodes, less the longest hold that may precede a fault. */
 const TOKEN_MS = 3650 - 685;
 const SILENCE = { failureTimeoutMs: 800 };
-const REFUSED = "its host says that no daemon listens";
+const REFUSED = "its host reports that the port is closed";
 const SMALLER_PATH = "link: 0 from 1446";
 
 const kill = (node: number, laterMs = 0): Fault => ({

@@ -66,7 +66,7 @@ export class NodeKnet implements Transport {
       reachable: (hostId, reachable) => {
         if (!reachable) this.checks.unreachable(hostId);
       },
-      deaf: () => undefined,
+      oneWay: () => undefined,
       suspect: (hostId, evidence) => this.#receiver?.suspect(hostId, evidence),
       heard: (hostId) => this.#receiver?.heard(hostId),
       pathChanged: (hostId) => this.#receiver?.pathChanged(hostId),

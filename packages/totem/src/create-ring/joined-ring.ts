@@ -6,7 +6,7 @@ import type { RingCounters } from "../ring/counters.ts";
 import type { TotemSettings } from "../ring/totem-config.ts";
 import type { Totem } from "../totem.ts";
 import type { Member } from "../transport/transport.ts";
-import { EventOutlet } from "./event-outlet.ts";
+import { EventDispatcher } from "./event-dispatcher.ts";
 import type { RingEvent, RingEvents } from "./event-queue.ts";
 import { MulticastQueue } from "./multicast-queue.ts";
 import { RingError } from "./ring-error.ts";
@@ -30,7 +30,7 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
   /** Resolves when the node has left the ring: with the error that made it leave, or else with null. */
   readonly closed: Promise<RingError | null>;
   readonly #running: TotemDriver;
-  readonly #outlet: EventOutlet;
+  readonly #dispatcher: EventDispatcher;
   readonly #multicasts: MulticastQueue;
   #ended: Promise<void> | null = null;
   #left: readonly number[] = [];
@@ -45,7 +45,7 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
     this.nodeId = groups.nodeId;
     this.#running = running;
     this.#settings = settings;
-    this.#outlet = new EventOutlet(maxQueuedBytes);
+    this.#dispatcher = new EventDispatcher(maxQueuedBytes);
     const group = groups.join("ring", {
       deliver: (nodeId, message) => this.#deliver(nodeId, message),
       configurationChanged: (change) => this.#configurationChanged(change),
@@ -105,7 +105,7 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
    * @throws RingError when the ring is being iterated: use either listeners or iteration
    */
   on<T extends keyof RingEvents>(type: T, listener: (event: RingEvents[T]) => void): () => void {
-    return this.#outlet.on(type, listener);
+    return this.#dispatcher.on(type, listener);
   }
 
   /**
@@ -114,7 +114,7 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
    *   CS_ERR_BUSY when another iteration waits for the next event
    */
   events(options?: { readonly signal?: AbortSignal }): AsyncGenerator<RingEvent, void, undefined> {
-    return this.#outlet.events(options?.signal);
+    return this.#dispatcher.events(options?.signal);
   }
 
   /** The same as `events()`. */
@@ -191,7 +191,7 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
 
   async #finish(error: RingError | null, goodBye: boolean): Promise<void> {
     this.#multicasts.close(error ?? wasClosed());
-    this.#outlet.end(error);
+    this.#dispatcher.end(error);
     // Failures are detected during a token visit, so let the visit finish first.
     if (error !== null) await null;
     if (goodBye) this.#running.totem.leave();
@@ -213,7 +213,7 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
   }
 
   #push(event: RingEvent): void {
-    if (this.#ended !== null || this.#outlet.push(event)) return;
+    if (this.#ended !== null || this.#dispatcher.push(event)) return;
     this.fail(new RingError("CS_ERR_NO_MEMORY", "too many bytes of events wait to be taken"));
   }
 }

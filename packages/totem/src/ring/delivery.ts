@@ -68,11 +68,11 @@ export function deliverReceived(core: RingCore): void {
     const seq = (core.highDelivered + 1) >>> 0;
     if (!regular.locate(seq)) return;
     core.highDelivered = seq;
-    handUp(core, regular.packet);
+    deliver(core, regular.packet);
   }
 }
 
-function handUp(core: RingCore, { bytes, view, offset, length }: ByteSpan): void {
+function deliver(core: RingCore, { bytes, view, offset, length }: ByteSpan): void {
   const nodeId = view.getUint32(offset + NODE_ID_AT, true);
   payload.pointAt(bytes, view, offset + Mcast.payloadAt, length - Mcast.payloadAt);
   const fault = core.upper.receive(nodeId, payload);
@@ -94,7 +94,7 @@ export function deliverBehindHoles(core: RingCore): void {
     core.highDelivered = seq;
     if (!regular.locate(seq)) continue;
     const systemFrom = regular.packet.u32(Mcast.systemFromAt);
-    if (core.deliverMembers.includes(systemFrom)) handUp(core, regular.packet);
+    if (core.deliverMembers.includes(systemFrom)) deliver(core, regular.packet);
   }
 }
 

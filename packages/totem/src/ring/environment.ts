@@ -65,7 +65,7 @@ export interface RingEnvironment {
   /** Whether the member list has a node, so that it may join. */
   isListed(nodeId: number): boolean;
   /** Whether the transport hears a node that does not hear this one, even if no ring packets arrive from it. */
-  isDeaf?(nodeId: number): boolean;
+  isOneWay?(nodeId: number): boolean;
   /** Reports that packets to a node seem to be lost, so that the transport can test its links to it. */
   checkLinks?(nodeId: number): void;
   /** Calls `Ring.wake` at this time or a little later; an earlier request still stands. */

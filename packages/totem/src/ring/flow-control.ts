@@ -12,7 +12,7 @@ const QUIET_ROTATIONS = 3;
  * Resets a wrong `fcc` once the ring has been quiet for so long that it must be 0. Members only add and subtract their
  * own shares, so an error would last until the next ring, and an error of a whole window would stop all sending.
  */
-export function mendFlowControl(core: RingCore, token: DataView): void {
+export function repairFlowControl(core: RingCore, token: DataView): void {
   const complete = token.getUint32(OrfToken.aruAt, true) === token.getUint32(OrfToken.seqAt, true);
   const quiet = complete && core.seqUnchanged > 0 && token.getInt32(OrfToken.rtrEntriesAt, true) === 0;
   const wrong = quiet && token.getUint32(OrfToken.fccAt, true) !== 0;

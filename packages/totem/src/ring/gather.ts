@@ -1,10 +1,18 @@
 import type { ByteSpan } from "@corosync/codec";
 import { newCommitToken } from "../wire/commit-token.ts";
 import { decodeJoin, encodeJoin, type Join, PROCESSOR_COUNT_MAX } from "../wire/join.ts";
-import { isKeptOut, leaveOut, leavers, noteCall, noteHeard, noteSilent, sayApart } from "./apart.ts";
 import { Timer } from "./deadlines.ts";
 import { watchNodes } from "./liveness.ts";
 import { addAll, ascending, isSubset, sameNodes, without } from "./node-set.ts";
+import {
+  candidatesToExclude,
+  excludeUnreachable,
+  isKeptOut,
+  noteHeard,
+  noteProposal,
+  noteSilent,
+  reportUnreachable,
+} from "./partial-partition.ts";
 import { causeOf, notePause } from "./reasons.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
 import { noteJoinDuringHold } from "./token-timing.ts";
@@ -15,12 +23,12 @@ import { noteJoinDuringHold } from "./token-timing.ts";
 export function enterGather(core: RingCore, reason: GatherReason, by: number): void {
   const { deadlines, config, nowMs } = core;
   core.orfTokenDiscard = true;
-  core.restsSoon = false;
+  core.holdsEarly = false;
   core.originatedOrfToken = false;
   addAll(core.processors, [core.nodeId]);
   if (core.state !== "gather") core.listeningSinceMs = nowMs;
   if (core.state === "operational") endRing(core, reason, by);
-  leaveOut(core);
+  excludeUnreachable(core);
   core.detector.tokenNeeded(nowMs);
   watchNodes(core, without(core.processors, core.failed));
   sendJoinSoon(core);
@@ -55,7 +63,7 @@ export function sendJoin(core: RingCore): void {
       processors: core.processors,
       failed: core.failed,
       ringSequence: core.ringId.sequence,
-      ...sayApart(core),
+      ...reportUnreachable(core),
     }),
   );
 }
@@ -103,7 +111,7 @@ export function consensusExpired(core: RingCore): void {
 /** Handles a join or leave message in any state (spec totem 6.3). */
 export function receiveJoin(core: RingCore, packet: ByteSpan): void {
   const join = decodeJoin(packet);
-  if (pausedLately(core)) return;
+  if (wasPaused(core)) return;
   core.tokenRingSequence = Math.max(core.tokenRingSequence, join.ringSequence);
   const older = join.ringSequence < core.ringId.sequence;
   noteHeard(core, join.systemFrom, join.ringSequence, join);
@@ -113,7 +121,7 @@ export function receiveJoin(core: RingCore, packet: ByteSpan): void {
       if (join.failed.includes(core.nodeId)) return;
       if (core.members.includes(join.systemFrom)) {
         if (older) return;
-        noteCall(core, join);
+        noteProposal(core, join);
         noteJoinDuringHold(core, join);
       } else if (isKeptOut(core, join.systemFrom)) return;
       processJoin(core, join);
@@ -121,7 +129,7 @@ export function receiveJoin(core: RingCore, packet: ByteSpan): void {
     case "gather":
       if (isOvertaken(core, join)) return;
       takeBack(core, join);
-      if (leavers(core).length > 0) core.transitions.gather(GatherReason.mergeDuringJoin);
+      if (candidatesToExclude(core).length > 0) core.transitions.gather(GatherReason.mergeDuringJoin);
       processJoin(core, join);
       return;
     case "commit":
@@ -146,7 +154,7 @@ function isOvertaken(core: RingCore, { systemFrom, ringSequence, leave }: Join):
 
 /**
  * Removes the sender of a join from the failed list when it no longer counts this node as failed. Otherwise failed
- * lists only grow, and one late join would keep two nodes apart that both want to rejoin. This happens only once per
+ * lists only grow, and one late join would separate two nodes that both want to rejoin. This happens only once per
  * node and consensus timeout: among three nodes, each may have a reason to exclude the one that was just taken back,
  * and they would exchange joins without end.
  */
@@ -240,7 +248,7 @@ export function interfaceChanged(core: RingCore): void {
  * Whether this process was stopped so long that the packets on its sockets are stale (spec totem 13.3). The join that
  * showed it is dropped along with the rest; its sender repeats it.
  */
-function pausedLately(core: RingCore): boolean {
+function wasPaused(core: RingCore): boolean {
   const elapsedMs = core.nowMs - core.lastPauseCheckMs;
   if (elapsedMs <= core.config.tokenTimeoutMs / 2) return false;
   core.log("notice", `Process pause detected for ${Math.round(elapsedMs)} ms, flushing membership messages.`);
@@ -284,7 +292,7 @@ export function sendLeave(core: RingCore): void {
       processors: without(core.processors, [core.nodeId]),
       failed: core.failed,
       ringSequence: core.ringId.sequence,
-      ...sayApart(core),
+      ...reportUnreachable(core),
     }),
   );
 }

@@ -1,10 +1,10 @@
 import type { ByteSpan } from "@corosync/codec";
 import { decodeLivenessProbe, encodeLivenessProbe, type LivenessProbe } from "../wire/liveness-probe.ts";
 import { sameRing } from "../wire/ring-id-field.ts";
-import { isOurNode, noteSilent } from "./apart.ts";
 import { Timer } from "./deadlines.ts";
 import type { Evidence } from "./failure-detector.ts";
 import { addAll, without } from "./node-set.ts";
+import { isOurNode, noteSilent } from "./partial-partition.ts";
 import { failureCause } from "./reasons.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
 import { sendHoldCancel, sendTokenAgain, tokenMissed } from "./token-timing.ts";

@@ -1,15 +1,15 @@
 import { Encapsulated, Mcast } from "../wire/mcast.ts";
 import { encodeMergeDetect } from "../wire/merge-detect.ts";
 import { formatRingId, isRingIdAt } from "../wire/ring-id-field.ts";
-import { isMissed, isOfOurs, noteSilent, tellDeaf } from "./apart.ts";
 import { Timer } from "./deadlines.ts";
 import { deliverBehindHoles, deliverReceived } from "./delivery.ts";
 import { logFailureTimeout, watchNodes } from "./liveness.ts";
 import { without } from "./node-set.ts";
+import { hasNoCMember, isMissed, logOneWayLinks, noteSilent } from "./partial-partition.ts";
 import { membershipReason, reasonLine } from "./reasons.ts";
 import type { RingCore } from "./ring-core.ts";
 import { sequenceLessThan } from "./sequence.ts";
-import { USUAL_SEQNO_UNCHANGED_CONST } from "./totem-config.ts";
+import { DEFAULT_SEQNO_UNCHANGED_CONST } from "./totem-config.ts";
 
 /**
  * Installs the new ring, following the steps of spec totem section 9. The old ring's remaining messages are delivered
@@ -65,11 +65,11 @@ export function enterOperational(core: RingCore): void {
   core.failed = [];
   logMembership(core, joined, left);
   core.log("notice", reasonLine(reason));
-  tellDeaf(core);
-  core.restsSoon =
-    core.behaviour.restSoon &&
-    core.config.seqnoUnchangedConst === USUAL_SEQNO_UNCHANGED_CONST &&
-    isOfOurs(core);
+  logOneWayLinks(core);
+  core.holdsEarly =
+    core.behaviour.holdEarly &&
+    core.config.seqnoUnchangedConst === DEFAULT_SEQNO_UNCHANGED_CONST &&
+    hasNoCMember(core);
   core.state = "operational";
   watchNodes(core, core.members);
   core.detector.installed(core.nowMs);

@@ -6,17 +6,17 @@ export interface Peer {
   answeredMs: number;
   /** Whether the peer's latest join lists itself as failed, because it could not get a message. */
   gaveUp: boolean;
-  /** The nodes that the peer's latest join names as apart. `unlisted` is null for a C node, which names none. */
+  /** The nodes that the peer's latest join names as unreachable. `unlisted` is null for a C node, which names none. */
   unlisted: readonly number[] | null;
   unheard: readonly number[];
   /** When this node began to wait for a C member to propose the peer; 0 if it has not, infinite once logged. */
   leftToOthersMs: number;
 }
 
-/** Why this node is apart from another. */
-export interface Apart {
+/** Why this node cannot share a ring with another. */
+export interface Unreachable {
   /** The other node is not in this node's member list, is not heard, or is heard but does not answer. */
-  readonly cause: "unlisted" | "unheard" | "deaf";
+  readonly cause: "unlisted" | "unheard" | "oneWay";
   /** The sequence of the ring in which the other node was heard. */
   readonly ringSequence: number;
 }

@@ -20,26 +20,26 @@ import { GatherReason, type RingCore } from "./ring-core.ts";
 export function causeOf(core: RingCore, reason: GatherReason, by: number): Reason<CauseKind> {
   if (core.members.length === 0) return cause("started", "this node has started");
   const pausedMs = pauseSinceToken(core);
-  if (pausedMs > 0) return cause("paused", `this process stood still for ${seconds(pausedMs)}`, [], pausedMs);
+  if (pausedMs > 0) return cause("paused", `this process was paused for ${seconds(pausedMs)}`, [], pausedMs);
   const silentMs = core.nowMs - core.lastTokenReceivedMs;
   switch (reason) {
     case GatherReason.tokenLostInOperational: {
       const from = predecessor(core);
-      const last = from === core.nodeId ? "" : ` after one from node ${from}`;
-      return cause("tokenLost", `no token came for ${seconds(silentMs)}${last}`, [from], silentMs);
+      const source = from === core.nodeId ? "" : ` from node ${from}`;
+      return cause("tokenLost", `no token was received${source} for ${seconds(silentMs)}`, [from], silentMs);
     }
     case GatherReason.failedToReceive:
       return core.failedToReceive
-        ? cause("failedToReceive", "this node could not get a message that others had")
-        : cause("messageLost", "no member had a message that the ring counted");
+        ? cause("failedToReceive", "this node failed to receive a message that the others had")
+        : cause("messageLost", "no member could retransmit a missing message");
     case GatherReason.interfaceChange:
       return cause("interfaceChanged", "the network interface went down or came up");
   }
   if (core.leavers.has(by)) return cause("shutDown", `node ${by} shut down`, [by]);
   if (!core.members.includes(by))
-    return cause("heard", `node ${by} was heard, which was not in the ring`, [by]);
+    return cause("foreignNode", `node ${by} was detected outside the ring`, [by]);
   const when = `${seconds(silentMs)} after the last token`;
-  return cause("called", `node ${by} began to look for a new ring ${when}`, [by], silentMs);
+  return cause("joinReceived", `node ${by} started a membership change ${when}`, [by], silentMs);
 }
 
 /** The cause when this node's failure detector has found failed nodes. */
@@ -53,12 +53,12 @@ export function failureCause(failures: readonly Failure[]): Reason<CauseKind> {
 }
 
 const EVIDENCE_TEXTS = {
-  refused: "its host says that no daemon listens",
+  refused: "its host reports that the port is closed",
   restarted: "its daemon has restarted",
 } as const;
 
 /** The cause when a new ring was explicitly requested. */
-export const FORCED = cause("forced", "somebody asked for a new ring");
+export const FORCED = cause("forced", "a new ring was requested");
 
 function cause(kind: CauseKind, text: string, by: readonly number[] = [], ms = 0): Reason<CauseKind> {
   return { kind, by, ms: Math.round(ms), text };
@@ -91,8 +91,8 @@ export function membershipReason(
 ): MembershipReason {
   return {
     cause: core.cause!,
-    left: together(left, (id) => whyLeft(core, id), leftText),
-    joined: together(
+    left: groupByKind(left, (id) => whyLeft(core, id), leftText),
+    joined: groupByKind(
       joined,
       (id) => howJoined(core, id),
       (kind, { nodeIds }) => joinedText(core, kind, nodeIds),
@@ -103,10 +103,10 @@ export function membershipReason(
 type Finding<Kind extends string> = Omit<Reason<Kind>, "text">;
 
 /** Groups nodes by the kind of reason, because in a large cluster many leave at once. */
-function together<Kind extends string>(
+function groupByKind<Kind extends string>(
   ids: readonly number[],
   find: (id: number) => Finding<Kind>,
-  words: (kind: Kind, group: Omit<NodesReason<Kind>, "text">) => string,
+  describe: (kind: Kind, group: Omit<NodesReason<Kind>, "text">) => string,
 ): NodesReason<Kind>[] {
   const groups = new Map<Kind, Omit<NodesReason<Kind>, "text">>();
   for (const id of ids) {
@@ -119,18 +119,18 @@ function together<Kind extends string>(
       ms: Math.round(Math.min(ms, known?.ms ?? ms)),
     });
   }
-  return [...groups.values()].map((group) => ({ ...group, text: words(group.kind, group) }));
+  return [...groups.values()].map((group) => ({ ...group, text: describe(group.kind, group) }));
 }
 
 function whyLeft(core: RingCore, id: number): Finding<LeftKind> {
-  const { peers, apart, config, nowMs, newMembers } = core;
+  const { peers, unreachable, config, nowMs, newMembers } = core;
   const because = (kind: LeftKind, by: readonly number[] = [], ms = 0) => ({ kind, by, ms });
-  if (newMembers.includes(id)) return because("elsewhere");
+  if (newMembers.includes(id)) return because("otherRing");
   if (core.leavers.has(id)) return because("shutDown");
-  if (apart.get(id)?.cause === "unlisted") return because("unlisted");
+  if (unreachable.get(id)?.cause === "unlisted") return because("unlisted");
   const evidence = core.detector.evidenceAgainst(id);
   if (evidence !== null) return because(evidence);
-  if (core.environment.isDeaf?.(id) === true) return because("deaf");
+  if (core.environment.isOneWay?.(id) === true) return because("oneWayLink");
   const peer = peers.get(id);
   if (peer?.gaveUp === true) return because("failedToReceive");
   if (core.cause!.kind === "failedToReceive") return because("leftBehind");
@@ -139,17 +139,17 @@ function whyLeft(core: RingCore, id: number): Finding<LeftKind> {
   // Count only from the start of GATHER, because nobody sends joins in COMMIT or RECOVERY.
   const missedMs = nowMs - Math.max(core.listeningSinceMs, heardMs);
   const isSilent = missedMs > config.consensusMs / 2 || core.detector.isSilent(id, nowMs);
-  if (peer === undefined || apart.get(id)?.cause === "unheard" || isSilent)
+  if (peer === undefined || unreachable.get(id)?.cause === "unheard" || isSilent)
     return because("silent", [], nowMs - heardMs);
-  if (peer.answeredMs === 0 || apart.get(id)?.cause === "deaf") return because("deaf");
+  if (peer.answeredMs === 0 || unreachable.get(id)?.cause === "oneWay") return because("oneWayLink");
   return because(
-    "apart",
-    newMembers.filter((member) => isApart(core, member, id) || isApart(core, id, member)),
+    "partialPartition",
+    newMembers.filter((member) => cannotReach(core, member, id) || cannotReach(core, id, member)),
   );
 }
 
 /** Whether a node has reported that it cannot share a ring with another. */
-function isApart({ peers }: RingCore, id: number, other: number): boolean {
+function cannotReach({ peers }: RingCore, id: number, other: number): boolean {
   const peer = peers.get(id);
   return peer !== undefined && (peer.unheard.includes(other) || peer.unlisted?.includes(other) === true);
 }
@@ -163,20 +163,20 @@ function leftText(kind: LeftKind, { ms, by }: Finding<LeftKind>): string {
       return EVIDENCE_TEXTS[kind];
     case "silent":
       return `not heard for ${seconds(ms)}`;
-    case "deaf":
-      return "heard, but deaf to this node";
-    case "apart":
+    case "oneWayLink":
+      return "one-way link: it does not receive from this node";
+    case "partialPartition":
       return by.length === 0
-        ? "heard, but not in agreement with this node"
-        : `heard, but out of touch with ${nodes(by)}`;
+        ? "reachable, but no consensus with this node"
+        : `partial partition: cut off from ${nodes(by)}`;
     case "unlisted":
-      return "not in the nodelist of this node any more";
-    case "elsewhere":
-      return "went on in another ring, or started anew";
+      return "no longer in the nodelist of this node";
+    case "otherRing":
+      return "was in another ring, or restarted";
     case "failedToReceive":
-      return "could not get a message that others had";
+      return "failed to receive a message that the others had";
     case "leftBehind":
-      return "left behind by this node, which could not get a message";
+      return "this node left the ring after failing to receive a message";
   }
 }
 

@@ -157,7 +157,7 @@ export function encapsulateNext(core: RingCore, seq: number): boolean {
  * clears it, so a forged flag would keep the ring in RECOVERY for ever. This check waits longer than the others, so
  * that nodes blocked by a wrong flow control count can resume first.
  */
-function isNobodysFlag(core: RingCore, token: DataView): boolean {
+function isOrphanedFlag(core: RingCore, token: DataView): boolean {
   return (
     core.seqUnchanged > IDLE_ROTATIONS &&
     !core.setRetransFlg &&
@@ -169,7 +169,7 @@ function isNobodysFlag(core: RingCore, token: DataView): boolean {
 /** Finishes a token visit in RECOVERY (spec totem 8.3). @returns whether to install the new ring */
 export function recoveryTokenVisit(core: RingCore, token: DataView): boolean {
   const flgAt = OrfToken.retransFlgAt;
-  if (isNobodysFlag(core, token)) token.setInt32(flgAt, 0, true);
+  if (isOrphanedFlag(core, token)) token.setInt32(flgAt, 0, true);
   if (core.retransQueueLength > 0) {
     if (token.getInt32(flgAt, true) === 0) {
       token.setInt32(flgAt, 1, true);

@@ -51,7 +51,7 @@ const SILENT_ROTATIONS = 5;
  * retransmitting the message over a lossy path that drops every packet of its length. It is limited because the token's
  * count may be wrong.
  */
-const ANSWERED_IN_VAIN_MS = 15_000;
+const UNANSWERED_MAX_MS = 15_000;
 
 /**
  * Whether no member has the first message that this node lacks, although the token counts it. This never happens among
@@ -67,9 +67,7 @@ export function isHeldByNobody(core: RingCore, token: DataView): boolean {
   const othersSend = token.getUint32(OrfToken.fccAt, true) !== core.transmitCount;
   // A rotation with new messages does not count: the window may have had no room for a retransmission.
   core.silentRotations = asked && core.seqUnchanged > 0 && !othersSend ? core.silentRotations + 1 : 0;
-  return (
-    core.silentRotations > SILENT_ROTATIONS || core.nowMs - core.unansweredSinceMs >= ANSWERED_IN_VAIN_MS
-  );
+  return core.silentRotations > SILENT_ROTATIONS || core.nowMs - core.unansweredSinceMs >= UNANSWERED_MAX_MS;
 }
 
 /** Multicasts the packet just located, as it was first sent. */

@@ -8,7 +8,7 @@ import { Deadlines, Timer } from "./deadlines.ts";
 import { PacketBatch, type RingEnvironment, type UpperLayer } from "./environment.ts";
 import { FailureDetector } from "./failure-detector.ts";
 import { PacketStore, SORT_QUEUE_SLOTS } from "./packet-store.ts";
-import type { Apart, Peer } from "./peer.ts";
+import type { Peer, Unreachable } from "./peer.ts";
 import { RttEstimator } from "./rtt-estimator.ts";
 import type { TotemConfig } from "./totem-config.ts";
 
@@ -82,15 +82,15 @@ export class RingCore {
   readonly takenBack = new Set<number>();
   /** The last known state of other nodes, and the nodes that cannot share a ring with this one. */
   readonly peers = new Map<number, Peer>();
-  readonly apart = new Map<number, Apart>();
-  /** The nodes that this node's latest join named as apart. The other nodes still act on that list. */
-  saidApart: readonly number[] = [];
+  readonly unreachable = new Map<number, Unreachable>();
+  /** The nodes that this node's latest join named as unreachable. The other nodes still act on that list. */
+  reportedUnreachable: readonly number[] = [];
   /** When this node left its ring to look for the next. */
   gatheringSinceMs = 0;
   /** When this node last entered GATHER from another state. */
   listeningSinceMs = 0;
-  /** The deaf nodes that have been logged. */
-  readonly toldDeaf = new Set<number>();
+  /** The nodes whose one-way link has been logged. */
+  readonly loggedOneWay = new Set<number>();
   /** Nodes whose leave message was heard, for the log of the next membership. */
   readonly leavers = new Set<number>();
   /** Why this node left its ring; null while it has one. */
@@ -120,7 +120,7 @@ export class RingCore {
   silentRotations = 0;
   tokenHeld = false;
   /** Whether an idle token is held early, which requires that every member is one of our nodes. */
-  restsSoon = false;
+  holdsEarly = false;
   /** Whether the saved token is held and no copy of it has been sent yet. */
   tokenRests = false;
   receivedFlg = true;
@@ -249,7 +249,7 @@ export class RingCore {
     if (this.acceleratedWindowPackets === acceleratedWindowPackets) return;
     this.log(
       "warning",
-      `accelerated_window ${acceleratedWindowPackets} is ignored: with miss_count_const ${missCountConst} others ask again for packets that are still on their way; it takes at least ${ACCELERATION_MISS_COUNT_MIN}.`,
+      `accelerated_window ${acceleratedWindowPackets} is ignored: it requires a miss_count_const of at least ${ACCELERATION_MISS_COUNT_MIN}, but that is ${missCountConst}.`,
     );
   }
 

@@ -263,7 +263,7 @@ export class Ring {
     core.seqUnchanged = 0;
     expectReleasedToken(core);
     // If the token is already circulating, there is no need to resend it.
-    if (core.restsSoon && !core.tokenRests) return;
+    if (core.holdsEarly && !core.tokenRests) return;
     if (core.isRepresentative && core.state !== "gather" && core.savedTokenLength > 0) releaseToken(core);
   }
 

@@ -7,7 +7,7 @@ import type { RingCore } from "./ring-core.ts";
 /** How long the token is held, when it is expected back, and when it is sent again (spec totem 10.2, 10.7). */
 
 /** How long an early hold lasts, which is also the delay that a lost hold cancel causes in C. */
-const REST_MS = 10;
+const EARLY_HOLD_MS = 10;
 /** With a failure timeout, the idle token goes round this often within it, because it shows who is alive. */
 const ROTATIONS_PER_FAILURE_TIMEOUT = 5;
 /** By how many rotations the members' counts of idle rotations can differ. */
@@ -17,7 +17,7 @@ const IDLE_COUNT_SKEW = 2;
 export function holdMs(core: RingCore, isComplete: boolean): number {
   const { config, seqUnchanged, detector } = core;
   const idleRotations = seqUnchanged - config.seqnoUnchangedConst;
-  if (idleRotations <= 0) return Math.min(REST_MS, config.holdMs);
+  if (idleRotations <= 0) return Math.min(EARLY_HOLD_MS, config.holdMs);
   // A missing message is requested once in each rotation, so the hold grows slowly while one is missing.
   const repairMs = isComplete || !core.behaviour.measureRotation ? config.holdMs : idleRotations;
   const aliveMs = detector.timeoutMs / ROTATIONS_PER_FAILURE_TIMEOUT || config.holdMs;
@@ -44,7 +44,7 @@ export function awaitToken(core: RingCore): void {
   const isRunning = core.state === "operational";
   const mayBeHeld = isRunning && (core.isRepresentative ? core.tokenRests : core.tokenHeld);
   const isIdle = seqUnchanged >= config.seqnoUnchangedConst;
-  const heldMs = !mayBeHeld ? 0 : isIdle ? idleWaitMs(core) : REST_MS;
+  const heldMs = !mayBeHeld ? 0 : isIdle ? idleWaitMs(core) : EARLY_HOLD_MS;
   const seemsIdle = isRunning && seqUnchanged >= config.seqnoUnchangedConst - IDLE_COUNT_SKEW;
   core.tokenPassedMs = core.tokenSentMs = nowMs;
   core.tokenMayBeHeld = mayBeHeld;
@@ -109,7 +109,7 @@ export function pathChanged(core: RingCore, nodeId: number): void {
 export function sendHoldCancel(core: RingCore): void {
   core.counters.token_hold_cancel_tx++;
   const cancel = encodeHoldCancel(core.nodeId, core.ringId);
-  if (core.restsSoon) core.environment.sendToken(core.ringId.representative, cancel, cancel.length);
+  if (core.holdsEarly) core.environment.sendToken(core.ringId.representative, cancel, cancel.length);
   else core.environment.multicastControl(cancel);
 }
 
@@ -133,8 +133,8 @@ export function noteJoinDuringHold(core: RingCore, { systemFrom, processors, fai
   const heldMs = core.nowMs - core.lastTokenReceivedMs;
   const isRepeat = Math.abs(heldMs - core.abandonedHoldMs) < heldMs / 10;
   core.abandonedHoldMs = heldMs;
-  if (!isRepeat || heldMs <= 2 * REST_MS) return;
-  core.holdLimitMs = Math.max(REST_MS, heldMs / 5);
+  if (!isRepeat || heldMs <= 2 * EARLY_HOLD_MS) return;
+  core.holdLimitMs = Math.max(EARLY_HOLD_MS, heldMs / 5);
   core.log(
     "warning",
     `Node ${systemFrom} gives up on the token after about ${Math.round(heldMs)} ms, but the token timeout of this node is ${core.config.tokenTimeoutMs} ms. Set the same totem.token on all nodes.`,

@@ -4,7 +4,7 @@ import { OrfToken, orfTokenFault, orfTokenLength } from "../wire/orf-token.ts";
 import { isRingIdAt } from "../wire/ring-id-field.ts";
 import { Timer } from "./deadlines.ts";
 import { deliverReceived, freeMessages } from "./delivery.ts";
-import { allowedPackets, guardWindow, mendFlowControl, updateFlowControl } from "./flow-control.ts";
+import { allowedPackets, guardWindow, repairFlowControl, updateFlowControl } from "./flow-control.ts";
 import { abandonRecovery } from "./gather.ts";
 import { multicastNew, multicastRecovered, sendLatePackets } from "./multicast.ts";
 import { LOSS_ROTATIONS, noteLoss } from "./packet-loss.ts";
@@ -16,7 +16,7 @@ import { sequenceAtMost, sequenceLessThan } from "./sequence.ts";
 import { armRetransmit, awaitToken, holdMs, sendTokenAgain, tokenReturned } from "./token-timing.ts";
 
 /** The idle rotations after which a ring of only our nodes holds the token. C waits for `seqnoUnchangedConst`. */
-const SOON = 1;
+const EARLY_HOLD_ROTATIONS = 1;
 
 /**
  * Handles a visit of the ORF token; step numbers refer to spec totem section 10. Idle bookkeeping and freeing come
@@ -36,11 +36,11 @@ export function receiveOrfToken(core: RingCore, packet: ByteSpan): string | null
   const seq = packet.u32(OrfToken.seqAt);
   if (sequenceLessThan(seq, core.lastSentTokenSeq)) {
     // New packets would reuse sequence numbers and never be delivered.
-    return `orf_token.seq: ${seq} lies before ${core.lastSentTokenSeq}, which this node has sent on`;
+    return `orf_token.seq: ${seq} is below ${core.lastSentTokenSeq}, which this node has already forwarded`;
   }
   if (sequenceLessThan((core.aru + SORT_QUEUE_SLOTS) >>> 0, seq)) {
     // Members never send more than all can store. Accepting this token would stop all sending and delivery.
-    return `orf_token.seq: ${seq} lies further beyond ${core.aru}, which this node has, than a ring can send`;
+    return `orf_token.seq: ${seq} is more than ${SORT_QUEUE_SLOTS} ahead of this node's aru ${core.aru}`;
   }
   if (judgeAcceptedTokensOnly) judgeToken(core, packet);
 
@@ -55,8 +55,8 @@ export function receiveOrfToken(core: RingCore, packet: ByteSpan): string | null
  */
 export function releaseToken(core: RingCore): void {
   // Once a copy of the token has been sent, it must not change.
-  const rests = core.state === "operational" && core.tokenRests && core.transmitCount === 0;
-  if (core.behaviour.sendFromHeldToken && rests && core.upper.backlogPackets() > 0) {
+  const isUnsent = core.state === "operational" && core.tokenRests && core.transmitCount === 0;
+  if (core.behaviour.sendFromHeldToken && isUnsent && core.upper.backlogPackets() > 0) {
     core.tokenHeld = false;
     core.savedTokenView.setUint32(OrfToken.tokenSeqAt, core.tokenSeq, true);
     visit(core, core.savedTokenView);
@@ -70,11 +70,11 @@ function visit(core: RingCore, token: DataView): void {
   const lastAru = core.lastAru;
   core.lastAru = token.getUint32(OrfToken.aruAt, true);
   if (isHeldByNobody(core, token)) {
-    formRingAnew(core);
+    reformRing(core);
     return;
   }
 
-  mendFlowControl(core, token);
+  repairFlowControl(core, token);
   const sentEarly = sendPackets(core, token);
   if (
     core.config.cancelTokenHoldOnRetransmit &&
@@ -90,7 +90,7 @@ function visit(core: RingCore, token: DataView): void {
   core.tokenSeq = token.getUint32(OrfToken.tokenSeqAt, true);
   token.setUint32(OrfToken.tokenSeqAt, (core.tokenSeq + 1) >>> 0, true);
   const installs = core.state === "recovery" && recoveryTokenVisit(core, token);
-  if (core.isRepresentative && mayRest(core, token)) core.tokenHeld = true;
+  if (core.isRepresentative && mayHoldEarly(core, token)) core.tokenHeld = true;
   const forward = !(core.isRepresentative && core.tokenHeld);
   passToken(core, token, forward);
   // Install after sending the token, so that members install in parallel. C installs first, one member at a time.
@@ -126,14 +126,14 @@ function judgeIdle(core: RingCore, tokenSeq: number): boolean {
   }
   core.lastSeq = tokenSeq;
   if (core.isRepresentative) return core.seqUnchanged > config.seqnoUnchangedConst;
-  return core.seqUnchanged >= (core.restsSoon ? SOON : config.seqnoUnchangedConst);
+  return core.seqUnchanged >= (core.holdsEarly ? EARLY_HOLD_ROTATIONS : config.seqnoUnchangedConst);
 }
 
 /** Whether the representative has seen that everybody has everything, and nobody has anything to send. */
-function mayRest(core: RingCore, token: DataView): boolean {
+function mayHoldEarly(core: RingCore, token: DataView): boolean {
   return (
-    core.restsSoon &&
-    core.seqUnchanged > SOON &&
+    core.holdsEarly &&
+    core.seqUnchanged > EARLY_HOLD_ROTATIONS &&
     token.getUint32(OrfToken.aruAt, true) === token.getUint32(OrfToken.seqAt, true) &&
     token.getUint32(OrfToken.fccAt, true) === 0 &&
     token.getUint32(OrfToken.backlogAt, true) === 0 &&
@@ -211,8 +211,11 @@ function hasFailedToReceive(core: RingCore, token: DataView): boolean {
 }
 
 /** Forms a new ring with the same members, to get past messages that no node has. */
-function formRingAnew(core: RingCore): void {
-  core.log("error", `Nobody has message ${((core.aru + 1) >>> 0).toString(16)}, forming new configuration.`);
+function reformRing(core: RingCore): void {
+  core.log(
+    "error",
+    `No member has message ${((core.aru + 1) >>> 0).toString(16)}, forming new configuration.`,
+  );
   if (core.state === "recovery") abandonRecovery(core);
   else core.transitions.gather(GatherReason.failedToReceive);
 }

@@ -1,5 +1,5 @@
 /** The default of `seqnoUnchangedConst`. */
-export const USUAL_SEQNO_UNCHANGED_CONST = 30;
+export const DEFAULT_SEQNO_UNCHANGED_CONST = 30;
 
 /** The recommended failure timeout, and the default of nodes that are embedded in a program. */
 export const USUAL_FAILURE_TIMEOUT_MS = 800;
@@ -60,8 +60,8 @@ export type TotemSettings = Partial<TotemConfig>;
  */
 export function totemConfig(nodeCount: number, settings: TotemSettings = {}): TotemConfig {
   const retransmits = settings.tokenRetransmitsBeforeLossConst ?? 4;
-  const usualToken = 3000 + Math.max(0, nodeCount - 2) * 650;
-  const token = Math.max(settings.tokenTimeoutMs ?? usualToken, settings.failureTimeoutMs ?? 0);
+  const defaultToken = 3000 + Math.max(0, nodeCount - 2) * 650;
+  const token = Math.max(settings.tokenTimeoutMs ?? defaultToken, settings.failureTimeoutMs ?? 0);
   const tokenRetransmitMs = settings.tokenRetransmitMs ?? Math.trunc(token / (retransmits + 0.2));
   return {
     failureTimeoutMs: 0,
@@ -77,7 +77,7 @@ export function totemConfig(nodeCount: number, settings: TotemSettings = {}): To
     mergeMs: 200,
     downcheckMs: 1000,
     failRecvConst: 2500,
-    seqnoUnchangedConst: USUAL_SEQNO_UNCHANGED_CONST,
+    seqnoUnchangedConst: DEFAULT_SEQNO_UNCHANGED_CONST,
     missCountConst: 5,
     windowSizePackets: 50,
     maxMessagesPackets: 17,

@@ -2,7 +2,7 @@ import type { ByteSpan } from "@corosync/codec";
 import { type HostEvents, type Knet, type KnetNetwork, type KnetOptions, openKnet } from "@corosync/knet";
 import type { LogLevel, PacketBatch } from "../ring/environment.ts";
 import { HEADER_BYTES, TARGET_NODE_ID_AT } from "../wire/header.ts";
-import { PendingDiscard } from "./packet-inlet.ts";
+import { PendingDiscard } from "./packet-receiver.ts";
 import type { LinkStatus, Member, Transport, TransportInput, TransportReceiver } from "./transport.ts";
 
 /** The links of a ring, by number. The members' addresses on them come from the member list. */
@@ -13,7 +13,7 @@ export interface KnetSettings
   extends KnetLinks,
     Omit<
       KnetOptions,
-      keyof KnetNetwork | "hostId" | "received" | "reachable" | "deaf" | "log" | keyof HostEvents
+      keyof KnetNetwork | "hostId" | "received" | "reachable" | "oneWay" | "log" | keyof HostEvents
     > {
   /** Receives knet's own log lines. Default: the ring's log. */
   readonly log?: (level: LogLevel, text: string) => void;
@@ -62,7 +62,7 @@ export class KnetTransport implements Transport {
       hostId: input.nodeId,
       hosts: hostsOf(input.members),
       received: (message, from) => transport?.receive(message, from),
-      deaf: (nodeId, link, deaf) => transport?.tellDeaf(nodeId, link, deaf),
+      oneWay: (nodeId, link, isOneWay) => transport?.logOneWay(nodeId, link, isOneWay),
       suspect: (nodeId, evidence) => receiver()?.suspect(nodeId, evidence),
       heard: (nodeId) => receiver()?.heard(nodeId),
       pathChanged: (nodeId) => receiver()?.pathChanged(nodeId),
@@ -112,20 +112,20 @@ export class KnetTransport implements Transport {
     this.#receiver.receive(packet, this.#nameOf(from));
   }
 
-  /** Logs a deaf node with the same wording as the ring uses over udpu, where it detects such nodes itself. */
-  private tellDeaf(nodeId: number, link: number, deaf: boolean): void {
+  /** Logs a one-way link with the same wording as the ring uses over udpu, where it detects such links itself. */
+  private logOneWay(nodeId: number, link: number, isOneWay: boolean): void {
     const { links } = this.#links;
     const where = links.filter((one) => one !== null).length > 1 ? ` on link ${link}` : "";
-    if (!deaf) this.#log("notice", `Node ${nodeId} hears us${where}.`);
+    if (!isOneWay) this.#log("notice", `Node ${nodeId} receives our packets again${where}.`);
     else
       this.#log(
         "warning",
-        `Node ${nodeId} is heard${where} but does not hear us: is UDP port ${links[link]?.port} open there?`,
+        `Node ${nodeId} reaches this node${where} but does not receive our packets. Check that UDP port ${links[link]?.port} is open there.`,
       );
   }
 
-  isDeaf(nodeId: number): boolean {
-    return this.knet.core.isDeaf(nodeId);
+  isOneWay(nodeId: number): boolean {
+    return this.knet.core.isOneWay(nodeId);
   }
 
   checkLinks(nodeId: number): void {

@@ -94,7 +94,7 @@ export interface Transport {
    * Whether the transport's own traffic shows that a node is heard but does not hear this one. A transport that carries
    * only the ring's packets omits this method.
    */
-  isDeaf?(nodeId: number): boolean;
+  isOneWay?(nodeId: number): boolean;
   /**
    * Tests the links to a node now, because packets to it seem to be lost. It may be called very often. A transport
    * with a single, unmonitored link omits this method.

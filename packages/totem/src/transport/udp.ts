@@ -11,7 +11,7 @@ import {
   PeerSockets,
   SOCKET_BUFFER_BYTES,
 } from "./node-sockets.ts";
-import { PacketInlet, PendingDiscard } from "./packet-inlet.ts";
+import { PacketReceiver, PendingDiscard } from "./packet-receiver.ts";
 import { type PacketSeal, packetSeal } from "./sealed-sender.ts";
 import type { Member, OpenTransport, Transport, TransportReceiver } from "./transport.ts";
 import { checkPort, nextPeers, type SocketSettings, type UdpOptions, udpOptions } from "./udp-options.ts";
@@ -80,7 +80,7 @@ interface UdpSockets {
 class UdpTransport implements Transport {
   readonly port: number;
   readonly packetBytes: number;
-  private readonly inlet: PacketInlet;
+  private readonly packets: PacketReceiver;
   private readonly seal: PacketSeal;
   private readonly interfaceWatch: InterfaceWatch;
   private readonly discard = new PendingDiscard();
@@ -95,12 +95,12 @@ class UdpTransport implements Transport {
     const { envelope, bindAddress, log } = options;
     this.port = options.port;
     this.packetBytes = options.packetBytes;
-    this.inlet = new PacketInlet(options.peers, envelope);
+    this.packets = new PacketReceiver(options.peers, envelope);
     this.seal = packetSeal(envelope, options.batchPackets, options.packetBytes);
-    const sent = (ok: boolean) => this.inlet.receiver?.multicastSent(ok);
+    const sent = (ok: boolean) => this.packets.receiver?.multicastSent(ok);
     this.interfaceWatch = new InterfaceWatch(bindAddress, log, sent, refresh);
     this.multicastFirst = new MulticastFirst((token, from) =>
-      this.inlet.take(token, 0, token.length, withoutZone(from.address)),
+      this.packets.take(token, 0, token.length, withoutZone(from.address)),
     );
     const { group, token } = sockets;
     group.on("message", (bytes, from) => this.groupDatagram(bytes, from));
@@ -127,7 +127,7 @@ class UdpTransport implements Transport {
   }
 
   start(receiver: TransportReceiver): void {
-    this.inlet.receiver = receiver;
+    this.packets.receiver = receiver;
   }
 
   multicast(batch: PacketBatch): void {
@@ -158,14 +158,14 @@ class UdpTransport implements Transport {
   async setMemberList(members: readonly Member[]): Promise<void> {
     if (this.closed) return;
     const peers = nextPeers(this.options, members);
-    this.inlet.setPeers(peers);
+    this.packets.setPeers(peers);
     await this.sockets.toPeers.setPeers(peers);
   }
 
   /** Blocked nodes still receive this node's multicasts, so they must block this node too. */
   block(nodeIds: readonly number[]): void {
     this.sockets.toPeers.block(nodeIds);
-    this.inlet.block(nodeIds);
+    this.packets.block(nodeIds);
   }
 
   /** Discards multicasts only, not tokens (spec totem 13.3). */
@@ -176,7 +176,7 @@ class UdpTransport implements Transport {
   async close(): Promise<void> {
     if (this.closed) return;
     this.closed = true;
-    this.inlet.close();
+    this.packets.close();
     const { group, token, toGroup, toPeers } = this.sockets;
     await Promise.all([closeSockets([group, token]), toGroup.close(), toPeers.close()]);
   }
@@ -186,7 +186,7 @@ class UdpTransport implements Transport {
     if (this.discard.takes()) return;
     const address = withoutZone(from.address);
     // Broadcasts, and multicasts on the loopback interface, come back whatever IP_MULTICAST_LOOP says.
-    if (address !== this.options.bindAddress) this.inlet.take(bytes, 0, bytes.length, address);
+    if (address !== this.options.bindAddress) this.packets.take(bytes, 0, bytes.length, address);
   }
 }
 

@@ -3,7 +3,7 @@ import { BatchedMemberSockets, type OpenDatagramSocket } from "./batched-member-
 import { InterfaceWatch } from "./interface-watch.ts";
 import { localEnd } from "./local-end.ts";
 import { NodeMemberSockets } from "./node-sockets.ts";
-import { PacketInlet, PendingDiscard } from "./packet-inlet.ts";
+import { PacketReceiver, PendingDiscard } from "./packet-receiver.ts";
 import { type PacketSeal, packetSeal } from "./sealed-sender.ts";
 import type { Member, OpenTransport, Transport, TransportReceiver } from "./transport.ts";
 import {
@@ -51,7 +51,7 @@ interface UdpuOptions extends UdpOptions {
 class UdpuTransport implements Transport {
   readonly port: number;
   readonly packetBytes: number;
-  private readonly inlet: PacketInlet;
+  private readonly packets: PacketReceiver;
   private readonly seal: PacketSeal;
   private readonly interfaceWatch: InterfaceWatch;
   private readonly discard = new PendingDiscard();
@@ -66,10 +66,10 @@ class UdpuTransport implements Transport {
     this.packetBytes = options.packetBytes;
     this.peers = peers;
     this.listedAddresses = addressesOf(peers);
-    this.inlet = new PacketInlet(peers, envelope);
+    this.packets = new PacketReceiver(peers, envelope);
     this.seal = packetSeal(envelope, options.batchPackets, options.packetBytes);
     this.interfaceWatch = new InterfaceWatch(bindAddress, log, (ok) =>
-      this.inlet.receiver?.multicastSent(ok),
+      this.packets.receiver?.multicastSent(ok),
     );
   }
 
@@ -97,7 +97,7 @@ class UdpuTransport implements Transport {
 
   start(receiver: TransportReceiver): void {
     for (const { address } of this.peers) this.options.log("notice", `adding new UDPU member {${address}}`);
-    this.inlet.receiver = receiver;
+    this.packets.receiver = receiver;
   }
 
   multicast(batch: PacketBatch): void {
@@ -124,13 +124,13 @@ class UdpuTransport implements Transport {
       log("notice", `adding new UDPU member {${address}}`);
     this.peers = peers;
     this.listedAddresses = addressesOf(peers);
-    this.inlet.setPeers(peers);
+    this.packets.setPeers(peers);
     await this.sockets!.setPeers(peers);
   }
 
   block(nodeIds: readonly number[]): void {
     this.sockets!.block(nodeIds);
-    this.inlet.block(nodeIds);
+    this.packets.block(nodeIds);
   }
 
   discardPending(): void {
@@ -140,19 +140,19 @@ class UdpuTransport implements Transport {
   async close(): Promise<void> {
     if (this.closed) return;
     this.closed = true;
-    this.inlet.close();
+    this.packets.close();
     await this.sockets!.close();
   }
 
   private readonly portUnreachable = (address: string): void => {
     const peer = this.peers.find((one) => one.address === address);
-    if (peer !== undefined && !this.closed) this.inlet.receiver?.suspect(peer.nodeId, "refused");
+    if (peer !== undefined && !this.closed) this.packets.receiver?.suspect(peer.nodeId, "refused");
   };
 
   private readonly datagram = (bytes: Uint8Array, offset: number, length: number, from: string): void => {
     if (this.discard.takes()) return;
     if (this.options.blockUnlistedIps && !this.listedAddresses.has(from)) return;
-    this.inlet.take(bytes, offset, length, from);
+    this.packets.take(bytes, offset, length, from);
   };
 }
 

@@ -55,17 +55,19 @@ export function decodeJoin({ view, offset, length }: ByteSpan): Join {
   }
   const listsEnd = LISTS_AT + 4 * (processors + failed);
   // The extension holds the number of unlisted nodes, their ids, and then the ids of the unheard nodes.
-  const apart = ((length - listsEnd) >> 2) - 1;
+  const extensionIds = ((length - listsEnd) >> 2) - 1;
   const unlisted =
-    apart < 0 ? 0 : Math.min(view.getUint32(offset + listsEnd, true), apart, PROCESSOR_COUNT_MAX);
-  const unheard = Math.min(Math.max(0, apart - unlisted), PROCESSOR_COUNT_MAX);
+    extensionIds < 0
+      ? 0
+      : Math.min(view.getUint32(offset + listsEnd, true), extensionIds, PROCESSOR_COUNT_MAX);
+  const unheard = Math.min(Math.max(0, extensionIds - unlisted), PROCESSOR_COUNT_MAX);
   return {
     systemFrom: view.getUint32(offset + HEADER_BYTES, true),
     leave: view.getUint32(offset + NODE_ID_AT, true) === LEAVE_NODE_ID,
     ringSequence: readRingSequence(view, offset + 25, "memb_join"),
     processors: readNodeIds(view, offset + LISTS_AT, processors),
     failed: readNodeIds(view, offset + LISTS_AT + 4 * processors, failed),
-    unlisted: apart < 0 ? null : readNodeIds(view, offset + listsEnd + 4, unlisted),
+    unlisted: extensionIds < 0 ? null : readNodeIds(view, offset + listsEnd + 4, unlisted),
     unheard: readNodeIds(view, offset + listsEnd + 4 * (1 + unlisted), unheard),
   };
 }

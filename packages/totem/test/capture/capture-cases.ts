@@ -36,7 +36,7 @@ export const CAPTURE_CASES: readonly (readonly [name: string, options: ReplayOpt
   ["udpu-merge", { node: 2, ring: { sequence: 26, members: [1, 2], messages: 14 } }],
   ["udpu-merge", { node: 3, ring: { sequence: 26, members: [3], messages: 7 }, lastVisitMs: 63814.981 }],
   ["udpu-leave", { node: 1, ring: { sequence: 30, members: ABC, messages: 21 } }],
-  ["udpu-leave", { node: 2, ring: { sequence: 30, members: ABC, messages: 21 }, deafFromMs: 70093.85 }],
+  ["udpu-leave", { node: 2, ring: { sequence: 30, members: ABC, messages: 21 }, dropFromMs: 70093.85 }],
   ["udpu-leave", { node: 3, ring: { sequence: 30, members: ABC, messages: 21 } }],
   ["udpu-mcast-packed", { node: 1, ring: RING_13, leftOut: "idle tokens" }],
   ["udpu-mcast-packed", { node: 2, ring: RING_13, leftOut: "idle tokens" }],
@@ -174,7 +174,7 @@ export const CAPTURE_CASES: readonly (readonly [name: string, options: ReplayOpt
   ],
   [
     "udp-partition-merge-leave",
-    { node: 2, ring: { sequence: 30, members: ABC, messages: 21 }, fromMs: 70000, deafFromMs: 70009.65 },
+    { node: 2, ring: { sequence: 30, members: ABC, messages: 21 }, fromMs: 70000, dropFromMs: 70009.65 },
   ],
   [
     "udp-partition-merge-leave",

@@ -82,8 +82,8 @@ export class CapturedNode {
   }
 
   private hears({ src, dst, t_ms }: CapturedPacket): boolean {
-    const { cut = [], deafFromMs = Number.POSITIVE_INFINITY } = this.options;
-    if (t_ms >= deafFromMs || cut.some((id) => this.capture.nodes[String(id)] === src)) return false;
+    const { cut = [], dropFromMs = Number.POSITIVE_INFINITY } = this.options;
+    if (t_ms >= dropFromMs || cut.some((id) => this.capture.nodes[String(id)] === src)) return false;
     return dst.includes(this.address) || !dst.some((to) => Object.values(this.capture.nodes).includes(to));
   }
 

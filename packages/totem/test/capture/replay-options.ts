@@ -21,7 +21,7 @@ export interface ReplayOptions {
   /** Nodes that are cut off; the capture shows their packets all the same. */
   readonly cut?: readonly number[];
   /** The time from which the process, about to leave, no longer reads its socket. */
-  readonly deafFromMs?: number;
+  readonly dropFromMs?: number;
   /** token.seq of the last visits before the replay, which follow the idle period at `ring.messages`. */
   readonly recent?: readonly number[];
   /** Messages from before the replay that the node has not received. */

@@ -92,7 +92,7 @@ describe("the accelerated ring (spec totem 20)", () => {
     node.start();
     network.runUntil(() => network.isRing([1]), 1000);
     expect(lines()).toEqual([
-      "warning accelerated_window 10 is ignored: with miss_count_const 2 others ask again for packets that are still on their way; it takes at least 3.",
+      "warning accelerated_window 10 is ignored: it requires a miss_count_const of at least 3, but that is 2.",
     ]);
     node.totem.reconfigure(totemConfig(1, { ...settings, tokenTimeoutMs: 4000 }));
     expect(lines()).toHaveLength(1);

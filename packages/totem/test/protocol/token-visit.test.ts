@@ -249,7 +249,7 @@ describe("a message that nobody sends again", () => {
   it("is given up with the ring that counts it, as soon as a few rotations were silent", () => {
     const ring = visits(0, 1);
     expect(ring.ring.state).toBe("gather");
-    expect(ring.logs).toContain("error Nobody has message 1, forming new configuration.");
+    expect(ring.logs).toContain("error No member has message 1, forming new configuration.");
   });
 
   it("is waited for while others send: a lossy path lets short packets through, and long ones seldom", () => {

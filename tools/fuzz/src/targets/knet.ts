@@ -48,7 +48,7 @@ class Receiver {
           holds(offset >= 0 && offset + length <= bytes.length, "hands up more than there is");
         },
         reachable: () => undefined,
-        deaf: () => undefined,
+        oneWay: () => undefined,
         log: (_level, text) => holds(text.length < 1000, "a long line for the log"),
       },
     );

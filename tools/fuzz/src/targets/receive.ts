@@ -1,5 +1,5 @@
 import { type Authkey, authkeyFromBytes, createEnvelope } from "@corosync/crypto";
-import { PacketInlet } from "../internals.ts";
+import { PacketReceiver } from "../internals.ts";
 import { encapsulated, MEMBERSHIP_STATES, nodeIn, recordedPackets, type StateName } from "../ring-states.ts";
 import {
   decodeSteps,
@@ -51,8 +51,8 @@ const sealedBytes = new Uint8Array(65_536);
 /** A packet mutated before sealing imitates a faulty member; one mutated afterwards imitates an outsider. */
 const sealed: Entry = (node, packet, flags) => {
   let refusals = 0;
-  const inlet = new PacketInlet([], envelope);
-  inlet.receiver = {
+  const packets = new PacketReceiver([], envelope);
+  packets.receiver = {
     receive: (opened, from) => node.input(() => node.totem.receive(opened, from)),
     refused: (from, reason) => {
       holds(from === ATTACKER && reason.length > 0, "refuses a packet of nobody");
@@ -64,7 +64,7 @@ const sealed: Entry = (node, packet, flags) => {
     pathChanged: () => undefined,
   };
   if ((flags & PacketFlag.unsealed) !== 0) {
-    inlet.take(packet, 0, packet.length, ATTACKER);
+    packets.take(packet, 0, packet.length, ATTACKER);
     holds(refusals === 1, "a packet without seal is let in");
     return;
   }
@@ -72,7 +72,7 @@ const sealed: Entry = (node, packet, flags) => {
   const length = envelope.seal(packet, 0, packet.length, sealedBytes, 0);
   const altered = (flags & PacketFlag.altered) !== 0;
   if (altered) sealedBytes[(packet[0] ?? 0) % length]! ^= 1 << ((packet[1] ?? 0) & 7);
-  inlet.take(sealedBytes, 0, length, ATTACKER);
+  packets.take(sealedBytes, 0, length, ATTACKER);
   holds(
     refusals === (altered ? 1 : 0),
     altered ? "an altered packet is let in" : "a sealed packet is refused",

@@ -31,10 +31,10 @@ describe("a node that one member does not list (spec totem 6.7)", () => {
       expect(network.isRing([knows, lacks])).toBe(true);
       expect(rings(first) - before).toBeLessThanOrEqual(2);
       expect(warnings(first)).toEqual([
-        `warning Node ${id} can not join node ${lacks}, whose nodelist does not have it. Once it does, reload there.`,
+        `warning Node ${id} cannot join: it is not in the nodelist of node ${lacks}. Add it there and reload.`,
       ]);
       expect(warnings(second)).toEqual([
-        `warning Node ${id} is to join and is not in the nodelist of this node, which keeps it out of the ring.`,
+        `warning Node ${id} cannot join: it is not in the nodelist of this node. Add it here and reload.`,
       ]);
       second.memberIds = all;
       network.runUntil(() => network.isRing(all), 5_000, "a ring of three after the reload");
@@ -85,7 +85,7 @@ describe("a node that one member does not list (spec totem 6.7)", () => {
     network.run(60_000);
     expect(rings(first)).toBe(before);
     expect(warnings(first)).toEqual([
-      "warning Node 3 is heard here and not by node 2: is it in the nodelist there?",
+      "warning Node 3 reaches this node but not node 2. Check that it is in the nodelist there.",
     ]);
     second.memberIds = [1, 2, 3];
     network.runUntil(() => network.isRing([1, 2, 3]), 5000, "a ring of three");
@@ -114,7 +114,7 @@ function shareOfRing(network: VirtualNetwork, ids: readonly number[], forMs: num
 type Hears = (nodeId: number, sender: number) => boolean;
 
 /** Forms a ring, then lets `hears` decide which nodes hear each other. */
-function hardOfHearing(count: number, hears: Hears, likeC: readonly number[] = []): VirtualNetwork {
+function filteredNetwork(count: number, hears: Hears, likeC: readonly number[] = []): VirtualNetwork {
   const ids = Array.from({ length: count }, (_, i) => i + 1);
   const network = new VirtualNetwork(1);
   network.jitterMs = 0.3;
@@ -127,24 +127,24 @@ function hardOfHearing(count: number, hears: Hears, likeC: readonly number[] = [
 }
 
 describe("a node that is heard and hears nobody (spec totem 6.7)", () => {
-  it("costs the others a formation or two, is told of once, and comes back when it hears", () => {
-    for (const deaf of [1, 4]) {
-      const network = hardOfHearing(4, (id) => id !== deaf);
-      const others = [1, 2, 3, 4].filter((id) => id !== deaf);
+  it("costs the others a formation or two, is warning of once, and comes back when it hears", () => {
+    for (const oneWay of [1, 4]) {
+      const network = filteredNetwork(4, (id) => id !== oneWay);
+      const others = [1, 2, 3, 4].filter((id) => id !== oneWay);
       network.run(60_000);
       const other = network.nodes.get(others[0]!)!;
       expect(rings(other)).toBeLessThanOrEqual(4);
       expect(shareOfRing(network, others, 60_000)).toBe(1);
-      const told = `warning Node ${deaf} is heard but does not hear us: is its UDP port open there?`;
-      expect(warnings(other)).toEqual([told]);
+      const warning = `warning Node ${oneWay} reaches this node but does not receive our packets. Check that its UDP port is open there.`;
+      expect(warnings(other)).toEqual([warning]);
       network.filter = () => true;
       network.runUntil(() => network.isRing([1, 2, 3, 4]), 2000, "a ring of all");
-      expect(other.logs).toContain(`notice Node ${deaf} hears us.`);
+      expect(other.logs).toContain(`notice Node ${oneWay} receives our packets again.`);
     }
   });
 
   it("does not hold up others that leave and come", () => {
-    const network = hardOfHearing(5, (id) => id !== 5);
+    const network = filteredNetwork(5, (id) => id !== 5);
     network.run(30_000);
     const third = network.nodes.get(3)!;
     third.totem.leave();
@@ -155,15 +155,15 @@ describe("a node that is heard and hears nobody (spec totem 6.7)", () => {
   });
 
   it("is given up at once where a C member calls it again and again", () => {
-    const network = hardOfHearing(4, (id) => id !== 4, [1]);
+    const network = filteredNetwork(4, (id) => id !== 4, [1]);
     network.run(60_000);
     expect(shareOfRing(network, [1, 2, 3], 60_000)).toBeGreaterThan(0.8);
   });
 });
 
 describe("nodes that do not all hear each other (spec totem 6.7)", () => {
-  const pairs = (...apart: readonly (readonly [number, number])[]): Hears => {
-    return (id, sender) => !apart.some((pair) => pair.includes(id) && pair.includes(sender));
+  const pairs = (...cuts: readonly (readonly [number, number])[]): Hears => {
+    return (id, sender) => !cuts.some((pair) => pair.includes(id) && pair.includes(sender));
   };
   it.each([
     ["two of five", pairs([1, 2]), 4],
@@ -174,7 +174,7 @@ describe("nodes that do not all hear each other (spec totem 6.7)", () => {
   ] as readonly (readonly [string, Hears, number])[])(
     "agree on a ring of most of them, which stays, and are one again: %s",
     (_, hears, size) => {
-      const network = hardOfHearing(5, hears);
+      const network = filteredNetwork(5, hears);
       network.run(60_000);
       const ring = [...network.nodes.values()]
         .map(({ totem }) => totem.members)

@@ -4,7 +4,7 @@ import { RingError } from "./ring-error.ts";
 type Listener = (event: RingEvent) => void;
 
 /** Queues events for iteration until the first listener is added, then passes them to the listeners. */
-export class EventOutlet {
+export class EventDispatcher {
   readonly #queue: EventQueue;
   readonly #listeners = { message: new Set<Listener>(), membership: new Set<Listener>() };
   #mode: "waiting" | "iterated" | "flushing" | "listened" = "waiting";

@@ -11,7 +11,7 @@ const REMOVED_MAX = 1024;
  * Takes packets from the sockets of a transport, and opens those that are sealed. Packets of blocked nodes and of
  * nodes that were removed from the member list are dropped.
  */
-export class PacketInlet {
+export class PacketReceiver {
   private readonly span = new ByteSpan(new Uint8Array(0));
   private readonly opened: ByteSpan | null;
   private blocked: readonly number[] = [];

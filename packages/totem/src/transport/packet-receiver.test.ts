@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect, it } from "vitest";
-import { PendingDiscard } from "./packet-inlet.ts";
+import { PendingDiscard } from "./packet-receiver.ts";
 
 /** Offers one packet in each of `turns` turns, and returns how many are discarded. */
 async function thrownAway(discard: PendingDiscard, turns: number): Promise<number> {
