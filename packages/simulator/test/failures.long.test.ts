@@ -33,7 +33,7 @@ describe("failures (spec totem 19)", { timeout: 240_000 }, () => {
     },
   );
 
-  // `npm run bench:faults -- --endurance` runs a whole day.
+  // `npm run bench -- faults --endurance` runs a whole day.
   it("exclude no node in half an hour of 5 % loss and 100 ms of jitter", async () => {
     const { rings, tokens } = await playScenario({
       profile: { failureTimeoutMs: 800 },

@@ -115,7 +115,7 @@ export class BenchCluster implements AsyncDisposable {
   }
 
   /** Benchmarks libcmap requests and connections on the sending node. @returns the output of cmap-bench */
-  async askMap(seconds: number): Promise<string> {
+  async measureCmap(seconds: number): Promise<string> {
     const program = await compileCProgram("cmap-bench");
     const args = ["--seconds", String(seconds), "--warmup", String(WARMUP_SECONDS)];
     return this.lab.host(SENDER_HOST).run([program, ...args]);

@@ -13,10 +13,10 @@ export const KIND_NAMES: Readonly<Record<DaemonKind, string>> = { ts: "ours", c:
 /** Options that give our daemon the priority that C takes by default (spec config-and-tools 10.5). */
 export const REAL_TIME = { realTimePriority: 99 } as const;
 
-/** Reads the calls per second for each kind of request from a client's `result WAY CALLS SECONDS` lines. */
-export function ratesIn(output: string): [way: string, perSecond: number][] {
-  return [...output.matchAll(/^result (\S+) (\d+) ([\d.]+)$/gm)].map(([, way, calls, seconds]) => [
-    way!,
+/** Reads the calls per second for each kind of request from a client's `result OPERATION CALLS SECONDS` lines. */
+export function ratesIn(output: string): [operation: string, perSecond: number][] {
+  return [...output.matchAll(/^result (\S+) (\d+) ([\d.]+)$/gm)].map(([, operation, calls, seconds]) => [
+    operation!,
     Number(calls) / Number(seconds),
   ]);
 }

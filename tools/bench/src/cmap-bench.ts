@@ -2,7 +2,7 @@
  * cmap-bench --seconds S [--warmup S] [--tracked N]
  *
  * Sends requests to the configuration map as fast as one client can, and prints a line for each kind of request:
- *   result WAY CALLS SECONDS
+ *   result OPERATION CALLS SECONDS
  * `get` and `set` wait for each response; `get-pipelined` and `set-pipelined` keep many requests in flight; `tracked`
  * sets N tracked keys in turn and counts the resulting events.
  * This is the counterpart of tools/lab/c/cmap-bench.c, which has the first two.
@@ -17,7 +17,12 @@ const IN_FLIGHT = 512;
 /** Makes one round of calls and returns their number. */
 type Round = () => Promise<number>;
 
-async function measure(way: string, round: Round, seconds: number, warmupSeconds: number): Promise<void> {
+async function measure(
+  operation: string,
+  round: Round,
+  seconds: number,
+  warmupSeconds: number,
+): Promise<void> {
   const warm = performance.now() + warmupSeconds * 1000;
   while (performance.now() < warm) await round();
   let calls = 0;
@@ -25,7 +30,7 @@ async function measure(way: string, round: Round, seconds: number, warmupSeconds
   const end = start + seconds * 1000;
   while (performance.now() < end) calls += await round();
   const elapsedSeconds = (performance.now() - start) / 1000;
-  process.stdout.write(`result ${way} ${calls} ${elapsedSeconds.toFixed(6)}\n`);
+  process.stdout.write(`result ${operation} ${calls} ${elapsedSeconds.toFixed(6)}\n`);
 }
 
 /** A round of 64 sequential calls. The clock is read only between rounds. */
@@ -47,17 +52,17 @@ function pipelined(call: (i: number) => Promise<unknown>): Round {
 async function tracked(cmap: Cmap, count: number): Promise<Round> {
   const names = Array.from({ length: count }, (_, i) => `bench.tracked.${i}`);
   const tracking = await cmap.track(names);
-  let told = 0;
+  let events = 0;
   let wanted = 0;
   let reached: () => void = () => undefined;
   const countOne = () => {
-    if (++told === wanted) reached();
+    if (++events === wanted) reached();
   };
   for (const type of ["add", "modify", "delete"] as const) tracking.on(type, countOne);
   let next = 0;
   let value = 0;
   return async () => {
-    wanted = told + IN_FLIGHT;
+    wanted = events + IN_FLIGHT;
     const all = new Promise<void>((resolve) => {
       reached = resolve;
     });
@@ -78,11 +83,11 @@ await using cluster = await connect({ services: ["cmap"] });
 const { cmap } = cluster;
 await cmap.set(KEY, "u32", 0);
 let value = 0;
-const ways: readonly (readonly [string, Round])[] = [
+const operations: readonly (readonly [string, Round])[] = [
   ["get", sequential(() => cmap.get(KEY))],
   ["set", sequential(() => cmap.set(KEY, "u32", value++ >>> 0))],
   ["get-pipelined", pipelined(() => cmap.get(KEY))],
   ["set-pipelined", pipelined(() => cmap.set(KEY, "u32", value++ >>> 0))],
   ["tracked", await tracked(cmap, trackedKeys)],
 ];
-for (const [way, round] of ways) await measure(way, round, seconds, warmup);
+for (const [operation, round] of operations) await measure(operation, round, seconds, warmup);

@@ -24,8 +24,8 @@ async function measure(count: number, intervalMs: number): Promise<void> {
   const latencies: number[] = [];
   const startMs = performance.now();
   for (let i = 1; i <= count; i++) {
-    const restMs = startMs + i * intervalMs - performance.now();
-    if (restMs > 0) await pause(restMs);
+    const waitMs = startMs + i * intervalMs - performance.now();
+    if (waitMs > 0) await pause(waitMs);
     const start = performance.now();
     const delivered = new Promise<void>((resolve) => {
       deliver = resolve;

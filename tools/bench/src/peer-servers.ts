@@ -1,7 +1,15 @@
+import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import type { Host, Lab, LabProcess } from "@corosync/lab";
 
 const LIMIT = { timeoutMs: 60_000 };
+
+/** Whether a program is installed. Prints a note if it is not. */
+export function isInstalled(program: string): boolean {
+  const found = spawnSync(program, ["--version"]).error === undefined;
+  if (!found) console.error(`skipping ${program}: it is not installed`);
+  return found;
+}
 
 /** Starts a NATS server with JetStream on every host. Resolves when they have a leader. */
 export async function startNatsServers({ hosts }: Lab): Promise<LabProcess[]> {

@@ -7,7 +7,7 @@ export interface Sample {
 
 /** The middle value, or the mean of the two in the middle. @throws RangeError for no values. */
 export function median(values: readonly number[]): number {
-  if (values.length === 0) throw new RangeError("median of nothing");
+  if (values.length === 0) throw new RangeError("cannot take the median of an empty list");
   const sorted = [...values].sort((a, b) => a - b);
   const middle = sorted.length >> 1;
   return sorted.length % 2 === 1 ? sorted[middle]! : (sorted[middle - 1]! + sorted[middle]!) / 2;

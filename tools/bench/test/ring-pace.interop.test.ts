@@ -6,7 +6,7 @@ it("the ring keeps its pace beside clients that join and die, never read, or are
 }, async () => {
   const pace = await measurePace(3, 1);
   const said = JSON.stringify(pace, null, 1);
-  for (const load of ["mortal", "readers", "sleepers", "crowd"] as const) {
+  for (const load of ["churn", "readers", "stalled", "groups"] as const) {
     // The token keeps four fifths of its pace if node 1 has its own processor, and under half if all share one.
     expect(keptPace(pace, load), said).toBeGreaterThan(0.5);
     const idle = pace.samples.filter((sample) => sample.load === load && sample.donePerSecond === 0);

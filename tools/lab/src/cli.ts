@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { Command } from "@commander-js/extra-typings";
 import { daemonCommand } from "./daemon-node.ts";
 import { createLab, openLab } from "./lab.ts";
-import { list, number, pair, runProgram, whole, word } from "./lab-program.ts";
+import { integer, list, number, oneOf, pair, runProgram } from "./lab-program.ts";
 import { removeDeadLabs, removeLab } from "./lab-removal.ts";
 import { listLabNames, readLabState } from "./lab-state.ts";
 import { labPrerequisites } from "./prerequisites.ts";
@@ -13,7 +13,7 @@ import { labPrerequisites } from "./prerequisites.ts";
 const program = new Command("lab")
   .description("Hosts in network namespaces, for daemons of both kinds")
   .enablePositionalOptions();
-const hostNumber = whole(1, 250);
+const hostNumber = integer(1, 250);
 
 program
   .command("check")
@@ -46,7 +46,7 @@ program
   });
 program
   .command("config <name>")
-  .argument("[transport]", "udpu, udp or knet", word("udpu", "udp", "knet"), "udpu" as const)
+  .argument("[transport]", "udpu, udp or knet", oneOf("udpu", "udp", "knet"), "udpu" as const)
   .argument("[key=value...]", "keys of the totem section", (text, before: [string, string][] = []) => [
     ...before,
     pair("=")(text),
@@ -58,7 +58,7 @@ program
 program
   .command("start <name>")
   .argument("<host>", "its number", hostNumber)
-  .argument("<kind>", "c or ts", word("c", "ts"))
+  .argument("<kind>", "c or ts", oneOf("c", "ts"))
   .description("start a daemon; its output goes to the file that is printed")
   .action((name, number, kind) => {
     const host = openLab(name).host(number);

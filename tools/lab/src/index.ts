@@ -14,7 +14,7 @@ export { CommandError, type ExecuteOptions, execute } from "./execute.ts";
 export { Host } from "./host.ts";
 export { createLab, Lab, type LabOptions, openLab } from "./lab.ts";
 export { LabProcess, type ProcessExit } from "./lab-process.ts";
-export { labProgram, list, number, pair, runProgram, whole, word } from "./lab-program.ts";
+export { integer, labProgram, list, number, oneOf, pair, runProgram } from "./lab-program.ts";
 export { removeDeadLabs, removeLab } from "./lab-removal.ts";
 export { LineLog, WaitError, type WaitOptions } from "./line-log.ts";
 export { loggedAtMs, type RingView } from "./membership-log.ts";

@@ -1,11 +1,11 @@
 import { expect, it } from "vitest";
-import { labProgram, list, number, pair, runProgram, whole, word } from "./lab-program.ts";
+import { integer, labProgram, list, number, oneOf, pair, runProgram } from "./lab-program.ts";
 
 it.each([
   ["1.5", number(0, 2), 1.5],
-  ["2", whole(1, 2), 2],
-  ["knet", word("udpu", "knet"), "knet"],
-  ["3,8", list(whole(3, 200)), [3, 8]],
+  ["2", integer(1, 2), 2],
+  ["knet", oneOf("udpu", "knet"), "knet"],
+  ["3,8", list(integer(3, 200)), [3, 8]],
   ["window_size=300", pair("="), ["window_size", "300"]],
 ])("reads %s", (text, read: (text: string) => unknown, value) => expect(read(text)).toEqual(value));
 
@@ -13,10 +13,10 @@ it.each([
   ["", number(0, 1)],
   ["x", number(0, 1)],
   ["-1", number(0, 1)],
-  ["1.5", whole(1, 2)],
-  ["3", whole(1, 2)],
-  ["udp", word("udpu", "knet")],
-  ["3,", list(whole(3, 200))],
+  ["1.5", integer(1, 2)],
+  ["3", integer(1, 2)],
+  ["udp", oneOf("udpu", "knet")],
+  ["3,", list(integer(3, 200))],
   ["window_size", pair("=")],
   ["window_size=", pair("=")],
 ])("refuses %j", (text, read: (text: string) => unknown) =>

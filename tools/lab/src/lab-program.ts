@@ -5,7 +5,7 @@ import { labPrerequisites } from "./prerequisites.ts";
 export function labProgram(name: string): Command {
   return new Command(name).allowExcessArguments(false).hook("preAction", (program) => {
     const missing = labPrerequisites();
-    if (missing.length > 0) program.error(`this machine cannot run it:\n${missing.join("\n")}`);
+    if (missing.length > 0) program.error(`missing prerequisites:\n${missing.join("\n")}`);
   });
 }
 
@@ -20,29 +20,29 @@ export async function runProgram(program: { name(): string; parseAsync(): Promis
 }
 
 /** Returns a parser for a number within a range. */
-export function number(least: number, most: number): (text: string) => number {
+export function number(min: number, max: number): (text: string) => number {
   return (text) => {
     const value = Number(text);
-    if (text !== "" && value >= least && value <= most) return value;
-    throw new InvalidArgumentError(`"${text}" is no number from ${least} to ${most}.`);
+    if (text !== "" && value >= min && value <= max) return value;
+    throw new InvalidArgumentError(`"${text}" is not a number between ${min} and ${max}.`);
   };
 }
 
-/** Returns a parser for a whole number within a range. */
-export function whole(least: number, most: number): (text: string) => number {
-  const read = number(least, most);
+/** Returns a parser for an integer within a range. */
+export function integer(min: number, max: number): (text: string) => number {
+  const read = number(min, max);
   return (text) => {
     if (Number.isInteger(read(text))) return read(text);
-    throw new InvalidArgumentError(`"${text}" is no whole number.`);
+    throw new InvalidArgumentError(`"${text}" is not an integer.`);
   };
 }
 
-/** Returns a parser that accepts one of these words. */
-export function word<Word extends string>(...words: readonly Word[]): (text: string) => Word {
+/** Returns a parser that accepts one of these choices. */
+export function oneOf<Choice extends string>(...choices: readonly Choice[]): (text: string) => Choice {
   return (text) => {
-    const found = words.find((each) => each === text);
+    const found = choices.find((each) => each === text);
     if (found !== undefined) return found;
-    throw new InvalidArgumentError(`"${text}" is none of ${words.join(", ")}.`);
+    throw new InvalidArgumentError(`"${text}" is not one of ${choices.join(", ")}.`);
   };
 }
 
@@ -51,11 +51,11 @@ export function list<Value>(read: (text: string) => Value): (text: string) => Va
   return (text) => text.split(",").map(read);
 }
 
-/** Returns a parser for two words joined by a separator, such as `KEY=VALUE`. */
+/** Returns a parser for two values joined by a separator, such as `KEY=VALUE`. */
 export function pair(separator: string): (text: string) => [string, string] {
   return (text) => {
     const [first, second, ...more] = text.split(separator);
     if (first && second && more.length === 0) return [first, second];
-    throw new InvalidArgumentError(`"${text}" is not two words with ${separator} between.`);
+    throw new InvalidArgumentError(`"${text}" is not of the form A${separator}B.`);
   };
 }

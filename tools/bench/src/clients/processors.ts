@@ -19,7 +19,17 @@ export function keepOnProcessor(pid: number, processor: number): void {
 
 /** Starts a low-priority busy loop on a processor. It takes only a few percent from other processes there. */
 export function keepBusy(processor: number, host: Host): void {
-  const whileWeLive = 'while kill -0 "$PPID"; do :; done';
-  const command = ["taskset", "--cpu-list", String(processor), "nice", "-n", "19", "sh", "-c", whileWeLive];
-  host.spawn(command, `what keeps processor ${processor} busy`);
+  const untilParentExits = 'while kill -0 "$PPID"; do :; done';
+  const command = [
+    "taskset",
+    "--cpu-list",
+    String(processor),
+    "nice",
+    "-n",
+    "19",
+    "sh",
+    "-c",
+    untilParentExits,
+  ];
+  host.spawn(command, `busy loop on processor ${processor}`);
 }

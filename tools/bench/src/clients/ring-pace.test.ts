@@ -4,24 +4,24 @@ import { keptPace, paceSamples, paceTables } from "./ring-pace.ts";
 
 it("reads what the client prints, and takes the median of what each round kept", () => {
   const output = [
-    "result mortal 6000.0 3000.0 80.4",
-    "result crowd 8000.0 4000.0 900.0",
+    "result churn 6000.0 3000.0 80.4",
+    "result groups 8000.0 4000.0 900.0",
     "noise",
     "result readers 7000.0 6300.0 990.0",
-    "result sleepers 7000.0 7000.0 1000.0",
-    // The machine has become slower, and is faster again while the third crowd is there.
-    "result crowd 4000.0 3000.0 800.0",
-    "result crowd 4000.0 8000.0 700.0",
+    "result stalled 7000.0 7000.0 1000.0",
+    // The machine has become slower, and is faster again while the third groups is there.
+    "result groups 4000.0 3000.0 800.0",
+    "result groups 4000.0 8000.0 700.0",
   ];
   const samples = paceSamples(output.join("\n"));
   expect(samples).toHaveLength(6);
   expect(samples[0]).toEqual({
-    load: "mortal",
+    load: "churn",
     alonePerSecond: 6000,
     besidePerSecond: 3000,
     donePerSecond: 80.4,
   });
-  expect(keptPace({ samples }, "crowd")).toBeCloseTo(0.75);
+  expect(keptPace({ samples }, "groups")).toBeCloseTo(0.75);
   const { rotations, done } = paceTables({ samples });
   expect(sampleCells("", rotations)[1]!.slice(1)).toEqual(["3 000", "6 000", "0.50"]);
   expect(sampleCells("", done)[2]!.slice(1)).toEqual(["800 (700..900)"]);

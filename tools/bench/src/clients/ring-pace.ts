@@ -1,14 +1,15 @@
 import { resolve } from "node:path";
 import { createLab, type Lab } from "@corosync/lab";
+import { inTurns } from "../bench-command.ts";
 import { median, type Sample } from "../sample-table.ts";
 import { keepBusy, keepOnProcessor, usableProcessors } from "./processors.ts";
 
 /** The client loads and their titles, in the order of the table. */
 const LOADS = {
-  mortal: "beside a client that joins and dies in a loop",
+  churn: "beside a client that joins and dies in a loop",
   readers: "beside 20 clients of a group that gets 1,000 messages of 1 kB a second",
-  sleepers: "the same, and none of the 20 ever reads",
-  crowd: "beside 1,000 clients in 50 groups, a message a second each",
+  stalled: "the same, and none of the 20 ever reads",
+  groups: "beside 1,000 clients in 50 groups, a message a second each",
 } as const;
 
 export type ClientLoad = keyof typeof LOADS;
@@ -32,16 +33,12 @@ export interface RingPace {
 const NODES = [1, 2, 3];
 const START_MS = 60_000;
 /** The idle rotations before the token is held: about a second, so that the clients do not set its pace. */
-const ROTATIONS_UNTIL_REST = 10_000;
+const ROTATIONS_UNTIL_HOLD = 10_000;
 
 /** Measures the token's pace on three of our daemons at their default priority, with clients on node 1. */
-export async function measurePace(
-  rounds: number,
-  seconds: number,
-  note: (line: string) => void = () => undefined,
-): Promise<RingPace> {
+export async function measurePace(rounds: number, seconds: number): Promise<RingPace> {
   await using lab = await createLab(undefined, { hostCount: NODES.length });
-  lab.writeConfig({ realTime: true, totem: { seqno_unchanged_const: ROTATIONS_UNTIL_REST } });
+  lab.writeConfig({ realTime: true, totem: { seqno_unchanged_const: ROTATIONS_UNTIL_HOLD } });
   for (const host of lab.hosts) host.start("ts");
   await Promise.all(lab.hosts.map((host) => host.node.waitForMembers(NODES, START_MS)));
   shareProcessors(lab);
@@ -49,9 +46,8 @@ export async function measurePace(
   const before = formed();
   const client = [process.execPath, resolve(import.meta.dirname, "../../dist/clients/clients-bench.js")];
   const samples: PaceSample[] = [];
-  for (let round = 1; round <= rounds; round++) {
-    note(`round ${round} of ${rounds}`);
-    const output = await lab.host(1).run([...client, "--seconds", String(seconds)], { timeoutMs: 120_000 });
+  for (const host of inTurns(rounds, [lab.host(1)])) {
+    const output = await host.run([...client, "--seconds", String(seconds)], { timeoutMs: 120_000 });
     samples.push(...paceSamples(output));
   }
   return { samples, lostRings: formed() - before };
@@ -71,7 +67,7 @@ function shareProcessors(lab: Lab): void {
 
 /** Parses the client's `result LOAD ALONE BESIDE DONE` lines. */
 export function paceSamples(output: string): PaceSample[] {
-  const lines = output.matchAll(/^result (mortal|readers|sleepers|crowd) ([\d.]+) ([\d.]+) ([\d.]+)$/gm);
+  const lines = output.matchAll(/^result (churn|readers|stalled|groups) ([\d.]+) ([\d.]+) ([\d.]+)$/gm);
   return [...lines].map(([, load, alone, beside, done]) => ({
     load: load as ClientLoad,
     alonePerSecond: Number(alone),

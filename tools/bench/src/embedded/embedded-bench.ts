@@ -21,23 +21,23 @@ const cluster = await openCluster(thread === "own" ? module : (await import(modu
 const group = await cluster.cpg.join("bench");
 
 /** Counts taken from the group's events. */
-const told = { own: 0, members: 0, left: 0 };
+const counts = { own: 0, members: 0, left: 0 };
 let wake: () => void = () => undefined;
 void follow();
 
 async function follow(): Promise<void> {
   for await (const event of group) {
-    if (event.type === "message") told.own++;
+    if (event.type === "message") counts.own++;
     else if (event.type === "membership") {
-      told.members = event.members.length;
-      told.left += event.left.length;
+      counts.members = event.members.length;
+      counts.left += event.left.length;
     }
     wake();
   }
 }
 
-async function until(isSo: () => boolean): Promise<void> {
-  while (!isSo())
+async function until(condition: () => boolean): Promise<void> {
+  while (!condition())
     await new Promise<void>((resolve) => {
       wake = resolve;
     });
@@ -47,9 +47,9 @@ async function latencyMs(sender: CpgGroup): Promise<number> {
   const times: number[] = [];
   for (let count = 0; count < WARMUP_MESSAGES + MESSAGES; count++) {
     const startMs = performance.now();
-    const next = told.own + 1;
+    const next = counts.own + 1;
     await sender.multicast(new Uint8Array(64));
-    await until(() => told.own === next);
+    await until(() => counts.own === next);
     times.push(performance.now() - startMs);
   }
   return median(times.slice(WARMUP_MESSAGES));
@@ -57,17 +57,17 @@ async function latencyMs(sender: CpgGroup): Promise<number> {
 
 async function messagesPerSecond(sender: CpgGroup, sizeBytes: number): Promise<number> {
   const bytes = new Uint8Array(sizeBytes);
-  const before = told.own;
+  const before = counts.own;
   const startMs = performance.now();
   let sent = 0;
   for (; performance.now() < startMs + SENDING_MS; sent++) await sender.multicast(bytes);
-  await until(() => told.own === before + sent);
+  await until(() => counts.own === before + sent);
   return (sent * 1000) / (performance.now() - startMs);
 }
 
 if (nodeId === "1") {
   const column = thread === "own" ? "a thread of its own" : "the program's thread";
-  await until(() => told.members === 2);
+  await until(() => counts.members === 2);
   const samples: Sample[] = [
     { row: "a message of 64 B, back at its sender, ms", column, value: await latencyMs(group) },
   ];
@@ -81,7 +81,7 @@ if (nodeId === "1") {
   while (performance.now() < endMs);
   // Wait for the events that queued up during the computation, and for a new ring to form.
   await new Promise((resolve) => setTimeout(resolve, 1500));
-  samples.push({ row: "lost members when it computes for 8 s", column, value: told.left });
+  samples.push({ row: "lost members when it computes for 8 s", column, value: counts.left });
   console.log(JSON.stringify(samples));
   await cluster.close();
 }

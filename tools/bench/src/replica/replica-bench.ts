@@ -1,8 +1,8 @@
 /**
  * replica-bench map [DIRECTORY] | embedded NODE ADDRESS... | nats | etcd
  *
- * Opens a store and prints "ready". For each line "set WRITERS SECONDS", "read READERS SECONDS" or "steady RATE SECONDS"
- * of its input it works for so long, and prints "rate" with the result as JSON.
+ * Opens a store and prints "ready". For each line "set WRITERS SECONDS", "read READERS SECONDS" or "steady RATE
+ * SECONDS" of its input it works for so long, and prints "rate" with the result as JSON.
  */
 import { createInterface } from "node:readline";
 import { connect } from "@corosync/client";
@@ -13,22 +13,22 @@ import { EtcdStore } from "./etcd-store.ts";
 import { openNatsStore } from "./nats-store.ts";
 import { measureCalls, type SharedStore, writeSteadily } from "./write-load.ts";
 
-const [kind, ...words] = process.argv.slice(2);
+const [kind, ...args] = process.argv.slice(2);
 
 async function open(): Promise<SharedStore> {
   if (kind === "nats") return openNatsStore();
   if (kind === "etcd") return new EtcdStore();
   if (kind === "embedded") {
-    const members = words.slice(1).map((address, i) => ({ nodeId: i + 1, addresses: [address] }));
+    const members = args.slice(1).map((address, i) => ({ nodeId: i + 1, addresses: [address] }));
     const options = {
-      nodeId: Number(words[0]),
+      nodeId: Number(args[0]),
       members,
       transport: udpu({ port: 5415 }),
       ringIdDirectory: "/run",
     };
     return replicatedMap(await openCluster(options), "embedded");
   }
-  const [storage] = words;
+  const [storage] = args;
   const cluster = await connect();
   return storage === undefined
     ? replicatedMap(cluster, "memory")

@@ -1,5 +1,5 @@
 /**
- * The programs of `npm run bench:join`. They print their figures as lines of JSON.
+ * The programs of `npm run bench -- join`. They print their figures as lines of JSON.
  *
  *     state-bench fill MEGABYTES       fills the map, prints "ready", and serves a file of the same size over TCP
  *     state-bench write                writes one value after the other, and reports on each line of its input

@@ -117,9 +117,9 @@ export class RingCluster implements AsyncDisposable {
   async loaded(senders: number, sizeBytes: number, seconds: number): Promise<number | undefined> {
     const client = await clientCommand(this.contender.kind, "cpg-bench");
     // Allow time for the clients to start, so that all of them are sending in the last second.
-    const wholeSeconds = seconds + (senders - 1) * 0.5;
-    const args = ["--size", String(sizeBytes), "--seconds", String(wholeSeconds)];
-    const timeoutMs = wholeSeconds * 1000 + RING_LIMIT_MS;
+    const totalSeconds = seconds + (senders - 1) * 0.5;
+    const args = ["--size", String(sizeBytes), "--seconds", String(totalSeconds)];
+    const timeoutMs = totalSeconds * 1000 + RING_LIMIT_MS;
     let firstEndMs = Number.POSITIVE_INFINITY;
     const arrivals = await this.watchTokens(async () => {
       const runs = this.members.slice(0, senders).map(async (number) => {
@@ -157,7 +157,7 @@ export class RingCluster implements AsyncDisposable {
   }
 
   /** Lets the cluster settle. The pause is random, so that the idle token may be anywhere in its cycle. */
-  async rest(): Promise<void> {
+  async settle(): Promise<void> {
     await pause(500 + Math.random() * 300);
   }
 

@@ -24,7 +24,7 @@ const SINGLE_MESSAGES = 5;
 /** How often each node is lost in each way, in each round. */
 const LOSSES = 3;
 /** The number of node losses after which V8 has compiled the synchronization code. */
-const YOUNG_LOSSES = 10;
+const WARM_UP_LOSSES = 10;
 /** Longer than the rotations after a message and the hold that follows. */
 const SINGLE_PAUSE_MS = 1000;
 
@@ -36,7 +36,7 @@ export async function measureRound(
 ): Promise<RingMeasures> {
   await using cluster = new RingCluster(lab, contender, token);
   const { startedMs, upMs, formedMs } = await cluster.startAll();
-  await cluster.rest();
+  await cluster.settle();
   if (members > 0) return await synchronizations(lab, cluster, members);
 
   const ringsBefore = cluster.ringCount;
@@ -62,7 +62,7 @@ export async function measureRound(
     "all start: from the start of the processes": formedMs - startedMs,
     "one joins: from its interface up to the ring of all": median(join),
     "one is killed: to the ring of the others": median(failover),
-    "one is told to end: to the ring of the others": median(leave),
+    "one gets SIGTERM: to the ring of the others": median(leave),
     "a message on an idle ring, back at its sender": idleLatency,
     "token rotation, one client sending": loadedRotation,
     "token rotation, clients on all nodes sending": fullRotation,
@@ -73,30 +73,30 @@ export async function measureRound(
 /** Measures synchronization while the last node, with its group members, is cut off and comes back. */
 async function synchronizations(lab: Lab, cluster: RingCluster, members: number): Promise<RingMeasures> {
   await cluster.joinMembers(members);
-  const parted: number[] = [];
+  const partitioned: number[] = [];
   const merged: number[] = [];
   const all = [...cluster.others, cluster.last];
-  for (let loss = 0; loss < YOUNG_LOSSES + LOSSES; loss++) {
-    await cluster.rest();
+  for (let loss = 0; loss < WARM_UP_LOSSES + LOSSES; loss++) {
+    await cluster.settle();
     await lab.cut(cluster.others, [cluster.last]);
-    parted.push(await cluster.synchronized(cluster.others));
+    partitioned.push(await cluster.synchronized(cluster.others));
     await cluster.synchronized([cluster.last]);
-    await cluster.rest();
+    await cluster.settle();
     await lab.heal();
     merged.push(await cluster.synchronized(all));
   }
   return {
-    "one was cut off: the first synchronizations of a young cluster": median(parted.slice(0, LOSSES)),
+    "one was cut off: the first synchronizations of a young cluster": median(partitioned.slice(0, LOSSES)),
     "it came back: the first synchronizations of a young cluster": median(merged.slice(0, LOSSES)),
-    "one was cut off: synchronization after ten such changes": median(parted.slice(YOUNG_LOSSES)),
-    "it came back: synchronization after ten such changes": median(merged.slice(YOUNG_LOSSES)),
+    "one was cut off: synchronization after ten such changes": median(partitioned.slice(WARM_UP_LOSSES)),
+    "it came back: synchronization after ten such changes": median(merged.slice(WARM_UP_LOSSES)),
   };
 }
 
 async function returnOfLast(cluster: RingCluster): Promise<number> {
   cluster.start(cluster.last);
   const formedMs = await cluster.formed([...cluster.others, cluster.last]);
-  await cluster.rest();
+  await cluster.settle();
   return formedMs - cluster.upMs(cluster.last);
 }
 
@@ -106,6 +106,6 @@ async function lossOfLast(cluster: RingCluster, signal: "SIGKILL" | "SIGTERM"): 
     cluster.node(cluster.last).kill(signal),
     cluster.formed(cluster.others),
   ]);
-  await cluster.rest();
+  await cluster.settle();
   return formedMs - fromMs;
 }

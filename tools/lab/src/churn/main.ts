@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-import { labProgram, list, number, runProgram, whole } from "../lab-program.ts";
+import { integer, labProgram, list, number, runProgram } from "../lab-program.ts";
 import { runChurn } from "./churn-run.ts";
 import { judgeChurn } from "./verdict.ts";
 
@@ -8,7 +8,7 @@ const program = labProgram("npm run churn --")
   .option(
     "--warm-up <count>",
     "of changes before that, ten a second, that are not judged",
-    whole(0, 1e6),
+    integer(0, 1e6),
     3000,
   )
   .option("--minutes <count>", "of membership changes", positive, 60)
@@ -18,7 +18,7 @@ const program = labProgram("npm run churn --")
   .option(
     "--collect <daemons>",
     "of 1, 2 and 3, that collect garbage before each sample; 0: none",
-    list(whole(0, 3)),
+    list(integer(0, 3)),
     [1],
   )
   .option("--most <MB>", "that a daemon at rest may have in memory", positive, 120)

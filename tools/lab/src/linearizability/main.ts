@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-import { labProgram, number, runProgram, whole } from "../lab-program.ts";
+import { integer, labProgram, number, runProgram } from "../lab-program.ts";
 import { runLinearizability } from "./run.ts";
 
 const program = labProgram("npm run test:linearizability --")
@@ -7,7 +7,7 @@ const program = labProgram("npm run test:linearizability --")
     "Reads and writes of a replicated map under kills, pauses, partitions, wrong clocks and power cuts",
   )
   .option("--minutes <count>", "length of the run", number(0, 120), 10)
-  .option("--seed <number>", "chooses the faults", whole(0, 2 ** 32 - 1), 1)
+  .option("--seed <number>", "chooses the faults", integer(0, 2 ** 32 - 1), 1)
   .option("--c-daemons", "run on C Corosync", false)
   .option("--memory", "keep the map in memory, and never cut the power of all hosts", false)
   .action(async ({ minutes, seed, cDaemons, memory }) => {

@@ -1,15 +1,20 @@
 #!/usr/bin/env node
 import { join } from "node:path";
-import { labProgram, number, runProgram, whole, word } from "../lab-program.ts";
+import { integer, labProgram, number, oneOf, runProgram } from "../lab-program.ts";
 import { runStress } from "./stress-run.ts";
 
 const program = labProgram("npm run stress --")
   .option("--minutes <count>", "of faults in each run", number(0, 10_000), 5)
-  .option("--runs <count>", "runs, each with the seed after the last one's", whole(1, 10_000), 1)
-  .option("--seed <number>", "of the first run", whole(0, 2 ** 32 - 1), Math.floor(Math.random() * 1e9))
+  .option("--runs <count>", "runs, each with the seed after the last one's", integer(1, 10_000), 1)
+  .option("--seed <number>", "of the first run", integer(0, 2 ** 32 - 1), Math.floor(Math.random() * 1e9))
   .option("--mix <letters>", "daemons of hosts 1, 2, 3, ...: c is Corosync 3.1.7, t ours", "ctctt")
-  .option("--transport <name>", "or udpu; knet is two encrypted links", word("knet", "udpu"), "knet" as const)
-  .option("--token <ms>", "token timeout", whole(100, 60_000), 1000)
+  .option(
+    "--transport <name>",
+    "or udpu; knet is two encrypted links",
+    oneOf("knet", "udpu"),
+    "knet" as const,
+  )
+  .option("--token <ms>", "token timeout", integer(100, 60_000), 1000)
   .option("--keep <folder>", "keep there what daemons and clients print, by seed")
   .option("--debug", "debug lines in the daemons' logs", false)
   .option("--quiet", "do not tell every fault", false)

@@ -1,17 +1,12 @@
-#!/usr/bin/env node
 import { resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { createLab, type DaemonKind, type Host, labProgram, number, runProgram, whole } from "@corosync/lab";
+import { createLab, type DaemonKind, type Host, integer } from "@corosync/lab";
 import { cpuSeconds } from "../bench-cluster.ts";
-import { formatTable, median } from "../sample-table.ts";
+import { benchCommand, inTurns, secondsOption } from "../bench-command.ts";
+import { KIND_NAMES } from "../client-command.ts";
+import { formatTable, median, type Sample, sampleCells } from "../sample-table.ts";
 
 const SCRAPES = 50;
-const TITLES = [
-  "processor of the daemon, nobody watches",
-  "processor of the daemon, all pages open",
-  "processor of the exporter, all pages open",
-  "a scrape of the metrics: median, and 19 of 20 within",
-];
 const EXPORTER = resolve(import.meta.dirname, "../../../../apps/tools/bin/corosync-exporter.cjs");
 const LOAD = resolve(import.meta.dirname, "../../dist/page/page-load.js");
 
@@ -22,14 +17,13 @@ interface Options {
 }
 
 /** Measures the CPU usage of a process over the next `seconds`, as a percentage of one processor. */
-async function share(pid: number, seconds: number): Promise<string> {
+async function cpuPercent(pid: number, seconds: number): Promise<number> {
   const before = cpuSeconds(pid);
   await sleep(seconds * 1000);
-  return `${(((cpuSeconds(pid) - before) / seconds) * 100).toFixed(1)} %`;
+  return ((cpuSeconds(pid) - before) / seconds) * 100;
 }
 
-/** @returns a cell for each of `TITLES` */
-async function measure(kind: DaemonKind, { nodes, pages, seconds }: Options): Promise<string[]> {
+async function measure(kind: DaemonKind, { nodes, pages, seconds }: Options): Promise<Sample[]> {
   await using lab = await createLab(undefined, { hostCount: nodes });
   await lab.addLink(1);
   lab.writeConfig({ transport: "knet", links: 2, votequorum: true });
@@ -38,35 +32,38 @@ async function measure(kind: DaemonKind, { nodes, pages, seconds }: Options): Pr
   await Promise.all(numbers.map((number) => lab.node(number).waitForMembers(numbers)));
   const host: Host = lab.host(1);
   const { pid } = host.node.process;
-  const alone = await share(pid, seconds);
+  const alone = await cpuPercent(pid, seconds);
   const exporter = host.spawn([process.execPath, EXPORTER, "--ui"], "exporter");
   const address = (await exporter.errors.waitFor(/^The page is at /)).slice("The page is at ".length);
   const counts = ["--pages", String(pages), "--seconds", String(seconds + 1), "--scrapes", String(SCRAPES)];
   const load = host.spawn([process.execPath, LOAD, address, ...counts], "pages");
   await load.waitForLog(/^open$/);
-  const [watched, serving] = await Promise.all([share(pid, seconds), share(exporter.pid, seconds)]);
+  const [watched, serving] = await Promise.all([cpuPercent(pid, seconds), cpuPercent(exporter.pid, seconds)]);
   await load.waitForExit("its measurements");
   const scrapesMs = load.log.lines
     .filter((line) => line.startsWith("scrape"))
     .map((line) => Number(line.slice(7)))
     .sort((a, b) => a - b);
   await exporter.kill("SIGTERM");
-  return [
-    alone,
-    watched,
-    serving,
-    `${median(scrapesMs).toFixed(1)} ms, ${scrapesMs[Math.floor(SCRAPES * 0.95)]!.toFixed(1)} ms`,
-  ];
+  return Object.entries({
+    "CPU of the daemon, no page open, %": alone,
+    "CPU of the daemon, all pages open, %": watched,
+    "CPU of the exporter, all pages open, %": serving,
+    "scrape of the metrics, p50, ms": median(scrapesMs),
+    "scrape of the metrics, p95, ms": scrapesMs[Math.floor(SCRAPES * 0.95)]!,
+  }).map(([row, value]) => ({ row, column: KIND_NAMES[kind], value }));
 }
 
-const program = labProgram("npm run bench:page --")
-  .option("--nodes <count>", "of the cluster, with two links each", whole(1, 100), 3)
-  .option("--pages <count>", "that are open", whole(1, 100), 10)
-  .option("--seconds <count>", "length of one measurement", number(0.1, 100), 10)
-  .option("--markdown", "print a table for a document", false)
-  .action(async ({ markdown, ...options }) => {
-    const [ours, theirs] = [await measure("ts", options), await measure("c", options)];
-    const rows = TITLES.map((title, row) => [title, ours[row]!, theirs[row]!]);
-    console.log(formatTable([["", "our daemon", "C daemon"], ...rows], markdown));
+export const pageCommand = benchCommand(
+  "page",
+  "the cost of open pages of corosync-exporter --ui, and the time of a scrape",
+  { rounds: 1 },
+)
+  .option("--nodes <count>", "nodes of the cluster, with two links each", integer(1, 100), 3)
+  .option("--pages <count>", "open pages", integer(1, 100), 10)
+  .addOption(secondsOption(10, 100))
+  .action(async ({ rounds, markdown, ...options }) => {
+    const samples: Sample[] = [];
+    for (const kind of inTurns(rounds, ["ts", "c"] as const)) samples.push(...(await measure(kind, options)));
+    console.log(formatTable(sampleCells("", samples), markdown));
   });
-await runProgram(program);

@@ -1,24 +1,20 @@
-#!/usr/bin/env node
-import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import {
   type ConfigOptions,
   createLab,
   type DaemonKind,
-  labProgram,
   list,
-  runProgram,
+  oneOf,
   stallOf,
   watchStall,
-  whole,
-  word,
 } from "@corosync/lab";
 import { FAULT_MS, playScenario } from "@corosync/simulator";
-import { startEtcdServers, startNatsServers } from "../peer-servers.ts";
+import { benchCommand } from "../bench-command.ts";
+import { runBesideBusyPrograms, simulateBadDay } from "../faults/endurance.ts";
+import { FAULT_CASES, type FaultCase } from "../faults/fault-cases.ts";
+import { isInstalled, startEtcdServers, startNatsServers } from "../peer-servers.ts";
 import { formatTable, median, type Sample, summary } from "../sample-table.ts";
-import { runBesideBusyPrograms, simulateBadDay } from "./endurance.ts";
-import { FAULT_CASES, type FaultCase } from "./fault-cases.ts";
 
 /** The kind of daemon on each node. In the mixed ring only node 2 is ours. */
 const RINGS = {
@@ -118,12 +114,14 @@ function cells(samples: readonly Sample[]): string[][] {
   return [["stall in ms", ...COLUMNS, "ours : C", "mixed : C", "ours : etcd"], ...rows];
 }
 
-const program = labProgram("npm run bench:faults --")
-  .option("--rounds <count>", "of each case; medians are shown", whole(1, 100), 1)
-  .option("--only <text>", "only the rows whose title has this text", "")
-  .option("--contenders <names>", "the columns to measure", list(word(...COLUMNS)), [...COLUMNS])
+export const faultsCommand = benchCommand(
+  "faults",
+  "how long clients stall when a daemon, host or link fails, compared with C, etcd and NATS",
+  { rounds: 1 },
+)
+  .option("--only <text>", "run only the rows whose title contains this text", "")
+  .option("--contenders <names>", "the columns to measure", list(oneOf(...COLUMNS)), [...COLUMNS])
   .option("--endurance", "instead, count false exclusions in a simulated day and ten busy minutes", false)
-  .option("--markdown", "print a table for a document", false)
   .action(async ({ rounds, only, contenders, endurance, markdown }) => {
     if (endurance) {
       console.log(`a simulated day of 5 % loss and 100 ms of jitter: ${await simulateBadDay()} new rings`);
@@ -131,13 +129,9 @@ const program = labProgram("npm run bench:faults --")
       console.log(`ten minutes with all processors busy: ${rings} new rings, longest stall ${stallMs} ms`);
       return;
     }
-    const columns = contenders.filter((column) => {
-      if (column !== "etcd" && column !== "NATS") return true;
-      const isInstalled = spawnSync(STORES[column].command, ["--version"]).error === undefined;
-      if (!isInstalled)
-        console.error(`${column} is left out: install ${STORES[column].command} to compare with it`);
-      return isInstalled;
-    });
+    const columns = contenders.filter(
+      (column) => (column !== "etcd" && column !== "NATS") || isInstalled(STORES[column].command),
+    );
     const samples: Sample[] = [];
     const record = (row: string, column: string, value: number): void => {
       console.error(`${row}, ${column}: ${value.toFixed(1)} ms`);
@@ -158,4 +152,3 @@ const program = labProgram("npm run bench:faults --")
     }
     console.log(formatTable(cells(samples), markdown));
   });
-await runProgram(program);

@@ -1,20 +1,10 @@
-#!/usr/bin/env node
-import { spawnSync } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import {
-  createLab,
-  type Host,
-  type Lab,
-  type LabProcess,
-  labProgram,
-  number,
-  runProgram,
-  whole,
-} from "@corosync/lab";
-import { startEtcdServers, startNatsServers } from "../peer-servers.ts";
+import { createLab, type Host, type Lab, type LabProcess } from "@corosync/lab";
+import { benchCommand, secondsOption } from "../bench-command.ts";
+import { isInstalled, startEtcdServers, startNatsServers } from "../peer-servers.ts";
+import type { CallRate } from "../replica/write-load.ts";
 import { formatTable, type Sample, sampleCells } from "../sample-table.ts";
-import type { CallRate } from "./write-load.ts";
 
 const CALLERS = [1, 64];
 const STEADY = { perSecond: 200, seconds: 2 };
@@ -28,8 +18,8 @@ interface Store {
   readonly servers: readonly LabProcess[];
 }
 
-async function startWriter(host: Host, ...words: string[]): Promise<LabProcess> {
-  const writer = host.spawn([process.execPath, BENCH, ...words], words[0]);
+async function startWriter(host: Host, ...args: string[]): Promise<LabProcess> {
+  const writer = host.spawn([process.execPath, BENCH, ...args], args[0]);
   await writer.waitForLog(/^ready/, LIMIT).catch((cause) => {
     throw new Error(writer.errors.tail(), { cause });
   });
@@ -55,20 +45,14 @@ async function startEtcd(lab: Lab): Promise<Store> {
   return { writers: await Promise.all(lab.hosts.map((host) => startWriter(host, "etcd"))), servers };
 }
 
-function isInstalled(program: string): boolean {
-  const found = spawnSync(program, ["--version"]).error === undefined;
-  if (!found) console.error(`${program} is not installed, and takes no part.`);
-  return found;
-}
-
 /** Starts all stores on the same hosts. */
 async function startStores(lab: Lab, storage: boolean): Promise<Map<string, Store>> {
   const { hosts } = lab;
   lab.writeConfig();
   const daemons = hosts.map((host) => host.start("ts").process);
   for (const host of hosts) await host.node.waitForMembers(NODES);
-  const startMap = async (servers: LabProcess[], wordsOf: (host: Host) => string[]): Promise<Store> => ({
-    writers: await Promise.all(hosts.map((host) => startWriter(host, ...wordsOf(host)))),
+  const startMap = async (servers: LabProcess[], argumentsOf: (host: Host) => string[]): Promise<Store> => ({
+    writers: await Promise.all(hosts.map((host) => startWriter(host, ...argumentsOf(host)))),
     servers,
   });
   const addresses = hosts.map(({ address }) => address);
@@ -123,14 +107,13 @@ async function measureRound(
   return samples;
 }
 
-const program = labProgram("npm run bench:replica --")
-  .description(
-    "Writes and reads of 64 bytes in a replicated map on three nodes, beside NATS KV and etcd on the same hosts",
-  )
-  .option("--seconds <count>", "length of one measurement", number(0.1, 50), 1)
-  .option("--rounds <count>", "measurements of each figure", whole(1, 100), 3)
+export const replicaCommand = benchCommand(
+  "replica",
+  "writes and reads of a replicated map on three nodes, compared with NATS KV and etcd",
+  { rounds: 3 },
+)
+  .addOption(secondsOption(1, 50))
   .option("--storage", "also with a map that is kept on disk", false)
-  .option("--markdown", "print a table for a document", false)
   .action(async ({ seconds, rounds, storage, markdown }) => {
     await using lab = await createLab(undefined, { hostCount: NODES.length });
     const stores = await startStores(lab, storage);
@@ -142,4 +125,3 @@ const program = labProgram("npm run bench:replica --")
     const withoutRatios = sampleCells("", samples).map((row) => row.slice(0, stores.size + 1));
     console.log(formatTable(withoutRatios, markdown));
   });
-await runProgram(program);

@@ -1,7 +1,7 @@
-#!/usr/bin/env node
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { createLab, type Lab, type LabProcess, labProgram, number, runProgram, whole } from "@corosync/lab";
+import { createLab, type Lab, type LabProcess, number } from "@corosync/lab";
+import { benchCommand } from "../bench-command.ts";
 import { formatTable, type Sample, sampleCells } from "../sample-table.ts";
 
 const BENCH = join(import.meta.dirname, "../../dist/replica/state-bench.js");
@@ -11,8 +11,8 @@ const CALM_MS = 2000;
 
 type Figures = Record<string, number>;
 
-function start(lab: Lab, host: number, ...words: string[]): LabProcess {
-  return lab.host(host).spawn([process.execPath, "--max-old-space-size=8192", BENCH, ...words], words[0]);
+function start(lab: Lab, host: number, ...args: string[]): LabProcess {
+  return lab.host(host).spawn([process.execPath, "--max-old-space-size=8192", BENCH, ...args], args[0]);
 }
 
 async function nextFigures(program: LabProcess): Promise<Figures> {
@@ -44,14 +44,13 @@ async function measure(lab: Lab, writer: LabProcess, megabytes: number): Promise
   };
 }
 
-const program = labProgram("npm run bench:join --")
-  .description(
-    "A program that joins a large replicated map on three daemons, beside a file copy over the same link",
-  )
+export const joinCommand = benchCommand(
+  "join",
+  "joining a large replicated map, compared with copying a file of that size",
+  { rounds: 3 },
+)
   .option("--megabytes <count>", "size of the map", number(1, 4000), 1000)
-  .option("--rounds <count>", "measurements on each link", whole(1, 100), 3)
   .option("--c-daemons", "run on C Corosync", false)
-  .option("--markdown", "print a table for a document", false)
   .action(async ({ megabytes, rounds, cDaemons, markdown }) => {
     await using lab = await createLab(undefined, { hostCount: NODES.length });
     lab.writeConfig();
@@ -72,4 +71,3 @@ const program = labProgram("npm run bench:join --")
     const withoutRatios = sampleCells(`${megabytes} MB`, samples).map((row) => row.slice(0, -1));
     console.log(formatTable(withoutRatios, markdown));
   });
-await runProgram(program);
