@@ -55,8 +55,8 @@ const BY_TYPE: readonly (readonly InputField[])[] = [
     [65, 4],
     [69, 4],
   ),
-  // token_hold_cancel: ring id
-  fields([13, 4], [17, 8]),
+  // token_hold_cancel: ring id. In a liveness probe also flags, ring id, time, timeouts, count and two entries.
+  fields([13, 4], [17, 8], [25, 1], [26, 4], [30, 8], [38, 8], [46, 4], [50, 4], [54, 2], [56, 4], [60, 4], [64, 4]),
 ];
 
 function fields(...places: (readonly [at: number, bytes: number])[]): InputField[] {

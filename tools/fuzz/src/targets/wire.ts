@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util";
 import { ByteSpan, CodecError } from "@corosync/codec";
 import { wire } from "../internals.ts";
 import { packetFields } from "../packet-fields.ts";
@@ -11,6 +12,9 @@ const packets = [
     ...recordedPackets(state, false),
   ]),
 ];
+
+const probes = [[], [2, 3]].map((nodeIds) => wire.livenessProbe.encodeLivenessProbe({
+sender: 1, isAnswer: nodeIds.length > 0, tokenOverdue: nodeIds.length > 0, ringId: { representative: 1, sequence: 9 }, sentMs: 1234.5, failureTimeoutMs: 800, tokenTimeoutMs: 3000, unresponsive: new Map(nodeIds.map((nodeId) => [nodeId, 100 * nodeId])) }));
 
 const VALUES = [1, 2, 3, 29, 30, 31, 383, 384, 385, 0x100000];
 
@@ -47,7 +51,7 @@ function roundTrip<T>(
 ): void {
   const value = decode(packet);
   const again = decode(new ByteSpan(encode(value)));
-  holds(JSON.stringify(again) === JSON.stringify(value), "written and read again it is another");
+  holds(isDeepStrictEqual(again, value), "changes in a round trip");
 }
 
 function faultNamed(fault: string | null, name: string): void {
@@ -91,4 +95,11 @@ export const wireTargets: readonly Target[] = [
       roundTrip(packet, decodeHoldCancel, (ringId) => encodeHoldCancel(1, ringId));
     }),
   ),
+{
+...decoderTarget("wire-liveness-probe", 5, "liveness-probe", (packet) => {
+const { decodeLivenessProbe, encodeLivenessProbe, isLivenessProbe } = wire.livenessProbe;
+if (isLivenessProbe(packet)) refusedWell(() => roundTrip(packet, decodeLivenessProbe, encodeLivenessProbe));
+}),
+seeds: probes,
+},
 ];
