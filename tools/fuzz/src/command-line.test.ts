@@ -9,7 +9,7 @@ async function run(...args: string[]): Promise<{ readonly code: number; readonly
 }
 
 describe("fuzz --replay", () => {
-  it("refuses what is not base64", async () => {
+  it("rejects input that is not base64", async () => {
     for (const broken of ["!!!", "AAA", "AAAA!", "AA=", "A A="]) {
       const { code, printed } = await run("--target", "wire-join", "--replay", broken);
       expect(printed, broken).toMatch(/^--replay must be base64, .*\nusage: fuzz /);
@@ -18,13 +18,13 @@ describe("fuzz --replay", () => {
     expect(readCommandLine(["--target", "wire-join", "--replay", "AAECAw=="]).replay).toBe("AAECAw==");
   });
 
-  it("runs the target of that name, and no beginning of names", async () => {
+  it("needs the full name of a target, not a prefix", async () => {
     expect(await run("--target", "wire-join", "--replay", "AAECAw==")).toEqual({
       code: 0,
-      printed: "nothing is wrong with this input",
+      printed: "the input passes",
     });
     const { code, printed } = await run("--target", "wire", "--replay", "AAECAw==");
-    expect(printed).toContain("--replay needs the whole name of a target: wire-header, ");
+    expect(printed).toContain("--replay needs the full name of a target: wire-header, ");
     expect(code).toBe(2);
   });
 });

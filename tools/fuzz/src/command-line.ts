@@ -35,14 +35,14 @@ export function readCommandLine(args: readonly string[]): CommandLine {
   };
   const seed = values.seed === undefined ? Math.floor(Math.random() * 2 ** 32) : Number(values.seed);
   if (!(Number.isInteger(seed) && seed >= 0 && seed < 2 ** 32))
-    throw new Error("--seed must be from 0 to 4294967295");
+    throw new Error("--seed must be an integer between 0 and 4294967295");
   if (values.replay !== undefined && values.target.length !== 1)
-    throw new Error("--replay needs the one --target that the input is for");
+    throw new Error("--replay needs exactly one --target");
   if (
     values.replay !== undefined &&
     Buffer.from(values.replay, "base64").toString("base64") !== values.replay
   )
-    throw new Error("--replay must be base64, whole and as a finding prints it");
+    throw new Error("--replay must be base64, exactly as printed with the finding");
   return {
     targets: values.target,
     seconds: positive("seconds"),

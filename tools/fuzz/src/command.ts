@@ -21,17 +21,19 @@ export async function runCommand(args: readonly string[], print: Print): Promise
   const { targets: names, replay } = commandLine;
   const chosen = targets.filter(({ name }) => names.length === 0 || names.some((n) => name.startsWith(n)));
   if (chosen.length === 0) {
-    print(`no such target; there are ${targets.map(({ name }) => name).join(", ")}`);
+    print(
+      `no target matches ${names.join(", ")}; the targets are ${targets.map(({ name }) => name).join(", ")}`,
+    );
     return 2;
   }
   if (replay !== null) {
     const target = chosen.find(({ name }) => name === names[0]);
     if (target === undefined) {
-      print(`--replay needs the whole name of a target: ${chosen.map(({ name }) => name).join(", ")}`);
+      print(`--replay needs the full name of a target: ${chosen.map(({ name }) => name).join(", ")}`);
       return 2;
     }
     target.run(Uint8Array.from(Buffer.from(replay, "base64")));
-    print("nothing is wrong with this input");
+    print("the input passes");
     return 0;
   }
   return fuzz(chosen, commandLine, print);

@@ -30,7 +30,10 @@ export const wire = {
     "totem",
     "wire/hold-cancel",
   ),
-livenessProbe: await part<typeof import("../../../packages/totem/dist/wire/liveness-probe.js")>("totem", "wire/liveness-probe"),
+  livenessProbe: await part<typeof import("../../../packages/totem/dist/wire/liveness-probe.js")>(
+    "totem",
+    "wire/liveness-probe",
+  ),
 };
 export const { TotemGroups } = await part<
   typeof import("../../../packages/totem/dist/group/totem-groups.js")

@@ -56,11 +56,24 @@ const BY_TYPE: readonly (readonly InputField[])[] = [
     [69, 4],
   ),
   // token_hold_cancel: ring id. In a liveness probe also flags, ring id, time, timeouts, count and two entries.
-  fields([13, 4], [17, 8], [25, 1], [26, 4], [30, 8], [38, 8], [46, 4], [50, 4], [54, 2], [56, 4], [60, 4], [64, 4]),
+  fields(
+    [13, 4],
+    [17, 8],
+    [25, 1],
+    [26, 4],
+    [30, 8],
+    [38, 8],
+    [46, 4],
+    [50, 4],
+    [54, 2],
+    [56, 4],
+    [60, 4],
+    [64, 4],
+  ),
 ];
 
-function fields(...places: (readonly [at: number, bytes: number])[]): InputField[] {
-  return [...HEADER, ...places.map(([at, bytes]) => ({ at, bytes }))];
+function fields(...positions: (readonly [at: number, bytes: number])[]): InputField[] {
+  return [...HEADER, ...positions.map(([at, bytes]) => ({ at, bytes }))];
 }
 
 /** Offset of the ring id by packet type; -1 where there is only a ring sequence, at 25. */

@@ -1,5 +1,5 @@
 import { OWN } from "@corosync/totem/testing";
-import { holds } from "./target.ts";
+import { check } from "./target.ts";
 import { reach, slowNetwork, WatchedNode } from "./watched-node.ts";
 
 export const MEMBERSHIP_STATES = ["operational", "gather", "commit", "recovery"] as const;
@@ -84,7 +84,7 @@ function record(state: StateName, nodeId: number): Recording {
   } else {
     network.run(20);
   }
-  holds(inState(), `recording of ${state} ended in ${subject.totem.state}`);
+  check(inState(), `recording of ${state} ended in ${subject.totem.state}`);
   return { nodeId, messages: MESSAGES, received };
 }
 

@@ -123,8 +123,8 @@ export function mutateSteps(
         break;
       default:
         if (here?.kind === StepKind.packet) {
-          const help = { fields: fieldsOf(here.packet), values, other: NO_PACKET };
-          steps[at] = { ...here, packet: mutateBytes(here.packet, help, random) };
+          const hints = { fields: fieldsOf(here.packet), values, other: NO_PACKET };
+          steps[at] = { ...here, packet: mutateBytes(here.packet, hints, random) };
         }
     }
   }

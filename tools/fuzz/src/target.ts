@@ -1,3 +1,4 @@
+import { CodecError } from "@corosync/codec";
 import type { SeededRandom } from "@corosync/simulator/seeded-random";
 
 /** A number inside an input that means something to the code under test: a count, a length, a sequence. */
@@ -27,10 +28,19 @@ export interface Target {
 }
 
 /** An input broke an invariant. Any other exception out of `Target.run` is as bad. */
-export class Broken extends Error {
-  override readonly name = "Broken";
+export class CheckFailure extends Error {
+  override readonly name = "CheckFailure";
 }
 
-export function holds(condition: boolean, what: string): asserts condition {
-  if (!condition) throw new Broken(what);
+export function check(condition: boolean, what: string): asserts condition {
+  if (!condition) throw new CheckFailure(what);
+}
+
+/** Checks that a decoder throws nothing but a `CodecError` that names structure and field. */
+export function onlyCodecErrors(decode: () => void): void {
+  try {
+    decode();
+  } catch (error) {
+    check(error instanceof CodecError && error.struct !== "" && error.field !== "", String(error));
+  }
 }

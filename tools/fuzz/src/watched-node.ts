@@ -1,7 +1,7 @@
 import type { LogLevel, PacketBatch, TotemSettings } from "@corosync/totem";
 import { OWN, VirtualNetwork, VirtualNode } from "@corosync/totem/testing";
 import { wire } from "./internals.ts";
-import { holds } from "./target.ts";
+import { check } from "./target.ts";
 
 const CONFIGURED = [1, 2, 3];
 
@@ -53,9 +53,9 @@ export class WatchedNode extends VirtualNode {
     this.#sentAtOnce = 0;
     run();
     const { malformed_rx: counted } = this.totem.counters;
-    holds(
+    check(
       counted === this.refused.length,
-      `counts ${counted} malformed packets and names ${this.refused.length}`,
+      `counts ${counted} malformed packets, but reports ${this.refused.length}`,
     );
   }
 
@@ -90,18 +90,18 @@ export class WatchedNode extends VirtualNode {
   }
 
   override wakeAt(deadlineMs: number): void {
-    holds(!Number.isNaN(deadlineMs), "a timer without a time");
+    check(!Number.isNaN(deadlineMs), "sets a timer to NaN");
     super.wakeAt(deadlineMs);
   }
 
   override persistRingSequence(sequence: number): void {
-    holds(Number.isSafeInteger(sequence), `ring sequence ${sequence} is stored`);
-    holds(sequence > this.storedSequence, `ring sequence ${sequence} follows ${this.storedSequence}`);
+    check(Number.isSafeInteger(sequence), `ring sequence ${sequence} is stored`);
+    check(sequence > this.storedSequence, `ring sequence ${sequence} follows ${this.storedSequence}`);
     super.persistRingSequence(sequence);
   }
 
   override log(level: LogLevel, text: string): void {
-    holds(!/undefined|NaN/.test(text), `logs "${text}"`);
+    check(!/undefined|NaN/.test(text), `logs "${text}"`);
     super.log(level, text);
   }
 
@@ -109,25 +109,25 @@ export class WatchedNode extends VirtualNode {
     super.malformed(from, reason);
     // A forged token can overtake the node's own token, which is then rightly refused as old.
     const overtaken = /^orf_token\.seq: \d+ is below /.test(reason);
-    holds(from !== OWN || overtaken, `refuses a packet of its own: ${reason}`);
-    holds(from.length > 0, `complains about nobody: ${reason}`);
-    holds(
+    check(from !== OWN || overtaken, `refuses a packet of its own: ${reason}`);
+    check(from.length > 0, `reports an error without its sender: ${reason}`);
+    check(
       /^(message|orf_token|mcast|memb_\w+|token_hold_cancel|liveness_probe|totempg)[ .:]/.test(reason) &&
         !/undefined|NaN/.test(reason),
-      `complains with "${reason}"`,
+      `reports an error with the malformed text "${reason}"`,
     );
   }
 
   #sends(packets: number): void {
     this.#sentAtOnce += packets;
-    holds(this.#sentAtOnce <= SENT_AT_ONCE_MAX, `sends more than ${SENT_AT_ONCE_MAX} packets at once`);
+    check(this.#sentAtOnce <= SENT_AT_ONCE_MAX, `sends more than ${SENT_AT_ONCE_MAX} packets at once`);
   }
 
   #noteToken(packet: Uint8Array): void {
     const view = new DataView(packet.buffer);
     if (wire.header.checkHeader(view, 0, packet.length) !== 0) return;
     const fault = wire.orfToken.orfTokenFault(view, 0, packet.length);
-    holds(fault === null, `sends a token that is malformed: ${fault}`);
+    check(fault === null, `sends a token that is malformed: ${fault}`);
     this.position.seq = view.getUint32(13, true);
     this.position.tokenSeq = view.getUint32(17, true);
     this.position.aru = view.getUint32(21, true);
@@ -138,7 +138,7 @@ export class WatchedNode extends VirtualNode {
 export function reach(network: VirtualNetwork, condition: () => boolean, what: string): void {
   const last = network.events + EVENTS_MAX;
   const isReached = (): boolean => {
-    holds(network.events < last, `${what}: not after ${EVENTS_MAX} events`);
+    check(network.events < last, `${what}: not reached after ${EVENTS_MAX} events`);
     return condition();
   };
   network.runUntil(isReached, FORMING_MS_MAX, what);

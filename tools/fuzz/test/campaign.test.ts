@@ -1,6 +1,6 @@
 import { runInThisContext } from "node:vm";
 import { describe, expect, it } from "vitest";
-import { Broken, branchCounters, Campaign, instrument, shrink, type Target } from "../src/index.ts";
+import { branchCounters, Campaign, CheckFailure, instrument, shrink, type Target } from "../src/index.ts";
 
 /** Instruments and runs source code, and returns the value of `expression`. */
 function instrumented<T>(source: string, expression: string, file: string): T {
@@ -31,12 +31,12 @@ describe("instrumented code", () => {
       .map(({ line, column }) => `${line}:${column}`);
   };
 
-  it("does what it did", () => {
+  it("behaves like the original", () => {
     const plain = runInThisContext(`${source}; kind`) as (n: number) => string;
     for (let n = -1; n < 200; n++) expect(kind(n)).toBe(plain(n));
   });
 
-  it("counts each branch where it stands, and the absent else", () => {
+  it("counts each branch at its position, including an implicit else", () => {
     expect(taken(-1)).toEqual(["2:22", "3:18"]);
     expect(taken(7)).toContain("5:28");
     expect(taken(8)).not.toContain("5:28");
@@ -66,11 +66,11 @@ describe("a campaign", () => {
     covers: [file],
     seeds: [new Uint8Array(6)],
     run: (input) => {
-      if (open(input)) throw new Broken("opened");
+      if (open(input)) throw new CheckFailure("opened");
     },
   };
 
-  it("finds its way to a branch behind branches, and does the same again with the same seed", async () => {
+  it("reaches a deeply nested branch, and is repeatable with the same seed", async () => {
     const result = campaignOn(target, 1);
     expect(result.findings.map(({ error }) => error.message)).toEqual(["opened"]);
     expect(result.features.uncovered([file])).toEqual([]);
@@ -79,7 +79,7 @@ describe("a campaign", () => {
     expect([...short]).toEqual([0x70, 0xc0, 3, 77]);
   });
 
-  it("ends an endless loop, and names its input", () => {
+  it("interrupts an endless loop and reports its input", () => {
     const loop: Target = {
       name: "loop",
       covers: [],
@@ -91,7 +91,7 @@ describe("a campaign", () => {
     const campaign = new Campaign(loop, branchCounters(), 1, { batchMs: 200 });
     const { findings } = campaign.run({ seconds: 5, executions: 1, findings: 1 });
     expect(findings.map(({ error, input }) => [error.message, [...input]])).toEqual([
-      ["does not end within 200 ms", [1]],
+      ["does not terminate within 200 ms", [1]],
     ]);
   });
 });

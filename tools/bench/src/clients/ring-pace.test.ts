@@ -9,7 +9,7 @@ it("reads what the client prints, and takes the median of what each round kept",
     "noise",
     "result readers 7000.0 6300.0 990.0",
     "result stalled 7000.0 7000.0 1000.0",
-    // The machine has become slower, and is faster again while the third groups is there.
+    // The machine has become slower, and is faster again while the third load of groups runs.
     "result groups 4000.0 3000.0 800.0",
     "result groups 4000.0 8000.0 700.0",
   ];

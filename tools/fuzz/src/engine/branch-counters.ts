@@ -18,10 +18,10 @@ export class BranchCounters {
   readonly branches: Branch[] = [];
 
   /** @returns the index of the module's first branch in `hits` */
-  announce(file: string, places: readonly (readonly [line: number, column: number])[]): number {
+  announce(file: string, positions: readonly (readonly [line: number, column: number])[]): number {
     const first = this.branches.length;
-    if (first + places.length > BRANCHES_MAX) throw new RangeError(`more than ${BRANCHES_MAX} branches`);
-    for (const [line, column] of places) this.branches.push({ file, line, column });
+    if (first + positions.length > BRANCHES_MAX) throw new RangeError(`more than ${BRANCHES_MAX} branches`);
+    for (const [line, column] of positions) this.branches.push({ file, line, column });
     return first;
   }
 
@@ -34,7 +34,7 @@ export const COUNTERS_KEY = "corosyncBranchCounters";
 
 /** Returns the counters of this process, creating them on first use. */
 export function branchCounters(): BranchCounters {
-  const place = globalThis as { [COUNTERS_KEY]?: BranchCounters };
-  place[COUNTERS_KEY] ??= new BranchCounters();
-  return place[COUNTERS_KEY];
+  const globals = globalThis as { [COUNTERS_KEY]?: BranchCounters };
+  globals[COUNTERS_KEY] ??= new BranchCounters();
+  return globals[COUNTERS_KEY];
 }

@@ -1,6 +1,6 @@
 import { Script } from "node:vm";
 import { SeededRandom } from "@corosync/simulator/seeded-random";
-import { Broken, type Target } from "../target.ts";
+import { CheckFailure, type Target } from "../target.ts";
 import type { Branch, BranchCounters } from "./branch-counters.ts";
 import { mutateBytes } from "./mutate-bytes.ts";
 
@@ -77,7 +77,7 @@ export class Campaign {
     ) {
       const count = Math.min(BATCH, limits.executions - this.#executions);
       this.#inBatch(() => {
-        for (let i = 0; i < count; i++) this.#execute(this.#mutant());
+        for (let i = 0; i < count; i++) this.#execute(this.#nextInput());
       });
     }
     return {
@@ -89,7 +89,7 @@ export class Campaign {
     };
   }
 
-  #mutant(): Uint8Array {
+  #nextInput(): Uint8Array {
     const random = this.#random;
     // Pick a recent input half of the time, because those are the likeliest to lead to new coverage.
     const { length } = this.#corpus;
@@ -109,11 +109,11 @@ export class Campaign {
       this.#guarded.runInThisContext({ timeout: this.#batchMs });
     } catch (error) {
       if ((error as { code?: string }).code !== "ERR_SCRIPT_EXECUTION_TIMEOUT") throw error;
-      this.#found(new Broken(`does not end within ${this.#batchMs} ms`));
+      this.#found(new CheckFailure(`does not terminate within ${this.#batchMs} ms`));
     }
     const { heapUsed, arrayBuffers } = process.memoryUsage();
     if (heapUsed + arrayBuffers > MEMORY_BYTES_MAX)
-      this.#found(new Broken(`${heapUsed + arrayBuffers} bytes are in use after it`));
+      this.#found(new CheckFailure(`${heapUsed + arrayBuffers} bytes are in use afterwards`));
   }
 
   #execute(input: Uint8Array): void {
@@ -127,11 +127,11 @@ export class Campaign {
       this.#found(error as Error);
     }
     if (performance.now() - startMs > INPUT_MS_MAX && this.#isSlow(input))
-      this.#found(new Broken(`takes more than ${INPUT_MS_MAX} ms`));
+      this.#found(new CheckFailure(`takes more than ${INPUT_MS_MAX} ms`));
     if (this.#features.learn()) this.#corpus.push(input);
   }
 
-  /** Tells a slow input from a busy machine by measuring the CPU time of three more runs. */
+  /** Distinguishes a slow input from a busy machine by measuring the CPU time of three more runs. */
   #isSlow(input: Uint8Array): boolean {
     for (let i = 0; i < 3; i++) {
       const before = process.cpuUsage();
@@ -177,16 +177,16 @@ export class FeatureMap {
   learn(): boolean {
     const { hits, branches } = this.counters;
     const seen = this.#seen;
-    let news = false;
+    let isNew = false;
     for (let i = 0, count = branches.length; i < count; i++) {
       const hit = hits[i]!;
       if (hit === 0) continue;
       const kind = CLASS_OF_COUNT[hit]!;
       if ((seen[i]! & kind) !== 0) continue;
       seen[i]! |= kind;
-      news = true;
+      isNew = true;
     }
-    return news;
+    return isNew;
   }
 
   /** The number of branches in files whose paths begin with one of these prefixes. */

@@ -1,7 +1,7 @@
 import { fileURLToPath } from "node:url";
 import { instrument } from "./instrument.ts";
 
-/** The answer to Node's module loader, as far as it is used here. */
+/** The fields of a load hook's result that are used here. */
 interface Loaded {
   readonly format: string;
   readonly source: unknown;

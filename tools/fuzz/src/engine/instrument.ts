@@ -35,7 +35,7 @@ export function instrument(source: string, file: string): string {
 
 class Instrumenter {
   readonly #insertions: Insertion[] = [];
-  readonly #places: [line: number, column: number][] = [];
+  readonly #positions: [line: number, column: number][] = [];
   readonly #lineStarts = [0];
 
   constructor(readonly source: string) {
@@ -81,7 +81,7 @@ class Instrumenter {
   finish(file: string): string {
     const prelude =
       `const $counters=globalThis.${COUNTERS_KEY},$hits=$counters.hits,` +
-      `$first=$counters.announce(${JSON.stringify(file)},${JSON.stringify(this.#places)});`;
+      `$first=$counters.announce(${JSON.stringify(file)},${JSON.stringify(this.#positions)});`;
     const sorted = this.#insertions
       .map((insertion, order) => ({ ...insertion, order }))
       .sort((a, b) => a.at - b.at || a.order - b.order);
@@ -132,7 +132,7 @@ class Instrumenter {
         low = middle + 1;
       } else high = middle;
     }
-    this.#places.push([line + 1, at - this.#lineStarts[line]! + 1]);
-    return `$hits[$first+${this.#places.length - 1}]++`;
+    this.#positions.push([line + 1, at - this.#lineStarts[line]! + 1]);
+    return `$hits[$first+${this.#positions.length - 1}]++`;
   }
 }

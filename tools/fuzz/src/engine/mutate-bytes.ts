@@ -11,7 +11,7 @@ const INTERESTING = [
 const INPUT_BYTES_MAX = 8192;
 
 /** The material of mutations, besides the input itself. */
-export interface MutationHelp {
+export interface MutationHints {
   readonly fields: readonly InputField[];
   readonly values: readonly number[];
   /** Another input of the corpus. */
@@ -19,16 +19,16 @@ export interface MutationHelp {
 }
 
 /** Applies one to four random mutations. */
-export function mutateBytes(input: Uint8Array, help: MutationHelp, random: SeededRandom): Uint8Array {
+export function mutateBytes(input: Uint8Array, hints: MutationHints, random: SeededRandom): Uint8Array {
   let bytes: Uint8Array = input.slice();
-  for (let n = 1 + random.below(4); n > 0; n--) bytes = mutateOnce(bytes, help, random);
+  for (let n = 1 + random.below(4); n > 0; n--) bytes = mutateOnce(bytes, hints, random);
   return bytes;
 }
 
-function mutateOnce(bytes: Uint8Array, help: MutationHelp, random: SeededRandom): Uint8Array {
-  const { fields } = help;
+function mutateOnce(bytes: Uint8Array, hints: MutationHints, random: SeededRandom): Uint8Array {
+  const { fields } = hints;
   if (fields.length > 0 && !random.chance(1 / 3)) {
-    setField(bytes, random.pick(fields), help.values, random);
+    setField(bytes, random.pick(fields), hints.values, random);
     return bytes;
   }
   switch (random.below(9)) {
@@ -42,7 +42,7 @@ function mutateOnce(bytes: Uint8Array, help: MutationHelp, random: SeededRandom)
     case 3: {
       const size = 1 << random.below(4);
       if (bytes.length >= size)
-        setField(bytes, { at: random.below(bytes.length - size + 1), bytes: size }, help.values, random);
+        setField(bytes, { at: random.below(bytes.length - size + 1), bytes: size }, hints.values, random);
       return bytes;
     }
     case 4:
@@ -50,9 +50,9 @@ function mutateOnce(bytes: Uint8Array, help: MutationHelp, random: SeededRandom)
     case 5:
       return replaced(bytes, random, 0, new Uint8Array(0));
     case 6:
-      return replaced(bytes, random, 0, piece(bytes, random));
+      return replaced(bytes, random, 0, chunk(bytes, random));
     case 7:
-      return replaced(bytes, random, 1, piece(help.other, random));
+      return replaced(bytes, random, 1, chunk(hints.other, random));
     default: {
       const more = new Uint8Array(random.chance(1 / 8) ? random.below(2000) : random.below(32));
       if (random.chance(1 / 2)) more.fill(random.below(256));
@@ -62,7 +62,7 @@ function mutateOnce(bytes: Uint8Array, help: MutationHelp, random: SeededRandom)
 }
 
 /** A part of `bytes`, mostly short. */
-function piece(bytes: Uint8Array, random: SeededRandom): Uint8Array {
+function chunk(bytes: Uint8Array, random: SeededRandom): Uint8Array {
   const at = random.below(bytes.length + 1);
   const most = random.chance(1 / 4) ? bytes.length : 32;
   return bytes.slice(at, at + 1 + random.below(most + 1));

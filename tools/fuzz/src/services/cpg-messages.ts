@@ -1,6 +1,6 @@
 import { protocol } from "@corosync/cpg";
 import { encodeRequest, messageId, requestHeader } from "@corosync/service";
-import { capturedCpgMessages, type HeardMessage, recordedRequests } from "./recorded-messages.ts";
+import { capturedCpgMessages, type RingMessage, recordedRequests } from "./recorded-messages.ts";
 
 const { CPG_SERVICE_ID, PARTIAL_TYPE, REQUEST_ID, RING_FN } = protocol;
 /** The group of the captured messages. */
@@ -28,7 +28,7 @@ function longMessages(): Uint8Array[] {
 }
 
 /** An empty fragment from node 2. It is built here because the captures hold only the headers of fragments. */
-function heardFragment(): HeardMessage {
+function ringFragment(): RingMessage {
   const lengths = { messageLength: 0, fragmentLength: 0 };
   const fields = { name: GROUP, ...lengths, pid: 1, type: PARTIAL_TYPE.first, sourceNodeId: 2 };
   const bytes = protocol.partialMcastHeader.encode(fields);
@@ -44,7 +44,7 @@ export const cpgRequests: readonly (readonly Uint8Array[])[] = [
 ];
 
 /** CPG's messages on the ring. */
-export const cpgRingMessages: readonly HeardMessage[] = [
+export const cpgRingMessages: readonly RingMessage[] = [
   ...["exec-cpg-messages", "sync-node-death"].flatMap(capturedCpgMessages),
-  heardFragment(),
+  ringFragment(),
 ];

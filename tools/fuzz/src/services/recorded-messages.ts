@@ -9,7 +9,7 @@ interface Recorded {
 }
 
 /** A message on the ring. */
-export interface HeardMessage {
+export interface RingMessage {
   readonly sender: number;
   readonly bytes: Uint8Array;
 }
@@ -45,7 +45,7 @@ export function recordedRequests(service: string): readonly (readonly Uint8Array
 }
 
 /** The recorded ring messages of a service on C nodes, in delivery order. */
-export function recordedRingMessages(packageName: string, file: string, service: string): HeardMessage[] {
+export function recordedRingMessages(packageName: string, file: string, service: string): RingMessage[] {
   return messagesOf(packageName, file)
     .flat()
     .filter(({ message }) => message.startsWith(`${service}.`))
@@ -58,11 +58,11 @@ interface Captured {
   readonly expect: { readonly service?: string };
 }
 
-/** The length of the group's name in front of each message: services speak in the group `a`. */
+/** The length of the group's name in front of each message: services use the group `a`. */
 const GROUP_BYTES = 5;
 
 /** The messages of C nodes for CPG, as they were captured on their ring. */
-export function capturedCpgMessages(file: string): HeardMessage[] {
+export function capturedCpgMessages(file: string): RingMessage[] {
   return (readVectors("cpg", file) as { readonly messages: readonly Captured[] }).messages
     .filter(({ expect }) => expect.service === "cpg")
     .map((message) => ({ sender: message.from_node, bytes: bytesOf(message).subarray(GROUP_BYTES) }));

@@ -1,16 +1,16 @@
 import { ByteSpan } from "@corosync/codec";
 import type { RequestOutcome, ServerConnection } from "@corosync/ipc";
 import { requestHeader, responseHeader } from "@corosync/service";
-import { holds } from "../target.ts";
+import { check } from "../target.ts";
 import type { ServiceProtocol } from "./service-protocol.ts";
 
 /** The most messages that one step may send a client. It is high because many trackers may watch many keys. */
 const WRITTEN_MAX = 4096;
 /** A pattern that marks stale memory. It must never be sent to a client. */
-const USED = Uint8Array.of(0xd1, 0x27, 0x9e, 0xb3);
+const POISON = Uint8Array.of(0xd1, 0x27, 0x9e, 0xb3);
 
 /** The service's side of a connection. */
-export interface ServiceDoor {
+export interface ServiceHandler {
   /** Whether requests are read at all now. */
   readonly isOpen: boolean;
   connectionOpened(connection: ServerConnection): void;
@@ -25,21 +25,21 @@ export class ServiceClient implements ServerConnection {
   /** Requests that the service has not read yet, because it deferred the first of them. */
   readonly #waiting: Uint8Array[] = [];
   /** Requests that the service has read but not yet answered. */
-  readonly #asked: Uint8Array[] = [];
+  readonly #pending: Uint8Array[] = [];
   #responses: ByteSpan[] = [];
   #events: ByteSpan[] = [];
 
   constructor(
     readonly id: number,
-    readonly door: ServiceDoor,
+    readonly handler: ServiceHandler,
     readonly protocol: ServiceProtocol,
   ) {
-    door.connectionOpened(this);
+    handler.connectionOpened(this);
   }
 
   /** Requests without an answer. */
   get unanswered(): readonly Uint8Array[] {
-    return [...this.#asked, ...this.#waiting];
+    return [...this.#pending, ...this.#waiting];
   }
 
   respond(length: number): ByteSpan {
@@ -53,7 +53,7 @@ export class ServiceClient implements ServerConnection {
   close(): void {
     if (!this.open) return;
     this.open = false;
-    this.door.connectionClosed(this);
+    this.handler.connectionClosed(this);
   }
 
   /** Sends a request that a transport would accept: it has a header, the correct size and a non-negative id. */
@@ -70,25 +70,25 @@ export class ServiceClient implements ServerConnection {
   /** Offers the waiting requests to the service. */
   offer(): void {
     for (let next = this.#waiting[0]; next !== undefined; next = this.#waiting[0]) {
-      if (!this.open || !this.door.isOpen) return;
+      if (!this.open || !this.handler.isOpen) return;
       // Hold an unknown request back: it is refused at once, which would overtake the pending responses.
-      const isKnown = requestHeader.decode(next).id < this.protocol.answers.length;
-      if (!isKnown && this.#asked.length > this.#responses.length) return;
-      const lent = new ByteSpan(new Uint8Array(next.length + 3), 3);
-      lent.write(0, next);
+      const isKnown = requestHeader.decode(next).id < this.protocol.responses.length;
+      if (!isKnown && this.#pending.length > this.#responses.length) return;
+      const reused = new ByteSpan(new Uint8Array(next.length + 3), 3);
+      reused.write(0, next);
       const before = this.#responses.length;
-      this.#asked.push(next);
-      const outcome = this.door.request(this, lent);
-      lent.bytes.fill(0xdd);
+      this.#pending.push(next);
+      const outcome = this.handler.request(this, reused);
+      reused.bytes.fill(0xdd);
       if (outcome === "later") {
-        holds(this.#responses.length === before, "answers a request that it puts off");
-        this.#asked.pop();
+        check(this.#responses.length === before, "responds to a request that it defers");
+        this.#pending.pop();
         return;
       }
       this.#waiting.shift();
-      if (this.protocol.answers[requestHeader.decode(next).id] !== null) continue;
-      holds(this.#responses.length === before, "answers a request that has no answer");
-      this.#asked.pop();
+      if (this.protocol.responses[requestHeader.decode(next).id] !== null) continue;
+      check(this.#responses.length === before, "responds to a request that takes no response");
+      this.#pending.pop();
     }
   }
 
@@ -104,34 +104,34 @@ export class ServiceClient implements ServerConnection {
   }
 
   #readResponse(response: ByteSpan): void {
-    const request = this.#asked.shift();
-    holds(request !== undefined, "answers what nobody has asked");
+    const request = this.#pending.shift();
+    check(request !== undefined, "responds without a request");
     const { id, error } = checkedHeader(response);
-    const asked = requestHeader.decode(request).id;
-    const answer = this.protocol.answers[asked] ?? { id: 0, maxBytes: responseHeader.size };
-    holds(id === answer.id, `answers request ${asked} with response ${id}`);
-    holds(response.length <= answer.maxBytes, `answers request ${asked} with ${response.length} bytes`);
+    const requestId = requestHeader.decode(request).id;
+    const answer = this.protocol.responses[requestId] ?? { id: 0, maxBytes: responseHeader.size };
+    check(id === answer.id, `answers request ${requestId} with response ${id}`);
+    check(response.length <= answer.maxBytes, `answers request ${requestId} with ${response.length} bytes`);
     if (error === 1) answer.read?.(response.copy());
   }
 
   #reserve(written: ByteSpan[], length: number): ByteSpan {
     const span = new ByteSpan(new Uint8Array(length));
-    for (let at = responseHeader.size; at < length; at++) span.bytes[at] = USED[at & 3]!;
+    for (let at = responseHeader.size; at < length; at++) span.bytes[at] = POISON[at & 3]!;
     if (!this.open) return span;
     written.push(span);
-    holds(written.length <= WRITTEN_MAX, `writes more than ${WRITTEN_MAX} messages at once`);
+    check(written.length <= WRITTEN_MAX, `writes more than ${WRITTEN_MAX} messages at once`);
     return span;
   }
 }
 
 function checkedHeader(message: ByteSpan): { readonly id: number; readonly error: number } {
   const { id, size, error } = responseHeader.decode(message.subarray());
-  holds(size === message.length, `a message of ${message.length} bytes claims ${size}`);
-  holds(error > 0, `a message has the error ${error}`);
-  for (let at = responseHeader.size; at + USED.length <= message.length; at += USED.length)
-    holds(
-      USED.some((byte, i) => message.bytes[at + i] !== byte),
-      `message ${id} sends unwritten memory at ${at}`,
+  check(size === message.length, `a message of ${message.length} bytes has the size field ${size}`);
+  check(error > 0, `a message has the error ${error}`);
+  for (let at = responseHeader.size; at + POISON.length <= message.length; at += POISON.length)
+    check(
+      POISON.some((byte, i) => message.bytes[at + i] !== byte),
+      `message ${id} contains uninitialized memory at ${at}`,
     );
   return { id, error };
 }

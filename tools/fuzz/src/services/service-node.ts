@@ -3,8 +3,8 @@ import { Icmap } from "@corosync/icmap";
 import type { ServerConnection } from "@corosync/ipc";
 import { requestHeader, type ServiceEngine } from "@corosync/service";
 import { ServiceEndpoint } from "../internals.ts";
-import { holds } from "../target.ts";
-import { ServiceClient, type ServiceDoor } from "./service-client.ts";
+import { check } from "../target.ts";
+import { ServiceClient, type ServiceHandler } from "./service-client.ts";
 import { SERVICE_PROTOCOLS } from "./service-protocol.ts";
 import { ServiceRing } from "./service-ring.ts";
 
@@ -40,14 +40,14 @@ export class ServiceNode {
   readonly ring = new ServiceRing();
   readonly engines: ServiceEngine[] = [];
   /** Functions that count the state that services keep for clients. */
-  readonly keptOfClients: (() => number)[] = [() => this.map.trackers - this.#trackersAtRest];
+  readonly clientStateCounts: (() => number)[] = [() => this.map.trackers - this.#initialTrackers];
   nowMs = 1000;
   readonly #executive: Executive;
-  readonly #doors = new Map<ServiceEngine, ServiceDoor & { close(): void }>();
+  readonly #handlers = new Map<ServiceEngine, ServiceHandler & { close(): void }>();
   #timers: Timer[] = [];
   #clients: ServiceClient[] = [];
   #lastClient = 0;
-  readonly #trackersAtRest: number;
+  readonly #initialTrackers: number;
 
   /**
    * @param services returns the engines to start; engines that these load in turn must be passed to `load`
@@ -63,13 +63,13 @@ export class ServiceNode {
       totem: this.ring,
       services: services(this).map((engine) => this.load(engine)),
       map: this.map,
-      log: (_subsystem, _level, text) => holds(!/undefined|NaN/.test(text), `logs "${text}"`),
+      log: (_subsystem, _level, text) => check(!/undefined|NaN/.test(text), `logs "${text}"`),
       random: () => 0,
       nowMs: () => this.nowMs,
       setTimer: (ms, expired) => this.#setTimer(ms, expired),
     });
     this.settle();
-    this.#trackersAtRest = this.map.trackers;
+    this.#initialTrackers = this.map.trackers;
   }
 
   load<Engine extends ServiceEngine>(engine: Engine): Engine {
@@ -81,7 +81,7 @@ export class ServiceNode {
   connect(service: ServiceEngine): ServiceClient {
     const client = new ServiceClient(
       ++this.#lastClient,
-      this.#doorOf(service),
+      this.#handlerOf(service),
       SERVICE_PROTOCOLS.get(service.id)!,
     );
     this.#clients.push(client);
@@ -94,7 +94,7 @@ export class ServiceNode {
     for (const client of this.#clients) client.offer();
     for (const client of this.#clients) client.read();
     this.#clients = this.#clients.filter(({ open }) => open);
-    holds(this.map.size <= KEYS_MAX, `more than ${KEYS_MAX} keys`);
+    check(this.map.size <= KEYS_MAX, `more than ${KEYS_MAX} keys`);
   }
 
   /** Schedules work of the fake machine after a delay. */
@@ -112,7 +112,7 @@ export class ServiceNode {
   settle(): void {
     this.act(() => this.ring.form([2, 3]));
     for (let tokens = 0; this.#executive.synchronizing; tokens++) {
-      holds(tokens < TOKENS_MAX, `does not synchronize in ${TOKENS_MAX} tokens`);
+      check(tokens < TOKENS_MAX, `does not synchronize in ${TOKENS_MAX} tokens`);
       this.#pass();
     }
     for (let left = Number.POSITIVE_INFINITY; left > 0; ) {
@@ -121,7 +121,7 @@ export class ServiceNode {
       if (this.ring.queueLevel === "critical") return;
       const unanswered = this.#clients.flatMap((client) => client.unanswered);
       const ids = unanswered.map((request) => requestHeader.decode(request).id);
-      holds(ids.length < left, `does not answer request ${ids[0]}`);
+      check(ids.length < left, `does not answer request ${ids[0]}`);
       left = ids.length;
     }
   }
@@ -129,9 +129,9 @@ export class ServiceNode {
   /** Closes the clients, checks that no state of theirs is left, and stops the services. */
   end(): void {
     for (const client of this.#clients) client.close();
-    for (const count of this.keptOfClients)
-      holds(count() === 0, `still has ${count()} of what it kept of clients`);
-    for (const door of this.#doors.values()) door.close();
+    for (const count of this.clientStateCounts)
+      check(count() === 0, `leaks ${count()} objects of closed clients`);
+    for (const handler of this.#handlers.values()) handler.close();
     for (const engine of [...this.engines].sort((a, b) => b.unloadPriority - a.unloadPriority))
       engine.stop?.();
   }
@@ -145,10 +145,10 @@ export class ServiceNode {
   }
 
   #setTimer(ms: number, expired: () => void): () => void {
-    holds(ms >= 0 && ms <= TIMER_MS_MAX, `a timer of ${ms} ms`);
+    check(ms >= 0 && ms <= TIMER_MS_MAX, `a timer of ${ms} ms`);
     const timer = { atMs: this.nowMs + ms, expired };
     this.#timers.push(timer);
-    holds(this.#timers.length <= TIMERS_MAX, `more than ${TIMERS_MAX} timers`);
+    check(this.#timers.length <= TIMERS_MAX, `more than ${TIMERS_MAX} timers`);
     return () => {
       this.#timers = this.#timers.filter((other) => other !== timer);
     };
@@ -168,8 +168,8 @@ export class ServiceNode {
   }
 
   /** The executive's layer between the transports and a service, including flow control (spec ipc 8.3). */
-  #doorOf(service: ServiceEngine): ServiceDoor {
-    const known = this.#doors.get(service);
+  #handlerOf(service: ServiceEngine): ServiceHandler {
+    const known = this.#handlers.get(service);
     if (known !== undefined) return known;
     const synchronizing = () => this.#executive.synchronizing;
     const { ring } = this;
@@ -179,7 +179,7 @@ export class ServiceNode {
       requestWaits: () => undefined,
       clients: null,
     });
-    const door = {
+    const handler = {
       get isOpen() {
         return ring.queueLevel !== "critical";
       },
@@ -188,7 +188,7 @@ export class ServiceNode {
       connectionClosed: (client: ServerConnection) => endpoint.connectionClosed(client),
       close: () => void endpoint.close(),
     };
-    this.#doors.set(service, door);
-    return door;
+    this.#handlers.set(service, handler);
+    return handler;
   }
 }

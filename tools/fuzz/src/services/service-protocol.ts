@@ -6,12 +6,12 @@ import * as quorum from "@corosync/quorum";
 import { responseHeader } from "@corosync/service";
 import * as votequorum from "@corosync/votequorum";
 import { lockProtocol } from "../internals.ts";
-import { Broken, holds } from "../target.ts";
+import { CheckFailure, check } from "../target.ts";
 
 type Read = (message: Uint8Array) => unknown;
 
-/** An answer that a request may get. */
-export interface Answer {
+/** The response that a request must get. */
+export interface ExpectedResponse {
   readonly id: number;
   readonly maxBytes: number;
   /** Decodes a successful response, if it has more than a header. */
@@ -21,7 +21,7 @@ export interface Answer {
 /** The messages of a service, as the project's own clients and nodes read them. */
 export interface ServiceProtocol {
   /** The responses by request id; null for requests that get none. */
-  readonly answers: readonly (Answer | null)[];
+  readonly responses: readonly (ExpectedResponse | null)[];
   /** Messages on the ring, by function. */
   readonly messages: readonly Read[];
   /** @throws CodecError when it is malformed */
@@ -30,18 +30,21 @@ export interface ServiceProtocol {
 
 const BARE_BYTES = responseHeader.size;
 
-function bare(id: number): Answer {
+function bare(id: number): ExpectedResponse {
   return { id, maxBytes: BARE_BYTES };
 }
 
-function fixed(id: number, layout: { readonly size: number; decode(bytes: Uint8Array): unknown }): Answer {
+function fixed(
+  id: number,
+  layout: { readonly size: number; decode(bytes: Uint8Array): unknown },
+): ExpectedResponse {
   return { id, maxBytes: layout.size, read: (message) => layout.decode(message) };
 }
 
 function eventReader(readers: Readonly<Record<number, Read>>): (id: number, event: Uint8Array) => void {
   return (id, event) => {
     const read = readers[id];
-    if (read === undefined) throw new Broken(`sends event ${id}, which there is not`);
+    if (read === undefined) throw new CheckFailure(`sends the unknown event ${id}`);
     read(event);
   };
 }
@@ -49,7 +52,7 @@ function eventReader(readers: Readonly<Record<number, Read>>): (id: number, even
 function cmapProtocol(): ServiceProtocol {
   const { RESPONSE_ID: id, EVENT_ID, getResponse, handleResponse, iterNextResponse } = cmap.protocol;
   return {
-    answers: [
+    responses: [
       bare(id.set),
       bare(id.delete),
       { id: id.get, maxBytes: getResponse.size + 65_536, read: (message) => getResponse.decode(message) },
@@ -71,7 +74,7 @@ function cfgProtocol(): ServiceProtocol {
   const { decodeRingStatus, decodeNodeAddresses, decodeNodeStatus, nodeAddressesLength } = cfg.protocol;
   const { RING_STATUS_RESPONSE_BYTES, NODE_STATUS_RESPONSE_BYTES } = cfg.protocol;
   return {
-    answers: [
+    responses: [
       { id: id.ringStatus, maxBytes: RING_STATUS_RESPONSE_BYTES, read: decodeRingStatus },
       bare(id.ringReenable),
       bare(id.killNode),
@@ -103,7 +106,7 @@ function withData<T>(
 ): Read {
   return (message) => {
     const bytes = lengthOf(layout.decode(message));
-    holds(layout.size + bytes === message.length, `${bytes} bytes of data in a message of ${message.length}`);
+    check(layout.size + bytes === message.length, `${bytes} bytes of data in a message of ${message.length}`);
   };
 }
 
@@ -113,23 +116,23 @@ function readConfchg(event: Uint8Array): void {
   const { joined, left } = decodeConfchg(event);
   const joins: number[] = [REASON.join, REASON.nodeUp];
   const leaves: number[] = [REASON.leave, REASON.nodeDown, REASON.procDown];
-  for (const { reason } of joined) holds(joins.includes(reason), `names ${reason} as the reason of a join`);
-  for (const { reason } of left) holds(leaves.includes(reason), `names ${reason} as the reason of a leave`);
+  for (const { reason } of joined) check(joins.includes(reason), `names ${reason} as the reason of a join`);
+  for (const { reason } of left) check(leaves.includes(reason), `names ${reason} as the reason of a leave`);
 }
 
 function readFragment(event: Uint8Array): void {
   const { type, messageLength, fragmentLength } = cpg.protocol.partialDeliverHeader.decode(event);
-  holds(type >= 1 && type <= 3, `delivers a fragment of type ${type}`);
+  check(type >= 1 && type <= 3, `delivers a fragment of type ${type}`);
   const held = event.length - cpg.protocol.partialDeliverHeader.size;
-  holds(fragmentLength <= messageLength, `delivers ${fragmentLength} bytes of ${messageLength}`);
-  holds(fragmentLength === held, `delivers ${held} bytes as ${fragmentLength}`);
+  check(fragmentLength <= messageLength, `delivers ${fragmentLength} bytes of ${messageLength}`);
+  check(fragmentLength === held, `delivers ${held} bytes as ${fragmentLength}`);
 }
 
 function cpgProtocol(): ServiceProtocol {
   const { RESPONSE_ID: id, EVENT_ID, MEMBERSHIP_GET_RESPONSE_BYTES, ...layouts } = cpg.protocol;
   const zeroCopy = bare(id.zeroCopy);
   return {
-    answers: [
+    responses: [
       bare(id.join),
       bare(id.leave),
       null,
@@ -145,9 +148,9 @@ function cpgProtocol(): ServiceProtocol {
     messages: [
       (message) => layouts.procChange.decode(message),
       (message) => layouts.procChange.decode(message),
-      (message) => holds(layouts.joinlistLength(new ByteSpan(message)) > 0, "sends a joinlist of nobody"),
+      (message) => check(layouts.joinlistLength(new ByteSpan(message)) > 0, "sends an empty joinlist"),
       withData(layouts.mcastHeader, (header) => header.messageLength),
-      () => holds(false, "sends a downlist of old"),
+      () => check(false, "sends a downlist in the old format"),
       (message) => layouts.decodeDownlist(new ByteSpan(message)),
       withData(layouts.partialMcastHeader, (header) => header.fragmentLength),
     ],
@@ -163,7 +166,7 @@ function cpgProtocol(): ServiceProtocol {
 function quorumProtocol(): ServiceProtocol {
   const { RESPONSE_ID: id, EVENT_ID, getQuorateResponse, getTypeResponse } = quorum.protocol;
   return {
-    answers: [
+    responses: [
       fixed(id.getQuorate, getQuorateResponse),
       bare(id.trackStart),
       bare(id.trackStop),
@@ -184,7 +187,7 @@ function votequorumProtocol(): ServiceProtocol {
   const { decodeNodeStatement, reconfigure, deviceRegistration, deviceReconfigure } = layouts;
   const others = [reconfigure, deviceRegistration, deviceReconfigure];
   return {
-    answers: [fixed(id.getInfo, getInfoResponse), ...new Array<Answer>(9).fill(bare(id.status))],
+    responses: [fixed(id.getInfo, getInfoResponse), ...new Array<ExpectedResponse>(9).fill(bare(id.status))],
     messages: [
       (message) => decodeNodeStatement(new ByteSpan(message)),
       ...others.map((layout) => (message: Uint8Array) => layout.decode(message)),
@@ -200,7 +203,7 @@ function votequorumProtocol(): ServiceProtocol {
 function lockServiceProtocol(): ServiceProtocol {
   const { decode, EVENT, MESSAGE, REQUEST } = lockProtocol;
   return {
-    answers: [
+    responses: [
       bare(REQUEST.acquire),
       bare(REQUEST.release),
       { id: REQUEST.status, maxBytes: 64, read: decode },
@@ -212,7 +215,7 @@ function lockServiceProtocol(): ServiceProtocol {
 }
 
 /** The load test service has no clients. */
-const ploadProtocol: ServiceProtocol = { answers: [], messages: [], readEvent: eventReader({}) };
+const ploadProtocol: ServiceProtocol = { responses: [], messages: [], readEvent: eventReader({}) };
 const PLOAD_SERVICE_ID = 4;
 const LOCK_SERVICE_ID = 16;
 

@@ -1,10 +1,10 @@
 import { BusNode, type GroupMessage, TotalOrderBus } from "@corosync/service/testing";
-import { holds } from "../target.ts";
+import { check } from "../target.ts";
 
 /** The capacity of the send queue. It is small, so that a few requests fill it. */
 const QUEUE_BYTES = 72_000;
 /** The limit on callbacks that wait for the token. Each service has a few at most. */
-const WORKS_MAX = 24;
+const CALLBACKS_MAX = 24;
 
 /** Another member, which synchronizes as the node does: it repeats the node's messages of the group `sync`. */
 class Echo extends BusNode {
@@ -35,7 +35,7 @@ export class ServiceRing extends BusNode {
 
   override afterToken(work: () => boolean): () => void {
     const cancel = super.afterToken(work);
-    holds(this.waitingWorks <= WORKS_MAX, `more than ${WORKS_MAX} works wait for the token`);
+    check(this.waitingWorks <= CALLBACKS_MAX, `more than ${CALLBACKS_MAX} callbacks wait for the token`);
     return cancel;
   }
 
@@ -51,10 +51,10 @@ export class ServiceRing extends BusNode {
 
   /** Delivers a message in a buffer that is overwritten afterwards, as if it were reused. */
   override deliver(sender: number, { group, bytes }: GroupMessage): void {
-    const lent = new Uint8Array(bytes.length + 3);
-    lent.set(bytes, 3);
-    super.deliver(sender, { group, bytes: lent.subarray(3) });
-    lent.fill(0xdd);
+    const reused = new Uint8Array(bytes.length + 3);
+    reused.set(bytes, 3);
+    super.deliver(sender, { group, bytes: reused.subarray(3) });
+    reused.fill(0xdd);
   }
 
   /** A new ring of this node and others. */

@@ -10,19 +10,19 @@ import { createVotequorumEngine, protocol as votequorum } from "@corosync/votequ
 import { lockProtocol } from "../internals.ts";
 import { cfgMachine } from "./cfg-machine.ts";
 import { cpgRequests, cpgRingMessages } from "./cpg-messages.ts";
-import { type HeardMessage, recordedRequests, recordedRingMessages } from "./recorded-messages.ts";
+import { type RingMessage, recordedRequests, recordedRingMessages } from "./recorded-messages.ts";
 import { ServiceNode } from "./service-node.ts";
 
 /** Describes the service under test and the node that it runs on. */
-export interface ServiceSetting {
+export interface ServiceFixture {
   readonly name: string;
   /** The service's engine, by its name. */
   readonly engine: string;
   readonly covers: readonly string[];
   /** The seeds: client sessions and ring messages. */
   readonly requests: readonly (readonly Uint8Array[])[];
-  readonly ringMessages: readonly HeardMessage[];
-  /** Keys of the map that tell the service what to do. */
+  readonly ringMessages: readonly RingMessage[];
+  /** Keys of the map that configure the service. */
   readonly keys: readonly (readonly [key: string, value: IcmapValue])[];
   /** Makes the engines that run besides the map. @param setUp chooses among configurations */
   engines(node: ServiceNode, setUp: number): readonly ServiceEngine[];
@@ -43,10 +43,10 @@ const VOTE_OPTIONS: readonly (readonly string[])[] = [
 const NODES = 4;
 
 /** Starts a node. The set-up just past the end of `VOTE_OPTIONS` configures a quorum device. */
-export function startNode(setting: ServiceSetting, setUp: number): ServiceNode {
+export function startNode(fixture: ServiceFixture, setUp: number): ServiceNode {
   return new ServiceNode(
     (map) => configure(map, setUp),
-    (node) => [createCmapEngine(), ...setting.engines(node, setUp)],
+    (node) => [createCmapEngine(), ...fixture.engines(node, setUp)],
   );
 }
 
@@ -63,7 +63,7 @@ function configure(map: Icmap, setUp: number): void {
 function quorum(node: ServiceNode): ServiceEngine {
   const provider = createVotequorumEngine();
   const engine = createQuorumEngine({ providers: { corosync_votequorum: () => node.load(provider) } });
-  node.keptOfClients.push(
+  node.clientStateCounts.push(
     () => engine.trackerCount,
     () => provider.view!.trackers,
   );
@@ -77,7 +77,7 @@ function lockRequest(id: number, fields: Parameters<typeof lockProtocol.encode>[
 }
 
 /** Makes a message from node 2, with the id that the service host would write. */
-function heard(service: number, fn: number, bytes: Uint8Array): HeardMessage {
+function ringMessage(service: number, fn: number, bytes: Uint8Array): RingMessage {
   bytes[0] = fn;
   bytes[2] = service;
   return { sender: 2, bytes };
@@ -94,14 +94,14 @@ function inFirstRing(request: Uint8Array): Uint8Array {
 }
 
 /** Counts leaked groups, which have neither a member nor a departing process. */
-function groupsOfNobody({ groups, processes, departures }: CpgSizes): number {
+function leakedGroups({ groups, processes, departures }: CpgSizes): number {
   return Math.max(0, groups - processes - departures);
 }
 
 const { REQUEST, MESSAGE } = lockProtocol;
 const votes = recordedRingMessages("votequorum", "exec-ring", "votequorum");
 
-const VOTE_KEYS: ServiceSetting["keys"] = [
+const VOTE_KEYS: ServiceFixture["keys"] = [
   ["quorum.expected_votes", numberValue("u32", 4)],
   ["quorum.cancel_wait_for_all", numberValue("u8", 1)],
   ["quorum.two_node", numberValue("u8", 1)],
@@ -110,9 +110,9 @@ const VOTE_KEYS: ServiceSetting["keys"] = [
   ["quorum.device.votes", numberValue("u32", 1)],
   ["quorum.device.model", stringValue("net")],
 ];
-const START_WORDS = "i_totally_understand_pload_will_crash_my_cluster_and_kill_corosync_on_exit";
+const PLOAD_START = "i_totally_understand_pload_will_crash_my_cluster_and_kill_corosync_on_exit";
 
-export const SERVICES: readonly ServiceSetting[] = [
+export const SERVICES: readonly ServiceFixture[] = [
   {
     name: "cmap",
     engine: "corosync_cmap",
@@ -143,10 +143,10 @@ export const SERVICES: readonly ServiceSetting[] = [
     keys: [],
     engines: (node, setUp) => {
       const engine = createCpgEngine((setUp & 1) === 0 ? {} : { behaviour: C_CPG_BEHAVIOUR });
-      node.keptOfClients.push(
+      node.clientStateCounts.push(
         () => engine.sizes.connections,
         () => engine.sizes.joinlist,
-        () => groupsOfNobody(engine.sizes),
+        () => leakedGroups(engine.sizes),
       );
       return [engine];
     },
@@ -188,7 +188,11 @@ export const SERVICES: readonly ServiceSetting[] = [
       ],
     ],
     ringMessages: Object.values(MESSAGE).map((fn) =>
-      heard(16, fn, lockProtocol.encode({ number: 1, flag: 1, name: "a", ring: 8n, ticket: 1n, token: 1n })),
+      ringMessage(
+        16,
+        fn,
+        lockProtocol.encode({ number: 1, flag: 1, name: "a", ring: 8n, ticket: 1n, token: 1n }),
+      ),
     ),
     keys: [],
     engines: () => [lock.createEngine(new Map())],
@@ -198,11 +202,13 @@ export const SERVICES: readonly ServiceSetting[] = [
     engine: "corosync_pload",
     covers: ["packages/pload/dist/"],
     requests: [],
-    ringMessages: [heard(4, 0, Uint8Array.of(...new Array<number>(16).fill(0), 6, 0, 0, 0, 44, 1, 0, 0))],
+    ringMessages: [
+      ringMessage(4, 0, Uint8Array.of(...new Array<number>(16).fill(0), 6, 0, 0, 0, 44, 1, 0, 0)),
+    ],
     keys: [
       ["pload.count", numberValue("u32", 5)],
       ["pload.size", numberValue("u32", 20)],
-      ["pload.start", stringValue(START_WORDS)],
+      ["pload.start", stringValue(PLOAD_START)],
     ],
     engines: () => [createPloadEngine({ endHard: () => undefined })],
   },

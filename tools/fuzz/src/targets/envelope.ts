@@ -7,10 +7,10 @@ import {
   openFailureReason,
   type PacketEnvelope,
 } from "@corosync/crypto";
-import { holds, type Target } from "../target.ts";
+import { check, type Target } from "../target.ts";
 
 /** The size of the output buffer, and of the longest packet that is sealed. */
-const ROOM_BYTES = 4096;
+const BUFFER_BYTES = 4096;
 const GUARD_BYTES = 16;
 
 const key = authkeyFromBytes(
@@ -34,24 +34,25 @@ const pairs: readonly Pair[] = HASH_NAMES.filter((hash) => hash !== "none").flat
   }),
 );
 
-const out = new Uint8Array(ROOM_BYTES + 2 * GUARD_BYTES);
-const packet = new Uint8Array(2 * ROOM_BYTES);
+const out = new Uint8Array(BUFFER_BYTES + 2 * GUARD_BYTES);
+const packet = new Uint8Array(2 * BUFFER_BYTES);
 
 /** Opens the packet, and checks that nothing is written outside the range that the return value reports. */
 function open(envelope: PacketEnvelope, length: number): number {
   out.fill(0xee);
-  const room = out.subarray(0, GUARD_BYTES + ROOM_BYTES);
-  const opened = envelope.open(packet, 0, length, room, GUARD_BYTES);
-  holds(Number.isInteger(opened) && opened >= -7 && opened <= ROOM_BYTES, `open returns ${opened}`);
+  const output = out.subarray(0, GUARD_BYTES + BUFFER_BYTES);
+  const opened = envelope.open(packet, 0, length, output, GUARD_BYTES);
+  check(Number.isInteger(opened) && opened >= -7 && opened <= BUFFER_BYTES, `open returns ${opened}`);
   const written = Math.max(0, opened);
   for (let i = 0; i < GUARD_BYTES; i++) {
-    holds(out[i] === 0xee, "writes before its room");
-    holds(
+    check(out[i] === 0xee, "writes before its output offset");
+    check(
       out[GUARD_BYTES + written + i] === 0xee,
       opened < 0 ? "writes although it fails" : "writes too much",
     );
   }
-  if (opened < 0) holds(openFailureReason(opened, packet, 0, length).length > 0, "no words");
+  if (opened < 0)
+    check(openFailureReason(opened, packet, 0, length).length > 0, "an error has no description");
   return opened;
 }
 
@@ -72,18 +73,19 @@ export const envelopeTarget: Target = {
   run: (input) => {
     const { openssl, portable } = pairs[(input[0] ?? 0) % pairs.length]!;
     const mode = (input[1] ?? 0) % 3;
-    const plain = input.slice(2, 2 + ROOM_BYTES);
+    const plain = input.slice(2, 2 + BUFFER_BYTES);
     let length = plain.length;
     if (mode === 0) packet.set(plain);
     else length = openssl.seal(plain, 0, plain.length, packet, 0);
     if (mode === 2) packet[(plain[0] ?? 0) % length]! ^= 1 << ((plain[1] ?? 0) & 7);
     const opened = open(openssl, length);
     if (mode === 1) {
-      holds(opened === plain.length, `a sealed packet of ${plain.length} bytes opens as ${opened}`);
-      for (let i = 0; i < opened; i++) holds(out[GUARD_BYTES + i] === plain[i], "opens as other bytes");
+      check(opened === plain.length, `a sealed packet of ${plain.length} bytes opens as ${opened}`);
+      for (let i = 0; i < opened; i++)
+        check(out[GUARD_BYTES + i] === plain[i], "decrypts to different bytes");
     } else {
-      holds(opened < 0, "a packet that nobody sealed is opened");
+      check(opened < 0, "opens a packet that was not sealed");
     }
-    if (portable !== null) holds(open(portable, length) === opened, "the two implementations differ");
+    if (portable !== null) check(open(portable, length) === opened, "the two implementations differ");
   },
 };

@@ -2,7 +2,7 @@ import { ByteSpan } from "@corosync/codec";
 import { C_TOTEM_BEHAVIOUR, TOTEM_BEHAVIOUR } from "@corosync/totem";
 import { TotemGroups } from "../internals.ts";
 import type { InputField, Target } from "../target.ts";
-import { holds } from "../target.ts";
+import { check } from "../target.ts";
 
 const STEPS_MAX = 64;
 const OWN_ID = 1;
@@ -32,14 +32,14 @@ function groupLayer(
     acknowledgeTransition: () => undefined,
     onTokenSent: () => () => undefined,
     malformed: (from, reason) => {
-      holds(/^node \d+$/.test(from) && reason.startsWith("totempg"), `${from}: ${reason}`);
+      check(/^node \d+$/.test(from) && reason.startsWith("totempg"), `${from}: ${reason}`);
       outcome.malformed++;
     },
   };
   for (const group of GROUPS) {
     layer.join(group, {
       deliver: (_nodeId, message) => {
-        holds(
+        check(
           message.offset >= 0 &&
             message.length >= 0 &&
             message.offset + message.length <= message.bytes.length,
@@ -140,7 +140,10 @@ export const groupsTarget: Target = {
       if (kind === Kind.packet) {
         received += length;
         const fault = layer.receive(sender, new ByteSpan(bytes, at, length));
-        holds(fault === null || fault.startsWith("totempg"), `complains with "${fault}"`);
+        check(
+          fault === null || fault.startsWith("totempg"),
+          `reports an error with the malformed text "${fault}"`,
+        );
       } else if (kind === Kind.acknowledge) {
         layer.acknowledgeTransition();
       } else if (kind === Kind.regular) {
@@ -148,7 +151,7 @@ export const groupsTarget: Target = {
       } else {
         layer.configurationChanged({ kind: "transitional", left: [sender], ...change });
       }
-      holds(outcome.delivered <= received * GROUPS.length, "delivers more than came in");
+      check(outcome.delivered <= received * GROUPS.length, "delivers more than came in");
     });
   },
 };

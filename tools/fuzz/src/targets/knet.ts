@@ -1,6 +1,6 @@
 import { authkeyFromBytes, BARE_ENVELOPE, createEnvelope, type PacketEnvelope } from "@corosync/crypto";
 import { createCompression, type Datagrams, KnetCore, TICK_MS } from "@corosync/knet";
-import { holds, type InputField, type Target } from "../target.ts";
+import { check, type InputField, type Target } from "../target.ts";
 
 const STEPS_MAX = 64;
 const HOSTS = [1, 2, 3];
@@ -43,21 +43,24 @@ class Receiver {
         now: () => this.nowMs,
         send: (link, hostIds, datagrams) => this.#sent(link, hostIds, datagrams),
         deliver: ({ offset, length, bytes }, hostId) => {
-          holds(hostId === 2 || hostId === 3, `hands up a message of host ${hostId}`);
-          holds(length > 0 && length <= MESSAGE_BYTES_MAX, `hands up ${length} bytes`);
-          holds(offset >= 0 && offset + length <= bytes.length, "hands up more than there is");
+          check(hostId === 2 || hostId === 3, `delivers a message of host ${hostId}`);
+          check(length > 0 && length <= MESSAGE_BYTES_MAX, `delivers ${length} bytes`);
+          check(offset >= 0 && offset + length <= bytes.length, "delivers bytes outside of its buffer");
         },
         reachable: () => undefined,
         oneWay: () => undefined,
-        log: (_level, text) => holds(text.length < 1000, "a long line for the log"),
+        log: (_level, text) => check(text.length < 1000, "logs a line of 1000 characters or more"),
       },
     );
   }
 
   #sent(link: number, hostIds: readonly number[], { bytes, offsets, lengths, count }: Datagrams): boolean {
-    holds(LINKS.includes(link) && !hostIds.includes(1), `sends to ${hostIds.join(" ")} on link ${link}`);
+    check(LINKS.includes(link) && !hostIds.includes(1), `sends to ${hostIds.join(" ")} on link ${link}`);
     for (let i = 0; i < count; i++)
-      holds(offsets[i]! + lengths[i]! <= bytes.length && lengths[i]! <= 1472, "sends what does not fit");
+      check(
+        offsets[i]! + lengths[i]! <= bytes.length && lengths[i]! <= 1472,
+        "sends a datagram that exceeds its buffer or the MTU",
+      );
     this.sends += count * hostIds.length;
     return false;
   }
@@ -160,8 +163,8 @@ export const knetTarget: Target = {
         const sealedBytes = sealed.seal(bytes, at, length, packet, 0);
         receiver.core.receive(packet, 0, sealedBytes, from);
       } else receiver.core.receive(bytes, at, length, from);
-      holds(receiver.sends - before <= ANSWERS_MAX, `answers with ${receiver.sends - before} datagrams`);
-      if (mode === 2) holds(receiver.sends === before, "answers what nobody sealed");
+      check(receiver.sends - before <= ANSWERS_MAX, `answers with ${receiver.sends - before} datagrams`);
+      if (mode === 2) check(receiver.sends === before, "replies to an unsealed packet");
     });
     // Whatever came before, messages can still be sent: of any length, to all that can be reached.
     receiver.core.multicast(bytes.length === 0 ? new Uint8Array(1) : bytes);

@@ -1,9 +1,9 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { ByteSpan, CodecError } from "@corosync/codec";
+import { ByteSpan } from "@corosync/codec";
 import { RingIdFile } from "@corosync/totem";
 import { cpgRing, FrameReader, sync } from "../internals.ts";
-import { holds, type Target } from "../target.ts";
+import { check, onlyCodecErrors, type Target } from "../target.ts";
 import { workFolder } from "./work-folder.ts";
 
 /** Fuzzes the contents of the ring id file. */
@@ -20,10 +20,13 @@ export function ringIdFileTarget(): Target {
       writeFileSync(path, input);
       const file = new RingIdFile(folder, 1);
       const sequence = file.load();
-      holds(Number.isSafeInteger(sequence) && sequence >= 0 && sequence < 5e15, `loads ${sequence}`);
-      holds(file.load() === sequence, "loads another sequence the second time");
+      check(Number.isSafeInteger(sequence) && sequence >= 0 && sequence < 5e15, `loads ${sequence}`);
+      check(file.load() === sequence, "loads a different sequence the second time");
       file.store(sequence + 4);
-      holds(readFileSync(path).length === 8 && file.load() === sequence + 4, "loads another than it stored");
+      check(
+        readFileSync(path).length === 8 && file.load() === sequence + 4,
+        "loads a different sequence than it stored",
+      );
     },
   };
 }
@@ -38,11 +41,11 @@ function framesOf(chunks: readonly Uint8Array[]): string[] {
     reader.push(chunk);
     try {
       for (; reader.peek(); reader.advance()) {
-        holds(reader.body.length <= BODY_BYTES_MAX, `a frame of ${reader.body.length} bytes`);
+        check(reader.body.length <= BODY_BYTES_MAX, `a frame of ${reader.body.length} bytes`);
         frames.push(`${reader.type} ${Buffer.from(reader.body.copy()).toString("latin1")}`);
       }
     } catch (error) {
-      holds((error as Error).message.startsWith("frame"), String(error));
+      check((error as Error).message.startsWith("frame"), String(error));
       frames.push("error");
       break;
     }
@@ -71,17 +74,12 @@ export const framesTarget: Target = {
       chunks.push(stream.slice(at, at + size));
       at += size;
     }
-    holds(framesOf(chunks).join("|") === framesOf([stream]).join("|"), "the cuts make a difference");
+    check(
+      framesOf(chunks).join("|") === framesOf([stream]).join("|"),
+      "the frames depend on the chunk boundaries",
+    );
   },
 };
-
-function onlyCodecErrors(decode: () => void): void {
-  try {
-    decode();
-  } catch (error) {
-    holds(error instanceof CodecError && error.struct !== "" && error.field !== "", String(error));
-  }
-}
 
 export const ringMessageTargets: readonly Target[] = [
   {
@@ -99,16 +97,16 @@ export const ringMessageTargets: readonly Target[] = [
     run: (input) => {
       onlyCodecErrors(() => {
         const { oldMembers, left } = cpgRing.decodeDownlist(new ByteSpan(input));
-        holds(oldMembers <= 384 && left.length <= 384, `downlist of ${left.length} of ${oldMembers}`);
+        check(oldMembers <= 384 && left.length <= 384, `downlist of ${left.length} of ${oldMembers}`);
       });
       onlyCodecErrors(() => {
         const message = new ByteSpan(input);
         const entries = cpgRing.joinlistLength(message);
         const end = cpgRing.joinlistEntryAt(entries);
-        holds(entries === 0 || end <= input.length, `${entries} entries in ${input.length} bytes`);
+        check(entries === 0 || end <= input.length, `${entries} entries in ${input.length} bytes`);
         for (let i = 0; i < entries; i++) {
           const nameBytes = message.u32(cpgRing.joinlistEntryAt(i) + 8);
-          holds(nameBytes <= 128, `a name of ${nameBytes} bytes`);
+          check(nameBytes <= 128, `a name of ${nameBytes} bytes`);
         }
       });
     },
@@ -125,7 +123,7 @@ export const ringMessageTargets: readonly Target[] = [
       onlyCodecErrors(() => {
         const message = sync.decodeSyncMessage(new ByteSpan(input));
         if (message?.kind === "serviceBuild")
-          holds(message.services.length <= 128, `${message.services.length} services`);
+          check(message.services.length <= 128, `${message.services.length} services`);
       }),
   },
 ];

@@ -13,7 +13,7 @@ import {
   step,
   stepFields,
 } from "../steps.ts";
-import { holds, type Target } from "../target.ts";
+import { check, type Target } from "../target.ts";
 import { reach, WatchedNode } from "../watched-node.ts";
 
 /** Bits of the set-up byte. */
@@ -55,7 +55,7 @@ const sealed: Entry = (node, packet, flags) => {
   packets.receiver = {
     receive: (opened, from) => node.input(() => node.totem.receive(opened, from)),
     refused: (from, reason) => {
-      holds(from === ATTACKER && reason.length > 0, "refuses a packet of nobody");
+      check(from === ATTACKER && reason.length > 0, "rejects a packet without naming sender and reason");
       refusals++;
     },
     multicastSent: () => undefined,
@@ -65,7 +65,7 @@ const sealed: Entry = (node, packet, flags) => {
   };
   if ((flags & PacketFlag.unsealed) !== 0) {
     packets.take(packet, 0, packet.length, ATTACKER);
-    holds(refusals === 1, "a packet without seal is let in");
+    check(refusals === 1, "accepts an unsealed packet");
     return;
   }
   if (envelope.sealedLength(packet.length) > sealedBytes.length) return;
@@ -73,10 +73,7 @@ const sealed: Entry = (node, packet, flags) => {
   const altered = (flags & PacketFlag.altered) !== 0;
   if (altered) sealedBytes[(packet[0] ?? 0) % length]! ^= 1 << ((packet[1] ?? 0) & 7);
   packets.take(sealedBytes, 0, length, ATTACKER);
-  holds(
-    refusals === (altered ? 1 : 0),
-    altered ? "an altered packet is let in" : "a sealed packet is refused",
-  );
+  check(refusals === (altered ? 1 : 0), altered ? "accepts an altered packet" : "rejects a sealed packet");
 };
 
 /** Feeds packets and time to a whole node in one state, and then checks that it recovers. */
@@ -96,7 +93,7 @@ function receiveTarget(name: string, state: StateName, entry: Entry): Target {
       for (const item of decodeSteps(input)) takeStep(item, node, entry);
       node.acknowledge = true;
       node.totem.groups.acknowledgeTransition();
-      comesToItself(node);
+      recoversAlone(node);
       if ((setUp & SetUp.honestPeer) !== 0) findsPeer(node);
     },
   };
@@ -123,13 +120,13 @@ export function takeStep(item: Step, node: WatchedNode, entry: Entry = bare): vo
 }
 
 /** Checks that the node, left alone, forms a ring of one that delivers messages. */
-function comesToItself(node: WatchedNode): void {
+function recoversAlone(node: WatchedNode): void {
   reach(node.network, () => node.network.isRing([node.nodeId]), "a ring of this node alone");
-  greet(node, node, "its own message");
+  checkDelivery(node, node, "its own message");
 }
 
-/** Sends greetings until one arrives. One that follows a forged fragment may be lost, but not all of them. */
-function greet(from: WatchedNode, to: WatchedNode, what: string): void {
+/** Sends messages until one arrives. One that follows a forged fragment may be lost, but not all of them. */
+function checkDelivery(from: WatchedNode, to: WatchedNode, what: string): void {
   const { network } = from;
   to.seen.length = 0;
   let next = network.nowMs;
@@ -154,8 +151,8 @@ function findsPeer(node: WatchedNode): void {
 export function findEachOther(first: WatchedNode, second: WatchedNode): void {
   const { network } = first;
   reach(network, () => network.isRing([1, 2]), "a ring with an honest peer");
-  greet(first, second, "a message to the peer");
-  greet(second, first, "a message of the peer");
+  checkDelivery(first, second, "a message to the peer");
+  checkDelivery(second, first, "a message of the peer");
 }
 
 function recordedSeeds(): Uint8Array[] {

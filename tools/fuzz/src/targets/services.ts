@@ -1,6 +1,6 @@
 import { protocol } from "@corosync/cmap";
 import type { ServiceNode } from "../services/service-node.ts";
-import { SERVICES, type ServiceSetting, startNode } from "../services/service-settings.ts";
+import { SERVICES, type ServiceFixture, startNode } from "../services/service-settings.ts";
 import {
   decodeSteps,
   encodeSteps,
@@ -19,21 +19,21 @@ const ServiceStep = {
   time: StepKind.time,
   tokens: StepKind.events,
   members: StepKind.send,
-  trouble: StepKind.acknowledge,
+  fault: StepKind.acknowledge,
 } as const;
 
 /** The flags of a message. The two bits below them select the client or node that sends it. */
 const MessageFlag = {
   onRing: 4,
   /** Repeats the message often enough to expose a leak. */
-  often: 8,
+  repeated: 8,
   /** For a request, the client reconnects first. On the ring, the message goes to the group `sync`. */
-  apart: 16,
+  variant: 16,
 } as const;
 
 /** The number of clients of the service. One more connects to the map, whose keys configure the services. */
 const CLIENTS = 3;
-const OFTEN = 20;
+const REPEATS = 20;
 const SENDERS = [2, 3, 4, 1];
 const OTHERS = [2, 3, 4, 0x8000_0005];
 /** Ids, handles, sequences and keys' lengths of these nodes. */
@@ -51,13 +51,13 @@ function messageFields(message: Uint8Array): readonly InputField[] {
   return fields;
 }
 
-class ServiceTrial {
+class ServiceWorkload {
   readonly node: ServiceNode;
   readonly #clients;
 
-  constructor(setting: ServiceSetting, setUp: number) {
-    this.node = startNode(setting, setUp);
-    const names = [...new Array<string>(CLIENTS).fill(setting.engine), "corosync_cmap"];
+  constructor(fixture: ServiceFixture, setUp: number) {
+    this.node = startNode(fixture, setUp);
+    const names = [...new Array<string>(CLIENTS).fill(fixture.engine), "corosync_cmap"];
     const engines = names.map((name) => this.node.engines.find((engine) => engine.name === name)!);
     this.#clients = engines.map((engine) => ({ engine, client: this.#connect(engine) }));
   }
@@ -66,7 +66,7 @@ class ServiceTrial {
     const { node } = this;
     switch (kind) {
       case ServiceStep.message:
-        for (let n = (flags & MessageFlag.often) === 0 ? 1 : OFTEN; n > 0; n--)
+        for (let n = (flags & MessageFlag.repeated) === 0 ? 1 : REPEATS; n > 0; n--)
           node.act(() => this.#message(flags, packet));
         return;
       case ServiceStep.time:
@@ -79,7 +79,7 @@ class ServiceTrial {
         node.act(() => node.ring.form(OTHERS.filter((_, i) => (value & (1 << i)) !== 0)));
         return;
       default:
-        node.act(() => this.#trouble(value));
+        node.act(() => this.#fault(value));
     }
   }
 
@@ -88,41 +88,41 @@ class ServiceTrial {
   }
 
   #message(flags: number, message: Uint8Array): void {
-    const apart = (flags & MessageFlag.apart) !== 0;
+    const variant = (flags & MessageFlag.variant) !== 0;
     if ((flags & MessageFlag.onRing) !== 0) {
-      this.node.ring.deliver(SENDERS[flags & 3]!, { group: apart ? "sync" : "a", bytes: message });
+      this.node.ring.deliver(SENDERS[flags & 3]!, { group: variant ? "sync" : "a", bytes: message });
       return;
     }
-    const place = this.#clients[flags & 3]!;
-    if (apart || place.client?.open === false) {
-      place.client?.close();
-      place.client = this.#connect(place.engine);
+    const slot = this.#clients[flags & 3]!;
+    if (variant || slot.client?.open === false) {
+      slot.client?.close();
+      slot.client = this.#connect(slot.engine);
     }
-    place.client?.send(message);
+    slot.client?.send(message);
   }
 
   /** Disconnects a client, or fills the ring's queue as other services would. */
-  #trouble(value: number): void {
+  #fault(value: number): void {
     if (value < 64) this.#clients[value & 3]!.client?.close();
     else for (let n = value & 63; n > 0; n--) this.node.ring.occupy("others", new Uint8Array(64));
   }
 }
 
-function serviceTarget(setting: ServiceSetting): Target {
-  const { name, covers } = setting;
+function serviceTarget(fixture: ServiceFixture): Target {
+  const { name, covers } = fixture;
   return {
     name: `service-${name}`,
     weight: 2,
     covers,
-    seeds: seedsOf(setting),
+    seeds: seedsOf(fixture),
     values: VALUES,
     fields: (input) => stepFields(input, messageFields),
     mutate: (input, other, random) => mutateSteps(input, other, VALUES, random, messageFields),
     run: (input) => {
-      const trial = new ServiceTrial(setting, input[0] ?? 0);
-      for (const item of decodeSteps(input)) trial.take(item);
-      trial.node.settle();
-      trial.node.end();
+      const workload = new ServiceWorkload(fixture, input[0] ?? 0);
+      for (const item of decodeSteps(input)) workload.take(item);
+      workload.node.settle();
+      workload.node.end();
     },
   };
 }
@@ -134,31 +134,31 @@ const CONFIGURATIONS = 8;
  * Builds seeds from short runs of recorded C requests and ring messages. Further seeds deliver each message during
  * synchronization, and set the service's keys in each configuration, with and without other nodes.
  */
-function seedsOf({ requests, ringMessages, keys }: ServiceSetting): Uint8Array[] {
+function seedsOf({ requests, ringMessages, keys }: ServiceFixture): Uint8Array[] {
   const token = step(ServiceStep.tokens, 0);
   const synchronized = step(ServiceStep.tokens, 7);
   const sessions = requests.flatMap((session) =>
-    inPieces(session.map((request, i) => packetStep(request, i % 2))),
+    inChunks(session.map((request, i) => packetStep(request, i % 2))),
   );
-  const heard = ringMessages.map(({ sender, bytes }) =>
+  const delivered = ringMessages.map(({ sender, bytes }) =>
     packetStep(bytes, MessageFlag.onRing | Math.max(0, SENDERS.indexOf(sender))),
   );
   const settings = keys.map(([key, value]) => packetStep(protocol.encodeSetRequest(key, value), CLIENTS));
-  const seeds = [...sessions, ...inPieces(heard)].map((steps) => encodeSteps(0, [...steps, token]));
-  for (const message of heard)
+  const seeds = [...sessions, ...inChunks(delivered)].map((steps) => encodeSteps(0, [...steps, token]));
+  for (const message of delivered)
     seeds.push(encodeSteps(0, [step(ServiceStep.members, 3), message, token, message]));
   for (let setUp = 0; setUp < CONFIGURATIONS; setUp++) {
     const alone = [step(ServiceStep.members, 0), synchronized];
     seeds.push(encodeSteps(setUp, [...alone, ...(sessions[0] ?? []), token, ...settings, token]));
-    seeds.push(encodeSteps(setUp, [...heard.slice(0, SESSION_STEPS), ...settings, ...alone]));
+    seeds.push(encodeSteps(setUp, [...delivered.slice(0, SESSION_STEPS), ...settings, ...alone]));
   }
   return seeds;
 }
 
-function inPieces(steps: readonly Step[]): Step[][] {
-  const pieces: Step[][] = [];
-  for (let at = 0; at < steps.length; at += SESSION_STEPS) pieces.push(steps.slice(at, at + SESSION_STEPS));
-  return pieces;
+function inChunks(steps: readonly Step[]): Step[][] {
+  const chunks: Step[][] = [];
+  for (let at = 0; at < steps.length; at += SESSION_STEPS) chunks.push(steps.slice(at, at + SESSION_STEPS));
+  return chunks;
 }
 
 export const serviceTargets: readonly Target[] = SERVICES.map(serviceTarget);

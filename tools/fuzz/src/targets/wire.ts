@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from "node:util";
-import { ByteSpan, CodecError } from "@corosync/codec";
+import { ByteSpan } from "@corosync/codec";
 import { wire } from "../internals.ts";
 import { packetFields } from "../packet-fields.ts";
 import { MEMBERSHIP_STATES, recordedPackets } from "../ring-states.ts";
-import { holds, type Target } from "../target.ts";
+import { check, onlyCodecErrors, type Target } from "../target.ts";
 
 const packets = [
   wire.holdCancel.encodeHoldCancel(1, { representative: 1, sequence: 9 }),
@@ -13,8 +13,18 @@ const packets = [
   ]),
 ];
 
-const probes = [[], [2, 3]].map((nodeIds) => wire.livenessProbe.encodeLivenessProbe({
-sender: 1, isAnswer: nodeIds.length > 0, tokenOverdue: nodeIds.length > 0, ringId: { representative: 1, sequence: 9 }, sentMs: 1234.5, failureTimeoutMs: 800, tokenTimeoutMs: 3000, unresponsive: new Map(nodeIds.map((nodeId) => [nodeId, 100 * nodeId])) }));
+const probes = [[], [2, 3]].map((nodeIds) =>
+  wire.livenessProbe.encodeLivenessProbe({
+    sender: 1,
+    isAnswer: nodeIds.length > 0,
+    tokenOverdue: nodeIds.length > 0,
+    ringId: { representative: 1, sequence: 9 },
+    sentMs: 1234.5,
+    failureTimeoutMs: 800,
+    tokenTimeoutMs: 3000,
+    unresponsive: new Map(nodeIds.map((nodeId) => [nodeId, 100 * nodeId])),
+  }),
+);
 
 const VALUES = [1, 2, 3, 29, 30, 31, 383, 384, 385, 0x100000];
 
@@ -34,15 +44,6 @@ function decoderTarget(name: string, type: number, file: string, decode: (packet
   };
 }
 
-/** Checks that a refusal names structure and field. */
-function refusedWell(decode: () => void): void {
-  try {
-    decode();
-  } catch (error) {
-    holds(error instanceof CodecError && error.struct !== "" && error.field !== "", String(error));
-  }
-}
-
 /** Checks that a decoded message is unchanged after it is encoded and decoded again. */
 function roundTrip<T>(
   packet: ByteSpan,
@@ -51,55 +52,58 @@ function roundTrip<T>(
 ): void {
   const value = decode(packet);
   const again = decode(new ByteSpan(encode(value)));
-  holds(isDeepStrictEqual(again, value), "changes in a round trip");
+  check(isDeepStrictEqual(again, value), "changes in a round trip");
 }
 
-function faultNamed(fault: string | null, name: string): void {
-  holds(fault === null || fault.startsWith(name), `complains with "${fault}"`);
+function checkFaultNames(fault: string | null, name: string): void {
+  check(fault === null || fault.startsWith(name), `reports an error with the malformed text "${fault}"`);
 }
 
 export const wireTargets: readonly Target[] = [
   decoderTarget("wire-header", -1, "header", (packet) => {
     const type = wire.header.checkHeader(packet.view, packet.offset, packet.length);
-    holds(type >= -5 && type <= 5, `header of type ${type}`);
-    if (type < 0) holds(/message/.test(wire.header.describeHeaderFault(type, packet)), "no words");
+    check(type >= -5 && type <= 5, `header of type ${type}`);
+    if (type < 0)
+      check(/message/.test(wire.header.describeHeaderFault(type, packet)), "an error has no description");
   }),
   decoderTarget("wire-orf-token", 0, "orf-token", ({ view, offset, length }) => {
     const fault = wire.orfToken.orfTokenFault(view, offset, length);
-    faultNamed(fault, "orf_token");
-    if (fault === null) holds(wire.orfToken.orfTokenLength(view, offset) <= length, "longer than its packet");
+    checkFaultNames(fault, "orf_token");
+    if (fault === null)
+      check(wire.orfToken.orfTokenLength(view, offset) <= length, "the token is longer than its packet");
   }),
   decoderTarget("wire-mcast", 1, "mcast", ({ view, offset, length }) =>
-    faultNamed(wire.mcast.mcastFault(view, offset, length), "mcast"),
+    checkFaultNames(wire.mcast.mcastFault(view, offset, length), "mcast"),
   ),
   decoderTarget("wire-merge-detect", 2, "merge-detect", (packet) =>
-    refusedWell(() =>
+    onlyCodecErrors(() =>
       roundTrip(packet, wire.mergeDetect.decodeMergeDetect, wire.mergeDetect.encodeMergeDetect),
     ),
   ),
   decoderTarget("wire-join", 3, "join", (packet) => {
     // No node has the id 0, so a join from it would be encoded as a leave and cannot make the round trip.
-    const ofNobody = packet.length >= 17 && packet.u32(5) !== 0 && packet.u32(13) === 0;
+    const fromNodeZero = packet.length >= 17 && packet.u32(5) !== 0 && packet.u32(13) === 0;
     const { decodeJoin, encodeJoin } = wire.join;
-    refusedWell(() => (ofNobody ? decodeJoin(packet) : roundTrip(packet, decodeJoin, encodeJoin)));
+    onlyCodecErrors(() => (fromNodeZero ? decodeJoin(packet) : roundTrip(packet, decodeJoin, encodeJoin)));
   }),
   decoderTarget("wire-commit-token", 4, "commit-token", (packet) =>
-    refusedWell(() => {
+    onlyCodecErrors(() => {
       const { decodeCommitToken, encodeCommitToken } = wire.commitToken;
       roundTrip(packet, decodeCommitToken, (token) => encodeCommitToken(token, 1));
     }),
   ),
   decoderTarget("wire-hold-cancel", 5, "hold-cancel", (packet) =>
-    refusedWell(() => {
+    onlyCodecErrors(() => {
       const { decodeHoldCancel, encodeHoldCancel } = wire.holdCancel;
       roundTrip(packet, decodeHoldCancel, (ringId) => encodeHoldCancel(1, ringId));
     }),
   ),
-{
-...decoderTarget("wire-liveness-probe", 5, "liveness-probe", (packet) => {
-const { decodeLivenessProbe, encodeLivenessProbe, isLivenessProbe } = wire.livenessProbe;
-if (isLivenessProbe(packet)) refusedWell(() => roundTrip(packet, decodeLivenessProbe, encodeLivenessProbe));
-}),
-seeds: probes,
-},
+  {
+    ...decoderTarget("wire-liveness-probe", 5, "liveness-probe", (packet) => {
+      const { decodeLivenessProbe, encodeLivenessProbe, isLivenessProbe } = wire.livenessProbe;
+      if (isLivenessProbe(packet))
+        onlyCodecErrors(() => roundTrip(packet, decodeLivenessProbe, encodeLivenessProbe));
+    }),
+    seeds: probes,
+  },
 ];

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { expect, it } from "vitest";
 import { workFolder } from "./work-folder.ts";
 
-it("removes the folders of processes that a signal has ended, and no other", () => {
+it("removes the folders of killed processes, and keeps the others", () => {
   const { pid, signal } = spawnSync("sh", ["-c", "kill -9 $$"]);
   expect(signal).toBe("SIGKILL");
   const left = mkdtempSync(join(tmpdir(), `fuzz-ringid-${pid}-`));
