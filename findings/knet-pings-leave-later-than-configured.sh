@@ -1,11 +1,11 @@
 #!/bin/bash
 # Shown: two nodes with `knet_ping_interval: 250` ping each other every 400 ms: 20 pings leave in 8 s. The configuration map says
-# 250 all the same. libknet looks 5 times a second which pings are due, so that an interval is rounded up to the next 200 ms.
+# 250 all the same. libknet checks five times a second which pings are due, so the interval is rounded up to the next 200 ms.
 # Expected: a ping every 250 ms, 32 in 8 s, as corosync.conf(5) calls it "the interval between knet link pings".
 # Version: corosync 3.1.7, libknet 1.25 (Debian 12). Source: seen here; kronosnet, libknet/threads_heartbeat.c.
 set -eu
 packages="corosync=3.1.7-1+deb12u2 libknet1=1.25-1 iproute2=6.1.0-3"
-if [ -z "${tmp:-}" ]; then # outside: the packages go into a root of their own, laid over this machine's in a temporary folder; all ends with it
+if [ -z "${tmp:-}" ]; then # outside: install the packages into a temporary overlay of the root file system, which is discarded on exit
   [ "$(id -u)" = 0 ] || { echo "needs root, for namespaces" >&2; exit 2; }
   folder=$(mktemp -d); trap 'rm -rf "$folder"' EXIT
   rc=0; timeout 170 unshare --mount --pid --fork --kill-child bash -c '
@@ -20,7 +20,7 @@ if [ -z "${tmp:-}" ]; then # outside: the packages go into a root of their own, 
   exit $rc
 fi
 
-# From here on everything runs in a network, a process tree and a root of its own; "$tmp" is an empty folder.
+# From here on everything runs in its own network, PID and mount namespaces; "$tmp" is an empty folder.
 mount -t tmpfs none /run; mkdir /run/netns
 for i in 1 2; do ip netns add "n$i"; done
 ip link add v1 type veth peer name v2; for i in 1 2; do ip link set "v$i" netns "n$i" name eth0; done
@@ -35,7 +35,7 @@ for i in 1 2; do
     printf '}\n'
   } > "$tmp/$i/etc/corosync.conf"
 done
-node() { # NUMBER COMMAND...: runs a command on a node, which has files of its own
+node() { # NUMBER COMMAND...: runs a command on a node, with that node's files mounted
   d=$tmp/$1 n=n$1; shift
   ip netns exec "$n" unshare --mount bash -c 'd=$1; shift; mkdir -p /etc/corosync /var/lib/corosync
     mount --bind "$d/etc" /etc/corosync; mount --bind "$d/lib" /var/lib/corosync

@@ -6,7 +6,7 @@
 # Version: corosync 3.1.7 (Debian 12). Source: seen here; votequorum(5), "auto_tie_breaker".
 set -eu
 packages="corosync=3.1.7-1+deb12u2 iproute2=6.1.0-3 iptables=1.8.9-2"
-if [ -z "${tmp:-}" ]; then # outside: the packages go into a root of their own, laid over this machine's in a temporary folder; all ends with it
+if [ -z "${tmp:-}" ]; then # outside: install the packages into a temporary overlay of the root file system, which is discarded on exit
   [ "$(id -u)" = 0 ] || { echo "needs root, for namespaces" >&2; exit 2; }
   folder=$(mktemp -d); trap 'rm -rf "$folder"' EXIT
   rc=0; timeout 170 unshare --mount --pid --fork --kill-child bash -c '
@@ -21,7 +21,7 @@ if [ -z "${tmp:-}" ]; then # outside: the packages go into a root of their own, 
   exit $rc
 fi
 
-# From here on everything runs in a network, a process tree and a root of its own; "$tmp" is an empty folder.
+# From here on everything runs in its own network, PID and mount namespaces; "$tmp" is an empty folder.
 mount -t tmpfs none /run; mkdir /run/netns
 ip link add ring type bridge mcast_snooping 0; ip link set ring up
 for i in 1 2 3 4; do
@@ -36,7 +36,7 @@ for i in 1 2 3 4; do
     printf '}\n'
   } > "$tmp/$i/etc/corosync.conf"
 done
-node() { # NUMBER COMMAND...: runs a command on a node, which has files of its own
+node() { # NUMBER COMMAND...: runs a command on a node, with that node's files mounted
   d=$tmp/$1 n=n$1; shift
   ip netns exec "$n" unshare --mount bash -c 'd=$1; shift; mkdir -p /etc/corosync /var/lib/corosync
     mount --bind "$d/etc" /etc/corosync; mount --bind "$d/lib" /var/lib/corosync
@@ -44,7 +44,7 @@ node() { # NUMBER COMMAND...: runs a command on a node, which has files of its o
 }
 start() { node "$1" corosync -f >> "$tmp/$1/log" 2>&1 & }
 votes() { node "$1" corosync-quorumtool -s 2> /dev/null | sed -n 's/^\(Nodes\|Quorate\|Total votes\): *\(.*\)/\1 \2/p' | tr '\n' ' ' || true; }
-await() { # NUMBER TEXT: until a node says this of its votes
+await() { # NUMBER TEXT: waits until the node's quorum status contains TEXT
   for _ in $(seq 60); do case "$(votes "$1")" in *"$2"*) return 0 ;; esac; sleep 0.5; done
   echo "node $1 never said \"$2\" but $(node "$1" corosync-quorumtool -s 2>&1 | tr '\n' ' ')" >&2; exit 1
 }

@@ -18,14 +18,14 @@ describe("folders that killed clusters left behind", () => {
     if (owner !== null) writeFileSync(join(parent, name, OWNER_FILE), owner);
   }
 
-  it("go when their process lives no more", () => {
+  it("are removed when their process has exited", () => {
     const dead = spawnSync(process.execPath, ["-e", ""]).pid;
     folder("corosync-dead", `${dead}\n`);
     removeAbandonedFolders(parent);
     expect(readdirSync(parent)).toEqual([]);
   });
 
-  it("stay when their process lives, when they are to be kept, and when they are something else", () => {
+  it("stay if their process is running, if they are to be kept, or if they are unrelated", () => {
     const dead = spawnSync(process.execPath, ["-e", ""]).pid;
     folder("corosync-alive", `${process.pid}\n`);
     folder("corosync-kept", null);

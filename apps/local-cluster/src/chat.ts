@@ -5,7 +5,7 @@ import {
   type CpgMembership,
   connect,
 } from "@corosync/client";
-import type { NodePlace } from "./cluster-configuration.ts";
+import type { NodeLayout } from "./cluster-configuration.ts";
 
 const GROUP = "chat";
 const decoder = new TextDecoder();
@@ -36,8 +36,8 @@ export interface Chat {
 }
 
 /** Connects to the daemon of a node and joins the group. @throws CsError when the daemon refuses */
-export async function joinChat(place: NodePlace, events: ChatEvents): Promise<Chat> {
-  const cluster = await connect({ socketDirectory: place.socketDirectory });
+export async function joinChat(layout: NodeLayout, events: ChatEvents): Promise<Chat> {
+  const cluster = await connect({ socketDirectory: layout.socketDirectory });
   const group = await cluster.cpg.join(GROUP);
   const reading = read(group, events);
   return {
@@ -52,14 +52,14 @@ export async function joinChat(place: NodePlace, events: ChatEvents): Promise<Ch
 
 async function read(group: CpgGroup, events: ChatEvents): Promise<void> {
   try {
-    for await (const event of group) tell(event, events);
+    for await (const event of group) dispatch(event, events);
   } catch {
     // The daemon has died; its end is reported where the processes are watched.
   }
   events.disconnected();
 }
 
-function tell(event: CpgEvent, events: ChatEvents): void {
+function dispatch(event: CpgEvent, events: ChatEvents): void {
   if (event.type === "message") {
     events.message(event.nodeId, decoder.decode(event.data));
   } else if (event.type === "membership") {
@@ -73,18 +73,18 @@ function tell(event: CpgEvent, events: ChatEvents): void {
   }
 }
 
-const REASON_WORDS: Readonly<Partial<Record<ChangeReason, string>>> = {
+const REASON_TEXTS: Readonly<Partial<Record<ChangeReason, string>>> = {
   join: "joined",
   leave: "left",
-  nodeDown: "is gone: its node went down",
-  nodeUp: "is here: its node came up",
-  procDown: "is gone: its process ended",
+  nodeDown: "left (node down)",
+  nodeUp: "joined (node up)",
+  procDown: "left (process exited)",
 };
 
 /** Describes a membership change, for example `node 2 joined, node 3 left`. */
 export function membershipReason({ joined, left }: Pick<CpgMembership, "joined" | "left">): string {
   const changes = [...joined, ...left].map(
-    ({ nodeId, reason }) => `node ${nodeId} ${REASON_WORDS[reason] ?? reason}`,
+    ({ nodeId, reason }) => `node ${nodeId} ${REASON_TEXTS[reason] ?? reason}`,
   );
   return changes.join(", ");
 }

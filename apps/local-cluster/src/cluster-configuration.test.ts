@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { corosyncConf, type NodePlace, nodeAddress } from "./cluster-configuration.ts";
+import { corosyncConf, type NodeLayout, nodeAddress } from "./cluster-configuration.ts";
 
 const settings = {
   clusterName: "local",
@@ -9,7 +9,7 @@ const settings = {
   nodeCount: 3,
   hostName: "box",
 };
-const place: NodePlace = {
+const layout: NodeLayout = {
   number: 2,
   address: nodeAddress(2),
   configPath: "/c/2/corosync.conf",
@@ -20,7 +20,7 @@ const place: NodePlace = {
 };
 
 describe("corosyncConf", () => {
-  const text = corosyncConf(settings, place);
+  const text = corosyncConf(settings, layout);
 
   it("lists all nodes, and gives the machine's name to the one it is for", () => {
     expect([...text.matchAll(/ring0_addr: (.*)/g)].map((match) => match[1])).toEqual([
@@ -35,7 +35,7 @@ describe("corosyncConf", () => {
     ]);
   });
 
-  it("is encrypted, over two links of knet, on the ports given, and keeps to its own folders", () => {
+  it("configures two encrypted knet links on the given ports, and the node's own folders", () => {
     for (const line of [
       "transport: knet",
       "crypto_cipher: aes256",

@@ -1,5 +1,5 @@
 /** The loopback address and the file paths of one node. */
-export interface NodePlace {
+export interface NodeLayout {
   readonly number: number;
   /** 127.0.0.N */
   readonly address: string;
@@ -32,12 +32,12 @@ export function nodeAddress(node: number, link = 0): string {
 
 /**
  * The corosync.conf of one node. A daemon finds itself in the nodelist by the name of its machine (spec
- * config 3.4); several on one machine are told apart by giving that name to a different node in each file.
+ * config 3.4); several on one machine are distinguished by giving that name to a different node in each file.
  */
-export function corosyncConf(settings: ClusterSettings, place: NodePlace): string {
+export function corosyncConf(settings: ClusterSettings, layout: NodeLayout): string {
   const nodes = Array.from({ length: settings.nodeCount }, (_, index) => {
     const node = index + 1;
-    return nodeSection(node, node === place.number ? settings.hostName : `node${node}.invalid`);
+    return nodeSection(node, node === layout.number ? settings.hostName : `node${node}.invalid`);
   });
   return `totem {
   version: 2
@@ -59,8 +59,8 @@ quorum {
 }
 
 system {
-  state_dir: ${place.stateDirectory}
-  ipc_socket_dir: ${place.socketDirectory}
+  state_dir: ${layout.stateDirectory}
+  ipc_socket_dir: ${layout.socketDirectory}
   sched_rr: no
 }
 
@@ -68,7 +68,7 @@ logging {
   to_stderr: yes
   to_logfile: yes
   to_syslog: no
-  logfile: ${place.logPath}
+  logfile: ${layout.logPath}
 }
 `;
 }

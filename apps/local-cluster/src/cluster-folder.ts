@@ -8,7 +8,7 @@ import {
   type ClusterSettings,
   corosyncConf,
   LINK_COUNT,
-  type NodePlace,
+  type NodeLayout,
   nodeAddress,
 } from "./cluster-configuration.ts";
 import { numbersTo } from "./line-command.ts";
@@ -22,7 +22,7 @@ const PORT_TRIES = 50;
 /** The files of a cluster: a folder with the key and one subfolder per node. */
 export interface ClusterFolder {
   readonly path: string;
-  readonly nodes: readonly NodePlace[];
+  readonly nodes: readonly NodeLayout[];
   remove(): void;
 }
 
@@ -54,12 +54,12 @@ export async function createClusterFolder(nodeCount: number, keep: boolean): Pro
     nodeCount,
     hostName: hostname(),
   };
-  const nodes = numbersTo(nodeCount).map((number) => nodePlace(path, number));
-  for (const place of nodes) {
-    mkdirSync(place.stateDirectory, { recursive: true });
+  const nodes = numbersTo(nodeCount).map((number) => nodeLayout(path, number));
+  for (const layout of nodes) {
+    mkdirSync(layout.stateDirectory, { recursive: true });
     // The daemon accepts clients that cannot prove their identity only if the folder is private to its user.
-    mkdirSync(place.socketDirectory, { recursive: true, mode: 0o700 });
-    writeFileSync(place.configPath, corosyncConf(settings, place));
+    mkdirSync(layout.socketDirectory, { recursive: true, mode: 0o700 });
+    writeFileSync(layout.configPath, corosyncConf(settings, layout));
   }
   const remove = () => {
     rmSync(path, { recursive: true, force: true });
@@ -68,7 +68,7 @@ export async function createClusterFolder(nodeCount: number, keep: boolean): Pro
   return { path, nodes, remove };
 }
 
-function nodePlace(folder: string, number: number): NodePlace {
+function nodeLayout(folder: string, number: number): NodeLayout {
   const own = join(folder, `node${number}`);
   return {
     number,
@@ -85,7 +85,7 @@ function nodePlace(folder: string, number: number): NodePlace {
 async function findFreePort(addresses: readonly string[]): Promise<number> {
   for (let attempt = 0; attempt < PORT_TRIES; attempt++) {
     const port = await bindable(addresses[0]!, 0);
-    if (port === null) throw new Error(`no UDP socket can be bound to ${addresses[0]}`);
+    if (port === null) throw new Error(`cannot bind a UDP socket to ${addresses[0]}`);
     const others = await Promise.all(addresses.slice(1).map((address) => bindable(address, port)));
     if (others.every((other) => other !== null)) return port;
   }

@@ -4,7 +4,7 @@ import { parseArguments } from "./command-line.ts";
 afterEach(() => vi.restoreAllMocks());
 
 describe("the arguments", () => {
-  it("run three nodes; with a terminal a person talks, without one the nodes do", () => {
+  it("default to three nodes, interactive on a terminal and automatic otherwise", () => {
     expect(parseArguments([], true)).toEqual({ nodes: 3, seconds: null, keep: false, run: null });
     expect(parseArguments([], false)).toEqual({ nodes: 3, seconds: 10, keep: false, run: null });
   });
@@ -14,7 +14,7 @@ describe("the arguments", () => {
     expect(parseArguments(["--nodes", "8", "--seconds=3", "--keep"], true)).toEqual(expected);
   });
 
-  it("take a program, and its commands from wherever they come", () => {
+  it("stay interactive with --run, even without a terminal", () => {
     const expected = { nodes: 3, seconds: null, keep: false, run: "orders.mjs" };
     expect(parseArguments(["--run", "orders.mjs"], false)).toEqual(expected);
   });
@@ -24,13 +24,13 @@ describe("the arguments", () => {
     ["--nodes", "9"],
     ["--nodes", "3x"],
     ["--seconds", "-1"],
-    ["extra", "words"],
-  ])("refuse %s %s with exit code 1 and say why", (...words) => {
+    ["extra", "args"],
+  ])("refuse %s %s with exit code 1 and say why", (...args) => {
     const exit = vi.spyOn(process, "exit").mockImplementation((code) => {
       throw new Error(`exit ${code}`);
     });
     const stderr = vi.spyOn(process.stderr, "write").mockReturnValue(true);
-    expect(() => parseArguments(words, true)).toThrow("exit 1");
+    expect(() => parseArguments(args, true)).toThrow("exit 1");
     expect(exit).toHaveBeenCalledTimes(1);
     expect(stderr.mock.calls.flat().join("")).toMatch(/error: /);
   });

@@ -21,19 +21,21 @@ const DEFAULT_SECONDS = 10;
  *
  * @param terminal whether a person can type and read
  */
-export function parseArguments(words: readonly string[], terminal: boolean): LocalClusterArguments {
+export function parseArguments(args: readonly string[], terminal: boolean): LocalClusterArguments {
   const command = new Command("local-cluster")
-    .description("A real Corosync cluster on this machine: one daemon process a node, on 127.0.0.1, .2, .3 …")
-    .option("--nodes <count>", `how many nodes, 1 to ${MAX_NODES}`, wholeNumber(MAX_NODES), 3)
+    .description(
+      "Runs a Corosync cluster on this machine, with one daemon per node on 127.0.0.1, 127.0.0.2, …",
+    )
+    .option("--nodes <count>", `number of nodes, 1 to ${MAX_NODES}`, wholeNumber(MAX_NODES), 3)
     .option(
       "--seconds <count>",
-      "let the nodes talk by themselves that long, then check",
+      "send messages for this long, check their order, and exit",
       wholeNumber(MAX_SECONDS),
     )
     .option("--keep", "keep the folder with configurations and logs")
     .option("--run <program>", "run a Node program on each node, with a free port in PORT")
     .allowExcessArguments(false)
-    .parse(words, { from: "user" });
+    .parse(args, { from: "user" });
   const options = command.opts<{ nodes: number; seconds?: number; keep?: boolean; run?: string }>();
   return {
     nodes: options.nodes,
@@ -45,9 +47,9 @@ export function parseArguments(words: readonly string[], terminal: boolean): Loc
 }
 
 function wholeNumber(limit: number) {
-  return (word: string): number => {
-    const value = /^\d{1,6}$/.test(word) ? Number(word) : 0;
-    if (value < 1 || value > limit) throw new InvalidArgumentError(`It must be 1 to ${limit}.`);
+  return (arg: string): number => {
+    const value = /^\d{1,6}$/.test(arg) ? Number(arg) : 0;
+    if (value < 1 || value > limit) throw new InvalidArgumentError(`It must be a number from 1 to ${limit}.`);
     return value;
   };
 }

@@ -41,7 +41,7 @@ export async function demonstrate(options: DemonstrationOptions): Promise<Verdic
   const over = new AbortController();
   const signal = AbortSignal.any([options.signal, over.signal]);
   try {
-    return await Promise.race([converse({ ...options, signal }), cluster.broken.then(failed)]);
+    return await Promise.race([exchangeMessages({ ...options, signal }), cluster.broken.then(failed)]);
   } catch (error) {
     options.signal.throwIfAborted();
     if (await inTime(cluster.broken, DEATH_DEADLINE_MS, signal)) return failed(await cluster.broken);
@@ -55,10 +55,10 @@ function failed(text: string): Verdict {
   return { passed: false, text };
 }
 
-async function converse(options: DemonstrationOptions): Promise<Verdict> {
+async function exchangeMessages(options: DemonstrationOptions): Promise<Verdict> {
   const { cluster, check, signal } = options;
   if (!(await inTime(options.gathered, GATHER_DEADLINE_MS, signal))) {
-    return failed(`the nodes did not find each other in ${GATHER_DEADLINE_MS / 1000} s`);
+    return failed(`the nodes did not all join the group within ${GATHER_DEADLINE_MS / 1000} s`);
   }
   const nodes = Array.from({ length: cluster.nodeCount }, (_, index) => index + 1);
   await Promise.all(nodes.map((node) => talk(options, node)));
@@ -92,5 +92,5 @@ async function burst(options: DemonstrationOptions, node: number) {
 async function say({ cluster, check, signal }: DemonstrationOptions, node: number, text: string) {
   check.sent(text);
   if (await inTime(cluster.say(node, text), SAY_DEADLINE_MS, signal)) return;
-  throw new Error(`node ${node} took no message for ${SAY_DEADLINE_MS / 1000} s`);
+  throw new Error(`node ${node} did not accept a message within ${SAY_DEADLINE_MS / 1000} s`);
 }

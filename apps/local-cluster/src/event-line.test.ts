@@ -11,7 +11,7 @@ describe("eventLine", () => {
     expect(eventLine(whole, false)).toBe("03:04:05.067  cluster  network  cut");
   });
 
-  it("says the same with colours", () => {
+  it("prints the same text with colours", () => {
     const coloured = eventLine(event, true);
     expect(coloured).not.toBe(eventLine(event, false));
     expect(

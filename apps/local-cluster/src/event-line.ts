@@ -17,7 +17,7 @@ export type EventKind =
   | "network"
   | "check"
   | "log"
-  | "trouble";
+  | "error";
 
 const RESET = "\u001b[0m";
 const DIM = "\u001b[2m";
@@ -31,7 +31,7 @@ const KIND_COLOURS: Readonly<Record<EventKind, string>> = {
   network: "\u001b[35m",
   check: "\u001b[1m",
   log: DIM,
-  trouble: "\u001b[31m",
+  error: "\u001b[31m",
 };
 
 /** `12:00:01.250  node 2   message  node 1 says: hello`, with colours when asked for. */

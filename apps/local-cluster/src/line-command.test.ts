@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { blockedBy, type Controls, carryOut, HELP } from "./line-command.ts";
+import { blockedBy, type Controls, HELP, runCommand } from "./line-command.ts";
 
 /** Returns the calls that a line makes on a cluster of three nodes. */
 async function calls(line: string): Promise<unknown[]> {
@@ -11,7 +11,7 @@ async function calls(line: string): Promise<unknown[]> {
   const cluster = new Proxy({} as Controls, {
     get: (_, name) => (name === "nodeCount" ? 3 : call(String(name))),
   });
-  await carryOut(line, cluster);
+  await runCommand(line, cluster);
   return made;
 }
 
@@ -39,24 +39,24 @@ describe("a typed line", () => {
     expect(await calls(line)).toEqual([]);
   });
 
-  it("shows what was asked for", async () => {
+  it("prints the members and the help", async () => {
     const cluster = { describe: () => ["node 1", "node 2"] } as unknown as Controls;
-    expect(await carryOut("members", cluster)).toBe("node 1\nnode 2");
-    expect(await carryOut("help", cluster)).toBe(HELP);
+    expect(await runCommand("members", cluster)).toBe("node 1\nnode 2");
+    expect(await runCommand("help", cluster)).toBe(HELP);
   });
 
   it.each([
-    ["kill", "kill takes one node: kill 3"],
-    ["kill 1 2", "kill takes one node: kill 3"],
-    ["kill 4", "there is no node 4: nodes are 1 to 3"],
-    ["stop x", "there is no node x: nodes are 1 to 3"],
-    ["0: hi", "there is no node 0: nodes are 1 to 3"],
-    ["cut link 2", "there is no link 2: links are 0 and 1"],
-    ["heal link", "there is no link without a number: links are 0 and 1"],
-    ["partition", "partition takes sides: partition 1 2 | 3"],
-    ["partition 1 2 3", "partition takes sides: partition 1 2 | 3"],
-    ["partition 1 | 1 2", "node 1 is named twice"],
-  ])("%j is answered with what is wrong", async (line, text) => {
+    ["kill", "usage: kill NODE"],
+    ["kill 1 2", "usage: kill NODE"],
+    ["kill 4", 'the node must be between 1 and 3, but is "4"'],
+    ["stop x", 'the node must be between 1 and 3, but is "x"'],
+    ["0: hi", 'the node must be between 1 and 3, but is "0"'],
+    ["cut link 2", 'the link must be 0 or 1, but is "2"'],
+    ["heal link", 'the link must be 0 or 1, but is ""'],
+    ["partition", "a partition needs at least two sides, as in: partition 1 2 | 3"],
+    ["partition 1 2 3", "a partition needs at least two sides, as in: partition 1 2 | 3"],
+    ["partition 1 | 1 2", "node 1 is listed twice"],
+  ])("%j is rejected with an explanation", async (line, text) => {
     await expect(calls(line)).rejects.toThrow(new Error(text));
   });
 });

@@ -16,39 +16,39 @@ export interface Controls {
 }
 
 export const HELP = `Type a line and node 1 multicasts it; every node shows when it delivers it.
-  2: text            node 2 says it
-  kill 3             node 3 dies at once (SIGKILL); the others notice by the token timeout
-  stop 3             node 3 leaves cleanly (SIGTERM); the others see it at once
-  restart 3          node 3 starts again, after a clean stop if it runs
-  partition 1 2 | 3  cut the network: nodes on different sides do not hear each other
-  heal               join it again
-  cut link 1         one of the two networks fails; the ring goes on over link 0, and nobody leaves
-  heal link 1        it works again
-  members            the members, the ring and the group as each node sees them
-  help               these words
-  quit               stop all nodes and leave (also Ctrl-D)`;
+  2: text            multicast the text from node 2
+  kill 3             kill node 3 (SIGKILL); the others must detect the failure
+  stop 3             stop node 3 cleanly (SIGTERM); it notifies the others
+  restart 3          start node 3, stopping it first if it is running
+  partition 1 2 | 3  partition the network between the groups of nodes
+  heal               remove all partitions and restore all links
+  cut link 1         take link 1 down; the ring continues on link 0
+  heal link 1        restore link 1
+  members            show the ring and the group as each node sees them
+  help               show this help
+  quit               stop all nodes and exit (also Ctrl-D)`;
 
 /**
  * Runs a typed command. A line that is not a command is sent as a message.
  * @returns the text to show, if any
  * @throws Error that says what is wrong
  */
-export async function carryOut(line: string, cluster: Controls): Promise<string | undefined> {
+export async function runCommand(line: string, cluster: Controls): Promise<string | undefined> {
   const text = line.trim();
   if (text === "members") return cluster.describe().join("\n");
   if (text === "help") return HELP;
-  const [word = "", ...rest] = text.split(/\s+/);
-  const [, speaker, words] = /^(\d+):\s*(.*)$/.exec(text) ?? [];
+  const [arg = "", ...rest] = text.split(/\s+/);
+  const [, speaker, message] = /^(\d+):\s*(.*)$/.exec(text) ?? [];
   const [, change, link = ""] = /^(cut|heal) link(?: +(\S+))?$/.exec(text) ?? [];
   if (speaker !== undefined) {
     const node = nodeNumber(speaker, cluster);
-    if (words !== "") await cluster.say(node, words!);
+    if (message !== "") await cluster.say(node, message!);
   } else if (change !== undefined) cluster.setLink(linkNumber(link), change === "heal");
   else if (text === "heal") cluster.heal();
-  else if (word === "partition") cluster.partition(sidesOf(text.slice(word.length), cluster));
-  else if (word === "kill" || word === "stop" || word === "restart") {
-    if (rest.length !== 1) throw new Error(`${word} takes one node: ${word} ${cluster.nodeCount}`);
-    await cluster[word](nodeNumber(rest[0]!, cluster));
+  else if (arg === "partition") cluster.partition(sidesOf(text.slice(arg.length), cluster));
+  else if (arg === "kill" || arg === "stop" || arg === "restart") {
+    if (rest.length !== 1) throw new Error(`usage: ${arg} NODE`);
+    await cluster[arg](nodeNumber(rest[0]!, cluster));
   } else if (text !== "") await cluster.say(1, text);
   return undefined;
 }
@@ -56,26 +56,26 @@ export async function carryOut(line: string, cluster: Controls): Promise<string 
 function sidesOf(text: string, cluster: Controls): readonly (readonly number[])[] {
   const named = text
     .split("|")
-    .map((side) => (side.match(/[^\s,]+/g) ?? []).map((word) => nodeNumber(word, cluster)));
+    .map((side) => (side.match(/[^\s,]+/g) ?? []).map((arg) => nodeNumber(arg, cluster)));
   const seen = named.flat();
   const twice = seen.find((node, index) => seen.indexOf(node) !== index);
-  if (twice !== undefined) throw new Error(`node ${twice} is named twice`);
+  if (twice !== undefined) throw new Error(`node ${twice} is listed twice`);
   const others = numbersTo(cluster.nodeCount).filter((node) => !seen.includes(node));
   const sides = [...named, others].filter((side) => side.length > 0);
-  if (sides.length < 2) throw new Error("partition takes sides: partition 1 2 | 3");
+  if (sides.length < 2) throw new Error("a partition needs at least two sides, as in: partition 1 2 | 3");
   return sides;
 }
 
-function linkNumber(word: string): number {
-  const link = /^\d$/.test(word) ? Number(word) : LINK_COUNT;
+function linkNumber(arg: string): number {
+  const link = /^\d$/.test(arg) ? Number(arg) : LINK_COUNT;
   if (link < LINK_COUNT) return link;
-  throw new Error(`there is no link ${word || "without a number"}: links are 0 and 1`);
+  throw new Error(`the link must be 0 or 1, but is "${arg}"`);
 }
 
-function nodeNumber(word: string, { nodeCount }: Controls): number {
-  const node = /^\d{1,3}$/.test(word) ? Number(word) : 0;
+function nodeNumber(arg: string, { nodeCount }: Controls): number {
+  const node = /^\d{1,3}$/.test(arg) ? Number(arg) : 0;
   if (node >= 1 && node <= nodeCount) return node;
-  throw new Error(`there is no node ${word}: nodes are 1 to ${nodeCount}`);
+  throw new Error(`the node must be between 1 and ${nodeCount}, but is "${arg}"`);
 }
 
 /** 1, 2, … count. */

@@ -1,5 +1,5 @@
 import type { Chat, ChatEvents, RingView } from "./chat.ts";
-import type { NodePlace } from "./cluster-configuration.ts";
+import type { NodeLayout } from "./cluster-configuration.ts";
 import type { EventKind } from "./event-line.ts";
 import { inTime } from "./in-time.ts";
 import { blockedBy } from "./line-command.ts";
@@ -11,13 +11,13 @@ const LEAVE_DEADLINE_MS = 3_000;
 /** How long the prompt waits for the measurement of a stall. */
 const STALL_DEADLINE_MS = 5_000;
 /** Matches log lines that are neither warnings nor errors. */
-const CALM_LINE = /^\w{3} +\d+ [\d:.]+ (?:notice|info|debug|trace) /;
+const INFO_LINE = /^\w{3} +\d+ [\d:.]+ (?:notice|info|debug|trace) /;
 
 export interface LocalClusterOptions {
-  readonly places: readonly NodePlace[];
+  readonly layouts: readonly NodeLayout[];
   /** Main module of the daemon. */
   readonly daemonEntryPath: string;
-  join(place: NodePlace, events: ChatEvents): Promise<Chat>;
+  join(layout: NodeLayout, events: ChatEvents): Promise<Chat>;
   /** Reports an event to show to the user. */
   event(node: number | null, kind: EventKind, text: string): void;
   /** Called when a node delivers a message. */
@@ -25,14 +25,14 @@ export interface LocalClusterOptions {
   /** Called when a node sees the group's membership change. */
   groupChanged(node: number, nodes: readonly number[]): void;
   /** Called when a daemon is ready for clients. */
-  started(place: NodePlace): void;
+  started(layout: NodeLayout): void;
   /** Called when a daemon has exited, for any reason. */
-  ended(place: NodePlace): void;
+  ended(layout: NodeLayout): void;
 }
 
 interface ClusterNode {
   readonly number: number;
-  readonly place: NodePlace;
+  readonly layout: NodeLayout;
   readonly process: NodeProcess;
   chat: Chat | null;
   ring: RingView | null;
@@ -55,7 +55,7 @@ export class LocalCluster {
     this.broken = new Promise((resolve) => {
       this.#resolveBroken = resolve;
     });
-    for (const place of options.places) this.#nodes.set(place.number, this.#createNode(place));
+    for (const layout of options.layouts) this.#nodes.set(layout.number, this.#createNode(layout));
   }
 
   get nodeCount(): number {
@@ -70,7 +70,7 @@ export class LocalCluster {
   /** @throws Error when the node does not run or refuses */
   async say(number: number, text: string): Promise<void> {
     const { chat } = this.#node(number);
-    if (chat === null) throw new Error(`node ${number} does not run; \`restart ${number}\` starts it`);
+    if (chat === null) throw new Error(`node ${number} is not running; \`restart ${number}\` starts it`);
     await chat.say(text);
   }
 
@@ -83,9 +83,9 @@ export class LocalCluster {
     let killed: Promise<void> | undefined;
     const kill = () => (killed ??= daemon.kill());
     if (survivor !== undefined) {
-      const report = measureStall(survivor.place, kill).then(
-        (ms) => this.#event(survivor, "ring", `the ring stood still for ${Math.round(ms)} ms`),
-        (error: Error) => this.#event(survivor, "trouble", `the stall was not measured: ${error.message}`),
+      const report = measureStall(survivor.layout, kill).then(
+        (ms) => this.#event(survivor, "ring", `the ring stalled for ${Math.round(ms)} ms`),
+        (error: Error) => this.#event(survivor, "error", `could not measure the stall: ${error.message}`),
       );
       await inTime(report, STALL_DEADLINE_MS);
     }
@@ -120,22 +120,22 @@ export class LocalCluster {
   heal(): void {
     this.#cutLinks.clear();
     this.#block(new Map());
-    this.#options.event(null, "network", "healed: every node hears every node");
+    this.#options.event(null, "network", "healed: all nodes are connected");
   }
 
   /** Describes the cluster as each node sees it, one line per node. */
   describe(): string[] {
     return [...this.#nodes.values()].map((node) => {
-      if (!node.process.running) return `node ${node.number}  ${node.place.address}  not running`;
+      if (!node.process.running) return `node ${node.number}  ${node.layout.address}  not running`;
       const ring = node.ring === null ? "no ring yet" : ringText(node.ring);
       const group = node.group.join(" ");
-      return `node ${node.number}  ${node.place.address}  process ${node.process.pid}  ${ring}  group: ${group}`;
+      return `node ${node.number}  ${node.layout.address}  process ${node.process.pid}  ${ring}  group: ${group}`;
     });
   }
 
   /** Stops all daemons cleanly; those that hang are killed. */
   async close(): Promise<void> {
-    this.#options.event(null, "stop", "all nodes leave");
+    this.#options.event(null, "stop", "stopping all nodes");
     this.#closing = true;
     const nodes = [...this.#nodes.values()];
     await Promise.all(nodes.map((node) => this.#leaveGroup(node)));
@@ -147,12 +147,12 @@ export class LocalCluster {
     for (const node of this.#nodes.values()) node.process.killNow();
   }
 
-  #createNode(place: NodePlace): ClusterNode {
-    const { number } = place;
+  #createNode(layout: NodeLayout): ClusterNode {
+    const { number } = layout;
     const node: ClusterNode = {
       number,
-      place,
-      process: new NodeProcess(place, this.#options.daemonEntryPath, (exit) => this.#exited(node, exit)),
+      layout,
+      process: new NodeProcess(layout, this.#options.daemonEntryPath, (exit) => this.#exited(node, exit)),
       chat: null,
       ring: null,
       group: [],
@@ -164,9 +164,9 @@ export class LocalCluster {
     const started = node.process.start();
     node.process.block(this.#blocked.get(node.number) ?? [], [...this.#cutLinks]);
     await started;
-    this.#options.event(node.number, "start", `daemon ${node.process.pid} on ${node.place.address}`);
-    this.#options.started(node.place);
-    node.chat = await this.#options.join(node.place, {
+    this.#options.event(node.number, "start", `daemon ${node.process.pid} on ${node.layout.address}`);
+    this.#options.started(node.layout);
+    node.chat = await this.#options.join(node.layout, {
       message: (from, text) => this.#options.delivered(node.number, from, text),
       membership: (nodes, reason) => {
         node.group = nodes;
@@ -188,26 +188,26 @@ export class LocalCluster {
     // A rejection says only that the daemon has died.
     const left = node.chat.close().catch(() => undefined);
     if (await inTime(left, LEAVE_DEADLINE_MS)) return;
-    this.#options.event(node.number, "trouble", "the daemon does not answer");
+    this.#options.event(node.number, "error", "the daemon is not responding");
   }
 
   #exited(node: ClusterNode, exit: NodeExit): void {
-    this.#options.ended(node.place);
+    this.#options.ended(node.layout);
     node.chat = null;
     node.ring = null;
     node.group = [];
-    const how = exit.signal === null ? `left with exit code ${exit.code}` : `was ended by ${exit.signal}`;
+    const how = exit.signal === null ? `exited with code ${exit.code}` : `was killed by ${exit.signal}`;
     if (exit.overdue) {
-      this.#options.event(node.number, "trouble", "the daemon did not leave and was killed");
+      this.#options.event(node.number, "error", "the daemon did not stop in time and was killed");
       return;
     }
     if (exit.expected) {
       this.#event(node, "stop", `the daemon ${how}`);
       return;
     }
-    this.#options.event(node.number, "trouble", `the daemon ${how}; its last words:`);
+    this.#options.event(node.number, "error", `the daemon ${how}; its log ends with:`);
     for (const line of exit.lastLines) {
-      this.#options.event(node.number, CALM_LINE.test(line) ? "log" : "trouble", line);
+      this.#options.event(node.number, INFO_LINE.test(line) ? "log" : "error", line);
     }
     this.#resolveBroken(`the daemon of node ${node.number} ${how}`);
   }
@@ -231,7 +231,7 @@ export class LocalCluster {
 
   #running(number: number): NodeProcess {
     const { process } = this.#node(number);
-    if (!process.running) throw new Error(`node ${number} does not run`);
+    if (!process.running) throw new Error(`node ${number} is not running`);
     return process;
   }
 }

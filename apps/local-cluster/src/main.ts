@@ -3,7 +3,7 @@ import { parseArguments } from "./command-line.ts";
 import { runLocalCluster } from "./run.ts";
 
 const terminal = process.stdin.isTTY && process.stdout.isTTY;
-const words = parseArguments(process.argv.slice(2), terminal);
+const args = parseArguments(process.argv.slice(2), terminal);
 
 const interrupt = new AbortController();
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
@@ -17,7 +17,7 @@ for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
 process.stdout.on("error", () => interrupt.abort());
 
 try {
-  process.exitCode = await runLocalCluster(words, interrupt.signal);
+  process.exitCode = await runLocalCluster(args, interrupt.signal);
 } catch (error) {
   if (!interrupt.signal.aborted) process.stderr.write(`${error instanceof Error ? error.message : error}\n`);
   process.exitCode = 1;

@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
-import type { NodePlace } from "./cluster-configuration.ts";
+import type { NodeLayout } from "./cluster-configuration.ts";
 
 /** How a daemon ended. */
 export interface NodeExit {
@@ -8,7 +8,7 @@ export interface NodeExit {
   readonly signal: NodeJS.Signals | null;
   /** True if the daemon was stopped or killed on purpose. */
   readonly expected: boolean;
-  /** True when it was told to leave, did not, and was killed. */
+  /** True when it ignored SIGTERM and was killed. */
   readonly overdue: boolean;
   /** The last lines of its log. */
   readonly lastLines: readonly string[];
@@ -21,15 +21,15 @@ const STOP_DEADLINE_MS = 5_000;
 
 /** The daemon of one node, as a child process that can be started again and again. */
 export class NodeProcess {
-  readonly #place: NodePlace;
+  readonly #layout: NodeLayout;
   readonly #entryPath: string;
   readonly #exited: (exit: NodeExit) => void;
   #child: ChildProcess | null = null;
   #expected = false;
   #overdue = false;
 
-  constructor(place: NodePlace, entryPath: string, exited: (exit: NodeExit) => void) {
-    this.#place = place;
+  constructor(layout: NodeLayout, entryPath: string, exited: (exit: NodeExit) => void) {
+    this.#layout = layout;
     this.#entryPath = entryPath;
     this.#exited = exited;
   }
@@ -44,9 +44,9 @@ export class NodeProcess {
 
   /** Starts the daemon. Resolves when it serves clients. @throws Error when it ends before that */
   start(): Promise<void> {
-    if (this.#child !== null) throw new Error(`node ${this.#place.number} runs already`);
-    const words = ["-f", "-c", this.#place.configPath, "-l", this.#place.pidPath];
-    const child = spawn(process.execPath, [this.#entryPath, ...words], {
+    if (this.#child !== null) throw new Error(`node ${this.#layout.number} is already running`);
+    const args = ["-f", "-c", this.#layout.configPath, "-l", this.#layout.pidPath];
+    const child = spawn(process.execPath, [this.#entryPath, ...args], {
       stdio: ["ignore", "ignore", "pipe", "ipc"],
       env: { ...process.env, COROSYNC_TEST_CONTROL: "1" },
     });
@@ -66,7 +66,9 @@ export class NodeProcess {
       child.once("close", (code, signal) => {
         this.#child = null;
         this.#exited({ code, signal, expected: this.#expected, overdue: this.#overdue, lastLines });
-        reject(new Error([`the daemon ended with ${signal ?? code}`, ...lastLines].join("\n")));
+        reject(
+          new Error([`the daemon exited during startup with ${signal ?? code}`, ...lastLines].join("\n")),
+        );
       });
     });
   }

@@ -48,7 +48,7 @@ describe("OrderCheck", () => {
         ["a", "x"],
         ["a", "x"],
       ],
-      "node 1 delivered x, which nobody sent",
+      "node 1 delivered x, which was never sent",
     ],
     ["silence", [], [[], []], "no message was sent"],
   ])("finds %s", (_name, sent, delivered, text) => {

@@ -7,7 +7,7 @@ export interface Verdict {
 
 /**
  * Remembers what each node delivered, in its order, and says whether all delivered the same: every
- * message sent, once, in one order. Messages are told apart by their texts, which must be unique.
+ * message sent, once, in one order. Messages are identified by their texts, which must be unique.
  */
 export class OrderCheck {
   readonly #delivered = new Map<number, string[]>();
@@ -61,6 +61,6 @@ export class OrderCheck {
     const lost = [...this.#sent].find((message) => !unique.has(message));
     if (lost !== undefined) return `${lost} was sent but node ${node} did not deliver it`;
     const invented = messages.find((message) => !this.#sent.has(message));
-    return invented === undefined ? null : `node ${node} delivered ${invented}, which nobody sent`;
+    return invented === undefined ? null : `node ${node} delivered ${invented}, which was never sent`;
   }
 }

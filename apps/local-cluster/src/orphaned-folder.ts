@@ -17,7 +17,7 @@ process.stdin.resume().on("end", () => {
 /**
  * Arranges for a folder to be removed when this process ends, even by SIGKILL, because the folder contains a key. The
  * guard is a separate process in its own session, so signals that end this process do not reach it.
- * @returns a function that ends the guard and leaves the folder in place
+ * @returns a function that ends the guard and keeps the folder
  */
 export function removeWhenOrphaned(folder: string): () => void {
   const guard = spawn(process.execPath, ["--eval", GUARD, folder], {

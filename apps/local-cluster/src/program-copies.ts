@@ -2,36 +2,36 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import { createInterface } from "node:readline";
-import type { NodePlace } from "./cluster-configuration.ts";
+import type { NodeLayout } from "./cluster-configuration.ts";
 
 /** Receives each line that a copy prints, and a notice if the copy exits by itself. */
-type Tell = (node: number, kind: "program" | "trouble", text: string) => void;
+type Report = (node: number, kind: "program" | "error", text: string) => void;
 
 /** Runs one copy of the user's program per node, started and stopped with that node. */
 export class ProgramCopies {
   readonly #file: string;
   readonly #ports: readonly number[];
-  readonly #tell: Tell;
+  readonly #report: Report;
   readonly #children = new Map<number, ChildProcess>();
 
-  private constructor(file: string, ports: readonly number[], tell: Tell) {
+  private constructor(file: string, ports: readonly number[], report: Report) {
     this.#file = file;
     this.#ports = ports;
-    this.#tell = tell;
+    this.#report = report;
   }
 
   /** Finds a free port for each copy, which it keeps when it starts again. */
-  static async prepare(file: string, count: number, tell: Tell): Promise<ProgramCopies> {
+  static async prepare(file: string, count: number, report: Report): Promise<ProgramCopies> {
     // Keep all ports open until the last one is found, so that they are distinct.
     const servers = Array.from({ length: count }, () => createServer().listen(0, "127.0.0.1"));
     await Promise.all(servers.map((server) => once(server, "listening")));
     const ports = servers.map((server) => (server.address() as AddressInfo).port);
     await Promise.all(servers.map((server) => once(server.close(), "close")));
-    return new ProgramCopies(file, ports, tell);
+    return new ProgramCopies(file, ports, report);
   }
 
   /** Starts the copy of a node, which finds its daemon by the environment and its port in `PORT`. */
-  start({ number, socketDirectory }: NodePlace): void {
+  start({ number, socketDirectory }: NodeLayout): void {
     const env = {
       ...process.env,
       PORT: `${this.#ports[number - 1]}`,
@@ -39,12 +39,12 @@ export class ProgramCopies {
     };
     const child = spawn(process.execPath, [this.#file], { env, stdio: ["ignore", "pipe", "pipe"] });
     this.#children.set(number, child);
-    createInterface({ input: child.stdout }).on("line", (line) => this.#tell(number, "program", line));
-    createInterface({ input: child.stderr }).on("line", (line) => this.#tell(number, "trouble", line));
+    createInterface({ input: child.stdout }).on("line", (line) => this.#report(number, "program", line));
+    createInterface({ input: child.stderr }).on("line", (line) => this.#report(number, "error", line));
     child.once("close", (code, signal) => {
       if (this.#children.get(number) !== child) return;
       this.#children.delete(number);
-      this.#tell(number, "trouble", `${this.#file} ended with ${signal ?? `exit code ${code}`}`);
+      this.#report(number, "error", `${this.#file} ended with ${signal ?? `exit code ${code}`}`);
     });
   }
 

@@ -3,32 +3,32 @@ import { joinChat } from "./chat.ts";
 import { createClusterFolder } from "./cluster-folder.ts";
 import { ClusterPage } from "./cluster-page.ts";
 import type { LocalClusterArguments } from "./command-line.ts";
-import { Conversation } from "./conversation.ts";
 import { demonstrate, isBurst } from "./demonstration.ts";
 import { type EventKind, eventLine } from "./event-line.ts";
 import { numbersTo } from "./line-command.ts";
 import { LocalCluster } from "./local-cluster.ts";
 import { OrderCheck, type Verdict } from "./order-check.ts";
 import { ProgramCopies } from "./program-copies.ts";
+import { Prompt } from "./prompt.ts";
 
 /** Runs a cluster until the user quits or the time is up. @returns the exit code */
-export async function runLocalCluster(words: LocalClusterArguments, signal: AbortSignal): Promise<number> {
-  const folder = await createClusterFolder(words.nodes, words.keep);
+export async function runLocalCluster(args: LocalClusterArguments, signal: AbortSignal): Promise<number> {
+  const folder = await createClusterFolder(args.nodes, args.keep);
   // Also remove the folder when a second signal ends the process at once.
   const remove = () => folder.remove();
-  if (!words.keep) process.once("exit", remove);
+  if (!args.keep) process.once("exit", remove);
   try {
-    return await runIn(folder.path, folder.nodes, words, signal);
+    return await runIn(folder.path, folder.nodes, args, signal);
   } finally {
     process.off("exit", remove);
-    if (!words.keep) folder.remove();
+    if (!args.keep) folder.remove();
   }
 }
 
 async function runIn(
   path: string,
-  places: Awaited<ReturnType<typeof createClusterFolder>>["nodes"],
-  words: LocalClusterArguments,
+  layouts: Awaited<ReturnType<typeof createClusterFolder>>["nodes"],
+  args: LocalClusterArguments,
   signal: AbortSignal,
 ): Promise<number> {
   const colours = process.stdout.isTTY && process.env["NO_COLOR"] === undefined;
@@ -36,20 +36,20 @@ async function runIn(
   const event = (node: number | null, kind: EventKind, text: string) =>
     print(eventLine({ timeMs: Date.now(), node, kind, text }, colours));
 
-  const check = new OrderCheck(numbersTo(words.nodes));
-  const gathering = new Gathering(words.nodes);
-  const programs = words.run === null ? null : await ProgramCopies.prepare(words.run, words.nodes, event);
+  const check = new OrderCheck(numbersTo(args.nodes));
+  const gathering = new Gathering(args.nodes);
+  const programs = args.run === null ? null : await ProgramCopies.prepare(args.run, args.nodes, event);
   const cluster = new LocalCluster({
-    places,
+    layouts,
     daemonEntryPath,
     join: joinChat,
     event,
     delivered: (node, from, text) => {
-      if (words.seconds !== null) check.delivered(node, text);
+      if (args.seconds !== null) check.delivered(node, text);
       if (!isBurst(text)) event(node, "message", `node ${from} says: ${text}`);
     },
     groupChanged: (node, nodes) => gathering.changed(node, nodes),
-    started: (place) => programs?.start(place),
+    started: (layout) => programs?.start(layout),
     ended: ({ number }) => programs?.end(number),
   });
   const killNow = () => {
@@ -57,22 +57,22 @@ async function runIn(
     cluster.killNow();
   };
   process.once("exit", killNow);
-  const page = new ClusterPage(places.map(({ socketDirectory }) => socketDirectory));
+  const page = new ClusterPage(layouts.map(({ socketDirectory }) => socketDirectory));
   try {
-    event(null, "start", `${words.nodes} nodes, encrypted; files in ${path}`);
+    event(null, "start", `${args.nodes} nodes, encrypted; files in ${path}`);
     await cluster.start();
-    const { number, socketDirectory } = places[0]!;
-    event(number, "start", `your own programs connect here with COROSYNC_SOCKET_DIR=${socketDirectory}`);
+    const { number, socketDirectory } = layouts[0]!;
+    event(number, "start", `to connect your own programs, set COROSYNC_SOCKET_DIR=${socketDirectory}`);
     event(null, "start", `watch the cluster in a browser: ${await page.listen()}`);
-    if (words.seconds === null) {
-      const conversation = new Conversation(cluster);
-      print = (line) => conversation.print(line);
-      conversation.print("Type a line to multicast it, or help.");
-      await conversation.run(signal);
+    if (args.seconds === null) {
+      const prompt = new Prompt(cluster);
+      print = (line) => prompt.print(line);
+      prompt.print("Type a line to multicast it, or help.");
+      await prompt.run(signal);
       print = (line) => process.stdout.write(`${line}\n`);
       return 0;
     }
-    const durationMs = words.seconds * 1000;
+    const durationMs = args.seconds * 1000;
     const verdict = await demonstrate({
       cluster,
       check,

@@ -1,5 +1,5 @@
 import { connect } from "@corosync/client";
-import type { NodePlace } from "./cluster-configuration.ts";
+import type { NodeLayout } from "./cluster-configuration.ts";
 
 /**
  * Measures how long the ring stands still for a program on one node when a fault strikes another.
@@ -7,7 +7,7 @@ import type { NodePlace } from "./cluster-configuration.ts";
  * @throws CsError when the node's daemon ends meanwhile; the error of `fault`
  */
 export async function measureStall(
-  { socketDirectory }: NodePlace,
+  { socketDirectory }: NodeLayout,
   fault: () => Promise<void>,
 ): Promise<number> {
   await using cluster = await connect({ socketDirectory });

@@ -6,7 +6,7 @@ import { afterEach, describe, expect, it, vi } from "vitest";
 const ENTRY = fileURLToPath(new URL("../dist/main.js", import.meta.url));
 const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
 const LINE =
-  /^\d\d:\d\d:\d\d\.\d{3} {2}(?:node \d {3}|cluster {2})(?:start|stop|ring|group|message|network|check|log|trouble) +\S/;
+  /^\d\d:\d\d:\d\d\.\d{3} {2}(?:node \d {3}|cluster {2})(?:start|stop|ring|group|message|network|check|log|error) +\S/;
 
 /** The cluster's program without a terminal. */
 class Run {
@@ -14,8 +14,8 @@ class Run {
   readonly code: Promise<number | null>;
   output = "";
 
-  constructor(...words: string[]) {
-    this.child = spawn(process.execPath, [ENTRY, ...words], { stdio: ["ignore", "pipe", "pipe"] });
+  constructor(...args: string[]) {
+    this.child = spawn(process.execPath, [ENTRY, ...args], { stdio: ["ignore", "pipe", "pipe"] });
     for (const stream of [this.child.stdout!, this.child.stderr!]) {
       stream.on("data", (chunk: Buffer) => {
         this.output += chunk.toString();
@@ -54,8 +54,8 @@ function alive(pid: number): boolean {
 }
 
 const runs: Run[] = [];
-function start(...words: string[]): Run {
-  const run = new Run(...words);
+function start(...args: string[]): Run {
+  const run = new Run(...args);
   runs.push(run);
   return run;
 }
@@ -64,7 +64,7 @@ afterEach(() => {
 });
 
 describe("the cluster on this machine", { timeout: 60_000 }, () => {
-  it("runs three nodes, serves their page, lets them talk, finds one order and leaves nothing behind", async () => {
+  it("runs three nodes, serves their page, checks the message order and cleans up", async () => {
     const run = start("--seconds", "3");
     const printed = /watch the cluster in a browser: (http:\/\/127\.0\.0\.1:\d+\/)\n/;
     await vi.waitFor(() => expect(run.output).toMatch(printed), { timeout: 30_000 });
@@ -77,7 +77,7 @@ describe("the cluster on this machine", { timeout: 60_000 }, () => {
       /cluster {2}check {4}PASSED: all 3 nodes delivered the same 318 messages in the same order\n/,
     );
     expect(code).toBe(0);
-    expect(run.output).not.toContain("trouble");
+    expect(run.output).not.toContain("  error    ");
     for (const node of [1, 2, 3]) {
       expect(run.output).toMatch(new RegExp(`node ${node} {3}ring {5}ring 1\\.[0-9a-f]+, members: 1 2 3\n`));
       expect(run.output).toMatch(new RegExp(`node ${node} {3}message {2}node 2 says: hello 6 from node 2\n`));
@@ -87,7 +87,7 @@ describe("the cluster on this machine", { timeout: 60_000 }, () => {
     expect(existsSync(run.folder)).toBe(false);
   });
 
-  it.each(["SIGINT", "SIGTERM", "SIGHUP"] as const)("stops its daemons at %s", async (signal) => {
+  it.each(["SIGINT", "SIGTERM", "SIGHUP"] as const)("stops its daemons on %s", async (signal) => {
     const run = start("--seconds", "600", "--nodes", "2");
     await vi.waitFor(() => expect(run.output).toContain("says: hello"), { timeout: 30_000 });
     run.child.kill(signal);
@@ -97,7 +97,7 @@ describe("the cluster on this machine", { timeout: 60_000 }, () => {
     expect(existsSync(run.folder)).toBe(false);
   });
 
-  it("lets the program of the README in, twice, in one group", async () => {
+  it("runs two copies of the README's program in one group", async () => {
     const run = start("--seconds", "600", "--nodes", "2");
     const printed = /COROSYNC_SOCKET_DIR=(\S+)/;
     await vi.waitFor(() => expect(run.output).toMatch(printed), { timeout: 30_000 });
@@ -127,19 +127,19 @@ describe("the cluster on this machine", { timeout: 60_000 }, () => {
     }
   });
 
-  it("ends although a daemon hangs, which it kills", async () => {
+  it("kills a hung daemon and exits", async () => {
     const run = start("--seconds", "600", "--nodes", "2");
     await vi.waitFor(() => expect(run.output).toContain("says: hello"), { timeout: 30_000 });
     process.kill(run.daemon(2), "SIGSTOP");
     run.child.kill("SIGINT");
     expect(await run.code).toBe(1);
-    expect(run.output).toMatch(/node 2 {3}trouble {2}the daemon does not answer\n/);
-    expect(run.output).toMatch(/node 2 {3}trouble {2}the daemon did not leave and was killed\n/);
+    expect(run.output).toMatch(/node 2 {3}error {4}the daemon is not responding\n/);
+    expect(run.output).toMatch(/node 2 {3}error {4}the daemon did not stop in time and was killed\n/);
     expect(run.daemons.filter(alive)).toEqual([]);
     expect(existsSync(run.folder)).toBe(false);
   });
 
-  it("takes its daemons along when it is killed", async () => {
+  it("leaves no daemon running when it is killed", async () => {
     const run = start("--seconds", "600", "--nodes", "2");
     await vi.waitFor(() => expect(run.output).toContain("says: hello"), { timeout: 30_000 });
     run.child.kill("SIGKILL");
@@ -150,15 +150,15 @@ describe("the cluster on this machine", { timeout: 60_000 }, () => {
     await vi.waitFor(() => expect(existsSync(run.folder)).toBe(false), { timeout: 10_000 });
   });
 
-  it("ends with 1 when a daemon dies", async () => {
+  it("exits with 1 when a daemon dies", async () => {
     const run = start("--seconds", "600", "--nodes", "2");
     await vi.waitFor(() => expect(run.output).toContain("says: hello"), { timeout: 30_000 });
     process.kill(run.daemon(1), "SIGKILL");
     expect(await run.code).toBe(1);
     expect(run.lines.filter((line) => !LINE.test(line))).toEqual([]);
-    expect(run.output).toContain("trouble  the daemon was ended by SIGKILL");
+    expect(run.output).toContain("error    the daemon was killed by SIGKILL");
     expect(run.output).toMatch(/node 1 {3}log {6}.* notice +\[TOTEM \] A new membership/);
-    expect(run.output.match(/ trouble /g)).toHaveLength(1);
-    expect(run.output).toContain("check    FAILED: the daemon of node 1 was ended by SIGKILL\n");
+    expect(run.output.match(/ {2}error {4}/g)).toHaveLength(1);
+    expect(run.output).toContain("check    FAILED: the daemon of node 1 was killed by SIGKILL\n");
   });
 });

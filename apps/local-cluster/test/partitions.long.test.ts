@@ -15,7 +15,7 @@ beforeEach(async () => {
   events = [];
   delivered = [];
   cluster = new LocalCluster({
-    places: folder.nodes,
+    layouts: folder.nodes,
     daemonEntryPath,
     join: joinChat,
     event: (node, kind, text) => events.push(`${node} ${kind} ${text}`),
@@ -40,8 +40,8 @@ function sees(...members: readonly string[]): Promise<void> {
   }, SOON);
 }
 
-describe("a cluster that is cut, joined and broken", { timeout: 60_000 }, () => {
-  it("delivers on each side what is said there, and everywhere again when healed", async () => {
+describe("a cluster under partitions and crashes", { timeout: 60_000 }, () => {
+  it("delivers messages within each partition, and to all nodes after healing", async () => {
     await cluster.start();
     await sees("1 2 3", "1 2 3", "1 2 3");
 
@@ -61,21 +61,21 @@ describe("a cluster that is cut, joined and broken", { timeout: 60_000 }, () => 
     }, SOON);
   });
 
-  it("goes on without a node that was killed or stopped, and takes it back", async () => {
+  it("continues without a killed or stopped node, and lets it rejoin", async () => {
     await cluster.start();
     await sees("1 2 3", "1 2 3", "1 2 3");
 
     await cluster.kill(3);
-    expect(events).toContainEqual(expect.stringMatching(/^1 ring the ring stood still for \d{3,} ms$/));
+    expect(events).toContainEqual(expect.stringMatching(/^1 ring the ring stalled for \d{3,} ms$/));
     await sees("1 2", "1 2", "-");
-    await expect(cluster.say(3, "x")).rejects.toThrow("node 3 does not run");
-    await expect(cluster.kill(3)).rejects.toThrow("node 3 does not run");
+    await expect(cluster.say(3, "x")).rejects.toThrow("node 3 is not running");
+    await expect(cluster.kill(3)).rejects.toThrow("node 3 is not running");
     await cluster.restart(3);
     await sees("1 2 3", "1 2 3", "1 2 3");
 
     await cluster.stop(1);
     await sees("-", "2 3", "2 3");
-    expect(events).toContain("1 stop the daemon left with exit code 0");
-    expect(events.filter((event) => event.includes(" trouble "))).toEqual([]);
+    expect(events).toContain("1 stop the daemon exited with code 0");
+    expect(events.filter((event) => event.split(" ")[1] === "error")).toEqual([]);
   });
 });

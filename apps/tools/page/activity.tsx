@@ -17,7 +17,7 @@ interface ChartProps {
 const MESSAGES: readonly Line[] = [
   { title: "sent", value: ({ sentPerSecond }) => sentPerSecond },
   { title: "received", value: ({ receivedPerSecond }) => receivedPerSecond },
-  { title: "sent again", value: ({ resentPerSecond }) => resentPerSecond },
+  { title: "retransmitted", value: ({ resentPerSecond }) => resentPerSecond },
 ];
 const ROTATION: readonly Line[] = [{ title: "rotation", value: ({ rotationMs }) => rotationMs }];
 const CHART_HEIGHT = 150;
@@ -37,8 +37,8 @@ export function Activity({ samples }: { readonly samples: readonly Sample[] }) {
     <section class="activity" aria-labelledby="activity">
       <h2 id="activity">Activity</h2>
       <div class="charts">
-        <Chart title="Packets with messages" unit="a second" lines={MESSAGES} samples={samples} />
-        <Chart title="Token" unit="ms from one to the next" lines={ROTATION} samples={samples} />
+        <Chart title="Multicast packets" unit="per second" lines={MESSAGES} samples={samples} />
+        <Chart title="Token" unit="ms per rotation" lines={ROTATION} samples={samples} />
         {hasLatencies && (
           <Chart
             key={links}
@@ -55,14 +55,14 @@ export function Activity({ samples }: { readonly samples: readonly Sample[] }) {
 
 /** A chart, with its latest values as text for everyone, including users of screen readers. */
 function Chart({ title, unit, lines, samples }: ChartProps) {
-  const place = useRef<HTMLDivElement>(null);
+  const container = useRef<HTMLDivElement>(null);
   const plot = useRef<UPlot | null>(null);
   const data: UPlot.AlignedData = [
     samples.map(({ timeMs }) => timeMs / 1000),
     ...lines.map(({ value }) => samples.map(value)),
   ];
   useEffect(() => {
-    const element = place.current!;
+    const element = container.current!;
     const dark = matchMedia("(prefers-color-scheme: dark)");
     const draw = () => {
       plot.current?.destroy();
@@ -97,7 +97,7 @@ function Chart({ title, unit, lines, samples }: ChartProps) {
           ))}
         </ul>
       </figcaption>
-      <div ref={place} class="chart" aria-hidden="true" />
+      <div ref={container} class="chart" aria-hidden="true" />
     </figure>
   );
 }

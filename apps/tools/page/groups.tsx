@@ -18,7 +18,7 @@ export function Groups({ groups, nodes }: Props) {
     <section class="groups" aria-labelledby="groups">
       <h2 id="groups">Process groups</h2>
       {all.length === 0 && (
-        <p class="quiet">{groups === null ? "Nothing is known yet." : "No program has joined a group."}</p>
+        <p class="quiet">{groups === null ? "No data yet." : "No program has joined a group."}</p>
       )}
       {all.length > 10 && (
         <label class="search">
@@ -38,9 +38,11 @@ export function Groups({ groups, nodes }: Props) {
           </li>
         ))}
       </ul>
-      {found.length > SHOWN_MAX && <p class="quiet">{found.length - SHOWN_MAX} more: search for them.</p>}
+      {found.length > SHOWN_MAX && (
+        <p class="quiet">{found.length - SHOWN_MAX} more. Use the search to find them.</p>
+      )}
       {groups !== null && !groups.complete && (
-        <p class="quiet">These are only some of the groups. corosync-cpgtool lists all.</p>
+        <p class="quiet">This list is incomplete. Run corosync-cpgtool to see all groups.</p>
       )}
     </section>
   );

@@ -20,7 +20,7 @@ export function History({ rings, nodes }: Props) {
   return (
     <section class="history" aria-labelledby="history">
       <h2 id="history">Membership</h2>
-      {rings.length === 0 && <p class="quiet">Nothing is known yet.</p>}
+      {rings.length === 0 && <p class="quiet">No data yet.</p>}
       <ol>
         {rings.map((ring) => (
           <li key={`${ring.ringId} ${ring.timeMs}`}>

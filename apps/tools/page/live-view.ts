@@ -14,9 +14,9 @@ const SAMPLES_MAX = 600;
  */
 const SILENCE_MS = 30_000;
 
-export const NOTHING_KNOWN: LiveView = {
+export const EMPTY_VIEW: LiveView = {
   live: false,
-  trouble: null,
+  error: null,
   cluster: null,
   samples: [],
   history: [],
@@ -24,23 +24,23 @@ export const NOTHING_KNOWN: LiveView = {
 };
 
 /** Returns the view with a message applied. */
-export function withNews(view: LiveView, message: PageMessage): LiveView {
+export function withUpdate(view: LiveView, message: PageMessage): LiveView {
   const last = view.samples.at(-1)?.timeMs ?? 0;
   // A new connection repeats samples that the previous one already delivered.
-  const news = (message.samples ?? []).filter(({ timeMs }) => timeMs > last);
-  const samples = news.length === 0 ? view.samples : [...view.samples, ...news].slice(-SAMPLES_MAX);
+  const added = (message.samples ?? []).filter(({ timeMs }) => timeMs > last);
+  const samples = added.length === 0 ? view.samples : [...view.samples, ...added].slice(-SAMPLES_MAX);
   return { ...view, ...message, samples, live: true };
 }
 
 /** Subscribes to the exporter and returns a function that unsubscribes. The browser reconnects by itself. */
-export function followExporter(tell: (change: (view: LiveView) => LiveView) => void): () => void {
-  const lost = () => tell((view) => ({ ...view, live: false }));
+export function followExporter(setView: (change: (view: LiveView) => LiveView) => void): () => void {
+  const lost = () => setView((view) => ({ ...view, live: false }));
   let silence = 0;
   const source = new EventSource("live");
   source.onmessage = ({ data }) => {
     clearTimeout(silence);
     silence = setTimeout(lost, SILENCE_MS);
-    tell((view) => withNews(view, JSON.parse(data)));
+    setView((view) => withUpdate(view, JSON.parse(data)));
   };
   source.onerror = lost;
   return () => {

@@ -3,24 +3,24 @@ import { useEffect, useState } from "preact/hooks";
 import { Activity } from "./activity.tsx";
 import { Groups } from "./groups.tsx";
 import { History } from "./history.tsx";
-import { followExporter, type LiveView, NOTHING_KNOWN } from "./live-view.ts";
+import { EMPTY_VIEW, followExporter, type LiveView } from "./live-view.ts";
 import { Nodes } from "./nodes.tsx";
 import { RingPicture } from "./ring-picture.tsx";
 import { Votes } from "./votes.tsx";
 import { type Fates, nextFate } from "./what-if.ts";
 
 function Page() {
-  const [view, change] = useState(NOTHING_KNOWN);
+  const [view, change] = useState(EMPTY_VIEW);
   const [fates, setFates] = useState<Fates>(new Map());
   useEffect(() => followExporter(change), []);
-  const { cluster, live, trouble } = view;
+  const { cluster, live, error } = view;
   useEffect(() => {
     if (cluster !== null)
       document.title = `${cluster.name || "Corosync"}: ${cluster.quorate ? "quorate" : "not quorate"}`;
   }, [cluster?.name, cluster?.quorate]);
   const turn = (nodeId: number) =>
     setFates(new Map(fates).set(nodeId, nextFate(fates.get(nodeId) ?? "stays")));
-  const isFresh = live && trouble === null;
+  const isFresh = live && error === null;
   return (
     <>
       <Header view={view} />
@@ -41,9 +41,9 @@ function Page() {
   );
 }
 
-function Header({ view: { cluster, live, trouble } }: { readonly view: LiveView }) {
+function Header({ view: { cluster, live, error } }: { readonly view: LiveView }) {
   const own = cluster?.nodes.find(({ isLocal }) => isLocal);
-  const isFresh = live && trouble === null;
+  const isFresh = live && error === null;
   return (
     <header>
       <h1>
@@ -61,18 +61,18 @@ function Header({ view: { cluster, live, trouble } }: { readonly view: LiveView 
       )}
       <div role="status">
         {!live && (
-          <p class="trouble">
+          <p class="error">
             {cluster === null
               ? "Waiting for the exporter …"
-              : "The exporter is gone. This page goes on when it is back."}
+              : "Lost the connection to the exporter. Reconnecting …"}
           </p>
         )}
-        {live && trouble !== null && (
-          <p class="trouble">
-            <strong>The daemon does not answer.</strong>
-            {cluster !== null && " Below is what was known last."}
+        {live && error !== null && (
+          <p class="error">
+            <strong>The daemon is not responding.</strong>
+            {cluster !== null && " Showing the last known state."}
             <br />
-            <small>{trouble}</small>
+            <small>{error}</small>
           </p>
         )}
       </div>

@@ -19,7 +19,7 @@ export function Nodes({ cluster, fates, onChange }: Props) {
         <h2 id="nodes">Nodes</h2>
         {fates.size > 0 && (
           <button type="button" onClick={() => onChange(new Map())}>
-            All stay
+            Reset
           </button>
         )}
       </div>
@@ -29,7 +29,7 @@ export function Nodes({ cluster, fates, onChange }: Props) {
             <h3>
               <bdi>{node.name}</bdi> <small>node {node.nodeId}</small>
             </h3>
-            <p>{standing(node)}</p>
+            <p>{statusText(node)}</p>
             <Links links={node.links} />
             {votes !== null && node.isMember && (
               <fieldset>
@@ -54,9 +54,9 @@ export function Nodes({ cluster, fates, onChange }: Props) {
   );
 }
 
-function standing({ isLocal, isMember, votes }: PageNode): string {
-  const place = isMember ? (isLocal ? "in the ring, asked here" : "in the ring") : "not in the ring";
-  return votes === null || !isMember ? place : `${place}, ${votes} ${votes === 1 ? "vote" : "votes"}`;
+function statusText({ isLocal, isMember, votes }: PageNode): string {
+  const status = isMember ? (isLocal ? "in the ring (local node)" : "in the ring") : "not in the ring";
+  return votes === null || !isMember ? status : `${status}, ${votes} ${votes === 1 ? "vote" : "votes"}`;
 }
 
 function Links({ links }: { readonly links: readonly PageLink[] }) {
@@ -73,9 +73,9 @@ function Links({ links }: { readonly links: readonly PageLink[] }) {
           link {link}:{" "}
           {connected
             ? latencyMs === null
-              ? "it answers"
+              ? "connected"
               : `${latencyMs.toFixed(latencyMs < 10 ? 1 : 0)} ms`
-            : "silent"}
+            : "disconnected"}
           {connected && lossPercent ? `, ${lossPercent} % loss` : ""}
         </li>
       ))}

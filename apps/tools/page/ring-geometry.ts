@@ -11,14 +11,14 @@ const OUTSIDE = 18;
 type Point = { readonly left: string; readonly top: string };
 
 /** A node's position, and the side that has room for its name. */
-export interface NodePlace {
+export interface NodePosition {
   readonly node: PageNode;
   readonly at: Point;
   readonly side: "above" | "below" | "left" | "right";
 }
 
-/** Places the nodes clockwise from the top in order of id, which is the order in which the token travels. */
-export function placeNodes(nodes: readonly PageNode[]): readonly NodePlace[] {
+/** Positions the nodes clockwise from the top in order of id, which is the order in which the token travels. */
+export function positionNodes(nodes: readonly PageNode[]): readonly NodePosition[] {
   return nodes.map((node, index) => {
     const angle = angleOf(index / nodes.length);
     const { x, y } = pointOn(angle, RADIUS + (node.isMember ? 0 : OUTSIDE));
@@ -33,7 +33,7 @@ export function placeNodes(nodes: readonly PageNode[]): readonly NodePlace[] {
 }
 
 /** The SVG path of the token: one full circle from the top. */
-export const TOKEN_WAY = [
+export const TOKEN_PATH = [
   `M ${CENTRE.x} ${CENTRE.y - RADIUS}`,
   `A ${RADIUS} ${RADIUS} 0 1 1 ${CENTRE.x} ${CENTRE.y + RADIUS}`,
   `A ${RADIUS} ${RADIUS} 0 1 1 ${CENTRE.x} ${CENTRE.y - RADIUS}`,

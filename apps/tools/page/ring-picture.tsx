@@ -1,5 +1,5 @@
 import type { PageCluster, PageNode } from "../src/exporter/page-state.ts";
-import { PICTURE, placeNodes, TOKEN_WAY, tokenArrows } from "./ring-geometry.ts";
+import { PICTURE, positionNodes, TOKEN_PATH, tokenArrows } from "./ring-geometry.ts";
 import type { Fates } from "./what-if.ts";
 
 /** With more nodes than these there is no room for names. */
@@ -25,19 +25,19 @@ export function RingPicture({ cluster: { nodes, votes }, fates, turns, onTurn }:
         role="img"
         aria-label={`${members.length} of ${nodes.length} nodes are in the ring`}
       >
-        <path id="way" class="way" d={TOKEN_WAY} />
+        <path id="token-path" class="token-path" d={TOKEN_PATH} />
         {tokenArrows(nodes).map((transform) => (
           <path key={transform} class="arrow" d="M -5 -5 L 3 0 L -5 5" transform={transform} />
         ))}
         {turns && members.length > 1 && (
           <circle class="token" r="5">
             <animateMotion dur="4s" repeatCount="indefinite">
-              <mpath href="#way" />
+              <mpath href="#token-path" />
             </animateMotion>
           </circle>
         )}
       </svg>
-      {placeNodes(nodes).map(({ node, at, side }) => {
+      {positionNodes(nodes).map(({ node, at, side }) => {
         const fate = node.isMember ? (fates.get(node.nodeId) ?? "stays") : "away";
         return (
           <div key={node.nodeId} class={`node ${side} ${fate.replace(" ", "-")}`} style={at}>

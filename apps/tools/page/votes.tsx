@@ -1,6 +1,6 @@
 import { useEffect, useState } from "preact/hooks";
 import type { PageCluster, PageNode, RingForecast } from "../src/exporter/page-state.ts";
-import { type Fates, forecastText, suppositionText, whatIfQuery } from "./what-if.ts";
+import { type Fates, forecastText, scenarioText, whatIfQuery } from "./what-if.ts";
 
 /** The maximum number of votes that are drawn as separate segments. */
 const SEGMENTS_MAX = 40;
@@ -8,13 +8,13 @@ const SEGMENTS_MAX = 40;
 /** Shows the current votes, and below them the forecast for the chosen fates. */
 export function Votes({ cluster, fates }: { readonly cluster: PageCluster; readonly fates: Fates }) {
   const { votes, nodes } = cluster;
-  if (votes === null) return <p class="quiet">Votequorum does not run here, so nobody counts votes.</p>;
+  if (votes === null) return <p class="quiet">Votequorum is not running on this node.</p>;
   const { present, expected, needed, device } = votes;
   const count = Math.max(expected, present);
   return (
     <>
       <p class="count">
-        <strong>{present}</strong> of {expected} votes are here, <strong>{needed}</strong> needed.
+        <strong>{present}</strong> of {expected} votes present, <strong>{needed}</strong> needed.
         {device !== null && ` Quorum device ${device.name}: ${device.casts ? device.votes : "no"} votes.`}
       </p>
       {count <= SEGMENTS_MAX && (
@@ -59,9 +59,11 @@ function Forecast({ nodes, ringId, fates }: ForecastProps) {
       ) : (
         <>
           <h3>
-            <bdi>{suppositionText(nodes, fates)}</bdi>
+            <bdi>{scenarioText(nodes, fates)}</bdi>
           </h3>
-          {answer === null && <p>Nobody can tell: the votes have a history that this node does not know.</p>}
+          {answer === null && (
+            <p>No forecast is possible: the result depends on earlier events that this node has not seen.</p>
+          )}
           {typeof answer === "string" && <p>{answer}</p>}
           {typeof answer === "object" && answer !== null && <Rings nodes={nodes} rings={answer} />}
         </>
@@ -77,7 +79,7 @@ function Rings({
   readonly nodes: readonly PageNode[];
   readonly rings: readonly RingForecast[];
 }) {
-  if (rings.length === 0) return <p>Nobody is left.</p>;
+  if (rings.length === 0) return <p>No nodes would remain.</p>;
   const name = (id: number) => nodes.find(({ nodeId }) => nodeId === id)?.name ?? id;
   return (
     <ul>

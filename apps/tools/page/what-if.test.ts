@@ -1,11 +1,11 @@
 import { describe, expect, it } from "vitest";
 import type { PageNode } from "../src/exporter/page-state.ts";
-import { type Fate, forecastText, nextFate, suppositionText, whatIfQuery } from "./what-if.ts";
+import { type Fate, forecastText, nextFate, scenarioText, whatIfQuery } from "./what-if.ts";
 
 const nodes = [1, 2, 3, 4].map((nodeId) => ({ nodeId, isMember: nodeId !== 4 }) as PageNode);
 
 describe("what if", () => {
-  it("asks for the rings that would be, of members alone", () => {
+  it("queries the resulting rings, with members only", () => {
     const query = (...fates: [number, Fate][]) => whatIfQuery(nodes, new Map(fates));
     expect(query()).toBeNull();
     expect(query([2, "stays"], [4, "dies"])).toBeNull();
@@ -14,22 +14,22 @@ describe("what if", () => {
     expect(query([1, "dies"], [2, "dies"], [3, "dies"])).toBe("");
   });
 
-  it("says what is supposed", () => {
+  it("describes the scenario", () => {
     const named = nodes.map((node) => ({ ...node, name: `n${node.nodeId}` }));
-    expect(suppositionText(named, new Map([[2, "cut off"]]))).toBe("If n2 was cut off:");
+    expect(scenarioText(named, new Map([[2, "cut off"]]))).toBe("If n2 was cut off:");
     const fates = new Map<number, Fate>([
       [1, "cut off"],
       [2, "dies"],
       [3, "cut off"],
     ]);
-    expect(suppositionText(named, fates)).toBe("If n1, n3 were cut off and n2 died:");
+    expect(scenarioText(named, fates)).toBe("If n1, n3 were cut off and n2 died:");
   });
 
-  it("goes through all fates of a node that is clicked", () => {
+  it("cycles through the options when a node is clicked", () => {
     expect([nextFate("stays"), nextFate("cut off"), nextFate("dies")]).toEqual(["cut off", "dies", "stays"]);
   });
 
-  it("says what becomes of a ring", () => {
+  it("describes the forecast for a ring", () => {
     const ring = { members: [1, 2], withDevice: [], votes: 2, needed: 2 };
     expect(forecastText({ ...ring, quorate: [1, 2] })).toBe("quorate: 2 votes, 2 needed");
     expect(forecastText({ ...ring, quorate: [], votes: 1 })).toBe("not quorate: 1 vote, 2 needed");

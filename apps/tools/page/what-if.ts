@@ -16,24 +16,24 @@ export function whatIfQuery(nodes: readonly PageNode[], fates: Fates): string | 
   const members = nodes.filter(({ isMember }) => isMember);
   const side = (wanted: Fate) =>
     members.filter(({ nodeId }) => (fates.get(nodeId) ?? "stays") === wanted).map(({ nodeId }) => nodeId);
-  const [here, apart] = [side("stays"), side("cut off")];
+  const [here, cutOff] = [side("stays"), side("cut off")];
   if (here.length === members.length) return null;
-  return [here, apart]
+  return [here, cutOff]
     .filter((ring) => ring.length > 0)
     .map((ring) => `ring=${ring.join(",")}`)
     .join("&");
 }
 
 /** Describes the scenario, as the beginning of a sentence. */
-export function suppositionText(nodes: readonly PageNode[], fates: Fates): string {
+export function scenarioText(nodes: readonly PageNode[], fates: Fates): string {
   const named = (fate: Fate) =>
     nodes.filter(({ nodeId, isMember }) => isMember && fates.get(nodeId) === fate).map(({ name }) => name);
-  const [apart, dead] = [named("cut off"), named("dies")];
-  const suppositions = [
-    ...(apart.length > 0 ? [`${apart.join(", ")} ${apart.length > 1 ? "were" : "was"} cut off`] : []),
+  const [cutOff, dead] = [named("cut off"), named("dies")];
+  const conditions = [
+    ...(cutOff.length > 0 ? [`${cutOff.join(", ")} ${cutOff.length > 1 ? "were" : "was"} cut off`] : []),
     ...(dead.length > 0 ? [`${dead.join(", ")} died`] : []),
   ];
-  return `If ${suppositions.join(" and ")}:`;
+  return `If ${conditions.join(" and ")}:`;
 }
 
 /** Describes whether a ring would be quorate, and with how many votes. */

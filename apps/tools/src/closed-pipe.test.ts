@@ -2,7 +2,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { expect, it } from "vitest";
 
-it("ends a program without a word when its output is closed", async () => {
+it("exits silently when its output pipe is closed", async () => {
   const source = new URL("./closed-pipe.ts", import.meta.url);
   // Use the function's compiled source, because the child process cannot read TypeScript.
   const { endWithClosedPipe } = (await import(source.href)) as typeof import("./closed-pipe.ts");

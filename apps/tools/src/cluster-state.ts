@@ -148,7 +148,7 @@ export async function readClusterState(
 
 async function readReloads(cmap: CmapClient, signal: AbortSignal): Promise<Reloads> {
   const [requests, status, unfinished] = await Promise.all([
-    // Message 3 of the cfg service tells every member to reload (spec quorum 6.3).
+    // Message 3 of the cfg service instructs every member to reload (spec quorum 6.3).
     cmap.find("runtime.services.cfg.3.rx", signal),
     cmap.find("config.reload_status", signal),
     // After a file that it cannot parse, the C daemon leaves this key at 1 and the status as it was.

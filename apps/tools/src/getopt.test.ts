@@ -13,14 +13,14 @@ const syntax: OptionSyntax = {
 };
 
 /** Options as `letter=argument`, errors as they are. */
-function options(...words: string[]): string[] {
-  return getopt("tool", words, syntax).options.map(({ option, argument, error }) => {
+function options(...args: string[]): string[] {
+  return getopt("tool", args, syntax).options.map(({ option, argument, error }) => {
     return error ?? (argument === null ? option! : `${option}=${argument}`);
   });
 }
 
 describe("getopt", () => {
-  it("reads short options, in clusters and with arguments in the same word or the next", () => {
+  it("parses bundled short options with attached or separate arguments", () => {
     expect(options("-l", "-h")).toEqual(["l", "h"]);
     expect(options("-lhk", "file")).toEqual(["l", "h", "k=file"]);
     expect(options("-lkfile")).toEqual(["l", "k=file"]);
@@ -28,12 +28,12 @@ describe("getopt", () => {
     expect(options("-k", "")).toEqual(["k="]);
   });
 
-  it("gives an optional argument only from the same word", () => {
+  it("takes an optional argument only if it is attached", () => {
     expect(options("-oword", "-o", "word")).toEqual(["o=word", "o"]);
     expect(options("--only=word", "--only", "word")).toEqual(["o=word", "o"]);
   });
 
-  it("reads long options, abbreviated where that is clear", () => {
+  it("parses long options and unambiguous abbreviations", () => {
     expect(options("--key-file=a", "--key-file", "b", "--key=c", "--k", "d")).toEqual([
       "k=a",
       "k=b",
@@ -52,7 +52,7 @@ describe("getopt", () => {
     expect(found).toMatchObject({ option: "a" });
   });
 
-  it("takes names of one meaning for one", () => {
+  it("does not treat aliases of one option as ambiguous", () => {
     const long = [
       { name: "colour", argument: "none", result: "c" },
       { name: "color", argument: "none", result: "c" },
@@ -60,15 +60,15 @@ describe("getopt", () => {
     expect(getopt("tool", ["--col"], { short: "", long }).options).toMatchObject([{ option: "c" }]);
   });
 
-  it("keeps operands apart wherever they stand", () => {
+  it("collects operands from any position", () => {
     const { options: found, operands } = getopt("tool", ["a", "-l", "-", "--", "-h", "--help"], syntax);
     expect(found).toEqual([{ option: "l", argument: null, error: null }]);
     expect(operands).toEqual(["a", "-", "-h", "--help"]);
   });
 
   it("ends the options with the first operand when the syntax begins with +", () => {
-    const words = ["-hk", "a", "b", "-l", "--", "c"];
-    const { options: found, operands } = getopt("tool", words, { short: `+${syntax.short}` });
+    const args = ["-hk", "a", "b", "-l", "--", "c"];
+    const { options: found, operands } = getopt("tool", args, { short: `+${syntax.short}` });
     expect(found.map(({ option }) => option)).toEqual(["h", "k"]);
     expect(operands).toEqual(["b", "-l", "--", "c"]);
     expect(getopt("tool", ["-l", "--", "-h"], { short: "+lh" }).operands).toEqual(["-h"]);
@@ -83,11 +83,11 @@ describe("getopt", () => {
     [["--l"], "tool: option '--l' is ambiguous; possibilities: '--less-secure' '--list'"],
     [["--help=yes"], "tool: option '--help' doesn't allow an argument"],
     [["--key"], "tool: option '--key-file' requires an argument"],
-  ])("says what the C library says of %j", (words, message) => {
-    expect(options(...words)).toEqual([message]);
+  ])("reports glibc's error for %j", (args, message) => {
+    expect(options(...args)).toEqual([message]);
   });
 
-  it("goes on after an error", () => {
+  it("continues after an error", () => {
     expect(options("-xl", "--nope", "-h")).toEqual([
       "tool: invalid option -- 'x'",
       "l",

@@ -1,4 +1,4 @@
-/** Whether an option takes an argument, as in C: none, the next word, or only the rest of its own word. */
+/** Whether an option takes an argument, as in C: none, a required one, or an optional one that must be attached. */
 export type OptionArgument = "none" | "required" | "optional";
 
 export interface LongOption {
@@ -26,38 +26,38 @@ export type FoundOption =
 export interface CommandLine {
   /** The options and errors in command-line order, so that a program can act on each in turn. */
   readonly options: readonly FoundOption[];
-  /** The words that are not options. */
+  /** The arguments that are not options. */
   readonly operands: readonly string[];
 }
 
 /**
  * Parses a command line like glibc's getopt_long, with the same error messages. It supports bundled short options,
- * abbreviated long options, arguments in the same or the next word, operands between options, and `--` to end the
+ * abbreviated long options, attached or separate option arguments, operands between options, and `--` to end the
  * options.
  * @param program the name that begins each error
  */
-export function getopt(program: string, words: readonly string[], syntax: OptionSyntax): CommandLine {
+export function getopt(program: string, args: readonly string[], syntax: OptionSyntax): CommandLine {
   const options: FoundOption[] = [];
   const operands: string[] = [];
-  const rest = [...words];
-  for (let word = rest.shift(); word !== undefined; word = rest.shift()) {
-    if (word === "--") {
+  const rest = [...args];
+  for (let arg = rest.shift(); arg !== undefined; arg = rest.shift()) {
+    if (arg === "--") {
       operands.push(...rest);
       break;
     }
-    if (word.startsWith("--")) {
-      options.push(longOption(program, word.slice(2), rest, syntax.long ?? []));
-    } else if (word.startsWith("-") && word !== "-") {
-      options.push(...shortOptions(program, word.slice(1), rest, syntax.short));
+    if (arg.startsWith("--")) {
+      options.push(longOption(program, arg.slice(2), rest, syntax.long ?? []));
+    } else if (arg.startsWith("-") && arg !== "-") {
+      options.push(...shortOptions(program, arg.slice(1), rest, syntax.short));
     } else {
-      operands.push(word);
+      operands.push(arg);
       if (syntax.short.startsWith("+")) operands.push(...rest.splice(0));
     }
   }
   return { options, operands };
 }
 
-/** @param rest the words that follow; an argument is taken from them */
+/** @param rest the arguments that follow; an option's argument is taken from them */
 function shortOptions(program: string, cluster: string, rest: string[], short: string): FoundOption[] {
   const found: FoundOption[] = [];
   const letters = [...cluster];
@@ -71,8 +71,8 @@ function shortOptions(program: string, cluster: string, rest: string[], short: s
       found.push({ option: letter, argument: null, error: null });
       continue;
     }
-    const inWord = letters.length > 0 ? letters.join("") : undefined;
-    const argument = inWord ?? (kind === "required" ? rest.shift() : null);
+    const attached = letters.length > 0 ? letters.join("") : undefined;
+    const argument = attached ?? (kind === "required" ? rest.shift() : null);
     found.push(
       argument === undefined
         ? failed(`${program}: option requires an argument -- '${letter}'`)
@@ -91,21 +91,16 @@ function shortArgument(letter: string, short: string): OptionArgument | null {
   return short[at + 1] === ":" ? "required" : "none";
 }
 
-function longOption(
-  program: string,
-  word: string,
-  rest: string[],
-  known: readonly LongOption[],
-): FoundOption {
-  const equals = word.indexOf("=");
-  const name = equals === -1 ? word : word.slice(0, equals);
-  const value = equals === -1 ? null : word.slice(equals + 1);
+function longOption(program: string, arg: string, rest: string[], known: readonly LongOption[]): FoundOption {
+  const equals = arg.indexOf("=");
+  const name = equals === -1 ? arg : arg.slice(0, equals);
+  const value = equals === -1 ? null : arg.slice(equals + 1);
   const matches = matchingOptions(name, known);
   const match = matches[0];
-  if (match === undefined) return failed(`${program}: unrecognized option '--${word}'`);
+  if (match === undefined) return failed(`${program}: unrecognized option '--${arg}'`);
   if (matches.length > 1) {
     const possibilities = matches.map((option) => ` '--${option.name}'`).join("");
-    return failed(`${program}: option '--${word}' is ambiguous; possibilities:${possibilities}`);
+    return failed(`${program}: option '--${arg}' is ambiguous; possibilities:${possibilities}`);
   }
   if (match.argument === "none" && value !== null) {
     return failed(`${program}: option '--${match.name}' doesn't allow an argument`);

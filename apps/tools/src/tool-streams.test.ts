@@ -11,7 +11,7 @@ function terminal(isTerminal: boolean) {
   return { written, ...streamsWith(stream, stream, isTerminal) };
 }
 
-it("shows on a terminal what is waited for, and takes it away before the output", () => {
+it("shows a waiting indicator on a terminal, and clears it before any output", () => {
   const { written, waitFor, stdout } = terminal(true);
   waitFor("the daemon");
   vi.advanceTimersByTime(999);
@@ -27,7 +27,7 @@ it("shows on a terminal what is waited for, and takes it away before the output"
   ]);
 });
 
-it("goes on with the next wait, and leaves nothing behind after the last", () => {
+it("replaces the indicator for the next wait, and clears it after the last", () => {
   const { written, waitFor } = terminal(true);
   waitFor("the daemon");
   vi.advanceTimersByTime(1000);
@@ -45,7 +45,7 @@ it("uses colour only on a terminal, and not with NO_COLOR", () => {
   expect(showsColour({}, {})).toBe(false);
 });
 
-it("writes nothing but the output where no people look", () => {
+it("shows no indicator without a terminal", () => {
   const { written, waitFor, stderr } = terminal(false);
   waitFor("the daemon");
   vi.advanceTimersByTime(5000);

@@ -1,7 +1,7 @@
 import { type Cluster, CsError, type CsErrorName, type NodeStatus } from "@corosync/client";
 
 /** The state of a cluster, as far as the tool can see it. */
-export interface World {
+export interface Scenario {
   readonly transport: "knet" | "udpu";
   readonly links: number;
   readonly nodes: readonly number[];
@@ -19,17 +19,17 @@ export interface World {
   readonly reopenError?: CsErrorName;
 }
 
-export const KNET: World = { transport: "knet", links: 1, nodes: [1, 2, 3], running: [1, 2, 3] };
+export const KNET: Scenario = { transport: "knet", links: 1, nodes: [1, 2, 3], running: [1, 2, 3] };
 
-function nodeStatus(world: World, nodeId: number): NodeStatus {
-  const { transport, links, nodes, running } = world;
+function nodeStatus(scenario: Scenario, nodeId: number): NodeStatus {
+  const { transport, links, nodes, running } = scenario;
   const reachable = running.includes(nodeId);
   const knet = transport === "knet";
   return {
     nodeId,
     reachable,
-    remote: world.remote ?? false,
-    external: world.external ?? false,
+    remote: scenario.remote ?? false,
+    external: scenario.external ?? false,
     onwire: { minimum: 0, maximum: 0, current: 0 },
     links: Array.from({ length: 8 }, (_, link) => {
       // A knet node has a link to itself only where it is alone.
@@ -37,7 +37,7 @@ function nodeStatus(world: World, nodeId: number): NodeStatus {
       return {
         enabled,
         connected: enabled && reachable,
-        dynamicallyConnected: world.dynamicallyConnected ?? false,
+        dynamicallyConnected: scenario.dynamicallyConnected ?? false,
         mtuBytes: !enabled ? 0 : knet ? 1446 : 1410,
         source: !enabled ? "" : knet ? `10.66.${link}.1` : `10.66.0.${nodeId}`,
         destination: enabled && knet ? `10.66.${link}.${nodeId}` : "",
@@ -51,42 +51,42 @@ function refuse(code: CsErrorName): never {
 }
 
 /** @param done collects the tool's actions */
-export function clusterOf(world: World, done: string[]): Cluster {
+export function clusterOf(scenario: Scenario, done: string[]): Cluster {
   const cfg = {
     localNodeId: async () => 1,
-    nodeStatus: async (nodeId: number) => nodeStatus(world, nodeId),
+    nodeStatus: async (nodeId: number) => nodeStatus(scenario, nodeId),
     nodeAddresses: async (nodeId: number) => {
-      if (!world.nodes.includes(nodeId)) refuse("CS_ERR_NOT_EXIST");
-      return Array.from({ length: world.links }, (_, link) => `10.66.${link}.${nodeId}`);
+      if (!scenario.nodes.includes(nodeId)) refuse("CS_ERR_NOT_EXIST");
+      return Array.from({ length: scenario.links }, (_, link) => `10.66.${link}.${nodeId}`);
     },
     reload: async () => {
-      if (world.reloadError !== undefined) refuse(world.reloadError);
+      if (scenario.reloadError !== undefined) refuse(scenario.reloadError);
     },
     reopenLogFiles: async () => {
-      if (world.reopenError !== undefined) refuse(world.reopenError);
+      if (scenario.reopenError !== undefined) refuse(scenario.reopenError);
       done.push("reopen");
     },
     kill: async (nodeId: number, reason: string) => {
-      if (!world.running.includes(nodeId)) refuse("CS_ERR_NOT_EXIST");
+      if (!scenario.running.includes(nodeId)) refuse("CS_ERR_NOT_EXIST");
       done.push(`kill ${nodeId}: ${reason}`);
     },
     tryShutdown: async (kind: string) => {
       done.push(kind);
-      const refusal = kind === "request" ? world.refusals?.shift() : undefined;
+      const refusal = kind === "request" ? scenario.refusals?.shift() : undefined;
       if (refusal !== undefined) refuse(refusal);
     },
   };
   const cmap = {
     find: async (key: string) => {
-      if (key === "totem.transport" && world.transport === "udpu") return { type: "str", value: "udpu" };
-      if (key === "config.reload_error_message" && world.unapplied !== undefined)
-        return { type: "str", value: world.unapplied };
+      if (key === "totem.transport" && scenario.transport === "udpu") return { type: "str", value: "udpu" };
+      if (key === "config.reload_error_message" && scenario.unapplied !== undefined)
+        return { type: "str", value: scenario.unapplied };
       const link = /^totem\.interface\.(\d)\.knet_transport$/.exec(key)?.[1];
-      const carrier = link === undefined ? undefined : world.linkTransports?.[Number(link)];
-      return carrier === undefined ? undefined : { type: "str", value: carrier };
+      const protocol = link === undefined ? undefined : scenario.linkTransports?.[Number(link)];
+      return protocol === undefined ? undefined : { type: "str", value: protocol };
     },
     entries: async function* () {
-      for (const [position, nodeId] of [...world.nodes].reverse().entries()) {
+      for (const [position, nodeId] of [...scenario.nodes].reverse().entries()) {
         yield [`nodelist.node.${position}.name`, { type: "str", value: "n" }];
         yield [`nodelist.node.${position}.nodeid`, { type: "u32", value: nodeId }];
       }

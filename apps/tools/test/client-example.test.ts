@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { SingleNode } from "./single-node.ts";
 
 describe("the client as the README shows it", () => {
-  it("joins a group, multicasts, and iterates what happens", async () => {
+  it("joins a group, multicasts, and iterates over the events", async () => {
     await using node = await SingleNode.start();
     const cluster = await connect({ socketDirectory: node.socketDirectory });
     const group = await cluster.cpg.join("orders");

@@ -45,7 +45,7 @@ export async function nodeWith(icmap: string, stats: string): Promise<SingleNode
   return node;
 }
 
-interface World {
+interface Scenario {
   readonly files?: Record<string, string>;
   readonly stdin?: string;
   /** Ends a tracking. */
@@ -54,13 +54,13 @@ interface World {
 }
 
 /** Runs the program against a node. A number in place of the node makes connecting fail with that error. */
-export async function run(argv: readonly string[], node: SingleNode | number, world: World = {}) {
+export async function run(argv: readonly string[], node: SingleNode | number, scenario: Scenario = {}) {
   let stdout = "";
   let stderr = "";
   const exit = await runCmapctl(argv, {
     stdout: (bytes) => {
       stdout += Buffer.from(bytes).toString("latin1");
-      world.onStdout?.(stdout);
+      scenario.onStdout?.(stdout);
     },
     stderr: (text) => {
       stderr += text;
@@ -70,11 +70,11 @@ export async function run(argv: readonly string[], node: SingleNode | number, wo
         ? Promise.reject(new CsError(node, "connect"))
         : connect({ socketDirectory: node.socketDirectory, services: ["cmap"] }),
     readFile: (path) => {
-      const content = world.files?.[path];
+      const content = scenario.files?.[path];
       return content === undefined ? readFile(path) : Promise.resolve(Buffer.from(content));
     },
-    readStdin: () => Promise.resolve(Buffer.from(world.stdin ?? "", "latin1")),
-    quit: () => world.quit ?? AbortSignal.abort(),
+    readStdin: () => Promise.resolve(Buffer.from(scenario.stdin ?? "", "latin1")),
+    quit: () => scenario.quit ?? AbortSignal.abort(),
   });
   return { exit, stdout: checkedOutput("corosync-cmapctl", argv, stdout), stderr };
 }

@@ -32,12 +32,12 @@ function point(path: string): void {
 }
 
 async function run(
-  words: readonly string[],
+  args: readonly string[],
   onSignal: (pid: number) => void = () => undefined,
   onKey: (key: string) => void = () => undefined,
 ) {
   let [stdout, stderr] = ["", ""];
-  const code = await runBlackbox(words, {
+  const code = await runBlackbox(args, {
     stdout: (text) => {
       stdout += text;
     },
@@ -48,13 +48,13 @@ async function run(
     setKey: async (key) => onKey(key),
     answerMs: 200,
   });
-  return { code, stdout: checkedOutput("corosync-blackbox", words, stdout), stderr };
+  return { code, stdout: checkedOutput("corosync-blackbox", args, stdout), stderr };
 }
 
 const here = () => ["-l", join(folder, "pid"), "-s", folder];
 
 describe("corosync-blackbox", () => {
-  it("asks the daemon and prints what it writes then", async () => {
+  it("requests a dump from the daemon and prints it", async () => {
     // This process plays the daemon.
     process.title = "corosync";
     writeFileSync(join(folder, "pid"), `${process.pid}\n`);
@@ -89,25 +89,27 @@ describe("corosync-blackbox", () => {
     point(writeDump("fdata-1", "old"));
     const gone = await run(here());
     expect(gone.stderr).toBe(
-      `Can't ask the daemon of ${folder}/pid for its flight data: No such file or directory (2)\n`,
+      `Cannot request flight data from the daemon in ${folder}/pid: No such file or directory (2)\n`,
     );
     process.title = "corosync";
     writeFileSync(join(folder, "pid"), `${process.pid}\n`);
     const silent = await run(here());
-    expect(silent.stderr).toBe(`The daemon of ${folder}/pid has written nothing to ${folder}/fdata\n`);
+    expect(silent.stderr).toBe(
+      `Timed out waiting for the daemon in ${folder}/pid to write ${folder}/fdata\n`,
+    );
     for (const { code, stdout } of [gone, silent]) {
       expect(code).toBe(0);
       expect(stdout).toContain(": old\n");
     }
   });
 
-  it("signals no process but a corosync", async () => {
+  it("does not signal a process that is not corosync", async () => {
     process.title = "something else";
     const signalled: number[] = [];
     for (const content of [`${process.pid}\n`, "-1\n", "0\n", "garbage", ""]) {
       writeFileSync(join(folder, "pid"), content);
       const { stderr } = await run(here(), (pid) => void signalled.push(pid));
-      expect(stderr).toMatch(/(is no corosync|it holds no pid)\n/);
+      expect(stderr).toMatch(/(is not corosync|the file contains no pid)\n/);
     }
     expect(signalled).toEqual([]);
   });
@@ -118,7 +120,7 @@ describe("corosync-blackbox", () => {
     expect(stderr).toContain(`Can't read flight data from ${folder}/fdata: No such file or directory (2)\n`);
   });
 
-  it("prints a file that it is given, or says what is wrong with it: 1", async () => {
+  it("prints a given file, or reports why it cannot and exits with 1", async () => {
     expect((await run([writeDump("one", "mine")])).stdout).toContain(": mine\n");
     writeFileSync(join(folder, "two"), "no dump");
     for (const [path, reason] of [
@@ -130,7 +132,7 @@ describe("corosync-blackbox", () => {
     }
   });
 
-  it("prints a line of JSON for each message, and as the last one what went wrong", async () => {
+  it("prints a line of JSON for each message, followed by any error", async () => {
     const { stdout } = await run([writeDump("one", "a\u001bb"), "--json"]);
     expect(JSON.parse(stdout)).toEqual({
       date: "1970-01-01T00:00:00.000Z",
@@ -149,7 +151,7 @@ describe("corosync-blackbox", () => {
     });
   });
 
-  it("prints its usage for -h, and for a wrong option: 1", async () => {
+  it("prints its usage for -h, and also exits with 1 for an invalid option", async () => {
     const { code, stdout } = await run(["-h"]);
     expect([code, stdout.split("\n")[0]]).toEqual([
       0,

@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { CsError, type CsErrorName } from "@corosync/client";
 import { describe, expect, it } from "vitest";
 import { runCfgtool } from "../src/cfgtool/corosync-cfgtool.ts";
-import { clusterOf, KNET, type World } from "./cfgtool-cluster.ts";
+import { clusterOf, KNET, type Scenario } from "./cfgtool-cluster.ts";
 import { checkedOutput } from "./json-lines.ts";
 
 interface Recorded {
@@ -18,7 +18,7 @@ const records: Recorded[] = JSON.parse(
 ).records;
 
 /** Returns the cluster of a recorded situation, or the number of the connection error. */
-function worldOf(situation: string): World | number {
+function scenarioOf(situation: string): Scenario | number {
   if (situation.includes("as uid 65534")) return 11;
   if (situation.startsWith("no daemon")) return 2;
   if (situation.startsWith("three nodes, knet, two links")) return { ...KNET, links: 2 };
@@ -32,7 +32,7 @@ function worldOf(situation: string): World | number {
   return { ...KNET, nodes: [1], running: [1] };
 }
 
-async function run(argv: readonly string[], world: World | number) {
+async function run(argv: readonly string[], scenario: Scenario | number) {
   const out = { stdout: "", stderr: "", done: [] as string[], pauses: 0 };
   const exit = await runCfgtool(argv, {
     stdout: (text) => {
@@ -42,8 +42,8 @@ async function run(argv: readonly string[], world: World | number) {
       out.stderr += text;
     },
     connect: async () => {
-      if (typeof world === "number") throw new CsError(world, "connect");
-      return clusterOf(world, out.done);
+      if (typeof scenario === "number") throw new CsError(scenario, "connect");
+      return clusterOf(scenario, out.done);
     },
     waitFor: () => {},
     pause: async () => {
@@ -54,14 +54,14 @@ async function run(argv: readonly string[], world: World | number) {
   return { exit, ...out };
 }
 
-describe("corosync-cfgtool, as recorded of C's (vectors/tools/corosync-cfgtool.json)", () => {
+describe("corosync-cfgtool matches the recorded output of the C tool", () => {
   const commands = records.flatMap((record) => {
     const { argv } = record;
     return argv === undefined ? [] : [[record.situation, argv.join(" "), argv, record] as const];
   });
 
   it.each(commands)("%s: %s", async (situation, _command, argv, record) => {
-    const { exit, stdout, stderr } = await run(argv.slice(1), worldOf(situation));
+    const { exit, stdout, stderr } = await run(argv.slice(1), scenarioOf(situation));
     // With udpu C shows the address of another node.
     const addresses = situation.startsWith("udpu")
       ? record.stdout?.replace("= 10.66.0.3", "= 10.66.0.1")
@@ -82,8 +82,8 @@ describe("corosync-cfgtool", () => {
     ["-n", { dynamicallyConnected: true }, " enabled connected dynconnected mtu: 1446\n"],
     ["-n", { linkTransports: ["sctp"] }, "\n   LINK: 0 sctp (10.66.0.1->10.66.0.2) "],
     ["-s", { links: 2, linkTransports: ["udp", "sctp"] }, "\nLINK ID 1 sctp\n"],
-  ])("shows with %s of %j", async (word, world, text) => {
-    expect((await run([word], { ...KNET, ...world })).stdout).toContain(text);
+  ])("formats the output of %s for %j", async (arg, scenario, text) => {
+    expect((await run([arg], { ...KNET, ...scenario })).stdout).toContain(text);
   });
 
   it.each([
@@ -96,7 +96,7 @@ describe("corosync-cfgtool", () => {
     ["--kill 2", "-k 2"],
     ["--address=2", "-a 2"],
     ["--shutdown", "-H"],
-  ])("takes %s for %s", async (long, short) => {
+  ])("treats %s as %s", async (long, short) => {
     expect(await run(long.split(" "), KNET)).toEqual(await run(short.split(" "), KNET));
   });
 
@@ -119,11 +119,15 @@ describe("corosync-cfgtool", () => {
   });
 
   it("shows why a reload was refused", async () => {
-    const world = { ...KNET, reloadError: "CS_ERR_INVALID_PARAM", unapplied: "token is too short" } as const;
-    expect((await run(["-R"], world)).stderr).toBe(
+    const scenario = {
+      ...KNET,
+      reloadError: "CS_ERR_INVALID_PARAM",
+      unapplied: "token is too short",
+    } as const;
+    expect((await run(["-R"], scenario)).stderr).toBe(
       "Could not reload configuration. Error CS_ERR_INVALID_PARAM\ntoken is too short\n",
     );
-    const { stdout } = await run(["-R", "--json"], world);
+    const { stdout } = await run(["-R", "--json"], scenario);
     expect(JSON.parse(stdout)).toEqual({
       ok: false,
       error: "CS_ERR_INVALID_PARAM",
@@ -137,7 +141,7 @@ describe("corosync-cfgtool", () => {
     expect(stderr).toBe("Could not reopen corosync logging files. Error CS_ERR_ACCESS\n");
   });
 
-  it("tries a shutdown again that the daemon puts off, 30 times at most", async () => {
+  it("tries a postponed shutdown up to 30 times", async () => {
     const refusals = (count: number) => new Array<CsErrorName>(count).fill("CS_ERR_TRY_AGAIN");
     const late = await run(["-H"], { ...KNET, refusals: refusals(29) });
     expect([late.exit, late.stderr, late.pauses, late.done.length]).toEqual([0, "", 29, 31]);
@@ -150,7 +154,7 @@ describe("corosync-cfgtool", () => {
     expect((await run(["-H", "--force"], KNET)).done).toEqual(["regardless", "closed"]);
   });
 
-  it.each(["", "x", "-1", "4294967296", "1.5", "0x1"])("takes %j for no node id", async (text) => {
+  it.each(["", "x", "-1", "4294967296", "1.5", "0x1"])("rejects %j as a node id", async (text) => {
     const { exit, stderr } = await run(["-a", text], KNET);
     expect([exit, stderr]).toEqual([1, "The nodeid was not valid, try a positive number\n"]);
   });
@@ -162,14 +166,14 @@ describe("corosync-cfgtool", () => {
 });
 
 describe("corosync-cfgtool --json", () => {
-  const json = async (argv: string[], world: World | number) => {
-    const { exit, stdout, stderr } = await run([...argv, "--json"], world);
+  const json = async (argv: string[], scenario: Scenario | number) => {
+    const { exit, stdout, stderr } = await run([...argv, "--json"], scenario);
     expect(stdout).toMatch(/^.+\n$/);
     return { exit, stderr, value: JSON.parse(stdout) };
   };
   const failure = (error: CsErrorName) => ({ ok: false, error });
 
-  it.each(["-s", "-n"])("prints all nodes for %s, with the links that there are", async (option) => {
+  it.each(["-s", "-n"])("prints all nodes and their configured links for %s", async (option) => {
     const { exit, stderr, value } = await json([option], { ...KNET, transport: "udpu", running: [1, 2] });
     expect([exit, stderr]).toEqual([0, ""]);
     expect(value).toMatchObject({ localNodeId: 1, transport: "udpu" });
@@ -190,7 +194,7 @@ describe("corosync-cfgtool --json", () => {
     expect(value.nodes[2].reachable).toBe(false);
   });
 
-  it("prints both links of knet from end to end, and none of a node to itself", async () => {
+  it("prints both ends of each knet link, and no link from a node to itself", async () => {
     const { nodes } = (await json(["-s"], { ...KNET, links: 2 })).value;
     expect(nodes[0].links).toEqual([]);
     expect(nodes[2].links).toMatchObject([
@@ -199,7 +203,7 @@ describe("corosync-cfgtool --json", () => {
     ]);
   });
 
-  it("prints addresses, and what became of what was asked", async () => {
+  it("prints addresses and the results of actions", async () => {
     const addresses = { nodeId: 2, addresses: ["10.66.0.2"] };
     expect(await json(["-a", "2"], KNET)).toEqual({ exit: 0, stderr: "", value: addresses });
     for (const argv of [["-L"], ["-H"], ["-k", "2"]])
@@ -220,16 +224,16 @@ describe("corosync-cfgtool --json", () => {
     [["-s"], { nodes: [] }, 1, "CS_ERR_NOT_EXIST"],
     [["-k", "abc"], {}, 1, "CS_ERR_INVALID_PARAM"],
     [["-x"], {}, 1, "CS_ERR_INVALID_PARAM"],
-  ] as const)("names the error of %j with %j", async (argv, world, exit, error) => {
-    const failed = await json([...argv], { ...KNET, ...world } as World);
+  ] as const)("names the error of %j with %j", async (argv, scenario, exit, error) => {
+    const failed = await json([...argv], { ...KNET, ...scenario } as Scenario);
     expect(failed).toEqual({ exit, stderr: expect.stringMatching(/.\n$/), value: failure(error) });
   });
 
   it.each(["-s", "-n", "-R", "-L", "-k1", "-a1", "-H"])(
     "names the error of %s without a daemon",
-    async (word) => {
-      const plain = await run([word], 2);
-      const { exit, stderr, value } = await json([word], 2);
+    async (arg) => {
+      const plain = await run([arg], 2);
+      const { exit, stderr, value } = await json([arg], 2);
       expect([exit, stderr, value]).toEqual([plain.exit, plain.stderr, failure("CS_ERR_LIBRARY")]);
     },
   );

@@ -38,24 +38,24 @@ describe("corosync-cmapctl on a node with the keys of a C node, one command afte
 
   const quirks = (record: Recorded) => {
     const wanted = wantedOf(record);
-    const words = record.argv.slice(1).join(" ");
+    const args = record.argv.slice(1).join(" ");
     // C prints negative chars as ints, and an extra bracket with -q.
-    if (words === "-b -g test.bin") wanted.stdout = "test.bin (bin) = \\x00\\x01A\\\\\\x7F\\x80\\xFF \n";
-    if (words === "-b -q -g test.bin") wanted.stdout = "\\x00\\x01A\\\\\\x7F\\x80\\xFF \n";
+    if (args === "-b -g test.bin") wanted.stdout = "test.bin (bin) = \\x00\\x01A\\\\\\x7F\\x80\\xFF \n";
+    if (args === "-b -q -g test.bin") wanted.stdout = "\\x00\\x01A\\\\\\x7F\\x80\\xFF \n";
     // In the recording, earlier commands had cleared the totals. The values here are fixed.
-    if (words.includes("stats.srp.commit_entered") && record.exit === 0) wanted.stdout = expect.any(String);
+    if (args.includes("stats.srp.commit_entered") && record.exit === 0) wanted.stdout = expect.any(String);
     return wanted;
   };
 
   it.each(up.map((record) => [label(record), record] as const))("%s", async (_label, record) => {
     const path = record.argv.at(-1)!;
     const files = record.input_file === undefined ? {} : { [path]: record.input_file };
-    const world = { files, ...(record.stdin === undefined ? {} : { stdin: record.stdin }) };
-    expect(await run(record.argv.slice(1), node, world)).toEqual(quirks(record));
+    const scenario = { files, ...(record.stdin === undefined ? {} : { stdin: record.stdin }) };
+    expect(await run(record.argv.slice(1), node, scenario)).toEqual(quirks(record));
   });
 
-  it.each(["-T trk.", "-t trk.a"])("%s shows what changes until it is told to end", async (words) => {
-    const record = records.find(({ argv }) => argv.slice(1).join(" ") === words)!;
+  it.each(["-T trk.", "-t trk.a"])("%s prints changes until the user quits", async (args) => {
+    const record = records.find(({ argv }) => argv.slice(1).join(" ") === args)!;
     const quit = new AbortController();
     const { map } = node.executive;
     const onStdout = (text: string) => {
@@ -69,7 +69,7 @@ describe("corosync-cmapctl on a node with the keys of a C node, one command afte
       map.delete("trk.a");
       map.delete("trk.b");
     };
-    expect(await run(words.split(" "), node, { quit: quit.signal, onStdout })).toEqual(wantedOf(record));
+    expect(await run(args.split(" "), node, { quit: quit.signal, onStdout })).toEqual(wantedOf(record));
   });
 });
 
@@ -91,7 +91,7 @@ describe("corosync-cmapctl lists what C listed", () => {
   });
 });
 
-describe("corosync-cmapctl has the daemon act, without a word as C's", () => {
+describe("corosync-cmapctl triggers actions silently, like the C tool", () => {
   const acting = records.filter(({ situation }) => situation === ACTING);
   /** The counters that each argument of -C resets. Clearing knet also clears totem. */
   const CLEARED: Readonly<Record<string, readonly ClearSubject[]>> = {
@@ -100,7 +100,7 @@ describe("corosync-cmapctl has the daemon act, without a word as C's", () => {
     schedmiss: ["schedmiss"],
   };
 
-  it("in six records", () => expect(acting).toHaveLength(6));
+  it("has six recorded cases", () => expect(acting).toHaveLength(6));
 
   it.each(acting.map((record) => [label(record), record] as const))("%s", async (_label, record) => {
     const statistics = new StatisticsMap();
@@ -109,11 +109,11 @@ describe("corosync-cmapctl has the daemon act, without a word as C's", () => {
       statistics.onClear(subject, () => cleared.push(subject));
     await using node = await SingleNode.start({ services: [createCmapEngine({ statistics })] });
     await node.executive.ready;
-    const words = record.argv.slice(1);
-    expect(await run(words, node)).toEqual(wantedOf(record));
-    expect(cleared).toEqual(words.includes("-C") ? CLEARED[words.at(-1)!] : []);
+    const args = record.argv.slice(1);
+    expect(await run(args, node)).toEqual(wantedOf(record));
+    expect(cleared).toEqual(args.includes("-C") ? CLEARED[args.at(-1)!] : []);
     // The log system waits for a change of this key.
-    if (words[0] === "-s") expect(node.executive.map.string(words[1]!)).toBe(words[3]);
+    if (args[0] === "-s") expect(node.executive.map.string(args[1]!)).toBe(args[3]);
   });
 });
 
@@ -126,7 +126,7 @@ describe("corosync-cmapctl without a daemon", () => {
     expect({ exit, stdout: ours, stderr }).toEqual(wantedOf(record));
   });
 
-  it("retries ten times while it lets nobody in yet", async () => {
+  it("retries ten times while the daemon is starting", async () => {
     let attempts = 0;
     const busy = () => {
       attempts++;
@@ -140,7 +140,7 @@ describe("corosync-cmapctl without a daemon", () => {
   });
 });
 
-describe("corosync-cmapctl, more of it", () => {
+describe("corosync-cmapctl values, JSON and tracking", () => {
   let node: SingleNode;
   beforeAll(async () => {
     node = await SingleNode.start({ services: [createCmapEngine()] });
@@ -162,8 +162,8 @@ describe("corosync-cmapctl, more of it", () => {
     ["flt", "0x1p3", "8.000000"],
     ["dbl", "-0xA.8p-1x", "-5.250000"],
     ["dbl", "0x.8", "0.500000"],
-  ])("sets a value of type %s after --: %s", async (type, word, shown) => {
-    expect(await run(["-s", "--", "a.b", type, word], node)).toEqual({ exit: 0, stdout: "", stderr: "" });
+  ])("sets a value of type %s after --: %s", async (type, arg, shown) => {
+    expect(await run(["-s", "--", "a.b", type, arg], node)).toEqual({ exit: 0, stdout: "", stderr: "" });
     expect((await run(["-g", "a.b"], node)).stdout).toBe(`a.b (${type}) = ${shown}\n`);
   });
 
@@ -175,12 +175,12 @@ describe("corosync-cmapctl, more of it", () => {
     ["dbl", "0x", "0x is not valid dbl type value"],
     ["bin", "/dev/null", "Failed to set key a.b. Error CS_ERR_INVALID_PARAM"],
     ["constructor", "1", "Unknown type constructor"],
-  ])("refuses a value of type %s after --: %s", async (type, word, text) => {
+  ])("refuses a value of type %s after --: %s", async (type, arg, text) => {
     const stderr = `${text}\n`;
-    expect(await run(["-s", "--", "a.b", type, word], node)).toEqual({ exit: 1, stdout: "", stderr });
+    expect(await run(["-s", "--", "a.b", type, arg], node)).toEqual({ exit: 1, stdout: "", stderr });
   });
 
-  it("prints JSON, one object a line", async () => {
+  it("prints one JSON object per line", async () => {
     const { map } = node.executive;
     map.setU64("j.big", 2n ** 64n - 1n);
     map.set("j.bin", { type: "bin", bytes: Uint8Array.of(0, 255) });
@@ -210,11 +210,11 @@ describe("corosync-cmapctl, more of it", () => {
     [["-g"], "CS_ERR_INVALID_PARAM"],
     [["-m", "none"], "CS_ERR_INVALID_PARAM"],
     [["-m", "constructor"], "CS_ERR_INVALID_PARAM"],
-  ])("says in JSON, too, why it fails with %j", async (words, error) => {
-    const { exit, stderr } = await run(words, node);
+  ])("reports the failure of %j in JSON", async (args, error) => {
+    const { exit, stderr } = await run(args, node);
     const stdout = `{"ok":false,"error":"${error}"}\n`;
     expect(exit).toBe(1);
-    expect(await run([...words, "--json"], node)).toEqual({ exit, stderr, stdout });
+    expect(await run([...args, "--json"], node)).toEqual({ exit, stderr, stdout });
   });
 
   it.each([
@@ -223,21 +223,21 @@ describe("corosync-cmapctl, more of it", () => {
     [["-d", "c.b"]],
     [["-D", "c."]],
     [["-C", "all"]],
-  ])("says in JSON that it is done: %j", async (words) => {
+  ])("reports the success of %j in JSON", async (args) => {
     const files = { changes: "c.b u8 2\n" };
     const done = { exit: 0, stdout: '{"ok":true}\n', stderr: "" };
-    expect(await run([...words, "--json"], node, { files })).toEqual(done);
+    expect(await run([...args, "--json"], node, { files })).toEqual(done);
   });
 
   it.each([[["-D", "kept."]], [["-p", "changes"]]])(
     "names keys in JSON that stay, and fails then: %j",
-    async (words) => {
+    async (args) => {
       const { map } = node.executive;
       map.setNumber("kept.a", "u8", 1);
       map.setReadOnly("kept.a", false);
       map.setNumber("kept.b", "u8", 1);
       const files = { changes: "^kept.a\n^kept.b\n" };
-      expect(await run([...words, "--json"], node, { files })).toEqual({
+      expect(await run([...args, "--json"], node, { files })).toEqual({
         exit: 1,
         stdout: '{"key":"kept.a","error":"CS_ERR_ACCESS"}\n{"ok":false,"error":"CS_ERR_ACCESS"}\n',
         stderr: "Can't delete key kept.a. Error CS_ERR_ACCESS\n",
@@ -254,7 +254,7 @@ describe("corosync-cmapctl, more of it", () => {
     });
   });
 
-  it("says in JSON, too, that there is no daemon", async () => {
+  it("reports a missing daemon in JSON", async () => {
     const { exit, stdout } = await run(["--json"], 2);
     expect([exit, stdout]).toEqual([1, '{"ok":false,"error":"CS_ERR_LIBRARY"}\n']);
   });
@@ -285,7 +285,7 @@ describe("corosync-cmapctl, more of it", () => {
     ]);
   });
 
-  it("says when the daemon goes away during a tracking", async () => {
+  it("reports a lost connection while tracking", async () => {
     await using other = await SingleNode.start({ services: [createCmapEngine()] });
     await other.executive.ready;
     const result = run(["-t", "a.b"], other, {

@@ -90,12 +90,12 @@ describe("corosync-cpgtool", () => {
           : Promise.resolve(clusterOf(groups));
       const ours = await run(argv.slice(1), open);
       // Our usage text has one more option than C's.
-      const words = ours.stdout.replace(/\t--json\t.*\n/, "");
-      expect({ ...ours, stdout: words }).toEqual({ exit, stdout, stderr });
+      const text = ours.stdout.replace(/\t--json\t.*\n/, "");
+      expect({ ...ours, stdout: text }).toEqual({ exit, stdout, stderr });
     },
   );
 
-  it("prints empty parentheses behind a node whose addresses nobody knows", async () => {
+  it("prints empty parentheses after a node with unknown addresses", async () => {
     const open = () => Promise.resolve(clusterOf(entries(["g", 7, 3])));
     expect((await run([], open)).stdout).toBe(
       "Group Name\t       PID\t   Node ID\ng\n\t\t         7\t         3 ()\n",
@@ -127,10 +127,10 @@ describe("corosync-cpgtool", () => {
 
   it.each([[["--json", "-n"]], [["--json", "-n", "-e"]]])(
     "prints names as text for %j, and the bytes of those that are none",
-    async (words) => {
+    async (args) => {
       const bytes = Uint8Array.of(0x62, 0xff);
       const groups = [...entries(["ä", 1, 1], ["\ufeffcib\0", 2, 1]), { name: bytes, pid: 3, nodeId: 1 }];
-      const { stdout } = await run(words, () => Promise.resolve(clusterOf(groups)));
+      const { stdout } = await run(args, () => Promise.resolve(clusterOf(groups)));
       expect(JSON.parse(Buffer.from(stdout, "latin1").toString())).toEqual({
         groups: [{ name: "ä" }, { name: "\ufeffcib\0" }, { name: null, nameBase64: "Yv8=" }],
       });
@@ -140,10 +140,10 @@ describe("corosync-cpgtool", () => {
   it.each([
     [["-x"], "CS_ERR_INVALID_PARAM"],
     [[], "CS_ERR_ACCESS"],
-  ])("says in JSON, too, why it fails with %j", async (words, error) => {
+  ])("reports the failure of %j in JSON", async (args, error) => {
     const open = () => Promise.reject(new CsError("CS_ERR_ACCESS", "connect"));
-    const { exit, stderr } = await run(words, open);
-    expect(await run([...words, "--json"], open)).toEqual({
+    const { exit, stderr } = await run(args, open);
+    expect(await run([...args, "--json"], open)).toEqual({
       exit,
       stderr,
       stdout: `{"ok":false,"error":"${error}"}\n`,
@@ -151,13 +151,13 @@ describe("corosync-cpgtool", () => {
     expect(exit).toBe(1);
   });
 
-  it("keeps the last delimiter that is one character, and its first of many", async () => {
+  it("uses the first character of the last non-empty delimiter", async () => {
     const open = () => Promise.resolve(clusterOf(entries(["g", 7, 1])));
     expect((await run(["-d", ";;x"], open)).stdout).toBe("GRP_NAME;PID;NODEID\ng;7;1\n");
     expect((await run(["-d", ";", "-d", ""], open)).stdout).toBe("GRP_NAME;PID;NODEID\ng;7;1\n");
   });
 
-  it("says in C's words which service failed, and when", async () => {
+  it("reports a failing service with the C tool's message", async () => {
     const failing = (after: number): Promise<Cluster> => {
       const cluster = clusterOf([]);
       async function* groups() {

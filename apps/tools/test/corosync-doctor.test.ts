@@ -1,13 +1,13 @@
 import { describe, expect, it } from "vitest";
 import type { CauseName } from "../src/doctor/cause.ts";
-import { deservesSecondLook, diagnose } from "../src/doctor/diagnose.ts";
+import { diagnose, needsSecondPass } from "../src/doctor/diagnose.ts";
 import type { FileFinding } from "../src/doctor/evidence.ts";
 import { reportJson, reportText } from "../src/doctor/report.ts";
 import { type Difference, evidence, traffic } from "./doctor-evidence.ts";
 import { checkLine } from "./json-lines.ts";
 
 const finding = (severity: FileFinding["severity"], text: string): FileFinding => {
-  return { severity, place: "corosync.conf:3", key: null, text, reason: "", suggestion: null };
+  return { severity, location: "corosync.conf:3", key: null, text, reason: "", suggestion: null };
 };
 const OF_3 = "192.0.2.3";
 const silent = (seen: object, missing: readonly number[] = [3]): Difference => ({
@@ -24,17 +24,13 @@ const PROBLEMS: readonly (readonly [CauseName, string, Difference])[] = [
   ["daemon-absent", "no daemon", { silent: { state: "absent", reason: "nobody answers" } }],
   [
     "file-error",
-    "a file that is wrong, and no daemon",
+    "an invalid file and no daemon",
     {
       silent: { state: "absent", reason: "nobody answers" },
       file: { settings: null, findings: [finding("error", "Missing closing brace")] },
     },
   ],
-  [
-    "file-refused",
-    "a file that is wrong",
-    { file: { findings: [finding("error", "Missing closing brace")] } },
-  ],
+  ["file-refused", "an invalid file", { file: { findings: [finding("error", "Missing closing brace")] } }],
   ["daemon-stopped", "a stopped process", { silent: { state: "silent", pid: 7, stopped: true } }],
   ["daemon-silent", "a daemon that hangs", { silent: { state: "silent", pid: 7, stopped: false } }],
   ["state-directory", "a full disk", { host: { stateDirectoryFault: "its file system is full" } }],
@@ -62,10 +58,18 @@ const PROBLEMS: readonly (readonly [CauseName, string, Difference])[] = [
   ],
   ["packets-dropped-here", "pings that the daemon does not get", heard({}, { pongs: 0 })],
   ["does-not-hear-us", "pings without answers", heard({ pongs: 0 })],
-  ["coming-back", "a node that is heard and answers", heard({})],
-  ["other-transport", "packets of udpu", heard({ kinds: [{ speaks: "totem", sealed: "not" }] })],
-  ["other-crypto", "packets that are not encrypted", heard({ kinds: [{ speaks: "knet", sealed: "not" }] })],
-  ["other-key", "packets that do not open", heard({ kinds: [{ speaks: "unknown", sealed: "unreadable" }] })],
+  ["coming-back", "a non-member that answers pings", heard({})],
+  ["other-transport", "packets of udpu", heard({ kinds: [{ protocol: "totem", crypto: "none" }] })],
+  [
+    "other-crypto",
+    "packets that are not encrypted",
+    heard({ kinds: [{ protocol: "knet", crypto: "none" }] }),
+  ],
+  [
+    "other-key",
+    "packets that fail authentication",
+    heard({ kinds: [{ protocol: "unknown", crypto: "unreadable" }] }),
+  ],
   ["other-port", "packets to another port", heard({ ports: [5505] })],
   ["other-node-id", "packets of another node id", heard({ nodeIds: [4] })],
   [
@@ -82,7 +86,7 @@ const PROBLEMS: readonly (readonly [CauseName, string, Difference])[] = [
   ["large-packets", "large packets that are lost", { probes: { [OF_3]: { largePackets: false } } }],
   [
     "latency",
-    "answers that take longer than the token may",
+    "latency that exceeds the token timeout",
     {
       daemon: {
         tokenMs: 1000,
@@ -135,8 +139,8 @@ const ADVICE: readonly (readonly [CauseName, string, Difference])[] = [
   ["key-file", "a key that everybody can read", { file: { keyWarning: "Authkey /a has mode 0644." } }],
   ["not-loaded", "a file that was not loaded", { file: { notLoaded: ["totem.token"] } }],
   ["token-short", "a short token timeout", { daemon: { tokenMs: 250 } }],
-  ["clock", "a clock that goes by itself", { host: { clockSynchronised: false } }],
-  ["scheduling", "a daemon that had to wait", { daemon: { pausesMs: [900, 3000] } }],
+  ["clock", "an unsynchronised clock", { host: { clockSynchronised: false } }],
+  ["scheduling", "a daemon that was not scheduled", { daemon: { pausesMs: [900, 3000] } }],
   [
     "stopped-in-order",
     "a node in maintenance",
@@ -163,7 +167,7 @@ function evidenceVotes(nodeId: number) {
 
 describe("a diagnosis", () => {
   it("finds nothing in a healthy cluster", () => {
-    expect(diagnose(evidence())).toEqual({ verdict: "well", causes: [] });
+    expect(diagnose(evidence())).toEqual({ verdict: "healthy", causes: [] });
   });
 
   it.each(PROBLEMS)("names %s first for %s", (name, _title, difference) => {
@@ -172,31 +176,31 @@ describe("a diagnosis", () => {
     expect(verdict).toBe("problem");
   });
 
-  it.each(ADVICE)("advises on %s for %s, and calls the cluster well", (name, _title, difference) => {
+  it.each(ADVICE)("gives the advice %s for %s, and reports a healthy cluster", (name, _title, difference) => {
     const { verdict, causes } = diagnose(evidence(difference));
     expect(causes.map((cause) => cause.name)).toEqual([name]);
-    expect(verdict).toBe("well");
+    expect(verdict).toBe("healthy");
   });
 
-  it("can not tell when the daemon lets nobody ask", () => {
+  it("is unknown when the daemon denies access", () => {
     const { verdict, causes } = diagnose(evidence({ silent: { state: "refuses", reason: "CS_ERR_ACCESS" } }));
     expect([verdict, causes[0]?.name]).toEqual(["unknown", "access-refused"]);
   });
 
-  it("puts a problem before advice, and tells both", () => {
+  it("lists problems before advice", () => {
     const seen = evidence({ ...silent({ isPortClosed: true }), host: { clockSynchronised: false } });
     const text = reportText(diagnose(seen), seen);
     expect(text).toMatch(
-      /^The cluster is not well\. Node 1 of example is with 1 of 2 other nodes\.\n\nCause: No daemon runs on node 3 \(n3\)\.\n/,
+      /^The cluster is unhealthy\. Node 1 of cluster example sees 2 of 3 nodes\.\n\nCause: No daemon is running on node 3 \(n3\)\.\n/,
     );
     expect(text).toContain("on node 3: systemctl start corosync");
     expect(text).toContain("- This machine's clock is not synchronised.");
   });
 
   it.each<[Difference, number, string]>([
-    [{}, 32, "The cluster is well."],
-    [silent({}), 31, "The cluster is not well."],
-    [{ silent: { state: "refuses", reason: "" } }, 33, "Whether the cluster is well can not be told."],
+    [{}, 32, "The cluster is healthy."],
+    [silent({}), 31, "The cluster is unhealthy."],
+    [{ silent: { state: "refuses", reason: "" } }, 33, "The cluster's health is unknown."],
   ])("colours the verdict and nothing else (%#)", (difference, code, verdict) => {
     const seen = evidence(difference);
     const coloured = reportText(diagnose(seen), seen, { colour: true });
@@ -204,7 +208,7 @@ describe("a diagnosis", () => {
     expect(coloured).toBe(`\u001b[${code}m${verdict}\u001b[39m${rest}`);
   });
 
-  it("is one line of JSON for programs, as their schema has it", () => {
+  it("is printed as one line of JSON that matches the schema", () => {
     const seen = evidence({ ...silent({ isPortClosed: true }), host: { clockSynchronised: false } });
     const [line, ...rest] = reportJson(diagnose(seen), seen).split("\n");
     expect(rest).toEqual([""]);
@@ -218,23 +222,25 @@ describe("a diagnosis", () => {
   ])("reports %s for one node and %s for the other", (of2, of3, peers) => {
     const texts = diagnose(evidence({ missing: [2, 3], peers })).causes.map(({ text }) => text);
     expect(texts).toEqual([
-      expect.stringMatching(`^Node 2 .*${of2}`),
-      expect.stringMatching(`^Node 3 .*${of3}`),
+      expect.stringMatching(`^Packets from node 2 .*${of2}`),
+      expect.stringMatching(`^Packets from node 3 .*${of3}`),
     ]);
-    expect(texts.join()).not.toContain("All others agree");
+    expect(texts.join()).not.toContain("applies to all other nodes");
   });
 
-  it("has the cluster name corrected on the node that differs from most", () => {
+  it("suggests correcting the cluster name on the node in the minority", () => {
     const where = (otherClusterNames: Record<string, string>) =>
       diagnose(evidence({ daemon: { otherClusterNames } })).causes[0]?.commands[0]?.node;
     expect([where({ 3: "bank" }), where({ 2: "bank", 3: "bank" })]).toEqual([3, null]);
   });
 
-  it("says that all others have another key when none can be read", () => {
-    const unreadable = { kinds: [{ speaks: "unknown", sealed: "unreadable" }] } as const;
+  it("suspects this node's key when no peer's packets can be authenticated", () => {
+    const unreadable = { kinds: [{ protocol: "unknown", crypto: "unreadable" }] } as const;
     const peers = { "192.0.2.2": traffic(2, unreadable), [OF_3]: traffic(3, unreadable) };
     const { causes } = diagnose(evidence({ missing: [2, 3], peers }));
-    expect(causes[0]?.text).toMatch(/^Node 2 \(n2\) and node 3 \(n3\) .* this node is the odd one\.$/);
+    expect(causes[0]?.text).toMatch(
+      /^The authkey of node 2 \(n2\) and node 3 \(n3\) .* probably on this node\.$/,
+    );
   });
 });
 
@@ -247,6 +253,6 @@ it.each<[string, boolean, Difference]>([
     true,
     { host: { dropRules: [{ direction: "in", port: 5405, rule: "-A INPUT -j DROP" }] } },
   ],
-])("looks a second time at %s: %s", (_, wanted, difference) => {
-  expect(deservesSecondLook(evidence(difference))).toBe(wanted);
+])("needs a second pass for %s: %s", (_, wanted, difference) => {
+  expect(needsSecondPass(evidence(difference))).toBe(wanted);
 });

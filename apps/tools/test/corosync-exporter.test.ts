@@ -13,7 +13,7 @@ const startNode = () =>
   });
 
 describe("corosync-exporter", () => {
-  it("says what the daemon does, that it is gone, and that it is there again", async () => {
+  it("serves metrics while the daemon runs, stops and restarts", async () => {
     let node: SingleNode | null = await startNode();
     const log: string[] = [];
     const server = createExporter({
@@ -39,7 +39,7 @@ describe("corosync-exporter", () => {
       expect((await get("/metrics")).text).toMatch(/\ncorosync_up 0\n$/);
       node = await startNode();
       expect((await get("/metrics")).text).toContain("\ncorosync_up 1\n");
-      expect(log).toEqual([expect.stringMatching(/^There are no metrics/), "The daemon answers again."]);
+      expect(log).toEqual([expect.stringMatching(/^Cannot read metrics/), "Reconnected to the daemon."]);
       expect((await get("/other")).status).toBe(404);
     } finally {
       server.close();

@@ -36,7 +36,7 @@ describe("corosync-keygen", () => {
 
   /** Runs the tool with all paths except devices redirected to a temporary folder. */
   function run(
-    words: readonly string[],
+    args: readonly string[],
     refuseCreation = false,
     created: (descriptor: number) => number = (descriptor) => descriptor,
   ) {
@@ -55,8 +55,8 @@ describe("corosync-keygen", () => {
         return flags === "w" ? created(descriptor) : descriptor;
       },
     };
-    const exit = runKeygen(words, io);
-    return { exit, stdout: checkedOutput("corosync-keygen", words, stdout), stderr };
+    const exit = runKeygen(args, io);
+    return { exit, stdout: checkedOutput("corosync-keygen", args, stdout), stderr };
   }
 
   it.each(records.map((record) => [record.argv.join(" "), record] as const))("%s", (_line, record) => {
@@ -66,7 +66,7 @@ describe("corosync-keygen", () => {
     expect({ ...ours, stdout: ours.stdout.replace(/ +--json .*\n/, "") }).toEqual({ exit, stdout, stderr });
   });
 
-  it("says in JSON what it has written", () => {
+  it("describes the written key in JSON", () => {
     const stdout = '{"ok":true,"keyFile":"/key","randomFile":"/dev/urandom","sizeBytes":128}\n';
     expect(run(["--json", "-k", "/key", "-s", "128"])).toEqual({ exit: 0, stdout, stderr: "" });
     expect(readFileSync(join(root, "key"))).toHaveLength(128);
@@ -77,10 +77,10 @@ describe("corosync-keygen", () => {
     ["-s1", "CS_ERR_INVALID_PARAM", "Unsupported key size"],
     ["-r/none", "CS_ERR_LIBRARY", "No such file"],
     ["-k/key", "CS_ERR_ACCESS", "Permission denied"],
-  ])("says in JSON, too, why it fails with %s", (word, error, reason) => {
-    const { stdout, ...rest } = run([word, "--json"], true);
+  ])("reports the failure of %s in JSON", (arg, error, reason) => {
+    const { stdout, ...rest } = run([arg, "--json"], true);
     expect(JSON.parse(stdout)).toEqual({ ok: false, error, reason: expect.stringContaining(reason) });
-    expect(run([word], true)).toMatchObject(rest);
+    expect(run([arg], true)).toMatchObject(rest);
   });
 
   it("writes a key of the size asked for, readable by its owner only", () => {
@@ -92,7 +92,7 @@ describe("corosync-keygen", () => {
     expect(statSync(file).mode & 0o7777).toBe(0o400);
   });
 
-  it("replaces a longer file and closes it to others", () => {
+  it("replaces a longer file and restricts its permissions", () => {
     const file = join(root, "etc/corosync/key");
     writeFileSync(file, "x".repeat(5000), { mode: 0o644 });
     expect(run(["-k", "/etc/corosync/key"]).exit).toBe(0);
@@ -100,14 +100,14 @@ describe("corosync-keygen", () => {
     expect(statSync(file).mode & 0o7777).toBe(0o400);
   });
 
-  it("takes the bytes of the random file as they come", () => {
+  it("copies the bytes of the random file unchanged", () => {
     const bytes = Uint8Array.from({ length: 300 }, (_, index) => index % 251);
     writeFileSync(join(root, "dice"), bytes);
     expect(run(["-r", "/dice", "-s", "128"]).exit).toBe(0);
     expect(readFileSync(join(root, "etc/corosync/authkey"))).toEqual(Buffer.from(bytes.subarray(0, 128)));
   });
 
-  it("ends when the random file ends, and writes nothing", () => {
+  it("fails without writing a key when the random file is too short", () => {
     writeFileSync(join(root, "dice"), new Uint8Array(100));
     expect(run(["-r", "/dice"])).toEqual({
       exit: 1,
@@ -123,7 +123,7 @@ describe("corosync-keygen", () => {
   it.each([
     [3, "Failed to set key file permissions to 0400: Bad file descriptor", "closed"],
     [4, "Could not write /etc/corosync/authkey: Bad file descriptor", "read only"],
-  ])("ends with %i and says why: %s", (code, text, state) => {
+  ])("exits with %i and reports: %s", (code, text, state) => {
     const outcome = run([], false, (descriptor) => {
       closeSync(descriptor);
       return state === "closed" ? descriptor : openSync(join(root, "etc/corosync/authkey"), "r");
@@ -131,7 +131,7 @@ describe("corosync-keygen", () => {
     expect([outcome.exit, outcome.stderr]).toEqual([code, `corosync-keygen: ${text}\n`]);
   });
 
-  it("says that a folder is no random file", () => {
+  it("rejects a directory as the random file", () => {
     expect(run(["-r", "/etc"])).toMatchObject({
       exit: 1,
       stderr: "corosync-keygen: Could not read /etc: Is a directory\n",

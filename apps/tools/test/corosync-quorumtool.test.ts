@@ -36,14 +36,14 @@ interface Output {
 
 /** @param hasEnough is given the output so far, and ends the program by returning true */
 async function run(
-  words: readonly string[],
+  args: readonly string[],
   connect: () => Promise<QuorumtoolCluster>,
   hasEnough?: (stdout: string) => boolean,
 ): Promise<Output> {
   const abort = new AbortController();
   let stdout = "";
   let stderr = "";
-  const exit = await runQuorumtool(words, {
+  const exit = await runQuorumtool(args, {
     stdout: (text) => {
       stdout += text;
       if (hasEnough?.(stdout) === true) abort.abort();
@@ -56,17 +56,17 @@ async function run(
     connect,
     ...(hasEnough === undefined ? {} : { signal: abort.signal }),
   });
-  return { exit, stdout: checkedOutput("corosync-quorumtool", words, stdout), stderr };
+  return { exit, stdout: checkedOutput("corosync-quorumtool", args, stdout), stderr };
 }
 
 /** Our usage text has two more lines than C's. */
 const withoutOurs = (text: string) => text.replace(/^ {2}--(json|history) .*\n/gm, "");
 const withoutDate = (text: string) => text.replace(/^(Date: +).*$/m, "$1<DATE>");
 
-describe("corosync-quorumtool, run as C's was (spec config 12.3)", () => {
+describe("corosync-quorumtool matches the recorded output of the C tool (spec config 12.3)", () => {
   const clusters = new Map<string, RecordedCluster>();
 
-  it("knows every situation of the records", () => {
+  it("covers every recorded situation", () => {
     const situations = new Set(records.map(({ situation }) => situation));
     const unknown = [...situations].filter((situation) => !(situation in SITUATIONS));
     expect(unknown).toEqual(["two nodes up, then node 2 stops"]);
@@ -97,7 +97,7 @@ describe("corosync-quorumtool", () => {
     expect(stdout).toContain("\nDate:             Mon Nov  2 09:05:07 2026\n");
   });
 
-  it("shows a device that does not vote here with its votes behind", async () => {
+  it("appends the votes of a device that does not vote for this node", async () => {
     const situation = SITUATIONS["the same, qnetd gone too"]!;
     const { stdout } = await run(["-l", "-H"], () => Promise.resolve(new RecordedCluster(situation)));
     expect(stdout.split("\n").at(-2)).toBe("0x00000000          0            Qdevice (votes 1)");
@@ -110,24 +110,24 @@ describe("corosync-quorumtool", () => {
     ["-l", { ...withDevice, device: absent }, "\n         1          1    NA,V,MW g1 (local)\n"],
     // Ids are compared as signed numbers.
     ["-loi", unordered, "2147483649          1 \n         3          1 \n        10          1  (local)\n"],
-  ])("shows with %s of %j", async (word, situation, text) => {
-    const { stdout } = await run([word], () => Promise.resolve(new RecordedCluster(situation)));
+  ])("formats the output of %s for %j", async (arg, situation, text) => {
+    const { stdout } = await run([arg], () => Promise.resolve(new RecordedCluster(situation)));
     expect(stdout).toContain(text);
   });
 
-  it.each(["-s", "-l"])("orders members in JSON, too, with %s", async (word) => {
+  it.each(["-s", "-l"])("orders members in JSON, too, with %s", async (arg) => {
     const connect = () => Promise.resolve(new RecordedCluster(unordered));
-    const { members } = JSON.parse((await run([word, "-o", "i", "--json"], connect)).stdout);
+    const { members } = JSON.parse((await run([arg, "-o", "i", "--json"], connect)).stdout);
     expect(members.map(({ nodeId }: { nodeId: number }) => nodeId)).toEqual([0x8000_0001, 3, 10]);
   });
 
-  it.each([[["-e", "3"]], [["-v", "1"]], [["-f"]]])("says in JSON that it is done: %j", async (words) => {
+  it.each([[["-e", "3"]], [["-v", "1"]], [["-f"]]])("reports the success of %j in JSON", async (args) => {
     const connect = () => Promise.resolve(new RecordedCluster(withDevice));
     const done = { exit: 0, stdout: '{"ok":true}\n', stderr: "" };
-    expect(await run([...words, "--json"], connect)).toEqual(done);
+    expect(await run([...args, "--json"], connect)).toEqual(done);
   });
 
-  it("says in JSON what it says in text, one line for each status", async () => {
+  it("prints the same status in JSON, one line each", async () => {
     const connect = () => Promise.resolve(new RecordedCluster(withDevice));
     const status = JSON.parse((await run(["--json"], connect)).stdout);
     expect(status).toMatchObject({
@@ -148,7 +148,7 @@ describe("corosync-quorumtool", () => {
     });
   });
 
-  it("names the own node in JSON whoever decides about quorum, and no device that has gone", async () => {
+  it("includes the local node id in JSON with any provider, and omits an unregistered device", async () => {
     const statusOf = async (situation: Situation) => {
       const connect = () => Promise.resolve(new RecordedCluster(situation));
       return JSON.parse((await run(["--json"], connect)).stdout);
@@ -164,25 +164,25 @@ describe("corosync-quorumtool", () => {
     [["-e", "x"], "CS_ERR_INVALID_PARAM"],
     [["-e", "1"], "CS_ERR_INVALID_PARAM"],
     [["-v", "1", "-n", "9"], "CS_ERR_NAME_NOT_FOUND"],
-  ])("says in JSON, too, why it fails with %j", async (words, error) => {
+  ])("reports the failure of %j in JSON", async (args, error) => {
     const connect = () => Promise.resolve(new RecordedCluster(three));
-    const { exit, stderr } = await run(words, connect);
+    const { exit, stderr } = await run(args, connect);
     const stdout = `{"ok":false,"error":"${error}"}\n`;
     expect(exit).toBe(1);
-    expect(await run([...words, "--json"], connect)).toEqual({ exit, stderr, stdout });
+    expect(await run([...args, "--json"], connect)).toEqual({ exit, stderr, stdout });
   });
 
-  it.each(["-s", "-l", "-m", "-f"])("says in JSON, too, that there is no daemon for %s", async (word) => {
+  it.each(["-s", "-l", "-m", "-f"])("reports a missing daemon in JSON for %s", async (arg) => {
     const connect = () => Promise.reject(new CsError("CS_ERR_LIBRARY", "connect"));
-    const { exit, stdout } = await run([word, "--json"], connect);
+    const { exit, stdout } = await run([arg, "--json"], connect);
     expect([exit, stdout]).toEqual([1, '{"ok":false,"error":"CS_ERR_LIBRARY"}\n']);
   });
 
   it.each(["-s", "-m"])(
     "says in JSON that nothing is configured, and exits with 1 as without, for %s",
-    async (word) => {
+    async (arg) => {
       const situation = SITUATIONS["one node, knet, no quorum provider"]!;
-      const { exit, stdout } = await run([word, "--json"], () =>
+      const { exit, stdout } = await run([arg, "--json"], () =>
         Promise.resolve(new RecordedCluster(situation)),
       );
       expect([exit, JSON.parse(stdout)]).toMatchObject([
@@ -198,8 +198,8 @@ describe("corosync-quorumtool", () => {
     ["-v", "1.5"],
     ["-n", "4294967296"],
     ["-o", "toString"],
-  ])("refuses %s %s", async (...words) => {
-    const { exit, stderr } = await run(words, () => Promise.reject(new Error("not to be reached")));
+  ])("refuses %s %s", async (...args) => {
+    const { exit, stderr } = await run(args, () => Promise.reject(new Error("not to be reached")));
     expect([exit, stderr]).toEqual([1, expect.stringMatching(/valid/)]);
   });
 
@@ -210,7 +210,7 @@ describe("corosync-quorumtool", () => {
     expect(nodelist).toHaveBeenCalledOnce();
   });
 
-  it("tells a node that is gone and one whose addresses nobody knows, and lists the others", async () => {
+  it("reports a departed node and one with unknown addresses, and lists the others", async () => {
     const cluster = new RecordedCluster(three);
     cluster.gone.add(2);
     const { exit, stdout, stderr } = await run(["-l"], () => Promise.resolve(cluster));
@@ -256,9 +256,9 @@ describe("corosync-quorumtool --history", () => {
     });
   });
 
-  it("says that a daemon of C keeps none", async () => {
+  it("reports that the C daemon keeps no history", async () => {
     const { exit, stderr } = await run(["--history"], async () => new RecordedCluster(three));
-    expect([exit, stderr]).toEqual([1, "This daemon keeps no history of its members\n"]);
+    expect([exit, stderr]).toEqual([1, "This daemon does not keep a membership history\n"]);
   });
 });
 
@@ -284,11 +284,11 @@ describe("corosync-quorumtool on an executive", () => {
     ["quorum", "Cannot initialize QUORUM service"],
     ["cfg", "Cannot initialise CFG service"],
     ["votequorum", "Cannot initialise VOTEQUORUM service"],
-  ])("fails without %s, and names the first service that is missing", async (service, words) => {
+  ])("fails without %s, and names the first service that is missing", async (service, message) => {
     await using single = await node();
     const order = ["cmap", "quorum", "cfg", "votequorum"];
     for (const missing of order.slice(order.indexOf(service))) rmSync(join(single.socketDirectory, missing));
-    const failed = { exit: 1, stdout: "", stderr: `${words}\n` };
+    const failed = { exit: 1, stdout: "", stderr: `${message}\n` };
     expect(await run(["-l"], () => connectTo(single))).toEqual(failed);
   });
 

@@ -17,7 +17,7 @@ afterEach(async () => {
 });
 
 describe("the checks of corosync-sam", { timeout: LONGEST_MS }, () => {
-  it("exec: a command that succeeds; one that fails, or that hangs, is none, and nothing of it stays", async () => {
+  it("exec: passes if the command succeeds, and leaves no process behind if it fails or hangs", async () => {
     writeFileSync(join(folder, "well"), "");
     const tool = run("-p", "quit", "-c", `exec:test -e ${folder}/well`, ...shell("exec sleep 60"));
     await tool.line(/running/);
@@ -47,7 +47,7 @@ describe("the checks of corosync-sam", { timeout: LONGEST_MS }, () => {
     server.close();
   });
 
-  it("tcp: a connection; a server that hangs with http, or is gone, is none", async () => {
+  it("tcp: passes if a connection is accepted; a hung HTTP server or a closed port fails", async () => {
     const server = createServer().listen(0, "127.0.0.1");
     await once(server, "listening");
     const { port } = server.address() as AddressInfo;
@@ -60,7 +60,7 @@ describe("the checks of corosync-sam", { timeout: LONGEST_MS }, () => {
     expect(await tool.ended).toBe(143);
   });
 
-  it("several at once: all must be well", async () => {
+  it("several checks: all must pass", async () => {
     const tool = run("-p", "quit", "-c", "exec:true", "-c", "exec:false", "sleep", "60");
     expect(await tool.ended).toBe(143);
   });
@@ -80,7 +80,7 @@ describe("the checks of corosync-sam", { timeout: LONGEST_MS }, () => {
     expect(performance.now() - startedAt).toBeGreaterThan(2_100);
   });
 
-  it("sam: the program speaks for itself, over the package", async () => {
+  it("sam: the program reports its own health through @corosync/sam", async () => {
     const sam = new URL("../../../packages/sam/dist/index.js", import.meta.url).href;
     const program = join(folder, "program.mjs");
     writeFileSync(
@@ -99,20 +99,20 @@ describe("the checks of corosync-sam", { timeout: LONGEST_MS }, () => {
   it("give a program --start-timeout for its first sign of health", async () => {
     const late = shell(`sleep 3; : > ${folder}/well; exec sleep 60`);
     const check = ["-c", `exec:test -e ${folder}/well`];
-    const patient = run("-p", "quit", "-s", "30000", ...check, ...late);
-    await patient.line(/running/);
-    await until(() => readdirSync(folder).includes("well"), patient);
+    const slow = run("-p", "quit", "-s", "30000", ...check, ...late);
+    await slow.line(/running/);
+    await until(() => readdirSync(folder).includes("well"), slow);
     await new Promise((resolve) => setTimeout(resolve, 1_500));
-    expect(patient.lines.some((line) => line.includes("missed"))).toBe(false);
-    await patient.terminate();
+    expect(slow.lines.some((line) => line.includes("missed"))).toBe(false);
+    await slow.terminate();
     rmSync(join(folder, "well"));
     expect(await run("-p", "quit", ...check, ...late).ended).toBe(143);
   });
 });
 
-/** Resolves when no live process has the given words in its command line. */
-function noProcess(words: string): Promise<void> {
-  const line = words.replaceAll(" ", "\0");
+/** Resolves when no live process has the given text in its command line. */
+function noProcess(text: string): Promise<void> {
+  const line = text.replaceAll(" ", "\0");
   return until(() =>
     readdirSync("/proc")
       .filter((name) => /^\d+$/.test(name))

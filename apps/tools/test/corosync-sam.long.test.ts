@@ -47,7 +47,7 @@ describe("corosync-sam run", { timeout: LONGEST_MS }, () => {
     expect(performance.now() - startedAt).toBeGreaterThan(600);
   });
 
-  it("reads short options in a cluster, and long ones abbreviated", async () => {
+  it("accepts bundled short options and abbreviated long ones", async () => {
     expect(
       await new Run(["run", "-qn", "1", "--restart", "0", ...shell(`echo up >> ${folder}/starts; exit 3`)])
         .ended,
@@ -64,20 +64,20 @@ describe("corosync-sam run", { timeout: LONGEST_MS }, () => {
     expect(well.lines.at(-1)).toBe("corosync-sam: exited with 0");
   });
 
-  it("leaves a program alone that lives, longer than any interval, when there is no check", async () => {
+  it("never restarts a running program when there is no check", async () => {
     const tool = run("-p", "quit", "sleep", "3");
     expect(await tool.ended).toBe(0);
     expect(tool.lines.filter((line) => /signal|missed/.test(line))).toEqual([]);
   });
 
-  it("gives COMMAND its words and options as they are", async () => {
+  it("passes arguments and options to COMMAND unchanged", async () => {
     expect(
-      await run("-q", "-p", "quit", "sh", "-c", `echo "$0 $@" > ${folder}/words`, "-n", "--cmap", "--").ended,
+      await run("-q", "-p", "quit", "sh", "-c", `echo "$0 $@" > ${folder}/args`, "-n", "--cmap", "--").ended,
     ).toBe(0);
-    expect(written("words")).toEqual(["-n --cmap --"]);
+    expect(written("args")).toEqual(["-n --cmap --"]);
   });
 
-  it("does not pass the descriptor of a supervisor above on", async () => {
+  it("does not pass on the descriptor of an outer supervisor", async () => {
     process.env["COROSYNC_SAM_PIPE_FD"] = "3";
     try {
       expect(await run("-q", "-p", "quit", ...shell('test -z "$COROSYNC_SAM_PIPE_FD"')).ended).toBe(0);
@@ -86,45 +86,54 @@ describe("corosync-sam run", { timeout: LONGEST_MS }, () => {
     }
   });
 
-  it("ends with 0 when it is ended in a pause, after whatever end of the command", async () => {
+  it("exits with 0 when it is stopped during the restart delay, however the command exited", async () => {
     const tool = run("-d", "60000", "false");
     await tool.line(/stopped/, 2);
     await tool.terminate();
     expect(await tool.ended).toBe(0);
   });
 
-  it("tells what is wrong with a command line: 125", async () => {
+  it("reports an invalid command line and exits with 125", async () => {
     const wrong: readonly [string[], string][] = [
-      [[], "no command"],
-      [["start"], "unknown command 'start'"],
-      [["run"], "no COMMAND to run"],
+      [[], "missing subcommand 'run'"],
+      [["start"], "unknown subcommand 'start'"],
+      [["run"], "missing COMMAND"],
       [["run", "--policy", "always", "true"], "unknown policy 'always'"],
       [["run", "--policy", "constructor", "true"], "unknown policy 'constructor'"],
-      [["run", "-i", "0", "true"], "the interval is at least 1 ms"],
-      [["run", "-i", "1s", "true"], "--interval takes a number from 0 to 2147483647, not '1s'"],
+      [["run", "-i", "0", "true"], "--interval must be at least 1 ms"],
+      [["run", "-i", "1s", "true"], "--interval must be a number from 0 to 2147483647, but is '1s'"],
       [
         ["run", "-n", "4294967296", "true"],
-        "--max-restarts takes a number from 0 to 2147483647, not '4294967296'",
+        "--max-restarts must be a number from 0 to 2147483647, but is '4294967296'",
       ],
       [
         ["run", "--check", "ping", "true"],
-        "'ping' is no check: exec:COMMAND, http://…, https://…, tcp:HOST:PORT, pipe or sam",
+        "unknown check 'ping'; expected exec:COMMAND, http://…, https://…, tcp:HOST:PORT, pipe or sam",
       ],
-      [["run", "--check", "tcp:host", "true"], "'tcp:host' is not tcp:HOST:PORT"],
-      [["run", "--check", "tcp:host:70000", "true"], "'tcp:host:70000' is not tcp:HOST:PORT"],
-      [["run", "--check", "http://[", "true"], "'http://[' is no address of the web"],
-      [["run", "--check", "pipe", "--check", "exec:true", "true"], "the checks sam and pipe stand alone"],
+      [
+        ["run", "--check", "tcp:host", "true"],
+        "invalid check 'tcp:host'; expected tcp:HOST:PORT with a port from 1 to 65535",
+      ],
+      [
+        ["run", "--check", "tcp:host:70000", "true"],
+        "invalid check 'tcp:host:70000'; expected tcp:HOST:PORT with a port from 1 to 65535",
+      ],
+      [["run", "--check", "http://[", "true"], "'http://[' is not a valid URL"],
+      [
+        ["run", "--check", "pipe", "--check", "exec:true", "true"],
+        "the checks 'sam' and 'pipe' cannot be combined with other checks",
+      ],
       [["run", "--wrong", "true"], "unrecognized option '--wrong'"],
     ];
-    for (const [words, reason] of wrong) {
-      const tool = new Run(words);
+    for (const [args, reason] of wrong) {
+      const tool = new Run(args);
       expect(await tool.ended).toBe(125);
       expect(tool.lines[0]).toBe(`corosync-sam: ${reason}`);
       expect(tool.lines[1]).toMatch(/^Usage: corosync-sam run /);
     }
   });
 
-  it("prints its usage for -h, and tells why a command cannot be run: 126, 127", async () => {
+  it("prints its usage for -h, and exits with 126 or 127 if the command cannot be run", async () => {
     const help = new Run(["-h"]);
     expect([await help.ended, help.lines]).toEqual([0, []]);
     expect(help.stdout).toMatch(/^Usage: corosync-sam run /);
@@ -139,9 +148,13 @@ describe("corosync-sam run", { timeout: LONGEST_MS }, () => {
     expect(barred.lines).toEqual([`corosync-sam: ${folder}: Permission denied`]);
   });
 
-  it("passes a request to end on, and SIGKILL when it is ignored", async () => {
-    const tool = run("-k", "200", ...shell(`trap '' TERM; : > ${folder}/deaf; while :; do sleep 0.05; done`));
-    await until(() => readdirSync(folder).includes("deaf"), tool);
+  it("forwards a termination request, and sends SIGKILL if it is ignored", async () => {
+    const tool = run(
+      "-k",
+      "200",
+      ...shell(`trap '' TERM; : > ${folder}/trapped; while :; do sleep 0.05; done`),
+    );
+    await until(() => readdirSync(folder).includes("trapped"), tool);
     await tool.terminate();
     expect(await tool.ended).toBe(137);
     expect(tool.lines.slice(-3)).toEqual([
@@ -155,9 +168,9 @@ describe("corosync-sam run", { timeout: LONGEST_MS }, () => {
 describe("corosync-sam as a process", { timeout: LONGEST_MS }, () => {
   const MAIN = fileURLToPath(new URL("../dist/sam/main.js", import.meta.url));
 
-  it("goes on supervising when nobody reads what it says", async () => {
-    const words = [MAIN, "run", "-d", "0", "-n", "3", ...shell(`echo up >> ${folder}/starts; exit 4`)];
-    const tool = spawn(process.execPath, words, { stdio: ["ignore", "pipe", "pipe"] });
+  it("keeps supervising when its output is closed", async () => {
+    const args = [MAIN, "run", "-d", "0", "-n", "3", ...shell(`echo up >> ${folder}/starts; exit 4`)];
+    const tool = spawn(process.execPath, args, { stdio: ["ignore", "pipe", "pipe"] });
     tool.stdout.destroy();
     tool.stderr.destroy();
     expect(await once(tool, "exit")).toEqual([4, null]);
@@ -191,7 +204,7 @@ describe("corosync-sam as a process", { timeout: LONGEST_MS }, () => {
 });
 
 describe("corosync-sam and the cluster", { timeout: LONGEST_MS }, () => {
-  it("shows its state in cmap, and gives the program no process before there is quorum", async () => {
+  it("shows its state in cmap, and does not start the program without quorum", async () => {
     const { cluster, keys, states, setQuorum } = fakeCluster(false);
     const tool = new Run(["run", ...FAST, "-C", "-p", "quorum-restart", "sleep", "60"], cluster);
     await tool.line(/waiting for quorum/);
@@ -222,18 +235,18 @@ describe("corosync-sam and the cluster", { timeout: LONGEST_MS }, () => {
     expect(keys.size).toBe(0);
   });
 
-  it("leaves the state failed behind", async () => {
+  it("leaves the state 'failed' in cmap", async () => {
     const { cluster, keys } = fakeCluster(true);
     expect(await new Run(["run", ...FAST, "-q", "-C", "-n", "0", "false"], cluster).ended).toBe(1);
     expect([...keys.values()]).toContain("failed");
   });
 
-  it("tells when there is no daemon: 125", async () => {
+  it("exits with 125 when there is no daemon", async () => {
     const none = { watchQuorum: refuse, openMap: refuse };
-    for (const words of [["-C"], ["-p", "quorum-quit"]]) {
-      const tool = new Run(["run", ...words, "true"], none);
+    for (const args of [["-C"], ["-p", "quorum-quit"]]) {
+      const tool = new Run(["run", ...args, "true"], none);
       expect(await tool.ended).toBe(125);
-      expect(tool.lines).toEqual(["corosync-sam: can't use the daemon: connect: CS_ERR_LIBRARY"]);
+      expect(tool.lines).toEqual(["corosync-sam: cannot connect to the daemon: connect: CS_ERR_LIBRARY"]);
     }
   });
 });

@@ -14,7 +14,7 @@ export class PairedDaemon {
   readonly socketDirectory = mkdtempSync(join(tmpdir(), "corosync-pair-"));
   #child: ChildProcess | null = null;
   #log = "";
-  #looks = new Set<() => void>();
+  #waiters = new Set<() => void>();
 
   constructor(nodeId: number, network: string) {
     const folder = this.socketDirectory;
@@ -36,7 +36,7 @@ logging {\nto_syslog: no\nto_stderr: yes\ntimestamp: off\n}\n`,
 
   /** Resolves when the daemon is ready for clients. @throws Error with its log if it exits first */
   async start(): Promise<void> {
-    const words = [
+    const args = [
       "-f",
       "-c",
       join(this.socketDirectory, "corosync.conf"),
@@ -44,14 +44,14 @@ logging {\nto_syslog: no\nto_stderr: yes\ntimestamp: off\n}\n`,
       join(this.socketDirectory, "pid"),
     ];
     this.#log = "";
-    const child = spawn(process.execPath, [DAEMON, ...words], { stdio: ["ignore", "ignore", "pipe"] });
+    const child = spawn(process.execPath, [DAEMON, ...args], { stdio: ["ignore", "ignore", "pipe"] });
     this.#child = child;
     child.stderr.setEncoding("utf8").on("data", (text: string) => {
       this.#log += text;
-      for (const look of this.#looks) look();
+      for (const check of this.#waiters) check();
     });
     child.once("close", () => {
-      for (const look of this.#looks) look();
+      for (const check of this.#waiters) check();
     });
     await this.logged(READY);
   }
@@ -62,11 +62,11 @@ logging {\nto_syslog: no\nto_stderr: yes\ntimestamp: off\n}\n`,
       if (this.#child === null || this.#child.exitCode !== null)
         throw new Error(`no "${text}" in:\n${this.#log}`);
       await new Promise<void>((resolve) => {
-        const look = () => {
-          this.#looks.delete(look);
+        const check = () => {
+          this.#waiters.delete(check);
           resolve();
         };
-        this.#looks.add(look);
+        this.#waiters.add(check);
       });
     }
   }

@@ -16,8 +16,8 @@ it("finds the file of our daemon, whose process is still named corosync", async 
 });
 
 it("resolves a relative path against the directory in which the daemon was started", async () => {
-  const words = ["-e", "console.log(); process.stdin.resume()", "--", "-c", "my.conf"];
-  const child = spawn(process.execPath, words, { cwd: "/", env: { PWD: "/srv/cluster" } });
+  const args = ["-e", "console.log(); process.stdin.resume()", "--", "-c", "my.conf"];
+  const child = spawn(process.execPath, args, { cwd: "/", env: { PWD: "/srv/cluster" } });
   onTestFinished(() => void child.kill());
   await new Promise((resolve) => child.stdout.once("data", resolve));
   expect(configurationFile({ pid: child.pid!, stopped: false, isC: true })).toBe("/srv/cluster/my.conf");

@@ -17,7 +17,7 @@ const PACKETS: Packets = {
   pongs: 6,
   ports: [5405],
   nodeIds: [],
-  kinds: [{ speaks: "knet", sealed: "as-configured" }],
+  kinds: [{ protocol: "knet", crypto: "as-configured" }],
 };
 
 export function traffic(

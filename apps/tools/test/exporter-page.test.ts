@@ -65,7 +65,7 @@ class Served implements AsyncDisposable {
   }
 }
 
-async function* news(response: IncomingMessage): AsyncGenerator<PageMessage, void, undefined> {
+async function* updates(response: IncomingMessage): AsyncGenerator<PageMessage, void, undefined> {
   let rest = "";
   for await (const chunk of response.setEncoding("utf8")) {
     const events = (rest + chunk).split("\n\n");
@@ -75,7 +75,7 @@ async function* news(response: IncomingMessage): AsyncGenerator<PageMessage, voi
 }
 
 describe("the page of the exporter", () => {
-  it("is small, and loads nothing of others", async () => {
+  it("is small and loads no third-party resources", async () => {
     const files = pageFiles();
     expect(files.reduce((sum, { body }) => sum + body.length, 0)).toBeLessThan(PAGE_MAX_BYTES);
     // The SVG and MathML namespaces look like URLs, but are never fetched.
@@ -89,9 +89,9 @@ describe("the page of the exporter", () => {
     expect(await text(response)).toContain("page.js");
   });
 
-  it("hears of a daemon that dies and comes back, and of groups", async () => {
+  it("receives updates about groups and about a daemon that dies and restarts", async () => {
     await using served = new Served();
-    const messages = news(await served.get("/live"));
+    const messages = updates(await served.get("/live"));
     const until = async (isWanted: (message: PageMessage) => unknown) => {
       for (;;) {
         const { value } = await messages.next();
@@ -113,12 +113,12 @@ describe("the page of the exporter", () => {
     });
     await node![Symbol.asyncDispose]();
     node = null;
-    expect((await until(({ trouble }) => trouble !== null)).trouble).toMatch(/CS_ERR/);
+    expect((await until(({ error }) => error !== null)).error).toMatch(/CS_ERR/);
     node = await startNode();
-    expect(await until(({ trouble }) => trouble === null)).toHaveProperty("cluster");
+    expect(await until(({ error }) => error === null)).toHaveProperty("cluster");
   });
 
-  it("asks votequorum what would be", async () => {
+  it("gets a forecast from votequorum", async () => {
     await using served = new Served();
     const answer = async (query: string) => {
       const response = await served.get(`/what-if?${query}`);
@@ -129,10 +129,10 @@ describe("the page of the exporter", () => {
       [{ members: [1], quorate: [1], withDevice: [1], votes: 1, needed: 1 }],
     ]);
     expect(await answer("")).toEqual([200, []]);
-    expect(await answer("ring=2")).toEqual([400, { error: "2 is no member" }]);
+    expect(await answer("ring=2")).toEqual([400, { error: "node 2 is not a member" }]);
   });
 
-  it("is for this machine, and for others with the token over TLS", async () => {
+  it("is served to localhost, and to other machines only over TLS with the token", async () => {
     await using local = new Served();
     expect((await local.get("/", { host: "evil.example:80" })).statusCode).toBe(421);
     expect((await local.get("/metrics", { host: "prometheus.example" })).statusCode).toBe(200);

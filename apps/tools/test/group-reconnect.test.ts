@@ -67,17 +67,17 @@ async function cluster(reconnect: boolean): Promise<Cluster> {
 const bytes = (text: string) => new TextEncoder().encode(text);
 
 /** Returns short descriptions of the next events, up to and including `last`. */
-async function wordsUntil(group: CpgGroup, last: string): Promise<string[]> {
-  const words: string[] = [];
+async function eventsUntil(group: CpgGroup, last: string): Promise<string[]> {
+  const seen: string[] = [];
   for await (const event of group) {
-    if (event.type === "message") words.push(new TextDecoder().decode(event.data));
+    if (event.type === "message") seen.push(new TextDecoder().decode(event.data));
     else if (event.type === "membership")
-      words.push(`members ${event.members.map(({ nodeId, pid }) => `${nodeId}:${pid}`)}`);
-    else if (event.type === "configuration") words.push(`ring ${event.members}`);
-    else words.push(event.type);
-    if (words.at(-1) === last) break;
+      seen.push(`members ${event.members.map(({ nodeId, pid }) => `${nodeId}:${pid}`)}`);
+    else if (event.type === "configuration") seen.push(`ring ${event.members}`);
+    else seen.push(event.type);
+    if (seen.at(-1) === last) break;
   }
-  return words;
+  return seen;
 }
 
 function lost(group: CpgGroup): Promise<void> {
@@ -96,22 +96,22 @@ describe("a group whose executive is restarted", () => {
       const other = await (await cluster(true)).cpg.join("g", { pid: 8 });
       await group.multicast(bytes("before"));
       const before = ["members 1:7", "ring 1", "members 1:7,1:8", "before"];
-      expect(await wordsUntil(group, "before")).toEqual(before);
+      expect(await eventsUntil(group, "before")).toEqual(before);
       await node[end]();
       await node.start();
-      const words = await wordsUntil(group, "members 1:7,1:8");
-      expect(words.slice(0, 2)).toEqual(["disconnected", "reconnected"]);
-      expect(await wordsUntil(other, "reconnected")).toContain("disconnected");
+      const seen = await eventsUntil(group, "members 1:7,1:8");
+      expect(seen.slice(0, 2)).toEqual(["disconnected", "reconnected"]);
+      expect(await eventsUntil(other, "reconnected")).toContain("disconnected");
       await other.multicast(bytes("after"));
-      expect((await wordsUntil(group, "after")).at(-1)).toBe("after");
+      expect((await eventsUntil(group, "after")).at(-1)).toBe("after");
     });
 
-  it("takes the node id of the executive that is there", async () => {
+  it("adopts the node id of the new executive", async () => {
     const group = await (await cluster(true)).cpg.join("g", { pid: 7 });
-    await wordsUntil(group, "ring 1");
+    await eventsUntil(group, "ring 1");
     await node.kill();
     await node.start(5);
-    expect(await wordsUntil(group, "ring 5")).toEqual([
+    expect(await eventsUntil(group, "ring 5")).toEqual([
       "disconnected",
       "reconnected",
       "members 5:7",
@@ -120,7 +120,7 @@ describe("a group whose executive is restarted", () => {
     expect(group.nodeId).toBe(5);
   });
 
-  it("refuses multicasts while the executive is away, and loses none in silence", async () => {
+  it("rejects multicasts while the executive is down, and drops none silently", async () => {
     const group = await (await cluster(true)).cpg.join("g", { pid: 7 });
     const away = lost(group);
     await node.kill();
@@ -140,7 +140,7 @@ describe("a group whose executive is restarted", () => {
     expect(await message).toBe("y");
   });
 
-  it("tells a receiver in the same order", async () => {
+  it("notifies a receiver in the same order", async () => {
     const seen: string[] = [];
     let resolve: () => void = () => undefined;
     const joinedTwice = new Promise<void>((done) => {
@@ -165,7 +165,7 @@ describe("a group whose executive is restarted", () => {
     expect(await group.closed).toBeNull();
   });
 
-  it("is over, and not joined again, when it was left or closed meanwhile", async () => {
+  it("is not rejoined if it was left or closed meanwhile", async () => {
     const made = await cluster(true);
     const left = await made.cpg.join("g", { pid: 7 });
     const closed = await made.cpg.join("g", { pid: 8 });
@@ -196,9 +196,9 @@ describe("a group whose executive is restarted", () => {
 
   it("ends with CS_ERR_LIBRARY where reconnecting was not asked for", async () => {
     const group = await (await cluster(false)).cpg.join("g", { pid: 7 });
-    await wordsUntil(group, "ring 1");
+    await eventsUntil(group, "ring 1");
     await node.kill();
-    await expect(wordsUntil(group, "never")).rejects.toMatchObject({ code: "CS_ERR_LIBRARY" });
+    await expect(eventsUntil(group, "never")).rejects.toMatchObject({ code: "CS_ERR_LIBRARY" });
     await expect(group.multicast(bytes("x"))).rejects.toMatchObject({ code: "CS_ERR_LIBRARY" });
   });
 });

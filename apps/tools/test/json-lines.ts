@@ -11,8 +11,8 @@ const ajv = new Ajv({ allErrors: true }).addSchema(schema, "output");
  * @returns the standard output
  * @throws with the reason when a line does not match the schema
  */
-export function checkedOutput(program: string, words: readonly string[], stdout: string): string {
-  if (!words.includes("--json") || stdout === "") return stdout;
+export function checkedOutput(program: string, args: readonly string[], stdout: string): string {
+  if (!args.includes("--json") || stdout === "") return stdout;
   for (const line of stdout.trimEnd().split("\n")) checkLine(program, line);
   return stdout;
 }

@@ -39,21 +39,21 @@ interface Outcome {
 }
 
 /** Runs a tool to its end. */
-function run(name: string, words: readonly string[], daemon: PairedDaemon): Promise<Outcome> {
+function run(name: string, args: readonly string[], daemon: PairedDaemon): Promise<Outcome> {
   const env = { ...process.env, COROSYNC_SOCKET_DIR: daemon.socketDirectory };
   return new Promise((resolve) => {
-    const child = execFile(process.execPath, [programPath(name), ...words], { env }, (_, stdout, stderr) =>
+    const child = execFile(process.execPath, [programPath(name), ...args], { env }, (_, stdout, stderr) =>
       resolve({ code: child.exitCode, stdout, stderr }),
     );
   });
 }
 
-const quorumtool = (words: readonly string[], daemon = first) => run("corosync-quorumtool", words, daemon);
-const cfgtool = (...words: string[]) => run("corosync-cfgtool", words, first);
+const quorumtool = (args: readonly string[], daemon = first) => run("corosync-quorumtool", args, daemon);
+const cfgtool = (...args: string[]) => run("corosync-cfgtool", args, first);
 
 /** Resolves when the tool prints the text: a change reaches the other node with the token. */
-async function shown(words: readonly string[], daemon: PairedDaemon, text: string): Promise<void> {
-  const stdout = async () => (await quorumtool(words, daemon)).stdout;
+async function shown(args: readonly string[], daemon: PairedDaemon, text: string): Promise<void> {
+  const stdout = async () => (await quorumtool(args, daemon)).stdout;
   await expect.poll(stdout, { timeout: LONGEST_MS }).toContain(text);
 }
 
@@ -105,8 +105,8 @@ ${members(HEAD, ["1", "1", `${hostname()} (local)`], ["2", "1", "peer2.invalid"]
           ["2", "1", "NR", "peer2.invalid"],
         ),
     ],
-  ])("%s: members only", async (words, expected) => {
-    expect(await quorumtool([words])).toEqual({ code: 0, stdout: expected(), stderr: "" });
+  ])("%s: members only", async (args, expected) => {
+    expect(await quorumtool([args])).toEqual({ code: 0, stdout: expected(), stderr: "" });
   });
 
   it("-o: members by address, id or name", async () => {
@@ -156,7 +156,7 @@ describe("corosync-cfgtool beside daemons", { timeout: LONGEST_MS }, () => {
     expect((await cfgtool("-b")).stdout).toMatch(/^corosync-cfgtool \[/);
   });
 
-  it("-L: the daemon goes on in a new log file when the old one was moved", async () => {
+  it("-L: the daemon opens a new log file after the old one was moved", async () => {
     renameSync(logFile(), `${logFile()}.1`);
     expect(await cfgtool("-L")).toEqual(SILENT_SUCCESS);
     expect(existsSync(logFile())).toBe(true);
@@ -190,7 +190,7 @@ describe("tools when a daemon goes down", { timeout: LONGEST_MS }, () => {
     });
   });
 
-  it("corosync-cfgtool -H asks programs, --force does not mind them; corosync-quorumtool -m shows the loss of quorum", async () => {
+  it("corosync-cfgtool -H respects a veto and --force overrides it; corosync-quorumtool -m shows the loss of quorum", async () => {
     const monitor = new SupervisedProgram([programPath("corosync-quorumtool"), "-m"], first.socketDirectory);
     try {
       await monitor.line(/^ +2 +3 peer2\.invalid$/);

@@ -75,7 +75,7 @@ import { writeSync } from "node:fs";
 const [recovery, quorum, cmap, interval, failure] = process.argv.slice(2);
 await sam.initialize({ intervalMs: Number(interval), recovery, quorum: quorum === "1", cmap: cmap === "1" });
 const { instanceId } = await sam.register();
-const say = (words) => writeSync(1, instanceId + " " + words + "\\n");
+const say = (text) => writeSync(1, instanceId + " " + text + "\\n");
 let healthy = true;
 process.on("SIGTERM", () => { say("warned"); process.exit(7); });
 process.on("SIGUSR2", () => {
@@ -94,8 +94,8 @@ setInterval(() => {}, 60_000);
 function begin(policy: Policy, cmap: boolean, failure: Failure): SupervisedProgram {
   const recovery = policy.replace("quorum-", "");
   const quorum = policy.startsWith("quorum-");
-  const words = [recovery, quorum ? "1" : "0", cmap ? "1" : "0", String(INTERVAL_MS), failure];
-  const program = new SupervisedProgram([join(folder, "program.mjs"), ...words], node.socketDirectory);
+  const args = [recovery, quorum ? "1" : "0", cmap ? "1" : "0", String(INTERVAL_MS), failure];
+  const program = new SupervisedProgram([join(folder, "program.mjs"), ...args], node.socketDirectory);
   programs.push(program);
   return program;
 }
@@ -175,7 +175,7 @@ describe("every policy of SAM under every failure, with our daemon", { timeout: 
     await expectStates(all, ["running", "running", "running", "running"]);
   });
 
-  it("keys go with a clean end, and are those of C", async () => {
+  it("uses the same keys as C, and removes them on a clean exit", async () => {
     const program = begin("restart", true, "exit 0");
     await program.line(/^1 running/);
     await using cluster = await connect({ socketDirectory: node.socketDirectory });
@@ -197,15 +197,15 @@ describe("every policy of SAM under every failure, with our daemon", { timeout: 
     expect(await read()).toEqual({});
   });
 
-  it("mark failed: no next instance; what was answered before was answered once", async () => {
+  it("mark failed: starts no further instance, and answers each earlier request once", async () => {
     const file = join(folder, "marks.mjs");
     const calls = "await sam.stop(); await sam.start(); await sam.warnSignalSet(2); say('all answered');";
     const fails =
       "process.on('SIGTERM', () => say('warned')); await sam.markFailed(); setInterval(() => {}, 60_000);";
     writeFileSync(file, PROGRAM.replace("setInterval(() => {}, 60_000);", `${calls} ${fails}`));
     for (const quorum of ["0", "1"]) {
-      const words = [file, "restart", quorum, "1", String(INTERVAL_MS), ""];
-      const program = new SupervisedProgram(words, node.socketDirectory);
+      const args = [file, "restart", quorum, "1", String(INTERVAL_MS), ""];
+      const program = new SupervisedProgram(args, node.socketDirectory);
       programs.push(program);
       await program.ended;
       expect(program.fate).toBe("ends 0");
@@ -216,8 +216,8 @@ describe("every policy of SAM under every failure, with our daemon", { timeout: 
   });
 
   it("corosync-sam: a program that knows nothing of SAM runs in the quorate partition only", async () => {
-    const words = ["run", "-i", String(INTERVAL_MS), "-d", "0", "-C", "-p", "quorum-restart", "sleep", "600"];
-    const tool = new SupervisedProgram([TOOL, ...words], node.socketDirectory);
+    const args = ["run", "-i", String(INTERVAL_MS), "-d", "0", "-C", "-p", "quorum-restart", "sleep", "600"];
+    const tool = new SupervisedProgram([TOOL, ...args], node.socketDirectory);
     programs.push(tool);
     await using cluster = await connect({ socketDirectory: node.socketDirectory });
     const state = () => stateOf(cluster, tool);
@@ -232,10 +232,10 @@ describe("every policy of SAM under every failure, with our daemon", { timeout: 
     expect(await state()).toBeNull();
   });
 
-  it("corosync-sam: waits for a daemon that is lost, with no process and nothing else to do", async () => {
+  it("corosync-sam: keeps waiting for a lost daemon while no program is running", async () => {
     const script = "trap 'echo warned; exit 1' TERM; echo up; while :; do sleep 0.05; done";
-    const words = ["run", "-q", "-i", String(INTERVAL_MS), "-p", "quorum-restart", "sh", "-c", script];
-    const tool = new SupervisedProgram([TOOL, ...words], node.socketDirectory);
+    const args = ["run", "-q", "-i", String(INTERVAL_MS), "-p", "quorum-restart", "sh", "-c", script];
+    const tool = new SupervisedProgram([TOOL, ...args], node.socketDirectory);
     programs.push(tool);
     await tool.line(/^up/);
     await node.stop("SIGKILL");
@@ -255,7 +255,7 @@ describe("every policy of SAM under every failure, with our daemon", { timeout: 
       programs.push(tool);
       await tool.ended;
       expect(tool.fate).toMatch(
-        /^ends 125corosync-sam: can't use the daemon: connect to (cmap|quorum): CS_ERR_NOT_EXIST\. Nobody answers at /,
+        /^ends 125corosync-sam: cannot connect to the daemon: connect to (cmap|quorum): CS_ERR_NOT_EXIST\. Nobody answers at /,
       );
     }
   });

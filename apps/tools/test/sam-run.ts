@@ -11,20 +11,20 @@ export class Run {
   /** The exit code, once the tool has ended. */
   code: number | undefined;
   readonly supervisor: Promise<Supervisor>;
-  #looks = new Set<() => void>();
+  #waiters = new Set<() => void>();
 
-  constructor(words: readonly string[], cluster?: SamCluster) {
+  constructor(args: readonly string[], cluster?: SamCluster) {
     let supervising: (supervisor: Supervisor) => void = () => {};
     this.supervisor = new Promise((resolve) => {
       supervising = resolve;
     });
-    this.ended = runSam(words, {
+    this.ended = runSam(args, {
       stdout: (text) => {
         this.stdout += text;
       },
       stderr: (text) => {
         this.lines.push(...text.trimEnd().split("\n"));
-        for (const look of this.#looks) look();
+        for (const check of this.#waiters) check();
       },
       supervising,
       forwardSignals: false,
@@ -49,7 +49,7 @@ export class Run {
   /** Resolves once `times` lines match the pattern. */
   async line(pattern: RegExp, times = 1): Promise<void> {
     while (this.lines.filter((line) => pattern.test(line)).length < times) {
-      await new Promise<void>((resolve) => this.#looks.add(resolve));
+      await new Promise<void>((resolve) => this.#waiters.add(resolve));
     }
   }
 }
@@ -64,7 +64,7 @@ export const LONGEST_MS = 30_000;
 /** Options for a short interval and immediate restarts. */
 export const FAST = ["--interval", "1200", "--restart-delay", "0"];
 /** Supervises a command. */
-export const run = (...words: string[]) => new Run(["run", ...FAST, ...words]);
+export const run = (...args: string[]) => new Run(["run", ...FAST, ...args]);
 /** The final arguments of a command line that runs a shell script. */
 export const shell = (script: string) => ["--", "/bin/sh", "-c", script];
 

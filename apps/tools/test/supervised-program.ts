@@ -8,17 +8,17 @@ export class SupervisedProgram {
   #stderr = "";
   #exitCode: number | NodeJS.Signals | null = null;
   readonly #child: ChildProcess;
-  #looks = new Set<() => void>();
+  #waiters = new Set<() => void>();
 
-  /** @param words the command line of node */
-  constructor(words: readonly string[], socketDirectory: string) {
-    this.#child = spawn(process.execPath, words, {
+  /** @param args the command line of node */
+  constructor(args: readonly string[], socketDirectory: string) {
+    this.#child = spawn(process.execPath, args, {
       stdio: ["ignore", "pipe", "pipe"],
       env: { ...process.env, COROSYNC_SOCKET_DIR: socketDirectory },
     });
     createInterface({ input: this.#child.stdout! }).on("line", (line) => {
       this.lines.push(line);
-      this.#look();
+      this.#notify();
     });
     this.#child.stderr!.setEncoding("utf8").on("data", (text: string) => {
       this.#stderr += text;
@@ -27,7 +27,7 @@ export class SupervisedProgram {
       this.#child.once("close", (code, signal) => {
         this.#exitCode = code ?? signal;
         resolve();
-        this.#look();
+        this.#notify();
       });
     });
   }
@@ -37,7 +37,7 @@ export class SupervisedProgram {
     return this.#child.pid!;
   }
 
-  /** What has become of the program so far, in the words of the table. */
+  /** What has become of the program so far, as the table names it. */
   get fate(): string {
     const has = (pattern: RegExp) => this.lines.some((line) => pattern.test(line));
     if (this.#exitCode !== null) return `ends ${this.#exitCode}${this.#stderr}`;
@@ -53,7 +53,7 @@ export class SupervisedProgram {
       const found = this.lines.find((line) => pattern.test(line));
       if (found !== undefined) return found;
       if (this.#exitCode !== null) throw new Error(`no ${pattern} in:\n${this.lines}\n${this.#stderr}`);
-      await new Promise<void>((resolve) => this.#looks.add(resolve));
+      await new Promise<void>((resolve) => this.#waiters.add(resolve));
     }
   }
 
@@ -66,8 +66,8 @@ export class SupervisedProgram {
     await this.ended;
   }
 
-  #look(): void {
-    for (const look of this.#looks) look();
-    this.#looks.clear();
+  #notify(): void {
+    for (const check of this.#waiters) check();
+    this.#waiters.clear();
   }
 }

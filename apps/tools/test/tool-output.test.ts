@@ -10,15 +10,15 @@ import { run } from "./sam-run.ts";
 const BIN = join(import.meta.dirname, "../bin");
 
 /** Runs a tool that is expected to fail, and returns its exit code and the name of the error. */
-function failure(program: string, ...words: string[]): [number | null, string] {
-  const command = [join(BIN, `${program}.cjs`), "--json", ...words];
+function failure(program: string, ...args: string[]): [number | null, string] {
+  const command = [join(BIN, `${program}.cjs`), "--json", ...args];
   const { status, stdout } = spawnSync(process.execPath, command, { encoding: "utf8", timeout: 20_000 });
   checkLine(program, stdout);
   return [status, JSON.parse(stdout).error];
 }
 
 describe("the schema of what the tools print with --json", () => {
-  it("has every example of the document", () => {
+  it("accepts every example in the documentation", () => {
     const document = readFileSync(new URL("../../../docs/tool-output.md", import.meta.url), "utf8");
     const programs = new Set<string>();
     let program = "";
@@ -37,7 +37,7 @@ describe("the schema of what the tools print with --json", () => {
       expect(() => checkLine(basename(file, ".cjs"), "null")).toThrow("must be object");
   });
 
-  it("has the address that corosync-exporter serves, or why it cannot", async () => {
+  it("accepts the addresses and errors of corosync-exporter", async () => {
     const command = [join(BIN, "corosync-exporter.cjs"), "--json", "-l", "127.0.0.1:0"];
     const exporter = spawn(process.execPath, command);
     onTestFinished(() => void exporter.kill());
@@ -49,7 +49,7 @@ describe("the schema of what the tools print with --json", () => {
     expect(failure("corosync-exporter", "-l", address)).toEqual([1, "CS_ERR_LIBRARY"]);
   });
 
-  it("has the findings of corosync -t", () => {
+  it("accepts the findings of corosync -t", () => {
     // This test file serves as a configuration that is wrong.
     const command = [join(BIN, "../../corosync/dist/main.js"), "-t", "--json", "-c", import.meta.filename];
     const { stdout } = spawnSync(process.execPath, command, { encoding: "utf8", timeout: 20_000 });
@@ -57,17 +57,17 @@ describe("the schema of what the tools print with --json", () => {
     expect(JSON.parse(stdout).findings).not.toEqual([]);
   });
 
-  it("has the answers to a wrong command line", () => {
+  it("accepts the errors for an invalid command line", () => {
     expect(failure("corosync-exporter", "--wrong")).toEqual([1, "CS_ERR_INVALID_PARAM"]);
     expect(failure("corosync-doctor", "--wrong")).toEqual([2, "CS_ERR_INVALID_PARAM"]);
   });
 
-  it("refuses fields and values that it does not have", () => {
+  it("rejects unknown fields and values", () => {
     expect(() => checkLine("corosync-cfgtool", '{"ok":true,"more":1}')).toThrow("additional properties");
     expect(() => checkLine("corosync-sam", '{"event":"exit","code":"3","signal":null}')).toThrow("integer");
   });
 
-  it("has the events of corosync-sam", async () => {
+  it("accepts the events of corosync-sam", async () => {
     const failed = run("--json", "-p", "quit", "sh", "-c", "kill -9 $$");
     expect(await failed.ended).toBe(137);
     const missing = run("--json", "-p", "quit", "/no/such/program");

@@ -54,7 +54,7 @@ describe("the store and the job queue on three nodes", () => {
     await two!.keyboard.press("Enter");
     await shows(three!, "wash");
     await three!.getByRole("button", { name: "Take the oldest" }).press("Enter");
-    await shows(three!, "Yours: wash");
+    await shows(three!, "Took: wash");
     await one!.locator("li").waitFor({ state: "detached", timeout: PATIENCE_MS });
     expect(await one!.evaluate("document.documentElement.scrollWidth")).toBe(360);
   });

@@ -62,7 +62,7 @@ describe("the page of an exporter on a C daemon", () => {
     page.on("pageerror", (error) => troubles.push(error.message));
     page.on("console", (message) => troubles.push(message.text()));
     await page.goto(line.slice("The page is at ".length));
-    await shows("3 of 3 votes are here, 2 needed.");
+    await shows("3 of 3 votes present, 2 needed.");
     await shows(GROUP);
     expect(await page.getByRole("heading", { level: 2 }).allTextContents()).toEqual([
       ...["Ring", "Nodes", "Activity", "Membership", "Process groups"],
@@ -82,7 +82,7 @@ describe("the page of an exporter on a C daemon", () => {
     await page.keyboard.press("ArrowRight");
     await page.keyboard.press("ArrowRight");
     await forecast.getByText("not quorate: 1 vote, 2 needed").nth(1).waitFor();
-    await page.getByRole("button", { name: "All stay" }).click();
+    await page.getByRole("button", { name: "Reset" }).click();
     await shows("What if a node died");
   });
 
@@ -101,7 +101,9 @@ describe("the page of an exporter on a C daemon", () => {
       const legend = async () => (await page.locator(".charts .legend li").allTextContents()).join(", ");
       await expect
         .poll(legend, patience)
-        .toMatch(/^sent [\d.]+, received [\d.]+, sent again [\d.]+, rotation (?!0,)[\d.]+, link 0 [\d.]+$/);
+        .toMatch(
+          /^sent [\d.]+, received [\d.]+, retransmitted [\d.]+, rotation (?!0,)[\d.]+, link 0 [\d.]+$/,
+        );
       expect(await page.locator(".chart").count()).toBe(3);
       await expect.poll(() => page.evaluate(CHARTS_HAVE_LINES), patience).toBe(true);
     },
@@ -137,13 +139,15 @@ describe("the page of an exporter on a C daemon", () => {
 
   it("tells of nodes and daemons that die and come back", { timeout: LIMIT_MS }, async () => {
     await cluster().node(3).kill("SIGKILL");
-    await shows("2 of 3 votes are here, 2 needed.");
+    await shows("2 of 3 votes present, 2 needed.");
     await shows(/ left$/);
     await cluster().node(1).kill("SIGKILL");
-    await shows("The daemon does not answer.");
+    await shows("The daemon is not responding.");
     cluster().start(1);
-    await page.getByText("The daemon does not answer.").waitFor({ state: "detached", timeout: PATIENCE_MS });
-    await shows("2 of 3 votes are here, 2 needed.");
+    await page
+      .getByText("The daemon is not responding.")
+      .waitFor({ state: "detached", timeout: PATIENCE_MS });
+    await shows("2 of 3 votes present, 2 needed.");
     expect(troubles).toEqual([]);
   });
 });

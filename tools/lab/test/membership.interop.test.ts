@@ -28,7 +28,7 @@ async function expectConversation(cluster: InteropCluster): Promise<void> {
 
 /** Our tool's report of the last membership change after a node was killed, by the kind of daemon that it asks. */
 const LAST_CHANGE = {
-  c: /This daemon keeps no history of its members/,
+  c: /This daemon does not keep a membership history/,
   ts: /\n {4}left: \S+ \(its host reports that the port is closed\)\n {4}because .*\n$/,
 };
 

@@ -13,10 +13,10 @@ const DEFAULT_STATE_DIRECTORY = "/var/lib/corosync";
 /** Largest file that is read, in bytes; a dump has 8 MiB. */
 const MAX_FILE_BYTES = 256 * 1024 * 1024;
 const DUMP_KEY = "runtime.blackbox.dump_flight_data";
-const LOOK_INTERVAL_MS = 50;
+const POLL_INTERVAL_MS = 50;
 
 const USAGE = `Usage: corosync-blackbox [-l pidfile] [-s statedir] [-h] [FILE]
-     Asks the daemon for its flight data and prints them, or prints FILE.
+     Prints the running daemon's flight data, or the dump in FILE.
      -l  -  Pid file of the daemon (${DEFAULT_PID_FILE}).
      -s  -  State directory of the daemon (${DEFAULT_STATE_DIRECTORY}).
      -h  -  Print basic usage.
@@ -42,13 +42,13 @@ export interface BlackboxIo {
 
 /**
  * corosync-blackbox: prints the flight recorder of a running daemon, or of one that has ended (spec config 12.6).
- * @param words the command line after the program's name
+ * @param args the command line after the program's name
  * @returns the exit code; if the daemon has left no dump, this is 0 as in C, or 1 with `--json`
  */
-export async function runBlackbox(words: readonly string[], io: BlackboxIo): Promise<number> {
+export async function runBlackbox(args: readonly string[], io: BlackboxIo): Promise<number> {
   let pidFile = DEFAULT_PID_FILE;
   let stateDirectory = DEFAULT_STATE_DIRECTORY;
-  const { options, operands } = getopt(PROGRAM, words, SYNTAX);
+  const { options, operands } = getopt(PROGRAM, args, SYNTAX);
   const json = options.some(({ option }) => option === "json");
   for (const { option, argument, error } of options) {
     if (error !== null) {
@@ -80,25 +80,25 @@ async function requestFlightData(pidFile: string, link: string, io: BlackboxIo):
     if (isCProgram(pid)) await io.setKey(DUMP_KEY, String(Date.now()), AbortSignal.timeout(io.answerMs));
     else io.signal(pid, "SIGUSR2");
   } catch (error) {
-    io.stderr(`Can't ask the daemon of ${pidFile} for its flight data: ${strerrorWithNumber(error)}\n`);
+    io.stderr(`Cannot request flight data from the daemon in ${pidFile}: ${strerrorWithNumber(error)}\n`);
     return;
   }
-  for (let waitedMs = 0; waitedMs < io.answerMs; waitedMs += LOOK_INTERVAL_MS) {
+  for (let waitedMs = 0; waitedMs < io.answerMs; waitedMs += POLL_INTERVAL_MS) {
     const now = linkState(link);
     // The C daemon removes the old link before it makes the new one.
     if (now !== before && now !== "") return;
-    await delay(LOOK_INTERVAL_MS);
+    await delay(POLL_INTERVAL_MS);
   }
-  io.stderr(`The daemon of ${pidFile} has written nothing to ${link}\n`);
+  io.stderr(`Timed out waiting for the daemon in ${pidFile} to write ${link}\n`);
 }
 
 /** @throws when the pid file is unreadable or names no running daemon */
 function daemonPid(pidFile: string): number {
   const text = readFileSync(pidFile, "latin1");
   const pid = /^\d{1,10}\n?$/.test(text) ? Number.parseInt(text, 10) : 0;
-  if (pid === 0) throw new Error("it holds no pid");
+  if (pid === 0) throw new Error("the file contains no pid");
   // The signal ends programs that do not expect it.
-  if (commandName(pid) !== "corosync") throw new Error(`process ${pid} is no corosync`);
+  if (commandName(pid) !== "corosync") throw new Error(`process ${pid} is not corosync`);
   return pid;
 }
 
@@ -119,7 +119,8 @@ function linkState(path: string): string {
 /** @throws the file system's error, or FlightDataError for a file that is too large to be a dump */
 function readBounded(path: string): Uint8Array {
   const size = statSync(path).size;
-  if (size > MAX_FILE_BYTES) throw new FlightDataError(`${size} bytes are too many`);
+  if (size > MAX_FILE_BYTES)
+    throw new FlightDataError(`the file has ${size} bytes, but the limit is ${MAX_FILE_BYTES}`);
   return readFileSync(path);
 }
 

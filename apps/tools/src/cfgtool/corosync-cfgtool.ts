@@ -70,11 +70,11 @@ interface CfgtoolOptions {
 
 /**
  * corosync-cfgtool: shows and changes what the daemon of this node does (spec config 12.1).
- * @param words the command line after the program's name
+ * @param args the command line after the program's name
  * @returns the exit code
  */
-export async function runCfgtool(words: readonly string[], io: CfgtoolIo): Promise<number> {
-  const { options } = getopt(PROGRAM, words, SYNTAX);
+export async function runCfgtool(args: readonly string[], io: CfgtoolIo): Promise<number> {
+  const { options } = getopt(PROGRAM, args, SYNTAX);
   const json = options.some(({ option }) => option === "json");
   try {
     return await perform(readOptions(options, json), io);
@@ -94,8 +94,8 @@ async function perform(options: CfgtoolOptions, io: CfgtoolIo): Promise<number> 
   if (!options.json) io.stdout(firstLine(options));
   const cluster = await io.connect().catch((error: unknown) => {
     if (!(error instanceof CsError)) throw error;
-    const inWords = options.action === "R" || options.action === "L";
-    const which = inWords ? error.code : error.number;
+    const byName = options.action === "R" || options.action === "L";
+    const which = byName ? error.code : error.number;
     throw new ToolFailure(`Could not initialize corosync configuration API error ${which}`, error.code);
   });
   try {
@@ -233,7 +233,7 @@ async function addresses(cluster: Cluster, { nodeId, json }: CfgtoolOptions, io:
 async function shutDown(cluster: Cluster, { force, json }: CfgtoolOptions, io: CfgtoolIo): Promise<number> {
   if (!json) io.stdout("Shutting down corosync\n");
   await attempt(
-    () => shutDownPatiently(cluster, force, io),
+    () => shutDownWithRetries(cluster, force, io),
     ({ number }) => `Could not shutdown (error = ${number})`,
     () => (json ? 1 : 0),
   );
@@ -241,7 +241,7 @@ async function shutDown(cluster: Cluster, { force, json }: CfgtoolOptions, io: C
   return 0;
 }
 
-async function shutDownPatiently(cluster: Cluster, force: boolean, io: CfgtoolIo): Promise<void> {
+async function shutDownWithRetries(cluster: Cluster, force: boolean, io: CfgtoolIo): Promise<void> {
   for (let count = 1; ; count++) {
     try {
       return await awaitRing(
@@ -249,10 +249,10 @@ async function shutDownPatiently(cluster: Cluster, force: boolean, io: CfgtoolIo
         io.waitFor,
       );
     } catch (error) {
-      const putOff = error instanceof CsError && error.code === "CS_ERR_TRY_AGAIN";
-      if (!putOff || count === SHUTDOWN_ATTEMPTS) throw error;
+      const isPostponed = error instanceof CsError && error.code === "CS_ERR_TRY_AGAIN";
+      if (!isPostponed || count === SHUTDOWN_ATTEMPTS) throw error;
     }
-    io.waitFor("a program that puts off the shutdown");
+    io.waitFor("a client that is delaying the shutdown");
     await io.pause(SHUTDOWN_PAUSE_MS);
   }
 }
@@ -263,14 +263,14 @@ async function shutDownPatiently(cluster: Cluster, force: boolean, io: CfgtoolIo
  */
 async function attempt<T>(
   ask: () => Promise<T>,
-  words: (error: CsError) => string,
+  message: (error: CsError) => string,
   exitCode: (error: CsError) => number = () => 1,
 ): Promise<T> {
   try {
     return await ask();
   } catch (error) {
     if (!(error instanceof CsError)) throw error;
-    throw new ToolFailure(words(error), error.code, exitCode(error));
+    throw new ToolFailure(message(error), error.code, exitCode(error));
   }
 }
 

@@ -4,18 +4,18 @@ import { describe, expect, it } from "vitest";
 import { awaitRing } from "./ring-timeout.ts";
 
 describe("awaitRing", () => {
-  it("says what is waited for, and ends", async () => {
-    const told: (string | null)[] = [];
+  it("shows a waiting indicator and times out", async () => {
+    const reported: (string | null)[] = [];
     const never = async (signal: AbortSignal) => {
       await once(signal, "abort");
       signal.throwIfAborted();
     };
-    const waiting = awaitRing(never, (what) => told.push(what), 50);
+    const waiting = awaitRing(never, (what) => reported.push(what), 50);
     await expect(waiting).rejects.toMatchObject({ code: "CS_ERR_TIMEOUT" });
-    expect(told).toEqual([expect.stringContaining("the ring"), null]);
+    expect(reported).toEqual([expect.stringContaining("the ring"), null]);
   });
 
-  it("hands on answers and refusals that come in time", async () => {
+  it("passes on results and errors that arrive before the timeout", async () => {
     expect(
       await awaitRing(
         async () => 5,

@@ -28,10 +28,10 @@ export interface NodesView {
 
 /**
  * Asks the daemon for the status of all nodes in its nodelist.
- * @param complain receives errors about individual nodes, which are then shown without links
+ * @param warn receives errors about individual nodes, which are then shown without links
  * @throws CsError when the daemon does not answer
  */
-export async function readNodes(cluster: Cluster, complain: (text: string) => void): Promise<NodesView> {
+export async function readNodes(cluster: Cluster, warn: (text: string) => void): Promise<NodesView> {
   const localNodeId = await cluster.cfg.localNodeId();
   const transport = (await textOf(cluster, "totem.transport")) ?? "knet";
   const ids: number[] = [];
@@ -42,7 +42,7 @@ export async function readNodes(cluster: Cluster, complain: (text: string) => vo
   const transports = await linkTransports(cluster, transport);
   const nodes: ToolNode[] = [];
   for (const nodeId of ids) {
-    const { links, ...node } = await statusOf(cluster, nodeId, complain);
+    const { links, ...node } = await statusOf(cluster, nodeId, warn);
     nodes.push({
       nodeId,
       local: nodeId === localNodeId,
@@ -55,16 +55,12 @@ export async function readNodes(cluster: Cluster, complain: (text: string) => vo
   return { localNodeId, transport, nodes };
 }
 
-async function statusOf(
-  cluster: Cluster,
-  nodeId: number,
-  complain: (text: string) => void,
-): Promise<NodeStatus> {
+async function statusOf(cluster: Cluster, nodeId: number, warn: (text: string) => void): Promise<NodeStatus> {
   try {
     return await cluster.cfg.nodeStatus(nodeId);
   } catch (error) {
     if (!(error instanceof CsError)) throw error;
-    complain(`Could not get the node status for nodeid ${nodeId | 0}, the error is: ${error.number}\n`);
+    warn(`Could not get the node status for nodeid ${nodeId | 0}, the error is: ${error.number}\n`);
     const onwire = { minimum: 0, maximum: 0, current: 0 };
     return { nodeId, reachable: false, remote: false, external: false, onwire, links: [] };
   }
@@ -115,17 +111,17 @@ function nodeLines({ nodes, transport }: NodesView): string {
   return nodes
     .filter(({ local, reachable }) => reachable && !local)
     .map(({ nodeId, remote, external, links }) => {
-      const words = `${remote ? " remote" : ""}${external ? " external" : ""}`;
+      const flags = `${remote ? " remote" : ""}${external ? " external" : ""}`;
       const lines = links.filter(({ enabled }) => enabled).map((link) => linkLine(link, arrow));
-      return `nodeid: ${nodeId} reachable${words}\n${lines.join("")}\n`;
+      return `nodeid: ${nodeId} reachable${flags}\n${lines.join("")}\n`;
     })
     .join("");
 }
 
 function linkLine(link: ToolLink, arrow: string): string {
   const { source, destination, connected, dynamicallyConnected, mtuBytes } = link;
-  const words = `enabled${connected ? " connected" : ""}${dynamicallyConnected ? " dynconnected" : ""}`;
-  return `   LINK: ${link.link} ${link.transport} (${source}${arrow}${destination}) ${words} mtu: ${mtuBytes}\n`;
+  const flags = `enabled${connected ? " connected" : ""}${dynamicallyConnected ? " dynconnected" : ""}`;
+  return `   LINK: ${link.link} ${link.transport} (${source}${arrow}${destination}) ${flags} mtu: ${mtuBytes}\n`;
 }
 
 /**
@@ -137,11 +133,11 @@ function linkLines({ nodes, transport }: NodesView, brief: boolean): string {
   const own = isPlainUdp(transport) ? nodes.find(({ local }) => local)?.links[0]?.source : undefined;
   return shown.links
     .filter(({ enabled }) => enabled)
-    .map(({ link, transport: carrier, source }) => {
+    .map(({ link, transport: protocol, source }) => {
       const status = brief
         ? `\tstatus\t= ${nodes.map((node) => digit(node, link)).join("")}\n`
         : `\tstatus:\n${nodes.map((node) => nodeLine(node, link)).join("")}`;
-      return `LINK ID ${link} ${carrier}\n\taddr\t= ${own ?? source}\n${status}`;
+      return `LINK ID ${link} ${protocol}\n\taddr\t= ${own ?? source}\n${status}`;
     })
     .join("");
 }

@@ -27,11 +27,11 @@ export interface CmapctlIo {
 
 /**
  * corosync-cmapctl: shows, changes and tracks keys of the configuration map (spec config 12.2).
- * @param words the command line after the program's name
+ * @param args the command line after the program's name
  * @returns the exit code
  */
-export async function runCmapctl(words: readonly string[], io: CmapctlIo): Promise<number> {
-  const line = getopt("corosync-cmapctl", words, SYNTAX);
+export async function runCmapctl(args: readonly string[], io: CmapctlIo): Promise<number> {
+  const line = getopt("corosync-cmapctl", args, SYNTAX);
   try {
     const command = readCommand(line);
     if (command !== "usage") return await perform(command, io);
@@ -61,7 +61,7 @@ async function perform(command: CmapctlCommand, io: CmapctlIo): Promise<number> 
 
 class Cmapctl {
   /** The first error of a deletion that failed without stopping the command. */
-  #kept: CsErrorName | null = null;
+  #deleteError: CsErrorName | null = null;
 
   constructor(
     readonly map: CmapClient,
@@ -74,33 +74,33 @@ class Cmapctl {
     const { action, json } = this.command;
     if (!json || !CHANGES.includes(action)) return;
     // Without --json the tool exits with 0 here, as in C.
-    if (this.#kept !== null) throw new ToolFailure("", this.#kept);
+    if (this.#deleteError !== null) throw new ToolFailure("", this.#deleteError);
     this.io.stdout(Buffer.from(SUCCESS_JSON));
   }
 
   async #act(): Promise<void> {
-    const { action, words, argument } = this.command;
+    const { action, args, argument } = this.command;
     switch (action) {
       case "list":
-        return this.#list(words);
+        return this.#list(args);
       case "get":
-        for (const key of words) await this.#get(key);
+        for (const key of args) await this.#get(key);
         return;
       case "set":
-        if (words.length < 3) throw invalid("At least 3 parameters are expected for set");
-        return this.#set(words[0]!, words[1]!, words[2]!);
+        if (args.length < 3) throw invalid("At least 3 parameters are expected for set");
+        return this.#set(args[0]!, args[1]!, args[2]!);
       case "delete":
-        for (const key of words) await this.#delete(key);
+        for (const key of args) await this.#delete(key);
         return;
       case "deletePrefix":
-        for (const prefix of words) await this.#deletePrefix(prefix);
+        for (const prefix of args) await this.#deletePrefix(prefix);
         return;
       case "load":
         return this.#load(argument);
       case "clear":
         return this.#set(`stats.clear.${argument}`, "u32", "1");
       default:
-        return this.#track(words, action === "trackPrefix");
+        return this.#track(args, action === "trackPrefix");
     }
   }
 
@@ -117,22 +117,22 @@ class Cmapctl {
   }
 
   async #get(key: string): Promise<void> {
-    const value = await this.#asked(`Can't get key ${key}.`, () => this.map.get(key));
+    const value = await this.#attempt(`Can't get key ${key}.`, () => this.map.get(key));
     this.io.stdout(keyLine(key, value, this.command));
   }
 
-  async #set(key: string, typeWord: string, given: string | Uint8Array): Promise<void> {
-    const type = typeNamed(typeWord);
-    if (type === undefined) throw invalid(`Unknown type ${typeWord}`);
+  async #set(key: string, typeName: string, given: string | Uint8Array): Promise<void> {
+    const type = typeNamed(typeName);
+    if (type === undefined) throw invalid(`Unknown type ${typeName}`);
     const what = `Failed to set key ${key}.`;
     if (type === "str") {
-      await this.#asked(what, () => this.map.set(key, type, given));
+      await this.#attempt(what, () => this.map.set(key, type, given));
       return;
     }
-    const word = typeof given === "string" ? given : new TextDecoder().decode(given);
+    const text = typeof given === "string" ? given : new TextDecoder().decode(given);
     if (type === "bin") {
-      const bytes = await this.#inputFile(word);
-      await this.#asked(what, () => {
+      const bytes = await this.#inputFile(text);
+      await this.#attempt(what, () => {
         // libcmap refuses empty data too, because it is passed a null pointer.
         if (bytes.length === 0) throw new CsError("CS_ERR_INVALID_PARAM", "cmap set");
         return this.map.set(key, type, bytes);
@@ -140,8 +140,8 @@ class Cmapctl {
       return;
     }
     try {
-      const number = readNumber(word, type);
-      await this.#asked(what, () => this.map.set(key, type, number as never));
+      const number = readNumber(text, type);
+      await this.#attempt(what, () => this.map.set(key, type, number as never));
     } catch (error) {
       if (error instanceof ValueError) throw invalid(error.message);
       throw error;
@@ -157,7 +157,7 @@ class Cmapctl {
   }
 
   async #delete(key: string): Promise<void> {
-    await this.#asked(`Can't delete key ${key}.`, () => this.map.delete(key));
+    await this.#attempt(`Can't delete key ${key}.`, () => this.map.delete(key));
   }
 
   /** Deletes a key. On failure, it reports the key and continues. */
@@ -168,7 +168,7 @@ class Cmapctl {
       if (!(error instanceof ToolFailure)) throw error;
       this.io.stderr(`${error.message}\n`);
       if (this.command.json) this.io.stdout(Buffer.from(`${JSON.stringify({ key, error: error.code })}\n`));
-      this.#kept ??= error.code;
+      this.#deleteError ??= error.code;
     }
   }
 
@@ -198,7 +198,7 @@ class Cmapctl {
 
   async #track(keys: readonly string[], prefix: boolean): Promise<void> {
     const what = `Failed to add tracking function.`;
-    const tracking = await this.#asked(what, () => this.map.track(keys, { prefix }));
+    const tracking = await this.#attempt(what, () => this.map.track(keys, { prefix }));
     if (!this.command.json) this.io.stdout(Buffer.from('Type "q" to finish\n'));
     const signal = this.io.quit();
     try {
@@ -231,7 +231,7 @@ class Cmapctl {
   }
 
   /** @throws ToolFailure that begins with `what` and names the error */
-  async #asked<T>(what: string, call: () => Promise<T>): Promise<T> {
+  async #attempt<T>(what: string, call: () => Promise<T>): Promise<T> {
     try {
       return await call();
     } catch (error) {
@@ -242,8 +242,8 @@ class Cmapctl {
 }
 
 /** An error for input that cannot be used. */
-function invalid(words: string): ToolFailure {
-  return new ToolFailure(words, "CS_ERR_INVALID_PARAM");
+function invalid(message: string): ToolFailure {
+  return new ToolFailure(message, "CS_ERR_INVALID_PARAM");
 }
 
 type Tracking = Awaited<ReturnType<CmapClient["track"]>>;

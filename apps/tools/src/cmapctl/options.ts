@@ -22,7 +22,7 @@ export interface CmapctlCommand {
   readonly json: boolean;
   /** The file of `-p`, or the subject of `-C`. */
   readonly argument: string;
-  readonly words: readonly string[];
+  readonly args: readonly string[];
 }
 
 export const SYNTAX = {
@@ -63,7 +63,7 @@ export function readCommand({ options, operands }: CommandLine): CmapctlCommand 
     } else action = ACTIONS[option]!;
   }
   if (operands.length === 0 && !WITHOUT_KEYS.includes(action)) throw failed("Expected key after options");
-  return { action, map, binary: flags.b, quiet: flags.q, json: flags.json, argument, words: operands };
+  return { action, map, binary: flags.b, quiet: flags.q, json: flags.json, argument, args: operands };
 }
 
 function failed(text: string): ToolFailure {

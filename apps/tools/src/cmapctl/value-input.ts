@@ -20,10 +20,10 @@ const RANGES: Readonly<Record<string, readonly [bigint, bigint]>> = {
 /** An invalid value, with the C program's error message. */
 export class ValueError extends Error {}
 
-/** The type that a word names, or undefined. */
-export function typeNamed(word: string): CmapType | undefined {
+/** The type with this name, or undefined. */
+export function typeNamed(input: string): CmapType | undefined {
   const others = ["flt", "dbl", "str", "bin"];
-  return Object.hasOwn(RANGES, word) || others.includes(word) ? (word as CmapType) : undefined;
+  return Object.hasOwn(RANGES, input) || others.includes(input) ? (input as CmapType) : undefined;
 }
 
 /**
@@ -31,14 +31,14 @@ export function typeNamed(word: string): CmapType | undefined {
  * number wraps around when read as unsigned.
  * @throws ValueError
  */
-export function readNumber(word: string, type: Exclude<CmapType, "str" | "bin">): number | bigint {
-  if (type === "flt" || type === "dbl") return readFloat(word, type);
-  const match = INTEGER.exec(word);
-  if (match === null) throw new ValueError(`${word} is not valid ${type} type value`);
+export function readNumber(input: string, type: Exclude<CmapType, "str" | "bin">): number | bigint {
+  if (type === "flt" || type === "dbl") return readFloat(input, type);
+  const match = INTEGER.exec(input);
+  if (match === null) throw new ValueError(`${input} is not valid ${type} type value`);
   const digits = BigInt(match[2]!);
   const number = clamped(match[1] === "-" ? -digits : digits, type.startsWith("u"));
   const [least, most] = RANGES[type]!;
-  if (number < least || number > most) throw new ValueError(`${word} is not valid ${type} integer`);
+  if (number < least || number > most) throw new ValueError(`${input} is not valid ${type} integer`);
   return type === "i64" || type === "u64" ? number : Number(number);
 }
 
@@ -49,12 +49,12 @@ function clamped(number: bigint, unsigned: boolean): bigint {
   return BigInt.asUintN(64, number);
 }
 
-function readFloat(word: string, type: string): number {
-  const hex = HEX_FLOAT.exec(word);
+function readFloat(input: string, type: string): number {
+  const hex = HEX_FLOAT.exec(input);
   if (hex !== null) return hexFloat(hex);
-  const text = FLOAT.exec(word)?.[1]?.toLowerCase();
-  if (text === undefined || /^[ \t\n\v\f\r]*[+-]?0x/i.test(word))
-    throw new ValueError(`${word} is not valid ${type} type value`);
+  const text = FLOAT.exec(input)?.[1]?.toLowerCase();
+  if (text === undefined || /^[ \t\n\v\f\r]*[+-]?0x/i.test(input))
+    throw new ValueError(`${input} is not valid ${type} type value`);
   if (text.includes("nan")) return Number.NaN;
   if (text.includes("inf")) return text.startsWith("-") ? -Infinity : Infinity;
   return Number(text);

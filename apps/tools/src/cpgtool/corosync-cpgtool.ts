@@ -38,11 +38,11 @@ interface CpgtoolOptions {
 
 /**
  * corosync-cpgtool: lists the groups of the cluster and their members (spec config 12.4).
- * @param words the command line after the program's name
+ * @param args the command line after the program's name
  * @returns the exit code
  */
-export async function runCpgtool(words: readonly string[], io: CpgtoolIo): Promise<number> {
-  const found = getopt(PROGRAM, words, SYNTAX).options;
+export async function runCpgtool(args: readonly string[], io: CpgtoolIo): Promise<number> {
+  const found = getopt(PROGRAM, args, SYNTAX).options;
   const json = found.some(({ option }) => option === "json");
   let cluster: Cluster | null = null;
   try {

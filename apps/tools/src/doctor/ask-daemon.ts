@@ -6,7 +6,7 @@ import type { DaemonProcess } from "./host-evidence.ts";
 /** The timeout for the daemon's first answer. */
 const FIRST_ANSWER_MS = 4000;
 /** The total timeout for the remaining requests, of which there are several per node. */
-const PATIENCE_MS = 15_000;
+const REQUESTS_TIMEOUT_MS = 15_000;
 const RECENT_MS = 600_000;
 
 interface Asked {
@@ -17,18 +17,17 @@ interface Asked {
 
 /** Asks this node's daemon, C or ours, for everything it knows about the cluster. */
 export async function askDaemon(process: DaemonProcess | null): Promise<Asked> {
-  let patience = AbortSignal.timeout(FIRST_ANSWER_MS);
+  let signal = AbortSignal.timeout(FIRST_ANSWER_MS);
   let cluster: Cluster | null = null;
   try {
-    cluster = await connect({ waitUntilReady: false, services: ["cmap"], signal: patience });
-    await cluster.cfg.localNodeId(patience);
-    patience = AbortSignal.timeout(PATIENCE_MS);
+    cluster = await connect({ waitUntilReady: false, services: ["cmap"], signal });
+    await cluster.cfg.localNodeId(signal);
+    signal = AbortSignal.timeout(REQUESTS_TIMEOUT_MS);
     const map = new Map<string, CmapValue>();
     for (const prefix of ["totem.", "nodelist.", "quorum.", "runtime.members.", "runtime.config.totem."])
-      for await (const [key, value] of cluster.cmap.entries(prefix, { signal: patience }))
-        map.set(key, value);
-    const state = await readClusterState(cluster, patience);
-    const attempts = await cluster.cmap.statistics.find("stats.srp.continuous_gather", patience);
+      for await (const [key, value] of cluster.cmap.entries(prefix, { signal })) map.set(key, value);
+    const state = await readClusterState(cluster, signal);
+    const attempts = await cluster.cmap.statistics.find("stats.srp.continuous_gather", signal);
     const answers: DaemonAnswers = {
       isWithoutRing: Number(attempts?.value ?? 0) > 0,
       isC: process?.isC === true,
@@ -47,13 +46,13 @@ export async function askDaemon(process: DaemonProcess | null): Promise<Asked> {
       configVersions: ofMembers(map, "config_version", Number),
       clusterName: state.clusterName,
       otherClusterNames: ofMembers(map, "other_cluster_name", String),
-      pausesMs: await pauses(cluster, patience),
+      pausesMs: await pauses(cluster, signal),
       tokenMs: Number(map.get("runtime.config.totem.token")?.value ?? 0),
     };
     return { daemon: { state: "answers", ...answers }, map };
   } catch (error) {
-    if (!patience.aborted && !(error instanceof CsError)) throw error;
-    return { daemon: unanswered(process, patience.aborted ? null : (error as CsError)), map: null };
+    if (!signal.aborted && !(error instanceof CsError)) throw error;
+    return { daemon: unanswered(process, signal.aborted ? null : (error as CsError)), map: null };
   } finally {
     await cluster?.close();
   }

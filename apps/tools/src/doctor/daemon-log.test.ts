@@ -1,16 +1,16 @@
 import { expect, it } from "vitest";
 import { logEvidence } from "./daemon-log.ts";
 
-it("tells nodes that left in order from those that failed, until they are back", () => {
+it("distinguishes nodes that left cleanly from those that failed, until they rejoin", () => {
   const line = (text: string) => `Dec 20 21:55:12 [42] one corosync notice  [TOTEM ] ${text}`;
   const lines = [
     line("A new membership (1.d) was formed. Members left: 3 4"),
     line("Failed to receive the leave message. failed: 4"),
     line("A new membership (1.11) was formed. Members joined: 5 left: 2"),
   ];
-  expect(logEvidence(lines).departures).toEqual({ 2: "in-order", 3: "in-order", 4: "failed" });
+  expect(logEvidence(lines).departures).toEqual({ 2: "clean", 3: "clean", 4: "failed" });
   const back = line("A new membership (1.15) was formed. Members joined: 3 4");
-  expect(logEvidence([...lines, back]).departures).toEqual({ 2: "in-order" });
+  expect(logEvidence([...lines, back]).departures).toEqual({ 2: "clean" });
 });
 
 it("keeps the last errors since the last start", () => {

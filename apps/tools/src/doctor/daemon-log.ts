@@ -41,7 +41,7 @@ function tail(file: string): readonly string[] {
 
 /** Extracts evidence from log lines, which have the same form in both daemons. */
 export function logEvidence(lines: readonly string[]): LogEvidence {
-  const departures: Record<string, "in-order" | "failed"> = {};
+  const departures: Record<string, "clean" | "failed"> = {};
   let lastErrors: string[] = [];
   for (const line of lines) {
     const change =
@@ -49,7 +49,7 @@ export function logEvidence(lines: readonly string[]): LogEvidence {
         line,
       );
     for (const nodeId of numbers(change?.[1])) delete departures[nodeId];
-    for (const nodeId of numbers(change?.[2])) departures[nodeId] = "in-order";
+    for (const nodeId of numbers(change?.[2])) departures[nodeId] = "clean";
     const failed = /Failed to receive the leave message\. failed:((?: \d+)+)/.exec(line);
     for (const nodeId of numbers(failed?.[1])) departures[nodeId] = "failed";
     if (/Corosync Cluster Engine.*(starting up|started and ready)/.test(line)) lastErrors = [];

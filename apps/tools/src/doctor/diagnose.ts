@@ -8,7 +8,7 @@ import { causesInVotes } from "./vote-causes.ts";
 
 export interface Diagnosis {
   /** The verdict is `unknown` if there is too little evidence to decide. */
-  readonly verdict: "well" | "problem" | "unknown";
+  readonly verdict: "healthy" | "problem" | "unknown";
   /** The causes, most likely first, with problems before advice. */
   readonly causes: readonly Cause[];
 }
@@ -17,7 +17,7 @@ export interface Diagnosis {
 export function diagnose(evidence: Evidence): Diagnosis {
   const { daemon } = evidence;
   if (daemon.state === "refuses") {
-    const text = "The daemon runs and does not let this user ask it.";
+    const text = "The daemon is running, but denies this user access.";
     const commands = [here("sudo corosync-doctor")];
     const cause: Cause = {
       name: "access-refused",
@@ -34,20 +34,20 @@ export function diagnose(evidence: Evidence): Diagnosis {
     ...causesBetweenNodes(evidence),
     ...causesInVotes(evidence),
   ];
-  const place = ({ name, severity }: Cause) =>
+  const rank = ({ name, severity }: Cause) =>
     CAUSES.indexOf(name) + (severity === "advice" ? CAUSES.length : 0);
-  causes.sort((a, b) => place(a) - place(b));
+  causes.sort((a, b) => rank(a) - rank(b));
   const hasProblem = causes.some(({ severity }) => severity === "problem");
-  return { verdict: hasProblem ? "problem" : "well", causes };
+  return { verdict: hasProblem ? "problem" : "healthy", causes };
 }
 
 /**
  * Whether there are signs of a fault that the diagnosis does not explain. A daemon notices a new firewall rule only
  * after some seconds, and a few lost packets look like lateness, or like a path that drops large ones.
  */
-export function deservesSecondLook(evidence: Evidence): boolean {
+export function needsSecondPass(evidence: Evidence): boolean {
   const { verdict, causes } = diagnose(evidence);
-  if (verdict !== "well" && causes[0]?.name !== "large-packets") return false;
+  if (verdict !== "healthy" && causes[0]?.name !== "large-packets") return false;
   return (
     evidence.host.dropRules.length > 0 ||
     peerLinks(evidence).some(({ traffic }) => traffic !== null && traffic.received.pongs < traffic.sent.pings)

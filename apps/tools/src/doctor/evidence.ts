@@ -23,7 +23,7 @@ export interface Evidence {
 export interface FileFinding {
   readonly severity: "error" | "warning" | "note";
   /** `FILE:LINE`, or the file alone. */
-  readonly place: string;
+  readonly location: string;
   readonly key: string | null;
   readonly text: string;
   readonly reason: string;
@@ -70,7 +70,7 @@ export interface HostEvidence {
   readonly interfaces: readonly HostInterface[];
   /** The local firewall rules that drop UDP packets for the cluster's ports, as iptables or nft prints them. */
   readonly dropRules: readonly DropRule[];
-  /** Why the daemon can not write to its state directory, or null. */
+  /** Why the daemon cannot write to its state directory, or null. */
   readonly stateDirectoryFault: string | null;
   /** Whether the clock is synchronized, or null if that is unknown. */
   readonly clockSynchronised: boolean | null;
@@ -110,7 +110,7 @@ export interface DaemonAnswers {
   readonly configVersions: Readonly<Record<string, number>>;
   /** The cluster name that the daemon runs with. It is empty if not set. */
   readonly clusterName: string;
-  /** The cluster names of the members that have told a different one, by node id. C nodes tell none. */
+  /** The cluster names of the members that report a different one, by node id. C nodes report none. */
   readonly otherClusterNames: Readonly<Record<string, string>>;
   readonly tokenMs: number;
   /** The lengths of the daemon's scheduling pauses in the last ten minutes, in ms. */
@@ -135,7 +135,7 @@ export interface SeenNode {
 /** The evidence from the end of the daemon's log. */
 export interface LogEvidence {
   /** How each node that is still absent left, by node id. */
-  readonly departures: Readonly<Record<string, "in-order" | "failed">>;
+  readonly departures: Readonly<Record<string, "clean" | "failed">>;
   /** The most recent errors since the daemon last started. */
   readonly lastErrors: readonly string[];
 }
@@ -170,13 +170,13 @@ export interface Packets {
   readonly kinds: readonly PacketKind[];
 }
 
-/** A packet's protocol and encryption. `sealed` is `as-configured`, or says what differs. */
+/** A packet's protocol and encryption. `crypto` is `as-configured`, or says what differs. */
 export type PacketKind =
-  | { readonly speaks: "knet" | "totem"; readonly sealed: "as-configured" | "not" }
-  /** The packet opens with our key, but with the cipher and hash named in `sealed`. */
-  | { readonly speaks: "knet" | "totem"; readonly sealed: string }
+  | { readonly protocol: "knet" | "totem"; readonly crypto: "as-configured" | "none" }
+  /** The packet opens with our key, but with the cipher and hash named in `crypto`. */
+  | { readonly protocol: "knet" | "totem"; readonly crypto: string }
   /** The packet uses another key, or is not a cluster packet. */
-  | { readonly speaks: "unknown"; readonly sealed: "unreadable" };
+  | { readonly protocol: "unknown"; readonly crypto: "unreadable" };
 
 export interface Probe {
   /** Whether the machine answered, the network reported it as unreachable, or nothing came back. */

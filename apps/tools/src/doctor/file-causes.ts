@@ -2,7 +2,7 @@ import { type Cause, here, there } from "./cause.ts";
 import type { DaemonAnswers, Evidence, FileFinding } from "./evidence.ts";
 
 /** The shortest advisable token timeout per node. With less, a busy machine is mistaken for a dead one. */
-const TOKEN_MS_A_NODE = 100;
+const TOKEN_MS_PER_NODE = 100;
 
 /** Finds faults in corosync.conf, in the key, and in the daemon's running configuration. */
 export function causesInFile({ file, daemon }: Evidence): readonly Cause[] {
@@ -12,8 +12,8 @@ export function causesInFile({ file, daemon }: Evidence): readonly Cause[] {
   const errors = file.findings.filter(({ severity }) => severity === "error");
   if (errors.length > 0) {
     const what = runs
-      ? "The daemon runs, but it will not start again, nor reload: its configuration is wrong."
-      : "The daemon can not start: its configuration is wrong.";
+      ? "The daemon is running, but cannot reload or restart because its configuration is invalid."
+      : "The daemon cannot start because its configuration is invalid.";
     causes.push({
       name: runs ? "file-refused" : "file-error",
       severity: "problem",
@@ -39,7 +39,7 @@ export function causesInFile({ file, daemon }: Evidence): readonly Cause[] {
       name: "key-file",
       severity: "advice",
       text: file.keyWarning,
-      evidence: ["Whoever reads the key can join the cluster, and read all that its nodes say."],
+      evidence: ["Anyone who can read the key can join the cluster and decrypt its traffic."],
       commands: [here(`chmod 400 ${/^Authkey (\S+)/.exec(file.keyWarning)?.[1] ?? "/etc/corosync/authkey"}`)],
     });
   if (daemon.state !== "answers") return causes;
@@ -50,8 +50,8 @@ export function causesInFile({ file, daemon }: Evidence): readonly Cause[] {
     causes.push({
       name: "not-loaded",
       severity: "advice",
-      text: `${file.path} has changed since the daemon has read it.`,
-      evidence: [`Other values, or none, are in force for ${notLoaded.slice(0, 8).join(", ")}.`],
+      text: `${file.path} has changed since the daemon loaded it.`,
+      evidence: [`These keys differ from the running configuration: ${notLoaded.slice(0, 8).join(", ")}.`],
       commands: [here("corosync-cfgtool -R")],
     });
   causes.push(...otherClusterNames(daemon, file.path));
@@ -65,13 +65,13 @@ export function causesInFile({ file, daemon }: Evidence): readonly Cause[] {
       commands: [here("corosync-cfgtool -R")],
     });
   const nodeCount = daemon.nodes.length;
-  if (daemon.tokenMs > 0 && daemon.tokenMs < TOKEN_MS_A_NODE * nodeCount)
+  if (daemon.tokenMs > 0 && daemon.tokenMs < TOKEN_MS_PER_NODE * nodeCount)
     causes.push({
       name: "token-short",
       severity: "advice",
-      text: `The token timeout of ${daemon.tokenMs} ms is short for ${nodeCount} nodes: a busy machine passes for a dead one.`,
-      evidence: ["Corosync's own value is 3000 ms for two nodes, and 650 ms more for each further one."],
-      commands: [here(`editor ${file.path}   # leave out totem.token, or raise it`)],
+      text: `The token timeout of ${daemon.tokenMs} ms is too short for ${nodeCount} nodes: a busy machine may be mistaken for a failed one.`,
+      evidence: ["The default is 3000 ms for two nodes, plus 650 ms for each additional node."],
+      commands: [here(`editor ${file.path}   # remove or increase totem.token`)],
     });
   return causes;
 }
@@ -79,7 +79,9 @@ export function causesInFile({ file, daemon }: Evidence): readonly Cause[] {
 function otherClusterNames(daemon: DaemonAnswers, path: string): readonly Cause[] {
   const others = Object.entries(daemon.otherClusterNames);
   if (others.length === 0) return [];
-  const told = others.map(([nodeId, name]) => `Node ${nodeId} has the cluster name ${JSON.stringify(name)}`);
+  const reports = others.map(
+    ([nodeId, name]) => `Node ${nodeId} has the cluster name ${JSON.stringify(name)}`,
+  );
   const [nodeId, name] = others[0]!;
   const memberCount = daemon.nodes.filter(({ isMember }) => isMember).length;
   const isOutvoted = others.filter(([, other]) => other === name).length > memberCount / 2;
@@ -88,9 +90,9 @@ function otherClusterNames(daemon: DaemonAnswers, path: string): readonly Cause[
     {
       name: "other-cluster-name",
       severity: "problem",
-      text: `${told[0]}, and this node has ${JSON.stringify(daemon.clusterName)}: do they belong to the same cluster?`,
+      text: `${reports[0]}, but this node has ${JSON.stringify(daemon.clusterName)}. Check that they belong to the same cluster.`,
       evidence: [
-        ...told.map((text) => `${text} and is a member of this ring.`),
+        ...reports.map((text) => `${text} and is a member of this ring.`),
         "A different name does not keep a node out, and a reload cannot change the name.",
       ],
       commands: lines.map((line) => (isOutvoted ? here(line) : there(Number(nodeId), line))),
@@ -98,11 +100,11 @@ function otherClusterNames(daemon: DaemonAnswers, path: string): readonly Cause[
   ];
 }
 
-function sentence({ place, text }: FileFinding): string {
-  return `${place}: ${text.replace(/\.$/, "")}.`;
+function sentence({ location, text }: FileFinding): string {
+  return `${location}: ${text.replace(/\.$/, "")}.`;
 }
 
-function findingText({ place, text, reason, suggestion }: FileFinding): string {
-  const perhaps = suggestion === null ? "" : ` Perhaps: ${suggestion}`;
-  return `${place}: ${text.replace(/\.$/, "")}. ${reason}${perhaps}`;
+function findingText({ location, text, reason, suggestion }: FileFinding): string {
+  const hint = suggestion === null ? "" : ` Suggestion: ${suggestion}`;
+  return `${location}: ${text.replace(/\.$/, "")}. ${reason}${hint}`;
 }

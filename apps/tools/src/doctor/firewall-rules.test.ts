@@ -60,7 +60,7 @@ describe("nft list ruleset", () => {
     ]);
   });
 
-  it("finds a policy unless a rule lets the cluster in", () => {
+  it("reports a drop policy unless a rule accepts the cluster's packets", () => {
     expect(table("drop", "tcp dport 22 accept")).toEqual(["in: inet filter input: policy drop"]);
     expect(table("drop", "udp dport { 5404-5412 } accept")).toEqual([]);
   });

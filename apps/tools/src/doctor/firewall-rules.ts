@@ -40,8 +40,8 @@ export function iptablesDrops(listing: string, ports: readonly number[]): readon
   return drops(chains, ports);
 }
 
-function iptablesRule(table: string, text: string, words: string): Rule {
-  const target = / ?-[jg] (\S+)/.exec(words)?.[1] ?? "";
+function iptablesRule(table: string, text: string, options: string): Rule {
+  const target = / ?-[jg] (\S+)/.exec(options)?.[1] ?? "";
   const verdict = DROPPING.has(target)
     ? "drop"
     : target === "ACCEPT"
@@ -49,14 +49,14 @@ function iptablesRule(table: string, text: string, words: string): Rule {
       : target === "RETURN"
         ? "return"
         : { jump: `${table} ${target}` };
-  const protocol = /(! )?-p (\S+)/.exec(words);
-  const wanted = /(! )?--dports? (\S+)/.exec(words);
+  const protocol = /(! )?-p (\S+)/.exec(options);
+  const wanted = /(! )?--dports? (\S+)/.exec(options);
   const isOther =
     (protocol !== null && (protocol[1] === undefined) !== ["udp", "all"].includes(protocol[2]!)) ||
-    (/--state|--ctstate/.test(words) && !/NEW/.test(words)) ||
-    / -i lo\b| -o lo\b/.test(` ${words}`) ||
-    /--sports? |--icmp/.test(words);
-  const isPartial = /(^| )(-s|-d|-i|-o|-m (?!udp|multiport|comment|conntrack|state))\b/.test(words);
+    (/--state|--ctstate/.test(options) && !/NEW/.test(options)) ||
+    / -i lo\b| -o lo\b/.test(` ${options}`) ||
+    /--sports? |--icmp/.test(options);
+  const isPartial = /(^| )(-s|-d|-i|-o|-m (?!udp|multiport|comment|conntrack|state))\b/.test(options);
   return {
     text,
     verdict,
@@ -150,7 +150,7 @@ function walk(
   port: number,
   found: string[],
   depth: number,
-): "decided" | "goes on" {
+): "decided" | "continue" {
   for (const { text, applies, verdict } of rules) {
     const how = applies(port);
     if (how === "never" || verdict === null) continue;
@@ -166,7 +166,7 @@ function walk(
     }
     if (verdict === "drop") found.push(text);
     // A rule that accepts some packets is taken to mean those of the cluster's nodes.
-    if (verdict === "accept" || how === "always") return verdict === "return" ? "goes on" : "decided";
+    if (verdict === "accept" || how === "always") return verdict === "return" ? "continue" : "decided";
   }
-  return "goes on";
+  return "continue";
 }

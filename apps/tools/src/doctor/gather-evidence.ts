@@ -69,7 +69,7 @@ export async function gatherEvidence(
     unknown.push("whether the other nodes have the same cluster name: C Corosync does not compare it");
   const isRoot = geteuid?.() === 0;
   if (!isRoot && findings.some(({ text }) => text.includes(DENIED)))
-    unknown.push("whether the configuration is right: this user can not read all that it names");
+    unknown.push("whether the configuration is valid: this user cannot read all the files that it refers to");
   const fileEvidence: FileEvidence = {
     path: file,
     findings: findings.map(fileFinding).filter(({ text }) => isRoot || !text.includes(DENIED)),
@@ -84,10 +84,10 @@ export async function gatherEvidence(
 export function configurationFile(process: DaemonProcess | null): string | null {
   if (process === null) return null;
   try {
-    const words = readFileSync(`/proc/${process.pid}/cmdline`, "utf8").split("\0");
-    const at = words.indexOf("-c");
+    const args = readFileSync(`/proc/${process.pid}/cmdline`, "utf8").split("\0");
+    const at = args.indexOf("-c");
     // Our daemon replaces its command line with a title, which is a single word.
-    const path = at === -1 ? /^corosync -c (.+)/.exec(words[0]!)?.[1] : words[at + 1];
+    const path = at === -1 ? /^corosync -c (.+)/.exec(args[0]!)?.[1] : args[at + 1];
     if (path === undefined) return null;
     return isAbsolute(path) ? path : resolve(startDirectory(process.pid) ?? ".", path);
   } catch {
@@ -97,7 +97,7 @@ export function configurationFile(process: DaemonProcess | null): string | null 
 
 /**
  * Returns the directory in which a shell started the daemon, or null if that is unknown. The daemon's working
- * directory does not tell, because it has changed into its state directory since.
+ * directory is no help, because the daemon changes to its state directory.
  */
 function startDirectory(pid: number): string | null {
   try {
@@ -113,7 +113,7 @@ function logFile({ cmap }: Configuration): string | null {
 }
 
 function fileFinding({ severity, file, line, key, text, reason, suggestion }: Finding) {
-  return { severity, place: line === null ? file : `${file}:${line}`, key, text, reason, suggestion };
+  return { severity, location: line === null ? file : `${file}:${line}`, key, text, reason, suggestion };
 }
 
 function settingsOf(configuration: Configuration): Settings {

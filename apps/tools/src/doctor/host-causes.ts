@@ -12,47 +12,47 @@ export function causesOnHost(evidence: Evidence): readonly Cause[] {
   if (daemon.state === "absent")
     problem(
       "daemon-absent",
-      "No Corosync daemon runs on this node.",
+      "No Corosync daemon is running on this node.",
       [daemon.reason, ...(log?.lastErrors ?? [])],
-      "systemctl start corosync   # its last words: journalctl -u corosync -n 20",
+      "systemctl start corosync   # to see why it stopped: journalctl -u corosync -n 20",
     );
   if (daemon.state === "silent" && daemon.stopped)
     problem(
       "daemon-stopped",
-      "Somebody has stopped the daemon's process: it runs, but does nothing.",
+      "The daemon's process is suspended.",
       [`Process ${daemon.pid} is in state T.`],
       `kill -CONT ${daemon.pid}`,
     );
   else if (daemon.state === "silent")
     problem(
       "daemon-silent",
-      "The daemon runs, but does not answer.",
-      [`Process ${daemon.pid ?? "unknown"} has not answered within some seconds.`],
+      "The daemon is running, but does not respond.",
+      [`Process ${daemon.pid ?? "unknown"} did not respond before the timeout.`],
       "journalctl -u corosync -n 50",
     );
   if (host.stateDirectoryFault !== null)
     problem(
       "state-directory",
-      `The daemon can not write to its state directory: ${host.stateDirectoryFault}. Without it no ring can be formed.`,
-      ["It keeps the number of its last ring there."],
+      `The daemon cannot write to its state directory: ${host.stateDirectoryFault}. It cannot form a ring until this is fixed.`,
+      ["The daemon stores its ring sequence number there."],
       "df -h /var/lib/corosync; df -i /var/lib/corosync",
     );
-  causes.push(...ofAddresses(evidence));
+  causes.push(...addressCauses(evidence));
   if (host.clockSynchronised === false)
     causes.push({
       name: "clock",
       severity: "advice",
-      text: "This machine's clock is not synchronised. Corosync does not need it, but the logs of its nodes can not be compared.",
-      evidence: ["timedatectl says: NTPSynchronized=no"],
+      text: "This machine's clock is not synchronised. Corosync still works, but the timestamps in the nodes' logs cannot be compared.",
+      evidence: ["timedatectl reports NTPSynchronized=no"],
       commands: [here("timedatectl set-ntp true")],
     });
   if (daemon.state === "answers" && daemon.pausesMs.length > 0)
     causes.push({
       name: "scheduling",
       severity: "advice",
-      text: `This machine is too busy: the daemon could not run for up to ${Math.max(...daemon.pausesMs)} ms.`,
+      text: `This machine is overloaded: the daemon was not scheduled for up to ${Math.max(...daemon.pausesMs)} ms.`,
       evidence: [
-        `That happened ${daemon.pausesMs.length} times in ten minutes; after ${daemon.tokenMs} ms the others give this node up.`,
+        `Pauses in the last ten minutes: ${daemon.pausesMs.length}. The token timeout is ${daemon.tokenMs} ms.`,
       ],
       commands: [here("corosync-cmapctl -m stats -g stats.schedmiss.0.delay; top -b -n 1 | head -20")],
     });
@@ -60,14 +60,14 @@ export function causesOnHost(evidence: Evidence): readonly Cause[] {
   if (settings !== null && host.dropRules.length > 0 && peerLinks(evidence).some(isBroken))
     problem(
       "firewall-here",
-      `This machine's firewall drops packets of the cluster: UDP port ${[...new Set(host.dropRules.map(({ port }) => port))].join(", ")}.`,
+      `This machine's firewall drops cluster packets on UDP port ${[...new Set(host.dropRules.map(({ port }) => port))].join(", ")}.`,
       host.dropRules.map(({ direction, rule }) => `${direction === "in" ? "Incoming" : "Outgoing"}: ${rule}`),
-      openingLine(host.dropRules[0]!),
+      allowCommand(host.dropRules[0]!),
     );
   return causes;
 }
 
-function ofAddresses({ host, file }: Evidence): readonly Cause[] {
+function addressCauses({ host, file }: Evidence): readonly Cause[] {
   const { settings } = file;
   if (settings === null) return [];
   return settings.links.flatMap(({ link, localAddress, members }): Cause[] => {
@@ -83,7 +83,7 @@ function ofAddresses({ host, file }: Evidence): readonly Cause[] {
           severity,
           text: `On link ${link} this node has the address ${localAddress}, which no other machine can reach.`,
           evidence: [
-            "The name in the nodelist means this address here: see /etc/hosts, where Debian puts 127.0.1.1.",
+            "The name in the nodelist resolves to this address. Check /etc/hosts: Debian maps the host name to 127.0.1.1.",
           ],
           commands: [here(`getent ahosts $(hostname); editor /etc/hosts ${file.path}`)],
         },
@@ -105,8 +105,8 @@ function ofAddresses({ host, file }: Evidence): readonly Cause[] {
       {
         name: "interface-down",
         severity,
-        text: `The interface ${found.name} is down, which has this node's address ${localAddress} on link ${link}.`,
-        evidence: [`ip says so of ${found.name}.`],
+        text: `Interface ${found.name} is down. It has this node's address on link ${link}, ${localAddress}.`,
+        evidence: [`"ip address" shows that ${found.name} is disabled or has no carrier.`],
         commands: [here(`ip link set ${found.name} up`)],
       },
     ];
@@ -117,7 +117,7 @@ function isLoopback(address: string): boolean {
   return address.startsWith("127.") || address === "::1";
 }
 
-function openingLine({ direction, port, rule }: DropRule): string {
+function allowCommand({ direction, port, rule }: DropRule): string {
   if (rule.startsWith("-A ")) return `iptables ${rule.replace("-A", "-D")}`;
   if (rule.startsWith("-P "))
     return `iptables -I ${direction === "in" ? "INPUT" : "OUTPUT"} -p udp --dport ${port} -j ACCEPT`;

@@ -9,7 +9,7 @@ import { iptablesDrops, nftDrops } from "./firewall-rules.ts";
 
 const LIMIT_MS = 3000;
 
-/** Gathers the facts about this machine. @param unknown is told about each fact that cannot be read */
+/** Gathers the facts about this machine. @param unknown is called for each fact that cannot be read */
 export async function readHost(
   ports: readonly number[],
   stateDirectory: string,
@@ -21,7 +21,7 @@ export async function readHost(
     output("timedatectl", ["show", "--property=NTPSynchronized", "--value"]),
   ]);
   if (dropRules === null)
-    unknown("the rules of this machine's firewall: neither nft nor iptables-save shows them");
+    unknown("the rules of this machine's firewall: neither nft nor iptables-save could list them");
   return {
     interfaces,
     dropRules: dropRules ?? [],
@@ -81,7 +81,7 @@ function stateDirectoryFault(directory: string): string | null {
     accessSync(directory, constants.W_OK);
     const { bavail, bfree, files, ffree } = statfsSync(directory);
     if (bavail === 0 && bfree === 0) return "its file system is full";
-    return files > 0 && ffree === 0 ? "its file system has no room for further files" : null;
+    return files > 0 && ffree === 0 ? "its file system has no free inodes" : null;
   } catch (error) {
     // If this user is not root, a denied access says nothing about the daemon's permissions.
     const { code } = error as NodeJS.ErrnoException;

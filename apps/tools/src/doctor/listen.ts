@@ -19,10 +19,10 @@ export async function listen(
   unknown: string[],
 ): Promise<Traffic | null> {
   const why = (reason: string) => {
-    unknown.push(`what comes from the other nodes: ${reason}`);
+    unknown.push(`the traffic from the other nodes: ${reason}`);
     return null;
   };
-  let reason = "the system has no such interface";
+  let reason = "this system does not support packet capture";
   const native = await loadNative((text) => {
     reason = text;
   });
@@ -31,7 +31,7 @@ export async function listen(
     if (native === null || native.openPacketTap === null) return why(reason);
     tap = native.openPacketTap();
   } catch (error) {
-    return why(`only root may listen (${(error as NodeJS.ErrnoException).code})`);
+    return why(`packet capture requires root (${(error as NodeJS.ErrnoException).code})`);
   }
   try {
     const reader = new PacketReader({ cipher, hash, key });

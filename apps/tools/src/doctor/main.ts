@@ -1,23 +1,23 @@
 import { parseArgs } from "node:util";
 import { failureJson } from "../tool-failure.ts";
 import { showsColour, toolStreams } from "../tool-streams.ts";
-import { deservesSecondLook, diagnose } from "./diagnose.ts";
+import { diagnose, needsSecondPass } from "./diagnose.ts";
 import { gatherEvidence } from "./gather-evidence.ts";
 import { reportJson, reportText } from "./report.ts";
 
 const USAGE = `Usage: corosync-doctor [--all] [--json] [-c FILE]
 
-Finds out whether the cluster of this node is well, and if not, why and what to do. It changes nothing.
+Checks the health of this node's cluster, and suggests a fix for each problem. It changes nothing.
 
-  -a, --all          tell of every cause what shows it, and not of the first alone
+  -a, --all          show the evidence for every cause, not only the first
       --json         print verdict, causes and evidence as JSON
-  -c, --config FILE  corosync.conf, unless it is the one of the running daemon
-  -h, --help         print this
+  -c, --config FILE  the configuration file (default: the running daemon's)
+  -h, --help         print this help
 
-Exit status: 0 the cluster is well, 1 it is not, 2 it can not be told.
+Exit status: 0 if the cluster is healthy, 1 if it is unhealthy, 2 if its health is unknown.
 `;
 
-const EXIT = { well: 0, problem: 1, unknown: 2 } as const;
+const EXIT = { healthy: 0, problem: 1, unknown: 2 } as const;
 
 const streams = toolStreams();
 run().then((exitCode) => {
@@ -44,9 +44,9 @@ async function run(): Promise<number> {
     streams.stdout(USAGE);
     return 0;
   }
-  const look = () => gatherEvidence(values.config ?? null, streams.waitFor);
-  const first = await look();
-  const evidence = deservesSecondLook(first) ? await look() : first;
+  const gather = () => gatherEvidence(values.config ?? null, streams.waitFor);
+  const first = await gather();
+  const evidence = needsSecondPass(first) ? await gather() : first;
   const diagnosis = diagnose(evidence);
   const style = { all: values.all === true, colour: showsColour(process.stdout) };
   streams.stdout(values.json ? reportJson(diagnosis, evidence) : reportText(diagnosis, evidence, style));

@@ -10,7 +10,7 @@ import {
 } from "@corosync/crypto";
 import type { PacketKind } from "./evidence.ts";
 
-/** The facts that one packet of a cluster tells about its sender. */
+/** The facts that one cluster packet reveals about its sender. */
 export interface ReadPacket {
   readonly kind: PacketKind;
   readonly type: "ping" | "pong" | "other";
@@ -18,14 +18,14 @@ export interface ReadPacket {
   readonly nodeId: number | null;
 }
 
-/** A cluster's encryption settings. Without a key, packets are not sealed. */
-export interface Sealing {
+/** A cluster's encryption settings. Without a key, packets are not encrypted. */
+export interface CryptoSettings {
   readonly cipher: CipherName;
   readonly hash: HashName;
   readonly key: Authkey | null;
 }
 
-const ROOM_BYTES = 2048;
+const BUFFER_BYTES = 2048;
 const KNET_VERSION = 1;
 const KNET_TYPES: ReadonlyMap<number, ReadPacket["type"]> = new Map([
   [0x00, "other"],
@@ -37,7 +37,7 @@ const KNET_TYPES: ReadonlyMap<number, ReadPacket["type"]> = new Map([
 const TOTEM_MAGIC = 0xc070;
 const TOTEM_HEADER_BYTES = 13;
 const UNREADABLE: ReadPacket = {
-  kind: { speaks: "unknown", sealed: "unreadable" },
+  kind: { protocol: "unknown", crypto: "unreadable" },
   type: "other",
   nodeId: null,
 };
@@ -47,27 +47,27 @@ const UNREADABLE: ReadPacket = {
  * encryption first, then none, then the configured key with every other cipher and hash.
  */
 export class PacketReader {
-  readonly #envelopes: readonly (readonly [sealed: string, envelope: PacketEnvelope | null])[];
-  readonly #plain = new Uint8Array(ROOM_BYTES);
+  readonly #envelopes: readonly (readonly [crypto: string, envelope: PacketEnvelope | null])[];
+  readonly #plain = new Uint8Array(BUFFER_BYTES);
   /** The number of unreadable packets from each sender. */
   readonly #tries = new Map<string, number>();
 
-  constructor({ cipher, hash, key }: Sealing) {
+  constructor({ cipher, hash, key }: CryptoSettings) {
     const envelopes: [string, PacketEnvelope | null][] = [];
-    const add = (sealed: string, cipherName: CipherName, hashName: HashName) => {
-      if (hashName === "none") envelopes.push([sealed, null]);
+    const add = (crypto: string, cipherName: CipherName, hashName: HashName) => {
+      if (hashName === "none") envelopes.push([crypto, null]);
       if (hashName === "none" || key === null) return;
       for (const format of ["knet", "corosync2"] as const) {
         const options = { cipher: cipherName, hash: hashName, key, fillRandom: fillSystemRandom, format };
         try {
-          envelopes.push([sealed, createEnvelope(options)]);
+          envelopes.push([crypto, createEnvelope(options)]);
         } catch {
           // This OpenSSL or this format does not support the combination, so skip it.
         }
       }
     };
     add("as-configured", cipher, hash);
-    if (hash !== "none") add("not", "none", "none");
+    if (hash !== "none") add("none", "none", "none");
     for (const otherHash of HASH_NAMES)
       for (const otherCipher of CIPHER_NAMES)
         if (otherHash !== "none" && (otherHash !== hash || otherCipher !== cipher))
@@ -79,11 +79,11 @@ export class PacketReader {
   read(payload: Uint8Array, sender: string): ReadPacket {
     const tries = this.#tries.get(sender) ?? 0;
     const envelopes = tries < 5 ? this.#envelopes : this.#envelopes.slice(0, 3);
-    for (const [sealed, envelope] of envelopes) {
+    for (const [crypto, envelope] of envelopes) {
       const length =
         envelope === null ? payload.length : envelope.open(payload, 0, payload.length, this.#plain, 0);
       if (length <= 0) continue;
-      const found = readPlain(envelope === null ? payload : this.#plain.subarray(0, length), sealed);
+      const found = readPlain(envelope === null ? payload : this.#plain.subarray(0, length), crypto);
       if (found !== null) return found;
     }
     this.#tries.set(sender, tries + 1);
@@ -91,12 +91,12 @@ export class PacketReader {
   }
 }
 
-function readPlain(frame: Uint8Array, sealed: string): ReadPacket | null {
+function readPlain(frame: Uint8Array, crypto: string): ReadPacket | null {
   const view = new DataView(frame.buffer, frame.byteOffset, frame.length);
   if (frame.length >= TOTEM_HEADER_BYTES && view.getUint16(0, true) === TOTEM_MAGIC) {
-    return { kind: { speaks: "totem", sealed }, type: "other", nodeId: view.getUint32(5, true) };
+    return { kind: { protocol: "totem", crypto }, type: "other", nodeId: view.getUint32(5, true) };
   }
   const type = frame.length >= 7 && frame[0] === KNET_VERSION ? KNET_TYPES.get(frame[1]!) : undefined;
   if (type === undefined) return null;
-  return { kind: { speaks: "knet", sealed }, type, nodeId: view.getUint16(2) };
+  return { kind: { protocol: "knet", crypto }, type, nodeId: view.getUint16(2) };
 }

@@ -24,7 +24,7 @@ export function causesBetweenNodes(evidence: Evidence): readonly Cause[] {
   const broken = peers.filter(isBroken);
   const found = broken.map((peer) => whyBroken(peer, evidence, file.settings!));
   return [
-    ...together(found, peers, file.settings),
+    ...mergeFindings(found, peers, file.settings),
     ...unlistedNodes(evidence, file.settings),
     ...duplicateAddresses(peers),
     ...slowOrLossy(evidence, peers, broken),
@@ -35,13 +35,13 @@ export function causesBetweenNodes(evidence: Evidence): readonly Cause[] {
 function whyBroken(peer: PeerLink, evidence: Evidence, settings: Settings): Found {
   const heard = (peer.traffic?.received.total ?? 0) > 0;
   return (
-    elsewhere(peer, evidence) ??
-    (heard ? (otherSettings(peer, settings) ?? oneWay(peer, settings)) : whySilent(peer, evidence))
+    addressMismatch(peer, evidence) ??
+    (heard ? (settingsMismatch(peer, settings) ?? oneWay(peer, settings)) : whySilent(peer, evidence))
   );
 }
 
 /** Detects packets with the peer's node id that come from an address outside the nodelist. */
-function elsewhere(peer: PeerLink, { traffic, file }: Evidence): Found | null {
+function addressMismatch(peer: PeerLink, { traffic, file }: Evidence): Found | null {
   const listed = file.settings!.links.flatMap(({ members }) => members.map(({ address }) => address));
   const other = Object.entries(traffic?.peers ?? {}).find(
     ([address, { received }]) => !listed.includes(address) && received.nodeIds.includes(peer.nodeId),
@@ -50,17 +50,17 @@ function elsewhere(peer: PeerLink, { traffic, file }: Evidence): Found | null {
   return {
     name: "other-address",
     peer,
-    text: `WHO has the address ${other[0]}, and not ${peer.address} as the nodelist says here.`,
-    evidence: [`${other[1].received.total} packets of node ${peer.nodeId} came from ${other[0]}.`],
+    text: `Packets from WHO come from ${other[0]}, but the local nodelist has ${peer.address}.`,
+    evidence: [`${other[1].received.total} packets with node id ${peer.nodeId} came from ${other[0]}.`],
     commands: [here(`editor ${file.path}   # ring${peer.link}_addr of node ${peer.nodeId}`)],
   };
 }
 
 /** Detects packets that arrive but that the daemon cannot use, because the peer's settings differ. */
-function otherSettings(peer: PeerLink, settings: Settings): Found | null {
+function settingsMismatch(peer: PeerLink, settings: Settings): Found | null {
   const { total, kinds, ports, nodeIds } = peer.traffic!.received;
   const expected = settings.transport === "knet" ? "knet" : "totem";
-  const sealedHere = settings.hash === "none" ? "not encrypted" : `${settings.cipher}/${settings.hash}`;
+  const localCrypto = settings.hash === "none" ? "none" : `${settings.cipher}/${settings.hash}`;
   const came = `${total} packets came from ${peer.address}`;
   const compare = (keys: string) => [there(peer.nodeId, `grep -E '${keys}' /etc/corosync/corosync.conf`)];
   const found = (name: CauseName, text: string, seen: string, commands: readonly Command[]): Found => {
@@ -70,54 +70,54 @@ function otherSettings(peer: PeerLink, settings: Settings): Found | null {
     if (!ports.includes(peer.port))
       return found(
         "other-port",
-        `WHO sends to UDP port ${ports.join(", ")}, and here it is ${peer.port}.`,
+        `Packets from WHO arrive on UDP port ${ports.join(", ")}, but this node uses port ${peer.port}.`,
         `${came} to port ${ports.join(", ")}.`,
         compare("mcastport"),
       );
     if (nodeIds.length > 0 && !nodeIds.includes(peer.nodeId))
       return found(
         "other-node-id",
-        `The machine at ${peer.address} says that it is node ${nodeIds.join(", ")}; here the nodelist says ${peer.nodeId}.`,
+        `The machine at ${peer.address} uses node id ${nodeIds.join(", ")}, but the local nodelist has ${peer.nodeId}.`,
         `${came} with that node id.`,
         compare("nodeid|ring._addr"),
       );
     return null;
   }
-  const spoken = kinds.find(({ speaks }) => speaks !== "unknown");
-  if (spoken !== undefined && spoken.speaks !== expected)
+  const decoded = kinds.find(({ protocol }) => protocol !== "unknown");
+  if (decoded !== undefined && decoded.protocol !== expected)
     return found(
       "other-transport",
-      `WHO has transport ${spoken.speaks === "knet" ? "knet" : "udpu or udp"}, and this node ${settings.transport}.`,
-      `${came}, made as ${spoken.speaks === "knet" ? "knet" : "udpu"} makes them.`,
+      `The transport of WHO is ${decoded.protocol === "knet" ? "knet" : "udpu or udp"}, but this node uses ${settings.transport}.`,
+      `${came} in the ${decoded.protocol === "knet" ? "knet" : "udpu"} format.`,
       compare("transport"),
     );
-  if (spoken !== undefined)
+  if (decoded !== undefined)
     return found(
       "other-crypto",
-      `WHO has another crypto_cipher or crypto_hash: ${spoken.sealed === "not" ? "none" : spoken.sealed} there, ${sealedHere} here.`,
-      `${came}, and can be read that way.`,
+      `The crypto_cipher and crypto_hash of WHO are ${decoded.crypto}, but this node uses ${localCrypto}.`,
+      `${came} and can be decoded with those settings.`,
       compare("crypto|secauth"),
     );
   if (settings.hash === "none")
     return found(
       "other-crypto",
-      "WHO encrypts its packets, and this node does not.",
-      `${came}, and none can be read.`,
+      "Packets from WHO are encrypted, but this node does not use encryption.",
+      `${came}, and none could be decoded.`,
       compare("crypto|secauth"),
     );
   return found(
     "other-key",
-    "WHO has another key than this node.",
-    `${came}, and this node's key opens none of them, with any cipher and hash.`,
+    "The authkey of WHO differs from this node's.",
+    `${came}, and none could be authenticated with this node's key, using any cipher and hash.`,
     [
-      there(peer.nodeId, "sha256sum /etc/corosync/authkey   # the same on all nodes"),
+      there(peer.nodeId, "sha256sum /etc/corosync/authkey   # must be the same on all nodes"),
       here("sha256sum /etc/corosync/authkey"),
     ],
   );
 }
 
-function isAsConfigured({ speaks, sealed }: PacketKind, expected: string): boolean {
-  return speaks === expected && sealed === "as-configured";
+function isAsConfigured({ protocol, crypto }: PacketKind, expected: string): boolean {
+  return protocol === expected && crypto === "as-configured";
 }
 
 /** Determines which side does not hear the other, given that valid packets reach this machine. */
@@ -128,7 +128,7 @@ function oneWay(peer: PeerLink, { transport }: Settings): Found {
     return {
       ...common,
       name: "packets-dropped-here",
-      text: `Packets of WHO reach this machine, but not its daemon: something here drops UDP port ${peer.port}.`,
+      text: `Packets from WHO reach this machine, but not its daemon: a local packet filter drops UDP port ${peer.port}.`,
       evidence: [`${received.pings} pings came from ${peer.address}, and none was answered.`],
       commands: [here("nft list ruleset; iptables-save")],
     };
@@ -136,18 +136,18 @@ function oneWay(peer: PeerLink, { transport }: Settings): Found {
     return {
       ...common,
       name: "does-not-hear-us",
-      text: `WHO is heard but does not hear us: is UDP port ${peer.port} open there?`,
+      text: `Packets from WHO arrive, but this node's packets get no reply. Check that UDP port ${peer.port} is open there.`,
       evidence: [
         transport === "knet"
-          ? `${received.pings} pings came from ${peer.address}, and no answer to the ${sent.pings} of this node.`
-          : `${received.total} packets came from ${peer.address}, and it is in no ring with this node.`,
+          ? `${received.pings} pings came from ${peer.address}, but none of this node's ${sent.pings} pings was answered.`
+          : `${received.total} packets came from ${peer.address}, but it is not in this node's ring.`,
       ],
     };
   return {
     ...common,
     name: "coming-back",
-    text: "WHO hears us and is heard, and is not taken in yet: ask again in some seconds.",
-    evidence: [`${received.total} packets came from ${peer.address}, answers among them.`],
+    text: "Traffic with WHO flows in both directions, but rejoining has not finished. Try again in a few seconds.",
+    evidence: [`${received.total} packets came from ${peer.address}, including replies to pings.`],
   };
 }
 
@@ -159,29 +159,38 @@ function whySilent(peer: PeerLink, { traffic, log }: Evidence): Found {
     return { name, peer, text, evidence: [...nothing, seen], commands: [there(nodeId, line)] };
   };
   if (probe?.isPortClosed === true || peer.traffic?.closedPorts.includes(port) === true) {
-    const seen = `${address} says that nobody listens on UDP port ${port}.`;
-    const inOrder = peer.seen?.votes?.state === "leaving" || log?.departures[nodeId] === "in-order";
-    return inOrder
-      ? found("stopped-in-order", "The daemon of WHO was stopped in order.", seen, "systemctl start corosync")
-      : found("daemon-absent-there", "No daemon runs on WHO.", seen, "systemctl start corosync");
+    const seen = `${address} reports that UDP port ${port} is closed.`;
+    const isClean = peer.seen?.votes?.state === "leaving" || log?.departures[nodeId] === "clean";
+    return isClean
+      ? found(
+          "stopped-in-order",
+          "The daemon on WHO was shut down cleanly.",
+          seen,
+          "systemctl start corosync",
+        )
+      : found("daemon-absent-there", "No daemon is running on WHO.", seen, "systemctl start corosync");
   }
   if (probe?.host === "answers")
     return found(
       "silent-there",
-      "The machine of WHO is there, but nothing comes from its daemon: a firewall drops what it sends, it hangs, or its nodelist does not have this node's address.",
-      `${address} answers on other ports.`,
+      "No cluster packets arrive from WHO, although the host is up. A firewall may drop them, the daemon may be hung, or its nodelist may lack this node's address.",
+      `${address} responds on other ports.`,
       "corosync-doctor",
     );
   return found(
     "host-unreachable",
-    "The machine of WHO can not be reached: it is off, or the network between is interrupted.",
-    `${address} answers on no port.`,
+    "Cannot reach WHO: the host or the network is down.",
+    `${address} does not respond on any probed port.`,
     "corosync-doctor",
   );
 }
 
 /** Merges the findings of several nodes and links into one cause if they have the same description. */
-function together(found: readonly Found[], peers: readonly PeerLink[], settings: Settings): readonly Cause[] {
+function mergeFindings(
+  found: readonly Found[],
+  peers: readonly PeerLink[],
+  settings: Settings,
+): readonly Cause[] {
   const others = new Set(peers.map(({ nodeId }) => nodeId));
   const isCutOff =
     others.size > 1 &&
@@ -209,12 +218,14 @@ function together(found: readonly Found[], peers: readonly PeerLink[], settings:
     const who = nodeIds
       .map((id) => nodeName(same.find(({ peer }) => peer.nodeId === id)!.peer))
       .join(" and ");
-    const odd =
-      isEverybody && name.startsWith("other-") ? " All others agree: this node is the odd one." : "";
+    const hint =
+      isEverybody && name.startsWith("other-")
+        ? " This applies to all other nodes, so the mistake is probably on this node."
+        : "";
     const commands = same.flatMap((one) => one.commands);
     return {
       ...{ name, severity, evidence },
-      text: `${capital(text.replace("WHO", who))}${odd}`,
+      text: `${text.replace("WHO", who)}${hint}`,
       commands: commands.filter(
         ({ node, line }, index) =>
           commands.findIndex((one) => one.node === node && one.line === line) === index,
@@ -232,10 +243,6 @@ function description({ name, peer }: Found, found: readonly Found[], { links }: 
     : first.text;
 }
 
-function capital(text: string): string {
-  return text.charAt(0).toUpperCase() + text.slice(1);
-}
-
 function nodeName({ nodeId, name }: PeerLink): string {
   return name === "" ? `node ${nodeId}` : `node ${nodeId} (${name})`;
 }
@@ -246,15 +253,15 @@ function unlistedNodes({ traffic, file }: Evidence, { links }: Settings): readon
   const addresses = links.flatMap(({ members }) => members.map(({ address }) => address));
   const found = new Map<number, string>();
   for (const [address, { received }] of Object.entries(traffic?.peers ?? {})) {
-    if (addresses.includes(address) || !received.kinds.some(({ sealed }) => sealed === "as-configured"))
+    if (addresses.includes(address) || !received.kinds.some(({ crypto }) => crypto === "as-configured"))
       continue;
     for (const nodeId of received.nodeIds) if (!listed.has(nodeId)) found.set(nodeId, address);
   }
   return [...found].map(([nodeId, address]) => ({
     name: "unlisted-node",
     severity: "problem",
-    text: `Node ${nodeId} at ${address} wants to join and is not in the nodelist here.`,
-    evidence: ["Its packets come, and are made as those of this cluster."],
+    text: `Node ${nodeId} at ${address} is trying to join, but is not in the local nodelist.`,
+    evidence: ["Its packets match this cluster's encryption settings."],
     commands: [here(`editor ${file.path}   # add the node on all nodes, then: corosync-cfgtool -R`)],
   }));
 }
@@ -266,7 +273,7 @@ function duplicateAddresses(peers: readonly PeerLink[]): readonly Cause[] {
       name: "duplicate-address",
       severity: "problem",
       text: `Two machines have the address ${peer.address} of ${nodeName(peer)}.`,
-      evidence: [`Its packets came from the interfaces ${peer.traffic!.senders.join(" and ")}.`],
+      evidence: [`Its packets came from the hardware addresses ${peer.traffic!.senders.join(" and ")}.`],
       commands: [here(`arping -D -c 3 ${peer.address}`)],
     }));
 }
@@ -292,7 +299,7 @@ function slowOrLossy(
     add(
       "packet-loss",
       `Packets are lost between this node and ${nodeName(answering[0]!)}.`,
-      `Of ${pings} pings ${pongs} were answered.`,
+      `${pongs} of ${pings} pings were answered.`,
       `ping -c 100 -i 0.05 ${answering[0]!.address}; ip -statistics link`,
     );
   }
@@ -303,16 +310,16 @@ function slowOrLossy(
     if (probe?.largePackets === false)
       add(
         "large-packets",
-        `The way ${on} drops packets of the interface's full size.`,
-        "Small packets are answered, and large ones are not.",
-        `ping -M do -s 1472 ${address}   # then set the same mtu on all interfaces and switches`,
+        `The path ${on} drops packets as large as the interface's MTU.`,
+        "Small packets are answered, but large ones are not.",
+        `ping -M do -s 1472 ${address}   # then set the same MTU on all interfaces and switches`,
       );
     const latencyMs = peer.seen?.links[link]?.latencyMs ?? 0;
     if (latencyMs * daemon.nodes.length > daemon.tokenMs)
       add(
         "latency",
-        `The way ${on} takes too long for the token timeout of ${daemon.tokenMs} ms.`,
-        `An answer takes ${Math.round(latencyMs)} ms, and the token goes to ${daemon.nodes.length} nodes.`,
+        `The latency ${on} is too high for the token timeout of ${daemon.tokenMs} ms.`,
+        `The latency is ${Math.round(latencyMs)} ms, and the token must visit ${daemon.nodes.length} nodes.`,
         `editor ${file.path}   # raise totem.token on all nodes, then: corosync-cfgtool -R`,
       );
   }

@@ -4,7 +4,7 @@ import type { Probe } from "./evidence.ts";
 
 /** An unused port from traceroute's range. A machine that is up answers with "port unreachable". */
 const UNUSED_PORT = 33_434;
-const AGAIN_MS = 300;
+const RESEND_INTERVAL_MS = 300;
 /** The combined size of the IP and UDP headers. */
 const HEADER_BYTES = { ipv4: 28, ipv6: 48 } as const;
 
@@ -58,7 +58,7 @@ function refusal(address: string, port: number, lengthBytes: number, limitMs: nu
       if (isOpen)
         socket.send(new Uint8Array(Math.max(0, lengthBytes)), (error) => error && end(answerOf(error)));
     };
-    const again = setInterval(send, AGAIN_MS);
+    const again = setInterval(send, RESEND_INTERVAL_MS);
     socket.on("error", (error) => end(answerOf(error)));
     socket.connect(port, address, (error?: Error) => (error ? end(answerOf(error)) : send()));
   });

@@ -44,7 +44,7 @@ function record(packets: readonly Uint8Array[], outgoing = false) {
   return traffic.summary(1000).peers;
 }
 
-it("counts pings and answers that this node's key opens", () => {
+it("counts the pings and pongs that this node's key decrypts", () => {
   const packets = [PING, PING, PONG].map((plain) => datagram(3, 1, 5405, sealed(plain, "sha256")));
   expect(record(packets)["192.0.2.3"]).toMatchObject({
     received: { total: 3, pings: 2, pongs: 1, ports: [5405], nodeIds: [3] },
@@ -55,15 +55,15 @@ it("counts pings and answers that this node's key opens", () => {
 
 it.each([
   ["another hash", sealed(PING, "sha1"), "knet", "aes256/sha1"],
-  ["no encryption", PING, "knet", "not"],
+  ["no encryption", PING, "knet", "none"],
   ["another key", sealed(PING, "sha256", otherKey), "unknown", "unreadable"],
-  ["udpu", Uint8Array.of(0x70, 0xc0, 3, 2, 0, 3, 0, 0, 0, 0, 0, 0, 0, 0), "totem", "not"],
-])("tells %s", (_title, payload, speaks, how) => {
+  ["udpu", Uint8Array.of(0x70, 0xc0, 3, 2, 0, 3, 0, 0, 0, 0, 0, 0, 0, 0), "totem", "none"],
+])("recognizes %s", (_title, payload, protocol, how) => {
   const peers = record([datagram(3, 1, 5405, payload)]);
-  expect(peers["192.0.2.3"]?.received.kinds).toEqual([{ speaks, sealed: how }]);
+  expect(peers["192.0.2.3"]?.received.kinds).toEqual([{ protocol, crypto: how }]);
 });
 
-it("notes ports that are said to be closed, and passes over what is not of the cluster", () => {
+it("records closed ports and ignores unrelated traffic", () => {
   const refusal = Uint8Array.of(
     ...[0x45, 0, 0, 0, 0, 0, 0, 0, 64, 1, 0, 0, 192, 0, 2, 3, 192, 0, 2, 1],
     ...[3, 3, 0, 0, 0, 0, 0, 0],

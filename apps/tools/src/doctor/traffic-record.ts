@@ -80,7 +80,7 @@ export class TrafficRecord {
     if (packet.type === "pong") packets.pongs++;
     packets.ports.add(port);
     if (packet.nodeId !== null) packets.nodeIds.add(packet.nodeId);
-    packets.kinds.set(`${packet.kind.speaks} ${packet.kind.sealed}`, packet.kind);
+    packets.kinds.set(`${packet.kind.protocol} ${packet.kind.crypto}`, packet.kind);
   }
 
   #peer(address: string): Peer | null {

@@ -1,6 +1,10 @@
 import { type Cause, type CauseName, here } from "./cause.ts";
 import type { Evidence } from "./evidence.ts";
 
+function nodeList(nodeIds: readonly number[]): string {
+  return `${nodeIds.length === 1 ? "node" : "nodes"} ${nodeIds.join(", ")}`;
+}
+
 /** Reasons why the members are not quorate, or why a failure would leave no quorate part or two. */
 export function causesInVotes({ daemon, file }: Evidence): readonly Cause[] {
   if (daemon.state !== "answers") return [];
@@ -21,9 +25,9 @@ export function causesInVotes({ daemon, file }: Evidence): readonly Cause[] {
     add(
       "too-many-expected-votes",
       "problem",
-      `More votes are expected than there are: ${own.expectedVotes} of ${reachable}.`,
+      `The cluster expects ${own.expectedVotes} votes, but has only ${reachable} in total.`,
       `${own.quorum} votes are needed; the nodelist has ${listed}.`,
-      `editor ${file.path}   # leave out quorum.expected_votes, check quorum_votes; then: corosync-cfgtool -R`,
+      `editor ${file.path}   # remove quorum.expected_votes, check quorum_votes; then: corosync-cfgtool -R`,
     );
   const nodeCount = Math.max(daemon.nodes.length, settings.links[0]?.members.length ?? 0);
   if (nodeCount > 2 && (own.twoNode || Number(settings.quorum["two_node"] ?? 0) !== 0))
@@ -40,16 +44,16 @@ export function causesInVotes({ daemon, file }: Evidence): readonly Cause[] {
     add(
       "wait-for-all",
       "problem",
-      `This node has not seen all nodes since it was started, and waits for node ${missing.join(", ")}: wait_for_all wants it so.`,
-      `It has ${own.totalVotes} votes of the ${own.quorum} that are needed, and is not quorate.`,
-      "corosync-cmapctl -s quorum.cancel_wait_for_all u8 1   # only when the others are off for certain",
+      `wait_for_all is set, and this node has not seen ${nodeList(missing)} since it started.`,
+      `It is not quorate, although it has enough votes (${own.totalVotes}; quorum is ${own.quorum}).`,
+      "corosync-cmapctl -s quorum.cancel_wait_for_all u8 1   # only if you are sure that the other nodes are down",
     );
   else if (!daemon.quorate)
     add(
       "not-quorate",
       "problem",
-      `The nodes that are here are too few: they have ${own.totalVotes} votes, and ${own.quorum} are needed.`,
-      missing.length > 0 ? `Node ${missing.join(", ")} is missing.` : "All nodes are here.",
+      `This partition has too few votes: it has ${own.totalVotes}, and quorum is ${own.quorum}.`,
+      missing.length > 0 ? `Missing: ${nodeList(missing)}.` : "All nodes are members.",
       "corosync-quorumtool -s",
     );
   if (hasDevice && !(own.device.registered && own.device.alive && own.device.castsVote))
@@ -57,8 +61,8 @@ export function causesInVotes({ daemon, file }: Evidence): readonly Cause[] {
       "quorum-device",
       "problem",
       own.device.registered
-        ? "The quorum device gives this node no vote."
-        : "A quorum device is configured, and none is connected to the daemon.",
+        ? "The quorum device does not vote for this node."
+        : "A quorum device is configured, but is not registered with the daemon.",
       `Registered: ${own.device.registered}, alive: ${own.device.alive}, votes for this node: ${own.device.castsVote}.`,
       "systemctl start corosync-qdevice; corosync-qdevice-tool -s",
     );
@@ -71,9 +75,9 @@ export function causesInVotes({ daemon, file }: Evidence): readonly Cause[] {
     add(
       "two-node-missing",
       "advice",
-      "With two nodes and without two_node, each one stops when the other fails.",
+      "The cluster has two nodes and two_node is not set, so each node loses quorum when the other fails.",
       `${own.quorum} votes are needed, and each node has ${own.votes}.`,
-      `editor ${file.path}   # two_node: 1 in the section quorum; then: corosync-cfgtool -R`,
+      `editor ${file.path}   # set quorum.two_node to 1; then: corosync-cfgtool -R`,
     );
   return causes;
 }

@@ -25,7 +25,7 @@ export class Browsers {
     this.#responses.add(response);
   }
 
-  tell(message: unknown): void {
+  broadcast(message: unknown): void {
     const text = eventText(message);
     for (const response of this.#responses) {
       // The browser reconnects by itself if it is still there.

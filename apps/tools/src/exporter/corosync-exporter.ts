@@ -14,10 +14,10 @@ import { metricsText } from "./metrics.ts";
 import { PageFeed } from "./page-feed.ts";
 import { RingWatch } from "./ring-watch.ts";
 import { readVoteSituation } from "./vote-situation.ts";
-import { foresee, readRings, WhatIfError } from "./what-if.ts";
+import { forecast, readRings, WhatIfError } from "./what-if.ts";
 
 /** The default timeout for the daemon's answers. */
-const PATIENCE_MS = 5000;
+const DEFAULT_TIMEOUT_MS = 5000;
 
 /** The TLS and authentication settings for access from other machines. */
 export interface RemoteAccess {
@@ -47,13 +47,13 @@ type Answer = (response: ServerResponse, query: URLSearchParams) => Promise<void
  * share one reading of the state. While the daemon does not answer, the metrics say `corosync_up 0`.
  */
 export function createExporter(options: ExporterOptions): Server {
-  const { connect, log, timeoutMs = PATIENCE_MS, page = false, remote = null } = options;
+  const { connect, log, timeoutMs = DEFAULT_TIMEOUT_MS, page = false, remote = null } = options;
   const ring = new RingWatch(Date.now);
   const connected = (cluster: Cluster, signal: AbortSignal) => ring.follow(cluster, signal);
-  const link = new DaemonConnection({ connect, log, timeoutMs, connected });
+  const connection = new DaemonConnection({ connect, log, timeoutMs, connected });
   let reading: Promise<ClusterState | null> | null = null;
   const readState = () => {
-    reading ??= link
+    reading ??= connection
       .ask((cluster, signal) => readClusterState(cluster, signal, ring.present ?? undefined))
       .finally(() => {
         reading = null;
@@ -67,8 +67,8 @@ export function createExporter(options: ExporterOptions): Server {
   });
   let feed: PageFeed | null = null;
   if (page) {
-    feed = new PageFeed(link, ring, readState);
-    addPage(answers, { link, ring, feed });
+    feed = new PageFeed(connection, ring, readState);
+    addPage(answers, { connection, ring, feed });
   } else
     answers.set("/", (response) => {
       response.writeHead(200, TEXT).end("The metrics of this Corosync node are at /metrics.\n");
@@ -80,28 +80,28 @@ export function createExporter(options: ExporterOptions): Server {
     if (remote !== null && !hasToken(request, remote.token))
       response
         .writeHead(401, { ...TEXT, "www-authenticate": 'Basic realm="Corosync", charset="UTF-8"' })
-        .end("The password is the exporter's token.\n");
+        .end("Unauthorized. Use the exporter's token as the password.\n");
     else if (page && remote === null && path !== "/metrics" && !namesLoopback(request))
       response
         .writeHead(421, TEXT)
-        .end("This page is for browsers on its own machine: open it as localhost.\n");
-    else if (answer === undefined) response.writeHead(404, TEXT).end("There is no such page.\n");
+        .end("This page is only served to localhost. Open it with that host name.\n");
+    else if (answer === undefined) response.writeHead(404, TEXT).end("Not found.\n");
     else
       try {
         await answer(response, new URLSearchParams(query));
       } catch (error) {
-        log(`${path} could not be answered: ${(error as Error).stack}`);
+        log(`Request for ${path} failed: ${(error as Error).stack}`);
         if (!response.headersSent) response.writeHead(500, TEXT);
-        response.end("The exporter's log says what went wrong.\n");
+        response.end("Internal error. See the exporter's log.\n");
       }
   };
   const server = remote === null ? createHttpServer(serve) : createHttpsServer(remote, serve);
   server.on("listening", () => {
-    feed?.run().catch((error: Error) => log(`The page has no news any more: ${error.stack}`));
+    feed?.run().catch((error: Error) => log(`The page is no longer updated: ${error.stack}`));
   });
   server.on("close", () => {
     feed?.close();
-    void link.close();
+    void connection.close();
   });
   return server;
 }
@@ -109,12 +109,12 @@ export function createExporter(options: ExporterOptions): Server {
 const TEXT = { "content-type": "text/plain; charset=utf-8" };
 
 interface PageParts {
-  readonly link: DaemonConnection;
+  readonly connection: DaemonConnection;
   readonly ring: RingWatch;
   readonly feed: PageFeed;
 }
 
-function addPage(answers: Map<string, Answer>, { link, ring, feed }: PageParts): void {
+function addPage(answers: Map<string, Answer>, { connection, ring, feed }: PageParts): void {
   for (const { path, type, body } of pageFiles())
     answers.set(path, (response) => {
       response.writeHead(200, { ...PAGE_HEADERS, "content-type": type }).end(body);
@@ -123,10 +123,11 @@ function addPage(answers: Map<string, Answer>, { link, ring, feed }: PageParts):
   answers.set("/what-if", async (response, query) => {
     const answer = (status: number, value: unknown) =>
       response.writeHead(status, { "content-type": "application/json" }).end(JSON.stringify(value));
-    const situation = await link.ask(readVoteSituation);
-    if (situation === null) return void answer(503, { error: link.trouble ?? "votequorum does not run" });
+    const situation = await connection.ask(readVoteSituation);
+    if (situation === null)
+      return void answer(503, { error: connection.error ?? "votequorum is not running" });
     try {
-      answer(200, foresee(situation, readRings(situation, query.getAll("ring")), ring.isC));
+      answer(200, forecast(situation, readRings(situation, query.getAll("ring")), ring.isC));
     } catch (error) {
       if (!(error instanceof WhatIfError)) throw error;
       answer(400, { error: error.message });

@@ -3,12 +3,12 @@ import { describe, expect, it } from "vitest";
 import { DaemonConnection } from "./daemon-connection.ts";
 
 describe("the connection to a daemon", () => {
-  it("is made anew when the daemon hangs or refuses, which is told once", async () => {
+  it("reconnects when the daemon hangs or refuses, and logs the failure once", async () => {
     const log: string[] = [];
     let state: "answers" | "hangs" | "refuses" = "answers";
     let [opened, closed] = [0, 0];
     const cluster = { close: async () => void closed++ } as unknown as Cluster;
-    const link = new DaemonConnection({
+    const connection = new DaemonConnection({
       connect: async () => {
         if (state === "refuses") throw new CsError("CS_ERR_ACCESS", "connect");
         opened++;
@@ -19,37 +19,37 @@ describe("the connection to a daemon", () => {
       timeoutMs: 20,
     });
     const ask = () =>
-      link.ask((_, signal) =>
+      connection.ask((_, signal) =>
         state === "answers"
           ? Promise.resolve("an answer")
           : new Promise((_, reject) => signal.addEventListener("abort", () => reject(signal.reason))),
       );
-    expect([await ask(), await ask(), link.trouble]).toEqual(["an answer", "an answer", null]);
+    expect([await ask(), await ask(), connection.error]).toEqual(["an answer", "an answer", null]);
     state = "hangs";
-    expect([await ask(), await ask(), link.trouble]).toEqual([null, null, "no answer within 0.02 s"]);
+    expect([await ask(), await ask(), connection.error]).toEqual([null, null, "no response within 0.02 s"]);
     state = "refuses";
-    expect([await ask(), link.trouble]).toEqual([null, expect.stringContaining("CS_ERR_ACCESS")]);
+    expect([await ask(), connection.error]).toEqual([null, expect.stringContaining("CS_ERR_ACCESS")]);
     state = "answers";
-    expect([await ask(), link.trouble]).toEqual(["an answer", null]);
+    expect([await ask(), connection.error]).toEqual(["an answer", null]);
     expect(log).toEqual([
-      "There are no metrics of the daemon: no answer within 0.02 s",
+      "Cannot read metrics from the daemon: no response within 0.02 s",
       expect.stringContaining("CS_ERR_ACCESS"),
-      "The daemon answers again.",
+      "Reconnected to the daemon.",
     ]);
     expect([opened, closed]).toEqual([3, 2]);
   });
 
-  it("is closed when what begins with it fails", async () => {
+  it("is closed when the connected callback fails", async () => {
     let closed = 0;
     const cluster = { close: async () => void closed++ } as unknown as Cluster;
     const connected = () => Promise.reject(new CsError("CS_ERR_LIBRARY", "quorum trackstart"));
-    const link = new DaemonConnection({
+    const connection = new DaemonConnection({
       connect: async () => cluster,
       connected,
       log: () => {},
       timeoutMs: 1000,
     });
-    expect(await link.ask(async () => "an answer")).toBeNull();
-    expect([closed, link.trouble]).toEqual([1, expect.stringContaining("trackstart")]);
+    expect(await connection.ask(async () => "an answer")).toBeNull();
+    expect([closed, connection.error]).toEqual([1, expect.stringContaining("trackstart")]);
   });
 });

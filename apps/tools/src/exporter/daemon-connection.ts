@@ -14,7 +14,7 @@ export interface DaemonConnectionOptions {
 /** A connection to a daemon that may die, hang or restart. Each request reconnects if necessary. */
 export class DaemonConnection {
   /** The reason why the last request failed, or null if it succeeded. */
-  trouble: string | null = null;
+  error: string | null = null;
   readonly #options: DaemonConnectionOptions;
   #cluster: Promise<Cluster> | null = null;
 
@@ -23,21 +23,21 @@ export class DaemonConnection {
   }
 
   /** Runs a request. Returns null if the daemon does not answer. @throws any error but a CsError or a timeout */
-  async ask<T>(question: (cluster: Cluster, signal: AbortSignal) => Promise<T>): Promise<T | null> {
+  async ask<T>(send: (cluster: Cluster, signal: AbortSignal) => Promise<T>): Promise<T | null> {
     const { log, timeoutMs } = this.#options;
-    const patience = AbortSignal.timeout(timeoutMs);
-    const connecting = this.#cluster ?? this.#connect(patience);
+    const signal = AbortSignal.timeout(timeoutMs);
+    const connecting = this.#cluster ?? this.#connect(signal);
     this.#cluster = connecting;
     try {
-      const answer = await question(await connecting, patience);
-      if (this.trouble !== null) log("The daemon answers again.");
-      this.trouble = null;
+      const answer = await send(await connecting, signal);
+      if (this.error !== null) log("Reconnected to the daemon.");
+      this.error = null;
       return answer;
     } catch (error) {
-      if (!patience.aborted && !(error instanceof CsError)) throw error;
-      const reason = patience.aborted ? `no answer within ${timeoutMs / 1000} s` : (error as CsError).message;
-      if (reason !== this.trouble) log(`There are no metrics of the daemon: ${reason}`);
-      this.trouble = reason;
+      if (!signal.aborted && !(error instanceof CsError)) throw error;
+      const reason = signal.aborted ? `no response within ${timeoutMs / 1000} s` : (error as CsError).message;
+      if (reason !== this.error) log(`Cannot read metrics from the daemon: ${reason}`);
+      this.error = reason;
       // Another request may already have reconnected.
       if (this.#cluster === connecting) await this.close();
       return null;

@@ -13,7 +13,7 @@ function file(name: string, text: string): string {
 }
 
 describe("the exporter's command line", () => {
-  it("listens on this machine alone unless told otherwise", () => {
+  it("listens on loopback by default", () => {
     expect(readExporterOptions(["--ui"])).toEqual({
       host: "127.0.0.1",
       port: 9665,
@@ -23,7 +23,7 @@ describe("the exporter's command line", () => {
     expect(readExporterOptions(["-l", "[::]:80"])).toMatchObject({ host: "::", port: 80, page: false });
     expect(readExporterOptions(["--help"])).toBeNull();
     for (const address of ["9665", "localhost", "::1:80", "a b:80"])
-      expect(() => readExporterOptions(["-l", address])).toThrow("is no ADDRESS:PORT");
+      expect(() => readExporterOptions(["-l", address])).toThrow("must be ADDRESS:PORT");
   });
 
   it("serves the page to other machines with certificate, key and token only", () => {
@@ -32,8 +32,8 @@ describe("the exporter's command line", () => {
       "--tls-key": file("key", "a key"),
       "--token-file": file("token", "correct horse battery\n"),
     };
-    const words = ["--ui", "-l", "192.0.2.1:443", ...Object.entries(secrets).flat()];
-    expect(readExporterOptions(words)).toEqual({
+    const args = ["--ui", "-l", "192.0.2.1:443", ...Object.entries(secrets).flat()];
+    expect(readExporterOptions(args)).toEqual({
       host: "192.0.2.1",
       port: 443,
       page: true,
@@ -43,11 +43,13 @@ describe("the exporter's command line", () => {
         token: "correct horse battery",
       },
     });
-    expect(() => readExporterOptions(words.slice(0, 3))).toThrow("other machines reach 192.0.2.1:443");
-    expect(() => readExporterOptions(words.slice(0, 7))).toThrow("belong together");
+    expect(() => readExporterOptions(args.slice(0, 3))).toThrow(
+      "192.0.2.1:443 is reachable from other machines",
+    );
+    expect(() => readExporterOptions(args.slice(0, 7))).toThrow("must be given together");
     file("token", "short\n");
-    expect(() => readExporterOptions(words)).toThrow(
-      `${secrets["--token-file"]}: a token needs 16 characters`,
+    expect(() => readExporterOptions(args)).toThrow(
+      `${secrets["--token-file"]}: the token must have at least 16 characters`,
     );
   });
 });

@@ -6,17 +6,17 @@ import type { RemoteAccess } from "./corosync-exporter.ts";
 export const USAGE = `Usage: corosync-exporter [--listen ADDRESS:PORT] [--ui] [--json]
 
 Serves the state of this node's Corosync daemon to Prometheus, at /metrics, and
-with --ui to people, as a page.
+with --ui as a web page.
 
-  -l, --listen ADDRESS:PORT  where; 127.0.0.1:9665 unless given, and [::]:9665 is every address
-      --ui                   serve the page of the cluster, too, at /
+  -l, --listen ADDRESS:PORT  where to listen (default: 127.0.0.1:9665; all addresses: [::]:9665)
+      --ui                   also serve the cluster's web page at /
       --tls-cert FILE        certificate for HTTPS, as PEM
-      --tls-key FILE         its key
-      --token-file FILE      the password that everybody has to know
-      --json                 print the addresses that are served as one line of JSON
-  -h, --help                 print this
+      --tls-key FILE         private key for HTTPS, as PEM
+      --token-file FILE      file with the token that every request must present
+      --json                 print the URLs as one line of JSON
+  -h, --help                 print this help
 
-The page for other machines than this one needs --tls-cert, --tls-key and --token-file.
+Serving the page to other machines requires --tls-cert, --tls-key and --token-file.
 `;
 
 /** Shorter tokens can be guessed. */
@@ -35,9 +35,9 @@ export interface ExporterSettings {
  * @returns null for `--help`
  * @throws Error that says what is wrong
  */
-export function readExporterOptions(words: readonly string[]): ExporterSettings | null {
+export function readExporterOptions(args: readonly string[]): ExporterSettings | null {
   const { values } = parseArgs({
-    args: [...words],
+    args: [...args],
     options: {
       listen: { type: "string", short: "l", default: "127.0.0.1:9665" },
       ui: { type: "boolean", default: false },
@@ -51,7 +51,7 @@ export function readExporterOptions(words: readonly string[]): ExporterSettings 
   if (values.help) return null;
   const { listen, ui: page, "tls-cert": cert, "tls-key": key, "token-file": tokenFile } = values;
   if (!/^(\[[^\]]+\]|[^:]+):\d+$/.test(listen) || !URL.canParse(`http://${listen}`))
-    throw new Error(`"${listen}" is no ADDRESS:PORT`);
+    throw new Error(`--listen must be ADDRESS:PORT, but is "${listen}"`);
   const address = new URL(`http://${listen}`);
   const host = address.hostname.replace(/^\[|\]$/g, "");
   // URL omits port 80, the default for http.
@@ -60,14 +60,16 @@ export function readExporterOptions(words: readonly string[]): ExporterSettings 
   if (given.length === 0) {
     if (page && !isLoopback(host))
       throw new Error(
-        `other machines reach ${listen}: the page needs --tls-cert, --tls-key and --token-file there. Without them, listen on 127.0.0.1`,
+        `${listen} is reachable from other machines, so --ui requires --tls-cert, --tls-key and --token-file. Add them, or listen on 127.0.0.1`,
       );
     return { host, port, page, remote: null };
   }
   if (cert === undefined || key === undefined || tokenFile === undefined)
-    throw new Error("--tls-cert, --tls-key and --token-file belong together");
+    throw new Error("--tls-cert, --tls-key and --token-file must be given together");
   const token = readFileSync(tokenFile, "utf8").trim();
   if (token.length < TOKEN_MIN_LENGTH)
-    throw new Error(`${tokenFile}: a token needs ${TOKEN_MIN_LENGTH} characters or more`);
+    throw new Error(
+      `${tokenFile}: the token must have at least ${TOKEN_MIN_LENGTH} characters, but has ${token.length}`,
+    );
   return { host, port, page, remote: { cert: readFileSync(cert), key: readFileSync(key), token } };
 }

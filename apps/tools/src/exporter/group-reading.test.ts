@@ -11,7 +11,7 @@ function clusterWith(count: number): Cluster {
 }
 
 describe("the groups of a page", () => {
-  it("have their members, and are cut short when there are too many", async () => {
+  it("list their members, and are truncated when there are too many", async () => {
     const { signal } = new AbortController();
     expect(await readGroups(clusterWith(3), signal)).toEqual({
       groups: [
@@ -31,7 +31,7 @@ describe("the groups of a page", () => {
     expect([groups.length, complete]).toEqual([PROCESSES_MAX / 2, false]);
   });
 
-  it("have names that show what nobody would see", () => {
+  it("have invisible characters in their names escaped", () => {
     const text = (name: string | Uint8Array) => readableName(Buffer.from(name));
     expect(text("dlm:ls <b>Größe</b>")).toBe("dlm:ls <b>Größe</b>");
     expect(text("a\\b\n\u202Ec\0")).toBe("a\\\\b\\x0A\\xE2\\x80\\xAEc\\x00");

@@ -60,7 +60,7 @@ describe("the metrics of a cluster", () => {
     ]);
   });
 
-  it("count a link on which a member does not answer, and not the links of a node that is away", async () => {
+  it("count a link on which a member is unreachable, but not the links of a non-member", async () => {
     const own = node(1, [true, true], { isLocal: true });
     const away = node(3, [false, false], { isMember: false });
     const errors = (second: ClusterNode) =>
@@ -69,7 +69,7 @@ describe("the metrics of a cluster", () => {
     expect(await errors(node(2, [true, false]))).toEqual(["ha_cluster_corosync_ring_errors 1"]);
   });
 
-  it("have seconds where the daemon counts microseconds and milliseconds", async () => {
+  it("convert microseconds and milliseconds to seconds", async () => {
     const statistics: [string, number][] = [
       ["stats.knet.node2.link0.latency_ave", 250],
       ["stats.srp.mtt_rx_token", 12],
@@ -98,12 +98,12 @@ describe("the metrics of a cluster", () => {
     keys.push("srp.mtt_rx_token", "pg.msg_reserved", "ipcs.global.active", "knet.node2.link0.latency_ave");
     const statistics = keys.map((key): [string, number] => [`stats.${key}`, 1]);
     const state = cluster([node(1, [true], { isLocal: true }), node(2, [true])], statistics);
-    const told = (await metricsText(state)).matchAll(/^# TYPE (\S+)/gm);
+    const reported = (await metricsText(state)).matchAll(/^# TYPE (\S+)/gm);
     expect(shown.length).toBeGreaterThan(10);
-    expect([...told].map(([, name]) => name)).toEqual(expect.arrayContaining(shown));
+    expect([...reported].map(([, name]) => name)).toEqual(expect.arrayContaining(shown));
   });
 
-  it("say that no daemon answers, and nothing else", async () => {
+  it("contain only corosync_up 0 when the daemon does not respond", async () => {
     expect((await metricsText(null)).split("\n").filter((line) => !line.startsWith("#"))).toEqual([
       "corosync_up 0",
       "",

@@ -27,7 +27,7 @@ const METRICS: readonly Metric[] = [
   [
     Gauge,
     "ha_cluster_corosync_quorum_votes",
-    "Votes of the cluster, by type: expected_votes, highest_expected, total_votes, and quorum, which is how many are needed",
+    "Cluster votes by type: expected_votes, highest_expected, total_votes, and quorum (the votes needed)",
     ({ nodes }) => {
       const own = nodes.find(({ isLocal }) => isLocal)?.votes;
       if (!own) return [];
@@ -58,7 +58,7 @@ const METRICS: readonly Metric[] = [
   [
     Gauge,
     "ha_cluster_corosync_rings",
-    "Whether each link of this node reaches all members: 1, or 0 when one does not answer there",
+    "Whether all members are reachable on each link of this node",
     (state) =>
       ownLinks(state).map(({ number, address, isHealthy }) => [
         flag(isHealthy),
@@ -73,7 +73,7 @@ const METRICS: readonly Metric[] = [
   [
     Gauge,
     "ha_cluster_corosync_ring_errors",
-    "Links of this node on which a member does not answer",
+    "Number of links on which a member is unreachable",
     (state) => [[ownLinks(state).filter(({ isHealthy }) => !isHealthy).length, {}]],
   ],
 
@@ -86,37 +86,37 @@ const METRICS: readonly Metric[] = [
   [
     Gauge,
     "corosync_node_member",
-    "Whether each node of the nodelist is in the ring of this one",
+    "Whether each node of the nodelist is a member of this node's ring",
     ({ nodes }) => nodes.map((node) => [flag(node.isMember), nodeLabels(node)]),
   ],
   [
     Gauge,
     "corosync_ring_sequence",
-    "Sequence number of the ring, which grows with each change of the membership",
+    "Ring sequence number, which increases with each membership change",
     ({ ringId }) => [[Number(ringId.sequence), {}]],
   ],
   [
     Counter,
     "corosync_config_reloads_total",
-    "Times that this node was told to reload its configuration, with or without success",
+    "Configuration reloads requested, successful or not",
     ({ reloads }) => [[reloads.count, {}]],
   ],
   [
     Gauge,
     "corosync_config_last_reload_successful",
-    "Whether the last reload has finished with success on this node; 1 before the first",
+    "Whether the last reload succeeded on this node; 1 before the first",
     ({ reloads }) => [[flag(reloads.lastSucceeded), {}]],
   ],
   [
     Gauge,
     "corosync_link_connected",
-    "Whether a node answers on a link (knet)",
+    "Whether a link to a node is connected (knet)",
     (state) => linkSamples(state, "connected"),
   ],
   [
     Gauge,
     "corosync_link_mtu_bytes",
-    "Bytes of data that a packet on a link carries (knet)",
+    "Largest payload of a packet on a link (knet)",
     (state) => linkSamples(state, "mtu"),
   ],
   [
@@ -128,12 +128,12 @@ const METRICS: readonly Metric[] = [
   [
     Gauge,
     "corosync_link_loss_ratio",
-    "Part of the last 64 pings on a link that got no answer (knet; not on a C daemon)",
+    "Fraction of the last 64 pings on a link that were lost (knet; not on a C daemon)",
     (state) => linkSamples(state, "ping_loss").map(([value, labels]) => [value / 100, labels]),
   ],
   ...(
     [
-      ["down_count", "downs", "Times that a link was lost"],
+      ["down_count", "downs", "Times that a link went down"],
       ["tx_total_bytes", "sent_bytes", "Bytes sent on a link"],
       ["rx_total_bytes", "received_bytes", "Bytes received on a link"],
       ["tx_total_errors", "send_errors", "Packets that could not be sent on a link"],
@@ -147,53 +147,43 @@ const METRICS: readonly Metric[] = [
     ],
   ),
 
-  statistic(Gauge, "token_rotation_seconds", "srp.mtt_rx_token", "Mean time between two tokens", 1e-3),
+  statistic(Gauge, "token_rotation_seconds", "srp.mtt_rx_token", "Mean token rotation time", 1e-3),
   statistic(Gauge, "token_work_seconds", "srp.avg_token_workload", "Mean time that the token is held", 1e-3),
   statistic(
     Gauge,
     "backlog_messages",
     "srp.avg_backlog_calc",
-    "Mean number of messages that wait for the token",
+    "Mean number of messages waiting for the token",
   ),
-  statistic(
-    Gauge,
-    "queue_free_packets",
-    "pg.msg_queue_avail",
-    "Packets that still fit the queue to the ring",
-  ),
-  statistic(Gauge, "queue_waiting_packets", "pg.msg_reserved", "Packets that wait in the queue to the ring"),
-  statistic(Counter, "packets_sent_total", "srp.mcast_tx", "Packets with messages that this node sent"),
-  statistic(
-    Counter,
-    "packets_received_total",
-    "srp.mcast_rx",
-    "Packets with messages that this node received",
-  ),
-  statistic(Counter, "retransmits_total", "srp.mcast_retx", "Packets that this node sent again for another"),
-  statistic(Counter, "tokens_resent_total", "srp.token_retx", "Tokens that this node sent again"),
-  statistic(Counter, "tokens_received_total", "srp.orf_token_rx", "Tokens that this node received"),
+  statistic(Gauge, "queue_free_packets", "pg.msg_queue_avail", "Free slots in the send queue"),
+  statistic(Gauge, "queue_waiting_packets", "pg.msg_reserved", "Packets in the send queue"),
+  statistic(Counter, "packets_sent_total", "srp.mcast_tx", "Multicast packets sent"),
+  statistic(Counter, "packets_received_total", "srp.mcast_rx", "Multicast packets received"),
+  statistic(Counter, "retransmits_total", "srp.mcast_retx", "Multicast packets retransmitted"),
+  statistic(Counter, "tokens_resent_total", "srp.token_retx", "Tokens retransmitted"),
+  statistic(Counter, "tokens_received_total", "srp.orf_token_rx", "Tokens received"),
   statistic(
     Counter,
     "tokens_lost_total",
     "srp.operational_token_lost",
-    "Times that the token did not come in time",
+    "Token losses in the operational state",
   ),
   statistic(Counter, "rings_formed_total", "srp.operational_entered", "Rings that this node has been in"),
-  statistic(Counter, "ring_searches_total", "srp.gather_entered", "Times that this node looked for members"),
   statistic(
     Counter,
-    "consensus_timeouts_total",
-    "srp.consensus_timeouts",
-    "Times that the members did not agree in time",
+    "ring_searches_total",
+    "srp.gather_entered",
+    "Times that this node entered the gather state",
   ),
+  statistic(Counter, "consensus_timeouts_total", "srp.consensus_timeouts", "Consensus timeouts"),
   statistic(
     Gauge,
     "firewall_suspected",
     "srp.firewall_enabled_or_nic_failure",
     "Whether this node cannot form a ring, as when a firewall or a broken network card stops its packets",
   ),
-  statistic(Gauge, "clients", "ipcs.global.active", "Connections of programs to the daemon"),
-  statistic(Counter, "clients_closed_total", "ipcs.global.closed", "Connections of programs that have ended"),
+  statistic(Gauge, "clients", "ipcs.global.active", "Open client connections"),
+  statistic(Counter, "clients_closed_total", "ipcs.global.closed", "Closed client connections"),
 ];
 
 /** Writes the metrics in the text format of Prometheus. @param state null when no daemon answers */
@@ -201,7 +191,7 @@ export function metricsText(state: ClusterState | null): Promise<string> {
   const registry = new Registry();
   const up = new Gauge({
     name: "corosync_up",
-    help: "Whether the daemon of this node answers",
+    help: "Whether this node's daemon responds",
     registers: [registry],
   });
   up.set(flag(state !== null));

@@ -41,7 +41,7 @@ function state(statistics: Readonly<Record<string, number>>, more: Partial<Clust
 }
 
 describe("what a page shows of a cluster", () => {
-  it("has the links as the asked node sees them, and its count of the votes", () => {
+  it("has the local node's view of links and votes", () => {
     const shown = pageCluster(
       state({ "knet.node2.link0.latency_ave": 250, "knet.node2.link0.ping_loss": 7 }),
     );
@@ -61,7 +61,7 @@ describe("what a page shows of a cluster", () => {
     ]);
   });
 
-  it("says nothing of links that nobody watches, and names a quorum device", () => {
+  it("omits the state of unmonitored links, and names the quorum device", () => {
     const device = { ...NO_DEVICE, name: "QD", votes: 2, registered: true, castsVote: true };
     const own = node(1);
     const nodes = [{ ...own, votes: { ...own.votes!, device } }, node(2)];
@@ -70,7 +70,7 @@ describe("what a page shows of a cluster", () => {
     expect(shown.votes!.device).toEqual({ name: "QD", votes: 2, casts: true });
   });
 
-  it("has rates between two readings, but none over a restart of the daemon", () => {
+  it("has rates between two readings, except across a daemon restart", () => {
     const before = { timeMs: 1000, state: state({ "srp.mcast_tx": 100, "srp.mcast_rx": 500 }) };
     const counters = { "srp.mcast_tx": 300, "srp.mcast_rx": 7, "srp.mtt_rx_token": 4 };
     const latencies = { "knet.node2.link0.latency_ave": 300, "knet.node3.link0.latency_ave": 9000 };

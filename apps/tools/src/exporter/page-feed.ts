@@ -12,25 +12,25 @@ const INTERVAL_MS = 1000;
 const UNWATCHED_INTERVAL_MS = 15_000;
 const GROUPS_INTERVAL_MS = 5000;
 /** The pause per request, so that a large cluster is polled less often. A request costs the daemon about 10 µs. */
-const REST_MS = 2;
-const QUESTIONS_PER_NODE = 6;
+const PAUSE_PER_REQUEST_MS = 2;
+const REQUESTS_PER_NODE = 6;
 const SAMPLES_MAX = 600;
 
 /** Reads the daemon's state, once for all browsers, and sends them what has changed. */
 export class PageFeed {
-  readonly #link: DaemonConnection;
+  readonly #connection: DaemonConnection;
   readonly #ring: RingWatch;
   readonly #readState: () => Promise<ClusterState | null>;
   readonly #browsers = new Browsers();
-  #view: Required<PageMessage> = { trouble: null, cluster: null, samples: [], history: [], groups: null };
+  #view: Required<PageMessage> = { error: null, cluster: null, samples: [], history: [], groups: null };
   #before: TimedState | null = null;
   #groupsDueMs = 0;
   #isClosed = false;
-  #endRest: (reason: "opened" | "closed") => void = () => undefined;
+  #endPause: (reason: "opened" | "closed") => void = () => undefined;
 
   /** @param readState reads the cluster's state, or returns null if the daemon does not answer */
-  constructor(link: DaemonConnection, ring: RingWatch, readState: () => Promise<ClusterState | null>) {
-    this.#link = link;
+  constructor(connection: DaemonConnection, ring: RingWatch, readState: () => Promise<ClusterState | null>) {
+    this.#connection = connection;
     this.#ring = ring;
     this.#readState = readState;
   }
@@ -38,14 +38,14 @@ export class PageFeed {
   /** Polls the daemon until `close` is called. @throws any error that does not come from the daemon */
   async run(): Promise<void> {
     while (!this.#isClosed) {
-      const questions = await this.#readCluster();
+      const requests = await this.#readCluster();
       const nowMs = performance.now();
-      if (questions > 0 && this.#browsers.count > 0 && nowMs >= this.#groupsDueMs) {
+      if (requests > 0 && this.#browsers.count > 0 && nowMs >= this.#groupsDueMs) {
         this.#groupsDueMs = nowMs + GROUPS_INTERVAL_MS;
         await this.#readGroups();
       }
-      await this.#rest(Math.max(INTERVAL_MS, questions * REST_MS));
-      if (this.#browsers.count === 0) await this.#rest(UNWATCHED_INTERVAL_MS, true);
+      await this.#pause(Math.max(INTERVAL_MS, requests * PAUSE_PER_REQUEST_MS));
+      if (this.#browsers.count === 0) await this.#pause(UNWATCHED_INTERVAL_MS, true);
     }
   }
 
@@ -53,21 +53,21 @@ export class PageFeed {
   open(response: ServerResponse): void {
     this.#browsers.add(response, this.#view);
     // The last reading may be old when nobody has watched.
-    this.#endRest("opened");
+    this.#endPause("opened");
   }
 
   close(): void {
     this.#isClosed = true;
-    this.#endRest("closed");
+    this.#endPause("closed");
     this.#browsers.close();
   }
 
   /** @param isOptional whether the pause ends early when a browser connects */
-  #rest(ms: number, isOptional = false): Promise<void> {
+  #pause(ms: number, isOptional = false): Promise<void> {
     if (this.#isClosed) return Promise.resolve();
     return new Promise((resolve) => {
       const timer = setTimeout(resolve, ms);
-      this.#endRest = (reason) => {
+      this.#endPause = (reason) => {
         if (reason === "opened" && !isOptional) return;
         clearTimeout(timer);
         resolve();
@@ -78,26 +78,26 @@ export class PageFeed {
   /** @returns the approximate number of requests that the daemon answered */
   async #readCluster(): Promise<number> {
     const state = await this.#readState();
-    const news: Writable<PageMessage> = { trouble: this.#link.trouble };
+    const update: Writable<PageMessage> = { error: this.#connection.error };
     const now = state && { timeMs: Date.now(), state };
-    if (now !== null) news.cluster = pageCluster(now.state);
-    if (now !== null && this.#before !== null) news.samples = [sampleBetween(this.#before, now)];
+    if (now !== null) update.cluster = pageCluster(now.state);
+    if (now !== null && this.#before !== null) update.samples = [sampleBetween(this.#before, now)];
     this.#before = now;
-    if (this.#ring.rings !== this.#view.history) news.history = this.#ring.rings;
-    this.#tell(news);
-    return state === null ? 0 : state.statistics.size + QUESTIONS_PER_NODE * state.nodes.length;
+    if (this.#ring.rings !== this.#view.history) update.history = this.#ring.rings;
+    this.#publish(update);
+    return state === null ? 0 : state.statistics.size + REQUESTS_PER_NODE * state.nodes.length;
   }
 
   async #readGroups(): Promise<void> {
-    const groups = await this.#link.ask(readGroups);
-    const isNews = groups !== null && JSON.stringify(groups) !== JSON.stringify(this.#view.groups);
-    if (isNews) this.#tell({ trouble: this.#link.trouble, groups });
+    const groups = await this.#connection.ask(readGroups);
+    const hasChanged = groups !== null && JSON.stringify(groups) !== JSON.stringify(this.#view.groups);
+    if (hasChanged) this.#publish({ error: this.#connection.error, groups });
   }
 
-  #tell(news: PageMessage): void {
-    const samples = [...this.#view.samples, ...(news.samples ?? [])].slice(-SAMPLES_MAX);
-    this.#view = { ...this.#view, ...news, samples };
-    this.#browsers.tell(news);
+  #publish(update: PageMessage): void {
+    const samples = [...this.#view.samples, ...(update.samples ?? [])].slice(-SAMPLES_MAX);
+    this.#view = { ...this.#view, ...update, samples };
+    this.#browsers.broadcast(update);
   }
 }
 

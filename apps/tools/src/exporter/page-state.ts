@@ -93,7 +93,7 @@ export interface PageGroups {
   readonly complete: boolean;
 }
 
-/** The forecast for one ring. See `foresee`. */
+/** The forecast for one ring. See `forecast`. */
 export interface RingForecast {
   readonly members: readonly number[];
   /** Members that would be quorate: usually all or none. */
@@ -107,7 +107,7 @@ export interface RingForecast {
 /** An update for a browser. Omitted fields are unchanged, and `samples` are appended to the earlier ones. */
 export interface PageMessage {
   /** Why the daemon does not answer; null when it does. */
-  readonly trouble: string | null;
+  readonly error: string | null;
   /** The last known state, even while the daemon does not answer. It is null before the first answer. */
   readonly cluster?: PageCluster | null;
   readonly samples?: readonly Sample[];

@@ -21,12 +21,12 @@ const quorum = (sequence: number, quorate: boolean, view = [1, 2]): QuorumEvent 
 /** Follows a daemon that reports the given history and events, and then dies. */
 async function watched(history: readonly MembershipRecord[] | null, events: readonly QuorumEvent[]) {
   const watch = new RingWatch(() => 5000);
-  async function* told() {
+  async function* reported() {
     yield* events;
   }
   const cluster = {
     membershipHistory: async () => history,
-    quorum: { track: async () => ({ events: told }) },
+    quorum: { track: async () => ({ events: reported }) },
   } as unknown as Cluster;
   await watch.follow(cluster, AbortSignal.timeout(5000));
   expect(watch.present).toEqual(events[0]);
@@ -36,22 +36,22 @@ async function watched(history: readonly MembershipRecord[] | null, events: read
 }
 
 describe("the rings of a node", () => {
-  it("are those that the daemon remembers, with its reasons, and those that follow", async () => {
+  it("include the daemon's history, with reasons, and later rings", async () => {
     const before = { time: new Date(1000), ringId: ringId(16), members: [1, 2], reason: REASON };
     const next = { ringId: ringId(20), members: [1], joined: [], left: [2], reason: REASON };
     const events: QuorumEvent[] = [quorum(16, true), { type: "members", ...next }, quorum(20, false, [1])];
     const { rings, isC } = await watched([before], events);
-    const told = { changes: [{ what: "left", nodeIds: [3], why: lost.text }], cause: tokenLost.text };
+    const reported = { changes: [{ what: "left", nodeIds: [3], why: lost.text }], cause: tokenLost.text };
     expect([isC, rings]).toEqual([
       false,
       [
-        { timeMs: 5000, ringId: "1.14", members: [1], ...told, quorate: false },
-        { timeMs: 1000, ringId: "1.10", members: [1, 2], ...told, quorate: true },
+        { timeMs: 5000, ringId: "1.14", members: [1], ...reported, quorate: false },
+        { timeMs: 1000, ringId: "1.10", members: [1, 2], ...reported, quorate: true },
       ],
     ]);
   });
 
-  it("are those that were seen when the daemon is that of C, also when only the votes change", async () => {
+  it("are the observed ones with the C daemon, including changes of quorum alone", async () => {
     const next = { ringId: ringId(20), members: [1, 2, 3], joined: [3], left: [], reason: null };
     const events: QuorumEvent[] = [
       quorum(16, false),

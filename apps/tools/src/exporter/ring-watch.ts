@@ -40,14 +40,14 @@ export class RingWatch {
     const events = (await cluster.quorum.track({ signal })).events();
     while (this.present === null) {
       const { value } = await abortable(events.next(), signal);
-      if (value !== undefined) this.#take(value);
+      if (value !== undefined) this.#handle(value);
     }
-    void this.#goOn(events);
+    void this.#consume(events);
   }
 
-  async #goOn(events: AsyncIterable<SubscriptionEvent<QuorumEvent>>): Promise<void> {
+  async #consume(events: AsyncIterable<SubscriptionEvent<QuorumEvent>>): Promise<void> {
     try {
-      for await (const event of events) this.#take(event);
+      for await (const event of events) this.#handle(event);
     } catch (error) {
       // The connection was lost. `follow` is called again for the next one.
       if (!(error instanceof CsError)) throw error;
@@ -56,7 +56,7 @@ export class RingWatch {
     }
   }
 
-  #take(event: SubscriptionEvent<QuorumEvent>): void {
+  #handle(event: SubscriptionEvent<QuorumEvent>): void {
     if (event.type === "members") this.#formed(this.#nowMs(), event);
     else if (event.type === "quorum") this.#decided(event);
   }
@@ -67,7 +67,7 @@ export class RingWatch {
   ): void {
     const ringId = ringIdText(identity);
     if (this.rings.some((ring) => ring.ringId === ringId)) return;
-    const changes = reason === null ? seenChanges(joined, left) : toldChanges(reason);
+    const changes = reason === null ? observedChanges(joined, left) : reportedChanges(reason);
     this.#add({ timeMs, ringId, members, changes, cause: reason?.cause.text ?? null, quorate: null });
   }
 
@@ -89,14 +89,14 @@ export class RingWatch {
   }
 }
 
-function toldChanges({ left, joined }: MembershipReason): NodesChange[] {
+function reportedChanges({ left, joined }: MembershipReason): NodesChange[] {
   return [
     ...left.map(({ nodeIds, text }) => ({ what: "left", nodeIds, why: text }) as const),
     ...joined.map(({ nodeIds, text }) => ({ what: "joined", nodeIds, why: text }) as const),
   ];
 }
 
-function seenChanges(joined: readonly number[], left: readonly number[]): NodesChange[] {
+function observedChanges(joined: readonly number[], left: readonly number[]): NodesChange[] {
   const changes = [
     { what: "left", nodeIds: left, why: null },
     { what: "joined", nodeIds: joined, why: null },

@@ -2,7 +2,7 @@ import type { CmapValue, VoteInformation } from "@corosync/client";
 import { numberValue, stringValue } from "@corosync/icmap";
 import { describe, expect, it } from "vitest";
 import type { VoteSituation } from "./vote-situation.ts";
-import { foresee, readRings, WhatIfError } from "./what-if.ts";
+import { forecast, readRings, WhatIfError } from "./what-if.ts";
 
 interface Cluster {
   readonly nodes: number;
@@ -50,11 +50,11 @@ function situation({
 
 /** Returns the nodes that would be quorate in each ring. */
 const quorate = (cluster: Cluster, ...rings: readonly (readonly number[])[]) =>
-  foresee(situation(cluster), rings, false)?.map((ring) => ring.quorate) ?? null;
+  forecast(situation(cluster), rings, false)?.map((ring) => ring.quorate) ?? null;
 
 describe("what if the members formed other rings", () => {
-  it("lets the majority of the votes go on", () => {
-    expect(foresee(situation({ nodes: 3 }), [[1, 2], [3]], false)).toEqual([
+  it("keeps the majority quorate", () => {
+    expect(forecast(situation({ nodes: 3 }), [[1, 2], [3]], false)).toEqual([
       { members: [1, 2], quorate: [1, 2], withDevice: [1, 2], votes: 2, needed: 2 },
       { members: [3], quorate: [], withDevice: [], votes: 1, needed: 2 },
     ]);
@@ -62,7 +62,7 @@ describe("what if the members formed other rings", () => {
     expect(quorate({ nodes: 3 })).toEqual([]);
   });
 
-  it("goes by two_node, the tie breaker and last_man_standing as the configuration has them", () => {
+  it("follows the configured two_node, tie breaker and last_man_standing", () => {
     expect(quorate({ nodes: 2, quorum: { two_node: 1 } }, [2])).toEqual([[2]]);
     expect(quorate({ nodes: 4, quorum: { auto_tie_breaker: 1 } }, [1, 2], [3, 4])).toEqual([[1, 2], []]);
     const shrunk = { nodes: 5, members: [1, 2, 3], quorum: { last_man_standing: 1 } };
@@ -72,16 +72,16 @@ describe("what if the members formed other rings", () => {
     expect(quorate({ ...shrunk, now: { lastManStanding: true } }, [1, 2])).toEqual([[]]);
   });
 
-  it("foresees that both halves may go on where the daemons are those of C", () => {
+  it("predicts that both halves can be quorate with C daemons", () => {
     const heavy = { nodes: 4, votes: { 3: 4 }, quorum: { auto_tie_breaker: 1 }, now: { expectedVotes: 7 } };
-    const forecast = (isC: boolean) =>
-      foresee(situation(heavy), [[1, 2, 4], [3]], isC)!.map((ring) => ring.quorate);
+    const quorateWith = (isC: boolean) =>
+      forecast(situation(heavy), [[1, 2, 4], [3]], isC)!.map((ring) => ring.quorate);
     // To break a tie C counts the nodes that are gone, not their votes.
-    expect(forecast(true)).toEqual([[1, 2, 4], [3]]);
-    expect(forecast(false)).toEqual([[], [3]]);
+    expect(quorateWith(true)).toEqual([[1, 2, 4], [3]]);
+    expect(quorateWith(false)).toEqual([[], [3]]);
   });
 
-  it("goes by the votes that were changed by hand", () => {
+  it("uses votes that were changed at run time", () => {
     const heavy = { nodes: 3, votes: { 1: 3 }, now: { expectedVotes: 5 } };
     expect(quorate(heavy, [1], [2, 3])).toEqual([[1], []]);
     expect(quorate({ nodes: 5, members: [1, 2, 3], now: { expectedVotes: 3 } }, [1, 2])).toEqual([[1, 2]]);
@@ -97,21 +97,21 @@ describe("what if the members formed other rings", () => {
     const model: CmapValue = { ...stringValue("net"), type: "str", value: "net" };
     const configuration = new Map([...two.configuration, ["quorum.device.model", model] as const]);
     // One node of two is quorate now, with the device.
-    expect(foresee({ ...two, configuration }, [[1]], false)).toEqual([
+    expect(forecast({ ...two, configuration }, [[1]], false)).toEqual([
       { members: [1], quorate: [], withDevice: [1], votes: 1, needed: 2 },
     ]);
   });
 
-  it("knows that wait_for_all still waits", () => {
+  it("takes a pending wait_for_all into account", () => {
     const waiting = { nodes: 3, members: [1, 2], quorum: { wait_for_all: 1 }, waits: true };
     expect(quorate({ ...waiting, now: { quorate: false } }, [1, 2])).toEqual([[]]);
   });
 
-  it("says nothing when it does not come to where the cluster is", () => {
+  it("gives no forecast when it cannot reproduce the current state", () => {
     expect(quorate({ nodes: 3, now: { quorate: false } }, [1, 2])).toBeNull();
   });
 
-  it("refuses rings of strangers and nodes in two rings", () => {
+  it("rejects non-members and nodes that are in two rings", () => {
     const three = situation({ nodes: 3 });
     expect(readRings(three, ["2,1", "3"])).toEqual([[1, 2], [3]]);
     for (const rings of [["1,4"], ["1,2", "2"], ["1,1"], [""], ["x"], ["1,,2"]])

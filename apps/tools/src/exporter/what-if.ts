@@ -29,8 +29,8 @@ export function readRings({ members }: VoteSituation, texts: readonly string[]):
       .sort((a, b) => a - b),
   );
   const named = rings.flat();
-  const stranger = named.find((id) => !members.some(({ nodeId }) => nodeId === id));
-  if (stranger !== undefined) throw new WhatIfError(`${stranger} is no member`);
+  const nonMember = named.find((id) => !members.some(({ nodeId }) => nodeId === id));
+  if (nonMember !== undefined) throw new WhatIfError(`node ${nonMember} is not a member`);
   if (new Set(named).size < named.length) throw new WhatIfError("a node is in two rings");
   return rings;
 }
@@ -44,15 +44,15 @@ export function readRings({ members }: VoteSituation, texts: readonly string[]):
  * @param isC whether the nodes run the C daemon, in which each node decides by its own count
  * @returns null if the engines cannot reproduce the current state, which can depend on unknown history
  */
-export function foresee(
+export function forecast(
   situation: VoteSituation,
   rings: readonly (readonly number[])[],
   isC: boolean,
 ): readonly RingForecast[] | null {
   if (situation.members.length === 0) return null;
   const cluster = new VirtualCluster(situation, isC ? C_VOTEQUORUM_BEHAVIOUR : VOTEQUORUM_BEHAVIOUR);
-  if (!cluster.isAsNow()) return null;
-  return cluster.part(rings);
+  if (!cluster.matchesCurrentState()) return null;
+  return cluster.partition(rings);
 }
 
 class Voter extends TestNode {
@@ -108,7 +108,7 @@ class VirtualCluster {
     this.#adoptVotes();
   }
 
-  isAsNow(): boolean {
+  matchesCurrentState(): boolean {
     const { members } = this.#situation;
     const casting = members.filter(({ device }) => device.castsVote).map(({ nodeId }) => nodeId);
     this.#castDeviceVotes(casting);
@@ -119,7 +119,7 @@ class VirtualCluster {
     return isSame;
   }
 
-  part(rings: readonly (readonly number[])[]): readonly RingForecast[] {
+  partition(rings: readonly (readonly number[])[]): readonly RingForecast[] {
     const alive = new Set(rings.flat());
     for (const nodeId of this.#ring.nodes.keys()) if (!alive.has(nodeId)) this.#ring.nodes.delete(nodeId);
     for (const ring of rings) this.#ring.form(...ring);

@@ -56,11 +56,11 @@ interface KeygenOptions {
 
 /**
  * corosync-keygen: writes a new authkey (spec config 11).
- * @param words the command line after the program's name
+ * @param args the command line after the program's name
  * @returns the exit code
  */
-export function runKeygen(words: readonly string[], io: KeygenIo): number {
-  const found = getopt(PROGRAM, words, SYNTAX).options;
+export function runKeygen(args: readonly string[], io: KeygenIo): number {
+  const found = getopt(PROGRAM, args, SYNTAX).options;
   const json = found.some(({ option }) => option === "json");
   // With --json, the messages for people are left out of the standard output.
   const forPeople = json ? { ...io, stdout: () => undefined } : io;
@@ -100,8 +100,8 @@ function readOptions(found: readonly FoundOption[], io: KeygenIo): KeygenOptions
   return { keyFile, randomFile, sizeBytes };
 }
 
-function keySize(word: string): number {
-  const size = /^[ \t\n\v\f\r]*[+-]?[0-9]+$/.test(word) ? Number(word) : Number.NaN;
+function keySize(text: string): number {
+  const size = /^[ \t\n\v\f\r]*[+-]?[0-9]+$/.test(text) ? Number(text) : Number.NaN;
   if (size >= MIN_AUTHKEY_BYTES && size <= MAX_AUTHKEY_BYTES) return size;
   // The C program's message ends with an extra newline.
   throw new ToolFailure(

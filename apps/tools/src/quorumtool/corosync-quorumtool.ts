@@ -40,11 +40,11 @@ export interface QuorumtoolIo {
 
 /**
  * corosync-quorumtool: shows and changes votes and quorum (spec config 12.3).
- * @param words the command line after the program's name
+ * @param args the command line after the program's name
  * @returns the exit code: 2 when the status shows that the node is not quorate
  */
-export async function runQuorumtool(words: readonly string[], io: QuorumtoolIo): Promise<number> {
-  const options = readQuorumtoolOptions(words, io.version);
+export async function runQuorumtool(args: readonly string[], io: QuorumtoolIo): Promise<number> {
+  const options = readQuorumtoolOptions(args, io.version);
   if ("failure" in options) {
     if (options.failure !== null) io.stderr(`${options.failure.message}\n`);
     io.stdout(options.stdout);
@@ -90,12 +90,12 @@ async function openServices(
 }
 
 /** @throws ToolFailure with the given message in place of a CsError */
-async function opened<T>(words: string, answer: Promise<T>): Promise<T> {
+async function opened<T>(message: string, answer: Promise<T>): Promise<T> {
   try {
     return await answer;
   } catch (error) {
     if (!(error instanceof CsError)) throw error;
-    throw new ToolFailure(words, error.code);
+    throw new ToolFailure(message, error.code);
   }
 }
 
@@ -180,7 +180,7 @@ class Tool {
   async #history(): Promise<number> {
     const history = await this.#attempt("Unable to get the history", this.cluster.membershipHistory());
     if (history === null)
-      throw new ToolFailure("This daemon keeps no history of its members", "CS_ERR_NOT_SUPPORTED");
+      throw new ToolFailure("This daemon does not keep a membership history", "CS_ERR_NOT_SUPPORTED");
     this.#print(await historyText(history, this.cluster.names), historyJson(history));
     return 0;
   }
@@ -228,7 +228,7 @@ class Tool {
       ),
       nodeNames(this.cluster.names, view, this.options),
     ]);
-    for (const { complaint } of names) if (complaint !== null) this.io.stderr(`${complaint}\n`);
+    for (const { warning } of names) if (warning !== null) this.io.stderr(`${warning}\n`);
     const nodes = view.map(
       (nodeId, at): ReportedNode => ({ nodeId, name: names[at]!.name, votes: votes[at] ?? null }),
     );

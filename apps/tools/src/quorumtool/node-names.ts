@@ -18,7 +18,7 @@ export interface NamingOptions {
 
 interface NodeName {
   readonly name: string;
-  readonly complaint: string | null;
+  readonly warning: string | null;
 }
 
 /** Names the nodes, in the order given, from one reading of the list of nodes. */
@@ -48,7 +48,7 @@ async function nodeName(
     addresses = await naming.addresses(nodeId);
   } catch (error) {
     if (!(error instanceof CsError)) throw error;
-    return { name: "", complaint: `Unable to get node address for nodeid ${nodeId}: ${error.code}` };
+    return { name: "", warning: `Unable to get node address for nodeid ${nodeId}: ${error.code}` };
   }
   const wanted = allAddresses ? addresses : addresses.slice(0, 1);
   const parts: string[] = [];
@@ -57,5 +57,5 @@ async function nodeName(
     else parts.push(numericAddresses ? address : await naming.reverse(address));
   }
   if (wanted.length === 0 && listed !== null) parts.push(listed);
-  return { name: parts.join(", "), complaint: null };
+  return { name: parts.join(", "), warning: null };
 }

@@ -63,7 +63,7 @@ ${PROGRAM} <options>
 
 /** Parses the options in order. If several select a command, the last one wins. */
 export function readQuorumtoolOptions(
-  words: readonly string[],
+  args: readonly string[],
   version: string,
 ): QuorumtoolOptions | QuorumtoolEnd {
   const options: { -readonly [K in keyof QuorumtoolOptions]: QuorumtoolOptions[K] } = {
@@ -81,7 +81,7 @@ export function readQuorumtoolOptions(
     short: "VHaslpmfe:v:hin:o:",
     long: ["history", "json"].map((name) => ({ name, argument: "none" as const, result: name })),
   };
-  const found = getopt(PROGRAM, words, syntax).options;
+  const found = getopt(PROGRAM, args, syntax).options;
   const json = found.some(({ option }) => option === "json");
   for (const { option, argument, error } of found) {
     const end = error !== null ? refused(error, USAGE) : apply(options, option, argument ?? "", version);
@@ -140,8 +140,8 @@ function applyValue(options: Writable, option: string, argument: string): Quorum
   return null;
 }
 
-function refused(words: string, stdout = ""): QuorumtoolEnd {
-  return { stdout, failure: new ToolFailure(words, "CS_ERR_INVALID_PARAM") };
+function refused(message: string, stdout = ""): QuorumtoolEnd {
+  return { stdout, failure: new ToolFailure(message, "CS_ERR_INVALID_PARAM") };
 }
 
 /** Parses a decimal number like C's strtoll, with no trailing text. Returns null if it is invalid or out of range. */

@@ -51,7 +51,7 @@ export function statusText(report: QuorumReport, options: QuorumtoolOptions): st
     `Total votes:      ${own.totalVotes}`,
     `Quorum:           ${own.quorum} ${own.quorate ? " " : "Activity blocked"}`,
     `Flags:            ${voteFlagWords(own)
-      .map((word) => `${word} `)
+      .map((flag) => `${flag} `)
       .join("")}`,
   );
   return `${lines.join("\n")}\n${membershipText(report, options)}`;

@@ -18,12 +18,12 @@ export class CheckError extends Error {
  * Parses the `--check` arguments of a command line.
  * @throws CheckError for an invalid check, and for checks that exclude each other
  */
-export function readChecks(words: readonly string[]): ProgramHealth {
-  if (words.length === 1 && words[0] === "sam") return { kind: "sam" };
-  if (words.length === 1 && words[0] === "pipe") return { kind: "lines" };
-  if (words.includes("sam") || words.includes("pipe"))
-    throw new CheckError("the checks sam and pipe stand alone");
-  const probes = words.map(readProbe);
+export function readChecks(checks: readonly string[]): ProgramHealth {
+  if (checks.length === 1 && checks[0] === "sam") return { kind: "sam" };
+  if (checks.length === 1 && checks[0] === "pipe") return { kind: "lines" };
+  if (checks.includes("sam") || checks.includes("pipe"))
+    throw new CheckError("the checks 'sam' and 'pipe' cannot be combined with other checks");
+  const probes = checks.map(readProbe);
   if (probes.length === 0) return { kind: "probes", probe: null };
   return {
     kind: "probes",
@@ -31,20 +31,20 @@ export function readChecks(words: readonly string[]): ProgramHealth {
   };
 }
 
-function readProbe(word: string): HealthProbe {
-  if (/^https?:\/\//.test(word)) return httpProbe(word);
-  if (word.startsWith("tcp:")) return tcpProbe(word);
-  const command = /^exec:(.+)$/s.exec(word)?.[1];
+function readProbe(check: string): HealthProbe {
+  if (/^https?:\/\//.test(check)) return httpProbe(check);
+  if (check.startsWith("tcp:")) return tcpProbe(check);
+  const command = /^exec:(.+)$/s.exec(check)?.[1];
   if (command !== undefined) return execProbe(command);
   throw new CheckError(
-    `'${word}' is no check: exec:COMMAND, http://…, https://…, tcp:HOST:PORT, pipe or sam`,
+    `unknown check '${check}'; expected exec:COMMAND, http://…, https://…, tcp:HOST:PORT, pipe or sam`,
   );
 }
 
 /** Returns a probe that passes if the server answers with a status from 200 to 399. */
-function httpProbe(word: string): HealthProbe {
-  if (!URL.canParse(word)) throw new CheckError(`'${word}' is no address of the web`);
-  const url = new URL(word);
+function httpProbe(check: string): HealthProbe {
+  if (!URL.canParse(check)) throw new CheckError(`'${check}' is not a valid URL`);
+  const url = new URL(check);
   return async (signal) => {
     // Import these modules lazily: most programs have no HTTP check, and loading them would delay the start.
     const { get } = await (url.protocol === "https:" ? import("node:https") : import("node:http"));
@@ -61,16 +61,16 @@ function httpProbe(word: string): HealthProbe {
 }
 
 /** Returns a probe that passes if a connection can be made. */
-function tcpProbe(word: string): HealthProbe {
-  const [, host = "", port = ""] = /^tcp:(.+):(\d{1,5})$/.exec(word) ?? [];
+function tcpProbe(check: string): HealthProbe {
+  const [, host = "", port = ""] = /^tcp:(.+):(\d{1,5})$/.exec(check) ?? [];
   if (host === "" || Number(port) < 1 || Number(port) > 65_535)
-    throw new CheckError(`'${word}' is not tcp:HOST:PORT`);
+    throw new CheckError(`invalid check '${check}'; expected tcp:HOST:PORT with a port from 1 to 65535`);
   return (signal) =>
     new Promise((resolve) => {
       const socket = connect({ host: host.replace(/^\[(.*)\]$/, "$1"), port: Number(port), signal });
-      const done = (well: boolean) => {
+      const done = (healthy: boolean) => {
         socket.destroy();
-        resolve(well);
+        resolve(healthy);
       };
       socket.once("connect", () => done(true)).once("error", () => done(false));
     });
@@ -84,9 +84,9 @@ function execProbe(command: string): HealthProbe {
       const kill = () => {
         if (child.pid !== undefined && child.exitCode === null) killGroup(child.pid);
       };
-      const done = (well: boolean) => {
+      const done = (healthy: boolean) => {
         signal.removeEventListener("abort", kill);
-        resolve(well);
+        resolve(healthy);
       };
       signal.addEventListener("abort", kill, { once: true });
       child.once("exit", (code) => done(code === 0)).once("error", () => done(false));

@@ -19,7 +19,7 @@ const EXIT_NOT_EXECUTABLE = 126;
 const EXIT_NOT_FOUND = 127;
 
 const USAGE = `Usage: corosync-sam run [OPTION]... [--] COMMAND [ARGUMENT]...
-Runs COMMAND, and warns, kills and restarts it when it fails.
+Runs COMMAND, checks its health, and restarts it when it fails. Defaults are in parentheses.
   -p, --policy=POLICY       quit, restart, quorum-quit or quorum-restart (restart)
   -C, --cmap                show the state in cmap, under resources.process.
   -i, --interval=MS         longest time without a sign of health (10000)
@@ -27,10 +27,10 @@ Runs COMMAND, and warns, kills and restarts it when it fails.
   -s, --start-timeout=MS    time for the first sign of health (the interval)
   -k, --kill-after=MS       time between the warning, SIGTERM, and SIGKILL (the interval)
   -d, --restart-delay=MS    pause before a restart (100)
-  -n, --max-restarts=N      restarts after which a failure is final (no end)
-  -q, --quiet               say nothing of what happens
-      --json                say it in JSON, one line for each event
-  -h, --help                print this
+  -n, --max-restarts=N      restarts after which a failure is final (unlimited)
+  -q, --quiet               do not report events
+      --json                report each event as one line of JSON
+  -h, --help                print this help
 `;
 
 const LONG: readonly LongOption[] = (
@@ -84,9 +84,9 @@ export interface SamToolIo {
   readonly cluster?: SamCluster;
 }
 
-interface Order {
+interface Invocation {
   readonly command: string;
-  readonly words: readonly string[];
+  readonly args: readonly string[];
   readonly options: SuperviseOptions;
   readonly quiet: boolean;
   readonly json: boolean;
@@ -94,27 +94,27 @@ interface Order {
 
 /**
  * corosync-sam: runs a command under supervision.
- * @param words the command line after the program's name
+ * @param args the command line after the program's name
  * @returns the command's exit code, 128 plus the number of the signal that ended it, or 125 to 127
  */
-export async function runSam(words: readonly string[], io: SamToolIo): Promise<number> {
-  let order: Order | "help";
+export async function runSam(args: readonly string[], io: SamToolIo): Promise<number> {
+  let invocation: Invocation | "help";
   try {
-    order = readOrder(words);
+    invocation = readInvocation(args);
   } catch (error) {
     if (!(error instanceof CheckError)) throw error;
     io.stderr(`${PROGRAM}: ${error.message}\n${USAGE}`);
     return EXIT_OWN_FAILURE;
   }
-  if (order === "help") {
+  if (invocation === "help") {
     io.stdout(USAGE);
     return 0;
   }
-  const { command, options, quiet, json } = order;
+  const { command, options, quiet, json } = invocation;
   const text = (event: SupervisionEvent) =>
     json ? JSON.stringify(eventValue(event)) : `${PROGRAM}: ${eventText(event, command)}`;
   try {
-    const supervisor = await supervise(command, order.words, {
+    const supervisor = await supervise(command, invocation.args, {
       ...options,
       forwardSignals: io.forwardSignals,
       ...(io.cluster && { cluster: io.cluster }),
@@ -129,15 +129,15 @@ export async function runSam(words: readonly string[], io: SamToolIo): Promise<n
     return "code" in spawnError && spawnError.code === "ENOENT" ? EXIT_NOT_FOUND : EXIT_NOT_EXECUTABLE;
   } catch (error) {
     if (!(error instanceof CsError)) throw error;
-    io.stderr(`${PROGRAM}: can't use the daemon: ${error.message}\n`);
+    io.stderr(`${PROGRAM}: cannot connect to the daemon: ${error.message}\n`);
     return EXIT_OWN_FAILURE;
   }
 }
 
 /** @throws CheckError when the command line is invalid */
-function readOrder(words: readonly string[]): Order | "help" {
-  const named = words[0] === "run";
-  const { options: found, operands } = getopt(PROGRAM, named ? words.slice(1) : words, SYNTAX);
+function readInvocation(args: readonly string[]): Invocation | "help" {
+  const named = args[0] === "run";
+  const { options: found, operands } = getopt(PROGRAM, named ? args.slice(1) : args, SYNTAX);
   const numbers: Partial<Record<NumberOption, number>> = {};
   const checks: string[] = [];
   let policy = "restart";
@@ -153,11 +153,14 @@ function readOrder(words: readonly string[]): Order | "help" {
     else numbers[NUMBERS[option]!] = readNumber(option, argument ?? "");
   }
   const [program, ...rest] = operands;
-  if (!named) throw new CheckError(program === undefined ? "no command" : `unknown command '${program}'`);
-  if (program === undefined) throw new CheckError("no COMMAND to run");
+  if (!named)
+    throw new CheckError(
+      program === undefined ? "missing subcommand 'run'" : `unknown subcommand '${program}'`,
+    );
+  if (program === undefined) throw new CheckError("missing COMMAND");
   if (!Object.hasOwn(POLICIES, policy)) throw new CheckError(`unknown policy '${policy}'`);
   const intervalMs = numbers.intervalMs ?? 10_000;
-  if (intervalMs === 0) throw new CheckError("the interval is at least 1 ms");
+  if (intervalMs === 0) throw new CheckError("--interval must be at least 1 ms");
   const options = {
     restartDelayMs: 100,
     ...numbers,
@@ -166,7 +169,7 @@ function readOrder(words: readonly string[]): Order | "help" {
   };
   return {
     command: program,
-    words: rest,
+    args: rest,
     quiet,
     json,
     options: { ...options, intervalMs, cmap, signalExitCode: true },
@@ -183,7 +186,7 @@ function readNumber(letter: string, text: string): number {
   const number = /^\d{1,10}$/.test(text) ? Number(text) : Number.NaN;
   if (number <= MAX_NUMBER) return number;
   const name = LONG.find(({ result }) => result === letter)!.name;
-  throw new CheckError(`--${name} takes a number from 0 to ${MAX_NUMBER}, not '${text}'`);
+  throw new CheckError(`--${name} must be a number from 0 to ${MAX_NUMBER}, but is '${text}'`);
 }
 
 function eventText(event: SupervisionEvent, command: string): string {

@@ -1,10 +1,10 @@
 import { createInterface } from "node:readline";
-import { type Controls, carryOut } from "./line-command.ts";
+import { type Controls, runCommand } from "./line-command.ts";
 
 const PROMPT = "> ";
 
 /** The interactive terminal: a prompt at the bottom, with events printed above it. */
-export class Conversation {
+export class Prompt {
   readonly #cluster: Controls;
   readonly #lines = createInterface({ input: process.stdin, output: process.stdout, prompt: PROMPT });
 
@@ -35,7 +35,7 @@ export class Conversation {
           return;
         }
         this.#lines.prompt();
-        carryOut(line, this.#cluster).then(
+        runCommand(line, this.#cluster).then(
           (answer) => answer === undefined || this.print(answer),
           (error: Error) => this.print(error.message),
         );
