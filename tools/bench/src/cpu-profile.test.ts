@@ -24,7 +24,7 @@ describe("selfTimes", () => {
     ]);
   });
 
-  it("sums what has one name, in the time asked for", () => {
+  it("sums the frames of one name within the time span", () => {
     const span = { fromMicroseconds: 7000, toMicroseconds: 9500 };
     expect(selfTimes(PROFILE, areaName, span)).toEqual([
       { name: "(program)", milliseconds: 1, fraction: 0.5 },
@@ -34,7 +34,7 @@ describe("selfTimes", () => {
 });
 
 describe("areaName", () => {
-  it("tells packages, Node and native code apart", () => {
+  it("distinguishes packages, Node and native code", () => {
     expect(areaName({ functionName: "doSend", url: "node:dgram", lineNumber: 1 })).toBe("node:dgram");
     expect(areaName({ functionName: "writeBuffer", url: "", lineNumber: -1 })).toMatch(/native/);
     expect(areaName({ functionName: "(garbage collector)", url: "", lineNumber: -1 })).toBe(

@@ -7,7 +7,7 @@ it("median: is the middle, or the mean of the two in the middle", () => {
   expect(() => median([])).toThrow(RangeError);
 });
 
-it("shows medians, ranges and how all compare with the last", () => {
+it("shows medians, ranges and ratios to the last column", () => {
   const samples = (row: string, column: string, ...values: number[]) =>
     values.map((value) => ({ row, column, value }));
   const cells = sampleCells("a client", [

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { keptPace, measurePace } from "../src/clients/ring-pace.ts";
 
-it("the ring keeps its pace beside clients that join and die, never read, or are 1,000", {
+it("the token rate holds up under client churn, stalled readers and 1,000 clients", {
   timeout: 240_000,
 }, async () => {
   const pace = await measurePace(3, 1);

@@ -74,7 +74,7 @@ int main(int argc, char **argv)
 	static cpg_handle_t handles[MAX_COUNT];
 	static struct pollfd polled[MAX_COUNT + 1];
 	int count = argc == 3 && strcmp(argv[1], "--count") == 0 ? atoi(argv[2]) : 0;
-	int told = 0;
+	int reported = 0;
 	int i;
 
 	if (count < 1 || count > MAX_COUNT) {
@@ -94,8 +94,8 @@ int main(int argc, char **argv)
 				return 0;
 			}
 		}
-		if (joined >= count && !told) {
-			told = 1;
+		if (joined >= count && !reported) {
+			reported = 1;
 			printf("ready\n");
 			fflush(stdout);
 		}

@@ -1,6 +1,6 @@
 /*
  * libcpg sends a long message in fragments, each a request that libqb takes to the daemon. The function here
- * takes the place of libqb's, because a program's own symbols come first, so that a test can let something
+ * overrides libqb's, because a program's own symbols come first, so that a test can let something
  * happen between the first fragment and the second. src/fragment-hold.ts does the same to @corosync/client.
  */
 #ifndef FRAGMENT_HOLD_H

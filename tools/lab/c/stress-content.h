@@ -1,6 +1,6 @@
 /*
  * Lengths, bytes and hashes of the messages of cpg-stress, all derived from a seed, so that every
- * receiver can tell what should have arrived. src/stress-content.ts computes the same in TypeScript.
+ * receiver can compute what should have arrived. src/stress-content.ts computes the same in TypeScript.
  */
 #ifndef STRESS_CONTENT_H
 #define STRESS_CONTENT_H

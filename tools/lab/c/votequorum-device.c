@@ -57,7 +57,7 @@ static void check(const char *what, int error)
 	exit(3);
 }
 
-static void told_node_list(votequorum_handle_t of, uint64_t context, votequorum_ring_id_t present, uint32_t count,
+static void on_node_list(votequorum_handle_t of, uint64_t context, votequorum_ring_id_t present, uint32_t count,
 	uint32_t *nodes)
 {
 	(void)of, (void)context, (void)count, (void)nodes;
@@ -91,15 +91,15 @@ static void run(int fd, long interval_ms)
 	struct pollfd polled[2] = { { .fd = fd, .events = POLLIN }, { .fd = 0, .events = POLLIN } };
 	char line[32];
 	int votes = 1;
-	int told = -1;
+	int reported = -1;
 	long due = now_ms();
 
 	for (;;) {
-		if (ring_is_new || votes != told || now_ms() >= due) {
+		if (ring_is_new || votes != reported || now_ms() >= due) {
 			ring_is_new = 0;
 			due = now_ms() + interval_ms;
-			if (poll_device(votes) && votes != told) {
-				told = votes;
+			if (poll_device(votes) && votes != reported) {
+				reported = votes;
 				say(votes ? "voted" : "withheld");
 			}
 		}
@@ -118,7 +118,7 @@ static void run(int fd, long interval_ms)
 
 int main(int argc, char **argv)
 {
-	votequorum_callbacks_t callbacks = { .node_list = told_node_list };
+	votequorum_callbacks_t callbacks = { .node_list = on_node_list };
 	long interval_ms = 0;
 	int master_wins = 0;
 	int fd;

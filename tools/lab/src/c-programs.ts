@@ -25,15 +25,15 @@ export type CProgram =
   | "token-watch"
   | "votequorum-device";
 
-const underWay = new Map<CProgram, Promise<string>>();
+const compiling = new Map<CProgram, Promise<string>>();
 
 /**
  * Returns the path of a compiled program. It is recompiled if its sources or the flags differ from those of the cached
  * copy. @throws CommandError with the compiler's message.
  */
 export function compileCProgram(name: CProgram): Promise<string> {
-  const program = underWay.get(name) ?? compile(name);
-  underWay.set(name, program);
+  const program = compiling.get(name) ?? compile(name);
+  compiling.set(name, program);
   return program;
 }
 

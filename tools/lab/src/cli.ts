@@ -6,8 +6,7 @@ import { Command } from "@commander-js/extra-typings";
 import { daemonCommand } from "./daemon-node.ts";
 import { createLab, openLab } from "./lab.ts";
 import { integer, list, number, oneOf, pair, runProgram } from "./lab-program.ts";
-import { removeDeadLabs, removeLab } from "./lab-removal.ts";
-import { listLabNames, readLabState } from "./lab-state.ts";
+import { listLabNames, readLabState, removeDeadLabs, removeLab } from "./lab-state.ts";
 import { labPrerequisites } from "./prerequisites.ts";
 
 const program = new Command("lab")
@@ -17,26 +16,26 @@ const hostNumber = integer(1, 250);
 
 program
   .command("check")
-  .description("what this machine lacks for a lab")
+  .description("list missing prerequisites")
   .action(() => {
     const missing = labPrerequisites();
-    console.log(missing.length === 0 ? "everything is there" : missing.join("\n"));
+    console.log(missing.length === 0 ? "all prerequisites are met" : missing.join("\n"));
     process.exitCode = missing.length === 0 ? 0 : 1;
   });
 program
   .command("list")
-  .description("labs and their hosts")
+  .description("list the labs")
   .action(() => {
     for (const name of listLabNames()) {
       const state = readLabState(name);
       if (state === undefined) continue;
-      const owner = state.owner === null ? "kept" : `of process ${state.owner.pid}`;
+      const owner = state.owner === null ? "persistent" : `owned by process ${state.owner.pid}`;
       console.log(`${name}: ${state.hosts.length} hosts, ${owner}`);
     }
   });
 program
   .command("up <name>")
-  .argument("[hosts]", "how many", hostNumber, 3)
+  .argument("[hosts]", "number of hosts", hostNumber, 3)
   .description('create a lab that stays until "lab down"')
   .action(async (name, hostCount) => {
     const lab = await createLab(name, { hostCount, keep: true });
@@ -57,7 +56,7 @@ program
   );
 program
   .command("start <name>")
-  .argument("<host>", "its number", hostNumber)
+  .argument("<host>", "host number", hostNumber)
   .argument("<kind>", "c or ts", oneOf("c", "ts"))
   .description("start a daemon; its output goes to the file that is printed")
   .action((name, number, kind) => {
@@ -72,12 +71,12 @@ program
   });
 program
   .command("run <name>")
-  .argument("<host>", "its number", hostNumber)
+  .argument("<host>", "host number", hostNumber)
   .argument("<command...>")
   .passThroughOptions()
   .description("run a command in a host")
-  .action(async (name, number, words) => {
-    const [command, ...args] = openLab(name).host(number).enter(words);
+  .action(async (name, number, commandLine) => {
+    const [command, ...args] = openLab(name).host(number).enter(commandLine);
     const child = spawn(command!, args, { stdio: "inherit" });
     process.exitCode = await new Promise<number>((resolve) =>
       child.on("close", (code) => resolve(code ?? 1)),
@@ -87,14 +86,14 @@ program
   .command("cut <name>")
   .argument(
     "<hosts...>",
-    "parts of the network that do not hear each other: 1 2,3",
+    "the sides of the partition, for example: 1 2,3",
     (text, before: number[][] = []) => [...before, list(hostNumber)(text)],
   )
-  .description("cut the network")
+  .description("partition the network")
   .action((name, parts) => openLab(name).cut(...parts));
 program
   .command("loss <name>")
-  .argument("<host>", "its number", hostNumber)
+  .argument("<host>", "host number", hostNumber)
   .argument("<fraction>", "from 0 to 1", number(0, 1))
   .description("drop a fraction of the packets that arrive at a host")
   .action((name, number, fraction) => openLab(name).loss(number, fraction));
@@ -105,7 +104,7 @@ program
 program.command("down <name>").description("kill everything in the lab and remove it").action(removeLab);
 program
   .command("clean")
-  .description("remove what crashed test runs have left")
+  .description("remove the labs of crashed test runs")
   .action(async () => {
     for (const name of await removeDeadLabs()) console.log(`removed ${name}`);
   });

@@ -12,7 +12,7 @@ describe("corosyncConf", () => {
     expect(text).not.toContain("quorum");
   });
 
-  it("writes the keys it is asked for", () => {
+  it("writes the requested keys", () => {
     const text = corosyncConf("lab", address, [1], {
       transport: "udp",
       crypto: { cipher: "aes256", hash: "sha1" },

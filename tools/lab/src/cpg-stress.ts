@@ -40,10 +40,10 @@ function print(line: string): void {
 }
 
 function addresses(title: string, list: readonly Address[]): string {
-  const words = list.map(({ nodeId, pid, reason }) =>
+  const fields = list.map(({ nodeId, pid, reason }) =>
     reason === undefined ? `${nodeId}:${pid}` : `${nodeId}:${pid}:${REASON_NUMBERS[reason]}`,
   );
-  return [title, ...words].join(" ");
+  return [title, ...fields].join(" ");
 }
 
 function eventLine(event: CpgEvent): string {

@@ -53,7 +53,7 @@ export function execute(
         reject(new CommandError([file, ...args].join(" "), exitCode, stdout, detail));
       },
     );
-    // A command that does not read its input closes the pipe early; its exit status tells the rest.
+    // A command that does not read its input closes the pipe early; its exit status reports any failure.
     child.stdin?.on("error", () => {});
     child.stdin?.end(options.input ?? "");
   });

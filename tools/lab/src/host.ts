@@ -87,10 +87,11 @@ export class Host {
 
   /**
    * Drops a fraction of the incoming packets, except those that the host sends to itself.
-   * @param match further conditions, in the words of iptables
+   * @param match further conditions, as iptables arguments
    */
   async lose(fraction: number, match: readonly string[] = []): Promise<void> {
-    if (!(fraction > 0 && fraction <= 1)) throw new RangeError(`loss of ${fraction}: use 0 < fraction <= 1`);
+    if (!(fraction > 0 && fraction <= 1))
+      throw new RangeError(`loss must be above 0 and at most 1, but is ${fraction}`);
     const random = ["-m", "statistic", "--mode", "random", "--probability", String(fraction)];
     await this.iptables(["-A", "INPUT", "-i", "eth0", ...match, ...random, "-j", "DROP"]);
   }
@@ -144,7 +145,7 @@ export class Host {
 /** Creates a host's namespace, cable, directories and mounts. */
 export async function createHost(identity: LabIdentity, number: number, directory: string): Promise<Host> {
   if (!(Number.isInteger(number) && number >= 1 && number <= 250))
-    throw new RangeError(`host number ${number}`);
+    throw new RangeError(`host number must be between 1 and 250, but is ${number}`);
   await connect(identity, number);
   const mounts: string[] = [];
   for (const [mountPoint, name] of MOUNTS) {

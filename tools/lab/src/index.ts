@@ -1,6 +1,6 @@
 export { type CProgram, compileCProgram } from "./c-programs.ts";
 export { type ChurnOptions, type ChurnResult, runChurn } from "./churn/churn-run.ts";
-export { type Bounds, judgeChurn, type Verdict } from "./churn/verdict.ts";
+export { type Bounds, checkChurn, type Verdict } from "./churn/verdict.ts";
 export type { ConfigOptions } from "./corosync-conf.ts";
 export {
   C_DAEMON_FILE,
@@ -15,7 +15,7 @@ export { Host } from "./host.ts";
 export { createLab, Lab, type LabOptions, openLab } from "./lab.ts";
 export { LabProcess, type ProcessExit } from "./lab-process.ts";
 export { integer, labProgram, list, number, oneOf, pair, runProgram } from "./lab-program.ts";
-export { removeDeadLabs, removeLab } from "./lab-removal.ts";
+export { removeDeadLabs, removeLab } from "./lab-state.ts";
 export { LineLog, WaitError, type WaitOptions } from "./line-log.ts";
 export { loggedAtMs, type RingView } from "./membership-log.ts";
 export { labPrerequisites, singleTestPrerequisites } from "./prerequisites.ts";

@@ -21,7 +21,7 @@ describe("LabIdentity", () => {
     }
   });
 
-  it("refuses names that a command or path could take for something else", () => {
+  it("rejects names that are unsafe in a command or path", () => {
     for (const name of ["", "a/b", "..", "-n", "A", "12345678901"]) {
       expect(() => new LabIdentity(name)).toThrow(/lab name/);
     }
@@ -29,7 +29,7 @@ describe("LabIdentity", () => {
 });
 
 describe("processOwner", () => {
-  it("tells a living process from a dead one and from another with the same id", async () => {
+  it("distinguishes a running process from a dead one and from a reused pid", async () => {
     const child = spawn("sleep", ["60"]);
     const owner = processOwner(child.pid!)!;
     expect(isAlive(owner)).toBe(true);

@@ -70,7 +70,7 @@ export class LabProcess {
       timer = setTimeout(() => {
         this.child.kill("SIGKILL");
         reject(
-          new Error(`${this.title}: still there ${EXIT_LIMIT_MS} ms after ${cause}\n${this.log.tail()}`),
+          new Error(`${this.title}: still running ${EXIT_LIMIT_MS} ms after ${cause}\n${this.log.tail()}`),
         );
       }, EXIT_LIMIT_MS);
     });

@@ -23,7 +23,7 @@ it.each([
   expect(() => read(text)).toThrow(`"${text.split(",").at(-1)}"`),
 );
 
-it("says what goes wrong without a stack", async () => {
+it("prints an error without a stack trace", async () => {
   const program = labProgram("measure")
     .exitOverride()
     .configureOutput({ writeErr: () => undefined });

@@ -8,8 +8,7 @@ import { execute } from "./execute.ts";
 import { createHost, Host } from "./host.ts";
 import { LabIdentity, type LabOwner, processOwner } from "./lab-identity.ts";
 import { LabProcess } from "./lab-process.ts";
-import { removeDeadLabs, removeLab } from "./lab-removal.ts";
-import { labDirectory, readLabState, writeLabState } from "./lab-state.ts";
+import { labDirectory, readLabState, removeDeadLabs, removeLab, writeLabState } from "./lab-state.ts";
 
 const KEY_LENGTH_BYTES = 256;
 
@@ -80,7 +79,7 @@ export class Lab implements AsyncDisposable {
     await addCuts(this.identity.switchNamespace, this.ports(parts));
   }
 
-  /** Replaces all cuts atomically. Unlike with `heal` and `cut`, hosts that stay apart never hear each other. */
+  /** Replaces all cuts atomically. Unlike with `heal` and `cut`, hosts that stay separated never hear each other. */
   async partition(...parts: readonly (readonly number[])[]): Promise<void> {
     await replaceCuts(this.identity.switchNamespace, this.ports(parts));
   }
@@ -138,7 +137,7 @@ export async function createLab(name?: string, options: LabOptions = {}): Promis
   await removeDeadLabs();
   const labName = name ?? `${process.pid.toString(36)}x${(labCount++).toString(36)}`;
   const identity = new LabIdentity(labName);
-  if (readLabState(labName) !== undefined) throw new Error(`lab ${labName} exists already`);
+  if (readLabState(labName) !== undefined) throw new Error(`lab ${labName} already exists`);
   const owner = options.keep === true ? null : ownProcess();
   writeLabState({ name: labName, owner, hosts: [] });
   try {
@@ -152,7 +151,7 @@ export async function createLab(name?: string, options: LabOptions = {}): Promis
 /** A lab that another process has created with `keep`. @throws Error when there is none. */
 export function openLab(name: string): Lab {
   const state = readLabState(name);
-  if (state === undefined) throw new Error(`there is no lab ${name}`);
+  if (state === undefined) throw new Error(`lab ${name} does not exist; create it with "lab up ${name}"`);
   const identity = new LabIdentity(name);
   const hosts = state.hosts.map(
     ({ number, holderPid }) => new Host(identity, number, hostDirectory(name, number), holderPid),

@@ -10,7 +10,7 @@ describe("LineLog", () => {
     expect(log.lines).toEqual(["one", "two"]);
   });
 
-  it("finds a line that is there already and one that is still to come", async () => {
+  it("finds both past and future lines", async () => {
     const log = new LineLog("daemon");
     log.append("ready 1\n");
     expect(await log.waitFor(/ready/)).toBe("ready 1");
@@ -19,7 +19,7 @@ describe("LineLog", () => {
     expect(await later).toBe("ready 2");
   });
 
-  it("fails a wait at its time limit, and tells what was last said", async () => {
+  it("rejects on timeout with the last lines of output", async () => {
     const log = new LineLog("daemon");
     log.append("stuck here\n");
     await expect(log.waitFor(/ready/, { timeoutMs: 5 })).rejects.toThrow(/within 5 ms\nstuck here/);
@@ -27,12 +27,12 @@ describe("LineLog", () => {
 
   it("fails waits when the process ends, but not for a last line without a newline", async () => {
     const log = new LineLog("daemon");
-    const last = log.waitFor(/last words/);
+    const last = log.waitFor(/last line/);
     const never = log.waitFor(/ready/);
     const failure = expect(never).rejects.toThrow(/ended with status 8/);
-    log.append("last words");
+    log.append("last line");
     log.end("ended with status 8");
-    expect(await last).toBe("last words");
+    expect(await last).toBe("last line");
     await failure;
     await expect(log.waitFor(/ready/)).rejects.toThrow(/ended with status 8/);
   });

@@ -19,13 +19,13 @@ const marked = marks[Symbol.asyncIterator]();
 await followOrder(cluster);
 console.log(JSON.stringify("ready"));
 for await (const line of createInterface({ input: process.stdin })) {
-  const [command = "", ...words] = line.split(" ");
-  console.log(JSON.stringify(await answer(command, words)));
+  const [command = "", ...args] = line.split(" ");
+  console.log(JSON.stringify(await answer(command, args)));
 }
 await cluster.close();
 
-async function answer(command: string, words: readonly string[]): Promise<unknown> {
-  const numbers = words.map(Number);
+async function answer(command: string, args: readonly string[]): Promise<unknown> {
+  const numbers = args.map(Number);
   try {
     if (command === "view") return await voteView(cluster);
     if (command === "devices") return await deviceView(cluster);
@@ -33,7 +33,7 @@ async function answer(command: string, words: readonly string[]): Promise<unknow
     if (command === "mark") await mark(numbers[0]!);
     else if (command === "expected") await cluster.votequorum.setExpectedVotes(numbers[0]!);
     else if (command === "votes") await cluster.votequorum.setVotes(numbers[0]!, numbers[1]!);
-    else if (command === "register") await useDevice(words[0]!);
+    else if (command === "register") await useDevice(args[0]!);
     else if (command === "cancel") await cluster.cmap.set("quorum.cancel_wait_for_all", "u8", 1);
     else if (command === "masterWins") await device!.allowMasterWins(true);
     else throw new Error(`unknown command ${command}`);

@@ -13,8 +13,8 @@ import { type Member, openTotem, RingIdFile, totemConfig, udp, udpu } from "@cor
 const PORT = 5405;
 const TOKEN_TIMEOUT_MS = 1000;
 
-function member(word: string): Member {
-  const [nodeId, address] = word.split("=");
+function member(arg: string): Member {
+  const [nodeId, address] = arg.split("=");
   return { nodeId: Number(nodeId), addresses: [address ?? ""] };
 }
 
@@ -22,9 +22,9 @@ function log(subsystem: string, level: string, text: string): void {
   process.stdout.write(`${level} [${subsystem.padEnd(6)}] ${text}\n`);
 }
 
-const [id, transport = "udpu", ...words] = process.argv.slice(2);
+const [id, transport = "udpu", ...args] = process.argv.slice(2);
 const nodeId = Number(id);
-const members = words.map(member);
+const members = args.map(member);
 const driver = await openTotem({
   transport: transport === "udpu" ? udpu({ port: PORT }) : udp({ port: PORT, group: transport }),
   config: totemConfig(members.length, { tokenTimeoutMs: TOKEN_TIMEOUT_MS }),

@@ -2,7 +2,7 @@ import { compileCProgram } from "./c-programs.ts";
 import type { Host } from "./host.ts";
 import type { LabProcess } from "./lab-process.ts";
 
-/** What a program has felt, in milliseconds. */
+/** The delays that a program measured, in milliseconds. */
 export interface Stall {
   /** The longest time in which none of its messages came back. It is never less than the interval between them. */
   readonly stallMs: number;
@@ -29,7 +29,7 @@ export async function stallOf(programs: readonly LabProcess[]): Promise<EndStall
   return async () => {
     for (const program of programs) program.endInput();
     const lines = await Promise.all(programs.map((program) => program.waitForLog(/^stall /)));
-    const worst = (word: number) => Math.max(...lines.map((line) => Number(line.split(" ")[word])));
+    const worst = (field: number) => Math.max(...lines.map((line) => Number(line.split(" ")[field])));
     return { stallMs: worst(1), medianMs: worst(3) };
   };
 }

@@ -14,7 +14,7 @@ describe("stress messages", () => {
     expect(stressHash(new Uint8Array(0))).toBe("811c9dc5");
   });
 
-  it("are what the C program makes of the same seed", () => {
+  it("match those of the C program for the same seed", () => {
     // Printed by cpg-stress --seed 7 on C Corosync.
     expect(expectedStressLine(7, 0, STRESS_MAX_LENGTH_BYTES)).toBe("0 1 050c5d1f");
     expect(EXPECTED_OF_SEED_7.map((_, i) => expectedStressLine(7, i + 1, 5000))).toEqual(EXPECTED_OF_SEED_7);

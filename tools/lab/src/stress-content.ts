@@ -76,7 +76,7 @@ export function stressHash(bytes: Uint8Array): string {
   return (hash >>> 0).toString(16).padStart(8, "0");
 }
 
-/** The last three words of the line that a receiver prints for a message: counter, length, hash. */
+/** The last three fields of the line that a receiver prints for a message: counter, length, hash. */
 export function expectedStressLine(
   seed: number,
   counter: number,

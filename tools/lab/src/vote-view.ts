@@ -71,7 +71,7 @@ async function members(cluster: Cluster): Promise<readonly number[]> {
   const events = await cluster.quorum.track();
   try {
     for await (const event of events) if (event.type === "quorum") return event.view;
-    throw new Error("the quorum service told nothing");
+    throw new Error("quorum tracking ended without an event");
   } finally {
     await events.close();
   }

@@ -105,7 +105,7 @@ describe("ttl", () => {
   );
 });
 
-describe("what both daemons refuse in the same words", () => {
+describe("settings that both daemons reject with the same message", () => {
   const cases: readonly (readonly [string, ConfigOptions, (text: string) => string, RegExp])[] = [
     ...TRANSPORTS.map(
       (transport) =>

@@ -20,7 +20,7 @@ const TOOLS: readonly string[] = [
 ];
 
 describe("C programs on a daemon of ours", () => {
-  it("get what they get on a C daemon of the ring", { timeout: LIMIT_MS }, () =>
+  it("get the same results as on a C daemon of the ring", { timeout: LIMIT_MS }, () =>
     withCluster(["ts", "c"], { votequorum: true }, async (cluster) => {
       const { lab } = cluster;
       await cluster.startAll();
@@ -36,19 +36,22 @@ describe("C programs on a daemon of ours", () => {
     }),
   );
 
-  it("keep their pace when one thread sends and reads large messages in turn", { timeout: LIMIT_MS }, () =>
-    withCluster(["ts"], {}, async (cluster) => {
-      const { lab } = cluster;
-      await cluster.startAll();
-      const program = await compileCProgram("cpg-in-turn");
-      for (const sizeBytes of [600_000, 1_000_000]) {
-        const shown = await lab.host(1).run([program, String(sizeBytes), String(MESSAGES_IN_TURN)]);
-        expect(shown).toMatch(new RegExp(`^result ${sizeBytes} ${MESSAGES_IN_TURN} `));
-      }
-    }),
+  it(
+    "keep their throughput when one thread alternates between sending and reading large messages",
+    { timeout: LIMIT_MS },
+    () =>
+      withCluster(["ts"], {}, async (cluster) => {
+        const { lab } = cluster;
+        await cluster.startAll();
+        const program = await compileCProgram("cpg-in-turn");
+        for (const sizeBytes of [600_000, 1_000_000]) {
+          const shown = await lab.host(1).run([program, String(sizeBytes), String(MESSAGES_IN_TURN)]);
+          expect(shown).toMatch(new RegExp(`^result ${sizeBytes} ${MESSAGES_IN_TURN} `));
+        }
+      }),
   );
 
-  it("leave nothing of the zero-copy buffers that they are refused", { timeout: LIMIT_MS }, () =>
+  it("leak no files when their zero-copy buffers are refused", { timeout: LIMIT_MS }, () =>
     withCluster(["ts"], {}, async (cluster) => {
       const { lab } = cluster;
       await cluster.startAll();
@@ -77,7 +80,7 @@ describe("C programs on a daemon of ours", () => {
       }),
   );
 
-  it("are woken by their answers, and do not find them by chance", { timeout: LIMIT_MS }, () =>
+  it("are woken by responses instead of finding them by polling", { timeout: LIMIT_MS }, () =>
     withCluster(["ts"], {}, async (cluster) => {
       const { lab } = cluster;
       await cluster.startAll();

@@ -98,7 +98,7 @@ describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("cfg in %s", (_
     }),
   );
 
-  it("takes a node in and lets it go by reload", { timeout: LIMIT_MS }, () =>
+  it("adds and removes a node by reload", { timeout: LIMIT_MS }, () =>
     withCluster(mix, { ...TOKEN, hosts: [1, 2] }, async (cluster) => {
       cluster.start(1);
       cluster.start(2);
@@ -119,7 +119,7 @@ describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("cfg in %s", (_
     }),
   );
 
-  it("kills a node of the other kind, which ends with 255", { timeout: LIMIT_MS }, () =>
+  it("kills a node of the other kind, which exits with 255", { timeout: LIMIT_MS }, () =>
     withCluster(mix, TOKEN, async (cluster) => {
       await cluster.startAll();
       for (const [killer, victim] of [oneOfEach(cluster), oneOfEach(cluster).reverse() as [number, number]]) {
@@ -134,20 +134,23 @@ describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("cfg in %s", (_
     }),
   );
 
-  it("shuts nodes of both kinds down with 0, and the others know who it was", { timeout: LIMIT_MS }, () =>
-    withCluster(mix, TOKEN, async (cluster) => {
-      await cluster.startAll();
-      for (const number of oneOfEach(cluster)) {
-        const node = cluster.node(number);
-        expect(await cfgtool(cluster, number, "-H")).toBe("Shutting down corosync\n");
-        expect((await node.process.exited).code).toBe(0);
-        const others = cluster.numbers.filter((other) => other !== number);
-        for (const other of others)
-          await cluster.node(other).waitForLog(new RegExp(`Node ${number} was shut down by sysadmin`));
-        await cluster.waitForRing(others);
-        cluster.start(number);
-        await cluster.waitForRing(cluster.numbers);
-      }
-    }),
+  it(
+    "shuts down nodes of both kinds with exit code 0, and the others log which node left",
+    { timeout: LIMIT_MS },
+    () =>
+      withCluster(mix, TOKEN, async (cluster) => {
+        await cluster.startAll();
+        for (const number of oneOfEach(cluster)) {
+          const node = cluster.node(number);
+          expect(await cfgtool(cluster, number, "-H")).toBe("Shutting down corosync\n");
+          expect((await node.process.exited).code).toBe(0);
+          const others = cluster.numbers.filter((other) => other !== number);
+          for (const other of others)
+            await cluster.node(other).waitForLog(new RegExp(`Node ${number} was shut down by sysadmin`));
+          await cluster.waitForRing(others);
+          cluster.start(number);
+          await cluster.waitForRing(cluster.numbers);
+        }
+      }),
   );
 });

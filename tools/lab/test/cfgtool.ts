@@ -3,9 +3,9 @@ import type { InteropCluster } from "./interop-cluster.ts";
 import { toolCommand } from "./node-tools.ts";
 
 /** Runs corosync-cfgtool on a host. @throws CommandError when it exits with a nonzero status */
-export function cfgtool(cluster: InteropCluster, number: number, ...words: string[]): Promise<string> {
+export function cfgtool(cluster: InteropCluster, number: number, ...args: string[]): Promise<string> {
   const command = toolCommand(cluster.clientKind(number), "corosync-cfgtool");
-  return cluster.lab.host(number).run([...command, ...words]);
+  return cluster.lab.host(number).run([...command, ...args]);
 }
 
 /**

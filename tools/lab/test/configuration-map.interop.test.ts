@@ -33,7 +33,7 @@ describe("the configuration's version in a mixed ring (spec quorum 4.8)", () => 
     ["tc", 2, 1, 2],
     ["ct", 1, 2, 1],
     ["ct", 2, 1, 2],
-  ] as const)("%s with versions %d and %d: node %d leaves with C's words", (mix, one, two, leaver) =>
+  ] as const)("%s with versions %d and %d: node %d leaves with C's message", (mix, one, two, leaver) =>
     withCluster(kinds(mix), CONFIG, async (cluster) => {
       const nodes = await meet(cluster, [one, two]);
       const leaving = nodes[leaver - 1]!;
@@ -63,7 +63,7 @@ describe("the configuration's version in a mixed ring (spec quorum 4.8)", () => 
     }),
   );
 
-  it("is told to a C node when it changes on ours, and the reverse", () =>
+  it("reaches a C node when it changes on ours, and the reverse", () =>
     withCluster(kinds("tc"), CONFIG, async (cluster) => {
       await cluster.startAll();
       const { lab } = cluster;
@@ -74,18 +74,18 @@ describe("the configuration's version in a mixed ring (spec quorum 4.8)", () => 
         const kind = (host: number) => cluster.mix[host - 1]!;
         const key = `runtime.members.${from}.config_version`;
         const command = ["stdbuf", "-oL", ...toolCommand(kind(to), "corosync-cmapctl"), "-t", key];
-        const told = lab.host(to).spawn(command, `tracking on host ${to}`);
-        await told.waitForLog(/Type "q" to finish/);
+        const tracker = lab.host(to).spawn(command, `tracking on host ${to}`);
+        await tracker.waitForLog(/Type "q" to finish/);
         await cmapctl(lab.host(from), kind(from), "-s", "totem.config_version", "u64", version);
-        await told.waitForLog(new RegExp(`modify> ${key} \\(u64\\) = ${version}`));
-        told.write("q");
-        expect((await told.waitForExit("q")).code).toBe(0);
+        await tracker.waitForLog(new RegExp(`modify> ${key} \\(u64\\) = ${version}`));
+        tracker.write("q");
+        expect((await tracker.waitForExit("q")).code).toBe(0);
       }
     }));
 });
 
 describe("the cluster name in a mixed ring", () => {
-  it("is compared between our nodes, and ignored in silence by a C node", () =>
+  it("is compared between our nodes, and silently ignored by a C node", () =>
     withCluster(kinds("ttc"), CONFIG, async (cluster) => {
       for (const [index, name] of ["shop", "bank", "farm"].entries())
         cluster.lab.writeConfig({ ...CONFIG, totem: { cluster_name: name, config_version: 5 } }, [index + 1]);

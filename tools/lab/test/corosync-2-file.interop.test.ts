@@ -32,7 +32,7 @@ system {
 }
 
 /** Takes the cluster through start, traffic, a crash and a restart. */
-async function life(cluster: InteropCluster, ids: readonly number[]): Promise<void> {
+async function exercise(cluster: InteropCluster, ids: readonly number[]): Promise<void> {
   const ring = (numbers: readonly number[]) =>
     Promise.all(
       numbers.map((number) => cluster.node(number).waitForMembers(numbers.map((other) => ids[other - 1]!))),
@@ -78,7 +78,7 @@ describe("a configuration of Corosync 2.3.5 without nodelist", () => {
     ttl: 1
   }`,
         );
-        await life(
+        await exercise(
           cluster,
           cluster.numbers.map((number) => automaticId(identity.address(number))),
         );
@@ -111,7 +111,7 @@ describe("a configuration of Corosync 2.3.5 without nodelist", () => {
 ${members.join("\n")}
   }`,
         );
-        await life(cluster, [10, 20, 30]);
+        await exercise(cluster, [10, 20, 30]);
       }),
   );
 });

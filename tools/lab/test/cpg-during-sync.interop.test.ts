@@ -39,7 +39,7 @@ function join(cluster: InteropCluster, host: number): Promise<StressClient> {
 }
 
 /** The events that a member saw about a process, in order. Consecutive messages count as one. */
-function fate(events: readonly string[], { nodeId, pid, address }: StressClient): string[] {
+function eventsAbout(events: readonly string[], { nodeId, pid, address }: StressClient): string[] {
   const found: string[] = [];
   for (const event of events) {
     if (event.startsWith(`message ${nodeId} ${pid} `)) {
@@ -82,7 +82,7 @@ class MergingSides {
 
   /**
    * Merges the sides, and kills X, on host 2 with its C daemon, and Y, on host 1 with ours, in the middle.
-   * @returns X, and what the processes on hosts 1 to 4 were told of each since the merge began
+   * @returns X, and what the processes on hosts 1 to 4 saw of each since the merge began
    */
   async merge(merge: Merge): Promise<{ process: StressClient; x: string[][]; y: string[][] }> {
     const { lab } = this.#cluster;
@@ -104,13 +104,13 @@ class MergingSides {
     await lab.heal();
     await inTheMiddle;
     await Promise.all([x.kill(), y.kill()]);
-    // Host 1 is not held, so it reports X's departure at its place in the total order.
-    await this.#toldOfEnd(this.#witnesses[0]!, x);
+    // Host 1 is not held, so it reports X's departure at its position in the total order.
+    await this.#waitForDeparture(this.#witnesses[0]!, x);
     await release();
     await this.#cluster.waitForRing(this.#cluster.numbers);
-    await Promise.all(this.#witnesses.map((one) => this.#toldOfEnd(one, y)));
+    await Promise.all(this.#witnesses.map((one) => this.#waitForDeparture(one, y)));
     const fates = (of: StressClient) =>
-      this.#witnesses.map(({ process }, i) => fate(process.log.lines.slice(starts[i]), of));
+      this.#witnesses.map(({ process }, i) => eventsAbout(process.log.lines.slice(starts[i]), of));
     return { process: x, x: fates(x), y: fates(y) };
   }
 
@@ -121,15 +121,15 @@ class MergingSides {
   }
 
   /** Waits until the witness on a host sees a process leave. */
-  toldOfEnd(host: number, process: StressClient, from: number): Promise<string> {
-    return this.#toldOfEnd(this.#witnesses[host - 1]!, process, from);
+  waitForDeparture(host: number, process: StressClient, from: number): Promise<string> {
+    return this.#waitForDeparture(this.#witnesses[host - 1]!, process, from);
   }
 
   linesOf(host: number): number {
     return this.#witnesses[host - 1]!.process.log.lines.length;
   }
 
-  #toldOfEnd(witness: StressClient, { address }: StressClient, from = 0): Promise<string> {
+  #waitForDeparture(witness: StressClient, { address }: StressClient, from = 0): Promise<string> {
     return witness.process.waitForLog(new RegExp(`^confchg .* left.* ${address}:5\\b.* joined`), { from });
   }
 
@@ -146,7 +146,7 @@ class MergingSides {
 }
 
 describe(mixTitle(FOUR), () => {
-  it("tells the end of a process as C does, whenever it comes in a merge (8.5)", { timeout: LIMIT_MS }, () =>
+  it("reports a process's exit as C does, at any point of a merge (8.5)", { timeout: LIMIT_MS }, () =>
     withCluster(FOUR, CONFIG, async (cluster) => {
       const sides = await MergingSides.start(cluster);
       // Our node lets a process leave when the synchronization is over, after all its messages.
@@ -187,7 +187,7 @@ describe(mixTitle(FOUR), () => {
       // The next synchronization with X's node corrects that.
       const from = sides.linesOf(4);
       await sides.part([1], [2, 3, 4]);
-      await sides.toldOfEnd(4, middle.process, from);
+      await sides.waitForDeparture(4, middle.process, from);
     }),
   );
 });

@@ -6,7 +6,7 @@ import { mixTitle, withCluster } from "./interop-cluster.ts";
 const LIMIT_MS = 180_000;
 const FOUR: readonly DaemonKind[] = ["ts", "c", "ts", "c"];
 /** The timeout is long enough that a daemon delayed for a second or two stays in its half's ring. */
-const PATIENT = { tokenTimeoutMs: 3000 };
+const LONG_TOKEN_TIMEOUT = { tokenTimeoutMs: 3000 };
 const SIDES = [
   [1, 2],
   [3, 4],
@@ -17,7 +17,7 @@ const SIZES = { minLengthBytes: 4, maxLengthBytes: 2000 };
 /** The minimum number of messages from each sender before the partition, during it, and after the merge. */
 const ENOUGH = 1000;
 
-/** Sends one batch after another until it is told to stop. */
+/** Sends one batch after another until it is stopped. */
 class SteadySender {
   sent = 0;
   readonly #client: StressClient;
@@ -27,7 +27,7 @@ class SteadySender {
   constructor(client: StressClient) {
     this.#client = client;
     this.#done = this.#run();
-    this.#done.catch(() => undefined); // told by `stop`
+    this.#done.catch(() => undefined); // reported by `stop`
   }
 
   async stop(): Promise<void> {
@@ -50,7 +50,7 @@ class SteadySender {
 /** The messages that a member saw before the partition, during it, and after the merge. */
 interface Segments {
   readonly before: readonly string[];
-  readonly apart: readonly string[];
+  readonly during: readonly string[];
   readonly after: readonly string[];
 }
 
@@ -59,10 +59,10 @@ function segments({ events, process }: StressClient): Segments {
   const changes = (reason: number) =>
     events.flatMap((line, i) => (new RegExp(`^confchg .*:${reason}( |$)`).test(line) ? [i] : []));
   const [down, up] = [changes(3), changes(4)];
-  expect([down.length, up.length], `partings and merges at ${process.title}`).toEqual([1, 1]);
+  expect([down.length, up.length], `partitions and merges at ${process.title}`).toEqual([1, 1]);
   const messages = (from: number, to?: number) =>
     events.slice(from, to).filter((line) => line.startsWith("message "));
-  return { before: messages(0, down[0]), apart: messages(down[0]!, up[0]), after: messages(up[0]!) };
+  return { before: messages(0, down[0]), during: messages(down[0]!, up[0]), after: messages(up[0]!) };
 }
 
 const senderOf = (line: string) => Number(line.split(" ")[1]);
@@ -70,7 +70,7 @@ const counterOf = (line: string) => Number(line.split(" ")[3]);
 const common = (lines: readonly string[], others: ReadonlySet<string>) =>
   lines.filter((line) => others.has(line));
 
-/** Nodes that stay together see the same events, in the same places. */
+/** Nodes that stay together see the same events, in the same positions. */
 function expectSameTogether(clients: readonly StressClient[]): void {
   const lastJoin = ` joined ${clients.at(-1)!.address}:1`;
   for (const side of SIDES) {
@@ -81,15 +81,17 @@ function expectSameTogether(clients: readonly StressClient[]): void {
   }
 }
 
-/** Checks that each client gets its own messages without gaps, and none that the other side sent while apart. */
-function expectApart(clients: readonly StressClient[], seen: ReadonlyMap<StressClient, Segments>): void {
+/**
+ * Checks that each client gets its own messages without gaps, and none that the other side sent during the partition.
+ */
+function expectIsolation(clients: readonly StressClient[], seen: ReadonlyMap<StressClient, Segments>): void {
   for (const one of clients) {
-    const { before, apart, after } = seen.get(one)!;
+    const { before, during, after } = seen.get(one)!;
     const own = SIDES.find((side) => (side as readonly number[]).includes(one.nodeId))!;
-    expect([...new Set(apart.map(senderOf))].sort(), `senders in the half of ${one.process.title}`).toEqual(
+    expect([...new Set(during.map(senderOf))].sort(), `senders in the half of ${one.process.title}`).toEqual(
       own,
     );
-    const mine = [...before, ...apart, ...after].filter((line) => senderOf(line) === one.nodeId);
+    const mine = [...before, ...during, ...after].filter((line) => senderOf(line) === one.nodeId);
     expect(mine.map(counterOf), `own messages of ${one.process.title}`).toEqual(mine.map((_, i) => i));
   }
   const [a, , c] = clients as [StressClient, StressClient, StressClient];
@@ -98,8 +100,8 @@ function expectApart(clients: readonly StressClient[], seen: ReadonlyMap<StressC
     [c, a],
   ] as const) {
     const [ours, theirs] = [seen.get(here)!, seen.get(there)!];
-    const everything = new Set([...ours.before, ...ours.apart, ...ours.after]);
-    expect(common(theirs.apart, everything), "messages of the other half").toEqual([]);
+    const everything = new Set([...ours.before, ...ours.during, ...ours.after]);
+    expect(common(theirs.during, everything), "messages of the other half").toEqual([]);
     // A side may lack some of the last messages before the partition, but only from the other side.
     const lacking = theirs.before.filter((line) => !everything.has(line));
     const side = SIDES.find((ids) => (ids as readonly number[]).includes(there.nodeId))!;
@@ -133,8 +135,8 @@ function sharedAfterMerge(ours: Segments, theirs: Segments, half: readonly numbe
 }
 
 describe(mixTitle(FOUR), () => {
-  it("parts and heals while all send numbered messages (8.4)", { timeout: LIMIT_MS }, () =>
-    withCluster(FOUR, PATIENT, async (cluster) => {
+  it("survives a partition and merge while all send numbered messages (8.4)", { timeout: LIMIT_MS }, () =>
+    withCluster(FOUR, LONG_TOKEN_TIMEOUT, async (cluster) => {
       await cluster.startAll();
       const clients: StressClient[] = [];
       for (const number of cluster.numbers) {
@@ -166,7 +168,7 @@ describe(mixTitle(FOUR), () => {
 
       const seen = new Map(clients.map((one) => [one, segments(one)]));
       expectSameTogether(clients);
-      expectApart(clients, seen);
+      expectIsolation(clients, seen);
       // From the merge on all see the same again.
       const [a, c] = [clients[0]!, clients[2]!];
       const shared = new Map([
@@ -174,8 +176,8 @@ describe(mixTitle(FOUR), () => {
         [c, sharedAfterMerge(seen.get(c)!, seen.get(a)!, SIDES[1])],
       ]);
       expectSameLines([a, c], (one) => shared.get(one)!);
-      for (const { before, apart, after } of seen.values())
-        for (const part of [before, apart, after]) expect(part.length).toBeGreaterThan(ENOUGH / 2);
+      for (const { before, during, after } of seen.values())
+        for (const part of [before, during, after]) expect(part.length).toBeGreaterThan(ENOUGH / 2);
     }),
   );
 });

@@ -38,32 +38,32 @@ describe(mixTitle(MIX), () => {
     withCluster(MIX, {}, async (cluster) => {
       await cluster.startAll();
       const ring = totem(cluster, ...cluster.numbers);
-      const told = new Callbacks();
+      const callbacks = new Callbacks();
       const members = [await client(cluster, 1), await client(cluster, 2)];
-      for (const one of members) await told.until(one, join(members, members.slice(1), "join"));
-      await told.expect(members.slice(1), ring);
+      for (const one of members) await callbacks.until(one, join(members, members.slice(1), "join"));
+      await callbacks.expect(members.slice(1), ring);
       for (const host of [1, 2]) {
         const sender = await client(cluster, host);
         members.push(sender);
         const joined = join(members, [sender], "join");
-        for (const one of members) await told.until(one, joined);
-        await told.expect([sender], ring);
+        for (const one of members) await callbacks.until(one, joined);
+        await callbacks.expect([sender], ring);
 
         const sendRest = await sender.sendFirstFragment();
         const late = await client(cluster, 3);
         const lateJoined = join([...members, late], [late], "join");
         // The sender is not dispatching events now, but another client on its host shows that the daemon saw the join.
         const others = members.filter((one) => one !== sender);
-        await told.expect(others, lateJoined);
+        await callbacks.expect(others, lateJoined);
         expect(await sendRest()).toBe(`answered ${INTERRUPT}`);
 
         // The message is sent again from the start: nobody gets it twice, and the new member gets it too.
         await sender.waitForSent(1);
         sender.send(1);
         const messages = [sender.messageLine(0), sender.messageLine(1)];
-        await told.expect(others, ...messages);
-        await told.expect([sender], lateJoined, ...messages);
-        await told.expect([late], lateJoined, ring, ...messages);
+        await callbacks.expect(others, ...messages);
+        await callbacks.expect([sender], lateJoined, ...messages);
+        await callbacks.expect([late], lateJoined, ring, ...messages);
         members.push(late);
       }
     }),

@@ -1,11 +1,11 @@
 import { describe, it } from "vitest";
 import type { DaemonKind } from "../src/index.ts";
 import { MIXES, mixTitle, withCluster } from "./interop-cluster.ts";
-import { PartingGroup } from "./parting-group.ts";
+import { PartitionedGroup } from "./partitioned-group.ts";
 
 const LIMIT_MS = 180_000;
 /** The timeout is long enough that a busy machine does not cause a new ring. */
-const PATIENT = { tokenTimeoutMs: 2000 };
+const LONG_TOKEN_TIMEOUT = { tokenTimeoutMs: 2000 };
 const FOUR: readonly DaemonKind[] = ["ts", "c", "ts", "c"];
 const SIDES = [
   [1, 2],
@@ -13,42 +13,39 @@ const SIDES = [
 ] as const;
 
 describe(`${mixTitle(FOUR)}, with A1 and A2 on host 1, B1 on 2, C1 and C2 on 3, D1 on 4`, () => {
-  it(
-    "splits, heals, falls apart and merges with the same lists everywhere (8.2)",
-    { timeout: LIMIT_MS },
-    () =>
-      withCluster(FOUR, PATIENT, async (cluster) => {
-        await cluster.startAll();
-        const group = new PartingGroup(cluster);
-        for (const host of [1, 1, 2, 3, 3, 4]) await group.enter(host);
+  it("reports the same lists everywhere across partitions and merges (8.2)", { timeout: LIMIT_MS }, () =>
+    withCluster(FOUR, LONG_TOKEN_TIMEOUT, async (cluster) => {
+      await cluster.startAll();
+      const group = new PartitionedGroup(cluster);
+      for (const host of [1, 1, 2, 3, 3, 4]) await group.enter(host);
 
-        await cluster.lab.cut(...SIDES);
-        await group.expectRings(...SIDES);
-        for (const side of SIDES)
-          for (const host of side) {
-            const sender = group.on([host])[0]!;
-            sender.send(1);
-            await group.told.expect(group.on(side), sender.messageLine(0));
-          }
-        await group.enter(1);
-        await group.kill(group.on([3])[1]!);
-        await cluster.lab.heal();
-        await group.expectRings(cluster.numbers);
+      await cluster.lab.cut(...SIDES);
+      await group.expectRings(...SIDES);
+      for (const side of SIDES)
+        for (const host of side) {
+          const sender = group.on([host])[0]!;
+          sender.send(1);
+          await group.callbacks.expect(group.on(side), sender.messageLine(0));
+        }
+      await group.enter(1);
+      await group.kill(group.on([3])[1]!);
+      await cluster.lab.heal();
+      await group.expectRings(cluster.numbers);
 
-        const alone = cluster.numbers.map((host) => [host]);
-        await cluster.lab.cut(...alone);
-        await group.expectRings(...alone);
-        await cluster.lab.heal();
-        await group.expectRings(cluster.numbers);
-      }),
+      const alone = cluster.numbers.map((host) => [host]);
+      await cluster.lab.cut(...alone);
+      await group.expectRings(...alone);
+      await cluster.lab.heal();
+      await group.expectRings(cluster.numbers);
+    }),
   );
 });
 
 describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("%s", (_title, mix) => {
   it("a node changes sides (8.3)", { timeout: LIMIT_MS }, () =>
-    withCluster(mix, PATIENT, async (cluster) => {
+    withCluster(mix, LONG_TOKEN_TIMEOUT, async (cluster) => {
       await cluster.startAll();
-      const group = new PartingGroup(cluster);
+      const group = new PartitionedGroup(cluster);
       for (const host of cluster.numbers) await group.enter(host);
       await cluster.lab.cut([1, 2], [3]);
       await group.expectRings([1, 2], [3]);

@@ -6,7 +6,7 @@ import { type InteropCluster, MIXES, mixTitle, withCluster } from "./interop-clu
 
 const LIMIT_MS = 180_000;
 /** The timeout is long enough that a busy machine does not cause a new ring. */
-const PATIENT = { tokenTimeoutMs: 2000 };
+const LONG_TOKEN_TIMEOUT = { tokenTimeoutMs: 2000 };
 /** A daemon that is killed is back long before the ring misses it, since its closed port is ignored. */
 const SLOW = { tokenTimeoutMs: 20_000, totem: { trust_port_unreachable: "no" } };
 
@@ -17,54 +17,54 @@ function client(cluster: InteropCluster, host: number, group = "g"): Promise<Str
 
 describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("%s", (_title, mix) => {
   it("processes join, send, leave and die, then a daemon does (8.1)", { timeout: LIMIT_MS }, () =>
-    withCluster(mix, PATIENT, async (cluster) => {
-      const told = new Callbacks();
+    withCluster(mix, LONG_TOKEN_TIMEOUT, async (cluster) => {
+      const callbacks = new Callbacks();
       for (const host of [1, 2]) cluster.start(host);
       await cluster.waitForRing([1, 2]);
       const a = await client(cluster, 1);
-      await told.expect([a], join([a], [a], "join"), totem(cluster, 1, 2));
+      await callbacks.expect([a], join([a], [a], "join"), totem(cluster, 1, 2));
       const b = await client(cluster, 2);
-      await told.expect([a], join([a, b], [b], "join"));
-      await told.expect([b], join([a, b], [b], "join"), totem(cluster, 1, 2));
+      await callbacks.expect([a], join([a, b], [b], "join"));
+      await callbacks.expect([b], join([a, b], [b], "join"), totem(cluster, 1, 2));
 
       // A node without a process changes the ring, not the group.
       cluster.start(3);
       await cluster.waitForRing([1, 2, 3]);
-      await told.expect([a, b], totem(cluster, 1, 2, 3));
+      await callbacks.expect([a, b], totem(cluster, 1, 2, 3));
       const c = await client(cluster, 3);
       const stay = [a, b, c];
-      await told.expect([a, b], join(stay, [c], "join"));
-      await told.expect([c], join(stay, [c], "join"), totem(cluster, 1, 2, 3));
+      await callbacks.expect([a, b], join(stay, [c], "join"));
+      await callbacks.expect([c], join(stay, [c], "join"), totem(cluster, 1, 2, 3));
       c.send(1);
-      await told.expect(stay, c.messageLine(0));
+      await callbacks.expect(stay, c.messageLine(0));
 
       const g = await joinSendingAtOnce(cluster);
-      await told.expect(stay, join([...stay, g], [g], "join"), g.messageLine(0));
-      await told.expect([g], join([...stay, g], [g], "join"), totem(cluster, 1, 2, 3), g.messageLine(0));
+      await callbacks.expect(stay, join([...stay, g], [g], "join"), g.messageLine(0));
+      await callbacks.expect([g], join([...stay, g], [g], "join"), totem(cluster, 1, 2, 3), g.messageLine(0));
       g.send(1);
       g.leave();
-      await told.expect([...stay, g], g.messageLine(1), departure(stay, [g], "leave"));
+      await callbacks.expect([...stay, g], g.messageLine(1), departure(stay, [g], "leave"));
       await g.quit();
 
       // Members hear nothing about another group, so their next callback is about E.
       const d = await client(cluster, 3, "h");
-      await told.expect([d], join([d], [d], "join"), totem(cluster, 1, 2, 3));
+      await callbacks.expect([d], join([d], [d], "join"), totem(cluster, 1, 2, 3));
       d.leave();
-      await told.expect([d], departure([], [d], "leave"));
+      await callbacks.expect([d], departure([], [d], "leave"));
       await d.quit();
 
       for (const end of ["quit", "kill"] as const) {
         const e = await client(cluster, 2);
-        await told.expect(stay, join([...stay, e], [e], "join"));
-        await told.expect([e], join([...stay, e], [e], "join"), totem(cluster, 1, 2, 3));
+        await callbacks.expect(stay, join([...stay, e], [e], "join"));
+        await callbacks.expect([e], join([...stay, e], [e], "join"), totem(cluster, 1, 2, 3));
         await e[end]();
-        await told.expect(stay, departure(stay, [e], "procDown"));
-        await told.expect([e]);
+        await callbacks.expect(stay, departure(stay, [e], "procDown"));
+        await callbacks.expect([e]);
       }
 
       await cluster.node(3).kill("SIGKILL");
       await cluster.waitForRing([1, 2]);
-      await told.expect([a, b], departure([a, b], [c], "nodeDown"), totem(cluster, 1, 2));
+      await callbacks.expect([a, b], departure([a, b], [c], "nodeDown"), totem(cluster, 1, 2));
       await c.process.exited;
       expect(c.process.log.lines.at(-1)).toBe(c.kind === "c" ? "failed dispatch 2" : "failed CS_ERR_LIBRARY");
     }),
@@ -78,7 +78,7 @@ describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("%s", (_title, 
     );
 });
 
-/** Starts G on host 1, and tells it to send before it has joined. */
+/** Starts G on host 1, and makes it send before it has joined. */
 async function joinSendingAtOnce({ lab, mix }: InteropCluster): Promise<StressClient> {
   const options = { group: "g", seed: 4 };
   const process = await launchStress(lab.host(1), mix[0]!, options);
@@ -87,7 +87,7 @@ async function joinSendingAtOnce({ lab, mix }: InteropCluster): Promise<StressCl
 }
 
 async function endAndRestart(cluster: InteropCluster, host: number): Promise<void> {
-  const told = new Callbacks();
+  const callbacks = new Callbacks();
   const others = cluster.numbers.filter((number) => number !== host);
   await cluster.startAll();
   const witnesses: StressClient[] = [];
@@ -95,13 +95,13 @@ async function endAndRestart(cluster: InteropCluster, host: number): Promise<voi
   const doomed: StressClient[] = [];
   for (let i = 0; i < 3; i++) doomed.push(await client(cluster, host));
   const all = [...witnesses, ...doomed];
-  await Promise.all(witnesses.map((one) => told.until(one, join(all, doomed.slice(-1), "join"))));
+  await Promise.all(witnesses.map((one) => callbacks.until(one, join(all, doomed.slice(-1), "join"))));
 
   await cluster.node(host).stop();
   await cluster.waitForRing(others);
   const [first, second, third] = doomed as [StressClient, StressClient, StressClient];
   // The newest connection first, one event each.
-  await told.expect(
+  await callbacks.expect(
     witnesses,
     departure([...witnesses, first, second], [third], "procDown"),
     departure([...witnesses, first], [second], "procDown"),
@@ -111,12 +111,16 @@ async function endAndRestart(cluster: InteropCluster, host: number): Promise<voi
 
   cluster.start(host);
   await cluster.waitForRing(cluster.numbers);
-  await told.expect(witnesses, totem(cluster, ...cluster.numbers));
+  await callbacks.expect(witnesses, totem(cluster, ...cluster.numbers));
   const lost = await client(cluster, host);
-  await told.expect(witnesses, join([...witnesses, lost], [lost], "join"));
+  await callbacks.expect(witnesses, join([...witnesses, lost], [lost], "join"));
   await cluster.node(host).kill("SIGKILL");
   cluster.start(host);
   await cluster.node(host).waitForMembers(cluster.numbers);
   // One synchronization, of the members that were there before.
-  await told.expect(witnesses, departure(witnesses, [lost], "nodeDown"), totem(cluster, host, ...others));
+  await callbacks.expect(
+    witnesses,
+    departure(witnesses, [lost], "nodeDown"),
+    totem(cluster, host, ...others),
+  );
 }

@@ -15,7 +15,7 @@ function complaints(node: DaemonNode): string[] {
 }
 
 /** Takes the cluster through start, traffic, leave and return, crash and return, partition, merge and shutdown. */
-async function life(cluster: InteropCluster): Promise<void> {
+async function exercise(cluster: InteropCluster): Promise<void> {
   await cluster.startAll();
   const clients = await cluster.joinAll();
   for (const client of clients) client.send(400);
@@ -39,11 +39,11 @@ async function life(cluster: InteropCluster): Promise<void> {
   for (const number of cluster.numbers) await cluster.node(number).stop();
 }
 
-/** The warnings and errors that the C daemons log during `life`. */
+/** The warnings and errors that the C daemons log during `exercise`. */
 async function complaintsOfC(mix: Mix): Promise<Set<string>> {
   const found = new Set<string>();
   await withCluster(mix, { tokenTimeoutMs: 1000 }, async (cluster) => {
-    await life(cluster);
+    await exercise(cluster);
     const nodes = cluster.lab.hosts.flatMap((host) => host.nodes).filter((node) => node.kind === "c");
     for (const text of nodes.flatMap(complaints)) found.add(text);
   });

@@ -6,9 +6,9 @@ import { type Browser, chromium, type Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 
 const ROOT = resolve(import.meta.dirname, "../../..");
-const WORDS = ["apps/local-cluster/dist/main.js", "--run", "examples/store-and-queue/store-and-queue.mjs"];
+const ARGS = ["apps/local-cluster/dist/main.js", "--run", "examples/store-and-queue/store-and-queue.mjs"];
 /** How long a page may take to show a change in the cluster, including a token timeout. */
-const PATIENCE_MS = 20_000;
+const TIMEOUT_MS = 20_000;
 
 describe("the store and the job queue on three nodes", () => {
   let cluster: ChildProcess;
@@ -16,10 +16,10 @@ describe("the store and the job queue on three nodes", () => {
   const pages: Page[] = [];
   const troubles: string[] = [];
   const shows = (page: Page, text: string | RegExp) =>
-    page.getByText(text).first().waitFor({ timeout: PATIENCE_MS });
+    page.getByText(text).first().waitFor({ timeout: TIMEOUT_MS });
 
   beforeAll(async () => {
-    cluster = spawn(process.execPath, WORDS, { cwd: ROOT, stdio: ["pipe", "pipe", "inherit"] });
+    cluster = spawn(process.execPath, ARGS, { cwd: ROOT, stdio: ["pipe", "pipe", "inherit"] });
     browser = await chromium.launch({ executablePath: "/usr/bin/chromium", chromiumSandbox: false });
     for await (const line of createInterface({ input: cluster.stdout! })) {
       const [, node, address] = /node (\d) +program +(http:\S+)/.exec(line) ?? [];
@@ -55,7 +55,7 @@ describe("the store and the job queue on three nodes", () => {
     await shows(three!, "wash");
     await three!.getByRole("button", { name: "Take the oldest" }).press("Enter");
     await shows(three!, "Took: wash");
-    await one!.locator("li").waitFor({ state: "detached", timeout: PATIENCE_MS });
+    await one!.locator("li").waitFor({ state: "detached", timeout: TIMEOUT_MS });
     expect(await one!.evaluate("document.documentElement.scrollWidth")).toBe(360);
   });
 

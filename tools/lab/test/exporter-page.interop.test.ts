@@ -8,7 +8,7 @@ import { toolCommand } from "./node-tools.ts";
 
 const LIMIT_MS = 60_000;
 /** How long a page may take to show a change in the cluster, including a token timeout. */
-const PATIENCE_MS = 20_000;
+const TIMEOUT_MS = 20_000;
 const GROUP = '<img src="x" onerror="document.title=1">';
 
 /** Starts Debian's Chromium inside the host. */
@@ -48,7 +48,7 @@ describe("the page of an exporter on a C daemon", () => {
   let browser: Browser | null = null;
   let page: Page;
   const troubles: string[] = [];
-  const shows = (text: string | RegExp) => page.getByText(text).first().waitFor({ timeout: PATIENCE_MS });
+  const shows = (text: string | RegExp) => page.getByText(text).first().waitFor({ timeout: TIMEOUT_MS });
   afterAll(() => browser?.close());
 
   it("shows nodes, votes and groups", { timeout: LIMIT_MS }, async () => {
@@ -70,7 +70,7 @@ describe("the page of an exporter on a C daemon", () => {
     expect(await page.evaluate("document.documentElement.scrollWidth")).toBe(360);
   });
 
-  it("foresees what becomes of a split, by mouse and by keyboard", { timeout: LIMIT_MS }, async () => {
+  it("previews the outcome of a partition, by mouse and by keyboard", { timeout: LIMIT_MS }, async () => {
     const forecast = page.locator(".forecast li");
     await page.locator(".picture button").nth(2).click();
     await forecast.nth(1).waitFor();
@@ -90,7 +90,7 @@ describe("the page of an exporter on a C daemon", () => {
     "draws its data in %s colours",
     { timeout: LIMIT_MS },
     async (colorScheme) => {
-      const patience = { timeout: PATIENCE_MS };
+      const limit = { timeout: TIMEOUT_MS };
       const isBright = async (property: string) => {
         const colour = await page.evaluate<string>(`getComputedStyle(document.body).${property}`);
         return colour.match(/\d+/g)!.every((part) => Number(part) > 128);
@@ -100,12 +100,12 @@ describe("the page of an exporter on a C daemon", () => {
       expect(await isBright("color")).toBe(colorScheme === "dark");
       const legend = async () => (await page.locator(".charts .legend li").allTextContents()).join(", ");
       await expect
-        .poll(legend, patience)
+        .poll(legend, limit)
         .toMatch(
           /^sent [\d.]+, received [\d.]+, retransmitted [\d.]+, rotation (?!0,)[\d.]+, link 0 [\d.]+$/,
         );
       expect(await page.locator(".chart").count()).toBe(3);
-      await expect.poll(() => page.evaluate(CHARTS_HAVE_LINES), patience).toBe(true);
+      await expect.poll(() => page.evaluate(CHARTS_HAVE_LINES), limit).toBe(true);
     },
   );
 
@@ -122,7 +122,7 @@ describe("the page of an exporter on a C daemon", () => {
           `corosync_config_reloads_total ${count}`,
           `corosync_config_last_reload_successful ${successful}`,
         ];
-        await expect.poll(read, { timeout: PATIENCE_MS }).toEqual(wanted);
+        await expect.poll(read, { timeout: TIMEOUT_MS }).toEqual(wanted);
       }
     };
     const reloadWith = async (text: string) => {
@@ -137,16 +137,14 @@ describe("the page of an exporter on a C daemon", () => {
     await expectMetrics(2, 1);
   });
 
-  it("tells of nodes and daemons that die and come back", { timeout: LIMIT_MS }, async () => {
+  it("shows nodes and daemons that fail and recover", { timeout: LIMIT_MS }, async () => {
     await cluster().node(3).kill("SIGKILL");
     await shows("2 of 3 votes present, 2 needed.");
     await shows(/ left$/);
     await cluster().node(1).kill("SIGKILL");
     await shows("The daemon is not responding.");
     cluster().start(1);
-    await page
-      .getByText("The daemon is not responding.")
-      .waitFor({ state: "detached", timeout: PATIENCE_MS });
+    await page.getByText("The daemon is not responding.").waitFor({ state: "detached", timeout: TIMEOUT_MS });
     await shows("2 of 3 votes present, 2 needed.");
     expect(troubles).toEqual([]);
   });

@@ -74,7 +74,7 @@ describe.concurrent("a daemon that is killed while its host runs", () => {
       }),
   );
 
-  it("is excluded when a C daemon takes its place, although no ICMP gets through", () =>
+  it("is excluded when a C daemon replaces it, although no ICMP gets through", () =>
     withCluster(["ts", "ts", "c"], KNET, async (cluster) => {
       await cluster.startAll();
       await cluster.lab.host(3).run(["iptables", "-w", "-A", "OUTPUT", "-p", "icmp", "-j", "DROP"]);
@@ -120,7 +120,7 @@ describe.concurrent("a firewall that rejects", () => {
       await cluster.node(2).waitForLog(/host: 3 \(passive\) best link: 1/);
     }));
 
-  it("excludes a living node that it cuts off both ways, which gives up its quorum at once too", () =>
+  it("excludes a running node that it blocks both ways, and that node loses quorum at once", () =>
     withCluster(OURS, KNET, async (cluster) => {
       const [one, two, three] = cluster.lab.hosts as [Host, Host, Host];
       await cluster.startAll();
@@ -137,7 +137,7 @@ describe.concurrent("a firewall that rejects", () => {
   it.each([
     ["one of ours whose own packets are dropped", "ts", true],
     ["a C node, which sends nothing while it waits for the token", "c", false],
-  ] as const)("excludes %s, although it lives and keeps its quorum", (_, kind, dropsOutput) =>
+  ] as const)("excludes %s, although it is alive and keeps its quorum", (_, kind, dropsOutput) =>
     withCluster(["ts", "ts", kind], KNET, async (cluster) => {
       const [one, two, three] = cluster.lab.hosts as [Host, Host, Host];
       await cluster.startAll();

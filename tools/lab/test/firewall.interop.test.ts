@@ -4,8 +4,8 @@ import { withCluster } from "./interop-cluster.ts";
 const WARNING =
   /Totem is unable to form a cluster because of an operating system or network fault \(reason: number of multicast sendmsg failures is above threshold\)/;
 
-describe("a firewall that lets no multicast out", () => {
-  it("is suspected by both daemons in the same words, udp", { timeout: 60_000 }, () =>
+describe("a firewall that drops outgoing multicasts", () => {
+  it("is reported by both daemons with the same message, udp", { timeout: 60_000 }, () =>
     withCluster(["ts", "c"], { transport: "udp", tokenTimeoutMs: 1000 }, async (cluster) => {
       const rule = ["OUTPUT", "-d", "224.0.0.0/4", "-p", "udp", "-j", "DROP"];
       const { hosts } = cluster.lab;

@@ -42,21 +42,21 @@ export function totem(cluster: InteropCluster, ...nodes: readonly number[]): str
 export class Callbacks {
   readonly #readCount = new Map<StressClient, number>();
 
-  /** Waits until each of the members has been told this, and nothing else since the last call. */
+  /** Waits until each of the members has received this, and nothing else since the last call. */
   async expect(members: readonly StressClient[], ...lines: readonly string[]): Promise<void> {
     await Promise.all(
       members.map(async (member) => {
         const from = this.#readCount.get(member) ?? 0;
         const isThere = () => callbacks(member).length >= from + lines.length || undefined;
         await member.process.log.until(isThere, lines.join("\n"));
-        const told = callbacks(member).slice(from);
-        this.#readCount.set(member, from + told.length);
-        expect(told, member.process.title).toEqual(lines);
+        const received = callbacks(member).slice(from);
+        this.#readCount.set(member, from + received.length);
+        expect(received, member.process.title).toEqual(lines);
       }),
     );
   }
 
-  /** Waits for a callback. @returns what a member was told since the last call, the callback included */
+  /** Waits for a callback. @returns what a member received since the last call, the callback included */
   async until(member: StressClient, line: string): Promise<string[]> {
     const from = this.#readCount.get(member) ?? 0;
     const find = () => callbacks(member).indexOf(line, from) + 1 || undefined;

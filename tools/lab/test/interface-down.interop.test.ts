@@ -27,7 +27,7 @@ function expectLogged(cluster: InteropCluster, host: number, text: string, times
 
 describe.concurrent.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("%s", (_title, mix) => {
   it.each(NETWORKS)(
-    "outlives its interface going down and up, and its replacement, %s",
+    "survives its interface going down and up, and being replaced, %s",
     { timeout: 60_000 },
     (_name, config) =>
       withCluster(mix, { ...config, tokenTimeoutMs: TOKEN_MS }, async (cluster) => {

@@ -4,7 +4,7 @@ import { MIXES, mixTitle, withCluster } from "./interop-cluster.ts";
 const LIMIT_MS = 60_000;
 
 describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("%s", (_title, mix) => {
-  it("starts while its interface is down, and joins when it is there", { timeout: LIMIT_MS }, () =>
+  it("starts while its interface is down, and joins when it comes up", { timeout: LIMIT_MS }, () =>
     withCluster(mix, { tokenTimeoutMs: 1000 }, async (cluster) => {
       const [ours] = cluster.ofKind("ts");
       const others = cluster.numbers.filter((number) => number !== ours);

@@ -29,9 +29,9 @@ async function says(
   { lab }: InteropCluster,
   host: number,
   kind: DaemonKind,
-  [tool, ...words]: readonly string[],
+  [tool, ...args]: readonly string[],
 ): Promise<string> {
-  const text = await lab.host(host).run([...toolCommand(kind, tool!), ...words]);
+  const text = await lab.host(host).run([...toolCommand(kind, tool!), ...args]);
   return text.replace(/^Date: .*$/m, "");
 }
 
@@ -74,7 +74,7 @@ describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("a running ring
     }
   }
 
-  it("takes a node in by reload, and names who has another key", LIMIT, async () => {
+  it("adds a node by reload, and logs which node has a different key", LIMIT, async () => {
     const cluster = running();
     const { lab } = cluster;
     for (const number of [1, 2]) cluster.start(number);
@@ -100,7 +100,7 @@ describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("a running ring
     await expectAllInOrder();
   });
 
-  it("takes a link in by reload, which waits for its address and says so once", LIMIT, async () => {
+  it("adds a link by reload, which waits for its address and logs that once", LIMIT, async () => {
     const cluster = running();
     const { lab } = cluster;
     const address = (number: number) => lab.identity.linkAddress(number, 1);
@@ -160,5 +160,5 @@ describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("a running ring
     await vi.waitFor(compare, { timeout: 20_000, interval: 500 });
   });
 
-  it("lets a link go by reload", LIMIT, () => reloadUnderLoad(KNET, theirs, () => untilAllLinked(1)));
+  it("removes a link by reload", LIMIT, () => reloadUnderLoad(KNET, theirs, () => untilAllLinked(1)));
 });

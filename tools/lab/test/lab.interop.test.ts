@@ -46,7 +46,7 @@ describe("a lab", () => {
     expect(await lab.host(1).run(["echo", odd])).toBe(`${odd}\n`);
   });
 
-  it("cuts, loses and heals", { timeout: LIMIT_MS }, async () => {
+  it("partitions the network, drops packets and heals", { timeout: LIMIT_MS }, async () => {
     await using lab = await createLab();
     const connects = async (from: number, to: number) => {
       const command = [process.execPath, "-e", TRY_TO_CONNECT, lab.host(to).address];

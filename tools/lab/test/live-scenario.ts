@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { expect } from "vitest";
 import type { DaemonKind, DaemonNode } from "../src/index.ts";
 import { type InteropCluster, withCluster } from "./interop-cluster.ts";
-import { ringCount, toldQuorate } from "./quorum-log.ts";
+import { reportedQuorate, ringCount } from "./quorum-log.ts";
 import { type QuorumNode, quorumNode } from "./quorum-node.ts";
 import {
   type Action,
@@ -130,15 +130,15 @@ class LivePlayer {
   }
 
   /** Performs an action on a host, and waits until its daemon logs the result. */
-  async #causing(told: RegExp, host: number, action: (node: QuorumNode) => Promise<void>): Promise<void> {
+  async #causing(pattern: RegExp, host: number, action: (node: QuorumNode) => Promise<void>): Promise<void> {
     this.#expectNoOtherQuorum();
     const { log } = this.#cluster.node(host);
     const from = log.lines.length;
     await action(await this.#node(host));
-    await log.waitFor(told, { from });
+    await log.waitFor(pattern, { from });
   }
 
-  /** Starts each node in a ring of its own, because in one scenario that affects what the others tell it. */
+  /** Starts each node in a ring of its own, because in one scenario that affects what the others send it. */
   async #start(hosts: readonly number[]): Promise<void> {
     for (const host of hosts) {
       const state = join(this.#cluster.lab.host(host).directory, "lib", "ev_tracking");
@@ -195,7 +195,7 @@ class LivePlayer {
   #expectNoOtherQuorum(): void {
     for (const { daemon, ring, step, quorate } of this.#seen.splice(0)) {
       const { title, lines } = daemon.log;
-      expect({ title, later: step, quorate: toldQuorate(lines, ring) }).toEqual({
+      expect({ title, later: step, quorate: reportedQuorate(lines, ring) }).toEqual({
         title,
         later: step,
         quorate,

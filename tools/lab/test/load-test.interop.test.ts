@@ -48,7 +48,7 @@ const STARTERS = MIXES.flatMap((mix) =>
 
 describe("the load test (spec services-cpg-sam 9)", () => {
   it.each(STARTERS)(
-    "runs in %s when a node of %s starts it: all report it, C ends, ours where it was told to",
+    "runs in %s when a node of %s starts it: all report it, C exits, ours only if it started the test",
     { timeout: LIMIT_MS },
     async (_title, _kind, kind, mix) => {
       await withCluster(mix, { tokenTimeoutMs: 1000 }, async (cluster) => {

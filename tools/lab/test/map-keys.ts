@@ -4,13 +4,13 @@ import type { InteropCluster } from "./interop-cluster.ts";
 import { toolCommand } from "./node-tools.ts";
 
 /** Runs corosync-cmapctl on a host. */
-export function cmapctl(host: Host, kind: DaemonKind, ...words: string[]): Promise<string> {
-  return host.run([...toolCommand(kind, "corosync-cmapctl"), ...words]);
+export function cmapctl(host: Host, kind: DaemonKind, ...args: string[]): Promise<string> {
+  return host.run([...toolCommand(kind, "corosync-cmapctl"), ...args]);
 }
 
 /** Keys with their types and values as the tool prints them: "totem.token" and "(u32) = 1000". */
-export async function keysOf(host: Host, kind: DaemonKind, ...words: string[]): Promise<Map<string, string>> {
-  const lines = (await cmapctl(host, kind, ...words)).split("\n").filter((line) => line !== "");
+export async function keysOf(host: Host, kind: DaemonKind, ...args: string[]): Promise<Map<string, string>> {
+  const lines = (await cmapctl(host, kind, ...args)).split("\n").filter((line) => line !== "");
   return new Map(
     lines.map((line) => {
       const [, key, rest] = /^(\S+) (\(.*)$/.exec(line)!;

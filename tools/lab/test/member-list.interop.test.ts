@@ -7,13 +7,19 @@ const RING_NODE = resolve(import.meta.dirname, "../dist/ring-node.js");
 /** The multicast group that the lab's configurations use. */
 const GROUP = "239.255.1.1";
 
-function words(lab: Lab, numbers: readonly number[]): string {
+function memberArguments(lab: Lab, numbers: readonly number[]): string {
   return numbers.map((number) => `${number}=${lab.host(number).address}`).join(" ");
 }
 
 /** Our node on host 3, which takes its member list from its input. */
 function startRingNode(lab: Lab, transport: string): DaemonNode {
-  const command = [process.execPath, RING_NODE, "3", transport, ...words(lab, [1, 2, 3]).split(" ")];
+  const command = [
+    process.execPath,
+    RING_NODE,
+    "3",
+    transport,
+    ...memberArguments(lab, [1, 2, 3]).split(" "),
+  ];
   return new DaemonNode(lab.host(3).spawn(command, "ring-node on host 3"), "ts", 3);
 }
 
@@ -25,7 +31,7 @@ async function reload(lab: Lab, config: ConfigOptions, hosts: readonly number[],
 
 async function setMemberList(lab: Lab, node: DaemonNode, numbers: readonly number[]): Promise<void> {
   const from = node.log.lines.length;
-  node.process.write(`members ${words(lab, numbers)}`);
+  node.process.write(`members ${memberArguments(lab, numbers)}`);
   await node.waitForLog(/The member list is/, { from });
 }
 
@@ -57,7 +63,7 @@ describe("a member list that changes on C nodes and on ours", () => {
     });
   });
 
-  it("removes running nodes and takes them in again, udpu", { timeout: 120_000 }, () => {
+  it("removes running nodes and adds them again, udpu", { timeout: 120_000 }, () => {
     const config: ConfigOptions = { tokenTimeoutMs: 1000 };
     return withCluster(["c", "c", "ts"], config, async ({ lab }) => {
       const first = lab.host(1).start("c");

@@ -15,7 +15,7 @@ const REASON_PROCDOWN = 5;
 const REASON_LEAVE = 2;
 
 /** Checks that a client on every node can join and send, and that all deliver in one order. */
-async function expectConversation(cluster: InteropCluster): Promise<void> {
+async function expectMessagesFlow(cluster: InteropCluster): Promise<void> {
   const clients = await cluster.joinAll(20_000);
   for (const client of clients) client.send(30);
   await expectOneOrder(
@@ -61,7 +61,7 @@ describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("%s", (_title, 
             started.push(number);
             await cluster.waitForRing(started);
           }
-          await expectConversation(cluster);
+          await expectMessagesFlow(cluster);
         }),
     );
   }
@@ -69,11 +69,11 @@ describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("%s", (_title, 
   it("joins all at once", { timeout: LIMIT_MS }, () =>
     withCluster(mix, QUICK, async (cluster) => {
       await cluster.startAll();
-      await expectConversation(cluster);
+      await expectMessagesFlow(cluster);
     }),
   );
 
-  it("sees a node that is told to end leave at once, and takes it back", { timeout: LIMIT_MS }, () =>
+  it("sees a node leave at once on SIGTERM, and rejoin", { timeout: LIMIT_MS }, () =>
     withCluster(mix, SLOW, async (cluster) => {
       await cluster.startAll();
       for (const leaver of oneOfEachKind(cluster)) {
@@ -84,12 +84,12 @@ describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("%s", (_title, 
         expect(await exit).toEqual({ code: 0, signal: null });
         cluster.start(leaver);
         await cluster.waitForRing(cluster.numbers);
-        await expectConversation(cluster);
+        await expectMessagesFlow(cluster);
       }
     }),
   );
 
-  it("sees a killed node go, and takes it back", { timeout: LIMIT_MS }, () =>
+  it("sees a killed node leave, and rejoin", { timeout: LIMIT_MS }, () =>
     withCluster(mix, QUICK, async (cluster) => {
       await cluster.startAll();
       for (const victim of oneOfEachKind(cluster)) {
@@ -112,12 +112,12 @@ describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("%s", (_title, 
         cluster.start(victim);
         await cluster.waitForRing(cluster.numbers);
         for (const survivor of survivors) await survivor.quit();
-        await expectConversation(cluster);
+        await expectMessagesFlow(cluster);
       }
     }),
   );
 
-  it("tells why a process left its group", { timeout: LIMIT_MS }, () =>
+  it("reports why a process left its group", { timeout: LIMIT_MS }, () =>
     withCluster(mix, QUICK, async (cluster) => {
       await cluster.startAll();
       const clients = await cluster.joinAll();

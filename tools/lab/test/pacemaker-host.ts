@@ -12,7 +12,7 @@ const CLUSTER_INFORMATION_BASE = `
     <crm_config>
       <cluster_property_set id="options">
         <nvpair id="fencing" name="stonith-enabled" value="false"/>
-        <nvpair id="patience" name="dc-deadtime" value="2s"/>
+        <nvpair id="deadtime" name="dc-deadtime" value="2s"/>
       </cluster_property_set>
     </crm_config>
     <nodes/>

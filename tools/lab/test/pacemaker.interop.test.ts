@@ -10,7 +10,7 @@ const MIXES: readonly Mix[] = [
 ];
 
 it.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))(
-  "Pacemaker runs a resource over knet on %s, and moves it when it ends where that runs",
+  "Pacemaker runs a resource over knet on %s, and moves it when its node stops",
   { timeout: LIMIT_MS },
   async (_title, mix) => {
     const quorum = { provider: "corosync_votequorum", two_node: 1, wait_for_all: 0 };

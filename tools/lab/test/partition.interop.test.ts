@@ -24,7 +24,7 @@ function messagesOf(receiver: StressClient, sender: StressClient): number {
 
 describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("%s", (_title, mix) => {
   for (const lonely of [1, 3]) {
-    it(`parts from host ${lonely} and merges again`, { timeout: LIMIT_MS }, () =>
+    it(`splits from host ${lonely} and merges again`, { timeout: LIMIT_MS }, () =>
       withCluster(mix, { tokenTimeoutMs: 1000 }, async (cluster) => {
         const rest = cluster.numbers.filter((number) => number !== lonely);
         await cluster.startAll();

@@ -7,7 +7,7 @@ export function ringCount(lines: readonly string[]): number {
 }
 
 /** Whether a daemon was quorate when a ring ended, or is now if that is its last. @param ring counted from 1 */
-export function toldQuorate(lines: readonly string[], ring: number): boolean {
+export function reportedQuorate(lines: readonly string[], ring: number): boolean {
   let rings = 0;
   let quorate = false;
   for (const line of lines) {

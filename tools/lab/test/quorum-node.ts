@@ -72,13 +72,13 @@ class CNode implements QuorumNode {
   }
 
   async setVotes(nodeId: number, votes: number): Promise<void> {
-    const words = ["-v", String(votes), "-n", String(nodeId)];
-    await this.#host.run(["/usr/sbin/corosync-quorumtool", ...words]);
+    const args = ["-v", String(votes), "-n", String(nodeId)];
+    await this.#host.run(["/usr/sbin/corosync-quorumtool", ...args]);
   }
 
   async cancelWaitForAll(): Promise<void> {
-    const words = ["-s", "quorum.cancel_wait_for_all", "u8", "1"];
-    await this.#host.run(["/usr/sbin/corosync-cmapctl", ...words]);
+    const args = ["-s", "quorum.cancel_wait_for_all", "u8", "1"];
+    await this.#host.run(["/usr/sbin/corosync-cmapctl", ...args]);
   }
 
   async useDevice(name: string): Promise<void> {

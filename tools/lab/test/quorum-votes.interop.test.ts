@@ -111,7 +111,7 @@ describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("%s", (_title, 
       try {
         const quorum = ["quorum members", "votequorum members", "quorum quorum", "votequorum quorum"];
         const change = ["cpg configuration", ...quorum];
-        const told = async (wanted: readonly string[]) => {
+        const expectOrder = async (wanted: readonly string[]) => {
           const seen: string[] = [];
           await expect
             .poll(
@@ -124,17 +124,17 @@ describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("%s", (_title, 
             .toBeGreaterThanOrEqual(wanted.length);
           expect(seen).toEqual(wanted);
         };
-        await told(["cpg membership", ...change]);
+        await expectOrder(["cpg membership", ...change]);
         const others = cluster.numbers.filter((other) => other !== number);
         const victim = others.at(-1)!;
         await startStress(cluster.lab.host(victim), cluster.clientKind(victim), {
           group: ORDERED,
           seed: victim,
         });
-        await told(["cpg membership"]);
+        await expectOrder(["cpg membership"]);
         await cluster.node(victim).kill();
         await cluster.waitForRing(cluster.numbers.filter((other) => other !== victim));
-        await told(["cpg membership", ...change]);
+        await expectOrder(["cpg membership", ...change]);
       } finally {
         await client.close();
       }

@@ -19,15 +19,15 @@ it("has every acknowledged write after all daemons and programs were killed at o
   await using lab = await createLab();
   lab.writeConfig();
   const added: string[] = [];
-  for (const life of [1, 2, 3]) {
+  for (const incarnation of [1, 2, 3]) {
     for (const host of ALL) lab.host(host).start("ts");
     for (const host of ALL) await lab.node(host).waitForMembers(ALL);
     const members: LabProcess[] = ALL.map((host) =>
       lab
         .host(host)
         .spawn(
-          [process.execPath, MEMBER, `${life}.${host}`, join(folder, `${host}`)],
-          `member${life}.${host}`,
+          [process.execPath, MEMBER, `${incarnation}.${host}`, join(folder, `${host}`)],
+          `member${incarnation}.${host}`,
         ),
     );
     for (const member of members) {

@@ -11,13 +11,13 @@ const ANSWER_MS = 15_000;
 const START_MS = 60_000;
 
 /** Runs the tool that belongs to a host's daemon. */
-function tool(cluster: InteropCluster, number: number, name: string, ...words: string[]): Promise<string> {
+function tool(cluster: InteropCluster, number: number, name: string, ...args: string[]): Promise<string> {
   const ours = resolve(
     import.meta.dirname,
     `../../../apps/tools/dist/${name.replace("corosync-", "")}/main.js`,
   );
   const program = cluster.mix[number - 1] === "ts" ? [process.execPath, ours] : [`/usr/sbin/${name}`];
-  return cluster.lab.host(number).run([...program, ...words], { timeoutMs: ANSWER_MS });
+  return cluster.lab.host(number).run([...program, ...args], { timeoutMs: ANSWER_MS });
 }
 
 /** Forms a ring of nodes 1 and 2, adds node 3 to node 1's file only, reloads, and starts node 3. */
@@ -42,7 +42,7 @@ async function expectAnswers(cluster: InteropCluster, number: number): Promise<v
 }
 
 describe("a new node that one member does not list", () => {
-  it("does not disturb a ring of ours, and comes in after the reload that mends it", {
+  it("does not disturb a ring of ours, and joins after a reload adds it", {
     timeout: 180_000,
   }, () => {
     const mix: Mix = ["ts", "ts", "ts"];

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { type InteropCluster, withCluster } from "./interop-cluster.ts";
-import { toldQuorate } from "./quorum-log.ts";
+import { reportedQuorate } from "./quorum-log.ts";
 
 const LIMIT_MS = 60_000;
 const CONFIG = { tokenTimeoutMs: 1000, quorum: { provider: "corosync_ykd" } };
@@ -12,7 +12,7 @@ async function waitForPrimary(cluster: InteropCluster, numbers: readonly number[
     await log.until(() => isQuorate(log) || undefined, "primary component");
 }
 
-const isQuorate = ({ lines }: { readonly lines: readonly string[] }) => toldQuorate(lines, Infinity);
+const isQuorate = ({ lines }: { readonly lines: readonly string[] }) => reportedQuorate(lines, Infinity);
 
 it("C and ours agree on the primary component of corosync_ykd", { timeout: LIMIT_MS }, () =>
   withCluster(["ts", "c", "ts"], CONFIG, async (cluster) => {

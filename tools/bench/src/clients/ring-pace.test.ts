@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import { sampleCells } from "../sample-table.ts";
 import { keptPace, paceSamples, paceTables } from "./ring-pace.ts";
 
-it("reads what the client prints, and takes the median of what each round kept", () => {
+it("parses the client's output and takes the median of the rounds", () => {
   const output = [
     "result churn 6000.0 3000.0 80.4",
     "result groups 8000.0 4000.0 900.0",

@@ -37,7 +37,7 @@ const kill: FaultCase["inject"] = (_lab, victim) => victim.kill();
 const silence: FaultCase["inject"] = (lab, victim) => lab.cut([victim.number], others(lab, victim));
 
 export const FAULT_CASES: readonly FaultCase[] = [
-  { title: "a daemon is killed, its host lives", withStores: true, inject: kill },
+  { title: "a daemon is killed, its host stays up", withStores: true, inject: kill },
   { title: "the same with 16 nodes", nodeCount: 16, inject: kill },
   { title: "a host goes silent", inject: silence },
   {

@@ -8,11 +8,11 @@ import { MemoryWatch, type NodeMemory } from "./memory-watch.ts";
 /** Hosts with daemons. */
 const DAEMONS = [1, 2, 3];
 /** The host of the node that comes and goes. */
-const WANDERER = 4;
+const FLAPPING_HOST = 4;
 /** Daemons with clients that come and go. */
 const CLIENT_HOSTS = [1, 2];
 /** One in this many departures is a crash. */
-const DEPARTURES_PER_DEATH = 16;
+const DEPARTURES_PER_CRASH = 16;
 
 /** The interval between membership changes, and between clients, during the warm-up. */
 const WARM_UP_PERIOD_MS = 100;
@@ -25,12 +25,12 @@ export interface ChurnOptions {
    * the membership history, which keeps 1000 entries.
    */
   readonly warmUpChanges: number;
-  /** Membership changes that are judged. */
+  /** Membership changes that are measured. */
   readonly changes: number;
   /** The interval between membership changes, and between clients. */
   readonly periodMs: number;
-  /** How long the cluster rests before and after the changes. */
-  readonly restSeconds: number;
+  /** How long the cluster is idle before and after the changes. */
+  readonly idleSeconds: number;
   readonly sampleMs: number;
   /** The daemons that collect garbage before each sample, so that it shows only live memory. */
   readonly collected: readonly number[];
@@ -56,7 +56,7 @@ export interface ChurnResult {
  */
 export async function runChurn(options: ChurnOptions): Promise<ChurnResult> {
   const { warmUpChanges, periodMs } = options;
-  await using lab = await createLab(undefined, { hostCount: WANDERER });
+  await using lab = await createLab(undefined, { hostCount: FLAPPING_HOST });
   // Use real-time priority and locked memory, as a daemon does by default.
   lab.writeConfig({ realTime: true, tokenTimeoutMs: TOKEN_TIMEOUT_MS });
   for (const number of DAEMONS) startDaemon(lab, number, options);
@@ -64,18 +64,18 @@ export async function runChurn(options: ChurnOptions): Promise<ChurnResult> {
   await Promise.all(daemons.map((daemon) => daemon.waitForMembers(DAEMONS)));
   const watch = new MemoryWatch(daemons, options.sampleMs, options.collected, options.note);
   try {
-    await Promise.race([watch.failed, pause(options.restSeconds * 1000)]);
+    await Promise.race([watch.failed, pause(options.idleSeconds * 1000)]);
     watch.begin("warmUp");
     await Promise.race([watch.failed, changes(lab, warmUpChanges, WARM_UP_PERIOD_MS)]);
     const before = formedCount(daemons);
-    const judged = changes(lab, options.changes, periodMs);
+    const measured = changes(lab, options.changes, periodMs);
     // No client is connected just after the warm-up, and sampling then would look like growth later.
-    await Promise.race([watch.failed, judged, pause(CLIENTS_BACK_MS)]);
+    await Promise.race([watch.failed, measured, pause(CLIENTS_BACK_MS)]);
     watch.begin("changes");
-    const [caused, clients] = await Promise.race([watch.failed, judged]);
+    const [caused, clients] = await Promise.race([watch.failed, measured]);
     const after = formedCount(daemons);
-    watch.begin("rest");
-    await Promise.race([watch.failed, pause(options.restSeconds * 1000)]);
+    watch.begin("after");
+    await Promise.race([watch.failed, pause(options.idleSeconds * 1000)]);
     return { changes: after - before, caused, clients, nodes: watch.end() };
   } finally {
     watch.end();
@@ -101,51 +101,51 @@ function formedCount(daemons: readonly DaemonNode[]): number {
   return daemons.at(-1)!.ring.formedCount;
 }
 
-/** @returns the membership changes that were caused, and the clients that passed */
+/** @returns the membership changes that were caused, and the number of transient clients */
 async function changes(
   lab: Lab,
   count: number,
   periodMs: number,
 ): Promise<[caused: number, clients: number]> {
   const clients = CLIENT_HOSTS.map((number) => {
-    const command = [process.execPath, program("passing-clients"), String(periodMs)];
+    const command = [process.execPath, program("transient-clients"), String(periodMs)];
     return lab.host(number).spawn(command, `clients on host ${number}`);
   });
-  const caused = await comeAndGo(lab, count, periodMs);
+  const caused = await flap(lab, count, periodMs);
   const passed = await Promise.all(clients.map(endClients));
   await lab.node(DAEMONS.at(-1)!).waitForMembers(DAEMONS);
   return [caused, passed.reduce((sum, count) => sum + count, 0)];
 }
 
-function startWanderer(lab: Lab): LabProcess {
+function startFlappingNode(lab: Lab): LabProcess {
   const members = lab.hosts.map((host) => `${host.number}=${host.address}`);
-  const args = [String(WANDERER), String(TOKEN_TIMEOUT_MS), ...members];
-  const command = [process.execPath, program("wandering-node"), ...args];
-  return lab.host(WANDERER).spawn(command, `wandering node on host ${WANDERER}`);
+  const args = [String(FLAPPING_HOST), String(TOKEN_TIMEOUT_MS), ...members];
+  const command = [process.execPath, program("flapping-node"), ...args];
+  return lab.host(FLAPPING_HOST).spawn(command, `flapping node on host ${FLAPPING_HOST}`);
 }
 
-async function comeAndGo(lab: Lab, count: number, periodMs: number): Promise<number> {
+async function flap(lab: Lab, count: number, periodMs: number): Promise<number> {
   const startMs = performance.now();
-  let wanderer = startWanderer(lab);
+  let node = startFlappingNode(lab);
   let step = 0;
   // Take an even number of steps, so that the node ends up outside the ring.
   for (; step % 2 === 1 || step < count; step++) {
-    if (step % (2 * DEPARTURES_PER_DEATH) === 2 * DEPARTURES_PER_DEATH - 1) {
-      await wanderer.kill("SIGKILL");
-      wanderer = startWanderer(lab);
-    } else await obey(wanderer, step % 2 === 0 ? "join" : "leave");
+    if (step % (2 * DEPARTURES_PER_CRASH) === 2 * DEPARTURES_PER_CRASH - 1) {
+      await node.kill("SIGKILL");
+      node = startFlappingNode(lab);
+    } else await sendCommand(node, step % 2 === 0 ? "join" : "leave");
     await pause(startMs + (step + 1) * periodMs - performance.now());
   }
-  wanderer.endInput();
-  await wanderer.waitForExit("the end of its input");
+  node.endInput();
+  await node.waitForExit("the end of its input");
   return step;
 }
 
-async function obey(wanderer: LabProcess, command: string): Promise<void> {
-  const from = wanderer.log.lines.length;
-  wanderer.write(command);
-  await wanderer.waitForLog(new RegExp(`^done ${command}$`), { from }).catch((error: unknown) => {
-    throw new Error(`${String(error)}\n${wanderer.errors.tail()}`, { cause: error });
+async function sendCommand(node: LabProcess, command: string): Promise<void> {
+  const from = node.log.lines.length;
+  node.write(command);
+  await node.waitForLog(new RegExp(`^done ${command}$`), { from }).catch((error: unknown) => {
+    throw new Error(`${String(error)}\n${node.errors.tail()}`, { cause: error });
   });
 }
 

@@ -1,46 +1,51 @@
 #!/usr/bin/env node
 import { integer, labProgram, list, number, runProgram } from "../lab-program.ts";
 import { runChurn } from "./churn-run.ts";
-import { judgeChurn } from "./verdict.ts";
+import { checkChurn } from "./verdict.ts";
 
 const positive = number(Number.MIN_VALUE, Number.MAX_VALUE);
 const program = labProgram("npm run churn --")
   .option(
     "--warm-up <count>",
-    "of changes before that, ten a second, that are not judged",
+    "unmeasured membership changes at the start, ten a second",
     integer(0, 1e6),
     3000,
   )
-  .option("--minutes <count>", "of membership changes", positive, 60)
-  .option("--period <ms>", "from one change to the next, and from one client to the next", positive, 1000)
-  .option("--rest <seconds>", "of rest before and after", positive, 60)
-  .option("--sample <seconds>", "from one sample to the next", positive, 5)
+  .option("--minutes <count>", "duration of the measured membership changes", positive, 60)
+  .option("--period <ms>", "interval between changes, and between clients", positive, 1000)
+  .option("--idle <seconds>", "idle time before and after the changes", positive, 60)
+  .option("--sample <seconds>", "interval between samples", positive, 5)
   .option(
     "--collect <daemons>",
-    "of 1, 2 and 3, that collect garbage before each sample; 0: none",
+    "which of the daemons 1, 2 and 3 collect garbage before each sample; 0 for none",
     list(integer(0, 3)),
     [1],
   )
-  .option("--most <MB>", "that a daemon at rest may have in memory", positive, 120)
+  .option("--max-idle <MB>", "limit on the resident memory of an idle daemon", positive, 120)
   .option(
     "--used-growth <bytes>",
-    "a change by which what is in use may grow, where garbage is collected",
+    "limit on the growth of live memory per change, for daemons that collect garbage",
     positive,
     100,
   )
-  .option("--growth <MB>", "an hour by which what is in memory may grow, where it is not", positive, 2)
+  .option(
+    "--growth <MB>",
+    "limit on the growth of resident memory per hour, for the other daemons",
+    positive,
+    2,
+  )
   .action(async (options) => {
     const result = await runChurn({
       warmUpChanges: options.warmUp,
       changes: Math.ceil((options.minutes * 60_000) / options.period),
       periodMs: options.period,
-      restSeconds: options.rest,
+      idleSeconds: options.idle,
       sampleMs: options.sample * 1000,
       collected: options.collect,
       note: (line) => console.log(line),
     });
-    const { lines, findings } = judgeChurn(result, {
-      restBytes: options.most * 1e6,
+    const { lines, findings } = checkChurn(result, {
+      idleBytes: options.maxIdle * 1e6,
       usedBytesPerChange: options.usedGrowth,
       residentBytesPerHour: options.growth * 1e6,
     });

@@ -14,14 +14,14 @@ export interface NodeMemory {
   readonly nodeId: number;
   /** Whether garbage was collected before each report. */
   readonly collected: boolean;
-  /** The samples of each phase: the initial rest, the warm-up, the measured changes and the final rest. */
+  /** The samples of each phase: idle, warm-up, measured changes, and idle again. */
   readonly before: readonly MemorySample[];
   readonly warmUp: readonly MemorySample[];
   readonly changes: readonly MemorySample[];
-  readonly rest: readonly MemorySample[];
+  readonly after: readonly MemorySample[];
 }
 
-type Phase = "before" | "warmUp" | "changes" | "rest";
+type Phase = "before" | "warmUp" | "changes" | "after";
 
 const NOTE_EVERY_SECONDS = 60;
 
@@ -87,13 +87,13 @@ class WatchedNode {
 
   constructor(daemon: DaemonNode, collected: boolean) {
     this.#daemon = daemon;
-    this.memory = { nodeId: daemon.nodeId, collected, before: [], warmUp: [], changes: [], rest: [] };
+    this.memory = { nodeId: daemon.nodeId, collected, before: [], warmUp: [], changes: [], after: [] };
   }
 
   /** @throws Error when the daemon has ended */
   sample(seconds: number, phase: Phase): void {
     if (!this.#daemon.process.running) {
-      throw new Error(`${this.#daemon.process.title} has ended:\n${this.#daemon.log.tail()}`);
+      throw new Error(`${this.#daemon.process.title} has exited:\n${this.#daemon.log.tail()}`);
     }
     const { lines } = this.#daemon.log;
     for (; this.#nextLine < lines.length; this.#nextLine++) {
@@ -110,7 +110,7 @@ class WatchedNode {
     const { nodeId } = this.memory;
     if (this.#last === undefined) return `node ${nodeId} has not reported`;
     const { residentBytes, fileBytes, usedBytes } = this.#last;
-    return `node ${nodeId} ${megabytes(residentBytes)} MB, of files ${megabytes(fileBytes)}, used ${megabytes(usedBytes)}`;
+    return `node ${nodeId} ${megabytes(residentBytes)} MB, file-backed ${megabytes(fileBytes)}, used ${megabytes(usedBytes)}`;
   }
 }
 

@@ -20,6 +20,6 @@ export function parseProcessStatus(status: string): ProcessMemory {
 
 function field(status: string, name: string): number {
   const kibibytes = new RegExp(`^${name}:\\s+(\\d+) kB$`, "m").exec(status)?.[1];
-  if (kibibytes === undefined) throw new Error(`the process has no ${name}: it has ended`);
+  if (kibibytes === undefined) throw new Error(`the process has exited: its status has no ${name}`);
   return Number(kibibytes) * 1024;
 }

@@ -11,7 +11,7 @@ describe("fitTrend", () => {
     expect(trend.slopeError).toBeCloseTo(0, 12);
   });
 
-  it("is not led astray by a saw's teeth, and tells how sure it is", () => {
+  it("fits a sawtooth and reports the standard error", () => {
     const teeth = Array.from({ length: 600 }, (_, index) => 1000 + (index % 10) * 10);
     const flat = fitTrend(line(...teeth));
     const rising = fitTrend(line(...teeth.map((value, index) => value + 2 * 0.5 * index)));
@@ -21,7 +21,7 @@ describe("fitTrend", () => {
     expect(flat.slopeError).toBeCloseTo(28.7 / (346.4 * 24.5), 3);
   });
 
-  it("refuses samples that have no trend", () => {
+  it("rejects too few samples, and samples of one time", () => {
     expect(() => fitTrend(line(1, 2))).toThrow(RangeError);
     expect(() => fitTrend([1, 2, 3].map((value) => ({ seconds: 7, value })))).toThrow(RangeError);
   });

@@ -18,7 +18,7 @@ export interface Trend {
 /** @throws RangeError for fewer than three samples, or samples of one moment */
 export function fitTrend(samples: readonly Sample[]): Trend {
   const count = samples.length;
-  if (count < 3) throw new RangeError(`${count} samples have no trend`);
+  if (count < 3) throw new RangeError(`a trend needs at least 3 samples, but there are ${count}`);
   const middle = mean(samples.map(({ seconds }) => seconds));
   const level = mean(samples.map(({ value }) => value));
   let spread = 0;
@@ -27,7 +27,7 @@ export function fitTrend(samples: readonly Sample[]): Trend {
     spread += (seconds - middle) ** 2;
     product += (seconds - middle) * (value - level);
   }
-  if (spread === 0) throw new RangeError("samples of one moment have no trend");
+  if (spread === 0) throw new RangeError("a trend needs samples from different times");
   const slope = product / spread;
   const squares = samples.map(({ seconds, value }) => (value - level - slope * (seconds - middle)) ** 2);
   return { mean: level, slope, slopeError: Math.sqrt((mean(squares) * count) / (count - 2) / spread) };

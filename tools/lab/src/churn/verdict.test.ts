@@ -1,27 +1,27 @@
 import { describe, expect, it } from "vitest";
 import type { ChurnResult } from "./churn-run.ts";
 import type { MemorySample, NodeMemory } from "./memory-watch.ts";
-import { judgeChurn } from "./verdict.ts";
+import { checkChurn } from "./verdict.ts";
 
-const BOUNDS = { restBytes: 90e6, usedBytesPerChange: 100, residentBytesPerHour: 2e6 };
+const BOUNDS = { idleBytes: 90e6, usedBytesPerChange: 100, residentBytesPerHour: 2e6 };
 const SECONDS = 3600;
 
-interface Course {
+interface Series {
   readonly collected?: boolean;
   /** The growth while code is being compiled. */
   readonly warmUpBytes?: number;
   /** The growth per second, which is also per change. */
   readonly grows?: number;
   readonly usedGrows?: number;
-  readonly restBytes?: number;
+  readonly idleBytes?: number;
 }
 
-function node(course: Course): NodeMemory {
-  const { collected = false, warmUpBytes = 0, grows = 0, usedGrows = 0, restBytes = 80e6 } = course;
+function node(series: Series): NodeMemory {
+  const { collected = false, warmUpBytes = 0, grows = 0, usedGrows = 0, idleBytes = 80e6 } = series;
   const samples = (from: number, count: number, of: (at: number) => Partial<MemorySample>): MemorySample[] =>
     Array.from({ length: count }, (_, index) => ({
       seconds: from + index * 5,
-      residentBytes: restBytes,
+      residentBytes: idleBytes,
       fileBytes: 45e6,
       usedBytes: 25e6,
       ...of(index * 5),
@@ -39,42 +39,42 @@ function node(course: Course): NodeMemory {
       usedBytes: 25e6 + warmUpBytes + at * usedGrows,
     };
   });
-  const rest = samples(360 + SECONDS, 12, () => ({}));
-  return { nodeId: 1, collected, before, warmUp, changes, rest };
+  const after = samples(360 + SECONDS, 12, () => ({}));
+  return { nodeId: 1, collected, before, warmUp, changes, after };
 }
 
-function findings(course: Course, seen = SECONDS): readonly string[] {
-  const result: ChurnResult = { changes: seen, caused: SECONDS, clients: 10, nodes: [node(course)] };
-  return judgeChurn(result, BOUNDS).findings;
+function findings(series: Series, seen = SECONDS): readonly string[] {
+  const result: ChurnResult = { changes: seen, caused: SECONDS, clients: 10, nodes: [node(series)] };
+  return checkChurn(result, BOUNDS).findings;
 }
 
-describe("judgeChurn", () => {
-  it("finds nothing where memory finds its level", () => {
+describe("checkChurn", () => {
+  it("passes when memory levels off", () => {
     expect(findings({ warmUpBytes: 5e6 })).toEqual([]);
     expect(findings({ warmUpBytes: 5e6, collected: true })).toEqual([]);
   });
 
-  it("finds a leak in what is in use", () => {
+  it("detects a leak of live memory", () => {
     expect(findings({ collected: true, usedGrows: 90 })).toEqual([]);
     expect(findings({ collected: true, usedGrows: 110 })).toEqual([
-      "node 1 in use 25.2 MB, 110 ± 0 bytes more with each change: beyond 100 bytes",
+      "node 1 in use 25.2 MB, 110 ± 0 bytes more with each change: exceeds 100 bytes",
     ]);
   });
 
-  it("finds growth of what is resident, through the saw's teeth", () => {
+  it("detects growth of resident memory under a sawtooth", () => {
     expect(findings({ grows: 1e6 / 3600 })).toEqual([]);
-    expect(findings({ grows: 3e6 / 3600 })).toEqual([expect.stringMatching(/hour: beyond 2\.0 MB$/)]);
+    expect(findings({ grows: 3e6 / 3600 })).toEqual([expect.stringMatching(/hour: exceeds 2\.0 MB$/)]);
   });
 
-  it("finds a daemon that is too large at rest, and changes that were not seen", () => {
-    expect(findings({ restBytes: 91e6 })).toEqual(["node 1 at rest 91.0 MB: beyond 90.0 MB"]);
+  it("detects too much idle memory, and missed membership changes", () => {
+    expect(findings({ idleBytes: 91e6 })).toEqual(["node 1 when idle 91.0 MB: exceeds 90.0 MB"]);
     expect(findings({}, 3000)).toEqual(["only 3000 of 3600 membership changes were seen"]);
   });
 
-  it("does not judge what is resident where the time is too short for that", () => {
+  it("does not check resident growth in a short run", () => {
     const whole = node({ grows: 1000 });
     const short = { ...whole, changes: whole.changes.slice(0, 100) };
-    const { lines, findings: found } = judgeChurn(
+    const { lines, findings: found } = checkChurn(
       { changes: 500, caused: 500, clients: 10, nodes: [short] },
       BOUNDS,
     );

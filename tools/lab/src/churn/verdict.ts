@@ -4,8 +4,8 @@ import { fitTrend } from "./trend.ts";
 
 /** The limits on memory use. */
 export interface Bounds {
-  /** The memory of a daemon at rest, before and after the changes. */
-  readonly restBytes: number;
+  /** The memory of an idle daemon, before and after the changes. */
+  readonly idleBytes: number;
   /** The growth of live memory, for daemons that collect garbage before each sample. */
   readonly usedBytesPerChange: number;
   /** The growth of resident memory, for the other daemons. */
@@ -19,32 +19,32 @@ export interface Verdict {
   readonly findings: readonly string[];
 }
 
-/** The shortest run over which resident growth can be judged, given the sawtooth of garbage collection. */
+/** The shortest run over which resident growth can be measured, given the sawtooth of garbage collection. */
 const RESIDENT_SECONDS = 2000;
 /** The fraction of the changes that must be observed. Some follow each other too closely to be seen. */
 const SEEN = 0.9;
 const SECONDS_PER_HOUR = 3600;
 
 /** A number that has a bound. */
-interface Judged {
+interface Measurement {
   readonly text: string;
   readonly value: number;
   readonly bound: number;
   readonly boundText: string;
 }
 
-/** Judges what a run has measured. */
-export function judgeChurn(result: ChurnResult, bounds: Bounds): Verdict {
+/** Checks the measurements of a run against the bounds. */
+export function checkChurn(result: ChurnResult, bounds: Bounds): Verdict {
   const { changes, caused, clients, nodes } = result;
   const lines = [`${caused} membership changes caused, ${changes} seen; ${clients} clients came and went`];
   const findings: string[] = [];
   if (changes < caused * SEEN) findings.push(`only ${changes} of ${caused} membership changes were seen`);
   for (const node of nodes) {
     lines.push(levels(node));
-    for (const judged of [atRest(node, bounds), growth(node, changes, bounds)]) {
-      if (judged === null) continue;
-      const beyond = !(judged.value <= judged.bound);
-      const line = `node ${node.nodeId} ${judged.text}: ${beyond ? "beyond" : "within"} ${judged.boundText}`;
+    for (const measured of [idleMemory(node, bounds), growth(node, changes, bounds)]) {
+      if (measured === null) continue;
+      const beyond = !(measured.value <= measured.bound);
+      const line = `node ${node.nodeId} ${measured.text}: ${beyond ? "exceeds" : "within"} ${measured.boundText}`;
       lines.push(line);
       if (beyond) findings.push(line);
     }
@@ -52,35 +52,39 @@ export function judgeChurn(result: ChurnResult, bounds: Bounds): Verdict {
   return { lines, findings };
 }
 
-function levels({ nodeId, before, changes, rest }: NodeMemory): string {
+function levels({ nodeId, before, changes, after }: NodeMemory): string {
   const during = changes.map(({ residentBytes }) => residentBytes);
   const mean = during.reduce((sum, bytes) => sum + bytes, 0) / during.length;
   return [
-    `node ${nodeId}: resident at rest ${megabytes(settled(before))} MB`,
+    `node ${nodeId}: resident when idle ${megabytes(settled(before))} MB`,
     `during the changes ${megabytes(mean)} MB, at most ${megabytes(Math.max(...during))} MB`,
-    `at rest again ${megabytes(settled(rest))} MB`,
-    `of it mapped from files ${megabytes(rest.at(-1)!.fileBytes)} MB`,
+    `idle again ${megabytes(settled(after))} MB`,
+    `file-backed ${megabytes(after.at(-1)!.fileBytes)} MB`,
   ].join("; ");
 }
 
-function atRest({ before, rest }: NodeMemory, { restBytes }: Bounds): Judged {
-  const value = Math.max(settled(before), settled(rest));
+function idleMemory({ before, after }: NodeMemory, { idleBytes }: Bounds): Measurement {
+  const value = Math.max(settled(before), settled(after));
   return {
-    text: `at rest ${megabytes(value)} MB`,
+    text: `when idle ${megabytes(value)} MB`,
     value,
-    bound: restBytes,
-    boundText: `${megabytes(restBytes)} MB`,
+    bound: idleBytes,
+    boundText: `${megabytes(idleBytes)} MB`,
   };
 }
 
-/** The peak resident memory in the second half of a rest. */
+/** The peak resident memory in the second half of an idle phase. */
 function settled(samples: readonly MemorySample[]): number {
   const second = samples.slice(Math.floor(samples.length / 2));
   return Math.max(...second.map(({ residentBytes }) => residentBytes));
 }
 
-/** The slope of the line through the samples, or null when they are too few to tell. */
-function growth({ changes: samples, collected }: NodeMemory, changes: number, bounds: Bounds): Judged | null {
+/** The slope of the line through the samples, or null when they are too few. */
+function growth(
+  { changes: samples, collected }: NodeMemory,
+  changes: number,
+  bounds: Bounds,
+): Measurement | null {
   const seconds = samples.at(-1)!.seconds - samples[0]!.seconds;
   if (collected) {
     const perChange = seconds / changes;

@@ -1,44 +1,48 @@
 import { hostname } from "node:os";
 import type { ConfigOptions } from "../corosync-conf.ts";
-import type { Fault } from "./fault.ts";
-import type { Ward } from "./ward.ts";
+import type { Fault } from "./run-faults.ts";
+import type { TestCluster } from "./test-cluster.ts";
 
 const NOBODY = 65_534;
 
 /** A fault in the configuration file of a node whose daemon is not running. */
-function inFile(title: string, says: RegExp, change: (text: string, ward: Ward) => string): Fault {
+function inFile(
+  title: string,
+  pattern: RegExp,
+  change: (text: string, cluster: TestCluster) => string,
+): Fault {
   return {
     title,
-    ward: "files",
-    named: { 3: "file-error" },
-    says,
-    inject: async (ward) => ward.edit(3, (text) => change(text, ward)),
-    heal: async (ward) => ward.writeConfig({}, [3]),
+    cluster: "files",
+    expected: { 3: "file-error" },
+    pattern,
+    inject: async (cluster) => cluster.edit(3, (text) => change(text, cluster)),
+    heal: async (cluster) => cluster.writeConfig({}, [3]),
   };
 }
 
 /** A fault caused by firewall rules on node 3, which usually isolate it. */
 function firewall(
   title: string,
-  ward: Fault["ward"],
-  named: Fault["named"],
+  cluster: Fault["cluster"],
+  expected: Fault["expected"],
   rules: readonly string[],
   remaining: readonly number[] | null = [1, 2],
 ): Fault {
   return {
     title,
-    ward,
-    named,
+    cluster,
+    expected,
     ...(remaining !== null && { remaining }),
     inject: async ({ lab }) => {
       for (const rule of rules) await lab.host(3).run(["iptables", "-w", ...rule.split(" ")]);
     },
-    heal: async (ward) => {
-      // C nodes do not always find together again by themselves, so an isolated one starts afresh.
-      const restarts = ward.kind === "c" && remaining !== null;
-      if (restarts) await ward.lab.node(3).kill();
-      await ward.run(3, "sh", "-c", "iptables -P INPUT ACCEPT; iptables -P OUTPUT ACCEPT; iptables -F");
-      if (restarts) ward.start(3);
+    heal: async (cluster) => {
+      // C nodes do not always merge again by themselves, so an isolated one starts afresh.
+      const restarts = cluster.kind === "c" && remaining !== null;
+      if (restarts) await cluster.lab.node(3).kill();
+      await cluster.run(3, "sh", "-c", "iptables -P INPUT ACCEPT; iptables -P OUTPUT ACCEPT; iptables -F");
+      if (restarts) cluster.start(3);
     },
   };
 }
@@ -46,20 +50,20 @@ function firewall(
 /** Node 3 is started with settings that the others do not have. */
 function otherSettings(
   title: string,
-  named: Fault["named"],
+  expected: Fault["expected"],
   config: ConfigOptions,
   edit?: (text: string) => string,
 ): Fault {
   return {
     title,
-    ward: "knet",
-    named,
+    cluster: "knet",
+    expected,
     remaining: [1, 2],
-    inject: async (ward) => {
-      await ward.restart(3, config, edit);
-      await ward.lab.node(3).waitForLog(/A new membership/);
+    inject: async (cluster) => {
+      await cluster.restart(3, config, edit);
+      await cluster.lab.node(3).waitForLog(/A new membership/);
     },
-    heal: (ward) => ward.restart(3),
+    heal: (cluster) => cluster.restart(3),
   };
 }
 
@@ -67,39 +71,39 @@ function otherSettings(
 function joinsWith(title: string, cause: string, config: ConfigOptions): Fault {
   return {
     title,
-    ward: "knet",
-    named: { 1: cause, 3: cause },
+    cluster: "knet",
+    expected: { 1: cause, 3: cause },
     remaining: [1, 2, 3],
-    inject: (ward) => ward.restart(3, config),
-    heal: (ward) => ward.restart(3),
+    inject: (cluster) => cluster.restart(3, config),
+    heal: (cluster) => cluster.restart(3),
   };
 }
 
 /** A fault in which all running nodes reload an unsuitable configuration. */
-function reloaded(title: string, named: Fault["named"], config: ConfigOptions): Fault {
+function reloaded(title: string, expected: Fault["expected"], config: ConfigOptions): Fault {
   return {
     title,
-    ward: "knet",
-    named,
-    inject: (ward) => ward.reload(config),
-    heal: (ward) => ward.reload(),
+    cluster: "knet",
+    expected,
+    inject: (cluster) => cluster.reload(config),
+    heal: (cluster) => cluster.reload(),
   };
 }
 
 /** The file of node 3 is changed while its daemon goes on with the old one. */
 function changedFile(
   title: string,
-  named: Fault["named"],
+  expected: Fault["expected"],
   change: (text: string) => string,
-  says?: RegExp,
+  pattern?: RegExp,
 ): Fault {
   return {
     title,
-    ward: "knet",
-    named,
-    ...(says !== undefined && { says }),
-    inject: async (ward) => ward.edit(3, change),
-    heal: async (ward) => ward.writeConfig({}, [3]),
+    cluster: "knet",
+    expected,
+    ...(pattern !== undefined && { pattern }),
+    inject: async (cluster) => cluster.edit(3, change),
+    heal: async (cluster) => cluster.writeConfig({}, [3]),
   };
 }
 
@@ -108,81 +112,78 @@ const VOTES = { provider: "corosync_votequorum" };
 /** The faults, each with the cause that the doctor should name first. */
 export const FAULTS: readonly Fault[] = [
   inFile("A brace is missing in corosync.conf", /brace/i, (text) => text.replace(/\}\s*$/, "")),
-  inFile("Two nodes have one nodeid", /appears twice/, (text) => text.replace("nodeid: 2", "nodeid: 1")),
+  inFile("Two nodes have the same nodeid", /appears twice/, (text) => text.replace("nodeid: 2", "nodeid: 1")),
   inFile("A host name does not resolve", /failed to parse node address/, (text) =>
     text.replace(/ring0_addr: \S+\.2\n/, "ring0_addr: no-such-host.invalid\n"),
   ),
-  inFile("No node of the nodelist is this machine", /No valid name found/, (text) =>
+  inFile("This machine is not in the nodelist", /No valid name found/, (text) =>
     text.replace(/ring0_addr: (\S+)\.3\n/, "ring0_addr: $1.33\n"),
   ),
-  inFile("Addresses of IPv4 and IPv6 on one link", /different IP families/, (text) =>
+  inFile("IPv4 and IPv6 addresses on one link", /different IP families/, (text) =>
     text.replace(/ring0_addr: \S+\.2\n/, "ring0_addr: fd00::2\n"),
   ),
   inFile("A cipher without a hash", /crypto_cipher requires/, (text) =>
     text.replace("crypto_hash: sha256", "crypto_hash: none"),
   ),
-  inFile("A transport that does not exist", /transport/i, (text) =>
-    text.replace("transport: knet", "transport: kmet"),
-  ),
+  inFile("An unknown transport", /transport/i, (text) => text.replace("transport: knet", "transport: kmet")),
   inFile("A node without nodeid", /nodeid/, (text) => text.replace("    nodeid: 2\n", "")),
   {
-    title: "The file of the key is missing",
-    ward: "files",
-    named: { 3: "file-error" },
-    says: /authkey/,
+    title: "The key file is missing",
+    cluster: "files",
+    expected: { 3: "file-error" },
+    pattern: /authkey/,
     inject: ({ lab }) => lab.host(3).run(["rm", "/etc/corosync/authkey"]),
-    heal: async (ward) => ward.writeConfig({}, [3]),
+    heal: async (cluster) => cluster.writeConfig({}, [3]),
   },
   {
-    title: "The node's own name means 127.0.1.1",
-    ward: "files",
-    named: { 3: "loopback-address" },
-    inject: async (ward) => {
+    title: "The node's own name resolves to 127.0.1.1",
+    cluster: "files",
+    expected: { 3: "loopback-address" },
+    inject: async (cluster) => {
       // Debian writes such a line for the name that a machine was installed with.
       const name = hostname();
-      ward.edit(3, (text) => text.replace(/ring0_addr: \S+\.3\n/, `ring0_addr: ${name}\n`));
-      ward.lab.host(3).writeEtc("hosts", `127.0.0.1 localhost\n127.0.1.1 ${name}\n`);
-      await ward.run(3, "mount", "--bind", "/etc/corosync/hosts", "/etc/hosts");
+      cluster.edit(3, (text) => text.replace(/ring0_addr: \S+\.3\n/, `ring0_addr: ${name}\n`));
+      cluster.lab.host(3).writeEtc("hosts", `127.0.0.1 localhost\n127.0.1.1 ${name}\n`);
+      await cluster.run(3, "mount", "--bind", "/etc/corosync/hosts", "/etc/hosts");
     },
-    heal: async (ward) => {
-      await ward.run(3, "umount", "/etc/hosts");
-      ward.writeConfig({}, [3]);
+    heal: async (cluster) => {
+      await cluster.run(3, "umount", "/etc/hosts");
+      cluster.writeConfig({}, [3]);
     },
   },
   {
     title: "The daemon was never started",
-    ward: "files",
-    named: { 3: "daemon-absent" },
+    cluster: "files",
+    expected: { 3: "daemon-absent" },
     inject: async () => undefined,
     heal: async () => undefined,
   },
 
-  firewall("A firewall drops what comes in", "knet", { 1: "does-not-hear-us", 3: "firewall-here" }, [
+  firewall("A firewall drops incoming packets", "knet", { 1: "does-not-hear-us", 3: "firewall-here" }, [
     "-A INPUT -p udp -j DROP",
   ]),
-  firewall(
-    "A firewall's policy lets in only what it knows",
-    "knet",
-    { 1: "does-not-hear-us", 3: "firewall-here" },
-    ["-A INPUT -i lo -j ACCEPT", "-A INPUT -p tcp --dport 22 -j ACCEPT", "-P INPUT DROP"],
-  ),
-  firewall("A firewall drops what goes out", "knet", { 1: "silent-there", 3: "firewall-here" }, [
+  firewall("A firewall has a default-deny policy", "knet", { 1: "does-not-hear-us", 3: "firewall-here" }, [
+    "-A INPUT -i lo -j ACCEPT",
+    "-A INPUT -p tcp --dport 22 -j ACCEPT",
+    "-P INPUT DROP",
+  ]),
+  firewall("A firewall drops outgoing packets", "knet", { 1: "silent-there", 3: "firewall-here" }, [
     "-A OUTPUT -p udp -j DROP",
   ]),
-  firewall("A firewall drops both", "knet", { 1: "silent-there", 3: "firewall-here" }, [
+  firewall("A firewall drops packets in both directions", "knet", { 1: "silent-there", 3: "firewall-here" }, [
     "-A OUTPUT -p udp -j DROP",
     "-A INPUT -p udp -j DROP",
   ]),
   {
-    title: "A firewall drops the packets of one link of two",
-    ward: "knet",
-    named: { 1: "does-not-hear-us", 3: "firewall-here" },
-    inject: async (ward) => {
-      await ward.run(3, ..."iptables -w -A INPUT -p udp --dport 5406 -j DROP".split(" "));
-      // The ring stays whole, so the fault has taken effect when the link is down.
-      await ward.linksAre(3, (status) => status.includes("disconnected"));
+    title: "A firewall drops the packets of one of two links",
+    cluster: "knet",
+    expected: { 1: "does-not-hear-us", 3: "firewall-here" },
+    inject: async (cluster) => {
+      await cluster.run(3, ..."iptables -w -A INPUT -p udp --dport 5406 -j DROP".split(" "));
+      // The ring stays intact, so the fault has taken effect when the link is down.
+      await cluster.waitForLinks(3, (status) => status.includes("disconnected"));
     },
-    heal: (ward) => ward.run(3, "iptables", "-w", "-F"),
+    heal: (cluster) => cluster.run(3, "iptables", "-w", "-F"),
   },
   firewall(
     "Large packets do not arrive",
@@ -193,63 +194,63 @@ export const FAULTS: readonly Fault[] = [
   ),
   {
     title: "Half of the packets are lost",
-    ward: "knet",
-    named: { 1: "packet-loss" },
+    cluster: "knet",
+    expected: { 1: "packet-loss" },
     inject: ({ lab }) => lab.loss(3, 0.5),
     heal: ({ lab }) => lab.heal(),
   },
   {
     title: "The network between the nodes is cut",
-    ward: "knet",
-    named: { 1: "host-unreachable", 3: "partition" },
+    cluster: "knet",
+    expected: { 1: "host-unreachable", 3: "partition" },
     remaining: [1, 2],
     inject: ({ lab }) => lab.cut([1, 2], [3]),
     heal: ({ lab }) => lab.heal(),
   },
   {
     title: "The interface is down",
-    ward: "knet",
-    named: { 1: "host-unreachable", 3: "interface-down" },
+    cluster: "knet",
+    expected: { 1: "host-unreachable", 3: "interface-down" },
     remaining: [1, 2],
     inject: ({ lab }) => lab.host(3).setLink("down"),
     heal: ({ lab }) => lab.host(3).setLink("up"),
   },
   {
     title: "The daemon was killed",
-    ward: "knet",
-    named: { 1: "daemon-absent-there", 3: "daemon-absent" },
+    cluster: "knet",
+    expected: { 1: "daemon-absent-there", 3: "daemon-absent" },
     remaining: [1, 2],
     inject: ({ lab }) => lab.node(3).kill(),
-    heal: async (ward) => ward.start(3),
+    heal: async (cluster) => cluster.start(3),
   },
   {
     title: "The daemon's process is stopped",
-    ward: "knet",
-    named: { 1: "silent-there", 3: "daemon-stopped" },
+    cluster: "knet",
+    expected: { 1: "silent-there", 3: "daemon-stopped" },
     remaining: [1, 2],
     inject: async ({ lab }) => process.kill(lab.node(3).pid, "SIGSTOP"),
     heal: async ({ lab }) => process.kill(lab.node(3).pid, "SIGCONT"),
   },
   {
-    title: "Another key on one node",
-    ward: "knet",
-    named: { 1: "other-key", 3: "other-key" },
+    title: "A different key on one node",
+    cluster: "knet",
+    expected: { 1: "other-key", 3: "other-key" },
     remaining: [1, 2],
-    inject: async (ward) => {
-      await ward.lab.node(3).stop();
-      ward.otherKey(3);
-      ward.start(3);
-      await ward.lab.node(3).waitForLog(/A new membership/);
+    inject: async (cluster) => {
+      await cluster.lab.node(3).stop();
+      cluster.otherKey(3);
+      cluster.start(3);
+      await cluster.lab.node(3).waitForLog(/A new membership/);
     },
-    heal: (ward) => ward.restart(3),
+    heal: (cluster) => cluster.restart(3),
   },
   otherSettings(
-    "Another cipher on one node",
+    "A different cipher on one node",
     { 1: "other-crypto", 3: "other-crypto" },
     { crypto: { cipher: "aes128", hash: "sha256" } },
   ),
   otherSettings(
-    "Another hash on one node",
+    "A different hash on one node",
     { 1: "other-crypto", 3: "other-crypto" },
     { crypto: { cipher: "aes256", hash: "sha1" } },
   ),
@@ -259,52 +260,52 @@ export const FAULTS: readonly Fault[] = [
     { crypto: { cipher: "none", hash: "none" } },
   ),
   otherSettings(
-    "Another transport on one node",
+    "A different transport on one node",
     // Encrypted packets do not show their transport.
     { 1: "other-transport", 3: "other-crypto" },
     { transport: "udpu", links: 1, crypto: { cipher: "none", hash: "none" } },
   ),
-  otherSettings("Another port on one node", { 1: "other-port", 3: "other-port" }, {}, (text) =>
+  otherSettings("A different port on one node", { 1: "other-port", 3: "other-port" }, {}, (text) =>
     text.replace(
       "totem {\n",
       "totem {\n  interface {\n    linknumber: 0\n    mcastport: 5505\n  }\n  interface {\n    linknumber: 1\n    mcastport: 5506\n  }\n",
     ),
   ),
   otherSettings(
-    "The nodelist of one node has wrong addresses of the others",
+    "The nodelist of one node has wrong addresses for the others",
     { 1: "silent-there", 3: "other-address" },
     {},
     (text) => text.replace(/(ring[01]_addr: \S+\.)([12])\n/g, "$110$2\n"),
   ),
   otherSettings(
-    "One node has another nodeid than the others say",
+    "One node's nodeid differs from the others' nodelists",
     { 1: "other-node-id", 3: "does-not-hear-us" },
     {},
     (text) => text.replace("nodeid: 3", "nodeid: 4"),
   ),
   {
-    ...joinsWith("Another cluster name on one node", "other-cluster-name", {
+    ...joinsWith("A different cluster name on one node", "other-cluster-name", {
       totem: { cluster_name: "bank" },
     }),
-    says: /"bank"/,
+    pattern: /"bank"/,
     needsOurDaemon: true,
   },
-  joinsWith("Another config_version on one node", "files-differ", { totem: { config_version: 2 } }),
+  joinsWith("A different config_version on one node", "files-differ", { totem: { config_version: 2 } }),
   {
-    title: "A new node is in the nodelist of itself alone",
-    ward: "knet",
-    named: { 1: "unlisted-node", 3: "silent-there" },
-    inject: async (ward) => {
-      await ward.lab.node(3).stop();
-      await ward.ring([1, 2]);
-      await ward.reload({ hosts: [1, 2] }, [1, 2]);
-      ward.start(3);
-      await ward.lab.node(3).waitForLog(/A new membership/);
+    title: "A new node is only in its own nodelist",
+    cluster: "knet",
+    expected: { 1: "unlisted-node", 3: "silent-there" },
+    inject: async (cluster) => {
+      await cluster.lab.node(3).stop();
+      await cluster.waitForRing([1, 2]);
+      await cluster.reload({ hosts: [1, 2] }, [1, 2]);
+      cluster.start(3);
+      await cluster.lab.node(3).waitForLog(/A new membership/);
     },
-    heal: (ward) => ward.reload(),
+    heal: (cluster) => cluster.reload(),
   },
   reloaded(
-    "expected_votes is more than there are",
+    "expected_votes exceeds the total votes",
     { 1: "too-many-expected-votes", 3: "too-many-expected-votes" },
     { quorum: { ...VOTES, expected_votes: 9 } },
   ),
@@ -315,43 +316,43 @@ export const FAULTS: readonly Fault[] = [
     { quorum: VOTES, quorumDevice: { model: "net", votes: 1 } },
   ),
   reloaded("two_node with three nodes", { 1: "two-node-with-more" }, { quorum: { ...VOTES, two_node: 1 } }),
-  changedFile("The file has changed and was not loaded", { 3: "not-loaded" }, (text) =>
+  changedFile("The file has changed but was not reloaded", { 3: "not-loaded" }, (text) =>
     text.replace("token: 1000", "token: 2000"),
   ),
   changedFile("The running daemon's file is broken", { 3: "file-refused" }, (text) =>
     text.replace(/\}\s*$/, ""),
   ),
   changedFile(
-    "A key of the file is misspelt",
+    "A configuration key is misspelled",
     { 3: "file-setting" },
     (text) => text.replace("totem {\n", "totem {\n  tokn_retransmit: 200\n"),
     /tokn_retransmit/,
   ),
   changedFile(
-    "A key that Corosync 3 does not have any more",
+    "A configuration key that Corosync 3 has removed",
     { 3: "file-setting" },
     (text) => text.replace("totem {\n", "totem {\n  rrp_mode: passive\n"),
     /rrp_mode/,
   ),
   {
-    title: "Everybody can read the key",
-    ward: "knet",
-    named: { 3: "key-file" },
+    title: "The key file is world-readable",
+    cluster: "knet",
+    expected: { 3: "key-file" },
     inject: ({ lab }) => lab.host(3).run(["chmod", "644", "/etc/corosync/authkey"]),
     heal: ({ lab }) => lab.host(3).run(["chmod", "400", "/etc/corosync/authkey"]),
   },
   {
-    title: "The user may not ask the daemon",
-    ward: "knet",
-    named: { 3: "access-refused" },
+    title: "The user may not connect to the daemon",
+    cluster: "knet",
+    expected: { 3: "access-refused" },
     userId: NOBODY,
     inject: async () => undefined,
     heal: async () => undefined,
   },
   {
     title: "The file system of the state directory is full",
-    ward: "knet",
-    named: { 3: "state-directory" },
+    cluster: "knet",
+    expected: { 3: "state-directory" },
     inject: ({ lab }) =>
       lab
         .host(3)
@@ -363,15 +364,15 @@ export const FAULTS: readonly Fault[] = [
     heal: ({ lab }) => lab.host(3).run(["umount", "/var/lib/corosync"]),
   },
   {
-    title: "A token timeout that is short for so many nodes",
-    ward: "knet",
-    named: { 1: "token-short" },
-    inject: (ward) => ward.reload({ tokenTimeoutMs: 250 }),
-    heal: (ward) => ward.reload(),
+    title: "A token timeout that is too short for the number of nodes",
+    cluster: "knet",
+    expected: { 1: "token-short" },
+    inject: (cluster) => cluster.reload({ tokenTimeoutMs: 250 }),
+    heal: (cluster) => cluster.reload(),
   },
 
   firewall(
-    "A firewall drops what comes in, with udpu",
+    "A firewall drops incoming packets, with udpu",
     "udpu",
     { 1: "does-not-hear-us", 3: "firewall-here" },
     ["-A INPUT -p udp -j DROP"],
@@ -385,55 +386,55 @@ export const FAULTS: readonly Fault[] = [
   ),
   {
     title: "The daemon was killed, with udpu",
-    ward: "udpu",
-    named: { 1: "daemon-absent-there", 3: "daemon-absent" },
+    cluster: "udpu",
+    expected: { 1: "daemon-absent-there", 3: "daemon-absent" },
     remaining: [1, 2],
     inject: ({ lab }) => lab.node(3).kill(),
-    heal: async (ward) => ward.start(3),
+    heal: async (cluster) => cluster.start(3),
   },
 
   {
     title: "Two nodes without two_node",
-    ward: "pair",
-    named: { 1: "two-node-missing" },
-    inject: (ward) => ward.reload({ quorum: VOTES }),
-    heal: (ward) => ward.reload(),
+    cluster: "pair",
+    expected: { 1: "two-node-missing" },
+    inject: (cluster) => cluster.reload({ quorum: VOTES }),
+    heal: (cluster) => cluster.reload(),
   },
   {
     title: "One of two nodes was started alone, and waits for the other",
-    ward: "pair",
-    named: { 1: "wait-for-all" },
+    cluster: "pair",
+    expected: { 1: "wait-for-all" },
     remaining: [1],
-    inject: async (ward) => {
-      await Promise.all([1, 2].map((number) => ward.lab.node(number).stop()));
-      ward.start(1);
+    inject: async (cluster) => {
+      await Promise.all([1, 2].map((number) => cluster.lab.node(number).stop()));
+      cluster.start(1);
     },
-    heal: async (ward) => ward.start(2),
+    heal: async (cluster) => cluster.start(2),
   },
 ];
 
 /** Clusters in which nothing is wrong. */
 export const HEALTHY: readonly Fault[] = [
   ...(["knet", "udpu", "pair"] as const).map(
-    (ward): Fault => ({
+    (cluster): Fault => ({
       title: {
         knet: "Three nodes, knet with two links",
         udpu: "Three nodes, udpu",
         pair: "Two nodes with two_node",
-      }[ward],
-      ward,
-      named: { 1: "well", 2: "well" },
+      }[cluster],
+      cluster,
+      expected: { 1: "well", 2: "well" },
       inject: async () => undefined,
       heal: async () => undefined,
     }),
   ),
   {
-    title: "A node was stopped in order",
-    ward: "knet",
-    named: { 1: "stopped-in-order" },
+    title: "A node was shut down cleanly",
+    cluster: "knet",
+    expected: { 1: "stopped-in-order" },
     remaining: [1, 2],
     inject: ({ lab }) => lab.node(3).stop(),
-    heal: async (ward) => ward.start(3),
+    heal: async (cluster) => cluster.start(3),
   },
   firewall(
     "A firewall that lets the cluster through",

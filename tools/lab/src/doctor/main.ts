@@ -6,11 +6,11 @@ import type { DaemonKind } from "../daemon-node.ts";
 import { labPrerequisites } from "../prerequisites.ts";
 import { faultPage } from "./fault-table.ts";
 import { FAULTS, HEALTHY } from "./faults.ts";
-import { playable, playFaults } from "./play-faults.ts";
+import { detectable, runFaults } from "./run-faults.ts";
 
 const USAGE = `usage: npm run test:doctor -- [options]
-  --kind ts|c     daemons of one kind alone, ours or C's
-  --only PATTERN  faults whose cluster and title match: "^knet: .*firewall"
+  --kind ts|c     test only our daemon, or only C's
+  --only PATTERN  test only faults whose "cluster: title" matches, for example "^knet: .*firewall"
 `;
 const PAGE = resolve(import.meta.dirname, "../../../../docs/doctor.md");
 
@@ -28,13 +28,13 @@ async function run(kinds: readonly DaemonKind[]): Promise<void> {
   const missing = labPrerequisites();
   if (missing.length > 0) throw new Error(missing.join("\n"));
   const pattern = new RegExp(values.only, "i");
-  const chosen = [...HEALTHY, ...FAULTS].filter(({ title, ward }) => pattern.test(`${ward}: ${title}`));
+  const chosen = [...HEALTHY, ...FAULTS].filter(({ title, cluster }) => pattern.test(`${cluster}: ${title}`));
   for (const kind of kinds) {
-    const played = await playFaults(playable(chosen, kind), kind, (line) => console.log(line));
-    const right = played.filter(({ isRight }) => isRight).length;
-    console.log(`${kind === "c" ? "C" : "ours"}: ${right} of ${played.length} named right`);
+    const results = await runFaults(detectable(chosen, kind), kind, (line) => console.log(line));
+    const correct = results.filter(({ passed }) => passed).length;
+    console.log(`${kind === "c" ? "C" : "ours"}: ${correct} of ${results.length} diagnosed correctly`);
     const before = existsSync(PAGE) ? readFileSync(PAGE, "utf8") : "";
-    writeFileSync(PAGE, faultPage(before, played, kind));
-    if (right < played.length) process.exitCode = 1;
+    writeFileSync(PAGE, faultPage(before, results, kind));
+    if (correct < results.length) process.exitCode = 1;
   }
 }

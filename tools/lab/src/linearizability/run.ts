@@ -32,7 +32,7 @@ export interface RunResult {
   readonly problems: readonly string[];
 }
 
-/** Runs clients of a replicated map on three hosts under faults, and checks all that they were told. */
+/** Runs clients of a replicated map on three hosts under faults, and checks their history. */
 export async function runLinearizability({
   kinds,
   storage,
@@ -48,12 +48,8 @@ export async function runLinearizability({
   const directoryOf = (host: number) => join(lab.host(host).directory, "map");
   const hold = () => pause(200 + random.below(3000));
   const startClient = (host: number) => {
-    const words = [
-      `c${everyClient.length}`,
-      `${SKEWS_MS[host - 1]}`,
-      ...(storage ? [directoryOf(host)] : []),
-    ];
-    const client = lab.host(host).spawn([process.execPath, CLIENT, ...words], words[0]);
+    const args = [`c${everyClient.length}`, `${SKEWS_MS[host - 1]}`, ...(storage ? [directoryOf(host)] : [])];
+    const client = lab.host(host).spawn([process.execPath, CLIENT, ...args], args[0]);
     everyClient.push(client);
     clients.set(host, client);
   };
@@ -104,7 +100,7 @@ export async function runLinearizability({
         [host],
         HOSTS.filter((other) => other !== host),
       ),
-    "cut all hosts apart": () => split([1], [2], [3]),
+    "isolate every host": () => split([1], [2], [3]),
     "cut the power of a host": (host) => cutPower([host]),
     ...(storage && {
       "cut the power of all hosts": () => cutPower(HOSTS),
@@ -117,7 +113,7 @@ export async function runLinearizability({
     Promise.all(
       [...clients.values()].map((client) =>
         client.waitForLog(/^written/, { from: client.log.lines.length, ...LIMIT }).catch((cause) => {
-          throw new Error(`${client.title} does not write any more\n${client.errors.tail()}`, { cause });
+          throw new Error(`${client.title} has stopped writing\n${client.errors.tail()}`, { cause });
         }),
       ),
     );
@@ -143,11 +139,11 @@ function checkHistory(lines: readonly string[]): Omit<RunResult, "faults"> {
   const problems = lines.filter((line) => line.startsWith("stopped"));
   const calls = new Map<string, Operation & { readonly key: string }>();
   for (const [i, line] of lines.entries()) {
-    const [word, key = "", value = "", start, end] = line.split(" ");
+    const [type, key = "", value = "", start, end] = line.split(" ");
     const call = { key, value: value === "-" ? null : value, startMs: Number(start), endMs: Number(end) };
-    if (word === "read") calls.set(`${i}`, { type: "read", ...call });
-    else if (word === "refused") calls.delete(value);
-    else if (word === "write" || word === "written") calls.set(value, { type: "write", ...call });
+    if (type === "read") calls.set(`${i}`, { type: "read", ...call });
+    else if (type === "refused") calls.delete(value);
+    else if (type === "write" || type === "written") calls.set(value, { type: "write", ...call });
   }
   const all = [...calls.values()];
   for (const key of new Set(all.map((call) => call.key)))

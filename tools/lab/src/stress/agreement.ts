@@ -1,6 +1,6 @@
+import type { ClientRecord } from "./history.ts";
 import { seenMessage } from "./history.ts";
 import { brokenSynchrony } from "./synchrony.ts";
-import type { Witness } from "./witness.ts";
 
 /**
  * Compares what the clients of a run saw.
@@ -8,11 +8,11 @@ import type { Witness } from "./witness.ts";
  * @param synchronyWithC whether to require virtual synchrony of clients on C daemons too, rather than just the same
  *   order. C occasionally breaks it on its own (docs/compatibility.md)
  */
-export function disagreements(witnesses: readonly Witness[], synchronyWithC = true): string[] {
-  const found = witnesses.flatMap((witness) => brokenContent(witness, witnesses));
-  const onC = new Set(witnesses.filter(({ kind }) => kind === "c").map(({ history }) => history.address));
-  witnesses.forEach((one, index) => {
-    for (const other of witnesses.slice(index + 1)) {
+export function disagreements(records: readonly ClientRecord[], synchronyWithC = true): string[] {
+  const found = records.flatMap((record) => brokenContent(record, records));
+  const onC = new Set(records.filter(({ kind }) => kind === "c").map(({ history }) => history.address));
+  records.forEach((one, index) => {
+    for (const other of records.slice(index + 1)) {
       const synchronous = synchronyWithC || (one.kind === "ts" && other.kind === "ts");
       const finding =
         differentOrder(one, other) ?? (synchronous ? brokenSynchrony(one, other, onC) : undefined);
@@ -27,9 +27,9 @@ export function disagreements(witnesses: readonly Witness[], synchronyWithC = tr
  * messages may never have gaps. A C sender may leave gaps when a ring ends, because it sometimes frees messages before
  * all nodes have them (docs/compatibility.md).
  */
-function brokenContent({ history }: Witness, witnesses: readonly Witness[]): string[] {
+function brokenContent({ history }: ClientRecord, records: readonly ClientRecord[]): string[] {
   const found: string[] = [];
-  const senders = new Map(witnesses.map((witness) => [witness.history.address, witness]));
+  const senders = new Map(records.map((record) => [record.history.address, record]));
   const last = new Map<string, number>();
   for (const { ring, events } of history.epochs) {
     const stayed = events === history.epochs.at(-1)!.events;
@@ -54,13 +54,13 @@ function brokenContent({ history }: Witness, witnesses: readonly Witness[]): str
 }
 
 /** Messages that both have seen must have come in the same order. */
-function differentOrder(one: Witness, other: Witness): string | undefined {
-  const place = new Map<string, number>();
-  for (const line of messageLines(one)) place.set(line, place.size);
+function differentOrder(one: ClientRecord, other: ClientRecord): string | undefined {
+  const positions = new Map<string, number>();
+  for (const line of messageLines(one)) positions.set(line, positions.size);
   let before = -1;
   let lineBefore = "";
   for (const line of messageLines(other)) {
-    const here = place.get(line);
+    const here = positions.get(line);
     if (here === undefined) continue;
     if (here < before) {
       return `${other.history.title} has "${lineBefore}" before "${line}", ${one.history.title} after it`;
@@ -71,7 +71,7 @@ function differentOrder(one: Witness, other: Witness): string | undefined {
   return undefined;
 }
 
-function* messageLines({ history }: Witness): Generator<string> {
+function* messageLines({ history }: ClientRecord): Generator<string> {
   for (const { events } of history.epochs) {
     for (const line of events) if (line.startsWith("message ")) yield line;
   }

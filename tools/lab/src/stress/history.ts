@@ -1,6 +1,8 @@
+import type { DaemonKind } from "../daemon-node.ts";
+
 /** The events that a client saw while its daemon was in one configuration of the ring. */
 export interface Epoch {
-  /** As the daemon's log writes it, "1.2f"; undefined before the client was told. */
+  /** As the daemon's log writes it, "1.2f"; undefined before the first one is reported. */
   readonly ring: string | undefined;
   /** Ids of the nodes in that configuration. */
   readonly nodes: readonly string[];
@@ -54,13 +56,13 @@ export class StressHistory {
       this.members = members.trim().split(" ").sort().join(" ");
     } else if (line.startsWith("configuration ")) {
       const [, ring, ...nodes] = line.split(" ");
-      // A client that joins while services synchronize may be told twice.
+      // A client that joins while services synchronize may be notified twice.
       if (this.epochs.at(-1)!.ring !== ring) this.epochs.push({ ring, nodes, events: [] });
     }
   }
 }
 
-/** @returns undefined for a line that is no message */
+/** @returns undefined for a line that is not a message */
 export function seenMessage(line: string): SeenMessage | undefined {
   if (!line.startsWith("message ")) return undefined;
   const [, nodeId, pid, counter, length, hash] = line.split(" ");
@@ -69,4 +71,16 @@ export function seenMessage(line: string): SeenMessage | undefined {
     counter: Number(counter),
     content: `${counter} ${length} ${hash}`,
   };
+}
+
+/** A client of the run with what it saw and the rings its daemon was in. */
+export interface ClientRecord {
+  readonly history: StressHistory;
+  /** Every ring in the daemon's log. Not all of them are reported to clients. */
+  readonly rings: readonly string[];
+  /** The content that a message of this client must have. */
+  readonly expectedContent: (counter: number) => string;
+  readonly kind: DaemonKind;
+  /** Whether the client was still running at the end. */
+  readonly survived: boolean;
 }

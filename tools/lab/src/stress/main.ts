@@ -4,20 +4,20 @@ import { integer, labProgram, number, oneOf, runProgram } from "../lab-program.t
 import { runStress } from "./stress-run.ts";
 
 const program = labProgram("npm run stress --")
-  .option("--minutes <count>", "of faults in each run", number(0, 10_000), 5)
-  .option("--runs <count>", "runs, each with the seed after the last one's", integer(1, 10_000), 1)
-  .option("--seed <number>", "of the first run", integer(0, 2 ** 32 - 1), Math.floor(Math.random() * 1e9))
-  .option("--mix <letters>", "daemons of hosts 1, 2, 3, ...: c is Corosync 3.1.7, t ours", "ctctt")
+  .option("--minutes <count>", "duration of the faults in each run", number(0, 10_000), 5)
+  .option("--runs <count>", "number of runs, with consecutive seeds", integer(1, 10_000), 1)
   .option(
-    "--transport <name>",
-    "or udpu; knet is two encrypted links",
-    oneOf("knet", "udpu"),
-    "knet" as const,
+    "--seed <number>",
+    "seed of the first run",
+    integer(0, 2 ** 32 - 1),
+    Math.floor(Math.random() * 1e9),
   )
+  .option("--mix <letters>", "daemons of hosts 1, 2, 3, ...: c is Corosync 3.1.7, t ours", "ctctt")
+  .option("--transport <name>", "knet (two encrypted links) or udpu", oneOf("knet", "udpu"), "knet" as const)
   .option("--token <ms>", "token timeout", integer(100, 60_000), 1000)
-  .option("--keep <folder>", "keep there what daemons and clients print, by seed")
+  .option("--keep <folder>", "save the output of daemons and clients there, by seed")
   .option("--debug", "debug lines in the daemons' logs", false)
-  .option("--quiet", "do not tell every fault", false)
+  .option("--quiet", "do not print each fault", false)
   .action(async ({ minutes, runs, seed: first, mix, transport, token, keep, debug, quiet }) => {
     for (let seed = first; seed < first + runs; seed++) {
       console.log(`seed ${seed}`);

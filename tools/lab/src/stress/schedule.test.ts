@@ -8,12 +8,12 @@ function hostsOf({ fault }: ScheduledFault): number[] {
 }
 
 describe("faultSchedule", () => {
-  it("is the same for the same seed, another for another", () => {
+  it("depends only on the seed", () => {
     expect(faultSchedule(OPTIONS)).toEqual(faultSchedule(OPTIONS));
     expect(faultSchedule({ ...OPTIONS, seed: 8 })).not.toEqual(faultSchedule(OPTIONS));
   });
 
-  it("has every kind of fault, one after the other, all over in time", () => {
+  it("has every kind of fault, without overlap, ending within the run", () => {
     const { processes, network } = faultSchedule(OPTIONS);
     const kinds = (faults: readonly ScheduledFault[]) => new Set(faults.map(({ fault }) => fault.kind));
     expect(kinds(processes)).toEqual(new Set(["kill", "leave", "pause"]));

@@ -35,7 +35,7 @@ const LENGTHS: Readonly<Record<Fault["kind"], readonly [number, number]>> = {
   cut: [0.5, 5],
   loss: [1, 6],
 };
-const REST: readonly [number, number] = [0, 4];
+const GAP: readonly [number, number] = [0, 4];
 const FRACTION: readonly [number, number] = [0.02, 0.25];
 
 /** Two lists of faults that run in parallel. Within a list, faults run one at a time. */
@@ -63,7 +63,7 @@ function track(
   for (;;) {
     const hosts = random.shuffled(Array.from({ length: hostCount }, (_, index) => index + 1));
     const fault = next(random, hosts);
-    const startMs = time + length(REST);
+    const startMs = time + length(GAP);
     time = startMs + length(LENGTHS[fault.kind]);
     if (time > durationMs) return faults;
     faults.push({ fault, startMs, endMs: time });

@@ -5,8 +5,8 @@ import type { Host } from "../host.ts";
 import type { LabProcess, ProcessExit } from "../lab-process.ts";
 import { joinedStress, launchStress, type StressClient, type StressOptions } from "../stress-client.ts";
 import { expectedStressLine } from "../stress-content.ts";
+import type { ClientRecord } from "./history.ts";
 import { StressHistory } from "./history.ts";
-import type { Witness } from "./witness.ts";
 
 const FORMED = /\[TOTEM ?\] A new membership \(([0-9a-f.:]+)\) was formed\./;
 /** C installs its signal handlers just before it logs this line. */
@@ -15,18 +15,18 @@ const isOfTransport = (line: string) => line.includes("Initializing transport");
 const LENGTHS = { minLengthBytes: 4, maxLengthBytes: 20_000 };
 
 /** A client that has joined, and what it has seen so far. */
-export interface Speaker {
+export interface Sender {
   readonly client: StressClient;
   readonly history: StressHistory;
 }
 
 /** A daemon from start to end, and the client that runs beside it. */
-class Life {
+class Incarnation {
   readonly daemon: DaemonNode;
   /** Set before we stop the daemon. An exit while it is unset is a finding. */
   expectedExit: ProcessExit | undefined;
   client: LabProcess | undefined;
-  speaker: Speaker | undefined;
+  sender: Sender | undefined;
   /** Resolves when the client has joined or failed. */
   begun: Promise<void> = Promise.resolve();
 
@@ -42,7 +42,7 @@ class Life {
 /** One host of a stress run. Its daemon and its client are stopped and restarted together. */
 export class StressNode {
   readonly number: number;
-  private readonly lives: Life[] = [];
+  private readonly incarnations: Incarnation[] = [];
 
   constructor(
     private readonly host: Host,
@@ -59,29 +59,29 @@ export class StressNode {
   }
 
   /** The client of the running daemon, when it has joined. @throws Error when it could not */
-  async speaker(): Promise<Speaker> {
-    const life = this.lives.at(-1)!;
-    await life.begun;
-    if (life.speaker === undefined) throw new Error(`host ${this.number} has no client in the group`);
-    return life.speaker;
+  async sender(): Promise<Sender> {
+    const incarnation = this.incarnations.at(-1)!;
+    await incarnation.begun;
+    if (incarnation.sender === undefined) throw new Error(`host ${this.number} has no client in the group`);
+    return incarnation.sender;
   }
 
   /** Starts the daemon, and a client as soon as it can serve one. */
   start(): void {
-    const life = new Life(this.host.start(this.kind));
-    this.lives.push(life);
-    void life.daemon.process.exited.then((exit) => this.ended(life, exit));
-    life.begun = this.beginSpeaking(life).catch((error: unknown) => {
-      if (!life.ending) this.report(`client of host ${this.number}: ${String(error)}`);
+    const incarnation = new Incarnation(this.host.start(this.kind));
+    this.incarnations.push(incarnation);
+    void incarnation.daemon.process.exited.then((exit) => this.ended(incarnation, exit));
+    incarnation.begun = this.startClient(incarnation).catch((error: unknown) => {
+      if (!incarnation.ending) this.report(`client of host ${this.number}: ${String(error)}`);
     });
   }
 
   /** Ends daemon and client; resolves when both are gone. */
   async end(signal: "SIGKILL" | "SIGTERM"): Promise<void> {
-    const life = this.lives.at(-1)!;
-    life.expectedExit = signal === "SIGKILL" ? { code: null, signal } : { code: 0, signal: null };
-    await life.daemon.kill(signal);
-    await life.client?.kill("SIGKILL");
+    const incarnation = this.incarnations.at(-1)!;
+    incarnation.expectedExit = signal === "SIGKILL" ? { code: null, signal } : { code: 0, signal: null };
+    await incarnation.daemon.kill(signal);
+    await incarnation.client?.kill("SIGKILL");
   }
 
   signal(signal: "SIGSTOP" | "SIGCONT"): void {
@@ -92,11 +92,11 @@ export class StressNode {
    * Has the client send `count` more messages. Resolves when all have been delivered back to it, or when the daemon has
    * been stopped.
    */
-  async speak(count: number): Promise<void> {
-    const life = this.lives.at(-1)!;
-    const { speaker } = life;
-    if (speaker === undefined || life.ending) return;
-    const { client, history } = speaker;
+  async send(count: number): Promise<void> {
+    const incarnation = this.incarnations.at(-1)!;
+    const { sender } = incarnation;
+    if (sender === undefined || incarnation.ending) return;
+    const { client, history } = sender;
     const total = history.read().ownCount + count;
     try {
       client.send(count);
@@ -107,55 +107,55 @@ export class StressNode {
         { timeoutMs: this.limitMs },
       );
     } catch (error) {
-      if (!life.ending) this.report(String(error));
+      if (!incarnation.ending) this.report(String(error));
     }
   }
 
   /** Every client that has run here, with what it saw. */
-  witnesses(): Witness[] {
-    return this.lives.flatMap((life) => {
-      const { daemon, speaker } = life;
-      if (speaker === undefined) return [];
+  records(): ClientRecord[] {
+    return this.incarnations.flatMap((incarnation) => {
+      const { daemon, sender } = incarnation;
+      if (sender === undefined) return [];
       const rings = daemon.log.lines.flatMap((line) => FORMED.exec(line)?.[1] ?? []);
-      const { client, history } = speaker;
+      const { client, history } = sender;
       const { minLengthBytes } = LENGTHS;
       const expectedContent = (counter: number) =>
         expectedStressLine(client.seed, counter, client.maxLengthBytes, minLengthBytes);
       const { kind } = this;
-      return [{ history: history.read(), rings, expectedContent, kind, survived: !life.ending }];
+      return [{ history: history.read(), rings, expectedContent, kind, survived: !incarnation.ending }];
     });
   }
 
   /** Writes what its daemons and clients have printed into files of a directory. */
   keep(directory: string): void {
     mkdirSync(directory, { recursive: true });
-    this.lives.forEach(({ daemon, client }, index) => {
+    this.incarnations.forEach(({ daemon, client }, index) => {
       const name = join(directory, `host${this.number}-${index + 1}-${this.kind}`);
       writeFileSync(`${name}.daemon`, `${daemon.log.lines.join("\n")}\n`);
       if (client !== undefined) writeFileSync(`${name}.client`, `${client.log.lines.join("\n")}\n`);
     });
   }
 
-  private async beginSpeaking(life: Life): Promise<void> {
-    const { daemon } = life;
+  private async startClient(incarnation: Incarnation): Promise<void> {
+    const { daemon } = incarnation;
     const limit = { timeoutMs: this.limitMs };
     await daemon.log.until(() => daemon.ring.synchronised || undefined, "synchronised ring", limit);
-    const seed = this.number * 1000 + this.lives.length;
+    const seed = this.number * 1000 + this.incarnations.length;
     const options: StressOptions = { group: "stress", seed, ...LENGTHS, joinTimeoutMs: this.limitMs };
-    life.client = await launchStress(this.host, this.kind, options);
-    if (life.ending) await life.client.kill("SIGKILL");
-    const client = await joinedStress(life.client, this.kind, options);
+    incarnation.client = await launchStress(this.host, this.kind, options);
+    if (incarnation.ending) await incarnation.client.kill("SIGKILL");
+    const client = await joinedStress(incarnation.client, this.kind, options);
     const title = `client ${client.address} on host ${this.number} (${this.kind})`;
     const history = new StressHistory(title, client.address, client.process.log.lines);
-    life.speaker = { client, history };
+    incarnation.sender = { client, history };
   }
 
-  private ended(life: Life, exit: ProcessExit): void {
-    const { expectedExit, daemon } = life;
+  private ended(incarnation: Incarnation, exit: ProcessExit): void {
+    const { expectedExit, daemon } = incarnation;
     if (expectedExit?.code === exit.code && expectedExit.signal === exit.signal) return;
     // SIGTERM kills a daemon that has no signal handlers yet. Ours installs them before its first log line.
     const early = this.kind === "c" ? !daemon.log.lines.some(isOfTransport) : daemon.log.lines.length === 0;
-    if (exit.signal === "SIGTERM" && life.ending && early) return;
+    if (exit.signal === "SIGTERM" && incarnation.ending && early) return;
     this.report(
       `${daemon.process.title} ended with ${exit.signal ?? `status ${exit.code}`}:\n${daemon.log.tail()}`,
     );

@@ -29,7 +29,7 @@ export interface StressRunOptions {
 export type StressTransport = "knet" | "udpu";
 
 export interface StressResult {
-  /** The violated guarantees; empty when all is well. */
+  /** The violated guarantees; empty if there are none. */
   readonly findings: readonly string[];
   /** The injected faults, with their times. */
   readonly journal: readonly string[];
@@ -46,7 +46,7 @@ const NETWORKS: Readonly<Record<StressTransport, ConfigOptions>> = {
 const TOKEN_MS = 1000;
 /** The time allowed for the ring to merge and deliver pending messages. An idle machine needs five seconds. */
 const SETTLE_MS = 120_000;
-const MOST_PAUSE_MS = 150;
+const PAUSE_MAX_MS = 150;
 const SMALL_BATCH = 8;
 const LARGE_BATCH = 120;
 
@@ -93,36 +93,36 @@ class StressRun {
     try {
       for (const node of this.nodes) node.start();
       await this.oneRing();
-      const talk = this.nodes.map((node) => this.talk(node));
+      const load = this.nodes.map((node) => this.sendLoad(node));
       await this.faults();
       await this.oneRing();
       this.note("one ring again");
       this.quiet = true;
-      await Promise.all(talk);
-      await this.lastWords();
+      await Promise.all(load);
+      await this.finalMessages();
       await this.oneRing();
     } catch (error) {
       this.findings.push(error instanceof Error ? error.message : String(error));
     }
-    const witnesses = this.nodes.flatMap((node) => node.witnesses());
-    this.findings.push(...disagreements(witnesses, this.options.synchronyWithC));
+    const records = this.nodes.flatMap((node) => node.records());
+    this.findings.push(...disagreements(records, this.options.synchronyWithC));
     for (const node of this.nodes) await node.end("SIGTERM");
     if (this.options.keepIn !== undefined) for (const node of this.nodes) node.keep(this.options.keepIn);
     const daemons = this.lab.hosts.flatMap((host) => host.nodes);
-    this.findings.push(...daemons.flatMap(complaints).map(describeComplaint));
+    this.findings.push(...daemons.flatMap(loggedErrors).map(describeError));
     return {
       findings: this.findings,
       journal: this.journal,
-      messages: witnesses.reduce((sum, { history }) => sum + history.ownCount, 0),
-      rings: new Set(witnesses.flatMap(({ rings }) => rings)).size,
+      messages: records.reduce((sum, { history }) => sum + history.ownCount, 0),
+      rings: new Set(records.flatMap(({ rings }) => rings)).size,
     };
   }
 
   /** Sends batch after batch, each once the last has come back. Most are small; some overfill the queues. */
-  private async talk(node: StressNode): Promise<void> {
+  private async sendLoad(node: StressNode): Promise<void> {
     for (let turn = 0; !this.quiet; turn++) {
-      await node.speak(turn % 8 === 7 ? LARGE_BATCH : 1 + (turn % SMALL_BATCH));
-      await pause(Math.random() * MOST_PAUSE_MS);
+      await node.send(turn % 8 === 7 ? LARGE_BATCH : 1 + (turn % SMALL_BATCH));
+      await pause(Math.random() * PAUSE_MAX_MS);
     }
   }
 
@@ -196,31 +196,32 @@ class StressRun {
       const ringIds = new Set(rings.map(({ ringId }) => ringId));
       const whole = rings.every((ring) => ring.synchronised && ring.members.join() === members.join());
       if (ringIds.size === 1 && whole) return;
-      if (performance.now() > deadline) throw new Error(`the nodes stay on rings ${[...ringIds]}`);
-      // A node's latest log lines may still be in the pipe, so wait briefly and look again.
+      if (performance.now() > deadline)
+        throw new Error(`the nodes did not merge; they are on rings ${[...ringIds]}`);
+      // A node's latest log lines may still be in the pipe, so wait briefly and check again.
       await pause(10);
     }
   }
 
   /** Waits until every client has a final message from every other, which shows that all earlier ones arrived. */
-  private async lastWords(): Promise<void> {
+  private async finalMessages(): Promise<void> {
     const limit = { timeoutMs: SETTLE_MS };
-    const speakers = await Promise.all(this.nodes.map((node) => node.speaker()));
-    const addresses = speakers.map(({ history }) => history.address).sort();
-    for (const { client, history } of speakers) {
-      const whole = () => isWhole(history.read().members.split(" "), addresses, client.kind) || undefined;
+    const senders = await Promise.all(this.nodes.map((node) => node.sender()));
+    const addresses = senders.map(({ history }) => history.address).sort();
+    for (const { client, history } of senders) {
+      const whole = () => isComplete(history.read().members.split(" "), addresses, client.kind) || undefined;
       await client.process.log.until(whole, `group of ${addresses}`, limit);
     }
     const lines = await Promise.all(
       this.nodes.map(async (node, index) => {
-        const { client, history } = speakers[index]!;
+        const { client, history } = senders[index]!;
         const counter = history.read().ownCount;
-        await node.speak(1);
+        await node.send(1);
         return new RegExp(`^message ${client.nodeId} ${client.pid} ${counter} `);
       }),
     );
     await Promise.all(
-      speakers.flatMap(({ client }) => lines.map((line) => client.process.waitForLog(line, limit))),
+      senders.flatMap(({ client }) => lines.map((line) => client.process.waitForLog(line, limit))),
     );
   }
 
@@ -232,16 +233,16 @@ class StressRun {
 }
 
 /** Whether the group has all clients. C may also keep processes of a killed daemon (docs/compatibility.md). */
-function isWhole(members: readonly string[], clients: readonly string[], kind: DaemonKind): boolean {
+function isComplete(members: readonly string[], clients: readonly string[], kind: DaemonKind): boolean {
   const complete = clients.every((address) => members.includes(address));
   return complete && (kind === "c" || members.length === clients.length);
 }
 
-function describeComplaint({ title, line }: Complaint): string {
-  return `${title} says: ${line}`;
+function describeError({ title, line }: LoggedError): string {
+  return `${title} logged: ${line}`;
 }
 
-export interface Complaint {
+export interface LoggedError {
   readonly title: string;
   readonly line: string;
 }
@@ -249,6 +250,6 @@ export interface Complaint {
 const SERIOUS = / (?:error|crit|alert|emerg)\s+\[/;
 
 /** Lines that no daemon should write, whatever the network does. */
-function complaints({ log }: DaemonNode): Complaint[] {
+function loggedErrors({ log }: DaemonNode): LoggedError[] {
   return log.lines.filter((line) => SERIOUS.test(line)).map((line) => ({ title: log.title, line }));
 }

@@ -1,12 +1,16 @@
+import type { ClientRecord } from "./history.ts";
 import { type Epoch, seenMessage } from "./history.ts";
-import type { Witness } from "./witness.ts";
 
 /**
  * Virtual synchrony: clients that pass through the same rings must see the same events in between.
  * @param onC addresses of clients on C nodes
  * @returns the first difference of two clients, or undefined
  */
-export function brokenSynchrony(one: Witness, other: Witness, onC: ReadonlySet<string>): string | undefined {
+export function brokenSynchrony(
+  one: ClientRecord,
+  other: ClientRecord,
+  onC: ReadonlySet<string>,
+): string | undefined {
   for (const [index, epoch] of one.history.epochs.entries()) {
     const next = one.history.epochs[index + 1];
     const otherIndex = other.history.epochs.findIndex(({ ring }) => ring === epoch.ring);
@@ -15,10 +19,12 @@ export function brokenSynchrony(one: Witness, other: Witness, onC: ReadonlySet<s
     if (epoch.ring === undefined || otherEpoch === undefined || next?.ring !== otherNext?.ring) continue;
     // A client that was killed may have missed the last events.
     if (next === undefined && !(one.survived && other.survived)) continue;
-    const way = ringsBetween(one, epoch, next);
-    if (way.join() !== ringsBetween(other, otherEpoch, otherNext).join()) continue;
+    const path = ringsBetween(one, epoch, next);
+    if (path.join() !== ringsBetween(other, otherEpoch, otherNext).join()) continue;
     // C reports the changes of an aborted synchronization late, or never (docs/compatibility.md).
-    const changes = [one, other].every((each) => each.kind === "ts" || !gaveUp(each, way.at(-1)!));
+    const changes = [one, other].every(
+      (each) => each.kind === "ts" || !abortedSynchronization(each, path.at(-1)!),
+    );
     const comparison = {
       together: ringsTogether(one, other, epoch.ring),
       changes,
@@ -29,26 +35,28 @@ export function brokenSynchrony(one: Witness, other: Witness, onC: ReadonlySet<s
       new SharedEvents(one, other, epoch, comparison),
       new SharedEvents(other, one, otherEpoch, comparison),
     );
-    if (finding !== undefined) return `on the way ${way.join(" ")}: ${finding}`;
+    if (finding !== undefined) return `between rings ${path.join(" ")}: ${finding}`;
   }
   return undefined;
 }
 
-/** Whether a daemon has formed a ring, up to this one, about which its client was not told. */
-function gaveUp({ history, rings }: Witness, last: string): boolean {
-  const told = new Set(history.epochs.map(({ ring }) => ring));
+/** Whether a daemon has formed a ring, up to this one, that was not reported to its client. */
+function abortedSynchronization({ history, rings }: ClientRecord, last: string): boolean {
+  const reported = new Set(history.epochs.map(({ ring }) => ring));
   const first = rings.indexOf(history.epochs[1]?.ring ?? "");
-  return rings.slice(0, rings.lastIndexOf(last) + 1).some((ring, index) => index > first && !told.has(ring));
+  return rings
+    .slice(0, rings.lastIndexOf(last) + 1)
+    .some((ring, index) => index > first && !reported.has(ring));
 }
 
-/** The daemon's rings from one epoch to the next, including those that the client was not told about. */
-function ringsBetween({ rings }: Witness, from: Epoch, to: Epoch | undefined): string[] {
+/** The daemon's rings from one epoch to the next, including those that were not reported to the client. */
+function ringsBetween({ rings }: ClientRecord, from: Epoch, to: Epoch | undefined): string[] {
   const end = to === undefined ? rings.length : rings.lastIndexOf(to.ring ?? "") + 1;
   return rings.slice(rings.lastIndexOf(from.ring ?? ""), end);
 }
 
 /** The unbroken run of rings that both daemons shared just before `ring`. */
-function ringsTogether(one: Witness, other: Witness, ring: string): Set<string> {
+function ringsTogether(one: ClientRecord, other: ClientRecord, ring: string): Set<string> {
   const together = new Set<string>();
   let i = one.rings.lastIndexOf(ring) - 1;
   let j = other.rings.lastIndexOf(ring) - 1;
@@ -67,9 +75,9 @@ function departedSenders(
   otherNext: Epoch | undefined,
 ): (sender: string) => boolean {
   if (next === undefined || otherNext === undefined) return () => false;
-  const told = [epoch, next, otherEpoch, otherNext].flatMap(({ events }) => events.filter(isChange));
+  const reported = [epoch, next, otherEpoch, otherNext].flatMap(({ events }) => events.filter(isChange));
   const lost = new Set(
-    told
+    reported
       .flatMap((line) => [...(/ left(.*) joined/.exec(line)?.[1] ?? "").matchAll(/(\d+:\d+):3\b/g)])
       .map((m) => m[1]!),
   );
@@ -103,8 +111,8 @@ class SharedEvents {
   private readonly heard = new Set<string>();
 
   constructor(
-    { history, kind }: Witness,
-    other: Witness,
+    { history, kind }: ClientRecord,
+    other: ClientRecord,
     { ring, events }: Epoch,
     { together, changes, departed, onC }: Comparison,
   ) {
@@ -134,7 +142,7 @@ class SharedEvents {
    * duplicated token twice and frees messages that others still lack; if the sender is gone, or is a C node too, nobody
    * can retransmit them (docs/compatibility.md).
    */
-  mayBeAlone(line: string | undefined, other: SharedEvents): boolean {
+  mayBeMissedBy(line: string | undefined, other: SharedEvents): boolean {
     if (line === undefined || other.known.has(line)) return false;
     const sender = seenMessage(line)?.sender;
     if (sender === undefined) return false;
@@ -175,7 +183,7 @@ function nodeOf(address: string): string {
 }
 
 /** The ring in which a client joined. It may be reported before or after the join; C reports earlier rings too. */
-function ringOfJoin({ address, epochs }: Witness["history"]): string | undefined {
+function ringOfJoin({ address, epochs }: ClientRecord["history"]): string | undefined {
   const index = epochs.findIndex(({ events }) => joinOf(address, events) !== -1);
   return epochs[index]?.ring ?? epochs[index + 1]?.ring;
 }
@@ -190,8 +198,8 @@ function differentEvents(left: SharedEvents, right: SharedEvents): string | unde
   while (i < left.lines.length || j < right.lines.length) {
     const [ofLeft, ofRight] = [left.lines[i], right.lines[j]];
     const same = ofLeft === ofRight && left.mayHave(ofLeft) && right.mayHave(ofRight);
-    const takeLeft = same || (ofLeft !== ofRight && left.mayBeAlone(ofLeft, right));
-    const takeRight = same || (ofLeft !== ofRight && right.mayBeAlone(ofRight, left));
+    const takeLeft = same || (ofLeft !== ofRight && left.mayBeMissedBy(ofLeft, right));
+    const takeRight = same || (ofLeft !== ofRight && right.mayBeMissedBy(ofRight, left));
     if (!takeLeft && !takeRight) return `${excerpt(left, i)}${excerpt(right, j)}`;
     if (takeLeft) left.hear(left.lines[i++]!);
     if (takeRight) right.hear(right.lines[j++]!);

@@ -1,5 +1,5 @@
 /**
- * wandering-node NODEID TOKEN-TIMEOUT-MS MEMBER...
+ * flapping-node NODEID TOKEN-TIMEOUT-MS MEMBER...
  *
  * Runs an embedded node with one member of the group "churn". It reads the commands "join" and "leave" from its input.
  * MEMBER is NODEID=ADDRESS.
@@ -11,9 +11,9 @@ import { type Member, udpu } from "@corosync/totem";
 
 const PORT = 5405;
 
-const [id, tokenTimeout, ...words] = process.argv.slice(2);
-const members = words.map((word): Member => {
-  const [listed, address] = word.split("=");
+const [id, tokenTimeout, ...args] = process.argv.slice(2);
+const members = args.map((arg): Member => {
+  const [listed, address] = arg.split("=");
   return { nodeId: Number(listed), addresses: [address ?? ""] };
 });
 

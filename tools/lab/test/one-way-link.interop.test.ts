@@ -17,9 +17,9 @@ async function waitForCalls(host: Host, count: number): Promise<void> {
   while ((await sent()) < before + count);
 }
 
-describe("a node whose firewall lets nothing in", () => {
+describe("a node whose firewall drops all incoming packets", () => {
   it(
-    "costs a ring of ours one formation, is named in the log, and joins once the port is open",
+    "causes one ring change, is logged, and joins once the port is open",
     {
       timeout: 120_000,
     },
@@ -46,7 +46,7 @@ describe("a node whose firewall lets nothing in", () => {
       }),
   );
 
-  it("is named in the log over knet, too, where the ring hears nothing of it", { timeout: 60_000 }, () =>
+  it("is also logged over knet, where the ring gets none of its packets", { timeout: 60_000 }, () =>
     withCluster(["ts", "c", "ts"], { transport: "knet", tokenTimeoutMs: 1000 }, async (cluster) => {
       await cluster.startAll();
       const host = cluster.lab.host(3);
@@ -78,7 +78,8 @@ describe.concurrent("two nodes that do not hear each other, while a third hears 
         await lab.cut([2], [3]);
         await cluster.waitForRing([1, 2]);
         await cluster.waitForRing([3]);
-        // These calls outlast a token timeout and a consensus timeout, after which an unstable ring would have formed anew.
+        // These calls outlast a token timeout and a consensus timeout, after which an unstable ring would have formed
+        // anew.
         await waitForCalls(lab.host(3), CALLS);
         // Node 3 tries once to join the new ring, which takes no notice of it.
         expect(formedCounts().map((count, at) => count - before[at]!)).toEqual([1, 1, 2]);

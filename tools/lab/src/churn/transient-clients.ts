@@ -1,5 +1,5 @@
 /**
- * passing-clients PERIOD-MS
+ * transient-clients PERIOD-MS
  *
  * One client stays in the group "churn" and reads its events. In every period another client connects, joins a new
  * group, multicasts, receives its own message and disconnects; every second one leaves the group first. At the end of
@@ -16,7 +16,7 @@ let passed = 0;
 
 async function pass(leaves: boolean): Promise<void> {
   const cluster = await connect();
-  const group = await cluster.cpg.join(`passing ${process.pid} ${passed}`);
+  const group = await cluster.cpg.join(`transient ${process.pid} ${passed}`);
   await group.multicast(MESSAGE);
   for await (const event of group) {
     if (event.type === "message" && event.nodeId === group.nodeId && event.pid === group.pid) break;

@@ -8,8 +8,8 @@ import type { InteropCluster } from "./interop-cluster.ts";
 type Side = readonly number[];
 
 /** The processes of one group, on nodes that are partitioned and merged. */
-export class PartingGroup {
-  readonly told = new Callbacks();
+export class PartitionedGroup {
+  readonly callbacks = new Callbacks();
   readonly #cluster: InteropCluster;
   #sides: readonly Side[];
   #members: readonly StressClient[] = [];
@@ -36,8 +36,8 @@ export class PartingGroup {
     const others = this.on(side);
     this.#members = sorted([...this.#members, one]);
     const change = join(this.on(side), [one], "join");
-    await this.told.expect(others, change);
-    await this.told.expect([one], change, totem(this.#cluster, ...side));
+    await this.callbacks.expect(others, change);
+    await this.callbacks.expect([one], change, totem(this.#cluster, ...side));
     return one;
   }
 
@@ -46,12 +46,12 @@ export class PartingGroup {
     this.#members = this.#members.filter((member) => member !== one);
     await one.kill();
     const rest = this.on(this.#sideOf(one.nodeId));
-    await this.told.expect(rest, departure(rest, [one], "procDown"));
+    await this.callbacks.expect(rest, departure(rest, [one], "procDown"));
   }
 
   /**
-   * Waits until these rings have formed. Checks that every member was told which processes left and joined with their
-   * nodes, and that each ring delivered the joinlists in one order.
+   * Waits until these rings have formed. Checks that every member was notified which processes left and joined with
+   * their nodes, and that each ring delivered the joinlists in one order.
    */
   async expectRings(...sides: readonly Side[]): Promise<void> {
     const merges = new Map<string, StressClient[][]>();
@@ -60,11 +60,11 @@ export class PartingGroup {
       for (const one of this.on(side)) {
         let before = this.#sideOf(one.nodeId);
         // Several rings may have formed on the way. Each reports the changes since the previous one.
-        for (const told of byRing(await this.told.until(one, totem(this.#cluster, ...side)))) {
-          const ring = told.at(-1)!;
+        for (const events of byRing(await this.callbacks.until(one, totem(this.#cluster, ...side)))) {
+          const ring = events.at(-1)!;
           const nodes = ring.split(" ").slice(2).map(Number);
-          const back = this.#joined(told);
-          expect(told, one.process.title).toEqual([...this.#changes(before, nodes, back), ring]);
+          const back = this.#joined(events);
+          expect(events, one.process.title).toEqual([...this.#changes(before, nodes, back), ring]);
           merges.set(ring, [...(merges.get(ring) ?? []), back]);
           before = nodes;
         }

@@ -7,13 +7,13 @@ import { CommandError } from "../execute.ts";
 import { createLab, type Lab } from "../lab.ts";
 
 /** The names of the test clusters. Each is reused for many faults. */
-export type WardName = "files" | "knet" | "udpu" | "pair";
+export type ClusterName = "files" | "knet" | "udpu" | "pair";
 
 const DOCTOR = resolve(import.meta.dirname, "../../../../apps/tools/bin/corosync-doctor.cjs");
 const CFGTOOL = resolve(DOCTOR, "../corosync-cfgtool.cjs");
 const LINK_LIMIT_MS = 20_000;
 
-const CONFIG: Readonly<Record<WardName, ConfigOptions>> = {
+const CONFIG: Readonly<Record<ClusterName, ConfigOptions>> = {
   files: { transport: "knet", crypto: { cipher: "aes256", hash: "sha256" }, votequorum: true },
   knet: {
     transport: "knet",
@@ -31,8 +31,8 @@ const CONFIG: Readonly<Record<WardName, ConfigOptions>> = {
   },
 };
 
-/** The answer of a doctor on one node. */
-export interface Said {
+/** The doctor's result on one node. */
+export interface Diagnosis {
   /** Name of the first cause, or `well`. */
   readonly first: string;
   readonly text: string;
@@ -42,13 +42,13 @@ export interface Said {
 }
 
 /** A cluster in which faults are injected and healed one at a time. */
-export class Ward implements AsyncDisposable {
+export class TestCluster implements AsyncDisposable {
   readonly lab: Lab;
-  readonly name: WardName;
+  readonly name: ClusterName;
   readonly kind: DaemonKind;
   readonly config: ConfigOptions;
 
-  private constructor(lab: Lab, name: WardName, kind: DaemonKind) {
+  private constructor(lab: Lab, name: ClusterName, kind: DaemonKind) {
     this.lab = lab;
     this.name = name;
     this.kind = kind;
@@ -56,16 +56,16 @@ export class Ward implements AsyncDisposable {
   }
 
   /** Creates the cluster and waits for its ring. The `files` cluster has no daemons. */
-  static async open(name: WardName, kind: DaemonKind): Promise<Ward> {
+  static async open(name: ClusterName, kind: DaemonKind): Promise<TestCluster> {
     const lab = await createLab(undefined, { hostCount: name === "pair" ? 2 : 3 });
-    const ward = new Ward(lab, name, kind);
-    if ((ward.config.links ?? 1) > 1) await lab.addLink(1);
-    ward.writeConfig();
+    const cluster = new TestCluster(lab, name, kind);
+    if ((cluster.config.links ?? 1) > 1) await lab.addLink(1);
+    cluster.writeConfig();
     if (name !== "files") {
-      for (const number of ward.numbers) ward.start(number);
-      await ward.whole();
+      for (const number of cluster.numbers) cluster.start(number);
+      await cluster.waitUntilHealthy();
     }
-    return ward;
+    return cluster;
   }
 
   get numbers(): number[] {
@@ -76,30 +76,31 @@ export class Ward implements AsyncDisposable {
     this.lab.host(number).start(this.kind);
   }
 
-  async ring(numbers: readonly number[]): Promise<void> {
+  async waitForRing(numbers: readonly number[]): Promise<void> {
     await Promise.all(numbers.map((number) => this.lab.node(number).waitForMembers(numbers)));
   }
 
   /** Waits until the output of `corosync-cfgtool -s` on a host is as wanted. @throws Error after 20 s */
-  async linksAre(number: number, isWanted: (status: string) => boolean): Promise<void> {
+  async waitForLinks(number: number, isWanted: (status: string) => boolean): Promise<void> {
     const endMs = performance.now() + LINK_LIMIT_MS;
     for (;;) {
       const status = await this.run(number, process.execPath, CFGTOOL, "-s");
       if (isWanted(status)) return;
-      if (performance.now() > endMs) throw new Error(`the links of node ${number} do not change:\n${status}`);
+      if (performance.now() > endMs)
+        throw new Error(`timed out waiting for the links of node ${number}:\n${status}`);
     }
   }
 
   /** Waits until all nodes are in one ring and all links are up, so that no fault shows in the next one. */
-  async whole(): Promise<void> {
-    await this.ring(this.numbers);
+  async waitUntilHealthy(): Promise<void> {
+    await this.waitForRing(this.numbers);
     await Promise.all(
-      this.numbers.map((number) => this.linksAre(number, (status) => !status.includes("disconnected"))),
+      this.numbers.map((number) => this.waitForLinks(number, (status) => !status.includes("disconnected"))),
     );
   }
 
-  /** Asks the doctor on a host. */
-  async ask(number: number, userId?: number): Promise<Said> {
+  /** Runs the doctor on a host. */
+  async diagnose(number: number, userId?: number): Promise<Diagnosis> {
     const asUser =
       userId === undefined ? [] : ["setpriv", `--reuid=${userId}`, `--regid=${userId}`, "--clear-groups"];
     const command = [...asUser, process.execPath, DOCTOR, "--json"];
@@ -142,7 +143,7 @@ export class Ward implements AsyncDisposable {
     const file = join(this.lab.host(number).directory, "etc/corosync.conf");
     const before = readFileSync(file, "utf8");
     const after = change(before);
-    if (after === before) throw new Error(`the configuration has nothing to change:\n${before}`);
+    if (after === before) throw new Error(`the edit did not change the configuration:\n${before}`);
     writeFileSync(file, after);
   }
 
