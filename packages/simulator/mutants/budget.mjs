@@ -1,6 +1,6 @@
 // @ts-check
 /**
- * The only runs that are tried to find a planted fault, in order.
+ * The only runs that are tried to kill a mutant, in order.
  *
  * @typedef {{ profile: string, seed: number, nodes: number, seconds: number }} Run
  * @type {readonly Run[]}
@@ -20,7 +20,7 @@ export const RUNS = [
 ];
 
 /**
- * The runs for faults of votequorum: each has another configuration of quorum.
+ * The runs for mutants of votequorum: each has another configuration of quorum.
  *
  * @type {readonly Run[]}
  */
@@ -38,7 +38,7 @@ export const VOTE_RUNS = [
 ];
 
 /**
- * The runs for faults of knet. In most the ring must survive link faults; every fourth has all faults.
+ * The runs for mutants of knet. In most the ring must survive link faults; every fourth has all faults.
  *
  * @type {readonly Run[]}
  */
@@ -50,7 +50,7 @@ export const KNET_RUNS = Array.from({ length: 16 }, (_, i) => ({
 }));
 
 /**
- * The runs for faults of replicas. The rarest fault shows in about one run of fourteen.
+ * The runs for mutants of replicas. The hardest one is killed in about one run of fourteen.
  *
  * @type {readonly Run[]}
  */

@@ -1,6 +1,6 @@
 // @ts-check
-// Plants faults in a copy of the sources, one at a time, and tells which of them the simulator finds
-// within the budget of budget.mjs.
+// Mutation testing: applies one mutant at a time to a copy of the sources, and reports whether the runs in
+// budget.mjs kill it.
 // Usage: main.mjs [--only TEXT[,TEXT]...] [--workers COUNT]
 import { parseArgs } from "node:util";
 import { mutants } from "./mutants.mjs";
@@ -28,17 +28,17 @@ try {
   first.remove();
 }
 const seconds = Math.round((Date.now() - startMs) / 1000);
-console.log(`${chosen.length - survivors.length} of ${chosen.length} planted faults found in ${seconds} s`);
-for (const name of survivors) console.log(`survives: ${name}`);
+console.log(`${chosen.length - survivors.length} of ${chosen.length} mutants killed in ${seconds} s`);
+for (const name of survivors) console.log(`survived: ${name}`);
 process.exitCode = survivors.length > 0 || chosen.length === 0 ? 1 : 0;
 
 /** @param {WorkingCopy} copy */
 async function work(copy) {
-  for (let fault = waiting.shift(); fault !== undefined; fault = waiting.shift()) {
-    const { run, finding } = await copy.try(fault);
-    if (finding === null) survivors.push(fault.name);
+  for (let mutant = waiting.shift(); mutant !== undefined; mutant = waiting.shift()) {
+    const { run, finding } = await copy.try(mutant);
+    if (finding === null) survivors.push(mutant.name);
     const by = run === null ? "" : `${run.profile} ${run.seed}`;
-    const words = finding === null ? "SURVIVES" : finding.slice(0, 90);
-    console.log(`${fault.name.padEnd(NAME_WIDTH)}  ${by.padEnd(8)}  ${words}`);
+    const result = finding === null ? "SURVIVED" : finding.slice(0, 90);
+    console.log(`${mutant.name.padEnd(NAME_WIDTH)}  ${by.padEnd(8)}  ${result}`);
   }
 }

@@ -1,6 +1,6 @@
 // @ts-check
 /**
- * The faults to plant, one at a time. The text `from` must occur exactly once in `file`, a path below packages/.
+ * The mutants. The text `from` must occur exactly once in `file`, a path below packages/.
  *
  * @typedef {{ name: string, file: string, from: string, to: string }} Mutant
  */
@@ -12,7 +12,7 @@ const votes = "votequorum/src/engine";
 const knet = "knet/src";
 const replica = "replica/src";
 
-// These faults are left out, because a cluster of our nodes behaves the same with and without them:
+// These mutants are left out, because a cluster of our nodes behaves the same with and without them:
 // - leftovers of the synchronization lost: CPG's requests wait until the synchronization ends, and its own messages are
 //   all delivered before that, so nothing is ever left over;
 // - joinlist of an aborted synchronization kept: both `abort` and `init` empty the list;
@@ -141,7 +141,7 @@ export const mutants = [
   ),
   mutant("old ring saved anew", `${ring}/commit.ts`, "  if (core.oldRingSaved) return;\n", ""),
   mutant(
-    "received flag not taken away",
+    "received flag not cleared",
     `${ring}/commit.ts`,
     "entry.received = false;",
     "entry.received = true;",
@@ -231,13 +231,13 @@ export const mutants = [
     "from < 0; from += capacity",
   ),
   mutant(
-    "death of a client not told",
+    "death of a client not reported",
     `${cpg}/cpg-engine.ts`,
     "this.#departures?.add(pid, group);",
     "void pid;",
   ),
   mutant(
-    "who dies while it leaves has left twice",
+    "a client that dies while leaving leaves twice",
     `${cpg}/cpg-engine.ts`,
     ' && state !== "leaveStarted"',
     "",
@@ -273,7 +273,7 @@ export const mutants = [
     "return goesOn;",
   ),
   mutant(
-    "less than half goes on without descent",
+    "a minority stays quorate without descending from a quorate ring",
     `${votes}/shared-verdict.ts`,
     "this.#isEnough(votes, expected) && this.#descends();",
     "this.#isEnough(votes, expected);",
@@ -321,7 +321,7 @@ export const mutants = [
     "",
   ),
   mutant(
-    "replica: expectations are not looked at",
+    "replica: expectations are not checked",
     `${replica}/api/map-state.ts`,
     "for (const [key, wanted] of expect) {",
     "for (const [key, wanted] of expect.slice(1)) {",
@@ -477,7 +477,7 @@ export const mutants = [
     "connected",
   ),
   mutant(
-    "failures: loss is taken for a smaller path",
+    "failures: loss is mistaken for a smaller path MTU",
     `${knet}/path-mtu.ts`,
     "this.#losses === 0 ? 1 : REPEAT_COPIES",
     "1",

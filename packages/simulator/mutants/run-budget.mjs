@@ -1,8 +1,7 @@
 // @ts-check
-// Runs the runs of one planted fault: run-budget.mjs SIMULATOR PACKAGE, the built entry of the copy to run and
-// the package in which the fault is.
-// Prints one JSON line: { run, finding } of the first run that breaks a property, or null. The failure scenarios
-// are tried last, and give no run.
+// Usage: run-budget.mjs SIMULATOR PACKAGE. SIMULATOR is the built entry point of the mutated copy, and PACKAGE holds
+// the mutant. Prints one line of JSON: { run, finding } for the first run that violates a property, or null. The
+// failure scenarios are tried last, and have no run.
 import { pathToFileURL } from "node:url";
 import { KNET_RUNS, REPLICA_RUNS, RUNS, VOTE_RUNS } from "./budget.mjs";
 

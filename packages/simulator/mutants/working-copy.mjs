@@ -22,7 +22,7 @@ const compiler = join(root, "node_modules", "typescript", "bin", "tsc");
 /** Packages that a simulation consists of: the simulator and all that it needs. */
 const PACKAGES = withDependencies("simulator");
 
-/** A built copy of the packages, in which one fault at a time is planted. */
+/** A built copy of the packages, to which one mutant at a time is applied. */
 export class WorkingCopy {
   /** @param {string} path */
   constructor(path) {
@@ -31,7 +31,7 @@ export class WorkingCopy {
 
   /** @returns {Promise<WorkingCopy>} a compiled copy of the current sources */
   static async build() {
-    const copy = new WorkingCopy(mkdtempSync(join(tmpdir(), "planted-")));
+    const copy = new WorkingCopy(mkdtempSync(join(tmpdir(), "mutant-")));
     for (const name of PACKAGES)
       cpSync(join(root, "packages", name), join(copy.path, "packages", name), {
         recursive: true,
@@ -46,7 +46,7 @@ export class WorkingCopy {
 
   /** @returns {WorkingCopy} */
   duplicate() {
-    const copy = new WorkingCopy(mkdtempSync(join(tmpdir(), "planted-")));
+    const copy = new WorkingCopy(mkdtempSync(join(tmpdir(), "mutant-")));
     for (const name of ["packages", "tsconfig.base.json"])
       cpSync(join(this.path, name), join(copy.path, name), { recursive: true });
     copy.#link();
@@ -67,31 +67,31 @@ export class WorkingCopy {
   }
 
   /**
-   * Plants a fault, runs the runs, and takes the fault out again.
+   * Applies a mutant, tries to kill it, and restores the file.
    *
-   * @param {import("./mutants.mjs").Mutant} fault
+   * @param {import("./mutants.mjs").Mutant} mutant
    * @returns {Promise<{ run: import("./budget.mjs").Run | null, finding: string | null }>}
    */
   async try({ name, file, from, to }) {
     const path = join(this.path, "packages", file);
-    const sound = readFileSync(path, "utf8");
-    if (sound.split(from).length !== 2)
-      throw new Error(`${name}: its text does not stand exactly once in ${file}`);
+    const original = readFileSync(path, "utf8");
+    if (original.split(from).length !== 2)
+      throw new Error(`${name}: its pattern does not occur exactly once in ${file}`);
     writeFileSync(
       path,
-      sound.replace(from, () => to),
+      original.replace(from, () => to),
     );
     try {
       await this.#compile(file);
-      return await this.#runs(name.startsWith("failures:") ? "failures" : packageOf(file));
+      return await this.#runBudget(name.startsWith("failures:") ? "failures" : packageOf(file));
     } finally {
-      writeFileSync(path, sound);
+      writeFileSync(path, original);
       await this.#compile(file);
     }
   }
 
   /**
-   * Compiles only the file's package. Types are not checked, because a fault may cause type errors.
+   * Compiles only the file's package. Types are not checked, because a mutant may cause type errors.
    *
    * @param {string} file
    */
@@ -101,8 +101,8 @@ export class WorkingCopy {
     if (status !== 0) throw new Error(`${file} does not compile:\n${output}`);
   }
 
-  /** @param {string} name of the package whose faults the runs are for, or "failures" for the scenarios */
-  async #runs(name) {
+  /** @param {string} name of the package that holds the mutant, or "failures" for the scenarios */
+  async #runBudget(name) {
     const simulator = join(this.path, "packages", "simulator", "dist", "index.js");
     const { status, output } = await run(
       [join(here, "run-budget.mjs"), simulator, name],
@@ -110,7 +110,7 @@ export class WorkingCopy {
       CPU_SECONDS_MAX,
     );
     if (status === null || status > 128) return { run: null, finding: "hangs" };
-    if (status !== 0) return { run: null, finding: `ends the process: ${output.trim().split("\n").at(-1)}` };
+    if (status !== 0) return { run: null, finding: `crashes: ${output.trim().split("\n").at(-1)}` };
     return JSON.parse(output.trim().split("\n").at(-1) ?? "") ?? { run: null, finding: null };
   }
 }

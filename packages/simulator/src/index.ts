@@ -1,7 +1,7 @@
 export { Violation } from "./checkers/violation.ts";
 export { checkScenario, FAILURE_SCENARIOS } from "./faults/failure-scenarios.ts";
 export type { Fault } from "./faults/fault.ts";
-export { FAULT_MS, playScenario, type Scenario, type ScenarioOutcome } from "./faults/scenario.ts";
+export { FAULT_MS, runScenario, type Scenario, type ScenarioOutcome } from "./faults/scenario.ts";
 export { PLAIN_QUORUM, type QuorumSettings } from "./node/quorum-settings.ts";
 export { PROFILES, type Profile, type ProfileName } from "./profile.ts";
 export { SeededRandom } from "./runtime/seeded-random.ts";

@@ -1,66 +1,71 @@
-import { readNumber } from "./cli/number-option.ts";
 import type { NetworkConditions } from "./network/network-conditions.ts";
 
 const HOUR_MS = 3_600_000;
 
 /** The options that set the faults and load of a run. The seed, node count and duration are set separately. */
 const OPTIONS = {
-  links: option("links", "COUNT", 8, 0, "links of knet under the ring; 0: udpu"),
-  encryption: option("encryption", "P", 1, 0, "what travels on links of knet is encrypted"),
-  linkFaults: option("link-faults", "RATE", 100, 0, "one link is cut, loses, delays or drops what is long"),
-  delayMs: option("delay", "MS", HOUR_MS, 0.2, "time that a packet takes"),
-  jitterMs: option("jitter", "MS", HOUR_MS, 0.1, "up to this much more, at random"),
-  loss: option("loss", "P", 1, 0, "a receiver does not get a packet"),
-  duplication: option("duplication", "P", 1, 0, "a receiver gets a packet twice"),
+  links: option("links", "COUNT", 8, 0, "number of knet links; 0 for udpu"),
+  encryption: option("encryption", "P", 1, 0, "the knet links are encrypted"),
+  linkFaults: option("link-faults", "RATE", 100, 0, "one link is cut, lossy or slow, or has a small MTU"),
+  delayMs: option("delay", "MS", HOUR_MS, 0.2, "packet delay"),
+  jitterMs: option("jitter", "MS", HOUR_MS, 0.1, "maximum random extra delay"),
+  loss: option("loss", "P", 1, 0, "a packet is lost, per receiver"),
+  duplication: option("duplication", "P", 1, 0, "a packet is duplicated, per receiver"),
   reordering: option("reordering", "P", 1, 0, "a packet is overtaken by others"),
   corruption: option("corruption", "P", 1, 0, "a packet arrives damaged"),
   sendFailures: option("send-failures", "P", 1, 0, "the system refuses a send"),
-  packetMs: option("slow-nodes", "MS", 1000, 0, "time that a packet keeps each node busy"),
-  clockSkew: option("clock-skew", "PART", 0.5, 0, "clocks run by up to this part too fast or too slow"),
-  clockOffsetMs: option("clock-offset", "MS", 1e12, 0, "clocks are ahead by up to this much"),
-  partitions: option("partitions", "RATE", 100, 0, "the nodes are parted for a while"),
+  packetMs: option("slow-nodes", "MS", 1000, 0, "processing time of each packet"),
+  clockSkew: option("clock-skew", "FRACTION", 0.5, 0, "maximum clock drift"),
+  clockOffsetMs: option("clock-offset", "MS", 1e12, 0, "maximum clock offset"),
+  partitions: option("partitions", "RATE", 100, 0, "the network is partitioned for a while"),
   cuts: option("cuts", "RATE", 100, 0, "one direction between nodes is cut"),
-  deafNodes: option(
-    "deaf-nodes",
-    "COUNT",
-    383,
-    0,
-    "the last so many nodes are heard and hear nobody, from the first fault on",
-  ),
-  deafPairs: option(
-    "deaf-pairs",
+  oneWayNodes: option("one-way-nodes", "COUNT", 383, 0, "the last COUNT nodes can send but not receive"),
+  cutPairs: option(
+    "cut-pairs",
     "COUNT",
     192,
     0,
-    "so many pairs of nodes, 1 and 2 first, do not hear each other",
+    "pairs of nodes (1 and 2 first) that cannot reach each other",
   ),
-  spells: option("spells", "RATE", 100, 0, "the whole network loses, delays, repeats or damages more"),
-  pauses: option("pauses", "RATE", 100, 0, "a node is stopped, some for longer than the token timeout"),
+  degradations: option(
+    "degradations",
+    "RATE",
+    100,
+    0,
+    "periods of more loss, delay, duplication or corruption",
+  ),
+  pauses: option("pauses", "RATE", 100, 0, "a node is paused, sometimes for longer than the token timeout"),
   slowdowns: option("slowdowns", "RATE", 100, 0, "a node takes up to 8 ms for each packet"),
   clockChanges: option("clock-changes", "RATE", 100, 0, "a clock runs at 0.9 to 1.1 of its speed"),
   fullQueues: option("full-queues", "RATE", 100, 0, "a node's sends fail, or wait"),
-  crashes: option("crashes", "RATE", 100, 0, "a node dies with its host, and starts again"),
-  kills: option("kills", "RATE", 100, 0, "a daemon is killed while its host runs, and starts again"),
-  rejections: option("rejections", "RATE", 100, 0, "a firewall answers: port unreachable"),
+  crashes: option("crashes", "RATE", 100, 0, "a host crashes and restarts"),
+  kills: option("kills", "RATE", 100, 0, "a daemon is killed and restarts, while its host stays up"),
+  rejections: option("rejections", "RATE", 100, 0, "a firewall rejects packets with ICMP errors"),
   amnesia: option("amnesia", "P", 1, 0, "the ring-id file is gone after a crash"),
-  blackouts: option("blackouts", "RATE", 100, 0, "all nodes die at once and start again"),
-  leaves: option("leaves", "RATE", 100, 0, "a node leaves in order and starts again"),
-  load: option("load", "RATE", 100_000, 5, "operations of processes: mostly bursts of messages"),
-  burst: option("burst", "COUNT", 10_000, 4, "messages of the longest burst", 1),
-  messageBytes: option("message-bytes", "BYTES", 1_048_576, 2000, "the longest message; most are short", 1),
-  churn: option("churn", "P", 1, 0.05, "an operation is a process that comes, leaves or dies"),
-  groups: option("groups", "COUNT", 10_000, 3, "groups that there are", 1),
-  processes: option("processes", "COUNT", 1000, 3, "processes that a node has at most", 1),
-  tokenTimeoutMs: option("token-timeout", "MS", HOUR_MS, 0, "0: Corosync's default for that many nodes"),
-  failureTimeoutMs: option("failure-timeout", "MS", HOUR_MS, 0, "how long a node may be silent; 0: not set"),
-  sendJoinMs: option("send-join", "MS", HOUR_MS, 0, "joins wait up to this long; large clusters need it"),
-  cNodes: option("c-nodes", "COUNT", 384, 0, "the first so many nodes have the defects of the C daemon"),
-  voting: option("voting", "COUNT", 1000, 0, "draws quorum settings, and ends with so many partitions"),
-  locks: option("locks", "RATE", 10_000, 0, "operations of processes on distributed locks"),
-  replicas: option("replicas", "RATE", 10_000, 0, "operations of processes that share a map"),
-  diskMs: option("disk", "MS", 1000, 0, "replicas are on disks, and a write takes up to this; 0: in memory"),
+  blackouts: option("blackouts", "RATE", 100, 0, "all nodes crash at once and restart"),
+  leaves: option("leaves", "RATE", 100, 0, "a node shuts down cleanly and restarts"),
+  load: option("load", "RATE", 100_000, 5, "client operations, mostly bursts of messages"),
+  burst: option("burst", "COUNT", 10_000, 4, "maximum messages in a burst", 1),
+  messageBytes: option("message-bytes", "BYTES", 1_048_576, 2000, "maximum message size; most are short", 1),
+  churn: option("churn", "P", 1, 0.05, "an operation starts, stops or kills a client"),
+  groups: option("groups", "COUNT", 10_000, 3, "number of CPG groups", 1),
+  processes: option("processes", "COUNT", 1000, 3, "maximum clients per node", 1),
+  tokenTimeoutMs: option("token-timeout", "MS", HOUR_MS, 0, "token timeout; 0 for Corosync's default"),
+  failureTimeoutMs: option(
+    "failure-timeout",
+    "MS",
+    HOUR_MS,
+    0,
+    "how long a node may be silent; 0 for no limit",
+  ),
+  sendJoinMs: option("send-join", "MS", HOUR_MS, 0, "maximum delay of joins; large clusters need it"),
+  cNodes: option("c-nodes", "COUNT", 384, 0, "the first COUNT nodes have the defects of the C daemon"),
+  voting: option("voting", "COUNT", 1000, 0, "use random quorum settings, and end with COUNT partitions"),
+  locks: option("locks", "RATE", 10_000, 0, "operations on distributed locks"),
+  replicas: option("replicas", "RATE", 10_000, 0, "operations on a replicated map"),
+  diskMs: option("disk", "MS", 1000, 0, "maximum time of a replica's disk write; 0 keeps replicas in memory"),
   reloads: option("reloads", "RATE", 1000, 0, "configurations change and are reloaded"),
-  wrapWithin: option("wrap-within", "COUNT", 60_000, 0, "sequence numbers begin up to so far below 2^32"),
+  wrapWithin: option("wrap-within", "COUNT", 60_000, 0, "sequence numbers start at most COUNT below 2^32"),
 };
 
 /** A profile option on the command line. Rates are per virtual second of the whole cluster. */
@@ -68,23 +73,23 @@ export interface ProfileOption {
   /** The name on the command line, without the leading dashes. */
   readonly name: string;
   /** The unit of its value. */
-  readonly unit: "P" | "MS" | "RATE" | "COUNT" | "BYTES" | "PART";
-  readonly most: number;
+  readonly unit: "P" | "MS" | "RATE" | "COUNT" | "BYTES" | "FRACTION";
+  readonly max: number;
   /** The value in the profile `calm`. */
   readonly calm: number;
   readonly text: string;
-  readonly least: number;
+  readonly min: number;
 }
 
 function option(
   name: string,
   unit: ProfileOption["unit"],
-  most: number,
+  max: number,
   calm: number,
   text: string,
-  least = 0,
+  min = 0,
 ): ProfileOption {
-  return { name, unit, most, calm, text, least };
+  return { name, unit, max, calm, text, min };
 }
 
 /** A value for each option. */
@@ -92,13 +97,6 @@ export type Profile = NetworkConditions & { readonly [Key in keyof typeof OPTION
 
 /** All profile options, in the order in which `--help` lists them. */
 export const PROFILE_OPTIONS = Object.entries(OPTIONS).map(([key, one]) => ({ key, ...one }));
-
-/** @throws Error that names the option when the value is not a number within its limits */
-export function readProfileOption(option: (typeof PROFILE_OPTIONS)[number], text: string): Partial<Profile> {
-  const { name, key, least, most, unit } = option;
-  const whole = unit === "COUNT" || unit === "BYTES";
-  return { [key]: readNumber(name, text, { least, most, whole }) };
-}
 
 const calm = Object.fromEntries(PROFILE_OPTIONS.map((one) => [one.key, one.calm])) as unknown as Profile;
 
@@ -114,7 +112,7 @@ const chaos: Profile = {
   clockOffsetMs: 1e6,
   partitions: 0.3,
   cuts: 0.15,
-  spells: 0.15,
+  degradations: 0.15,
   pauses: 0.15,
   slowdowns: 0.06,
   clockChanges: 0.06,
@@ -135,10 +133,10 @@ export const PROFILES = {
   idle: { ...calm, load: 0.1 },
   /** A moderate load, nothing goes wrong: about 12 messages a second in 5 bursts. */
   calm,
-  /** A node whose port is closed: it is heard, and hears nobody. */
-  deaf: { ...calm, deafNodes: 1 },
-  /** Two nodes that do not hear each other, while all others hear both. */
-  apart: { ...calm, deafPairs: 1 },
+  /** One node can send but not receive, as behind a firewall. */
+  "one-way": { ...calm, oneWayNodes: 1 },
+  /** Two nodes cannot reach each other, while all others reach both. */
+  "partial-partition": { ...calm, cutPairs: 1 },
   /** A load that saturates the ring at times, with processes that come and go and messages of up to 1 MiB. */
   heavy: {
     ...calm,
@@ -165,7 +163,7 @@ export const PROFILES = {
   },
   /** Every fault at once. */
   chaos,
-  /** Faults upon faults, and processes that come and go all the time. */
+  /** Frequent faults, and processes that come and go all the time. */
   storm: {
     ...chaos,
     loss: 0.03,

@@ -1,7 +1,7 @@
 import type { TotemConfig } from "@corosync/totem";
+import { AvailabilityMonitor } from "./checkers/availability-monitor.ts";
 import { ClusterChecks } from "./checkers/cluster-checks.ts";
-import { FlowWatch } from "./checkers/flow-watch.ts";
-import { settle } from "./checkers/settlement.ts";
+import { settle } from "./checkers/convergence.ts";
 import { Cluster } from "./cluster.ts";
 import type { Fault } from "./faults/fault.ts";
 import { FaultInjector } from "./faults/fault-injector.ts";
@@ -31,7 +31,7 @@ import type { Workload } from "./workloads/workload.ts";
 export interface SimulationOptions {
   readonly seed: number;
   readonly nodeCount: number;
-  /** The virtual time during which faults and load occur. Afterwards the cluster has to come to rest. */
+  /** The virtual time during which faults and load occur. Afterwards the cluster has to converge. */
   readonly durationMs: number;
   readonly profile: Profile;
   /** The faults to use instead of those drawn from the seed. */
@@ -40,7 +40,7 @@ export interface SimulationOptions {
   readonly quorum?: QuorumSettings;
   /** Selects different random numbers for the network and the nodes, with the same faults and operations. */
   readonly noise?: number;
-  /** If false, the run ends after `durationMs` and the cluster need not come to rest. */
+  /** If false, the run ends after `durationMs` and the cluster need not converge. */
   readonly settles?: boolean;
   /** An additional workload, whose services run on all nodes. */
   readonly workload?: Workload;
@@ -62,7 +62,7 @@ export interface SimulationResult {
   readonly deliveries: number;
   /** Regular configurations that nodes installed. */
   readonly configurations: number;
-  /** The part of the time after the first minute in which messages flow; null for a run that is shorter. */
+  /** The fraction of the time after the first minute in which messages flow; null for a run that is shorter. */
   readonly flow: number | null;
   readonly counts: Counts;
 }
@@ -129,13 +129,13 @@ export async function runSimulation(options: SimulationOptions): Promise<Simulat
     ...workloadsOf(seed, profile, nodeCount),
   ];
   const injector = new FaultInjector(cluster);
-  const flow = new FlowWatch(cluster);
+  const flow = new AvailabilityMonitor(cluster);
   const cpg = new CpgWorkload(cluster, profile, source(0));
   let violation: Error | null = null;
   try {
     for (const id of nodeIds) await cluster.start(id);
     injector.start(faults);
-    scheduler.queue.after(FIRST_FAULT_MS, () => deafen(separation, nodeIds, profile));
+    scheduler.queue.after(FIRST_FAULT_MS, () => cutPermanently(separation, nodeIds, profile));
     flow.start();
     cpg.start();
     for (const workload of workloads) workload.start(cluster);
@@ -159,19 +159,23 @@ export async function runSimulation(options: SimulationOptions): Promise<Simulat
     events: scheduler.queue.events,
     deliveries: checks.deliveries,
     configurations: checks.configurations,
-    flow: flow.part,
+    flow: flow.fraction,
     counts,
   };
 }
 
-/** Makes the cuts for deaf nodes and pairs, which last to the end of the run. */
-function deafen(separation: Separation, ids: readonly number[], { deafNodes, deafPairs }: Profile): void {
-  for (const id of ids.slice(ids.length - deafNodes))
+/** Makes the cuts of `oneWayNodes` and `cutPairs`, which last to the end of the run. */
+function cutPermanently(
+  separation: Separation,
+  ids: readonly number[],
+  { oneWayNodes, cutPairs }: Profile,
+): void {
+  for (const id of ids.slice(ids.length - oneWayNodes))
     separation.cut(
       ids.filter((other) => other !== id),
       [id],
     );
-  for (let i = 0; i < deafPairs; i++) {
+  for (let i = 0; i < cutPairs; i++) {
     const [one, other] = [ids.slice(2 * i, 2 * i + 1), ids.slice(2 * i + 1, 2 * i + 2)];
     separation.cut(one, other);
     separation.cut(other, one);
@@ -225,10 +229,20 @@ function workloadsOf(
 
 /** Whether the profile disturbs only single packets. In that case only a lost token may end a ring (L4). */
 function isSteady(profile: Profile): boolean {
-  const { partitions, cuts, spells, pauses, slowdowns, clockChanges, fullQueues, crashes, leaves } = profile;
+  const { partitions, cuts, degradations, pauses, slowdowns, clockChanges, fullQueues, crashes, leaves } =
+    profile;
   const lasting =
-    profile.deafNodes + profile.deafPairs + profile.blackouts + profile.kills + profile.rejections;
+    profile.oneWayNodes + profile.cutPairs + profile.blackouts + profile.kills + profile.rejections;
   const sum =
-    partitions + cuts + spells + pauses + slowdowns + clockChanges + fullQueues + crashes + leaves + lasting;
+    partitions +
+    cuts +
+    degradations +
+    pauses +
+    slowdowns +
+    clockChanges +
+    fullQueues +
+    crashes +
+    leaves +
+    lasting;
   return sum === 0 && profile.packetMs === 0 && profile.reloads === 0;
 }

@@ -45,9 +45,9 @@ const SWITCHES: readonly string[] = [
 ] satisfies QuorumSwitch[];
 
 /**
- * Plays a transcript: blocks of commands, each followed by a line `----` and what every node did. Blocks are
+ * Runs a transcript: blocks of commands, each followed by a line `----` and what every node did. Blocks are
  * separated by an empty line; lines that begin with `#` are for the reader. What follows a `----` is not read, so the
- * answer for a correct transcript is the transcript itself.
+ * result for a correct transcript is the transcript itself.
  *
  * | command | effect |
  * |---|---|
@@ -68,38 +68,38 @@ const SWITCHES: readonly string[] = [
  * @returns the transcript with the output of this run
  * @throws Error that names the line that is wrong
  */
-export async function playTranscript(transcript: string): Promise<string> {
-  const answer: string[] = [];
-  let play: Play | null = null;
+export async function runTranscript(transcript: string): Promise<string> {
+  const output: string[] = [];
+  let session: TranscriptRun | null = null;
   let outcome = false;
   const end = (): void => {
-    if (!outcome) answer.push(DIVIDER, ...(play?.takeLines() ?? []));
+    if (!outcome) output.push(DIVIDER, ...(session?.takeLines() ?? []));
     outcome = true;
   };
   let commands = 0;
   for (const [index, line] of transcript.trimEnd().split("\n").entries()) {
-    const words = line.split(/\s+/).filter((word) => word !== "");
-    if (words.length === 0) {
+    const args = line.split(/\s+/).filter((arg) => arg !== "");
+    if (args.length === 0) {
       if (commands > 0) end();
       commands = 0;
       outcome = false;
-      answer.push("");
+      output.push("");
     } else if (line === DIVIDER) end();
     else if (!outcome) {
-      answer.push(line);
+      output.push(line);
       if (line.startsWith("#")) continue;
       commands++;
       try {
-        if (words[0] === "cluster") play = new Play(words.slice(1));
-        else if (play === null) throw new Error("the first command is `cluster`");
-        else await play.run(words[0]!, words.slice(1));
+        if (args[0] === "cluster") session = new TranscriptRun(args.slice(1));
+        else if (session === null) throw new Error("the first command must be `cluster`");
+        else await session.run(args[0]!, args.slice(1));
       } catch (error) {
         throw new Error(`line ${index + 1}, "${line}": ${(error as Error).message}`, { cause: error });
       }
     }
   }
   if (commands > 0) end();
-  return `${answer.join("\n")}\n`;
+  return `${output.join("\n")}\n`;
 }
 
 /** Something that nodes did together. */
@@ -110,7 +110,7 @@ interface Line {
 }
 
 /** A cluster under the commands of a transcript. */
-class Play {
+class TranscriptRun {
   readonly #scheduler = new Scheduler();
   readonly #separation = new Separation();
   readonly #cluster: Cluster;
@@ -121,11 +121,11 @@ class Play {
   /** When the block began. */
   #sinceMs = 0;
 
-  constructor(words: readonly string[]) {
-    const [count = "", ...options] = words;
-    const nodeIds = Array.from({ length: wholeNumber(count, 1, 32) }, (_, i) => i + 1);
+  constructor(args: readonly string[]) {
+    const [count = "", ...options] = args;
+    const nodeIds = Array.from({ length: integer(count, 1, 32) }, (_, i) => i + 1);
     const isLinks = (option: string): boolean => option.startsWith("links=");
-    const links = wholeNumber(options.find(isLinks)?.slice("links=".length) ?? "0", 0, 8);
+    const links = integer(options.find(isLinks)?.slice("links=".length) ?? "0", 0, 8);
     const quorum = readQuorum(
       options.filter((option) => !isLinks(option)),
       nodeIds,
@@ -146,8 +146,8 @@ class Play {
     const config = startConfiguration(configurationText(settings), 1).totem;
     const counts = new Counts();
     const trace = new Trace(null, ({ nodeId, kind, text }) => {
-      const words = SHOWN[kind];
-      if (words !== undefined) this.#show(nodeId, `${words} ${text}`.trim());
+      const prefix = SHOWN[kind];
+      if (prefix !== undefined) this.#show(nodeId, `${prefix} ${text}`.trim());
     });
     const network = new Network(
       this.#scheduler.queue,
@@ -184,8 +184,8 @@ class Play {
     return lines;
   }
 
-  async run(command: string, words: readonly string[]): Promise<void> {
-    const nodes = (): readonly number[] => words.map((word) => this.#node(word));
+  async run(command: string, args: readonly string[]): Promise<void> {
+    const nodes = (): readonly number[] => args.map((arg) => this.#node(arg));
     switch (command) {
       case "form":
         for (const id of this.#cluster.ids) await this.#cluster.start(id);
@@ -203,52 +203,52 @@ class Play {
         for (const id of nodes()) this.#cluster.node(id).leave();
         break;
       case "pause":
-        this.#cluster.node(this.#node(words[0])).pause(milliseconds(words[1]));
+        this.#cluster.node(this.#node(args[0])).pause(milliseconds(args[1]));
         break;
       case "cut":
-        if (words[0] === "link") this.#cutLink(words[1]);
-        else this.#cut(words);
+        if (args[0] === "link") this.#cutLink(args[1]);
+        else this.#cut(args);
         break;
       case "split":
         this.#separation.split(
-          words
+          args
             .join(" ")
             .split("|")
-            .map((side) => [...side.matchAll(/\S+/g)].map(([word]) => this.#node(word))),
+            .map((side) => [...side.matchAll(/\S+/g)].map(([arg]) => this.#node(arg))),
         );
         break;
       case "heal":
         this.#separation.end();
-        this.#cluster.context.network.mendLinks();
+        this.#cluster.context.network.healLinks();
         break;
       case "join":
         for (const id of nodes()) await this.#join(id);
         break;
       case "multicast":
-        this.#multicast(this.#node(words[0]), words.slice(1).join(" "));
+        this.#multicast(this.#node(args[0]), args.slice(1).join(" "));
         break;
       case "advance":
-        await this.#advance(milliseconds(words[0]));
+        await this.#advance(milliseconds(args[0]));
         break;
       default:
-        throw new Error("there is no such command");
+        throw new Error("unknown command");
     }
     this.#scheduler.settlePromises();
     await this.#advance(0);
     this.#showStates();
   }
 
-  #cut(words: readonly string[]): void {
-    const oneWay = words[1] === ">";
-    const from = this.#node(words[0]);
-    const to = this.#node(words[oneWay ? 2 : 1]);
+  #cut(args: readonly string[]): void {
+    const oneWay = args[1] === ">";
+    const from = this.#node(args[0]);
+    const to = this.#node(args[oneWay ? 2 : 1]);
     this.#separation.cut([from], [to]);
     if (!oneWay) this.#separation.cut([to], [from]);
   }
 
-  #cutLink(word: string | undefined): void {
+  #cutLink(arg: string | undefined): void {
     const { network, nodeIds, settings } = this.#cluster.context;
-    network.trouble(wholeNumber(word ?? "", 0, settings.links - 1), nodeIds, { loss: 1 });
+    network.degradeLink(integer(arg ?? "", 0, settings.links - 1), nodeIds, { loss: 1 });
   }
 
   async #join(id: number): Promise<void> {
@@ -291,7 +291,7 @@ class Play {
       this.#scheduler.settlePromises();
       return this.#showStates() || done();
     });
-    if (!finished) throw new Error("nothing came of it within a minute");
+    if (!finished) throw new Error("the command did not complete within a virtual minute");
   }
 
   /** Shows the ring states that have changed. It is called after each event. */
@@ -314,8 +314,8 @@ class Play {
     else same.nodeIds.push(nodeId);
   }
 
-  #node(word = ""): number {
-    return wholeNumber(word, 1, this.#cluster.ids.length);
+  #node(arg = ""): number {
+    return integer(arg, 1, this.#cluster.ids.length);
   }
 }
 
@@ -326,14 +326,14 @@ function readQuorum(options: readonly string[], nodeIds: readonly number[]): Quo
   for (const option of options) {
     const [name = "", value = ""] = option.split("=");
     if (isSwitch(name) && value === "") switches.add(name);
-    else if (name === "expected_votes") expectedVotes = wholeNumber(value, 1, 1000);
+    else if (name === "expected_votes") expectedVotes = integer(value, 1, 1000);
     else if (name === "auto_tie_breaker_node") tieBreakerNode = value.replaceAll(",", " ");
     else if (name === "votes")
       for (const pair of value.split(",")) {
         const [id = "", count = ""] = pair.split(":");
-        votes.set(wholeNumber(id, 1, nodeIds.length), wholeNumber(count, 0, 1000));
+        votes.set(integer(id, 1, nodeIds.length), integer(count, 0, 1000));
       }
-    else throw new Error(`there is no setting "${option}"`);
+    else throw new Error(`unknown setting "${option}"`);
   }
   return { votes, switches, expectedVotes, tieBreakerNode };
 }
@@ -342,15 +342,15 @@ function isSwitch(name: string): name is QuorumSwitch {
   return SWITCHES.includes(name);
 }
 
-function wholeNumber(word: string, least: number, most: number): number {
-  const number = /^\d+$/.test(word) ? Number(word) : Number.NaN;
-  if (number >= least && number <= most) return number;
-  throw new Error(`"${word}" is not a whole number from ${least} to ${most}`);
+function integer(arg: string, min: number, max: number): number {
+  const number = /^\d+$/.test(arg) ? Number(arg) : Number.NaN;
+  if (number >= min && number <= max) return number;
+  throw new Error(`"${arg}" is not an integer between ${min} and ${max}`);
 }
 
 /** Parses a time such as "50ms" or "8s". */
-function milliseconds(word = ""): number {
-  const [, number, unit] = /^(\d+(?:\.\d+)?)(ms|s)$/.exec(word) ?? [];
-  if (number === undefined) throw new Error(`"${word}" is no time such as 50ms or 8s`);
+function milliseconds(arg = ""): number {
+  const [, number, unit] = /^(\d+(?:\.\d+)?)(ms|s)$/.exec(arg) ?? [];
+  if (number === undefined) throw new Error(`"${arg}" is not a duration such as 50ms or 8s`);
   return Number(number) * (unit === "s" ? 1000 : 1);
 }

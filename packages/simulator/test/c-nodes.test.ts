@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { Violation } from "../src/checkers/violation.ts";
 import { PROFILES, runSimulation } from "../src/index.ts";
-import { keeps } from "./run-cluster.ts";
+import { expectPasses } from "./run-cluster.ts";
 
 const SEEDS = [1, 2, 3, 4, 5, 6];
 
@@ -13,11 +13,11 @@ async function chaos(seed: number, cNodes: number): Promise<Error | null> {
 
 /** Nodes of `--c-nodes` behave as corosync 3.1.7 does, defects included. */
 describe("nodes with the defects of C", { timeout: 60_000 }, () => {
-  it("get along with the others while nothing goes wrong", async () => {
-    await keeps({ change: { cNodes: 3 } });
+  it("interoperate with the others when there are no faults", async () => {
+    await expectPasses({ change: { cNodes: 3 } });
   });
 
-  it("break promises under faults, which the others keep", async () => {
+  it("violate properties under faults that our nodes tolerate", async () => {
     let broken = 0;
     for (const seed of SEEDS) {
       expect(await chaos(seed, 0)).toBeNull();
@@ -29,7 +29,7 @@ describe("nodes with the defects of C", { timeout: 60_000 }, () => {
     expect(broken).toBeGreaterThan(SEEDS.length / 2);
   });
 
-  it("are the first so many: it is they that free packets for any token that passes (spec totem Q11)", async () => {
+  it("are the first nodes, and free packets on any token (spec totem Q11)", async () => {
     const culprits = new Set<string>();
     for (const seed of SEEDS) {
       const culprit = /^W3: node (\d)\S* frees packet/.exec((await chaos(seed, 2))?.message ?? "")?.[1];

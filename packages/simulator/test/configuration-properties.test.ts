@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import type { RingChecks } from "../src/checkers/ring-checks.ts";
-import { broken, HandMadeTrace, rejects, ring } from "./hand-made-trace.ts";
+import { HandMadeTrace, rejects, ring, violated } from "./hand-made-trace.ts";
 
 const NOBODY = { left: [], joined: [] } as const;
 
@@ -31,7 +31,7 @@ describe("configurations (spec totem 19)", () => {
       trace.install(second!, ring(8), [1, 2, 3], [1, 2]);
       trace.step([first!], ring(12), [1]);
     };
-    expect(broken(accepted)).toBeNull();
+    expect(violated(accepted)).toBeNull();
   });
 
   it("C1: each regular configuration follows its transitional, and nothing is delivered before the first", () => {
@@ -90,16 +90,16 @@ describe("configurations (spec totem 19)", () => {
     const [first] = trace.start([1], ring(8));
     rejects("C4", () => transitional(first!, 8, [1]));
     rejects("C4", () => transitional(started(4), 4));
-    expect(broken(() => transitional(started(3), 4))).toBeNull();
+    expect(violated(() => transitional(started(3), 4))).toBeNull();
   });
 
-  it("C5: together are those who come from the same ring, and nobody else", () => {
+  it("C5: a transitional configuration holds exactly the nodes from the same ring", () => {
     const trace = new HandMadeTrace();
     const [first] = trace.start([1], ring(4));
     const [second] = trace.start([2], ring(4, 2));
     for (const checks of [first!, second!]) checks.committed(ring(8));
     trace.install(first!, ring(8), [1, 2], [1]);
-    expect(broken(() => trace.install(second!, ring(8), [1, 2], [2]))).toBeNull();
+    expect(violated(() => trace.install(second!, ring(8), [1, 2], [2]))).toBeNull();
 
     const parted = new HandMadeTrace();
     const [one, two] = parted.start([1, 2], ring(4));
@@ -115,7 +115,7 @@ describe("configurations (spec totem 19)", () => {
     rejects("C5", () => strangers.install(right!, ring(12), [1, 2], [1, 2]));
   });
 
-  it("C6: a ring is installed when all its members got to COMMIT for it", () => {
+  it("C6: a ring is installed only after all its members entered COMMIT", () => {
     const trace = new HandMadeTrace();
     const first = trace.begin(1);
     first.committed(ring(4));
@@ -125,7 +125,7 @@ describe("configurations (spec totem 19)", () => {
     rejects("C6", () => unasked.install(second, ring(4), [1, 2], []));
   });
 
-  it("of a node that lost its ring sequence are told from those of its incarnation before", () => {
+  it("of a node that lost its ring sequence are distinguished from those of its previous incarnation", () => {
     const trace = new HandMadeTrace();
     const [first] = trace.start([1], ring(4));
     first!.incarnation.alive = false;

@@ -2,22 +2,21 @@ import { spawnSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { describe, expect, it } from "vitest";
 import { readCommand } from "../src/cli/command-line.ts";
-import { shrinkFailure } from "../src/faults/failing-seed.ts";
-import { shrinkFaults } from "../src/faults/shrink.ts";
+import { shrinkFailure, shrinkFaults } from "../src/faults/shrink.ts";
 import { runSimulation, type SimulationOptions, type TraceEvent, Violation } from "../src/index.ts";
-import { LIVELY } from "./run-cluster.ts";
+import { BUSY } from "./run-cluster.ts";
 
 const PROGRAM = fileURLToPath(new URL("../dist/cli/main.js", import.meta.url));
 const HOURS = 0.003;
 
-/** A planted checker: once all are together, node 3 may not see a ring without node 5. */
+/** A deliberately wrong checker: once all are together, node 3 may not see a ring without node 5. */
 function nobodyMisses5({ nowMs, nodeId, kind, text }: TraceEvent): void {
   const members = text.slice(text.indexOf(":") + 1);
   if (kind === "regular" && nodeId === 3 && nowMs > 1000 && !members.includes("5"))
-    throw new Violation("PLANTED", text);
+    throw new Violation("TEST", text);
 }
 
-/** The words of a command as a shell would pass them on. */
+/** The arguments of a command as a shell would pass them on. */
 function words(command: string): string[] {
   return [...command.matchAll(/'([^']*)'|(\S+)/g)].map((match) => match[1] ?? match[2]!);
 }
@@ -27,16 +26,16 @@ function simulate(args: readonly string[]): string {
 }
 
 describe("a seed that fails", { timeout: 120_000 }, () => {
-  it("is brought down to a fault or two that break a planted checker, and fails again with them", async () => {
+  it("is shrunk to one or two faults that still fail the same checker", async () => {
     const options: SimulationOptions = {
       seed: 1,
       nodeCount: 5,
       durationMs: HOURS * 3_600_000,
-      profile: { ...LIVELY, load: 5, pauses: 1, slowdowns: 1, spells: 0.5, crashes: 1 },
+      profile: { ...BUSY, load: 5, pauses: 1, slowdowns: 1, degradations: 0.5, crashes: 1 },
       check: nobodyMisses5,
     };
     const failed = await runSimulation(options);
-    expect(failed.violation).toMatchObject({ property: "PLANTED" });
+    expect(failed.violation).toMatchObject({ property: "TEST" });
     expect(failed.faults.length).toBeGreaterThan(8);
     const { faults, hours, noise, result } = await shrinkFailure(options, HOURS, failed);
     expect(faults.length).toBeGreaterThan(0);
@@ -74,7 +73,7 @@ describe("shrinking", () => {
   }));
   const at = (list: typeof faults) => list.map(({ atMs }) => Math.floor(atMs));
 
-  it("finds the two faults of many that are needed, and rounds their times", async () => {
+  it("finds the two necessary faults among many, and rounds their times", async () => {
     const needed = [11, 29];
     const short = await shrinkFaults(
       faults,
@@ -84,7 +83,7 @@ describe("shrinking", () => {
     expect(short.map(({ atMs }) => atMs)).toEqual(needed);
   });
 
-  it("ends when it may not ask any more", async () => {
+  it("stops when its budget is exhausted", async () => {
     let asked = 0;
     const ask = () => {
       asked++;

@@ -4,7 +4,7 @@ import {
   FAILURE_SCENARIOS,
   FAULT_MS,
   PROFILES,
-  playScenario,
+  runScenario,
   runSimulation,
 } from "../src/index.ts";
 
@@ -17,7 +17,7 @@ describe("failures (spec totem 19)", { timeout: 240_000 }, () => {
   );
 
   it.each([0, 2])(
-    "break no property when kills and firewalls come with every other fault, with %i links",
+    "violate no property when kills and firewalls combine with all other faults, with %i links",
     async (links) => {
       for (let seed = 1; seed <= 4; seed++) {
         const profile = { ...PROFILES.failures, links };
@@ -35,7 +35,7 @@ describe("failures (spec totem 19)", { timeout: 240_000 }, () => {
 
   // `npm run bench -- faults --endurance` runs a whole day.
   it("exclude no node in half an hour of 5 % loss and 100 ms of jitter", async () => {
-    const { rings, tokens } = await playScenario({
+    const { rings, tokens } = await runScenario({
       profile: { failureTimeoutMs: 800 },
       faults: [{ kind: "network", loss: 0.05, jitterMs: 100, atMs: FAULT_MS, forMs: 1e9 }],
       seconds: 1800,
@@ -45,8 +45,8 @@ describe("failures (spec totem 19)", { timeout: 240_000 }, () => {
     expect(tokens).toBeGreaterThan(10_000);
   });
 
-  it("take no longer for a silent host among 32 than among 3, but for the rotations of the new ring", async () => {
-    const { stallMs } = await playScenario({
+  it("exclude a silent host as fast among 32 nodes as among 3, except for the new ring's rotations", async () => {
+    const { stallMs } = await runScenario({
       nodeCount: 32,
       profile: { failureTimeoutMs: 800, delayMs: 0.05, jitterMs: 0.05 },
       faults: [{ kind: "partition", sides: [[17]], atMs: FAULT_MS, forMs: 1e9 }],

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import type { Fault, Profile, TraceEvent } from "../src/index.ts";
 import type { Counts } from "../src/runtime/counts.ts";
-import { keeps } from "./run-cluster.ts";
+import { expectPasses } from "./run-cluster.ts";
 
 /** The name of a counter that shows that a fault has happened. */
 type Counted = Exclude<keyof Counts, "faults">;
@@ -9,7 +9,7 @@ type Counted = Exclude<keyof Counts, "faults">;
 const NODES = [1, 2, 3, 4, 5];
 const others = NODES.filter((id) => id !== 2);
 
-describe("a fault of every packet happens, and the cluster keeps its promises", { timeout: 60_000 }, () => {
+describe("per-packet faults occur, and all properties hold", { timeout: 60_000 }, () => {
   const cases: readonly (readonly [string, Partial<Profile>, Counted])[] = [
     ["loss", { loss: 0.05 }, "lost"],
     ["duplication", { duplication: 0.1 }, "duplicated"],
@@ -21,20 +21,20 @@ describe("a fault of every packet happens, and the cluster keeps its promises", 
   ];
   for (const [name, change, counted] of cases)
     it(name, async () => {
-      const { counts, deliveries } = await keeps({ change });
+      const { counts, deliveries } = await expectPasses({ change });
       expect(counts[counted]).toBeGreaterThan(4);
       expect(deliveries).toBeGreaterThan(500);
-      expect((await keeps({ seconds: 1 })).counts[counted]).toBe(0);
+      expect((await expectPasses({ seconds: 1 })).counts[counted]).toBe(0);
     });
 
   it("delay and jitter, which make the token go round slowly", async () => {
-    const near = await keeps({});
-    const far = await keeps({ change: { delayMs: 8, jitterMs: 6 } });
+    const near = await expectPasses({});
+    const far = await expectPasses({ change: { delayMs: 8, jitterMs: 6 } });
     expect(far.counts.packets).toBeLessThan(near.counts.packets / 3);
   });
 });
 
-describe("a scheduled fault happens, and the cluster keeps its promises", { timeout: 60_000 }, () => {
+describe("a scheduled fault occurs, and all properties hold", { timeout: 60_000 }, () => {
   const at = 3000;
   const cases: readonly (readonly [string, Fault, Counted | null])[] = [
     ["a partition", { kind: "partition", atMs: at, sides: [[1, 2]], forMs: 1500 }, "separated"],
@@ -45,8 +45,8 @@ describe("a scheduled fault happens, and the cluster keeps its promises", { time
     ],
     ["a node that nobody hears", { kind: "cut", atMs: at, from: [2], to: others, forMs: 2000 }, "separated"],
     ["a node that hears nobody", { kind: "cut", atMs: at, from: others, to: [2], forMs: 2000 }, "separated"],
-    ["a spell of loss", { kind: "network", atMs: at, loss: 0.3, forMs: 1500 }, "lost"],
-    ["a spell of corruption", { kind: "network", atMs: at, corruption: 0.3, forMs: 900 }, "corrupted"],
+    ["a period of loss", { kind: "network", atMs: at, loss: 0.3, forMs: 1500 }, "lost"],
+    ["a period of corruption", { kind: "network", atMs: at, corruption: 0.3, forMs: 900 }, "corrupted"],
     ["a short pause", { kind: "pause", atMs: at, node: 3, forMs: 100 }, "waited"],
     ["a pause longer than the token timeout", { kind: "pause", atMs: at, node: 3, forMs: 2000 }, "waited"],
     [
@@ -70,36 +70,44 @@ describe("a scheduled fault happens, and the cluster keeps its promises", { time
     it(name, async () => {
       const lines: string[] = [];
       const reader = { line: (line: string) => lines.push(line) };
-      const { counts } = await keeps({ faults: [fault], reader });
+      const { counts } = await expectPasses({ faults: [fault], reader });
       expect(counts.faults).toEqual({ [fault.kind]: 1 });
       if (counted !== null) expect(counts[counted]).toBeGreaterThan(0);
       expect(lines.filter((line) => line.includes("  fault  ")).length).toBe(1);
     });
 
   it("changes the ring when it lasts longer than the token timeout, and does not when it is shorter", async () => {
-    const pause = (forMs: number) => keeps({ faults: [{ kind: "pause", atMs: at, node: 3, forMs }] });
-    expect((await pause(100)).configurations).toBe((await keeps({ faults: [] })).configurations);
+    const pause = (forMs: number) => expectPasses({ faults: [{ kind: "pause", atMs: at, node: 3, forMs }] });
+    expect((await pause(100)).configurations).toBe((await expectPasses({ faults: [] })).configurations);
     expect((await pause(2000)).configurations).toBeGreaterThan((await pause(100)).configurations);
   });
 
-  it("brings a node that stood still straight back to the others, by no ring of its own (spec totem 13.3)", async () => {
+  it("lets a paused node rejoin without forming a singleton ring (spec totem 13.3)", async () => {
     for (const seed of [1, 2, 3]) {
       const rings: string[] = [];
       const check = ({ nowMs, nodeId, kind, text }: TraceEvent) => {
         if (kind === "regular" && nodeId === 3 && nowMs > at) rings.push(text.split(": ")[1]!);
       };
-      await keeps({ seed, seconds: 14, faults: [{ kind: "pause", atMs: at, node: 3, forMs: 8000 }], check });
+      await expectPasses({
+        seed,
+        seconds: 14,
+        faults: [{ kind: "pause", atMs: at, node: 3, forMs: 8000 }],
+        check,
+      });
       expect(rings[0]).toBe("1 2 3 4 5");
     }
   });
 
-  it("lets a node that leaves go without a token timeout", async () => {
+  it("removes a leaving node without a token timeout", async () => {
     const gone: number[] = [];
     const check = ({ nowMs, nodeId, kind }: { nowMs: number; nodeId: number; kind: string }) => {
       if (kind === "regular" && nodeId === 1 && nowMs > at) gone.push(nowMs - at);
     };
-    await keeps({ faults: [{ kind: "leave", atMs: at, node: 5, forMs: 3000 }], check });
-    await keeps({ faults: [{ kind: "crash", atMs: at, node: 5, forgets: false, forMs: 3000 }], check });
+    await expectPasses({ faults: [{ kind: "leave", atMs: at, node: 5, forMs: 3000 }], check });
+    await expectPasses({
+      faults: [{ kind: "crash", atMs: at, node: 5, forgets: false, forMs: 3000 }],
+      check,
+    });
     expect(gone[0]).toBeLessThan(100);
     expect(gone.some((ms) => ms > 600 && ms < 1000)).toBe(true);
   });
@@ -108,7 +116,7 @@ describe("a scheduled fault happens, and the cluster keeps its promises", { time
     const rates = [
       "partitions",
       "cuts",
-      "spells",
+      "degradations",
       "pauses",
       "slowdowns",
       "clockChanges",
@@ -130,23 +138,23 @@ describe("a scheduled fault happens, and the cluster keeps its promises", { time
       "leave",
     ];
     for (const [i, rate] of rates.entries()) {
-      const { faults } = await keeps({ change: { [rate]: 1, load: 5 }, seconds: 6 });
+      const { faults } = await expectPasses({ change: { [rate]: 1, load: 5 }, seconds: 6 });
       expect(new Set(faults.map(({ kind }) => kind)), rate).toEqual(new Set([kinds[i]]));
     }
   });
 });
 
 describe("sequence numbers close to 2^32", { timeout: 60_000 }, () => {
-  it("pass it for messages, tokens and rings, and nothing is lost", async () => {
-    const { counts } = await keeps({ change: { wrapWithin: 200 } });
+  it("wrap for messages, tokens and rings without loss", async () => {
+    const { counts } = await expectPasses({ change: { wrapWithin: 200 } });
     expect(counts.sequenceWraps).toBeGreaterThan(0);
     expect(counts.tokenSequenceWraps).toBeGreaterThan(0);
   });
 
-  it("pass it while rings change and packets are lost", async () => {
+  it("wrap while rings change and packets are lost", async () => {
     let rings = 0;
     for (let seed = 1; seed <= 3; seed++) {
-      const { counts } = await keeps({
+      const { counts } = await expectPasses({
         seed,
         change: { wrapWithin: 60, loss: 0.03, partitions: 0.8, crashes: 0.3 },
       });
@@ -158,8 +166,8 @@ describe("sequence numbers close to 2^32", { timeout: 60_000 }, () => {
 });
 
 describe("processes", { timeout: 60_000 }, () => {
-  it("come, leave and die in many groups", async () => {
-    const { counts } = await keeps({ change: { churn: 0.6, groups: 30, processes: 8 } });
+  it("join, leave and die in many groups", async () => {
+    const { counts } = await expectPasses({ change: { churn: 0.6, groups: 30, processes: 8 } });
     expect(counts.joins).toBeGreaterThan(50);
     expect(counts.leaves).toBeGreaterThan(10);
     expect(counts.deaths).toBeGreaterThan(10);
@@ -167,7 +175,7 @@ describe("processes", { timeout: 60_000 }, () => {
 
   it("multicast from 1 B to 1 MiB, as much as the ring takes", async () => {
     const sizes: number[] = [];
-    const { counts } = await keeps({
+    const { counts } = await expectPasses({
       change: { load: 150, burst: 40, messageBytes: 1_048_576 },
       seconds: 4,
       check: ({ kind, text }) => {

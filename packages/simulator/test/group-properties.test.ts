@@ -2,7 +2,7 @@ import type { CpgChange } from "@corosync/cpg";
 import { describe, expect, it } from "vitest";
 import { GroupChecker, GroupLog } from "../src/checkers/group-checker.ts";
 import type { RingChecks } from "../src/checkers/ring-checks.ts";
-import { broken, HandMadeTrace, rejects, ring } from "./hand-made-trace.ts";
+import { HandMadeTrace, rejects, ring, violated } from "./hand-made-trace.ts";
 
 const process = (name: string) => {
   const [nodeId, pid] = name.split("/").map(Number);
@@ -47,7 +47,7 @@ function configuration(log: GroupLog, sequence: number, members: readonly number
 }
 
 describe("what processes of a group see (spec services-cpg-sam 8)", () => {
-  it("the same messages and changes on the same way are accepted", () => {
+  it("the same messages and changes across the same rings are accepted", () => {
     const { trace, incarnations, a, b } = group();
     const accepted = () => {
       for (const log of [a, b]) {
@@ -58,7 +58,7 @@ describe("what processes of a group see (spec services-cpg-sam 8)", () => {
       trace.step(incarnations, ring(8), [1, 2]);
       for (const log of [a, b]) configuration(log, 8);
     };
-    expect(broken(accepted)).toBeNull();
+    expect(violated(accepted)).toBeNull();
   });
 
   it("8.1, 8.4: identical order, and nothing lost between processes that stay together", () => {
@@ -78,7 +78,7 @@ describe("what processes of a group see (spec services-cpg-sam 8)", () => {
     }
   });
 
-  it("8.2: nodes that went other ways may differ", () => {
+  it("8.2: nodes that passed through different rings may differ", () => {
     const { trace, incarnations, a, b } = group();
     a.message("1/10", 0);
     trace.step([incarnations[0]!], ring(8), [1]);
@@ -86,10 +86,10 @@ describe("what processes of a group see (spec services-cpg-sam 8)", () => {
     configuration(a, 8, [1]);
     for (const checks of incarnations) checks.committed(ring(12));
     for (const checks of incarnations) trace.install(checks, ring(12), [1, 2], [checks.incarnation.nodeId]);
-    expect(broken(() => configuration(b, 12))).toBeNull();
+    expect(violated(() => configuration(b, 12))).toBeNull();
   });
 
-  it("8.2: no process is seen on a node that is not there", () => {
+  it("8.2: no member is on a node outside the ring", () => {
     const { trace, incarnations, a } = group();
     trace.step([incarnations[0]!], ring(8), [1]);
     rejects("CPG", () => configuration(a, 8, [1]));
@@ -113,12 +113,12 @@ describe("what processes of a group see (spec services-cpg-sam 8)", () => {
     rejects("CPG", () => membership(left.a, ["1/10"], ["2/20"], [], { left: "procDown" }));
     const died = group();
     died.checker.processEnded("2/20", "procDown");
-    expect(broken(() => membership(died.a, ["1/10"], ["2/20"], [], { left: "procDown" }))).toBeNull();
-    expect(broken(() => membership(group().a, ["1/10"], ["2/20"], []))).toBeNull();
+    expect(violated(() => membership(died.a, ["1/10"], ["2/20"], [], { left: "procDown" }))).toBeNull();
+    expect(violated(() => membership(group().a, ["1/10"], ["2/20"], []))).toBeNull();
     rejects("CPG", () => membership(group().a, ["1/10", "1/11", "2/20"], [], ["1/11"], { joined: "leave" }));
   });
 
-  it("8.5: who left by itself does not come back", () => {
+  it("8.5: a process that left does not come back", () => {
     const { checker, a } = group();
     checker.processEnded("2/20", "procDown");
     membership(a, ["1/10"], ["2/20"], [], { left: "procDown" });
@@ -129,7 +129,7 @@ describe("what processes of a group see (spec services-cpg-sam 8)", () => {
     rejects("CPG", () => group().a.message("3/30", 0));
   });
 
-  it("M7, M9: each sender's in its order, and all of one's own", () => {
+  it("M7, M9: each sender's messages arrive in order, and a process gets all of its own", () => {
     const { a, b } = group();
     a.message("2/20", 1);
     rejects("M9", () => a.message("2/20", 1));

@@ -2,8 +2,8 @@ import { ByteSpan } from "@corosync/codec";
 import type { RingId } from "@corosync/totem";
 import { expect } from "vitest";
 import { ClusterRingChecks, type RingChecks } from "../src/checkers/ring-checks.ts";
-import { TRAILER_BYTES, writeTrailer } from "../src/checkers/ring-message.ts";
 import { Violation } from "../src/checkers/violation.ts";
+import { TRAILER_BYTES, writeTrailer } from "../src/checkers/wire-format.ts";
 import { hashView } from "../src/runtime/byte-hash.ts";
 
 const CONTENT_BYTES = 4;
@@ -11,7 +11,7 @@ const CONTENT_BYTES = 4;
 export const ring = (sequence: number, representative = 1): RingId => ({ representative, sequence });
 
 /** The property that `work` breaks; null when it breaks none. */
-export function broken(work: () => void): string | null {
+export function violated(work: () => void): string | null {
   try {
     work();
   } catch (error) {
@@ -22,7 +22,7 @@ export function broken(work: () => void): string | null {
 }
 
 export function rejects(property: string, work: () => void): void {
-  expect(broken(work)).toBe(property);
+  expect(violated(work)).toBe(property);
 }
 
 /** A trace of a few nodes, written by hand, event by event. */

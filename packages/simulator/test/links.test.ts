@@ -1,7 +1,6 @@
 import { describe, expect, it } from "vitest";
-import type { Fault, TraceEvent } from "../src/index.ts";
-import { PROFILES } from "../src/index.ts";
-import { holds, keeps } from "./run-cluster.ts";
+import { type Fault, PROFILES, type TraceEvent } from "../src/index.ts";
+import { expectPasses, expectSeedPasses } from "./run-cluster.ts";
 
 const ALL = [1, 2, 3];
 /** A profile with two knet links and only the faults that a test adds. */
@@ -15,7 +14,7 @@ async function ringStays(fault: Fault, seed = 1): Promise<readonly number[]> {
     if (kind === "regular" && text.endsWith(": 1 2 3")) rings.add(text);
     if (kind === "deliver") deliveries.push(nowMs);
   };
-  await keeps({ nodeCount: 3, seed, change: LINKS, faults: [fault], seconds: 14, check });
+  await expectPasses({ nodeCount: 3, seed, change: LINKS, faults: [fault], seconds: 14, check });
   expect([...rings]).toHaveLength(1);
   return deliveries;
 }
@@ -27,12 +26,12 @@ function longestGap(deliveries: readonly number[], fromMs: number, toMs: number)
 }
 
 describe("a ring over two links of knet", { timeout: 120_000 }, () => {
-  it.each([600, 1500, 4000, 9000])("stays when one of them is cut after %d ms", async (atMs) => {
+  it.each([600, 1500, 4000, 9000])("survives when one is cut after %d ms", async (atMs) => {
     for (const link of [0, 1])
       await ringStays({ kind: "link", atMs, link, nodes: ALL, loss: 1, forMs: 4000 }, atMs);
   });
 
-  it("goes on within 2 s on a path that begins to drop what is long", async () => {
+  it("recovers within 2 s when the path MTU shrinks", async () => {
     const atMs = 5000;
     const deliveries = await ringStays({
       kind: "link",
@@ -45,8 +44,8 @@ describe("a ring over two links of knet", { timeout: 120_000 }, () => {
     expect(longestGap(deliveries, atMs, 13_000)).toBeLessThan(2000);
   });
 
-  it("keeps every promise while one link after the other is in trouble, and in chaos", async () => {
-    for (let seed = 1; seed <= 3; seed++) await holds(seed, "links", 12, 2 + seed);
-    for (let seed = 1; seed <= 3; seed++) await holds(seed, "knet", 8, 2 + seed);
+  it("passes all checks while the links fail in turn, and under chaos", async () => {
+    for (let seed = 1; seed <= 3; seed++) await expectSeedPasses(seed, "links", 12, 2 + seed);
+    for (let seed = 1; seed <= 3; seed++) await expectSeedPasses(seed, "knet", 8, 2 + seed);
   });
 });

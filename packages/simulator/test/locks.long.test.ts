@@ -32,7 +32,7 @@ describe("locks in the simulator", { timeout: 120_000 }, () => {
     expect(losses).toBeGreaterThan(10);
   });
 
-  it("keep that under seeds that nobody tried before", async () => {
+  it("pass all checks with fresh random seeds", async () => {
     const first = Date.now() >>> 0;
     for (let i = 0; i < 6; i++) {
       const seed = (first + i) >>> 0;
@@ -41,7 +41,7 @@ describe("locks in the simulator", { timeout: 120_000 }, () => {
     }
   });
 
-  it("have tokens of their own on both sides of a two_node cluster, and one holder when these meet", async () => {
+  it("have distinct tokens on both sides of a two_node cluster, and one holder after the merge", async () => {
     const quorum: QuorumSettings = { ...PLAIN_QUORUM, switches: new Set(["two_node"]) };
     let losses = 0;
     for (let seed = 1; seed <= 8; seed++) {
@@ -61,7 +61,7 @@ describe("locks in the simulator", { timeout: 120_000 }, () => {
     expect(losses).toBeGreaterThan(5);
   });
 
-  it("are granted without end where nothing goes wrong", async () => {
+  it("are granted continuously when there are no faults", async () => {
     const { result, checker } = await run(1, 5, PROFILES.calm, 8);
     expect(result.violation).toBeNull();
     expect(checker.losses).toBe(0);

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { MessageOrder } from "../src/checkers/message-order.ts";
-import { broken, HandMadeTrace, mcast, rejects, ring } from "./hand-made-trace.ts";
+import { HandMadeTrace, mcast, rejects, ring, violated } from "./hand-made-trace.ts";
 
 /** Puts nodes 1 and 2 in ring 1.4, where node 1 sends `count` messages. */
 function pair(count: number) {
@@ -11,7 +11,7 @@ function pair(count: number) {
 }
 
 describe("messages (spec totem 19)", () => {
-  it("what both deliver in the order of the ring, before and after a change, is accepted", () => {
+  it("deliveries in ring order, before and after a change, are accepted", () => {
     const { trace, first, second, messages } = pair(3);
     const accepted = () => {
       for (const checks of [first, second]) {
@@ -25,10 +25,10 @@ describe("messages (spec totem 19)", () => {
       for (const checks of [first, second]) trace.deliver(checks, last);
       for (const checks of [first, second]) checks.atRest();
     };
-    expect(broken(accepted)).toBeNull();
+    expect(violated(accepted)).toBeNull();
   });
 
-  it("M1: what is delivered was sent, as it is; what leaves was multicast, once", () => {
+  it("M1: only multicast messages are sent and delivered, unchanged and once", () => {
     const { trace, first, second, messages } = pair(1);
     const damaged = messages[0]!.slice();
     damaged[0]! ^= 1;
@@ -36,10 +36,10 @@ describe("messages (spec totem 19)", () => {
     rejects("M1", () => trace.packet(first, [messages[0]!]));
     rejects("M1", () => trace.packet(second, [trace.multicast(first)]));
     rejects("M1", () => first.complained("node 2", "totempg: lengths do not add up"));
-    expect(broken(() => first.complained("node 2", "length 3"))).toBeNull();
+    expect(violated(() => first.complained("node 2", "length 3"))).toBeNull();
   });
 
-  it("M1, M3: once, and in its ring", () => {
+  it("M1, M3: a message is delivered once, and in its ring", () => {
     const { trace, first, second, messages } = pair(2);
     for (const checks of [first, second]) trace.deliver(checks, messages[0]!);
     trace.deliver(second, messages[1]!);
@@ -49,7 +49,7 @@ describe("messages (spec totem 19)", () => {
     rejects("M3", () => trace.deliver(second, messages[1]!));
   });
 
-  it("M3: its sender is a member", () => {
+  it("M3: the sender is a member", () => {
     const trace = new HandMadeTrace();
     const [first] = trace.start([1], ring(4));
     const [second] = trace.start([2], ring(4, 2));
@@ -57,13 +57,13 @@ describe("messages (spec totem 19)", () => {
     rejects("M3", () => trace.deliver(first!, message));
   });
 
-  it("M2, M4: in one order, and without a hole", () => {
+  it("M2, M4: messages are delivered in one order, without gaps", () => {
     const { trace, second, messages } = pair(3);
     trace.deliver(second, messages[0]!);
     rejects("M4", () => trace.deliver(second, messages[2]!));
   });
 
-  it("M5: who goes together delivered the same, before and after the transitional configuration", () => {
+  it("M5: nodes that change rings together deliver the same messages", () => {
     for (const missing of ["before", "after"] as const) {
       const { trace, first, second, messages } = pair(2);
       trace.deliver(first, messages[0]!);
@@ -78,7 +78,7 @@ describe("messages (spec totem 19)", () => {
     }
   });
 
-  it("M6: after the transitional configuration only messages of those who are in it", () => {
+  it("M6: after a transitional configuration, only its members' messages are delivered", () => {
     const { trace, second, messages } = pair(1);
     second.committed(ring(8, 2));
     rejects("M6", () =>
@@ -86,20 +86,20 @@ describe("messages (spec totem 19)", () => {
     );
   });
 
-  it("M7: what was multicast leaves, and comes back", () => {
+  it("M7: a node sends and delivers its own messages", () => {
     const { trace, first } = pair(0);
     trace.multicast(first);
     rejects("M7", () => first.atRest());
   });
 
-  it("M8: in a ring that stays, everything reaches everybody", () => {
+  it("M8: in a stable ring, all members deliver all messages", () => {
     const { trace, first, second, messages } = pair(1);
     trace.deliver(first, messages[0]!);
-    expect(broken(() => first.atRest())).toBeNull();
+    expect(violated(() => first.atRest())).toBeNull();
     rejects("M8", () => second.atRest());
   });
 
-  it("M9: messages of a sender leave in their order, those of each queue", () => {
+  it("M9: each queue of a sender is sent in FIFO order", () => {
     const { trace, first } = pair(0);
     const [one, two] = [trace.multicast(first), trace.multicast(first)];
     rejects("M9", () => trace.packet(first, [two, one]));
@@ -108,10 +108,10 @@ describe("messages (spec totem 19)", () => {
     queues.first.incarnation.synchronizing = true;
     const urgent = queues.trace.multicast(queues.first);
     queues.first.incarnation.synchronizing = false;
-    expect(broken(() => queues.trace.packet(queues.first, [urgent, normal]))).toBeNull();
+    expect(violated(() => queues.trace.packet(queues.first, [urgent, normal]))).toBeNull();
   });
 
-  it("M10: nothing comes before what its sender had delivered", () => {
+  it("M10: no message precedes one that its sender had delivered", () => {
     const { trace, first, second, messages } = pair(1);
     const old = first.incarnation.ring!;
     for (const checks of [first, second]) trace.deliver(checks, messages[0]!);
@@ -127,7 +127,7 @@ describe("messages (spec totem 19)", () => {
   });
 });
 
-describe("a message that configuration changes cut", () => {
+describe("a message whose fragments span configuration changes", () => {
   /** Nodes 1 and 4 in ring 47, where node 4 sends the head of a message. */
   function cut() {
     const trace = new HandMadeTrace();
@@ -137,7 +137,7 @@ describe("a message that configuration changes cut", () => {
     return { trace, first: first!, fourth: fourth!, message };
   }
 
-  it("is left out by a node that took another way since its beginning, however long ago they met again", () => {
+  it("is skipped by a node that has been in another ring since its first fragment", () => {
     const { trace, first, fourth, message } = cut();
     for (const checks of [first, fourth]) checks.committed(ring(51));
     trace.install(first, ring(51), [1, 4], [1, 4]); // node 4 gives this ring up
@@ -152,20 +152,20 @@ describe("a message that configuration changes cut", () => {
       for (const checks of [first, fourth]) trace.deliver(checks, next);
       trace.step([first, fourth], ring(63), [1, 4]);
     };
-    expect(broken(accepted)).toBeNull();
+    expect(violated(accepted)).toBeNull();
   });
 
-  it("is delivered by all who went the same way", () => {
+  it("is delivered by all nodes that stayed with its sender", () => {
     const { trace, first, fourth, message } = cut();
     trace.step([first, fourth], ring(51), [1, 4]);
     trace.packet(fourth, [message.subarray(9)], 0, 1);
     const next = trace.send(fourth);
     rejects("M4", () => trace.deliver(first, next));
-    expect(broken(() => trace.deliver(fourth, message))).toBeNull();
-    expect(broken(() => trace.deliver(fourth, next))).toBeNull();
+    expect(violated(() => trace.deliver(fourth, message))).toBeNull();
+    expect(violated(() => trace.deliver(fourth, next))).toBeNull();
   });
 
-  it("goes on where it stopped", () => {
+  it("continues with the next fragment", () => {
     const { trace, fourth, message } = cut();
     rejects("M1", () => trace.packet(fourth, [message.subarray(9)], 0, 2));
   });

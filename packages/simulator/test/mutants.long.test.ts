@@ -2,9 +2,9 @@ import { spawnSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { expect, it } from "vitest";
 
-const planted = fileURLToPath(new URL("../mutants/main.mjs", import.meta.url));
-/** One fault each in the ring, votequorum, replicas and knet. */
-const FAULTS = [
+const program = fileURLToPath(new URL("../mutants/main.mjs", import.meta.url));
+/** One mutant each in the ring, votequorum, replicas and knet. */
+const MUTANTS = [
   "delivered across a hole",
   "majority off by one",
   "replica: half is a majority",
@@ -12,10 +12,10 @@ const FAULTS = [
 ];
 
 /** The whole list takes a quarter of an hour: `npm run simulate:mutants`. */
-it("finds a planted fault of each kind within its budget", { timeout: 300_000 }, () => {
-  const { status, stdout, stderr } = spawnSync(process.execPath, [planted, "--only", FAULTS.join()], {
+it("kills a mutant of each kind within its budget", { timeout: 300_000 }, () => {
+  const { status, stdout, stderr } = spawnSync(process.execPath, [program, "--only", MUTANTS.join()], {
     encoding: "utf8",
   });
   expect(status, `${stdout}${stderr}`).toBe(0);
-  expect(stdout).toMatch(/^4 of 4 planted faults found/m);
+  expect(stdout).toMatch(/^4 of 4 mutants killed/m);
 });

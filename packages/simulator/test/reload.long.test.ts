@@ -1,16 +1,16 @@
 import { describe, expect, it } from "vitest";
 import { PROFILES, runSimulation, type TraceEvent } from "../src/index.ts";
 import { PLAIN_QUORUM } from "../src/node/quorum-settings.ts";
-import { holds } from "./run-cluster.ts";
+import { expectSeedPasses } from "./run-cluster.ts";
 
 const seconds = (count: number) => count * 1000;
 
 describe("configurations that change", { timeout: 120_000 }, () => {
-  it("are applied whole or not at all, while nodes part, die and come back", async () => {
+  it("are applied atomically under partitions, crashes and restarts", async () => {
     let reloads = 0;
     let refused = 0;
     for (let seed = 1; seed <= 12; seed++) {
-      const { counts } = await holds(seed, "reload", 12, 2 + (seed % 4));
+      const { counts } = await expectSeedPasses(seed, "reload", 12, 2 + (seed % 4));
       reloads += counts.reloads;
       refused += counts.refusedReloads;
     }
@@ -18,12 +18,12 @@ describe("configurations that change", { timeout: 120_000 }, () => {
     expect(refused).toBeGreaterThan(20);
   });
 
-  it("keep that under seeds that nobody tried before", async () => {
+  it("pass all checks with fresh random seeds", async () => {
     const first = Date.now() >>> 0;
-    for (let i = 0; i < 6; i++) await holds((first + i) >>> 0, "reload", 12, 2 + (i % 4));
+    for (let i = 0; i < 6; i++) await expectSeedPasses((first + i) >>> 0, "reload", 12, 2 + (i % 4));
   });
 
-  it("give the state by a reload that a start of the whole cluster gives", async () => {
+  it("give the same state after a reload as after a restart of the cluster", async () => {
     const profile = { ...PROFILES.calm, load: 0, tokenTimeoutMs: 300, reloads: 3 };
     for (let seed = 100; seed < 130; seed++) {
       const nodeCount = 1 + (seed % 5);
@@ -32,7 +32,7 @@ describe("configurations that change", { timeout: 120_000 }, () => {
     }
   });
 
-  it("take a node off the list, and on it again: the others go on without it, and with it", async () => {
+  it("can remove a node from the nodelist and add it again", async () => {
     const nodeCount = 4;
     for (let seed = 1; seed <= 4; seed++) {
       /** How many nodes each file names. */
@@ -54,7 +54,7 @@ describe("configurations that change", { timeout: 120_000 }, () => {
     }
   });
 
-  it("leave too many expected votes in C, which the check finds", async () => {
+  it("leave too many expected votes in C, which the checker detects", async () => {
     const profile = { ...PROFILES.calm, load: 0, tokenTimeoutMs: 300, reloads: 3, cNodes: 4 };
     const found: string[] = [];
     const quorum = PLAIN_QUORUM;
@@ -68,7 +68,7 @@ describe("configurations that change", { timeout: 120_000 }, () => {
   });
 
   it("give the same run for the same seed", async () => {
-    const hashes = [await holds(7, "reload", 8, 4), await holds(7, "reload", 8, 4)];
+    const hashes = [await expectSeedPasses(7, "reload", 8, 4), await expectSeedPasses(7, "reload", 8, 4)];
     expect(hashes[0]!.traceHash).toBe(hashes[1]!.traceHash);
   });
 });

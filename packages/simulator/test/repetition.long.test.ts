@@ -22,7 +22,7 @@ function simulate(...args: string[]): string {
 const hashIn = (output: string): string => /trace ([0-9a-f]{8})/.exec(output)![1]!;
 
 describe("the same seed", { timeout: 120_000 }, () => {
-  it("gives the same trace, and another seed or profile another", async () => {
+  it("gives the same trace, unlike a different seed or profile", async () => {
     const first = await run(7, "chaos", 6);
     expect((await run(7, "chaos", 6)).traceHash).toBe(first.traceHash);
     expect((await run(8, "chaos", 6)).traceHash).not.toBe(first.traceHash);
@@ -30,7 +30,7 @@ describe("the same seed", { timeout: 120_000 }, () => {
     expect(first.deliveries).toBeGreaterThan(1000);
   });
 
-  it("gives the same trace whether somebody reads it or not", async () => {
+  it("gives the same trace with and without a reader", async () => {
     const lines: string[] = [];
     const silent = await run(9, "wrap", 4);
     const told = await run(9, "wrap", 4, { line: (line) => lines.push(line) });

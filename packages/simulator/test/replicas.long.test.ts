@@ -45,15 +45,12 @@ describe("replicas in the simulator", { timeout: 300_000 }, () => {
     }
   });
 
-  it.each(["replicas", "disks"] as const)(
-    "are so under seeds of %s that nobody tried before",
-    async (name) => {
-      const first = Date.now() >>> 0;
-      for (let i = 0; i < 6; i++) {
-        const seed = (first + i) >>> 0;
-        const { result } = await run(seed, 3 + (i % 4), name, 20);
-        expect(result.violation, `seed ${seed}, ${3 + (i % 4)} nodes`).toBeNull();
-      }
-    },
-  );
+  it.each(["replicas", "disks"] as const)("pass all checks with fresh random seeds of %s", async (name) => {
+    const first = Date.now() >>> 0;
+    for (let i = 0; i < 6; i++) {
+      const seed = (first + i) >>> 0;
+      const { result } = await run(seed, 3 + (i % 4), name, 20);
+      expect(result.violation, `seed ${seed}, ${3 + (i % 4)} nodes`).toBeNull();
+    }
+  });
 });

@@ -9,8 +9,8 @@ import {
   type SimulationResult,
 } from "../src/index.ts";
 
-/** A cluster with a fast token, a lively load and nothing wrong, for faults one at a time. */
-export const LIVELY: Profile = { ...PROFILES.calm, load: 40, burst: 10, tokenTimeoutMs: 300 };
+/** A cluster with a fast token, a high load and nothing wrong, for faults one at a time. */
+export const BUSY: Profile = { ...PROFILES.calm, load: 40, burst: 10, tokenTimeoutMs: 300 };
 
 export interface ClusterRun extends Partial<SimulationOptions> {
   readonly change?: Partial<Profile>;
@@ -18,13 +18,17 @@ export interface ClusterRun extends Partial<SimulationOptions> {
   readonly faults?: readonly Fault[];
 }
 
-/** Runs a cluster that must keep every promise. */
-export async function keeps({ change = {}, seconds = 8, ...options }: ClusterRun): Promise<SimulationResult> {
+/** Runs a cluster that must pass all checks. */
+export async function expectPasses({
+  change = {},
+  seconds = 8,
+  ...options
+}: ClusterRun): Promise<SimulationResult> {
   const result = await runSimulation({
     seed: 1,
     nodeCount: 5,
     durationMs: seconds * 1000,
-    profile: { ...LIVELY, ...change },
+    profile: { ...BUSY, ...change },
     ...options,
   });
   expect(result.violation).toBeNull();
@@ -32,7 +36,7 @@ export async function keeps({ change = {}, seconds = 8, ...options }: ClusterRun
 }
 
 /** Runs a seed of a profile; names the command that replays it when it fails. */
-export async function holds(
+export async function expectSeedPasses(
   seed: number,
   profile: ProfileName,
   seconds: number,

@@ -47,7 +47,7 @@ it("all services of the daemon run on the nodes, and do their work in virtual ti
         // More messages may have been under way when the load ended.
         expect(received).toBeGreaterThanOrEqual(BigInt(LOAD));
       }
-      // The watchdog service looks every 6 seconds.
+      // The watchdog service polls every 6 seconds.
       await pass(12_000);
     },
   };

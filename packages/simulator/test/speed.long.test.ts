@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { PROFILES, runSimulation } from "../src/index.ts";
-import { holds } from "./run-cluster.ts";
+import { expectSeedPasses } from "./run-cluster.ts";
 
 /** Returns the CPU time in seconds of a purely CPU-bound loop, which is about half a second. */
 function calibration(): number {
@@ -16,9 +16,9 @@ function calibration(): number {
 }
 
 describe("speed", { timeout: 240_000 }, () => {
-  it("has little to do: a ring holds its token when nothing is sent", async () => {
+  it("needs few events when idle, because the ring holds its token", async () => {
     const perSecond = async (profile: "idle" | "calm", seconds: number) => {
-      const { counts, virtualMs, events } = await holds(1, profile, seconds);
+      const { counts, virtualMs, events } = await expectSeedPasses(1, profile, seconds);
       return [counts.packets / (virtualMs / 1000), events / (virtualMs / 1000)] as const;
     };
     const [idlePackets, idleEvents] = await perSecond("idle", 600);
@@ -41,8 +41,8 @@ describe("speed", { timeout: 240_000 }, () => {
     expect((seconds / loop) * (3_600_000 / virtualMs)).toBeLessThan(40);
   });
 
-  it("manages 64 nodes", async () => {
-    const { counts, deliveries } = await holds(1, "calm", 12, 64);
+  it("simulates 64 nodes", async () => {
+    const { counts, deliveries } = await expectSeedPasses(1, "calm", 12, 64);
     expect(deliveries).toBeGreaterThan(10_000);
     expect(counts.messages).toBeGreaterThan(50);
     expect(process.memoryUsage().rss).toBeLessThan(2 ** 30);

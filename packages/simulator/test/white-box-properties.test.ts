@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import type { RingState } from "../src/checkers/incarnation.ts";
 import type { RingChecks } from "../src/checkers/ring-checks.ts";
-import { broken, HandMadeTrace, mcast, rejects, ring, token } from "./hand-made-trace.ts";
+import { HandMadeTrace, mcast, rejects, ring, token, violated } from "./hand-made-trace.ts";
 
 const SIZES = {
   regularSlots: 256,
@@ -46,8 +46,8 @@ function three() {
   return { trace, first, second, third };
 }
 
-describe("the ring from inside (spec totem 19, white box)", () => {
-  it("W1: a sequence names one packet, in the ring of its sender, and none is left out", () => {
+describe("the ring's internal state (spec totem 19, white box)", () => {
+  it("W1: each sequence number belongs to one packet of the sender's ring, and none is skipped", () => {
     const { trace, first, second } = three();
     trace.send(first);
     rejects("W1", () => trace.packet(second, [trace.multicast(second)], 0, 0, 1));
@@ -55,15 +55,15 @@ describe("the ring from inside (spec totem 19, white box)", () => {
     rejects("W1", () => second.mcastSent(mcast(2, "1.8", 2, 10)));
     rejects("W1", () => second.mcastSent(mcast(3, "1.4", 2, 10)));
     const again = trace.packet(second, [trace.multicast(second)], 0, 0, 2);
-    expect(broken(() => first.mcastSent(again))).toBeNull();
+    expect(violated(() => first.mcastSent(again))).toBeNull();
     rejects("W1", () => second.tokenSent(3, token("1.4", { tokenSeq: 1, seq: 1, fcc: 1 })));
   });
 
-  it("W2: the token goes round, each has one sender and one content", () => {
+  it("W2: the token follows the ring, and each has one sender and one content", () => {
     const { first, second } = three();
     const next = token("1.4", { tokenSeq: 1 });
-    expect(broken(() => second.tokenSent(3, next))).toBeNull();
-    expect(broken(() => second.tokenSent(3, next))).toBeNull();
+    expect(violated(() => second.tokenSent(3, next))).toBeNull();
+    expect(violated(() => second.tokenSent(3, next))).toBeNull();
     rejects("W2", () => second.tokenSent(3, token("1.4", { tokenSeq: 1, backlog: 7 })));
     rejects("W2", () => first.tokenSent(2, token("1.4", { tokenSeq: 2 })));
     rejects("W2", () => three().second.tokenSent(1, next));
@@ -72,7 +72,7 @@ describe("the ring from inside (spec totem 19, white box)", () => {
     rejects("W2", () => three().second.tokenSent(3, token("1.8", { tokenSeq: 1 })));
   });
 
-  it("W3: only who has less lowers the aru, and only who lowered it raises it", () => {
+  it("W3: only a node that lacks packets lowers aru, and only that node raises it", () => {
     const lowered = () => {
       const { trace, first, second, third } = three();
       for (let i = 0; i < 5; i++) trace.send(second);
@@ -82,8 +82,8 @@ describe("the ring from inside (spec totem 19, white box)", () => {
     };
     const passes = (aru: number, aruAddr: number) => () =>
       lowered().tokenSent(2, token("1.4", { tokenSeq: 3, seq: 5, fcc: 5, aru, aruAddr }));
-    expect(broken(passes(3, 3))).toBeNull();
-    expect(broken(passes(2, 1))).toBeNull();
+    expect(violated(passes(3, 3))).toBeNull();
+    expect(violated(passes(2, 1))).toBeNull();
     rejects("W3", passes(3, 1));
     rejects("W3", passes(5, 0));
     rejects("W3", passes(4, 3));
@@ -94,7 +94,7 @@ describe("the ring from inside (spec totem 19, white box)", () => {
     first.incarnation.ringState = inside({ aru: 5 });
     third.incarnation.ringState = inside({ aru: 4 });
     second.incarnation.ringState = inside({ aru: 5, freedTo: 4 });
-    expect(broken(() => second.tokenSent(3, token("1.4", { tokenSeq: 1 })))).toBeNull();
+    expect(violated(() => second.tokenSent(3, token("1.4", { tokenSeq: 1 })))).toBeNull();
     third.incarnation.ringState = inside({ aru: 5, freedTo: 6 });
     rejects("W3", () => third.tokenSent(1, token("1.4", { tokenSeq: 2 })));
   });
@@ -111,7 +111,7 @@ describe("the ring from inside (spec totem 19, white box)", () => {
     rejects("W4", () => third.third.tokenSent(1, token("1.4", { tokenSeq: 2, backlog: 2 })));
   });
 
-  it("W5: who enters a ring together holds the same packets of the old one", () => {
+  it("W5: nodes that enter a ring together hold the same packets of the old one", () => {
     for (const [seqs, property] of [
       [[7, 9], null],
       [[7], "W5"],
@@ -121,7 +121,7 @@ describe("the ring from inside (spec totem 19, white box)", () => {
       second.incarnation.ringState = inside({ undelivered: [...seqs] });
       for (const checks of [first, second]) checks.committed(ring(8));
       trace.install(first, ring(8), [1, 2], [1, 2]);
-      expect(broken(() => trace.install(second, ring(8), [1, 2], [1, 2]))).toBe(property);
+      expect(violated(() => trace.install(second, ring(8), [1, 2], [1, 2]))).toBe(property);
     }
   });
 
@@ -138,7 +138,7 @@ describe("the ring from inside (spec totem 19, white box)", () => {
     rejects("W6", () => second.received());
   });
 
-  it("L4: where only packets suffer, a token that was lost often enough ends a ring, and nothing else", () => {
+  it("L4: with only packet faults, a ring ends only after repeated token loss", () => {
     for (const [copies, property] of [
       [4, null],
       [2, "L4"],
@@ -146,7 +146,7 @@ describe("the ring from inside (spec totem 19, white box)", () => {
       const { trace, first } = three();
       trace.cluster.tokenCopiesMin = 4;
       for (let i = 1; i < copies; i++) first.tokenSent(2, token("1.4", { tokenSeq: 0 }));
-      expect(broken(() => trace.step([first], ring(8), [1], [1]))).toBe(property);
+      expect(violated(() => trace.step([first], ring(8), [1], [1]))).toBe(property);
     }
   });
 
@@ -165,7 +165,7 @@ describe("the ring from inside (spec totem 19, white box)", () => {
     }
     const { first } = three();
     first.incarnation.ringState = inside({});
-    expect(broken(() => first.atRest())).toBeNull();
+    expect(violated(() => first.atRest())).toBeNull();
     first.incarnation.ringState = inside({ sizes: { normalQueueBytes: 1 } });
     rejects("L1", () => first.atRest());
   });

@@ -1,4 +1,4 @@
-import { leaveOut } from "@corosync/simulator/leave-out";
+import { minimize } from "@corosync/simulator/minimize";
 
 /**
  * Shrinks a file by removing lines for as long as it still shows the fault.
@@ -13,5 +13,5 @@ export async function shrunk(
     .toString("latin1")
     .split(/(?<=\n)/);
   const joined = (some: readonly string[]) => new Uint8Array(Buffer.from(some.join(""), "latin1"));
-  return joined(await leaveOut(lines, (some) => fails(joined(some))));
+  return joined(await minimize(lines, (some) => fails(joined(some))));
 }

@@ -34,14 +34,17 @@ export class ConfigurationChecker {
 
   transitional(change: ConfigurationChange): void {
     const { members, left, joined, ringId } = change;
-    if (this.#transitional !== null) this.#broken("C1", "two transitional configurations in a row");
+    if (this.#transitional !== null) this.#fail("C1", "two transitional configurations in a row");
     if (ringId.sequence <= this.#sequence)
-      this.#broken("C4", `ring ${ringId.sequence} after ${this.#sequence}`);
+      this.#fail("C4", `ring sequence ${ringId.sequence} does not exceed ${this.#sequence}`);
     this.#sequence = ringId.sequence;
     if (members.some((id) => !this.#members.includes(id)))
-      this.#broken("C2", `transitional ${members} not within ${this.#members}`);
+      this.#fail("C2", `transitional ${members} is not a subset of ${this.#members}`);
     if (members.includes(this.incarnation.nodeId) === this.#first)
-      this.#broken("C2", `transitional ${members} ${this.#first ? "of a start" : "without the node itself"}`);
+      this.#fail(
+        "C2",
+        `transitional ${members} ${this.#first ? "is not empty after a start" : "lacks the node itself"}`,
+      );
     this.#ascending(members);
     this.#same("left", left, without(this.#members, members));
     this.#same("joined", joined, []);
@@ -56,24 +59,23 @@ export class ConfigurationChecker {
     const before = this.#transitional;
     if (before === null || `${before.ringId.representative}.${before.ringId.sequence}` !== name)
       throw this.#violation("C1", `regular configuration ${name} without its transitional`);
-    if (!members.includes(this.incarnation.nodeId))
-      this.#broken("C2", `ring ${members} without the node itself`);
+    if (!members.includes(this.incarnation.nodeId)) this.#fail("C2", `ring ${members} lacks the node itself`);
     this.#ascending(members);
     if (before.members.some((id) => !members.includes(id)))
-      this.#broken("C2", `transitional ${before.members} not within ring ${members}`);
+      this.#fail("C2", `transitional ${before.members} is not a subset of ring ${members}`);
     this.#same("joined", joined, without(members, before.members));
     this.#same("left", left, []);
     if (members[0] !== ringId.representative)
-      this.#broken("C3", `representative ${ringId.representative} of ${members}`);
+      this.#fail("C3", `representative ${ringId.representative} is not the lowest of ${members}`);
     if (ring === null || ring.ringName !== name)
       throw this.#violation("C6", `ring ${name} installed, COMMIT was entered for ${ring?.name}`);
     ring.members ??= members;
     if (!ring.ambiguous) {
       if (ring.members.join() !== members.join())
-        this.#broken("C3", `ring ${name} is ${members} here and ${ring.members} elsewhere`);
+        this.#fail("C3", `ring ${name} is ${members} here and ${ring.members} elsewhere`);
       const entered = new Set([...ring.committed].map(({ nodeId }) => nodeId));
       const missing = members.filter((id) => !entered.has(id));
-      if (missing.length > 0) this.#broken("C6", `ring ${name} installed, ${missing} did not enter COMMIT`);
+      if (missing.length > 0) this.#fail("C6", `ring ${name} installed, ${missing} did not enter COMMIT`);
       this.#checkOrigins(ring, before.members);
     }
     this.#transitional = null;
@@ -88,27 +90,28 @@ export class ConfigurationChecker {
       const same = origin !== null && other.ring === origin && !origin.ambiguous;
       if (origin?.ambiguous || other.ring?.ambiguous) continue;
       const text = `comes from ring ${origin?.name} to ${ring.name} with ${together}, ${nodeId} from ${other.ring?.name}`;
-      if (together.includes(nodeId) !== same) this.#broken("C5", text);
+      if (together.includes(nodeId) !== same) this.#fail("C5", text);
       if (same && other.together.join() !== together.join())
-        this.#broken("C5", `${text} with ${other.together}`);
+        this.#fail("C5", `${text} with ${other.together}`);
     }
     ring.origins.set(this.incarnation.nodeId, { ring: origin, together });
   }
 
   #ascending(members: readonly number[]): void {
-    if (members.some((id, i) => i > 0 && members[i - 1]! >= id)) this.#broken("C2", `members ${members}`);
+    if (members.some((id, i) => i > 0 && members[i - 1]! >= id))
+      this.#fail("C2", `members ${members} are not in ascending order`);
   }
 
   #same(what: string, one: readonly number[], other: readonly number[]): void {
     const sorted = (list: readonly number[]) => [...list].sort((a, b) => a - b).join();
-    if (sorted(one) !== sorted(other)) this.#broken("C2", `${what} is ${one}, should be ${other}`);
+    if (sorted(one) !== sorted(other)) this.#fail("C2", `${what} is ${one}, should be ${other}`);
   }
 
   #violation(property: string, text: string): Violation {
     return new Violation(property, `node ${this.incarnation.name}: ${text}`);
   }
 
-  #broken(property: string, text: string): never {
+  #fail(property: string, text: string): never {
     throw this.#violation(property, text);
   }
 }

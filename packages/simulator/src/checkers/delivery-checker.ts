@@ -1,15 +1,16 @@
 import {
+  describeMessage,
   type Incarnation,
   type OrderedMessage,
   type Position,
   type RingInstance,
-  wentTogether,
+  sharedRings,
 } from "./incarnation.ts";
-import { describeMessage, type Trailer } from "./ring-message.ts";
 import { Violation } from "./violation.ts";
+import type { Trailer } from "./wire-format.ts";
 
 /** The messages that an incarnation delivered in one ring, up to the next. */
-export class Stretch {
+export class DeliveryLog {
   /** The index of the first message that has not been delivered yet. */
   next = 0;
   /** The value of `next` when the transitional configuration arrived, or null until then. */
@@ -40,37 +41,40 @@ const STEPS_MAX = 400;
  * fragments when they saw the sender leave (spec totem 14.5).
  */
 export class DeliveryChecker {
-  readonly #steps = new Map<string, Stretch>();
+  readonly #steps = new Map<string, DeliveryLog>();
 
   /** Checks M1, M2, M3, M4 and M6 when an incarnation delivers a message whose bytes have the hash `contentHash`. */
   delivered(
-    stretch: Stretch,
+    log: DeliveryLog,
     from: number,
     trailer: Trailer,
     contentHash: number,
     transitionalMembers: readonly number[] | null,
   ): OrderedMessage | null {
-    const { incarnation, ring } = stretch;
+    const { incarnation, ring } = log;
     const { nodeId, number, hash } = trailer;
     const name = `message ${number} of node ${nodeId}`;
     if (hash !== contentHash || nodeId !== from)
       throw new Violation("M1", `node ${incarnation.name} delivers a damaged ${name}, from ${from}`);
     if (ring.ambiguous) return null;
-    if (transitionalMembers === null && !stretch.members.includes(from))
-      throw new Violation("M3", `node ${incarnation.name} delivers ${name} in ring ${ring.name} without it`);
+    if (transitionalMembers === null && !log.members.includes(from))
+      throw new Violation(
+        "M3",
+        `node ${incarnation.name} delivers ${name} in ring ${ring.name}, which lacks the sender`,
+      );
     if (transitionalMembers !== null && !transitionalMembers.includes(from))
       throw new Violation(
         "M6",
         `node ${incarnation.name} delivers ${name}, which is not in ${transitionalMembers}`,
       );
-    const message = find(stretch, trailer, transitionalMembers !== null);
+    const message = find(log, trailer, transitionalMembers !== null);
     if (message === null)
       throw new Violation(
         "M3",
-        `node ${incarnation.name} delivers ${name}, not in its place of ring ${ring.name}`,
+        `node ${incarnation.name} delivers ${name} out of order in ring ${ring.name}`,
       );
-    stretch.last = message;
-    if (transitionalMembers !== null) stretch.transitional.push(message);
+    log.last = message;
+    if (transitionalMembers !== null) log.transitional.push(message);
     return message;
   }
 
@@ -78,28 +82,28 @@ export class DeliveryChecker {
    * M5, M7: an incarnation leaves a ring for the next one. Incarnations that go together must have delivered the same
    * messages.
    */
-  stepped(stretch: Stretch, to: RingInstance): void {
-    const { ring } = stretch;
+  stepped(log: DeliveryLog, to: RingInstance): void {
+    const { ring } = log;
     if (ring.ambiguous || to.ambiguous) return;
-    checkOwn(stretch);
+    checkOwn(log);
     const key = `${ring.name}>${to.name}`;
     const other = this.#steps.get(key);
     if (other === undefined) {
-      this.#steps.set(key, stretch);
+      this.#steps.set(key, log);
       if (this.#steps.size > STEPS_MAX) this.#steps.delete(this.#steps.keys().next().value!);
       return;
     }
-    const difference = differenceOf(other, stretch);
+    const difference = differenceOf(other, log);
     if (difference === null) return;
-    const nodes = `nodes ${other.incarnation.name} and ${stretch.incarnation.name}`;
+    const nodes = `nodes ${other.incarnation.name} and ${log.incarnation.name}`;
     throw new Violation("M5", `from ring ${ring.name} to ${to.name}, ${nodes}: ${difference}`);
   }
 
   /** M8: in a stable ring, every message that was sent has been delivered. */
-  atRest(stretch: Stretch): void {
-    const { ring, incarnation } = stretch;
+  atRest(log: DeliveryLog): void {
+    const { ring, incarnation } = log;
     if (ring.ambiguous) return;
-    for (let index = stretch.next; index < ring.end; index++) {
+    for (let index = log.next; index < ring.end; index++) {
       const message = ring.message(index);
       if (message !== null && !isCut(message, incarnation))
         throw new Violation("M8", `node ${incarnation.name} did not deliver ${describeMessage(message)}`);
@@ -108,7 +112,7 @@ export class DeliveryChecker {
 }
 
 /** M7: before its next ring an incarnation must deliver all messages that it sent in this one. */
-function checkOwn({ incarnation, ring, regularEnd, transitional }: Stretch): void {
+function checkOwn({ incarnation, ring, regularEnd, transitional }: DeliveryLog): void {
   const delivered = new Set(transitional);
   for (let index = regularEnd!; index < ring.end; index++) {
     const message = ring.message(index);
@@ -121,10 +125,10 @@ function checkOwn({ incarnation, ring, regularEnd, transitional }: Stretch): voi
 }
 
 /** Advances to the message, or returns null if it is not found. Throws if that skips a required message. */
-function find(stretch: Stretch, trailer: Trailer, mayPassHoles: boolean): OrderedMessage | null {
-  const { ring, incarnation } = stretch;
-  for (; stretch.next < ring.end; stretch.next++) {
-    const message = ring.message(stretch.next);
+function find(log: DeliveryLog, trailer: Trailer, mayPassHoles: boolean): OrderedMessage | null {
+  const { ring, incarnation } = log;
+  for (; log.next < ring.end; log.next++) {
+    const message = ring.message(log.next);
     if (message === null) continue;
     const { sender, number } = message;
     if (
@@ -132,22 +136,22 @@ function find(stretch: Stretch, trailer: Trailer, mayPassHoles: boolean): Ordere
       sender.number === trailer.incarnation &&
       number === trailer.number
     ) {
-      stretch.next++;
+      log.next++;
       return message;
     }
     if (!mayPassHoles && !isCut(message, incarnation))
-      throw new Violation("M4", `node ${incarnation.name} leaves out ${describeMessage(message)}`);
+      throw new Violation("M4", `node ${incarnation.name} skips ${describeMessage(message)}`);
   }
   return null;
 }
 
 /** Whether an incarnation missed the first fragments of a message. */
 export function isCut({ begunIn, ring, sender }: OrderedMessage, incarnation: Incarnation): boolean {
-  return begunIn !== ring && !wentTogether(incarnation, sender, begunIn, ring);
+  return begunIn !== ring && !sharedRings(incarnation, sender, begunIn, ring);
 }
 
 /** Compares the deliveries of two incarnations that left a ring together. Returns what is wrong, or null. */
-function differenceOf(a: Stretch, b: Stretch): string | null {
+function differenceOf(a: DeliveryLog, b: DeliveryLog): string | null {
   const { ring } = a;
   const [from, to] = [Math.min(a.regularEnd!, b.regularEnd!), Math.max(a.regularEnd!, b.regularEnd!)];
   for (let index = from; index < to; index++) {

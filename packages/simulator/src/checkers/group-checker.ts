@@ -1,5 +1,4 @@
 import type { ChangeReason, CpgConfiguration, CpgMembership } from "@corosync/cpg";
-import { ViewEvents } from "../workloads/view-events.ts";
 import type { RingInstance } from "./incarnation.ts";
 import type { RingChecks } from "./ring-checks.ts";
 import { Violation } from "./violation.ts";
@@ -12,7 +11,7 @@ interface View {
   /** The ring of the view, or null if it is no longer remembered. */
   readonly ring: RingInstance | null;
   /** Whether the process was in the group for the whole view. */
-  readonly whole: boolean;
+  readonly complete: boolean;
   readonly events: ViewEvents;
 }
 
@@ -87,7 +86,10 @@ export class GroupLog {
       const { reason } = change;
       if (reason === "nodeDown") continue;
       if (reason !== this.checker.endOf(name))
-        throw new Violation("CPG", `${this.name} sees ${name} leave for reason ${reason}, which it did not`);
+        throw new Violation(
+          "CPG",
+          `${this.name} sees ${name} leave for reason ${reason}, but it did not end that way`,
+        );
       this.#ended.add(name);
     }
     for (const change of joined) {
@@ -102,15 +104,16 @@ export class GroupLog {
   configuration({ ringId, members }: CpgConfiguration): void {
     const ring = this.rings.incarnation.ringNamed(`${ringId.representative}.${ringId.sequence}`);
     const before = this.#view;
-    if (before?.whole === true && before.ring !== null && ring !== null) {
-      const way = this.rings.incarnation.between(before.ring, ring);
-      if (way?.every(({ ambiguous }) => !ambiguous)) this.checker.viewEnded(this, way, before.events.names());
+    if (before?.complete === true && before.ring !== null && ring !== null) {
+      const path = this.rings.incarnation.between(before.ring, ring);
+      if (path?.every(({ ambiguous }) => !ambiguous))
+        this.checker.viewEnded(this, path, before.events.names());
     }
-    const strangers = this.members.filter((name) => !members.includes(Number(name.split("/")[0])));
-    if (strangers.length > 0)
-      throw new Violation("CPG", `${this.name} sees ${strangers} in a ring of nodes ${members}`);
+    const outsiders = this.members.filter((name) => !members.includes(Number(name.split("/")[0])));
+    if (outsiders.length > 0)
+      throw new Violation("CPG", `${this.name} sees ${outsiders} in a ring of nodes ${members}`);
     // A process that joined within a ring saw only the end of it.
-    this.#view = { ring, whole: this.#view !== null, events: new ViewEvents() };
+    this.#view = { ring, complete: this.#view !== null, events: new ViewEvents() };
   }
 }
 
@@ -139,9 +142,9 @@ export class GroupChecker {
     return this.#ends.get(name);
   }
 
-  /** @param way the rings from the configuration event that began the view to the one that ended it */
-  viewEnded(log: GroupLog, way: readonly RingInstance[], events: readonly string[]): void {
-    const key = `${log.group} ${way.map(({ name }) => name).join(" ")}`;
+  /** @param path the rings from the configuration event that began the view to the one that ended it */
+  viewEnded(log: GroupLog, path: readonly RingInstance[], events: readonly string[]): void {
+    const key = `${log.group} ${path.map(({ name }) => name).join(" ")}`;
     const known = this.#views.get(key);
     if (known === undefined) {
       this.#views.set(key, { log, events });
@@ -160,4 +163,30 @@ export class GroupChecker {
 
 function nameOf({ nodeId, pid }: { readonly nodeId: number; readonly pid: number }): string {
   return `${nodeId}/${pid}`;
+}
+
+/** The events that a process saw in a view, in its order: messages and changes of the group. */
+export class ViewEvents {
+  /** The sender of each message, or the text of a change. Parallel arrays save memory in long views. */
+  readonly #subjects: string[] = [];
+  /** Number of each message, -1 for a change. */
+  readonly #numbers: number[] = [];
+
+  message(sender: string, number: number): void {
+    this.#subjects.push(sender);
+    this.#numbers.push(number);
+  }
+
+  change(text: string): void {
+    this.#subjects.push(text);
+    this.#numbers.push(-1);
+  }
+
+  /** Messages as `node/pid:number`, changes as `view:...`. */
+  names(): string[] {
+    return this.#subjects.map((subject, i) => {
+      const number = this.#numbers[i]!;
+      return number < 0 ? `view:${subject}` : `${subject}:${number}`;
+    });
+  }
 }

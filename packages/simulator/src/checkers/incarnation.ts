@@ -1,7 +1,6 @@
-import type { TotemObservation } from "@corosync/totem";
+import type { RingId, TotemObservation } from "@corosync/totem";
 import { RecentHashes } from "./recent-hashes.ts";
-import { RingToken } from "./ring-token.ts";
-import { COMMIT } from "./wire-reading.ts";
+import { COMMIT } from "./wire-format.ts";
 
 /** The number of messages remembered for each ring, which is more than the ring itself can hold. */
 const MESSAGES_MAX = 100_000;
@@ -65,11 +64,11 @@ export class Incarnation {
 }
 
 /** Whether two incarnations went through the same rings from one to another, so that neither saw the other leave. */
-export function wentTogether(a: Incarnation, b: Incarnation, from: RingInstance, to: RingInstance): boolean {
-  const way = a.between(from, to);
+export function sharedRings(a: Incarnation, b: Incarnation, from: RingInstance, to: RingInstance): boolean {
+  const path = a.between(from, to);
   const other = b.between(from, to);
-  if (way === null || other === null || way.length !== other.length) return false;
-  return way.every((ring, i) => ring === other[i] && !ring.ambiguous);
+  if (path === null || other === null || path.length !== other.length) return false;
+  return path.every((ring, i) => ring === other[i] && !ring.ambiguous);
 }
 
 /** One ring. Two rings can have the same id if a representative made the second one in a later incarnation. */
@@ -150,10 +149,10 @@ export interface SentMessage {
   readonly client: string | null;
 }
 
-/** A place in the order of all messages of all rings. */
+/** A position in the order of all messages of all rings. */
 export interface Position {
   readonly ring: RingInstance;
-  /** Place within the ring, from 0. */
+  /** The index within the ring, from 0. */
   readonly index: number;
 }
 
@@ -167,4 +166,91 @@ export interface OrderedMessage extends Position, Pick<SentMessage, "number" | "
   readonly seq: number;
   /** The ring in which its first byte was sent. */
   readonly begunIn: RingInstance;
+}
+
+/** The number of tokens remembered for each ring, in order to recognize late copies. */
+const TOKENS_MAX = 512;
+
+/** The share of one node in the sums that a token carries (spec totem 10.1). */
+export class TokenShare {
+  /** Packets sent since its last token, and in the visit before it. */
+  visit = 0;
+  lastVisit = 0;
+  backlog = 0;
+}
+
+/** Facts known about one ring's token. */
+export class RingToken {
+  /** Hash of each token by its token sequence. */
+  readonly hashes = new RecentHashes(TOKENS_MAX);
+  lastTokenSeq: number | null = null;
+  /** How often each token of the last rotation was sent, by its token sequence modulo the ring's size. */
+  readonly copies: number[] = [];
+  /** The position in the ring of the node that sent the last token. */
+  position = 0;
+  target = 0;
+  fcc = 0;
+  backlog = 0;
+  aru: number | null = null;
+  aruAddr = 0;
+  /** The shares, indexed by node id. */
+  readonly #shares: TokenShare[] = [];
+
+  shareOf(nodeId: number): TokenShare {
+    let share = this.#shares[nodeId];
+    if (share === undefined) {
+      share = new TokenShare();
+      this.#shares[nodeId] = share;
+    }
+    return share;
+  }
+}
+
+/** The number of rings that are remembered. */
+const RINGS_MAX = 400;
+
+/** The rings of a run. Rings with the same id are distinguished by the incarnation that founded them. */
+export class RingInstances {
+  readonly #latest = new Map<string, RingInstance>();
+  readonly #numbers = new Map<string, number>();
+  /** The number of rings whose id was still in use when they were created. */
+  ambiguous = 0;
+
+  /** @param incarnations returns the incarnations that may still be in a ring */
+  constructor(readonly incarnations: () => Iterable<Incarnation>) {}
+
+  /** Records that an incarnation enters COMMIT for a ring. The ring is created when its representative does so. */
+  committed(incarnation: Incarnation, { representative, sequence }: RingId): RingInstance {
+    const name = `${representative}.${sequence}`;
+    let ring = this.#latest.get(name);
+    if (ring === undefined || (representative === incarnation.nodeId && ring.founder !== incarnation))
+      ring = this.#make(name, sequence, incarnation);
+    ring.committed.add(incarnation);
+    incarnation.committing = ring;
+    return ring;
+  }
+
+  #make(name: string, sequence: number, founder: Incarnation): RingInstance {
+    const number = (this.#numbers.get(name) ?? 0) + 1;
+    this.#numbers.set(name, number);
+    const ring = new RingInstance(name, sequence, founder, number);
+    for (const incarnation of this.incarnations()) {
+      if (incarnation === founder || !incarnation.alive) continue;
+      for (const held of [incarnation.ring, incarnation.committing]) {
+        if (held?.ringName !== name) continue;
+        held.ambiguous = true;
+        if (!ring.ambiguous) this.ambiguous++;
+        ring.ambiguous = true;
+      }
+    }
+    this.#latest.delete(name);
+    this.#latest.set(name, ring);
+    if (this.#latest.size > RINGS_MAX) this.#latest.delete(this.#latest.keys().next().value!);
+    return ring;
+  }
+}
+
+export function describeMessage(message: OrderedMessage): string {
+  const { sender, number, ring, seq, client } = message;
+  return `message ${number} of node ${sender.name}${client === null ? "" : ` (${client})`}, packet ${seq} of ring ${ring.name}`;
 }

@@ -9,21 +9,21 @@ const REMEMBERED_MAX = 5000;
 /** A message may be given up when more than this many others overtake its parts (spec knet 6.5). */
 const OVERTAKEN_MAX = 30;
 /** How late a link may be declared down, given that knet checks it every 200 ms. */
-const LOOK_MS = 2 * 200;
+const TICK_SLACK_MS = 2 * 200;
 /** The second byte of a frame that answers a ping. */
 const PONG = 0x82;
 
 /** The messages that one incarnation has received from another. */
 class Inbox {
   newest = 0;
-  readonly handedUp = new Set<number>();
+  readonly delivered = new Set<number>();
   /** The fragments received so far for each incomplete message. */
   readonly parts = new Map<KnetMessage, Set<number>>();
 
   forget(): void {
-    for (const number of this.handedUp) {
-      if (this.handedUp.size <= REMEMBERED_MAX) break;
-      this.handedUp.delete(number);
+    for (const number of this.delivered) {
+      if (this.delivered.size <= REMEMBERED_MAX) break;
+      this.delivered.delete(number);
     }
     for (const message of this.parts.keys())
       if (message.number < this.newest - OVERTAKEN_MAX) this.parts.delete(message);
@@ -31,7 +31,7 @@ class Inbox {
 }
 
 /** The datagrams that came on a link since it was last down. */
-interface Heard {
+interface LinkActivity {
   atMs: number;
   pongs: number;
   connected: boolean;
@@ -44,11 +44,11 @@ interface Heard {
  */
 export class KnetChecks {
   readonly #inboxes = new Map<KnetMessage["sender"], Inbox>();
-  readonly #heard = new Map<Link, Heard>();
+  readonly #heard = new Map<Link, LinkActivity>();
   #numbers = 0;
-  /** The message in the datagram that is being read, and whether it was handed up. */
+  /** The message in the datagram that is being read, and whether it was delivered. */
   #reading: KnetMessage | null = null;
-  #handedUp = false;
+  #delivered = false;
 
   /** @param readable true if datagrams are not encrypted */
   constructor(
@@ -72,7 +72,7 @@ export class KnetChecks {
     if (link?.times.priority !== best)
       throw new Violation(
         "K4",
-        `node ${this.nodeId} sends to node ${hostId} on link ${number}, not on the best`,
+        `node ${this.nodeId} sends to node ${hostId} on link ${number}, which is not the best link`,
       );
   }
 
@@ -81,23 +81,23 @@ export class KnetChecks {
     const { message } = packet;
     const link = core.hosts.get(from)?.links[packet.link];
     this.#reading = message;
-    this.#handedUp = false;
+    this.#delivered = false;
     read();
     this.#reading = null;
     if (link !== undefined) this.#hears(link, packet, nowMs);
-    if (message !== null && core.hosts.get(from)?.reachable === true && this.#isWhole(message, packet))
+    if (message !== null && core.hosts.get(from)?.reachable === true && this.#isUndelivered(message, packet))
       throw new Violation(
         "K2",
-        `node ${this.nodeId} does not hand up message ${message.number} of node ${from}, ${message.length} bytes`,
+        `node ${this.nodeId} does not deliver message ${message.number} of node ${from}, ${message.length} bytes`,
       );
   }
 
   /** Whether all fragments of a message have arrived in time and knet has still not delivered it. */
-  #isWhole(message: KnetMessage, { part, parts }: Packet): boolean {
+  #isUndelivered(message: KnetMessage, { part, parts }: Packet): boolean {
     const inbox = this.#inboxOf(message);
     inbox.newest = Math.max(inbox.newest, message.number);
     inbox.forget();
-    if (this.#handedUp || inbox.handedUp.has(message.number)) return false;
+    if (this.#delivered || inbox.delivered.has(message.number)) return false;
     if (parts === 1) return message.number > inbox.newest - REMEMBERED_MAX / 2;
     if (message.number < inbox.newest - OVERTAKEN_MAX) return false;
     const came = inbox.parts.get(message) ?? new Set();
@@ -108,8 +108,8 @@ export class KnetChecks {
   /** Checks K1 when knet delivers a message. */
   handsUp(from: number, { view, offset, length }: ByteSpan): void {
     const message = this.#reading;
-    const name = `node ${this.nodeId} hands up ${length} bytes of node ${from}`;
-    if (message === null) throw new Violation("K1", `${name}, and no message has come`);
+    const name = `node ${this.nodeId} delivers ${length} bytes of node ${from}`;
+    if (message === null) throw new Violation("K1", `${name}, but no message has arrived`);
     const { sender, number } = message;
     if (
       sender.nodeId !== from ||
@@ -118,10 +118,10 @@ export class KnetChecks {
     )
       throw new Violation("K1", `${name}, which are not message ${number} of node ${sender.nodeId}`);
     const inbox = this.#inboxOf(message);
-    if (inbox.handedUp.has(number)) throw new Violation("K1", `${name} twice: message ${number}`);
-    inbox.handedUp.add(number);
+    if (inbox.delivered.has(number)) throw new Violation("K1", `${name} twice: message ${number}`);
+    inbox.delivered.add(number);
     inbox.parts.delete(message);
-    this.#handedUp = true;
+    this.#delivered = true;
   }
 
   /** Forgets the messages of an unreachable host, as knet does. A duplicate in transit may be delivered again. */
@@ -145,7 +145,7 @@ export class KnetChecks {
       if (heard.pongs < needed)
         throw new Violation(
           "K3",
-          `node ${this.nodeId} calls ${nameOf(link)} up after ${heard.pongs} answers`,
+          `node ${this.nodeId} marks ${nameOf(link)} as up after only ${heard.pongs} pongs`,
         );
     }
     heard.connected = link.connected;
@@ -161,15 +161,15 @@ export class KnetChecks {
         if (!link.connected && heard.connected) heard.pongs = 0;
         heard.connected = link.connected;
         const silentMs = nowMs - heard.atMs;
-        if (link.connected && silentMs > link.times.pongTimeoutMs + link.latencyUs / 500 + LOOK_MS)
+        if (link.connected && silentMs > link.times.pongTimeoutMs + link.latencyUs / 500 + TICK_SLACK_MS)
           throw new Violation(
             "K3",
-            `node ${this.nodeId} calls ${nameOf(link)} up, where nothing came for ${Math.round(silentMs)} ms`,
+            `node ${this.nodeId} keeps ${nameOf(link)} up, although nothing arrived for ${Math.round(silentMs)} ms`,
           );
       }
   }
 
-  #heardOf(link: Link): Heard {
+  #heardOf(link: Link): LinkActivity {
     const heard = this.#heard.get(link) ?? { atMs: 0, pongs: 0, connected: false };
     this.#heard.set(link, heard);
     return heard;
@@ -180,7 +180,7 @@ export class KnetChecks {
     for (const { links } of core.hosts.values())
       for (const link of links)
         if (link?.connected === false)
-          throw new Violation("K3", `node ${this.nodeId} calls ${nameOf(link)} down, which is sound`);
+          throw new Violation("K3", `node ${this.nodeId} keeps ${nameOf(link)} down, although it works`);
   }
 }
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { Scheduler } from "../runtime/scheduler.ts";
-import { formed, idled, met, type WatchedCluster, wokeUp } from "./liveness-checker.ts";
+import { formed, merging, staysIdle, type WatchedCluster, wakesUp } from "./liveness-checker.ts";
 
 const TIMES = {
   tokenTimeoutMs: 1000,
@@ -59,12 +59,12 @@ describe("L1: every component becomes one ring within a bound", () => {
   // 1000 + (3 + 2) * 1200 + 10 * 50, and 2000 for the synchronization.
   const BOUND_MS = 9500;
 
-  it("takes a ring that is there, and one that comes at the last moment", async () => {
+  it("accepts an existing ring, and one that forms at the last moment", async () => {
     await formed(new HandMade(), [[1], [2], [3]]);
     await formed(new HandMade().ringsAt(BOUND_MS, [1, 2, 3]), [[1, 2, 3]]);
   });
 
-  it("sees a ring that never forms, comes too late, or lacks a node", async () => {
+  it("detects a ring that never forms, forms too late, or lacks a node", async () => {
     const whole = [[1, 2, 3]];
     await expect(formed(new HandMade(), whole)).rejects.toThrow(
       "L1: no ring of 1+2+3 after 9500 ms: rings 1 2 3",
@@ -73,7 +73,7 @@ describe("L1: every component becomes one ring within a bound", () => {
     await expect(formed(new HandMade().ringsAt(10, [1, 2], [3]), whole)).rejects.toThrow(/^L1: /);
   });
 
-  it("wants every component, at the same time", async () => {
+  it("requires all components at the same time", async () => {
     const parts = [[1, 2], [3]];
     await formed(new HandMade().ringsAt(10, [1, 2], [3]), parts);
     await expect(formed(new HandMade().ringsAt(10, [1, 2]), parts)).rejects.toThrow(
@@ -83,7 +83,7 @@ describe("L1: every component becomes one ring within a bound", () => {
     await expect(formed(inTurn, parts)).rejects.toThrow(/^L1: /);
   });
 
-  it("gives more time to slow clocks, a node that slept and long timeouts, and no more than they need", async () => {
+  it("extends the bound exactly for slow clocks, paused nodes and long timeouts", async () => {
     const changes: [extraMs: number, change: (cluster: HandMade) => void][] = [
       [1500, (cluster) => Object.assign(cluster.context.profile, { clockSkew: 0.1 })],
       [700, (cluster) => cluster.nodes.push({ pausedForMs: 700, clients: [] })],
@@ -100,27 +100,29 @@ describe("L1: every component becomes one ring within a bound", () => {
   });
 });
 
-describe("L2: rings that hear each other merge within hold and merge", () => {
+describe("L2: rings that can reach each other merge within the hold and merge timeouts", () => {
   // 180 + 200, plus seven packet delays of 2, plus 1.
   const BOUND_MS = 395;
 
-  it("takes a node that leaves its ring, or is in another, at the last moment", async () => {
-    await met(new HandMade().stateAt(BOUND_MS, 2, "gather"), [1, 2, 3]);
-    await met(new HandMade().stateAt(BOUND_MS, 2, "operational", 16), [1, 2, 3]);
+  it("accepts a node that changes its ring at the last moment", async () => {
+    await merging(new HandMade().stateAt(BOUND_MS, 2, "gather"), [1, 2, 3]);
+    await merging(new HandMade().stateAt(BOUND_MS, 2, "operational", 16), [1, 2, 3]);
   });
 
-  it("sees rings that stay apart, and that move too late", async () => {
-    await expect(met(new HandMade(), [1, 2, 3])).rejects.toThrow(
-      "L2: rings did not meet within 395 ms: rings 1 2 3",
+  it("detects rings that merge too late or never", async () => {
+    await expect(merging(new HandMade(), [1, 2, 3])).rejects.toThrow(
+      "L2: rings did not begin to merge within 395 ms: rings 1 2 3",
     );
-    await expect(met(new HandMade().stateAt(BOUND_MS + 1, 2, "gather"), [1, 2, 3])).rejects.toThrow(/^L2: /);
-    await expect(met(new HandMade().stateAt(10, 2, "operational"), [1, 2, 3])).rejects.toThrow(/^L2: /);
+    await expect(merging(new HandMade().stateAt(BOUND_MS + 1, 2, "gather"), [1, 2, 3])).rejects.toThrow(
+      /^L2: /,
+    );
+    await expect(merging(new HandMade().stateAt(10, 2, "operational"), [1, 2, 3])).rejects.toThrow(/^L2: /);
   });
 
-  it("does not take the move of a node that is not among them", async () => {
+  it("ignores a node outside the given set", async () => {
     // With six packet delays the bound is 393 ms.
-    await met(new HandMade().stateAt(393, 2, "gather"), [1, 2]);
-    await expect(met(new HandMade().stateAt(10, 3, "gather"), [1, 2])).rejects.toThrow(/^L2: .* 393 ms/);
+    await merging(new HandMade().stateAt(393, 2, "gather"), [1, 2]);
+    await expect(merging(new HandMade().stateAt(10, 3, "gather"), [1, 2])).rejects.toThrow(/^L2: .* 393 ms/);
   });
 });
 
@@ -137,18 +139,18 @@ describe("L3: an idle ring is quiet, and wakes up for a message", () => {
     return cluster;
   }
 
-  it("takes a rotation in each hold interval, and two more", async () => {
-    await idled(rotating(0));
-    await idled(rotating(13));
+  it("accepts one rotation per hold interval, plus two", async () => {
+    await staysIdle(rotating(0));
+    await staysIdle(rotating(13));
   });
 
-  it("sees a ring that turns faster", async () => {
-    await expect(idled(rotating(14))).rejects.toThrow(
+  it("detects a token that rotates faster", async () => {
+    await expect(staysIdle(rotating(14))).rejects.toThrow(
       /^L3: the idle ring makes 14 rotations in 2000 ms, 13\.1/,
     );
     const slower = rotating(13);
     slower.ringConfigs = [{ ...TIMES, holdMs: 200 }];
-    await expect(idled(slower)).rejects.toThrow(/^L3: .* 13 rotations in 2000 ms, 12 at most/);
+    await expect(staysIdle(slower)).rejects.toThrow(/^L3: .* 13 rotations in 2000 ms, 12 at most/);
   });
 
   /** Makes a cluster that orders a client's message after `ms`, or never for null. The token moves meanwhile. */
@@ -177,15 +179,15 @@ describe("L3: an idle ring is quiet, and wakes up for a message", () => {
     return cluster;
   }
 
-  it("takes a message that goes out after five flights, and a cluster without clients", async () => {
-    await wokeUp(answering(11));
-    await wokeUp(new HandMade());
+  it("accepts a message sent after five packet delays, and a cluster without clients", async () => {
+    await wakesUp(answering(11));
+    await wakesUp(new HandMade());
   });
 
-  it("sees a message that waits", async () => {
-    await expect(wokeUp(answering(12))).rejects.toThrow(
+  it("detects a delayed message", async () => {
+    await expect(wakesUp(answering(12))).rejects.toThrow(
       "L3: the idle ring lets a message wait for more than 11 ms",
     );
-    await expect(wokeUp(answering(null))).rejects.toThrow(/^L3: /);
+    await expect(wakesUp(answering(null))).rejects.toThrow(/^L3: /);
   });
 });

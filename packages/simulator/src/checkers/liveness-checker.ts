@@ -70,7 +70,7 @@ function formationBoundMs({ ids, ringConfigs, nodes, linkUpMs, context }: Watche
 }
 
 /** L2: idle rings that can hear each other begin to merge within the hold timeout plus the merge timeout. */
-export async function met(cluster: WatchedCluster, ids: readonly number[]): Promise<void> {
+export async function merging(cluster: WatchedCluster, ids: readonly number[]): Promise<void> {
   const { scheduler, profile } = cluster.context;
   const rings = new Map(ids.map((id) => [id, cluster.node(id).totem.ringId.sequence]));
   const moved = (id: number): boolean => {
@@ -87,12 +87,12 @@ export async function met(cluster: WatchedCluster, ids: readonly number[]): Prom
   if (await scheduler.runUntil(scheduler.nowMs + boundMs, () => ids.some(moved))) return;
   throw new Violation(
     "L2",
-    `rings did not meet within ${Math.round(boundMs)} ms: ${cluster.describeStates()}`,
+    `rings did not begin to merge within ${Math.round(boundMs)} ms: ${cluster.describeStates()}`,
   );
 }
 
 /** L3: an idle ring passes its token once in a hold interval. */
-export async function idled(cluster: WatchedCluster): Promise<void> {
+export async function staysIdle(cluster: WatchedCluster): Promise<void> {
   const { scheduler, checks, profile } = cluster.context;
   // With a failure timeout, the token goes round five times within it (spec totem 13.6).
   const holdMs = Math.min(
@@ -111,7 +111,7 @@ export async function idled(cluster: WatchedCluster): Promise<void> {
 }
 
 /** L3: an idle ring wakes up when a client sends a message. This is skipped if no client is in a group. */
-export async function wokeUp(cluster: WatchedCluster): Promise<void> {
+export async function wakesUp(cluster: WatchedCluster): Promise<void> {
   const { scheduler, checks, profile } = cluster.context;
   const { order } = checks.rings;
   const client = cluster.nodes

@@ -32,8 +32,8 @@ function cluster() {
   return { nodes, ring, checker, ask, grant, check };
 }
 
-describe("the checker of locks", () => {
-  it("takes one holder after the other", () => {
+describe("LockChecker", () => {
+  it("accepts consecutive holders", () => {
     const { checker, ask, grant, check } = cluster();
     const [first, second] = [ask(1), ask(2)];
     grant(first, 1n);
@@ -43,14 +43,14 @@ describe("the checker of locks", () => {
     check();
   });
 
-  it("sees two holders in one ring", () => {
+  it("detects two holders in one ring", () => {
     const { ask, grant, check } = cluster();
     grant(ask(1), 1n);
     grant(ask(2), 2n);
     expect(check).toThrow(/a in ring 1\.4 is held by request 1 of process 1 .* and request 1 of process 2/);
   });
 
-  it("sees a holder without quorum, and none while the ring changes", () => {
+  it("detects a holder without quorum, except during a ring change", () => {
     const { nodes, ring, ask, grant, check } = cluster();
     grant(ask(1), 1n);
     nodes[0]!.totem = ring([1], 8);
@@ -60,7 +60,7 @@ describe("the checker of locks", () => {
     expect(check).toThrow("a is held without quorum by request 1 of process 1");
   });
 
-  it("sees a token that is granted twice, or smaller than one before", () => {
+  it("detects a repeated or decreasing token", () => {
     const { checker, ask, grant } = cluster();
     const first = ask(1);
     grant(first, 5n);
@@ -69,7 +69,7 @@ describe("the checker of locks", () => {
     expect(() => grant(ask(3), 4n)).toThrow(/4 for request 1 of process 3 .* after 5/);
   });
 
-  it("sees a request that a later one of its process overtakes", () => {
+  it("detects a request overtaken by a later one of the same process", () => {
     const { ask, grant } = cluster();
     ask(1, 1);
     expect(() => grant(ask(1, 2), 1n)).toThrow(/request 1 .* is overtaken by request 2/);

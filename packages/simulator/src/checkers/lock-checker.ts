@@ -1,7 +1,7 @@
 import type { RingId } from "@corosync/totem";
 import { Violation } from "./violation.ts";
 
-/** The parts of a node that the checker looks at. */
+/** The parts of a node that the checker inspects. */
 export interface LockNode {
   readonly nodeId: number;
   readonly alive: boolean;
@@ -14,7 +14,7 @@ export interface LockNode {
 export interface LockRequest {
   readonly node: LockNode;
   readonly name: string;
-  /** Its place among the requests of its process. */
+  /** Its position among the requests of its process. */
   readonly order: number;
   readonly process: number;
   token: bigint;
@@ -26,11 +26,11 @@ export interface LockRequest {
 }
 
 /** The longest time that a message from an engine takes to its process, in virtual ms. */
-export const TELLING_MS = 5;
+export const NOTIFICATION_MS = 5;
 
 /**
- * Checks what the lock service promises: leases that never overlap, one holder in a ring, none without quorum, tokens that
- * grow with each grant in the latest quorate ring, and grants in the order of the requests.
+ * Checks what the lock service promises: leases that never overlap, one holder in a ring, none without quorum, tokens
+ * that grow with each grant in the latest quorate ring, and grants in the order of the requests.
  */
 export class LockChecker {
   grants = 0;
@@ -79,7 +79,7 @@ export class LockChecker {
     if (this.nodeCount === 1 && request.askedIn?.sequence !== ringId.sequence) return;
     const highest = this.#highest.get(name);
     if (highest === undefined || token > highest.token) this.#highest.set(name, { token, ringId });
-    // A node that lags behind in an older ring is told late, and will hear that the lock is lost.
+    // A node that lags behind in an older ring is notified late, and will learn that the lock is lost.
     else if (isBefore(highest.ringId, ringId) && this.#isLatest(request.node))
       throw new Violation("lock token", `${name}: ${token} for ${describe(request)} after ${highest.token}`);
   }
@@ -107,10 +107,10 @@ export class LockChecker {
       if (!isSettled(node)) continue;
       if (!this.#isQuorate(node)) faults.add(`${name} is held without quorum by ${describe(request)}`);
       const { representative, sequence } = node.totem.ringId;
-      const place = `${name} in ring ${representative}.${sequence}`;
-      const other = holders.get(place);
-      if (other !== undefined) faults.add(`${place} is held by ${describe(other)} and ${describe(request)}`);
-      holders.set(place, request);
+      const key = `${name} in ring ${representative}.${sequence}`;
+      const other = holders.get(key);
+      if (other !== undefined) faults.add(`${key} is held by ${describe(other)} and ${describe(request)}`);
+      holders.set(key, request);
     }
     return faults;
   }

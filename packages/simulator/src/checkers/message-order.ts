@@ -1,7 +1,12 @@
-import type { Incarnation, OrderedMessage, Position, RingInstance } from "./incarnation.ts";
-import { describeMessage, readTrailer, TRAILER_BYTES } from "./ring-message.ts";
+import {
+  describeMessage,
+  type Incarnation,
+  type OrderedMessage,
+  type Position,
+  type RingInstance,
+} from "./incarnation.ts";
 import { Violation } from "./violation.ts";
-import { MCAST } from "./wire-reading.ts";
+import { MCAST, readTrailer, TRAILER_BYTES } from "./wire-format.ts";
 
 /** Offsets of a process-group packet behind the mcast's header (spec totem 14.1). */
 const FRAGMENTED_AT = MCAST.payloadAt + 4;
@@ -82,7 +87,7 @@ export class MessageOrder {
     )
       throw new Violation(
         "M1",
-        `node ${incarnation.name} sends message ${number} of ${nodeId}, which it was not to send`,
+        `node ${incarnation.name} sends message ${number} of ${nodeId}, which it never multicast`,
       );
     incarnation.unsent.delete(number);
     const { synchronizing, cause, client } = sent;
@@ -97,7 +102,7 @@ export class MessageOrder {
     };
     const own = synchronizing ? 1 : 0;
     if (number <= last[own] || (queue === 1 && own === 0))
-      throw new Violation("M9", `${describeMessage(message)} is sent behind message ${last[own]}`);
+      throw new Violation("M9", `${describeMessage(message)} is sent after message ${last[own]}`);
     last[own] = number;
     checkCause(cause, message);
     ring.append(message);

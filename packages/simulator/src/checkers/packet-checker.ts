@@ -3,7 +3,7 @@ import { hashView } from "../runtime/byte-hash.ts";
 import type { Incarnation, RingInstance } from "./incarnation.ts";
 import type { MessageOrder } from "./message-order.ts";
 import { Violation } from "./violation.ts";
-import { ENCAPSULATED_AT, ENCAPSULATED_RECOVERY, MCAST, NODE_ID_AT, ringNameAt } from "./wire-reading.ts";
+import { ENCAPSULATED_AT, ENCAPSULATED_RECOVERY, MCAST, NODE_ID_AT, ringNameAt } from "./wire-format.ts";
 
 /** Checks W1 on outgoing mcasts: each sequence number of a ring belongs to one packet, and none is skipped. */
 export class PacketChecker {
@@ -44,7 +44,8 @@ export class PacketChecker {
     const hash = hashView(view, 0, length);
     const known = ring.packets.get(seq);
     if (known >= 0) {
-      if (known !== hash) throw new Violation("W1", `packet ${seq} of ring ${ring.name} has two contents`);
+      if (known !== hash)
+        throw new Violation("W1", `packet ${seq} of ring ${ring.name} was sent with two different contents`);
       return false;
     }
     if (ring.lastSeq !== null && seq !== (ring.lastSeq + 1) >>> 0)
@@ -70,5 +71,5 @@ function checkRecovered(incarnation: Incarnation, ring: RingInstance, { view, le
   const known = old.packets.get(seq);
   if (old.ambiguous || known < 0) return;
   if (known !== hashView(view, MCAST.payloadAt, length - MCAST.payloadAt))
-    throw new Violation("W1", `packet ${seq} of ring ${name} has another content in ring ${ring.name}`);
+    throw new Violation("W1", `packet ${seq} of ring ${name} has different content in ring ${ring.name}`);
 }

@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import { RecentHashes } from "./recent-hashes.ts";
 
 describe("recent hashes", () => {
-  it("know the latest, as many as they may hold, also across 2^32", () => {
+  it("keep the latest entries up to their capacity, also across 2^32", () => {
     const capacity = 64;
     const first = 2 ** 32 - 100;
     const hashes = new RecentHashes(capacity);
@@ -16,7 +16,7 @@ describe("recent hashes", () => {
     }
   });
 
-  it("keep what they know while they grow, whatever the distance of the numbers", () => {
+  it("keep their entries when they grow, however far apart the numbers are", () => {
     const hashes = new RecentHashes(1024);
     const numbers = [0, 16, 32, 512, 513, 1040, 7];
     for (const number of numbers) hashes.set(number, number + 1);

@@ -1,16 +1,14 @@
 import type { ByteSpan } from "@corosync/codec";
 import type { ConfigurationChange, RingId } from "@corosync/totem";
 import { ConfigurationChecker } from "./configuration-checker.ts";
-import { DeliveryChecker, isCut, Stretch } from "./delivery-checker.ts";
-import { Incarnation, type OrderedMessage } from "./incarnation.ts";
+import { DeliveryChecker, DeliveryLog, isCut } from "./delivery-checker.ts";
+import { Incarnation, type OrderedMessage, RingInstances } from "./incarnation.ts";
 import { MessageOrder } from "./message-order.ts";
 import { PacketChecker } from "./packet-checker.ts";
-import { RingInstances } from "./ring-instances.ts";
-import type { Trailer } from "./ring-message.ts";
 import { RingStateChecker } from "./ring-state-checker.ts";
 import { TokenChecker, type TokenLimits } from "./token-checker.ts";
 import { Violation } from "./violation.ts";
-import { PACKET, TYPE_AT } from "./wire-reading.ts";
+import { PACKET, type Trailer, TYPE_AT } from "./wire-format.ts";
 
 /** The checkers of the rings of a whole cluster (spec totem 19). */
 export class ClusterRingChecks {
@@ -50,7 +48,7 @@ export class ClusterRingChecks {
 /** The checks of one incarnation. */
 export class RingChecks {
   readonly configurations: ConfigurationChecker;
-  stretch: Stretch | null = null;
+  log: DeliveryLog | null = null;
   #tokens = 0;
   #tokenInGather = false;
   /** Called when all checks of a configuration change are done. */
@@ -110,37 +108,40 @@ export class RingChecks {
   /** Fails if the ring reports a malformed message, which no node sends. Damaged packets are expected. */
   complained(from: string, reason: string): void {
     if (from === "recovery" || reason.startsWith("totempg"))
-      throw new Violation("M1", `node ${this.incarnation.name} cannot read what ${from} sent: ${reason}`);
+      throw new Violation(
+        "M1",
+        `node ${this.incarnation.name} cannot decode a message from ${from}: ${reason}`,
+      );
   }
 
   sent(number: number, hash: number, client: string | null): void {
-    const { incarnation, stretch } = this;
+    const { incarnation, log } = this;
     const { synchronizing } = incarnation;
-    incarnation.unsent.set(number, { number, hash, synchronizing, cause: stretch?.last ?? null, client });
+    incarnation.unsent.set(number, { number, hash, synchronizing, cause: log?.last ?? null, client });
   }
 
   changed(change: ConfigurationChange): void {
-    const { configurations, incarnation, stretch, cluster } = this;
+    const { configurations, incarnation, log, cluster } = this;
     if (change.kind === "transitional") {
       configurations.transitional(change);
       incarnation.synchronizing = true;
-      if (stretch !== null) stretch.regularEnd = stretch.next;
+      if (log !== null) log.regularEnd = log.next;
       cluster.ringStates.transitional(incarnation, incarnation.committing);
     } else {
       const ring = configurations.regular(change, incarnation.committing);
-      if (stretch !== null) {
-        cluster.deliveries.stepped(stretch, ring);
-        this.#checkCause(stretch);
+      if (log !== null) {
+        cluster.deliveries.stepped(log, ring);
+        this.#checkCause(log);
       }
       cluster.ringStates.checkSizes(incarnation);
       incarnation.installed(ring);
-      this.stretch = new Stretch(incarnation, ring, change.members, stretch?.last ?? null);
+      this.log = new DeliveryLog(incarnation, ring, change.members, log?.last ?? null);
     }
     this.onChange(change);
   }
 
   /** Checks L4; see `tokenCopiesMin`. */
-  #checkCause({ ring, members }: Stretch): void {
+  #checkCause({ ring, members }: DeliveryLog): void {
     const { tokens, tokenCopiesMin, nodeCount } = this.cluster;
     if (tokenCopiesMin === Number.POSITIVE_INFINITY || members.length < nodeCount) return;
     const copies = tokens.copiesInRotation(ring);
@@ -152,11 +153,11 @@ export class RingChecks {
   }
 
   delivered(from: number, trailer: Trailer, contentHash: number): void {
-    const { stretch, configurations, cluster, incarnation } = this;
-    if (stretch === null)
+    const { log, configurations, cluster, incarnation } = this;
+    if (log === null)
       throw new Violation("C1", `node ${incarnation.name} delivers before the first configuration`);
     const message = cluster.deliveries.delivered(
-      stretch,
+      log,
       from,
       trailer,
       contentHash,
@@ -169,14 +170,14 @@ export class RingChecks {
 
   /** Checks that every multicast has been delivered: M7 for the node's own messages, M8 for all. */
   atRest(): void {
-    const { incarnation, cluster, stretch } = this;
+    const { incarnation, cluster, log } = this;
     const [waiting] = incarnation.unsent.values();
     if (waiting !== undefined)
       throw new Violation(
         "M7",
         `node ${incarnation.name} never sent its message ${waiting.number} on a ring`,
       );
-    if (stretch !== null) cluster.deliveries.atRest(stretch);
+    if (log !== null) cluster.deliveries.atRest(log);
     cluster.ringStates.checkDrained(incarnation);
   }
 

@@ -2,7 +2,7 @@ import { ByteSpan } from "@corosync/codec";
 import type { ConfigurationChange, ProcessGroups, RingId, TotemGroup } from "@corosync/totem";
 import { hashView } from "../runtime/byte-hash.ts";
 import type { RingChecks } from "./ring-checks.ts";
-import { readTrailer, TRAILER_BYTES, writeTrailer } from "./ring-message.ts";
+import { readTrailer, TRAILER_BYTES, writeTrailer } from "./wire-format.ts";
 
 /** The message id and header length of a CPG multicast, and the offset of its pid. */
 const CPG_MCAST = { id: 0x0002_0003, headerBytes: 184, pidAt: 160 } as const;

@@ -1,7 +1,7 @@
 import type { RingId, TotemSizes } from "@corosync/totem";
 import type { Incarnation, RingInstance } from "./incarnation.ts";
 import { Violation } from "./violation.ts";
-import { before } from "./wire-reading.ts";
+import { before } from "./wire-format.ts";
 
 /** The limits on the ring's queues (spec totem 3.2, 3.3, 14.6) and on its lists of nodes. */
 const SIZE_BOUNDS: { readonly [Size in keyof TotemSizes]: number } = {
@@ -23,7 +23,7 @@ const SIZE_NAMES = Object.keys(SIZE_BOUNDS) as (keyof TotemSizes)[];
 const STEPS_MAX = 400;
 
 /**
- * Looks inside the rings through `Totem.observe`. W3: a packet is freed only when all members have it. W5:
+ * Inspects the rings through `Totem.observe`. W3: a packet is freed only when all members have it. W5:
  * nodes that enter a ring together hold the same packets of their old one. Every queue keeps its bound.
  */
 export class RingStateChecker {

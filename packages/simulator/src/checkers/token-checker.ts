@@ -1,9 +1,8 @@
 import type { ByteSpan } from "@corosync/codec";
 import { hashView } from "../runtime/byte-hash.ts";
-import type { Incarnation, RingInstance } from "./incarnation.ts";
-import type { RingToken } from "./ring-token.ts";
+import type { Incarnation, RingInstance, RingToken } from "./incarnation.ts";
 import { Violation } from "./violation.ts";
-import { before, namesRing, ringNameAt, TOKEN } from "./wire-reading.ts";
+import { before, namesRing, ringNameAt, TOKEN } from "./wire-format.ts";
 
 /** The limits that the configuration sets. */
 export interface TokenLimits {
@@ -12,7 +11,7 @@ export interface TokenLimits {
 }
 
 /** Identifies the token that is being checked. The text is built only for a violation. */
-class TokenPlace {
+class TokenLocation {
   ring: RingInstance | null = null;
   tokenSeq = 0;
   incarnation: Incarnation | null = null;
@@ -31,7 +30,7 @@ class TokenPlace {
 export class TokenChecker {
   /** The number of times that a token was passed on, not counting retransmissions. */
   passed = 0;
-  readonly #where = new TokenPlace();
+  readonly #where = new TokenLocation();
 
   constructor(readonly limits: TokenLimits) {}
 
@@ -66,7 +65,7 @@ export class TokenChecker {
     where.tokenSeq = tokenSeq;
     where.incarnation = incarnation;
     if (known >= 0) {
-      if (known !== hash) throw new Violation("W2", `${where}: sent before with another content`);
+      if (known !== hash) throw new Violation("W2", `${where}: sent before with different content`);
       const size = ring.members?.length ?? 1;
       const age = ((token.lastTokenSeq ?? tokenSeq) - tokenSeq) >>> 0;
       if (age < size) token.copies[tokenSeq % size]!++;
@@ -84,7 +83,7 @@ export class TokenChecker {
     return true;
   }
 
-  #checkSums(where: TokenPlace, token: RingToken, { nodeId }: Incarnation, view: DataView): void {
+  #checkSums(where: TokenLocation, token: RingToken, { nodeId }: Incarnation, view: DataView): void {
     const { maxMessagesPackets, windowSizePackets } = this.limits;
     const share = token.shareOf(nodeId);
     const sent = share.visit;
@@ -104,7 +103,7 @@ export class TokenChecker {
 }
 
 function checkTurn(
-  where: TokenPlace,
+  where: TokenLocation,
   token: RingToken,
   { members }: RingInstance,
   { nodeId }: Incarnation,
@@ -125,7 +124,7 @@ function checkTurn(
     throw new Violation("W2", `${where}: from ${nodeId} to ${target}, the ring is ${members}`);
 }
 
-function checkAru(where: TokenPlace, token: RingToken, { nodeId }: Incarnation, view: DataView): void {
+function checkAru(where: TokenLocation, token: RingToken, { nodeId }: Incarnation, view: DataView): void {
   const aru = view.getUint32(TOKEN.aruAt, true);
   const aruAddr = view.getUint32(TOKEN.aruAddrAt, true);
   const { aru: lastAru, aruAddr: lastAddr } = token;

@@ -42,8 +42,8 @@ class HandMade {
 
 const whole: Rings[number] = [FOUR, FOUR];
 
-describe("the checker of votes", () => {
-  it("takes majorities, and the whole cluster", () => {
+describe("VoteChecker", () => {
+  it("accepts majorities and the whole cluster", () => {
     const cluster = new HandMade();
     cluster.settle(whole);
     cluster.settle(
@@ -56,12 +56,12 @@ describe("the checker of votes", () => {
     cluster.settle([[1, 2], []], [[3, 4], []]);
   });
 
-  it("V1: sees members of a ring disagree", () => {
+  it("V1: detects members of a ring that disagree", () => {
     const settings = { votes: new Map([[1, 0]]) };
     expect(() => new HandMade(settings).settle([FOUR, [1, 2, 3]])).toThrow(/^V1: members .* disagree/);
   });
 
-  it("V1, V2: asks nodes that decide together to agree, and for one quorate ring, whatever the settings", () => {
+  it("V1, V2: requires agreement and at most one quorate ring with any settings, if nodes decide together", () => {
     for (const name of ["auto_tie_breaker", "last_man_standing", "allow_downscale"] as const) {
       const cluster = (together: boolean) => new HandMade({ switches: new Set([name]) }, FOUR, together);
       const disagree = (together: boolean) => () => cluster(together).settle([[1, 2], [1]], [[3, 4], []]);
@@ -82,13 +82,13 @@ describe("the checker of votes", () => {
     }
   });
 
-  it("V1: sees a view that is not the ring", () => {
+  it("V1: detects a view that differs from the ring", () => {
     const checker = new VoteChecker(PLAIN_QUORUM, FOUR, false);
     const node = { nodeId: 1, executive: { quorum: { view: [1, 2], quorate: false } } };
     expect(() => checker.settled([node], [[1]])).toThrow("V1: the view of node 1 is 1,2 in a ring of 1");
   });
 
-  it("V2: sees two partitions that are quorate, by whatever they are", () => {
+  it("V2: detects two quorate partitions", () => {
     const settings = { switches: new Set(["auto_tie_breaker"] as const), tieBreakerNode: "lowest" };
     const cluster = new HandMade(settings);
     cluster.settle(whole);
@@ -106,7 +106,7 @@ describe("the checker of votes", () => {
     ).toThrow(/^V2: /);
   });
 
-  it("V2: asks less of a tie breaker when the nodes come from different rings", () => {
+  it("V2: relaxes the check for a tie breaker when nodes come from different rings", () => {
     const settings = { switches: new Set(["auto_tie_breaker"] as const), tieBreakerNode: "lowest" };
     const cluster = new HandMade(settings);
     cluster.settle(whole);
@@ -126,7 +126,7 @@ describe("the checker of votes", () => {
     );
   });
 
-  it("V3: sees a majority that does nothing, and a minority that goes on", () => {
+  it("V3: detects an inquorate majority and a quorate minority", () => {
     expect(() => new HandMade().settle([[1, 2, 3], []], [[4], []])).toThrow(/^V3: the ring 1,2,3 has 3 of 4/);
     expect(() =>
       new HandMade().settle([
@@ -138,7 +138,7 @@ describe("the checker of votes", () => {
     new HandMade(heavy).settle([[1, 2, 3], []], [[4], [4]]);
   });
 
-  it("V3: wants the whole cluster to be quorate whatever is configured", () => {
+  it("V3: requires the whole cluster to be quorate with any settings", () => {
     const settings = { switches: new Set(["last_man_standing", "wait_for_all"] as const) };
     expect(() => new HandMade(settings).settle([FOUR, []])).toThrow(/^V3: .* which are all/);
     // Three remaining nodes make three expected votes, but only two votes exist.
@@ -146,7 +146,7 @@ describe("the checker of votes", () => {
     new HandMade(few).settle([FOUR, []]);
   });
 
-  it("V3: sees too few votes by any file while files change", () => {
+  it("V3: detects a quorum that no configuration file allows, during reloads", () => {
     const cluster = new HandMade();
     const quorum = { ...PLAIN_QUORUM, votes: new Map([[4, 2]]) };
     for (const written of [PLAIN_QUORUM, quorum]) cluster.fileWritten({ quorum: written, nodeIds: FOUR });
@@ -162,10 +162,10 @@ describe("the checker of votes", () => {
         [2, 3],
         [2, 3],
       ]),
-    ).toThrow(/^V3: node 2 is quorate with 2,3, by no file/);
+    ).toThrow(/^V3: node 2 is quorate with 2,3, which no configuration file/);
   });
 
-  it("V4: sees a node that does not wait for all, at first and again", () => {
+  it("V4: detects a node that does not wait for all, at first or after losing quorum", () => {
     const settings = { switches: new Set(["wait_for_all"] as const) };
     expect(() =>
       new HandMade(settings).settle([
@@ -184,7 +184,7 @@ describe("the checker of votes", () => {
     ).toThrow(/^V4: node 1 /);
   });
 
-  it("V4: goes by the key expected_votes, but for clusters that track them", () => {
+  it("V4: uses expected_votes, unless expected votes are tracked", () => {
     const expectedVotes = 5;
     const waits = { expectedVotes, switches: new Set(["wait_for_all"] as const) };
     expect(() => new HandMade(waits).settle(whole)).toThrow(/^V4: node 1 /);
@@ -192,7 +192,7 @@ describe("the checker of votes", () => {
     new HandMade(tracks).settle(whole);
   });
 
-  it("V4: lets a node that is new be told by one that is quorate", () => {
+  it("V4: lets a new node stop waiting when it meets a quorate one", () => {
     const cluster = new HandMade({ switches: new Set(["wait_for_all"] as const) });
     cluster.settle(whole);
     cluster.settle([
@@ -204,7 +204,7 @@ describe("the checker of votes", () => {
     cluster.settle([[1, 2, 3, 4], FOUR]);
   });
 
-  it("V4: lets it be told by one that has already said that it lost quorum in their ring", () => {
+  it("V4: also if that node has since reported losing quorum in their ring", () => {
     const settings = { switches: new Set(["wait_for_all", "auto_tie_breaker"] as const) };
     const cluster = new HandMade(settings);
     cluster.settle(whole);
@@ -218,13 +218,13 @@ describe("the checker of votes", () => {
     cluster.settle([[4, 1], [1]], [[2, 3], []]);
   });
 
-  it("V5: asks nothing of two nodes that have waited for a third vote all the time", () => {
+  it("V5: skips two nodes that have been waiting for a third vote since the start", () => {
     const cluster = new HandMade({ switches: new Set(["two_node"] as const), expectedVotes: 3 }, [1, 2]);
     cluster.settle([[1, 2], []]);
     cluster.settle([[1], []], [[2], []]);
   });
 
-  it("V5: sees the wrong half go on, and none", () => {
+  it("V5: detects that the wrong half, or neither, stays quorate", () => {
     for (const [tieBreakerNode, winner, loser] of [
       ["lowest", [1, 2], [3, 4]],
       ["highest", [3, 4], [1, 2]],
@@ -241,7 +241,7 @@ describe("the checker of votes", () => {
     }
   });
 
-  it("V5: wants both nodes of two_node to go on", () => {
+  it("V5: requires both nodes of two_node to stay quorate", () => {
     const parts = (quorate: number[]) => () => {
       const cluster = new HandMade({ switches: new Set(["two_node"] as const) }, [1, 2]);
       cluster.settle([

@@ -9,7 +9,7 @@ export interface VotingNode {
 }
 
 /** The state of quorum as a node reports it. */
-interface Voice {
+interface Report {
   readonly view: string;
   readonly quorate: boolean;
   /** Whether the node was quorate when it entered this view. */
@@ -29,18 +29,18 @@ interface Voice {
  * - V5: when the whole cluster splits in half, only the side with the tie breaker stays quorate. With two_node both
  *   nodes do.
  *
- * The checks are weaker where Corosync's own rules guarantee less (see `Promises`).
+ * The checks are weaker where Corosync's own rules guarantee less (see `Guarantees`).
  */
 export class VoteChecker {
   readonly #settings: QuorumSettings;
   readonly #nodeIds: readonly number[];
-  readonly #promises: Promises;
+  readonly #guarantees: Guarantees;
   readonly #expectedVotes: number;
   /** The latest report of each node in its present incarnation. */
-  readonly #voices = new Map<number, Voice>();
-  /** Whether all nodes were in one ring at the last rest, and none has restarted since. */
+  readonly #reports = new Map<number, Report>();
+  /** Whether all nodes were in one ring at the last check, and none has restarted since. */
   #whole = false;
-  #judges = true;
+  #isExact = true;
   readonly #mostVotes = new Map<number, number>();
   #leastExpected = Number.POSITIVE_INFINITY;
 
@@ -48,9 +48,9 @@ export class VoteChecker {
   constructor(settings: QuorumSettings, nodeIds: readonly number[], together: boolean) {
     this.#settings = settings;
     this.#nodeIds = nodeIds;
-    this.#promises = promisesOf(settings, nodeIds, together);
+    this.#guarantees = guaranteesOf(settings, nodeIds, together);
     const isTracked = settings.switches.has("expected_votes_tracking");
-    // The tracked value takes the place of the key, and there is none at the first start (3.3).
+    // The tracked value replaces the key, and there is none at the first start (3.3).
     this.#expectedVotes = (!isTracked && settings.expectedVotes) || votesOf(settings, nodeIds);
   }
 
@@ -60,7 +60,7 @@ export class VoteChecker {
    * votes of all files are used.
    */
   fileWritten({ quorum, nodeIds }: Pick<ClusterSettings, "quorum" | "nodeIds">): void {
-    this.#judges = false;
+    this.#isExact = false;
     const expected = quorum.switches.has("two_node") ? 1 : quorum.expectedVotes || votesOf(quorum, nodeIds);
     this.#leastExpected = Math.min(this.#leastExpected, expected);
     for (const id of nodeIds)
@@ -69,80 +69,83 @@ export class VoteChecker {
 
   /** Resets the state of a node that starts a new incarnation. */
   begin(nodeId: number): void {
-    this.#voices.set(nodeId, { view: "", quorate: false, cameQuorate: false });
+    this.#reports.set(nodeId, { view: "", quorate: false, cameQuorate: false });
     this.#whole = false;
   }
 
   /** Checks a node's report of whether it is quorate in a view. */
   reported(nodeId: number, view: readonly number[], quorate: boolean): void {
-    const before = this.#voices.get(nodeId);
+    const before = this.#reports.get(nodeId);
     const ring = view.join();
-    if (!this.#judges && quorate) {
+    if (!this.#isExact && quorate) {
       const most = view.reduce((sum, id) => sum + (this.#mostVotes.get(id) ?? 0), 0);
       if (most * 2 <= this.#leastExpected)
-        throw new Violation("V3", `node ${nodeId} is quorate with ${view}, by no file that there was`);
+        throw new Violation(
+          "V3",
+          `node ${nodeId} is quorate with ${view}, which no configuration file allows`,
+        );
     }
-    if (this.#judges && quorate && before?.quorate !== true && this.#promises.waitsForAll) {
+    if (this.#isExact && quorate && before?.quorate !== true && this.#guarantees.waitsForAll) {
       const metAll = votesOf(this.#settings, view) >= this.#expectedVotes;
       if (!metAll && !view.some((id) => this.#cameQuorate(id, ring)))
         throw new Violation("V4", `node ${nodeId} does not wait for all: quorate with ${view}`);
     }
-    this.#voices.set(nodeId, { view: ring, quorate, cameQuorate: this.#cameQuorate(nodeId, ring) });
+    this.#reports.set(nodeId, { view: ring, quorate, cameQuorate: this.#cameQuorate(nodeId, ring) });
   }
 
   /** Whether the node was quorate when it entered this view, even if it has reported in the view since. */
   #cameQuorate(nodeId: number, view: string): boolean {
-    const voice = this.#voices.get(nodeId);
-    return voice !== undefined && (voice.view === view ? voice.cameQuorate : voice.quorate);
+    const report = this.#reports.get(nodeId);
+    return report !== undefined && (report.view === view ? report.cameQuorate : report.quorate);
   }
 
   /** Checks the cluster at rest, when each component is one ring and there are no other rings. */
   settled(nodes: readonly VotingNode[], components: readonly (readonly number[])[]): void {
-    if (!this.#judges) return;
-    const quorate = components.map((ids) => this.#judgeRing(nodes, ids));
-    if (quorate.filter(Boolean).length > 1 && !this.#promises.parts(this.#whole))
+    if (!this.#isExact) return;
+    const quorate = components.map((ids) => this.#checkRing(nodes, ids));
+    if (quorate.filter(Boolean).length > 1 && !this.#guarantees.allowsSplitBrain(this.#whole))
       throw new Violation("V2", `more than one partition is quorate: ${describe(components, quorate)}`);
-    if (this.#whole && components.length > 1) this.#judgeHalves(components, quorate);
+    if (this.#whole && components.length > 1) this.#checkHalves(components, quorate);
     this.#whole = components.length === 1 && components[0]!.length === this.#nodeIds.length;
   }
 
   /** Whether any member of the ring is quorate. */
-  #judgeRing(nodes: readonly VotingNode[], ids: readonly number[]): boolean {
+  #checkRing(nodes: readonly VotingNode[], ids: readonly number[]): boolean {
     const members = nodes.filter(({ nodeId }) => ids.includes(nodeId));
     for (const { nodeId, executive } of members) {
       const { view } = executive.quorum;
       if (view.join() !== ids.join())
         throw new Violation("V1", `the view of node ${nodeId} is ${view} in a ring of ${ids}`);
     }
-    const voices = members.map(({ executive }) => executive.quorum.quorate);
-    if (this.#promises.agree && voices.includes(true) && voices.includes(false))
-      throw new Violation("V1", `members of the ring ${ids} disagree: ${voices}`);
-    this.#judgeVotes(ids, voices);
-    return voices.includes(true);
+    const reports = members.map(({ executive }) => executive.quorum.quorate);
+    if (this.#guarantees.agree && reports.includes(true) && reports.includes(false))
+      throw new Violation("V1", `members of the ring ${ids} disagree: ${reports}`);
+    this.#checkVotes(ids, reports);
+    return reports.includes(true);
   }
 
-  #judgeVotes(ids: readonly number[], voices: readonly boolean[]): void {
+  #checkVotes(ids: readonly number[], reports: readonly boolean[]): void {
     const votes = votesOf(this.#settings, ids);
     const majority = votes * 2 > this.#expectedVotes;
     const text = `the ring ${ids} has ${votes} of ${this.#expectedVotes} votes`;
-    if (this.#promises.majorityRules && voices.some((quorate) => quorate !== majority))
-      throw new Violation("V3", `${text} and says ${voices}`);
-    if (!majority && this.#promises.needsMajority && voices.includes(true))
+    if (this.#guarantees.majorityRules && reports.some((quorate) => quorate !== majority))
+      throw new Violation("V3", `${text} and reports quorate = ${reports}`);
+    if (!majority && this.#guarantees.needsMajority && reports.includes(true))
       throw new Violation("V3", `${text} and is quorate`);
-    const complete = votes >= this.#expectedVotes || !this.#promises.waits;
+    const complete = votes >= this.#expectedVotes || !this.#guarantees.waits;
     const isWhole = ids.length === this.#nodeIds.length;
-    if (isWhole && this.#promises.wholeIsQuorate && complete && voices.includes(false))
-      throw new Violation("V3", `${text}, which are all, and says ${voices}`);
+    if (isWhole && this.#guarantees.wholeIsQuorate && complete && reports.includes(false))
+      throw new Violation("V3", `${text}, which are all, and reports quorate = ${reports}`);
   }
 
-  #judgeHalves(components: readonly (readonly number[])[], quorate: readonly boolean[]): void {
+  #checkHalves(components: readonly (readonly number[])[], quorate: readonly boolean[]): void {
     const { switches } = this.#settings;
     const text = describe(components, quorate);
     // If more votes are expected than exist, both nodes have been waiting for all from the start.
     const hadAll = votesOf(this.#settings, this.#nodeIds) >= this.#expectedVotes;
     if (switches.has("two_node") && hadAll && quorate.includes(false))
-      throw new Violation("V5", `two_node, and not both nodes go on: ${text}`);
-    const winner = this.#promises.tieWinner;
+      throw new Violation("V5", `two_node is set, but not both nodes stay quorate: ${text}`);
+    const winner = this.#guarantees.tieWinner;
     if (winner === null) return;
     components.forEach((ids, i) => {
       if (ids.length * 2 !== this.#nodeIds.length) return;
@@ -153,7 +156,7 @@ export class VoteChecker {
 }
 
 /** The guarantees that Corosync's rules give for a configuration. */
-interface Promises {
+interface Guarantees {
   /** All members of a ring come to one decision. */
   readonly agree: boolean;
   /** Nothing but the majority decides. */
@@ -169,7 +172,7 @@ interface Promises {
   /** The node whose half stays quorate in an even split, or null if that cannot be predicted. */
   readonly tieWinner: number | null;
   /** Whether several partitions may be quorate at once, given whether they were one whole cluster before. */
-  parts(wereWhole: boolean): boolean;
+  allowsSplitBrain(wereWhole: boolean): boolean;
 }
 
 /**
@@ -183,7 +186,7 @@ interface Promises {
  * In any ring, last_man_standing uses the number of remaining nodes as the expected votes (3.8). If that exceeds the
  * total of all votes, wait_for_all waits for ever.
  */
-function promisesOf(settings: QuorumSettings, nodeIds: readonly number[], together: boolean): Promises {
+function guaranteesOf(settings: QuorumSettings, nodeIds: readonly number[], together: boolean): Guarantees {
   const { switches, tieBreakerNode, votes, expectedVotes } = settings;
   const shrinks = switches.has("last_man_standing") || switches.has("allow_downscale");
   const ties = switches.has("auto_tie_breaker");
@@ -202,7 +205,7 @@ function promisesOf(settings: QuorumSettings, nodeIds: readonly number[], togeth
     wholeIsQuorate:
       !(waits && switches.has("last_man_standing")) || nodeIds.length - 1 <= votesOf(settings, nodeIds),
     tieWinner: !plainTie ? null : tieBreakerNode === "highest" ? Math.max(...nodeIds) : Math.min(...nodeIds),
-    parts: (wereWhole) => twoNode || (!together && (wereWhole ? list && !waits : ties || shrinks)),
+    allowsSplitBrain: (wereWhole) => twoNode || (!together && (wereWhole ? list && !waits : ties || shrinks)),
   };
 }
 

@@ -2,15 +2,7 @@ import { readFileSync } from "node:fs";
 import { parseArgs } from "node:util";
 import type { Fault } from "../faults/fault.ts";
 import { parseSchedule } from "../faults/schedule-file.ts";
-import {
-  isProfileName,
-  PROFILE_OPTIONS,
-  PROFILES,
-  type Profile,
-  type ProfileName,
-  readProfileOption,
-} from "../profile.ts";
-import { readNumber } from "./number-option.ts";
+import { isProfileName, PROFILE_OPTIONS, PROFILES, type Profile, type ProfileName } from "../profile.ts";
 
 const HOUR_MS = 3_600_000;
 const SEED_MAX = 0xffffffff;
@@ -73,27 +65,31 @@ export function readCommand(args: readonly string[]): Command {
     tokens: true,
     options: { ...profileOptions, ...OPTIONS },
   });
-  const number = (name: "seed" | "seeds" | "noise" | "nodes", least: number, most: number): number =>
-    readNumber(name, values[name], { least, most, whole: true });
+  const number = (name: "seed" | "seeds" | "noise" | "nodes", min: number, max: number): number =>
+    readNumber(name, values[name], { min, max, isInteger: true });
   const profileName = values.profile;
   if (!isProfileName(profileName))
-    throw new Error(`--profile must be one of ${Object.keys(PROFILES).join(", ")}, not ${profileName}`);
+    throw new Error(`--profile must be one of ${Object.keys(PROFILES).join(", ")}, but is "${profileName}"`);
   let profile: Profile = PROFILES[profileName];
   const changes: string[] = [];
   for (const token of tokens) {
     const option = PROFILE_OPTIONS.find(({ name }) => token.kind === "option" && token.name === name);
     if (option === undefined || token.kind !== "option") continue;
-    profile = { ...profile, ...readProfileOption(option, token.value ?? "") };
+    const isInteger = option.unit === "COUNT" || option.unit === "BYTES";
+    profile = {
+      ...profile,
+      [option.key]: readNumber(option.name, token.value ?? "", { ...option, isInteger }),
+    };
     changes.push(`--${option.name} ${token.value}`);
   }
   const nodes = number("nodes", 1, NODES_MAX);
   if (profile.cNodes > nodes)
-    throw new Error(`--c-nodes must be at most ${nodes}, which is --nodes, not ${profile.cNodes}`);
+    throw new Error(`--c-nodes must be at most --nodes (${nodes}), but is ${profile.cNodes}`);
   const seed = number("seed", 0, SEED_MAX);
   const seeds = number("seeds", 1, 1_000_000);
   if (seed + seeds - 1 > SEED_MAX)
-    throw new Error(`--seeds must be at most ${SEED_MAX - seed + 1} from --seed ${seed} on, not ${seeds}`);
-  const hours = readNumber("hours", values.hours, { least: 0.0001, most: 100_000, whole: false });
+    throw new Error(`--seeds must be at most ${SEED_MAX - seed + 1} with --seed ${seed}, but is ${seeds}`);
+  const hours = readNumber("hours", values.hours, { min: 0.0001, max: 100_000, isInteger: false });
   const { schedule } = values;
   return {
     seed,
@@ -116,17 +112,17 @@ export function readCommand(args: readonly string[]): Command {
 function joinValues(args: readonly string[]): string[] {
   const joined: string[] = [];
   for (let i = 0; i < args.length; i++) {
-    const word = args[i]!;
-    const name = word.startsWith("--") ? word.slice(2) : "";
+    const arg = args[i]!;
+    const name = arg.startsWith("--") ? arg.slice(2) : "";
     const takesValue = Object.hasOwn(optionTypes, name) && optionTypes[name]!.type === "string";
-    joined.push(takesValue && i + 1 < args.length ? `${word}=${args[++i]}` : word);
+    joined.push(takesValue && i + 1 < args.length ? `${arg}=${args[++i]}` : arg);
   }
   return joined;
 }
 
 /** Reads a schedule. `source` is either a file name or the JSON itself. */
 function readSchedule(source: string, nodes: number, durationMs: number): Fault[] {
-  if (source.trim() === "") throw new Error("--schedule must name a file or be a JSON array, not nothing");
+  if (source.trim() === "") throw new Error("--schedule must name a file or be a JSON array, but is empty");
   if (/^\s*[[{]/.test(source)) return parseSchedule(source, "--schedule", nodes, durationMs);
   let text: string;
   try {
@@ -139,27 +135,28 @@ function readSchedule(source: string, nodes: number, durationMs: number): Fault[
 
 export function usage(): string {
   const rows: (readonly [string, string])[] = [
-    ["--seed S", "what is drawn at random follows from it (1)"],
-    ["--seeds COUNT", "runs so many seeds, S the first of them (1)"],
-    ["--noise COUNT", "another course of chance, with the faults and operations of the seed (0)"],
-    ["--nodes N", `1 to ${NODES_MAX} (5)`],
-    ["--hours H", "virtual time (0.005)"],
-    ["--profile P", `${Object.keys(PROFILES).join(", ")} (chaos); the options below change it`],
-    ["--schedule FILE", "the faults of this JSON file, or of a JSON array given here, and no others"],
-    ["--trace", "a line for every event"],
-    ["--trace-packets", "and for every packet that arrives"],
-    ["--no-shrink", "does not look for a shorter schedule when a seed fails"],
-    ...PROFILE_OPTIONS.map(({ name, unit, text: words }) => [`--${name} ${unit}`, words] as const),
+    ["--seed S", "seed of all random choices (default: 1)"],
+    ["--seeds COUNT", "run this many seeds, starting at S (default: 1)"],
+    ["--noise COUNT", "vary the timing, keeping the seed's faults and operations (default: 0)"],
+    ["--nodes N", `number of nodes, 1 to ${NODES_MAX} (default: 5)`],
+    ["--hours H", "virtual time (default: 0.005)"],
+    ["--profile NAME", "preset for the options below (default: chaos)"],
+    ["--schedule FILE", "inject only the faults in this JSON file or inline JSON array"],
+    ["--trace", "print every event"],
+    ["--trace-packets", "also print every packet that arrives"],
+    ["--no-shrink", "do not shrink the schedule of a failing seed"],
+    ...PROFILE_OPTIONS.map(({ name, unit, text }) => [`--${name} ${unit}`, text] as const),
   ];
   return [
     "usage: simulate [OPTION]...",
-    ...rows.map(([option, words]) => `  ${option.padEnd(22)}  ${words}`),
-    "P and PART are from 0 to 1, RATE is per virtual second of the whole cluster.",
+    ...rows.map(([option, text]) => `  ${option.padEnd(22)}  ${text}`),
+    "P is a probability. RATE is per virtual second of the whole cluster.",
+    `Profiles: ${Object.keys(PROFILES).join(", ")}`,
   ].join("\n");
 }
 
 /** The parts of a run that may differ from the command that found it. */
-export interface Course {
+export interface Replay {
   readonly hours: number;
   readonly noise: number;
   readonly schedule: string | null;
@@ -169,7 +166,7 @@ export interface Course {
 export function replayCommand(
   { nodes, profileName, changes }: Command,
   seed: number,
-  { hours, noise, schedule }: Course,
+  { hours, noise, schedule }: Replay,
 ): string {
   const parts = [
     `--seed ${seed}${noise === 0 ? "" : ` --noise ${noise}`} --nodes ${nodes} --hours ${hours} --profile ${profileName}`,
@@ -178,4 +175,18 @@ export function replayCommand(
     "--trace",
   ];
   return `npm run simulate -- ${parts.join(" ")}`;
+}
+
+const DECIMAL = /^(\d+(\.\d+)?|\.\d+)$/;
+
+/** @throws Error that names the option if its value is not a plain decimal number within the limits */
+function readNumber(
+  option: string,
+  value: string,
+  { min, max, isInteger }: { readonly min: number; readonly max: number; readonly isInteger: boolean },
+): number {
+  const number = DECIMAL.test(value) ? Number(value) : Number.NaN;
+  if (number >= min && number <= max && (!isInteger || Number.isInteger(number))) return number;
+  const kind = isInteger ? "a decimal integer" : "a decimal number";
+  throw new Error(`--${option} must be ${kind} between ${min} and ${max}, but is "${value}"`);
 }

@@ -1,6 +1,6 @@
-import { shrinkFailure } from "../faults/failing-seed.ts";
 import { describeFault } from "../faults/fault.ts";
 import { formatSchedule } from "../faults/schedule-file.ts";
+import { shrinkFailure } from "../faults/shrink.ts";
 import { runSimulation, type SimulationOptions, type SimulationResult } from "../simulation.ts";
 import { type Command, readCommand, replayCommand, usage } from "./command-line.ts";
 
@@ -26,11 +26,11 @@ async function runSeed(command: Command, seed: number): Promise<boolean> {
   if (result.violation === null) return true;
   const given = command.schedule === null ? null : formatSchedule(command.schedule);
   console.log(`  replay: ${replayCommand(command, seed, { ...command, schedule: given })}`);
-  if (command.shrink) await tellShorter(command, options, result);
+  if (command.shrink) await printShrunk(command, options, result);
   return false;
 }
 
-async function tellShorter(
+async function printShrunk(
   command: Command,
   options: SimulationOptions,
   failed: SimulationResult,
@@ -47,11 +47,11 @@ function describeResult(seed: number, result: SimulationResult, cpuSeconds: numb
   const { violation, virtualMs, deliveries, configurations, flow, counts, faults, traceHash } = result;
   const rate = Math.round(virtualMs / 1000 / cpuSeconds);
   return [
-    `seed ${seed}: ${violation === null ? "kept everything" : `FAILED ${violation.message}`}`,
+    `seed ${seed}: ${violation === null ? "passed" : `FAILED ${violation.message}`}`,
     `  ${(virtualMs / HOUR_MS).toFixed(3)} h virtual in ${cpuSeconds.toFixed(2)} s of CPU (${rate} times as fast)`,
     ...(flow === null
       ? []
-      : [`  after the first minute messages flow ${(100 * flow).toFixed(2)} % of the time`]),
+      : [`  after the first minute, messages flow ${(100 * flow).toFixed(2)} % of the time`]),
     `  ${counts.messages} messages, ${counts.messageBytes} bytes, ${deliveries} deliveries`,
     `  ${counts.packets} packets, ${configurations} configurations, ${faults.length} faults, trace ${traceHash}`,
   ].join("\n");
@@ -66,6 +66,6 @@ try {
     for (let i = 0; i < command.seeds; i++)
       if (!(await runSeed(command, command.seed + i))) process.exitCode = 1;
 } catch (error) {
-  console.error(`${(error as Error).message}; --help tells all options`);
+  console.error(`${(error as Error).message}\nUse --help to list the options.`);
   process.exitCode = 2;
 }

@@ -1,6 +1,6 @@
 import { Violation } from "../checkers/violation.ts";
 import type { Fault } from "./fault.ts";
-import { FAULT_MS, playScenario, type Scenario, type ScenarioOutcome } from "./scenario.ts";
+import { FAULT_MS, runScenario, type Scenario, type ScenarioOutcome } from "./scenario.ts";
 
 /** A scenario and what must hold in it (spec totem 19). Times count from the fault, in milliseconds. */
 export interface FailureScenario extends Scenario {
@@ -13,14 +13,14 @@ export interface FailureScenario extends Scenario {
   readonly settledAfterMs?: number;
   /** F3: these nodes install a ring without the others before any of the others goes on without them. */
   readonly noticesFirst?: readonly number[];
-  /** F4: the most token retransmissions, as a part of all tokens. */
+  /** F4: the most token retransmissions, as a fraction of all tokens. */
   readonly retransmissionsMax?: number;
   /** F5: texts that a log must contain, and texts that none may contain. */
   readonly logged?: readonly string[];
   readonly notLogged?: readonly string[];
 }
 
-const FOR_GOOD = { atMs: FAULT_MS, forMs: 1e9 };
+const PERMANENT = { atMs: FAULT_MS, forMs: 1e9 };
 const WHOLE_RUN = Number.POSITIVE_INFINITY;
 const ALL = [1, 2, 3];
 /** The token timeout of three nodes, less the longest hold that may precede a fault. */
@@ -32,24 +32,24 @@ const SMALLER_PATH = "link: 0 from 1446";
 const kill = (node: number, laterMs = 0): Fault => ({
   kind: "kill",
   node,
-  ...FOR_GOOD,
+  ...PERMANENT,
   atMs: FAULT_MS + laterMs,
 });
-const cutOff = (...nodes: number[]): Fault => ({ kind: "partition", sides: [nodes], ...FOR_GOOD });
+const cutOff = (...nodes: number[]): Fault => ({ kind: "partition", sides: [nodes], ...PERMANENT });
 const pause = (node: number, forMs: number): Fault => ({ kind: "pause", node, atMs: FAULT_MS, forMs });
 const lose = (link: number, nodes: readonly number[], loss: number): Fault => ({
   kind: "link",
   link,
   nodes,
   loss,
-  ...FOR_GOOD,
+  ...PERMANENT,
 });
 const reject = (from: readonly number[], to: readonly number[], link: number | null = null): Fault => ({
   kind: "reject",
   from,
   to,
   link,
-  ...FOR_GOOD,
+  ...PERMANENT,
 });
 
 /** The scenarios that need no particular transport. */
@@ -142,7 +142,7 @@ function onAnyTransport(links: number): readonly FailureScenario[] {
     ].map((sides) => ({
       title: `with a failure timeout, nothing from ${sides.from} reaches ${sides.to}`,
       profile: SILENCE,
-      faults: [{ kind: "cut", ...sides, ...FOR_GOOD } as const],
+      faults: [{ kind: "cut", ...sides, ...PERMANENT } as const],
       seconds: 8,
       settledAfterMs: 3000,
       noticesFirst: [3],
@@ -159,7 +159,7 @@ function onAnyTransport(links: number): readonly FailureScenario[] {
       title: "two hosts are cut off, and one of them dies before they have a ring",
       nodeCount: 5,
       profile: SILENCE,
-      faults: [cutOff(4, 5), { kind: "crash", node: 5, forgets: false, ...FOR_GOOD, atMs: FAULT_MS + 600 }],
+      faults: [cutOff(4, 5), { kind: "crash", node: 5, forgets: false, ...PERMANENT, atMs: FAULT_MS + 600 }],
       seconds: 3,
       noticesFirst: [4],
     },
@@ -170,7 +170,7 @@ function onAnyTransport(links: number): readonly FailureScenario[] {
     ].map(([nodeCount, packetMs]) => ({
       title: `one of ${nodeCount} nodes begins to take ${packetMs} ms for each packet`,
       nodeCount: nodeCount!,
-      faults: [{ kind: "slow", node: 3, packetMs: packetMs!, ...FOR_GOOD } as const],
+      faults: [{ kind: "slow", node: 3, packetMs: packetMs!, ...PERMANENT } as const],
       seconds: 10,
       sendIntervalMs: 100,
       observer: 2,
@@ -198,7 +198,7 @@ function onAnyTransport(links: number): readonly FailureScenario[] {
     {
       title: "a host is silent for one node and heard by another",
       profile: SILENCE,
-      faults: [{ kind: "cut", from: [3], to: [1], ...FOR_GOOD }],
+      faults: [{ kind: "cut", from: [3], to: [1], ...PERMANENT }],
       seconds: 3,
       sameRingForMs: TOKEN_MS,
     },
@@ -223,7 +223,7 @@ function onAnyTransport(links: number): readonly FailureScenario[] {
       logged: [`node 1, node 2 did not answer (${REFUSED})`],
     },
     {
-      title: "the line has a delay of 50 ms",
+      title: "the network has a delay of 50 ms",
       profile: { ...SILENCE, delayMs: 50, jitterMs: 2 },
       faults: [],
       seconds: 60,
@@ -232,8 +232,8 @@ function onAnyTransport(links: number): readonly FailureScenario[] {
       retransmissionsMax: 0.01,
     },
     {
-      title: "the delay of the line jumps to 50 ms",
-      faults: [{ kind: "network", delayMs: 50, ...FOR_GOOD }],
+      title: "the delay of the network jumps to 50 ms",
+      faults: [{ kind: "network", delayMs: 50, ...PERMANENT }],
       seconds: 120,
       sendIntervalMs: 200,
       sameRingForMs: WHOLE_RUN,
@@ -242,7 +242,7 @@ function onAnyTransport(links: number): readonly FailureScenario[] {
     {
       title: "the network loses 5 % and has 100 ms of jitter",
       profile: SILENCE,
-      faults: [{ kind: "network", loss: 0.05, jitterMs: 100, ...FOR_GOOD }],
+      faults: [{ kind: "network", loss: 0.05, jitterMs: 100, ...PERMANENT }],
       seconds: 120,
       sendIntervalMs: 500,
       sameRingForMs: WHOLE_RUN,
@@ -287,7 +287,7 @@ const ON_LINKS: readonly FailureScenario[] = [
     notLogged: ["best link: 1", SMALLER_PATH],
   },
   {
-    title: "knet: the only link loses 20 %, which is not taken for a smaller path",
+    title: "knet: the only link loses 20 %, which is not mistaken for a smaller path MTU",
     profile: { links: 1 },
     faults: [lose(0, ALL, 0.2)],
     seconds: 30,
@@ -332,15 +332,15 @@ export const FAILURE_SCENARIOS: readonly FailureScenario[] = [
 ];
 
 /**
- * Plays a scenario and checks its properties.
+ * Runs a scenario and checks its properties.
  * @throws Violation
  */
 export async function checkScenario(scenario: FailureScenario): Promise<ScenarioOutcome> {
   const { stallMaxMs = WHOLE_RUN, sameRingForMs = 0, noticesFirst, retransmissionsMax = 1 } = scenario;
-  const outcome = await playScenario(scenario);
+  const outcome = await runScenario(scenario);
   const { stallMs, rings, log, tokens, tokenRetransmissions } = outcome;
   if (stallMs > stallMaxMs)
-    throw new Violation("F1", `the stall is ${Math.round(stallMs)} ms, and may be ${stallMaxMs} ms`);
+    throw new Violation("F1", `the stall is ${Math.round(stallMs)} ms, but the limit is ${stallMaxMs} ms`);
   const [first] = rings;
   if (first !== undefined && first.atMs < sameRingForMs)
     throw new Violation(
@@ -355,10 +355,11 @@ export async function checkScenario(scenario: FailureScenario): Promise<Scenario
     const late = noticesFirst.find(
       (id) => !rings.slice(0, Math.max(0, other)).some(({ nodeId }) => nodeId === id),
     );
-    if (late !== undefined) throw new Violation("F3", `node ${late} does not notice before the others go on`);
+    if (late !== undefined)
+      throw new Violation("F3", `node ${late} does not detect the partition before the others continue`);
   }
   if (retransmissionsMax < 1 && tokenRetransmissions > retransmissionsMax * tokens)
-    throw new Violation("F4", `${tokenRetransmissions} of ${tokens} tokens are sent again`);
+    throw new Violation("F4", `${tokenRetransmissions} of ${tokens} tokens are retransmitted`);
   const isLogged = (wanted: string): boolean => log.some(({ text }) => text.includes(wanted));
   const missing = scenario.logged?.find((text) => !isLogged(text));
   if (missing !== undefined) throw new Violation("F5", `no node logs "${missing}"`);

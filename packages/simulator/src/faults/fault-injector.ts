@@ -40,7 +40,7 @@ export class FaultInjector {
         break;
       case "link": {
         const { kind: _kind, atMs: _at, forMs, link, nodes, ...conditions } = fault;
-        this.#later(forMs, network.trouble(link, nodes, conditions));
+        this.#later(forMs, network.degradeLink(link, nodes, conditions));
         break;
       }
       case "blackout":

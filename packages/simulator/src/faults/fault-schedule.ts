@@ -112,7 +112,7 @@ export function drawFaults(
   const rates: readonly (readonly [keyof typeof DRAWS, number])[] = [
     ["partition", profile.partitions],
     ["cut", profile.cuts],
-    ["network", profile.spells],
+    ["network", profile.degradations],
     ["pause", profile.pauses],
     ["slow", profile.slowdowns],
     ["clock", profile.clockChanges],

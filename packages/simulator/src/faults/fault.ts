@@ -54,5 +54,5 @@ export function describeFault({ kind, atMs: _, ...rest }: Fault): string {
 function describe(value: unknown): string {
   if (typeof value === "number") return String(Number(value.toFixed(3)));
   if (!Array.isArray(value)) return String(value);
-  return value.map((part) => (Array.isArray(part) ? part.join("+") : String(part))).join(" ") || "nobody";
+  return value.map((part) => (Array.isArray(part) ? part.join("+") : String(part))).join(" ") || "none";
 }

@@ -44,7 +44,7 @@ export interface ScenarioOutcome {
  * Runs a scenario under all checkers of the simulator.
  * @throws Violation when a checker finds one
  */
-export async function playScenario(scenario: Scenario, reader?: TraceReader): Promise<ScenarioOutcome> {
+export async function runScenario(scenario: Scenario, reader?: TraceReader): Promise<ScenarioOutcome> {
   const { nodeCount = 3, faults, seconds, seed = 1 } = scenario;
   const observer = new Observer(scenario);
   const { violation } = await runSimulation({

@@ -11,9 +11,9 @@ const isNodes = (value: unknown, nodeCount: number): boolean =>
   Array.isArray(value) && value.every((id) => isNode(id, nodeCount));
 
 const upTo =
-  (most: number, least = 0): Check =>
+  (max: number, min = 0): Check =>
   (value) =>
-    typeof value === "number" && value >= least && value <= most ? null : `a number from ${least} to ${most}`;
+    typeof value === "number" && value >= min && value <= max ? null : `a number from ${min} to ${max}`;
 const time = upTo(1e6 * HOUR_MS);
 const probability = upTo(1);
 const flag: Check = (value) => (typeof value === "boolean" ? null : "true or false");
@@ -94,12 +94,13 @@ function checked(item: unknown, where: string, nodeCount: number): Fault {
   const allowed: Record<string, Check> = { ...required, ...OPTIONAL[kind] };
   for (const [name, value] of fields) {
     if (name === "kind") continue;
-    if (!Object.hasOwn(allowed, name)) throw new Error(`${where}: a ${kind} has no ${name}`);
+    if (!Object.hasOwn(allowed, name))
+      throw new Error(`${where}: unknown field ${name} for the kind ${kind}`);
     const wanted = allowed[name]!(value, nodeCount);
     if (wanted !== null) throw new Error(`${where}: ${name} must be ${wanted}`);
   }
   for (const name of Object.keys(required))
-    if (!fields.has(name)) throw new Error(`${where}: a ${kind} needs ${name}`);
+    if (!fields.has(name)) throw new Error(`${where}: missing field ${name} for the kind ${kind}`);
   return item as Fault;
 }
 

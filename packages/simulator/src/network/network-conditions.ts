@@ -16,7 +16,7 @@ export interface LinkConditions extends Partial<NetworkConditions> {
   readonly passesBytes?: number;
 }
 
-/** A firewall that answers "port unreachable" in the place of the receiver. */
+/** A firewall that answers "port unreachable" on behalf of the receiver. */
 export interface Rejection {
   readonly from: readonly number[];
   readonly to: readonly number[];

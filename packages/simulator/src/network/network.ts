@@ -16,7 +16,7 @@ export interface Receiver {
 }
 
 /** A fault on one link that affects the packets to and from these nodes. */
-interface LinkTrouble {
+interface LinkFault {
   readonly link: number;
   readonly nodes: readonly number[];
   readonly conditions: LinkConditions;
@@ -30,7 +30,7 @@ const REORDER_DELAY_MS = 6;
 const ICMP_INTERVAL_MS = 1000;
 const ICMP_BURST = 6;
 
-/** Carries packets between nodes, and loses, delays, repeats and damages them as told. */
+/** Carries packets between nodes, and loses, delays, repeats and damages them as configured. */
 export class Network {
   readonly pool = new PacketPool();
   /** The nodes, indexed by id. The ids are small enough for an array. */
@@ -39,7 +39,7 @@ export class Network {
   #conditions: NetworkConditions;
   #benign = false;
   /** The link faults, newest first. The first one that matches a packet applies. */
-  #troubles: readonly LinkTrouble[] = [];
+  #linkFaults: readonly LinkFault[] = [];
   #rejections: readonly Rejection[] = [];
   /** The nodes whose daemon is dead while their host runs. */
   readonly #closedPorts = new Set<number>();
@@ -69,17 +69,17 @@ export class Network {
   }
 
   /** Changes one link for the packets to and from these nodes. Returns a function that undoes the change. */
-  trouble(link: number, nodes: readonly number[], conditions: LinkConditions): () => void {
-    const trouble = { link, nodes, conditions };
-    this.#troubles = [trouble, ...this.#troubles];
+  degradeLink(link: number, nodes: readonly number[], conditions: LinkConditions): () => void {
+    const fault = { link, nodes, conditions };
+    this.#linkFaults = [fault, ...this.#linkFaults];
     return () => {
-      this.#troubles = this.#troubles.filter((other) => other !== trouble);
+      this.#linkFaults = this.#linkFaults.filter((other) => other !== fault);
     };
   }
 
   /** Ends all link faults. */
-  mendLinks(): void {
-    this.#troubles = [];
+  healLinks(): void {
+    this.#linkFaults = [];
     this.#rejections = [];
   }
 
@@ -110,24 +110,24 @@ export class Network {
     const { counts, separation } = this;
     counts.packets++;
     if (from === to) {
-      this.#carry(from, to, packet, SELF_DELAY_MS);
+      this.#transmit(from, to, packet, SELF_DELAY_MS);
       return;
     }
     if (separation.active && !separation.allows(from, to)) {
       counts.separated++;
       return;
     }
-    const trouble =
-      this.#troubles.length === 0
+    const fault =
+      this.#linkFaults.length === 0
         ? undefined
-        : this.#troubles.find(
+        : this.#linkFaults.find(
             ({ link, nodes }) => link === packet.link && (nodes.includes(from) || nodes.includes(to)),
           );
-    if (trouble !== undefined) {
-      const { passesBytes = Number.POSITIVE_INFINITY } = trouble.conditions;
+    if (fault !== undefined) {
+      const { passesBytes = Number.POSITIVE_INFINITY } = fault.conditions;
       if (packet.span.length > passesBytes) counts.lost++;
-      else this.#sendThrough(from, to, packet, { ...this.#conditions, ...trouble.conditions });
-    } else if (this.#benign) this.#carry(from, to, packet, this.#delay(this.#conditions));
+      else this.#sendThrough(from, to, packet, { ...this.#conditions, ...fault.conditions });
+    } else if (this.#benign) this.#transmit(from, to, packet, this.#delay(this.#conditions));
     else this.#sendThrough(from, to, packet, this.#conditions);
   }
 
@@ -145,20 +145,20 @@ export class Network {
     }
     if (random.chance(duplication)) {
       counts.duplicated++;
-      this.#carry(from, to, packet, delay + random.next() * REORDER_DELAY_MS);
+      this.#transmit(from, to, packet, delay + random.next() * REORDER_DELAY_MS);
     }
     if (random.chance(reordering)) {
       counts.reordered++;
       delay += random.next() * REORDER_DELAY_MS;
     }
     if (!random.chance(corruption)) {
-      this.#carry(from, to, packet, delay);
+      this.#transmit(from, to, packet, delay);
       return;
     }
     counts.corrupted++;
     const damaged = this.#damage(packet);
     damaged.link = packet.link;
-    this.#carry(from, to, damaged, delay);
+    this.#transmit(from, to, damaged, delay);
     this.pool.release(damaged);
   }
 
@@ -174,7 +174,7 @@ export class Network {
     return damaged;
   }
 
-  #carry(from: number, to: number, packet: Packet, delayMs: number): void {
+  #transmit(from: number, to: number, packet: Packet, delayMs: number): void {
     packet.holders++;
     const arrival = this.#free.pop() ?? new Arrival(this);
     arrival.from = from;

@@ -1,8 +1,7 @@
 import type { Counts } from "../runtime/counts.ts";
 import type { SeededRandom } from "../runtime/seeded-random.ts";
 import type { Network } from "./network.ts";
-import type { Packet } from "./packet.ts";
-import { WaitingPackets } from "./waiting-packets.ts";
+import { type Packet, WaitingPackets } from "./packet.ts";
 
 /** The outgoing packets of a node. As a real system does, it may refuse them or keep them for a while. */
 export class SendQueue {

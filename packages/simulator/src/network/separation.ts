@@ -18,7 +18,7 @@ export class Separation {
     this.active = true;
     return () => {
       if (this.#sides === map) this.#sides = null;
-      this.#judge();
+      this.#update();
     };
   }
 
@@ -29,7 +29,7 @@ export class Separation {
     this.active = true;
     return () => {
       this.#cuts.delete(cut);
-      this.#judge();
+      this.#update();
     };
   }
 
@@ -45,7 +45,7 @@ export class Separation {
     return true;
   }
 
-  #judge(): void {
+  #update(): void {
     this.active = this.#sides !== null || this.#cuts.size > 0;
   }
 }

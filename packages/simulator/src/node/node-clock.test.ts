@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { NodeClock } from "./node-clock.ts";
 
-it("runs at its rate from its offset on, does not jump when the rate changes, and knows when it shows a time", () => {
+it("applies offset and rate, stays continuous when the rate changes, and converts to virtual time", () => {
   const time = { nowMs: 1000 };
   const clock = new NodeClock(time, 1.1, 500);
   expect(clock.nowMs()).toBe(1500);

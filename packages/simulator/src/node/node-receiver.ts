@@ -1,6 +1,5 @@
 import type { Network, Receiver } from "../network/network.ts";
-import type { Packet } from "../network/packet.ts";
-import { WaitingPackets } from "../network/waiting-packets.ts";
+import { type Packet, WaitingPackets } from "../network/packet.ts";
 
 /** The parts of a node that its transport uses. */
 export interface TransportOwner {

@@ -76,7 +76,7 @@ export function drawQuorumSettings(random: SeededRandom, nodeIds: readonly numbe
 }
 
 function drawTieBreakerNode(random: SeededRandom, nodeIds: readonly number[]): string | null {
-  const way = random.pick(["lowest", "highest", "list", null]);
-  if (way !== "list") return way;
+  const mode = random.pick(["lowest", "highest", "list", null]);
+  if (mode !== "list") return mode;
   return nodeIds.filter(() => random.chance(0.5)).join(" ") || String(nodeIds[0]);
 }

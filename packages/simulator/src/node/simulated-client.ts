@@ -15,14 +15,14 @@ export interface ClientContext {
   readonly sent: SentMessages;
   event(kind: string, value: number, text: () => string): void;
   failed(error: unknown): void;
-  /** Called when a process has ended. Its messages may still be under way. */
+  /** Called when a process has ended. Its messages may still be under mode. */
   departed(nodeId: number, pid: number): void;
 }
 
 /** The number of microtasks to wait until a group's leave request has been written. */
 const LEAVE_HOPS = 10;
 
-/** How a process comes to its end. */
+/** How a process ends. */
 export type ClientEnding = "leaves" | "is killed while it leaves" | "closes" | "is killed";
 
 /** A process that is in one CPG group. */
@@ -101,7 +101,7 @@ export class SimulatedClient {
     const { log, context } = this;
     const sender = context.sent.of(nodeId, pid);
     if (sender === null)
-      throw new Violation("M1", `${log.name} got a message of ${nodeId}/${pid}, which never came`);
+      throw new Violation("M1", `${log.name} got a message of ${nodeId}/${pid}, an unknown process`);
     const { name, count } = sender;
     const number = decodeNumbered(data, nodeId, pid, count);
     if (number < 0) throw new Violation("M1", `${log.name} got a damaged message of ${name}`);
@@ -133,25 +133,25 @@ export class SimulatedClient {
   }
 
   /** Ends the process. It either leaves its group after all its messages are taken, or is killed. */
-  end(way: ClientEnding): void {
+  end(mode: ClientEnding): void {
     if (this.group === null || this.gone) return;
     this.depart();
-    const leaves = way === "leaves" || way === "is killed while it leaves";
+    const leaves = mode === "leaves" || mode === "is killed while it leaves";
     this.context.checker.processEnded(this.log.name, leaves ? "leave" : "procDown");
     if (leaves) this.context.counts.leaves++;
     else this.context.counts.deaths++;
-    this.#endBy(way, this.group).catch(() => undefined);
+    this.#endBy(mode, this.group).catch(() => undefined);
   }
 
-  async #endBy(way: ClientEnding, group: CpgGroup): Promise<void> {
-    if (way === "leaves") await group.leave();
-    else if (way === "is killed while it leaves") {
+  async #endBy(mode: ClientEnding, group: CpgGroup): Promise<void> {
+    if (mode === "leaves") await group.leave();
+    else if (mode === "is killed while it leaves") {
       const leaving = group.leave().catch(() => undefined);
       // Wait until the request has been sent.
       for (let hop = 0; hop < LEAVE_HOPS; hop++) await null;
       await this.#connection?.close();
       await leaving;
-    } else if (way === "closes") await group.close();
+    } else if (mode === "closes") await group.close();
     else await this.#connection?.close();
   }
 }

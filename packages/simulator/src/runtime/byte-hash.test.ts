@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
 import { hashView } from "./byte-hash.ts";
 
-describe("the hash of bytes", () => {
-  it("tells every single bit of every length, and stays a small integer", () => {
+describe("hashView", () => {
+  it("changes with every bit at every length, and fits in 31 bits", () => {
     for (let length = 1; length <= 40; length++) {
       const bytes = Uint8Array.from({ length: length + 3 }, (_, i) => i * 37);
       const view = new DataView(bytes.buffer);
@@ -18,7 +18,7 @@ describe("the hash of bytes", () => {
     }
   });
 
-  it("tells apart words in another order", () => {
+  it("depends on the order of the 32-bit words", () => {
     const view = new DataView(new ArrayBuffer(16));
     const hashes = new Set<number>();
     for (const words of [

@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { EventQueue } from "./event-queue.ts";
 
 describe("the event queue", () => {
-  it("runs events by time, and those of one time in the order in which they were scheduled", () => {
+  it("runs events in time order, and simultaneous ones in scheduling order", () => {
     const scheduled = fc.array(fc.tuple(fc.integer({ min: 0, max: 20 }), fc.boolean()), { maxLength: 200 });
     fc.assert(
       fc.property(scheduled, (events) => {

@@ -1,6 +1,5 @@
 import type { ClusterSettings } from "../node/configuration-text.ts";
 import { PLAIN_QUORUM, type QuorumSettings, type QuorumSwitch, votesOf } from "../node/quorum-settings.ts";
-import { drawResources } from "../node/resource-settings.ts";
 import type { SeededRandom } from "../runtime/seeded-random.ts";
 
 const TOKEN_TIMEOUTS_MS = [300, 350, 420, 500, 600];
@@ -52,4 +51,28 @@ function drawVotes(random: SeededRandom, nodeIds: readonly number[], waitsForAll
     expectedVotes: !twoNode && random.chance(0.3) ? sum + (waitsForAll ? 0 : random.below(3)) : 0,
     tieBreakerNode: null,
   };
+}
+
+/** The limits to choose from. A simulated machine uses half of its memory and has a load of 0.5. */
+const LIMITS: Readonly<Record<string, readonly string[]>> = {
+  memory_used: ["60", "95", "much"],
+  load_15min: ["0.7", "4", "much"],
+};
+/** The value 100 is out of range on purpose. */
+const PERIODS_MS = [100, 500, 3000, 7000];
+/** The value 500 is out of range on purpose. */
+const WATCHDOG_TIMEOUTS_S = [2, 6, 30, 500];
+
+/** Draws the section `resources` of a file, line by line; most of its keys may be absent. */
+export function drawResources(random: SeededRandom): readonly string[] {
+  const line = (key: string, values: readonly (number | string)[]): readonly string[] =>
+    random.chance(0.5) ? [`${key}: ${random.pick(values)}`] : [];
+  const systems = Object.entries(LIMITS).flatMap(([name, limits]) => [
+    `${name} {`,
+    ...line("max", limits),
+    ...line("recovery", ["watchdog", "reboot"]),
+    ...line("poll_period", PERIODS_MS),
+    "}",
+  ]);
+  return [...line("watchdog_timeout", WATCHDOG_TIMEOUTS_S), "system {", ...systems, "}"];
 }

@@ -56,10 +56,10 @@ export class CpgWorkload {
 
   /** Ends a process. One that is killed often sends messages just before. */
   #end(client: SimulatedClient, random: SeededRandom): void {
-    const way = random.pick<ClientEnding>(["leaves", "closes", "is killed", "is killed"]);
-    if (way === "is killed" && random.chance(0.5)) this.#multicast(client, random);
+    const mode = random.pick<ClientEnding>(["leaves", "closes", "is killed", "is killed"]);
+    if (mode === "is killed" && random.chance(0.5)) this.#multicast(client, random);
     // If a process is killed while it leaves, its engine must announce only the leave.
-    client.end(way === "leaves" && random.chance(0.3) ? "is killed while it leaves" : way);
+    client.end(mode === "leaves" && random.chance(0.3) ? "is killed while it leaves" : mode);
   }
 
   #multicast(client: SimulatedClient, random: SeededRandom): void {

@@ -1,6 +1,6 @@
 import { type Clock, type Lock, Locks, service } from "@corosync/lock";
 import { CsError, type ServiceEngine, soleConnection } from "@corosync/service";
-import { LockChecker, type LockRequest, TELLING_MS } from "../checkers/lock-checker.ts";
+import { LockChecker, type LockRequest, NOTIFICATION_MS } from "../checkers/lock-checker.ts";
 import { Violation } from "../checkers/violation.ts";
 import type { Cluster } from "../cluster.ts";
 import type { SimulatedNode } from "../node/simulated-node.ts";
@@ -62,7 +62,7 @@ export class LockWorkload implements Workload {
 
   end(): void {
     this.#ended = true;
-    for (const letGo of this.#holds) letGo();
+    for (const release of this.#holds) release();
   }
 
   async settled(cluster: Cluster): Promise<void> {
@@ -72,13 +72,13 @@ export class LockWorkload implements Workload {
     if (left !== undefined)
       throw new Violation(
         "lock",
-        `node ${left.node.nodeId}: "${left.name}" is ${left.state} when all is quiet`,
+        `node ${left.node.nodeId}: "${left.name}" is ${left.state} after the cluster has converged`,
       );
-    await this.#asksInTurn();
+    await this.#checkGrantOrder();
   }
 
   /** Checks that locks are granted in order, with requests so far apart in time that their order is certain. */
-  async #asksInTurn(): Promise<void> {
+  async #checkGrantOrder(): Promise<void> {
     const { scheduler } = this.#cluster.context;
     const order: number[] = [];
     const processes: Process[] = [];
@@ -106,7 +106,7 @@ export class LockWorkload implements Workload {
     }
     const expected = processes.map(({ number }) => number);
     if (order.join() !== expected.join())
-      throw new Violation("lock order", `asked by processes ${expected}, granted to ${order}`);
+      throw new Violation("lock order", `requested by processes ${expected}, granted to ${order}`);
   }
 
   #next(): void {
@@ -121,7 +121,7 @@ export class LockWorkload implements Workload {
   /** Only a fault that is seen at two moments in a row counts. */
   #watch(before: ReadonlySet<string> = new Set()): void {
     const { scheduler } = this.#cluster.context;
-    scheduler.queue.after(TELLING_MS, () => {
+    scheduler.queue.after(NOTIFICATION_MS, () => {
       this.checker.check(before);
       if (!this.#ended) this.#watch(this.checker.faults());
     });
@@ -180,14 +180,14 @@ export class LockWorkload implements Workload {
       token: 0n,
       state: "waiting",
     };
-    const patience = random.chance(0.15) ? new AbortController() : null;
+    const timeout = random.chance(0.15) ? new AbortController() : null;
     const holdMs = random.exponential(random.chance(0.1) ? LONG_HOLD_MS : HOLD_MS);
     const { queue } = this.#cluster.context.scheduler;
-    if (patience !== null)
-      queue.after(random.exponential(HOLD_MS), () => this.#turn(node, () => patience.abort()));
+    if (timeout !== null)
+      queue.after(random.exponential(HOLD_MS), () => this.#turn(node, () => timeout.abort()));
     const tries = random.chance(0.2);
     if (!tries) this.checker.asked(request);
-    const options = patience === null ? {} : { signal: patience.signal };
+    const options = timeout === null ? {} : { signal: timeout.signal };
     const asking = tries ? locks.tryAcquire(name, options) : locks.acquire(name, options);
     const guarded = (lock: Lock | null) => this.#guard(() => this.#granted(node, request, lock, holdMs));
     asking.then(guarded, (error: unknown) => this.#refused(request, error));
@@ -206,16 +206,16 @@ export class LockWorkload implements Workload {
       if (request.state === "held") this.checker.over(request);
     });
     const { queue } = this.#cluster.context.scheduler;
-    const letGo = () => {
-      if (!this.#holds.delete(letGo)) return;
+    const release = () => {
+      if (!this.#holds.delete(release)) return;
       this.#turn(node, () => {
         if (request.state !== "held") return;
         this.checker.released(request);
         lock.release().catch(ignore);
       });
     };
-    this.#holds.add(letGo);
-    queue.after(this.#ended ? 0 : holdMs, letGo);
+    this.#holds.add(release);
+    queue.after(this.#ended ? 0 : holdMs, release);
   }
 
   #refused(request: LockRequest, error: unknown): void {

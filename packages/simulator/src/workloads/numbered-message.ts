@@ -45,11 +45,11 @@ export function decodeNumbered(data: ByteSpan, nodeId: number, pid: number, sent
   if (length < NUMBER_BYTES) return shortNumber(data, sentCount);
   const number = view.getUint32(offset, true);
   if (length < HEADER_BYTES) return number;
-  const sound =
+  const intact =
     view.getUint32(offset + 4, true) === pid &&
     view.getUint32(offset + 8, true) === nodeId &&
     view.getUint32(offset + 12, true) === hashView(view, offset + HEADER_BYTES, length - HEADER_BYTES);
-  return sound ? number : -1;
+  return intact ? number : -1;
 }
 
 /** The latest number with these low bits that has been sent. */

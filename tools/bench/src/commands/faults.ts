@@ -9,7 +9,7 @@ import {
   stallOf,
   watchStall,
 } from "@corosync/lab";
-import { FAULT_MS, playScenario } from "@corosync/simulator";
+import { FAULT_MS, runScenario } from "@corosync/simulator";
 import { benchCommand } from "../bench-command.ts";
 import { runBesideBusyPrograms, simulateBadDay } from "../faults/endurance.ts";
 import { FAULT_CASES, type FaultCase } from "../faults/fault-cases.ts";
@@ -86,7 +86,7 @@ async function measureStore(fault: FaultCase, name: keyof typeof STORES): Promis
 
 /** This machine cannot run 32 daemons without slowing them down, so they are simulated. */
 async function simulateSilence(nodeCount: number): Promise<number> {
-  const { stallMs } = await playScenario({
+  const { stallMs } = await runScenario({
     nodeCount,
     profile: { links: 1, delayMs: 0.05, jitterMs: 0.05, failureTimeoutMs: 800 },
     faults: [{ kind: "partition", sides: [[nodeCount - 1]], atMs: FAULT_MS, forMs: 1e9 }],

@@ -2,14 +2,14 @@ import { spawn } from "node:child_process";
 import { availableParallelism, setPriority } from "node:os";
 import { setTimeout as pause } from "node:timers/promises";
 import { type ConfigOptions, createLab, watchStall } from "@corosync/lab";
-import { FAULT_MS, playScenario } from "@corosync/simulator";
+import { FAULT_MS, runScenario } from "@corosync/simulator";
 import { USUAL_FAILURE_TIMEOUT_MS } from "@corosync/totem";
 
 const BUSY_MINUTES = 10;
 
 /** Simulates a day on a bad network. @returns how many rings the nodes installed, which should be none */
 export async function simulateBadDay(): Promise<number> {
-  const { rings } = await playScenario({
+  const { rings } = await runScenario({
     profile: { links: 1, failureTimeoutMs: USUAL_FAILURE_TIMEOUT_MS },
     faults: [{ kind: "network", loss: 0.05, jitterMs: 100, atMs: FAULT_MS, forMs: 1e9 }],
     seconds: 86_400,

@@ -1,4 +1,4 @@
-import { leaveOut } from "@corosync/simulator/leave-out";
+import { minimize } from "@corosync/simulator/minimize";
 
 /** The maximum number of candidates to try. */
 const ATTEMPTS = 2000;
@@ -8,7 +8,7 @@ export async function shrink(input: Uint8Array, isSame: (input: Uint8Array) => b
   let attempts = 0;
   const mayTry = () => attempts < ATTEMPTS;
   const attempt = (candidate: Uint8Array) => mayTry() && ++attempts > 0 && isSame(candidate);
-  const short = await leaveOut([...input], (bytes) => attempt(Uint8Array.from(bytes)), mayTry);
+  const short = await minimize([...input], (bytes) => attempt(Uint8Array.from(bytes)), mayTry);
   const best = Uint8Array.from(short);
   for (const [at, byte] of short.entries()) {
     best[at] = 0;

@@ -5,8 +5,8 @@ const EVERY_MS = 100;
 const FROM_MS = 60_000;
 
 /** Measures the fraction of time in which messages flow, that is, most nodes are in one synchronized ring. */
-export class FlowWatch {
-  #looks = 0;
+export class AvailabilityMonitor {
+  #samples = 0;
   #flowing = 0;
   #ended = false;
 
@@ -14,7 +14,7 @@ export class FlowWatch {
 
   start(): void {
     const { queue } = this.cluster.context.scheduler;
-    queue.schedule(FROM_MS, { run: () => this.#look() });
+    queue.schedule(FROM_MS, { run: () => this.#sample() });
   }
 
   end(): void {
@@ -22,17 +22,17 @@ export class FlowWatch {
   }
 
   /** The measured fraction, or null if the run was too short. */
-  get part(): number | null {
-    return this.#looks === 0 ? null : this.#flowing / this.#looks;
+  get fraction(): number | null {
+    return this.#samples === 0 ? null : this.#flowing / this.#samples;
   }
 
-  #look(): void {
+  #sample(): void {
     if (this.#ended) return;
     const { ids, context } = this.cluster;
-    this.#looks++;
+    this.#samples++;
     const rings = ids.map((id) => this.cluster.node(id).totem.members);
     if (rings.some((members) => 2 * members.length > ids.length && this.cluster.isOneRing(members)))
       this.#flowing++;
-    context.scheduler.queue.after(EVERY_MS, () => this.#look());
+    context.scheduler.queue.after(EVERY_MS, () => this.#sample());
   }
 }

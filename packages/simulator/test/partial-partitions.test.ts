@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import { PROFILES, runSimulation } from "../src/index.ts";
 
 /** These runs use whole clusters, which must form one ring again once all nodes hear each other. */
-it.each(["deaf", "apart"] as const)(
+it.each(["one-way", "partial-partition"] as const)(
   "messages flow for 99 % of the time after the first minute: %s",
   { timeout: 60_000 },
   async (name) => {

@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
-import { ViewEvents } from "./view-events.ts";
+import { ViewEvents } from "./group-checker.ts";
 
 describe("the events of a view", () => {
-  it("are named in their order, and a change is no message", () => {
+  it("are listed in order, with changes distinct from messages", () => {
     const events = new ViewEvents();
     events.message("1/1000", 0);
     events.change("2/1001/join");

@@ -2,7 +2,7 @@ import type { Cluster } from "../cluster.ts";
 import type { NetworkConditions } from "../network/network-conditions.ts";
 import { SeededRandom } from "../runtime/seeded-random.ts";
 import { voteInPartitions } from "../workloads/quorum-workload.ts";
-import { formed, idled, met, wokeUp } from "./liveness-checker.ts";
+import { formed, merging, staysIdle, wakesUp } from "./liveness-checker.ts";
 import { Violation } from "./violation.ts";
 
 const PERFECT: NetworkConditions = {
@@ -29,26 +29,26 @@ export async function settle(cluster: Cluster): Promise<void> {
   const random = new SeededRandom(seed ^ 0x5e771e);
   checks.rings.tokenCopiesMin = Number.POSITIVE_INFINITY;
   network.separation.end();
-  network.mendLinks();
+  network.healLinks();
   network.conditions = { ...PERFECT, delayMs: profile.delayMs, jitterMs: profile.jitterMs };
-  for (const id of cluster.ids) await makeSound(cluster, id);
+  for (const id of cluster.ids) await heal(cluster, id);
   const wasCalm = cluster.isOneRing();
-  if (!wasCalm || profile.crashes + profile.blackouts > 0) await settleApart(cluster, random);
+  if (!wasCalm || profile.crashes + profile.blackouts > 0) await settlePartitioned(cluster, random);
   if (profile.voting > 0) await voteInPartitions(cluster, random, profile.voting);
   await formed(cluster, [cluster.ids]);
   await scheduler.runUntil(scheduler.nowMs + DRAIN_MS);
   await keepsOneRing(cluster, async () => {
     for (const client of cluster.nodes.flatMap(({ clients }) => clients)) client.send(100, 1);
     await scheduler.runUntil(scheduler.nowMs + QUIET_MS);
-    await idled(cluster);
-    await wokeUp(cluster);
+    await staysIdle(cluster);
+    await wakesUp(cluster);
     await scheduler.runUntil(scheduler.nowMs + QUIET_MS);
   });
   checks.votes.settled(cluster.nodes, [cluster.ids]);
   checks.atRest(cluster.nodes);
 }
 
-async function settleApart(cluster: Cluster, random: SeededRandom): Promise<void> {
+async function settlePartitioned(cluster: Cluster, random: SeededRandom): Promise<void> {
   const { scheduler, network, checks } = cluster.context;
   const dead = cluster.ids.length > 1 && random.chance(0.6) ? cluster.node(random.pick(cluster.ids)) : null;
   if (dead !== null) {
@@ -63,12 +63,12 @@ async function settleApart(cluster: Cluster, random: SeededRandom): Promise<void
   await scheduler.runUntil(scheduler.nowMs + DRAIN_MS);
   checks.votes.settled(cluster.nodes, components);
   network.separation.end();
-  if (components.length > 1) await met(cluster, living);
-  if (dead !== null) await makeSound(cluster, dead.nodeId);
+  if (components.length > 1) await merging(cluster, living);
+  if (dead !== null) await heal(cluster, dead.nodeId);
 }
 
 /** Starts the node if it is dead, and ends its slowness and send faults. */
-async function makeSound(cluster: Cluster, id: number): Promise<void> {
+async function heal(cluster: Cluster, id: number): Promise<void> {
   if (!cluster.node(id).alive) await cluster.start(id);
   const node = cluster.node(id);
   node.packetMs = 0;
