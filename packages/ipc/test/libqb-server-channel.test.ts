@@ -1,4 +1,4 @@
-import { describe, expect, it, vi } from "vitest";
+import { describe, expect, it } from "vitest";
 import { type ByteChannel, NO_SINK } from "../src/protocol/byte-channel.ts";
 import { encodeFrame, FrameType } from "../src/protocol/frame.ts";
 import { FrameReader } from "../src/protocol/frame-reader.ts";
@@ -117,43 +117,32 @@ describe("the rings of a program that uses libqb", () => {
     expect(program.read).toBe(60);
   });
 
-  it("give a program that asks at once again its answers before others have their turn, but not for ever", () => {
-    const request = new MemoryRingBuffer(WORDS);
-    const writer = new RingBufferWriter(request);
-    const ask = () => writer.write(encodeFrame(FrameType.request, new Uint8Array(16)), 0).count;
-    const loop = new ManualLoop();
-    const socket: ByteChannel = { ...QUIET, sink: NO_SINK };
-    const rings = {
-      request: Object.assign(request, { awaitMessages: ask }),
-      response: new MemoryRingBuffer(WORDS),
-      event: new MemoryRingBuffer(WORDS),
-      setFlowControl: () => undefined,
-      close: () => undefined,
-    };
-    const channel = new LibqbServerChannel(socket, rings, MAX_BYTES, loop);
-    let asked = 0;
-    let answered = 0;
-    channel.sink = { ...NO_SINK, received: () => void asked++ };
-    /** Runs a turn of the event loop in which the socket announces `told` requests. */
-    const turn = (told: number) => {
-      channel.received(new Uint8Array(told));
-      for (; answered < asked; answered++)
-        channel.writeResponses(encodeFrame(FrameType.response, new Uint8Array(24)));
-      return asked;
-    };
-    ask();
-    expect(turn(1)).toBe(9);
-    expect(turn(8)).toBe(9);
-    ask();
-    expect(turn(1)).toBe(18);
-    turn(8);
-    const inVain = vi.fn(() => 0);
-    rings.request.awaitMessages = inVain;
-    for (let n = 0; n < 18; n++) {
-      expect(inVain).toHaveBeenCalledTimes(n === 0 ? 0 : 1);
-      ask();
-      turn(1);
-    }
-    expect(inVain).toHaveBeenCalledTimes(2);
-  });
+  it.each(["the timer", "another response"])(
+    "resume reading requests without a further notice when %s empties the response queue",
+    (trigger) => {
+      const request = new MemoryRingBuffer(WORDS);
+      const response = new MemoryRingBuffer(WORDS);
+      const event = new MemoryRingBuffer(WORDS);
+      const buffers = { request, response, event, setFlowControl: () => undefined, close: () => undefined };
+      const loop = new ManualLoop();
+      const channel = new LibqbServerChannel({ ...QUIET, sink: NO_SINK }, buffers, MAX_BYTES, loop);
+      let received = 0;
+      channel.sink = { ...NO_SINK, received: () => void received++ };
+      const respond = (bytes: number) =>
+        channel.writeResponses(encodeFrame(FrameType.response, new Uint8Array(bytes)));
+      respond(MAX_BYTES);
+      respond(MAX_BYTES);
+      new RingBufferWriter(request).write(encodeFrame(FrameType.request, new Uint8Array(16)), 0);
+      channel.received(Uint8Array.of(0));
+      loop.advance(1);
+      expect(received).toBe(0);
+
+      const responses = new RingBufferReader(response, FrameType.response, MAX_BYTES);
+      responses.take(1);
+      responses.release();
+      if (trigger === "another response") respond(24);
+      loop.advance(64);
+      expect([received, loop.timers]).toEqual([1, 0]);
+    },
+  );
 });

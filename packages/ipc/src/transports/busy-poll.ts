@@ -6,8 +6,8 @@ const POLL_MS = 0.1;
 
 /**
  * Keeps the event loop from sleeping while a response is imminent. The kernel needs 30 to 50 µs to wake a process on an
- * idle CPU, whose caches are then cold. That is longer than a whole short call takes (docs/performance.md, "Asking the
- * configuration map").
+ * idle CPU, whose caches are then cold. That is longer than a whole short call takes (docs/performance.md, "Questions to
+ * the configuration map").
  */
 export class BusyPoll {
   readonly #nextTurn: (task: () => void) => void;

@@ -1,5 +1,4 @@
 import { fstatSync } from "node:fs";
-import { availableParallelism } from "node:os";
 import { FileRingBuffer } from "./file-ring-buffer.ts";
 import { RingBufferHeader } from "./ring-buffer.ts";
 import type { SharedWords } from "./shared-memory.ts";
@@ -11,11 +10,6 @@ const MESSAGE_COUNT = RingBufferHeader.messageCount / 4;
 const WAITERS = MESSAGE_COUNT + 1;
 const FLOW_CONTROL = RingBufferHeader.flowControl / 4;
 const NOTHING = new Uint8Array(0);
-/**
- * How long to poll for a client's next request before sleeping, in ms. The request usually arrives sooner, unless the
- * client has to wait for this CPU.
- */
-const AWAIT_MS = availableParallelism() > 1 ? 0.01 : 0;
 
 /**
  * A ring mapped into this process, which needs a system call only to wake the client. A client that truncates the files
@@ -51,13 +45,6 @@ export class MappedRingBuffer extends FileRingBuffer {
 
   override messageCount(): number {
     return Atomics.load(this.#numbers, MESSAGE_COUNT) >>> 0;
-  }
-
-  awaitMessages(): number {
-    const untilMs = performance.now() + AWAIT_MS;
-    let count = this.messageCount();
-    while (count === 0 && performance.now() < untilMs) count = this.messageCount();
-    return count;
   }
 
   override post(nextWord: number, count: number): void {

@@ -13,8 +13,6 @@ import {
 export interface IncomingRingBuffer extends ReadableRingBuffer {
   /** The number of messages not released yet, including those that the client has not announced. */
   messageCount(): number;
-  /** Like `messageCount`, but polls for a few µs while it is 0. Absent if polling would need system calls. */
-  awaitMessages?(): number;
 }
 
 /** The three rings of a client. */
@@ -29,10 +27,6 @@ export interface RingBuffers {
 
 /** Each event is announced on the socket with one byte, whose value does not matter. */
 const NOTICES = new Uint8Array(64 * 1024);
-/** After this many unannounced requests, polling stops so that other clients get their turn. */
-const UNTOLD_MOST = 8;
-/** After a poll that found no request, polling is skipped for this many responses. */
-const ANSWERS_IN_VAIN = 16;
 /** The shortest and longest delay before checking a full ring for room again, in ms. */
 const FIRST_LOOK_MS = 1;
 const LAST_LOOK_MS = 64;
@@ -53,12 +47,11 @@ export class LibqbServerChannel implements ByteChannel, ByteSink {
   #open = true;
   #paused = false;
   #scheduled = false;
-  /** The number of announced requests not read yet. It is negative when requests were read before being announced. */
+  /** The number of announced requests not read yet. */
   #waiting = 0;
   /** The flow-control word that was last published to the client. */
   #flowControl = 0;
   #lookMs = FIRST_LOOK_MS;
-  #inVain = 0;
   #cancelLook: (() => void) | null = null;
   /** The number of events not announced yet, because the previous write to the socket is still pending. */
   #untold = 0;
@@ -155,40 +148,24 @@ export class LibqbServerChannel implements ByteChannel, ByteSink {
     }
   }
 
-  #takeRequests(there = this.#waiting): void {
+  /**
+   * Passes the announced requests on. Whatever stops it leads to another call: `resume` ends a pause, and the timer of
+   * `#lookLater` runs as long as responses are queued.
+   */
+  #takeRequests(): void {
     let taken = 0;
     // Stop reading requests while the client does not read its responses.
-    while (taken < there && !this.#paused && this.#open && this.#responses.isEmpty) {
-      const { count, frames } = this.#requests.take(there - taken);
+    while (this.#waiting > 0 && !this.#paused && this.#open && this.#responses.isEmpty) {
+      const { count, frames } = this.#requests.take(this.#waiting);
       this.#waiting -= count;
       taken += count;
       this.sink.received(frames);
     }
     if (!this.#open) return;
-    this.#giveRoom();
-    this.#turns.sent(taken);
-    if (this.#socketEnded && this.#waiting <= 0) this.#tellEnd(null);
-  }
-
-  /**
-   * Polls briefly for the next request. A client that sends requests back to back sends the next one as soon as it has
-   * its response, which is sooner than this process could go to sleep and wake up.
-   */
-  #takeNext(): void {
-    if (this.#waiting > 0 || this.#waiting <= -UNTOLD_MOST) return;
-    if (this.#paused || !this.#responses.isEmpty || !this.#events.isEmpty) return;
-    if (this.#inVain > 0) {
-      this.#inVain--;
-      return;
-    }
-    const count = this.#rings.request.awaitMessages?.() ?? 0;
-    if (count === 0) this.#inVain = ANSWERS_IN_VAIN;
-    this.#takeRequests(count);
-  }
-
-  /** Releases space in the request ring. While events are queued, `RequestPacing` decides when. */
-  #giveRoom(): void {
+    // While events are queued, the pacing decides when the client gets space for more requests.
     if (this.#events.isEmpty || this.#turns.maySend) this.#requests.release();
+    this.#turns.sent(taken);
+    if (this.#socketEnded && this.#waiting === 0) this.#tellEnd(null);
   }
 
   #tellEnd(error: Error | null): void {
@@ -209,7 +186,6 @@ export class LibqbServerChannel implements ByteChannel, ByteSink {
     this.#responses.move();
     this.#responses.detach();
     this.#lookLater(0);
-    this.#takeNext();
   }
 
   #tellFlowControl(word: number): void {
@@ -227,7 +203,6 @@ export class LibqbServerChannel implements ByteChannel, ByteSink {
       this.#turns.read(this.#events.isEmpty, this.#rings.request.messageCount());
     }
     this.#lookLater(answers + events);
-    if (answers > 0) this.#takeRequests();
   }
 
   #lookSoon(): void {
@@ -247,7 +222,7 @@ export class LibqbServerChannel implements ByteChannel, ByteSink {
         // Time under flow control does not count: the client is stuck sending, so it never gets to read.
         if (this.#flowControl === 0) this.#turns.waited(this.#lookMs);
         this.#fill();
-        this.#giveRoom();
+        this.#takeRequests();
       });
     });
   }
