@@ -48,7 +48,7 @@ async function writesFlightData(): Promise<void> {
 describe(`a daemon that may open ${OPEN_FILES} files`, { timeout: START_MS }, () => {
   it("serves who introduces itself while others take every place in silence", async () => {
     for (let i = 0; i < OPEN_FILES; i++) await Promise.all(SERVICES.map(connectInSilence));
-    await daemon.logged("it did not introduce itself, and others came");
+    await daemon.logged("handshake not finished and the connection limit is reached");
     const cluster = await client();
     expect((await cluster.cmap.get("totem.version")).value).toBe(2);
     expect(await cluster.cpg.localNodeId()).toBe(1);
@@ -64,7 +64,7 @@ describe(`a daemon that may open ${OPEN_FILES} files`, { timeout: START_MS }, ()
       for (;;) await cluster.cmap.track("totem.version");
     };
     await expect(trackAll()).rejects.toMatchObject({ code: "CS_ERR_LIBRARY" });
-    await daemon.logged(/connection refused: there are \d+ already/);
+    await daemon.logged(/connection refused: too many connections \(\d+ files are open\)/);
     expect(await version()).toBe(2);
     await writesFlightData();
   });

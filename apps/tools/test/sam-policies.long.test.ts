@@ -255,7 +255,7 @@ describe("every policy of SAM under every failure, with our daemon", { timeout: 
       programs.push(tool);
       await tool.ended;
       expect(tool.fate).toMatch(
-        /^ends 125corosync-sam: cannot connect to the daemon: connect to (cmap|quorum): CS_ERR_NOT_EXIST\. Nobody answers at /,
+        /^ends 125corosync-sam: cannot connect to the daemon: connect to (cmap|quorum): CS_ERR_NOT_EXIST\. Nothing is listening on /,
       );
     }
   });

@@ -68,7 +68,7 @@ export interface Cluster extends AsyncDisposable {
   membershipHistory(signal?: AbortSignal): Promise<readonly MembershipRecord[] | null>;
   /** False after `close`, and from the loss of a connection until it is restored. */
   readonly connected: boolean;
-  /** Longest pause between two attempts to reach a lost executive, in ms; 0 without the option `reconnect`. */
+  /** Longest delay between two attempts to reach a lost executive, in ms; 0 without the option `reconnect`. */
   readonly maxReconnectDelayMs: number;
   /** Returns the client of a service that another package provides. It closes with the cluster. */
   service<Client>(service: ServiceClient<Client>): Client;
@@ -148,10 +148,7 @@ async function findExecutive(
   services: readonly string[],
   signal: AbortSignal | undefined,
 ): Promise<void> {
-  let first: unknown = new CsError(
-    "CS_ERR_INVALID_PARAM",
-    "connect without a service to find the executive by",
-  );
+  let first: unknown = new CsError("CS_ERR_INVALID_PARAM", "connect with an empty list of services");
   for (const [index, service] of services.entries()) {
     try {
       await connections.of(service).shared(signal);

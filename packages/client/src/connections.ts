@@ -12,7 +12,7 @@ import {
   whenAborted,
 } from "@corosync/service";
 import { BackOff, type ReconnectOptions } from "./back-off.ts";
-import { isPassing, ReconnectingSession, type SessionEnvironment } from "./reconnecting-session.ts";
+import { isTransient, ReconnectingSession, type SessionEnvironment } from "./reconnecting-session.ts";
 
 /** Opens a connection to a service of the executive. */
 export type OpenConnection = (service: string, signal: AbortSignal | undefined) => Promise<ClientConnection>;
@@ -35,27 +35,27 @@ export class Connections implements SessionEnvironment {
   readonly maxReconnectDelayMs: number;
   readonly listeners = new Listeners<ClusterEvent>();
   readonly #options: ConnectionsOptions;
-  readonly #life = new AbortController();
+  readonly #abort = new AbortController();
   readonly #sessions = new Set<ReconnectingSession>();
   readonly #shared = new Map<string, SharedConnection>();
   /** The sessions that are trying to reconnect. */
-  readonly #away = new Set<ReconnectingSession>();
+  readonly #reconnecting = new Set<ReconnectingSession>();
   /** Callbacks that run when the executive accepts a connection again. */
-  readonly #whenReached = new Set<() => void>();
+  readonly #onReachable = new Set<() => void>();
   /** False from the loss of a connection until the next one opens, to whichever service. */
-  #reached = true;
+  #reachable = true;
   #lost = false;
 
   constructor(options: ConnectionsOptions) {
     this.#options = options;
     this.reconnect = options.reconnect;
-    // Creating a `BackOff` here reports invalid pauses at once, rather than when they are first needed.
+    // Creating a `BackOff` here reports invalid delays at once, rather than when they are first needed.
     this.maxReconnectDelayMs = this.reconnect === null ? 0 : new BackOff(this.reconnect).maxMs;
   }
 
   /** Whether no connection is missing. */
   get connected(): boolean {
-    return !this.#lost && !this.#life.signal.aborted;
+    return !this.#lost && !this.#abort.signal.aborted;
   }
 
   /** Connections for the client of one service. */
@@ -68,7 +68,7 @@ export class Connections implements SessionEnvironment {
 
   /** This is not async, because every request passes through here and each async function adds three microtasks. */
   #sharedConnection(service: string, signal: AbortSignal | undefined): Promise<ClientConnection> {
-    if (this.#life.signal.aborted) return Promise.reject(closedError(service));
+    if (this.#abort.signal.aborted) return Promise.reject(closedError(service));
     let shared = this.#shared.get(service);
     if (shared === undefined) {
       shared = new SharedConnection(this.of(service));
@@ -87,7 +87,7 @@ export class Connections implements SessionEnvironment {
 
   /** Opens a connection to the service. With `waitUntilReady`, it retries until the service accepts clients. */
   async open(service: string, signal: AbortSignal): Promise<ClientConnection> {
-    const either = AbortSignal.any([this.#life.signal, signal]);
+    const either = AbortSignal.any([this.#abort.signal, signal]);
     for (;;) {
       either.throwIfAborted();
       try {
@@ -108,59 +108,59 @@ export class Connections implements SessionEnvironment {
       try {
         return await this.open(service, signal);
       } catch (error) {
-        if (backOff === null || this.#reached || signal.aborted || !isPassing(error)) throw error;
+        if (backOff === null || this.#reachable || signal.aborted || !isTransient(error)) throw error;
       }
-      await this.reachedOr(backOff.next(), signal);
+      await this.waitForRetry(backOff.next(), signal);
     }
   }
 
-  async reachedOr(ms: number, signal: AbortSignal): Promise<void> {
+  async waitForRetry(ms: number, signal: AbortSignal): Promise<void> {
     const waiting = new AbortController();
     const end = () => waiting.abort();
-    this.#whenReached.add(end);
+    this.#onReachable.add(end);
     const forget = whenAborted(signal, end);
     await pause(ms, waiting.signal).catch(() => undefined);
-    this.#whenReached.delete(end);
+    this.#onReachable.delete(end);
     forget();
     signal.throwIfAborted();
   }
 
-  lost(session: ReconnectingSession, error: CsError): void {
-    this.#reached = false;
-    if (this.reconnect !== null) this.#away.add(session);
+  sessionLost(session: ReconnectingSession, error: CsError): void {
+    this.#reachable = false;
+    if (this.reconnect !== null) this.#reconnecting.add(session);
     if (this.#lost) return;
     this.#lost = true;
     this.listeners.emit({ type: "disconnected", error });
   }
 
-  back(session: ReconnectingSession): void {
-    if (!this.#away.delete(session) || this.#away.size > 0) return;
-    if (!this.#lost || this.#life.signal.aborted) return;
+  sessionRestored(session: ReconnectingSession): void {
+    if (!this.#reconnecting.delete(session) || this.#reconnecting.size > 0) return;
+    if (!this.#lost || this.#abort.signal.aborted) return;
     this.#lost = false;
     this.listeners.emit({ type: "reconnected" });
   }
 
-  over(session: ReconnectingSession): void {
+  sessionEnded(session: ReconnectingSession): void {
     this.#sessions.delete(session);
-    this.back(session);
+    this.sessionRestored(session);
   }
 
   async close(): Promise<void> {
-    this.#life.abort(new CsError("CS_ERR_BAD_HANDLE", "the cluster was closed"));
+    this.#abort.abort(new CsError("CS_ERR_BAD_HANDLE", "the cluster was closed"));
     await Promise.all([...this.#sessions].map((session) => session.close()));
   }
 
   /** Without `reconnect`, any connection that opens ends the loss. */
   #opened(connection: ClientConnection): ClientConnection {
     if (this.reconnect === null) this.#lost = false;
-    const isBack = !this.#reached;
-    this.#reached = true;
-    if (isBack) for (const reached of this.#whenReached) reached();
+    const wasUnreachable = !this.#reachable;
+    this.#reachable = true;
+    if (wasUnreachable) for (const wake of this.#onReachable) wake();
     return connection;
   }
 
   #checkOpen(service: string): void {
-    if (this.#life.signal.aborted) throw closedError(service);
+    if (this.#abort.signal.aborted) throw closedError(service);
   }
 }
 

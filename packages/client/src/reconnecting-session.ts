@@ -2,24 +2,24 @@ import type { ClientConnection } from "@corosync/ipc";
 import { abortable, CsError, type CsErrorName, type Session, type SessionHandler } from "@corosync/service";
 import { BackOff, type ReconnectOptions } from "./back-off.ts";
 
-/** The connections as its sessions use it. */
+/** What a session needs from the cluster's connections. */
 export interface SessionEnvironment {
   readonly reconnect: ReconnectOptions | null;
   open(service: string, signal: AbortSignal): Promise<ClientConnection>;
   /** Opens the first connection of a session. Unlike `open`, it waits for a lost executive to return. */
   openFirst(service: string, signal: AbortSignal): Promise<ClientConnection>;
   /** Waits that many ms, or until any connection to the executive opens. @throws the signal's reason */
-  reachedOr(ms: number, signal: AbortSignal): Promise<void>;
+  waitForRetry(ms: number, signal: AbortSignal): Promise<void>;
   /** Called when the session's connection is lost. */
-  lost(session: ReconnectingSession, error: CsError): void;
+  sessionLost(session: ReconnectingSession, error: CsError): void;
   /** Called when the session's connection is restored. */
-  back(session: ReconnectingSession): void;
+  sessionRestored(session: ReconnectingSession): void;
   /** Called when the session has ended and its handler has been notified. */
-  over(session: ReconnectingSession): void;
+  sessionEnded(session: ReconnectingSession): void;
 }
 
 /** Errors that a retry cannot fix. */
-const FINAL: ReadonlySet<CsErrorName> = new Set<CsErrorName>([
+const PERMANENT: ReadonlySet<CsErrorName> = new Set<CsErrorName>([
   "CS_ERR_ACCESS",
   "CS_ERR_SECURITY",
   "CS_ERR_VERSION",
@@ -29,8 +29,8 @@ const FINAL: ReadonlySet<CsErrorName> = new Set<CsErrorName>([
 ]);
 
 /** Whether the error is temporary, so that a retry may succeed. */
-export function isPassing(error: unknown): boolean {
-  return error instanceof CsError && !FINAL.has(error.code);
+export function isTransient(error: unknown): boolean {
+  return error instanceof CsError && !PERMANENT.has(error.code);
 }
 
 /** One connection to a service, which is reopened with back-off when it breaks. */
@@ -38,27 +38,27 @@ export class ReconnectingSession implements Session {
   readonly #service: string;
   readonly #handler: SessionHandler;
   readonly #environment: SessionEnvironment;
-  readonly #life = new AbortController();
+  readonly #abort = new AbortController();
   #connection: ClientConnection | null = null;
   /** Resolves when the session has ended. */
-  readonly #over: Promise<void>;
-  #isOver = false;
-  #resolveOver!: () => void;
+  readonly #ended: Promise<void>;
+  #isEnded = false;
+  #resolveEnded!: () => void;
 
   constructor(service: string, handler: SessionHandler, environment: SessionEnvironment) {
     this.#service = service;
     this.#handler = handler;
     this.#environment = environment;
-    this.#over = new Promise((resolve) => {
-      this.#resolveOver = resolve;
+    this.#ended = new Promise((resolve) => {
+      this.#resolveEnded = resolve;
     });
   }
 
   /** Opens the first connection. @throws CsError or the signal's reason; the session has then ended */
   async start(signal: AbortSignal | undefined): Promise<void> {
-    const life = this.#life.signal;
+    const closing = this.#abort.signal;
     try {
-      await this.#attempt(signal === undefined ? life : AbortSignal.any([life, signal]), false);
+      await this.#attempt(signal === undefined ? closing : AbortSignal.any([closing, signal]), false);
     } catch (error) {
       this.#end(error instanceof Error ? error : null);
       throw error;
@@ -66,15 +66,15 @@ export class ReconnectingSession implements Session {
   }
 
   async close(): Promise<void> {
-    this.#life.abort(new CsError("CS_ERR_BAD_HANDLE", `${this.#service} session was closed`));
+    this.#abort.abort(new CsError("CS_ERR_BAD_HANDLE", `${this.#service} session was closed`));
     if (this.#connection === null) this.#end(null);
     else await this.#connection.close();
-    await this.#over;
+    await this.#ended;
   }
 
-  async #attempt(signal: AbortSignal, again: boolean): Promise<void> {
+  async #attempt(signal: AbortSignal, isReconnect: boolean): Promise<void> {
     const environment = this.#environment;
-    const connection = await (again
+    const connection = await (isReconnect
       ? environment.open(this.#service, signal)
       : environment.openFirst(this.#service, signal));
     this.#connection = connection;
@@ -85,21 +85,21 @@ export class ReconnectingSession implements Session {
       void connection.close();
       throw error;
     }
-    if (again) this.#handler.reconnected?.();
-    if (again) this.#environment.back(this);
+    if (isReconnect) this.#handler.reconnected?.();
+    if (isReconnect) this.#environment.sessionRestored(this);
     void connection.closed.then((error) => this.#closed(error));
   }
 
   #closed(error: Error | null): void {
     this.#connection = null;
     const { reconnect } = this.#environment;
-    if (error === null || this.#life.signal.aborted) {
+    if (error === null || this.#abort.signal.aborted) {
       this.#end(null);
       return;
     }
     const loss =
       error instanceof CsError ? error : new CsError("CS_ERR_LIBRARY", this.#service, { cause: error });
-    this.#environment.lost(this, loss);
+    this.#environment.sessionLost(this, loss);
     if (reconnect === null) {
       this.#end(error);
       return;
@@ -109,15 +109,15 @@ export class ReconnectingSession implements Session {
   }
 
   async #restore(backOff: BackOff): Promise<void> {
-    const life = this.#life.signal;
-    while (!life.aborted) {
+    const closing = this.#abort.signal;
+    while (!closing.aborted) {
       try {
-        await this.#environment.reachedOr(backOff.next(), life);
-        await this.#attempt(life, true);
+        await this.#environment.waitForRetry(backOff.next(), closing);
+        await this.#attempt(closing, true);
         return;
       } catch (error) {
-        if (life.aborted) break;
-        if (isPassing(error)) continue;
+        if (closing.aborted) break;
+        if (isTransient(error)) continue;
         this.#end(error instanceof Error ? error : new Error(String(error)));
         return;
       }
@@ -126,10 +126,10 @@ export class ReconnectingSession implements Session {
   }
 
   #end(error: Error | null): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
+    if (this.#isEnded) return;
+    this.#isEnded = true;
     this.#handler.ended(error);
-    this.#environment.over(this);
-    this.#resolveOver();
+    this.#environment.sessionEnded(this);
+    this.#resolveEnded();
   }
 }

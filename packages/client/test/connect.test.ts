@@ -38,7 +38,7 @@ const EAGAIN = -11;
 const EACCES = -13;
 
 describe("connect", () => {
-  it("keeps one connection for questions and closes it with the cluster", async () => {
+  it("shares one connection for requests and closes it with the cluster", async () => {
     const service = new NodeIdService();
     const cluster = await connect({ open: service.open });
     expect(await Promise.all([cluster.cpg.localNodeId(), cluster.cpg.localNodeId()])).toEqual([42, 42]);
@@ -48,13 +48,15 @@ describe("connect", () => {
     await expect(cluster.cpg.localNodeId()).rejects.toThrow("CS_ERR_");
   });
 
-  it("says at once what is wrong with the pauses of reconnect", async () => {
+  it("rejects invalid reconnect delays immediately", async () => {
     const { open } = new NodeIdService();
     const connecting = connect({ open, reconnect: { initialMs: 0 } });
-    await expect(connecting).rejects.toThrow(new RangeError("reconnect pauses of 0 to 5000 ms"));
+    await expect(connecting).rejects.toThrow(
+      new RangeError("reconnect.initialMs must be above 0 and at most maxMs (5000), but is 0"),
+    );
   });
 
-  it("waits for an executive that lets nobody in yet, unless told not to", async () => {
+  it("waits for an executive that does not accept clients yet, unless waitUntilReady is false", async () => {
     const service = new NodeIdService();
     service.refusals.push(EAGAIN, EAGAIN);
     await using cluster = await connect({ open: service.open });
@@ -65,7 +67,7 @@ describe("connect", () => {
     });
   });
 
-  it("hands out the client of any service, whose connections close with the cluster", async () => {
+  it("creates the client of any service, whose connections close with the cluster", async () => {
     const service = new NodeIdService();
     const names: string[] = [];
     const cluster = await connect({
@@ -74,12 +76,12 @@ describe("connect", () => {
         return service.transport.connect();
       },
     });
-    const question = new Uint8Array(new Int32Array([0, 0, 16, 0]).buffer);
+    const request = new Uint8Array(new Int32Array([0, 0, 16, 0]).buffer);
     const counter = cluster.service({
       ipcName: "count",
       createClient: (connector) => ({
         count: async () =>
-          new DataView((await (await connector.shared()).request(question)).buffer).getUint32(24, true),
+          new DataView((await (await connector.shared()).request(request)).buffer).getUint32(24, true),
       }),
     });
     expect(await counter.count()).toBe(42);
@@ -98,13 +100,13 @@ describe("connect", () => {
     await expect(connect({ open, signal: abort.signal })).rejects.toThrow("enough");
   });
 
-  it("fails with the executive's reason", async () => {
+  it("fails with the executive's error", async () => {
     const service = new NodeIdService();
     service.refusals.push(EACCES);
     await expect(connect({ open: service.open })).rejects.toMatchObject({ code: "CS_ERR_ACCESS" });
   });
 
-  it("tries again for others when the first who asked gave up", async () => {
+  it("keeps connecting for other callers when the first one aborts", async () => {
     const service = new NodeIdService();
     await using cluster = await connect({ open: service.open, services: ["other"] });
     service.refusals.push(EAGAIN);
@@ -116,7 +118,7 @@ describe("connect", () => {
     expect(await second).toBe(42);
   });
 
-  it("connects anew for the next question when the connection broke", async () => {
+  it("reconnects for the next request after the connection broke", async () => {
     let service = new NodeIdService();
     const cluster = await connect({ open: () => service.transport.connect() });
     await service.transport.server.close();

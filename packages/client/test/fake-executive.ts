@@ -9,16 +9,16 @@ import {
 
 /**
  * An executive that dies and restarts on command. It answers each request with its run number (1 at first, 2 after a
- * restart, ...) in the field where local_get has the node id. `tell` sends an event.
+ * restart, ...) in the field where local_get has the node id. `sendEvent` sends an event.
  */
 export class FakeExecutive implements ConnectionHandler {
-  /** Attempts to connect while it was away. */
+  /** Attempts to connect while it was down. */
   refused = 0;
   opened = 0;
   closed = 0;
   /** Errors to refuse the next clients with, as negative errnos. */
   readonly refusals: number[] = [];
-  life = 0;
+  incarnation = 0;
   #transport: MemoryTransport | null = null;
   readonly #connections = new Set<ServerConnection>();
   readonly #waiting: (() => void)[] = [];
@@ -32,12 +32,12 @@ export class FakeExecutive implements ConnectionHandler {
     const served = this.names === null || this.names.includes(service);
     if (this.#transport !== null && served) return this.#transport.connect();
     this.refused++;
-    for (const look of this.#waiting.splice(0)) look();
+    for (const wake of this.#waiting.splice(0)) wake();
     return Promise.reject(new CsError("CS_ERR_LIBRARY", `connect to ${service}`));
   };
 
   start(): void {
-    this.life++;
+    this.incarnation++;
     this.#transport = memoryTransport(this);
   }
 
@@ -61,7 +61,7 @@ export class FakeExecutive implements ConnectionHandler {
     for (const connection of [...this.#connections]) connection.close("the test wants it");
   }
 
-  tell(number: number): void {
+  sendEvent(number: number): void {
     for (const connection of this.#connections) {
       const event = connection.event(28);
       event.setI32(0, 1);
@@ -89,7 +89,7 @@ export class FakeExecutive implements ConnectionHandler {
     response.setI32(0, 7);
     response.setI32(8, 32);
     response.setI32(16, 1);
-    response.setU32(24, this.life);
+    response.setU32(24, this.incarnation);
     return "done";
   }
 }

@@ -20,7 +20,7 @@ it("starts a load, unless the signal has aborted", async () => {
   expect(node.log.splice(0)).toContain("info node 1 starts a load of 3 messages of 100 bytes");
 });
 
-it("follows the node's resources as the README shows it", async () => {
+it("tracks the node's resources as in the README", async () => {
   let free = 50;
   const machine = { memory: () => ({ total: 100, free }), load15: () => 0, monotonicNs: () => 0n };
   const ring = new DaemonRing([]);
@@ -30,7 +30,7 @@ it("follows the node's resources as the README shows it", async () => {
   const example = /```ts resources\n(.*?)```/s.exec(README)![1]!;
   const AsyncFunction = (async () => undefined).constructor as FunctionConstructor;
   const said = new Promise<unknown[]>((resolve) => {
-    const print = { log: (...words: unknown[]) => resolve(words) };
+    const print = { log: (...args: unknown[]) => resolve(args) };
     void AsyncFunction(
       "cluster",
       "console",

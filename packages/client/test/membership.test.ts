@@ -23,26 +23,26 @@ async function connected(options: ConnectOptions): Promise<Cluster> {
 const nameOf = (group: CpgGroup) => new TextDecoder().decode(group.name);
 
 /** Summarizes an event: its source, its type, and the ring or nodes that it concerns. */
-function words(event: MembershipEvent): string {
+function describeEvent(event: MembershipEvent): string {
   if (event.type === "disconnected" || event.type === "reconnected") return event.type;
-  const who = event.type === "cpg" ? nameOf(event.group) : event.type;
-  const said = event.event;
-  if (said.type === "configuration" || said.type === "members")
-    return `${who} ${said.type} ${said.ringId.sequence} [${said.members}]`;
-  if (said.type === "quorum") return `${who} ${said.quorate ? "quorate" : "not quorate"}`;
-  if (said.type !== "membership") return `${who} ${said.type}`;
-  return `${who} ${[...said.left, ...said.joined].map(({ nodeId, reason }) => `${nodeId} ${reason}`)}`;
+  const source = event.type === "cpg" ? nameOf(event.group) : event.type;
+  const inner = event.event;
+  if (inner.type === "configuration" || inner.type === "members")
+    return `${source} ${inner.type} ${inner.ringId.sequence} [${inner.members}]`;
+  if (inner.type === "quorum") return `${source} ${inner.quorate ? "quorate" : "not quorate"}`;
+  if (inner.type !== "membership") return `${source} ${inner.type}`;
+  return `${source} ${[...inner.left, ...inner.joined].map(({ nodeId, reason }) => `${nodeId} ${reason}`)}`;
 }
 
 /** The next events. */
 async function take(membership: Membership, count: number): Promise<string[]> {
   const taken: string[] = [];
-  for await (const event of membership) if (taken.push(words(event)) === count) break;
+  for await (const event of membership) if (taken.push(describeEvent(event)) === count) break;
   return taken;
 }
 
-describe("the events of one membership", () => {
-  it("stand in the order of the table, those of two groups in the order of the groups", async () => {
+describe("membership events", () => {
+  it("follow the documented order, and groups the order in which they were given", async () => {
     const ring = new DaemonRing([1, 2]);
     const [here, there] = [ring.start(1), ring.start(2)];
     ring.form(1, 2);
@@ -75,7 +75,7 @@ describe("the events of one membership", () => {
     ]);
   });
 
-  it("are members and groups alone where nobody decides about quorum", async () => {
+  it("include only members and groups without a quorum provider", async () => {
     const ring = new DaemonRing([]);
     const { open } = ring.start(1);
     ring.start(2);
@@ -96,7 +96,7 @@ describe("the events of one membership", () => {
     ]);
   });
 
-  it("wait for no decision of another provider than votequorum, which comes when it likes", async () => {
+  it("do not wait for the decision of a provider other than votequorum", async () => {
     let decide: (ring: number) => void = () => undefined;
     const ring = new DaemonRing([1], () => ({
       id: 9,
@@ -130,7 +130,7 @@ describe("the events of one membership", () => {
     expect(await take(membership, 1)).toEqual(["quorum quorate"]);
   });
 
-  it("stand in that order again when the daemon is back", async () => {
+  it("keep their order after the daemon restarts", async () => {
     const ring = new DaemonRing([1]);
     let node = ring.start(1);
     ring.form(1);
@@ -156,7 +156,7 @@ describe("the events of one membership", () => {
     expect(await take(membership, 7)).toEqual(["reconnected", ...all(8)]);
   });
 
-  it("are given out when the daemon dies in the midst of a change, then the loss is thrown", async () => {
+  it("are yielded before the error when the daemon dies during a change", async () => {
     const ring = new DaemonRing([1, 2]);
     const { open } = ring.start(1);
     const other = await connected({ open: ring.start(2).open });
@@ -173,7 +173,7 @@ describe("the events of one membership", () => {
     await expect(take(membership, 1)).rejects.toThrow("CS_ERR_LIBRARY");
   });
 
-  it("include a decision of the ring before when tracking begins within a change", async () => {
+  it("include the previous ring's decision when tracking starts during a change", async () => {
     const ring = new DaemonRing([1, 2]);
     const { open } = ring.start(1);
     ring.start(2);

@@ -42,7 +42,7 @@ async function connected(executive: FakeExecutive, reconnect: boolean): Promise<
 }
 
 /** Resolves when the cluster emits an event of that type. */
-function told(cluster: Cluster, type: "disconnected" | "reconnected"): Promise<void> {
+function nextEvent(cluster: Cluster, type: "disconnected" | "reconnected"): Promise<void> {
   return new Promise((resolve) => {
     const off = cluster.on(type, () => {
       off();
@@ -64,25 +64,25 @@ async function take(
 }
 
 describe("a cluster that reconnects", () => {
-  it("tells the loss and the return, and answers questions again", async () => {
+  it("emits disconnected and reconnected, and serves requests again", async () => {
     const executive = new FakeExecutive();
     const cluster = await connected(executive, true);
     expect([await cluster.cpg.localNodeId(), cluster.connected]).toEqual([1, true]);
-    const lost = told(cluster, "disconnected");
+    const lost = nextEvent(cluster, "disconnected");
     await executive.stop();
     await lost;
     expect(cluster.connected).toBe(false);
     await executive.attempts(3);
-    const back = told(cluster, "reconnected");
+    const back = nextEvent(cluster, "reconnected");
     executive.start();
     await back;
     expect([await cluster.cpg.localNodeId(), cluster.connected]).toEqual([2, true]);
   });
 
-  it("has a question wait for the executive, until the signal aborts", async () => {
+  it("holds a request until the executive is back or the signal aborts", async () => {
     const executive = new FakeExecutive();
     const cluster = await connected(executive, true);
-    const lost = told(cluster, "disconnected");
+    const lost = nextEvent(cluster, "disconnected");
     await executive.stop();
     await lost;
     const abort = new AbortController();
@@ -94,28 +94,28 @@ describe("a cluster that reconnects", () => {
     expect(await waiting).toBe(2);
   });
 
-  it("resumes a subscription; what it yields names the gap in its place", async () => {
+  it("resumes a subscription and marks the gap with events", async () => {
     const executive = new FakeExecutive();
     const cluster = await connected(executive, true);
     await using subscription = await cluster.service(numbers);
-    executive.tell(1);
+    executive.sendEvent(1);
     expect(await take(subscription, 1)).toEqual([1]);
-    const lost = told(cluster, "disconnected");
+    const lost = nextEvent(cluster, "disconnected");
     await executive.stop();
     await lost;
     await executive.attempts(2);
-    const back = told(cluster, "reconnected");
+    const back = nextEvent(cluster, "reconnected");
     executive.start();
     await back;
-    executive.tell(2);
+    executive.sendEvent(2);
     expect(await take(subscription, 3)).toEqual(["disconnected", "reconnected", 2]);
   });
 
-  it("tells an event that comes before the answer to the resumption after `reconnected`", async () => {
+  it("yields an event that precedes the resume response after `reconnected`", async () => {
     const executive = new FakeExecutive();
     const answer = executive.request.bind(executive);
     executive.request = (connection) => {
-      executive.tell(7);
+      executive.sendEvent(7);
       return answer(connection);
     };
     const cluster = await connected(executive, true);
@@ -124,27 +124,27 @@ describe("a cluster that reconnects", () => {
     expect(await take(subscription, 4)).toEqual([7, "disconnected", "reconnected", 7]);
   });
 
-  it("makes one connection of many again when only that broke", async () => {
+  it("restores a single broken connection", async () => {
     const executive = new FakeExecutive();
     const cluster = await connected(executive, true);
-    const back = told(cluster, "reconnected");
+    const back = nextEvent(cluster, "reconnected");
     executive.drop();
     await back;
     expect(await cluster.cpg.localNodeId()).toBe(1);
     expect(executive.opened).toBe(2);
   });
 
-  it("waits for an executive that is back but lets nobody in yet", async () => {
+  it("waits for a restarted executive that does not accept clients yet", async () => {
     const executive = new FakeExecutive();
     const cluster = await connected(executive, true);
-    const back = told(cluster, "reconnected");
+    const back = nextEvent(cluster, "reconnected");
     executive.refusals.push(EAGAIN, EAGAIN);
     executive.drop();
     await back;
     expect(executive.refusals).toEqual([]);
   });
 
-  it("ends what the executive refuses for good when it is back", async () => {
+  it("ends sessions that the restarted executive refuses permanently", async () => {
     const executive = new FakeExecutive();
     const cluster = await connected(executive, true);
     const subscription = await cluster.service(numbers);
@@ -154,12 +154,12 @@ describe("a cluster that reconnects", () => {
     await expect(take(subscription, 2)).rejects.toThrow("CS_ERR_ACCESS");
   });
 
-  it("does not let one service that stays away keep the others", async () => {
+  it("restores other services while one stays unavailable", async () => {
     const executive = new FakeExecutive(["cpg", "numbers", "quorum"]);
     const cluster = await connected(executive, true);
     await cluster.cpg.localNodeId();
     const subscription = await cluster.service(numbers);
-    const lost = told(cluster, "disconnected");
+    const lost = nextEvent(cluster, "disconnected");
     await executive.stop();
     await lost;
     const early = cluster.service({ ...numbers, ipcName: "quorum" });
@@ -173,23 +173,23 @@ describe("a cluster that reconnects", () => {
     await subscription.close();
   });
 
-  it("brings all connections back as soon as one has found the executive", async () => {
+  it("restores all connections as soon as one reaches the executive", async () => {
     const executive = new FakeExecutive();
     const anHour = { initialMs: 3_600_000, maxMs: 3_600_000 };
     const cluster = await connect({ open: executive.open, reconnect: anHour });
     clusters.push(cluster);
     const subscriptions = [await cluster.service(numbers), await cluster.service(numbers)];
-    const lost = told(cluster, "disconnected");
+    const lost = nextEvent(cluster, "disconnected");
     await executive.stop();
     await lost;
     executive.start();
-    const back = told(cluster, "reconnected");
+    const back = nextEvent(cluster, "reconnected");
     subscriptions.push(await cluster.service({ ...numbers, ipcName: "quorum" }));
     await back;
     for (const subscription of subscriptions) await subscription.close();
   });
 
-  it("keeps its pauses where the executive is there, but refuses what is asked on each connection", async () => {
+  it("keeps backing off when the executive accepts connections but refuses their requests", async () => {
     const executive = new FakeExecutive();
     const cluster = await connect({ open: executive.open, reconnect: { initialMs: 100, maxMs: 100 } });
     clusters.push(cluster);
@@ -212,11 +212,11 @@ describe("a cluster that reconnects", () => {
     for (const subscription of subscriptions) await subscription.close();
   });
 
-  it("stops seeking when it is closed", async () => {
+  it("stops retrying when it is closed", async () => {
     const executive = new FakeExecutive();
     const cluster = await connected(executive, true);
     const subscription = await cluster.service(numbers);
-    const lost = told(cluster, "disconnected");
+    const lost = nextEvent(cluster, "disconnected");
     await executive.stop();
     await lost;
     const asking = cluster.cpg.localNodeId();
@@ -226,15 +226,15 @@ describe("a cluster that reconnects", () => {
     await expect(cluster.service(numbers)).rejects.toMatchObject({ code: "CS_ERR_BAD_HANDLE" });
   });
 
-  it("does not seek for a subscription that was closed meanwhile", async () => {
+  it("does not restore a subscription that was closed in the meantime", async () => {
     const executive = new FakeExecutive(["cpg", "numbers"]);
     const cluster = await connected(executive, true);
     const subscription: Subscription<{ readonly type: string }> = await cluster.service(numbers);
-    const lost = told(cluster, "disconnected");
+    const lost = nextEvent(cluster, "disconnected");
     await executive.stop();
     await lost;
     await subscription.close();
-    const back = told(cluster, "reconnected");
+    const back = nextEvent(cluster, "reconnected");
     executive.start();
     await back;
     expect(executive.opened).toBe(3);
@@ -242,11 +242,11 @@ describe("a cluster that reconnects", () => {
 });
 
 describe("a cluster that does not reconnect", () => {
-  it("tells the loss, ends its streams with the error, and connects anew for the next question", async () => {
+  it("emits disconnected, ends its streams with the error, and reconnects for the next request", async () => {
     const executive = new FakeExecutive();
     const cluster = await connected(executive, false);
     const subscription = await cluster.service(numbers);
-    const lost = told(cluster, "disconnected");
+    const lost = nextEvent(cluster, "disconnected");
     await executive.stop();
     await lost;
     expect(cluster.connected).toBe(false);
@@ -258,13 +258,13 @@ describe("a cluster that does not reconnect", () => {
 });
 
 describe("the executive", () => {
-  it("is found by any one of its services", async () => {
+  it("is found through any of its services", async () => {
     const executive = new FakeExecutive(["quorum"]);
     const cluster = await connected(executive, false);
     await expect(cluster.cpg.localNodeId()).rejects.toMatchObject({ code: "CS_ERR_LIBRARY" });
   });
 
-  it("is found by the services that the program names, and only by those", async () => {
+  it("is found only through the services that the program lists", async () => {
     const executive = new FakeExecutive(["lock"]);
     await expect(connect({ open: executive.open })).rejects.toMatchObject({ code: "CS_ERR_LIBRARY" });
     const cluster = await connect({ open: executive.open, services: ["lock"] });

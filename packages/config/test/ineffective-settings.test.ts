@@ -62,7 +62,7 @@ describe("keys and values without effect", () => {
       ["totem.interface.0.mcastaddr (corosync.conf:6) has no effect with broadcast: yes"],
     ],
     [
-      "another carrier",
+      "another IPC transport",
       `${totem("transport: udpu")}system {\nqb_ipc_type: socket\n}\n`,
       ["system.qb_ipc_type (corosync.conf:6) socket has no effect: shared memory is used"],
     ],

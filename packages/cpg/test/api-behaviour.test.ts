@@ -58,7 +58,7 @@ function joined(behaviour?: CpgBehaviour): { node: CpgNode; client: CpgTestClien
   return { node, client };
 }
 
-describe("what C answers, ours answers", () => {
+describe("responses match those of C", () => {
   it("on a fresh connection", () => {
     const client = new CpgNode().client(5);
     expect(client.leave("g")).toBe(recorded("fresh", "cpg_leave"));
@@ -71,7 +71,7 @@ describe("what C answers, ours answers", () => {
     expect(protocol.decodeMembership(client.responses.at(-1)!.copy())).toEqual([]);
   });
 
-  it("to names of every length", () => {
+  it("for names of every length", () => {
     const node = new CpgNode();
     const request = encodeRequest(REQUEST_ID.join, protocol.joinRequest, {
       name: nameBytes("x"),
@@ -84,7 +84,7 @@ describe("what C answers, ours answers", () => {
     expect(node.client(3).join("")).toBe(recorded("join limits", "cpg_join(length 0)"));
   });
 
-  it("to a member, and to a second connection of its process", () => {
+  it("for a member, and for a second connection of its process", () => {
     const { node, client } = joined();
     expect(client.join("g")).toBe(recorded("joined to g", "cpg_join(g)"));
     expect(client.join("h")).toBe(recorded("joined to g", "cpg_join(h)"));
@@ -97,7 +97,7 @@ describe("what C answers, ours answers", () => {
     );
   });
 
-  it("after a leave: the same with C's behaviour, and a fresh start with ours (D1)", () => {
+  it("after a leave: identical with C's behaviour, and a reset connection with ours (D1)", () => {
     const after = "after cpg_leave(g)";
     for (const behaviour of [C_CPG_BEHAVIOUR, CPG_BEHAVIOUR]) {
       const { node, client } = joined(behaviour);
@@ -113,13 +113,13 @@ describe("what C answers, ours answers", () => {
     }
   });
 
-  it("to a leave of another group: the same with C's behaviour, refused by ours (D2)", () => {
+  it("for a leave of another group: identical with C's behaviour, refused with ours (D2)", () => {
     const answer = recorded("cpg_leave with another", "cpg_leave(h) while joined to g");
     expect(joined(C_CPG_BEHAVIOUR).client.leave("h")).toBe(answer);
     expect(joined().client.leave("h")).toBe(12);
   });
 
-  it("to iterations that make no sense, and at their end", () => {
+  it("for invalid and exhausted iterations", () => {
     const { client } = joined();
     const open = (type: number) =>
       client.request(

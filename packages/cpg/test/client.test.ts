@@ -23,7 +23,7 @@ async function take(group: CpgGroup, count: number): Promise<CpgEvent[]> {
 }
 
 describe("a join", () => {
-  it("resolves with the own join as the first event", async () => {
+  it("resolves with the process's own join as the first event", async () => {
     const { connection, group } = await joined();
     expect(protocol.joinRequest.decode(connection.requests[1]!.bytes)).toEqual({
       name: bytes("g"),
@@ -41,7 +41,7 @@ describe("a join", () => {
     ]);
   });
 
-  it("repeats while a former process is leaving", async () => {
+  it("is retried while a former process is leaving", async () => {
     const connection = new FakeConnection();
     connection.errors.set(REQUEST_ID.join, [6, 10, 1]);
     await CpgGroup.join(soleConnection(connection), "g", { pid: 5 });
@@ -62,7 +62,7 @@ describe("a join", () => {
     expect(other.requests).toEqual([]);
   });
 
-  it("gives up when the signal aborts", async () => {
+  it("is cancelled when the signal aborts", async () => {
     const connection = new FakeConnection();
     connection.errors.set(
       REQUEST_ID.join,
@@ -104,7 +104,7 @@ describe("multicast", () => {
     expect(connection.read()).toEqual(["1", "2", "3", "4"]);
   });
 
-  it("goes on once the connection says that it has drained, however little may be pending", async () => {
+  it("continues once the connection has drained, however low maxPendingBytes is", async () => {
     const { connection, group } = await joined({ maxPendingBytes: 10 });
     connection.pendingBytes = 20;
     connection.drained = () => Promise.resolve();
@@ -112,7 +112,7 @@ describe("multicast", () => {
     expect(connection.read()).toEqual(["1"]);
   });
 
-  it("refuses what is no array of bytes", async () => {
+  it("rejects anything but a Uint8Array", async () => {
     const { connection, group } = await joined();
     for (const wrong of [
       "order 42",
@@ -124,12 +124,12 @@ describe("multicast", () => {
       const bytes = wrong as unknown as Uint8Array;
       await expect(group.multicast(bytes)).rejects.toThrow(TypeError);
       await expect(group.multicastBatch([Uint8Array.of(1), bytes])).rejects.toThrow(TypeError);
-      expect(() => group.tryMulticast(bytes)).toThrow("a message is a Uint8Array");
+      expect(() => group.tryMulticast(bytes)).toThrow("must be a Uint8Array");
     }
     expect(connection.read()).toEqual([]);
   });
 
-  it("does not send what was aborted while it waited", async () => {
+  it("does not send a message that was aborted while waiting", async () => {
     const { connection, group } = await joined({ maxPendingBytes: 10 });
     connection.pendingBytes = 10;
     const abort = new AbortController();
@@ -145,7 +145,7 @@ describe("multicast", () => {
     await expect(group.multicast(bytes("4"), { signal: abort.signal })).rejects.toThrow("changed my mind");
   });
 
-  it("sends what is too long for one request in fragments", async () => {
+  it("fragments a message that is too long for one request", async () => {
     const { connection, group } = await joined();
     const long = new Uint8Array(2 * protocol.MAX_ATOMIC_MESSAGE_BYTES + 7).fill(3);
     expect(() => group.tryMulticast(long)).toThrow("CS_ERR_TOO_BIG");
@@ -165,7 +165,7 @@ describe("multicast", () => {
     expect(connection.read()).toEqual(["after"]);
   });
 
-  it("repeats a fragment that found no room, and a message that the group's change ended", async () => {
+  it("retries a fragment when the queue is full, and a message that a group change interrupted", async () => {
     const { connection, group } = await joined();
     connection.errors.set(REQUEST_ID.partialMcast, [1, 6, 16, 1, 1]);
     await group.multicast(new Uint8Array(protocol.MAX_ATOMIC_MESSAGE_BYTES + 1));
@@ -176,7 +176,7 @@ describe("multicast", () => {
     expect(types).toEqual([first, last, last, first, last]);
   });
 
-  it("of a long message aborts before its last fragment, and not after", async () => {
+  it("can abort a long message before its last fragment, but not after", async () => {
     const { first, last } = PARTIAL_TYPE;
     const long = new Uint8Array(protocol.MAX_ATOMIC_MESSAGE_BYTES + 1);
     for (const [abortedAt, isSent, sent] of [
@@ -201,7 +201,7 @@ describe("multicast", () => {
     }
   });
 
-  it("gives up on other errors, and after many changes", async () => {
+  it("fails on other errors, and after too many group changes", async () => {
     const { connection, group } = await joined();
     const long = new Uint8Array(protocol.MAX_ATOMIC_MESSAGE_BYTES + 1);
     connection.errors.set(REQUEST_ID.partialMcast, [26]);
@@ -215,7 +215,7 @@ describe("multicast", () => {
 });
 
 describe("events", () => {
-  it("are queued until they are iterated, and the flow stops when too many wait", async () => {
+  it("are queued until iterated, and pause the connection when the queue is full", async () => {
     const { connection, group } = await joined({ maxQueuedBytes: 2000 });
     for (let i = 0; i < 3; i++) connection.message(2, 100, new Uint8Array(500).fill(i));
     expect(connection.paused).toBe(true);
@@ -238,7 +238,7 @@ describe("events", () => {
     expect((await waiting).value).toHaveLength(2);
   });
 
-  it("go to a receiver without objects of their own", async () => {
+  it("reach a receiver without allocating event objects", async () => {
     const seen: string[] = [];
     const { connection, group } = await joined({
       receiver: {
@@ -260,7 +260,7 @@ describe("events", () => {
     await expect(take(group, 1)).rejects.toThrow("CS_ERR_INVALID_PARAM");
   });
 
-  it("put fragments together for each sender, and drop what does not add up", async () => {
+  it("are reassembled per sender, and inconsistent fragments are dropped", async () => {
     const { connection, group } = await joined();
     await take(group, 1);
     const { first, continued, last } = PARTIAL_TYPE;
@@ -286,7 +286,7 @@ describe("events", () => {
     expect((await take(group, 1))[0]).toHaveProperty("data", bytes("next"));
   });
 
-  it("in fragments may come to a program that listens for something else", async () => {
+  it("in fragments may reach a program that listens for other event types", async () => {
     const { connection, group } = await joined();
     const members: number[] = [];
     group.on("membership", (event) => members.push(event.members.length));
@@ -297,7 +297,7 @@ describe("events", () => {
     expect(members).toEqual([1, 2]);
   });
 
-  it("in fragments end the group of a receiver that lacks the deliver callback", async () => {
+  it("in fragments close the group of a receiver that lacks the deliver callback", async () => {
     const { connection, group } = await joined({ receiver: {} as CpgReceiver });
     connection.fragment(100, PARTIAL_TYPE.first, 2, bytes("a"));
     // The transport takes the exception and closes the connection.
@@ -306,7 +306,7 @@ describe("events", () => {
     expect(await group.closed).toMatchObject({ code: "CS_ERR_LIBRARY" });
   });
 
-  it("end the group when a message exceeds the bound", async () => {
+  it("close the group when a message exceeds the limit", async () => {
     const { connection, group } = await joined({ maxAssemblyBytes: 1000 });
     connection.fragment(100, PARTIAL_TYPE.first, 2000, new Uint8Array(1001));
     await take(group, 1);
@@ -315,7 +315,7 @@ describe("events", () => {
     await expect(group.multicast(bytes("x"))).rejects.toThrow("CS_ERR_NO_MEMORY");
   });
 
-  it("that make no sense are dropped and counted", async () => {
+  it("that are malformed are dropped and counted", async () => {
     const { connection, group } = await joined();
     connection.event(protocol.EVENT_ID.deliver, new Uint8Array(100));
     connection.event(protocol.EVENT_ID.confchg, new Uint8Array(100));
@@ -324,7 +324,7 @@ describe("events", () => {
     expect(group.malformedEvents).toBe(3);
   });
 
-  it("of the ring before the own join are not the group's", async () => {
+  it("of the ring are ignored before the process's own join", async () => {
     const connection = new FakeConnection();
     connection.errors.set(REQUEST_ID.join, [6]); // leaves time for an event before the join
     const joining = CpgGroup.join(soleConnection(connection), "g", { pid: 5 });
@@ -341,7 +341,7 @@ describe("events", () => {
 });
 
 describe("the end of a group", () => {
-  it("by leaving: waiting messages go first, events end with the own departure", async () => {
+  it("by leaving: queued messages are sent first, and the process's own leave is the last event", async () => {
     const { connection, group } = await joined({ maxPendingBytes: 10 });
     connection.pendingBytes = 10;
     const waiting = group.multicast(bytes("last words"));
@@ -361,7 +361,7 @@ describe("the end of a group", () => {
     expect(connection.requests.at(-1)!.id).toBe(REQUEST_ID.finalize);
   });
 
-  it("by leaving, also when the wait for it is given up", async () => {
+  it("by leaving, even when the wait is aborted", async () => {
     const { connection, group } = await joined({ maxPendingBytes: 10 });
     connection.pendingBytes = 10;
     const waiting = group.multicast(bytes("last words"));
@@ -385,7 +385,7 @@ describe("the end of a group", () => {
     expect(await group.closed).toBeNull();
   });
 
-  it("by a broken connection: the iteration and what waits fail", async () => {
+  it("by a broken connection: the iteration and pending calls fail", async () => {
     const { connection, group } = await joined({ maxPendingBytes: 1 });
     const iterating = take(group, 5);
     const error = new CsError("CS_ERR_LIBRARY", "connection lost");

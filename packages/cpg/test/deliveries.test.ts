@@ -16,7 +16,7 @@ function joined(node: CpgNode, pid: number, group: string): CpgTestClient {
 }
 
 describe("messages", () => {
-  it("carry the declared layouts on the ring and to clients, at every size", () => {
+  it("match the declared layouts on the ring and to clients, at every size", () => {
     const node = new CpgNode();
     const client = joined(node, 5, "group");
     for (const size of [0, 1, 47, 48, 49, 500, protocol.MAX_ATOMIC_MESSAGE_BYTES]) {
@@ -34,7 +34,7 @@ describe("messages", () => {
     }
   });
 
-  it("fragments too, and a change of the group ends them (4.8)", () => {
+  it("in fragments match them too, and a group change interrupts them (4.8)", () => {
     const node = new CpgNode();
     const client = joined(node, 5, "g");
     const data = nameBytes("fragment");
@@ -54,7 +54,7 @@ describe("messages", () => {
     expect(client.response().id).toBe(protocol.RESPONSE_ID.partialSend);
   });
 
-  it("of a node without a process in the group are not delivered", () => {
+  it("from a node without a process in the group are not delivered", () => {
     const node = new CpgNode();
     const client = joined(node, 5, "g");
     const fields = { name: nameBytes("g"), messageLength: 0, pid: 9, sourceNodeId: 2 };
@@ -66,7 +66,7 @@ describe("messages", () => {
     expect(client.lastEvent()).toBe("event 5 of 184");
   });
 
-  it("that claim more than they hold, or are too long, are dropped", () => {
+  it("are dropped when truncated or too long", () => {
     const node = new CpgNode();
     const client = joined(node, 5, "g");
     client.mcast(nameBytes("abc"), 4);
@@ -82,7 +82,7 @@ describe("messages", () => {
     expect(client.events).toHaveLength(1);
   });
 
-  it("reach the right groups, however the names collide", () => {
+  it("reach the right groups when the hashes of names collide", () => {
     const node = new CpgNode();
     const clients = new Map<string, CpgTestClient>();
     fc.assert(
@@ -101,7 +101,7 @@ describe("messages", () => {
   });
 });
 
-describe("messages of peers", () => {
+describe("messages from peers", () => {
   const name = nameBytes("g");
   const mcast = protocol.mcastHeader.encode({ name, messageLength: 0, pid: 5, sourceNodeId: 1 });
   const partial = (type: number) =>
@@ -120,11 +120,11 @@ describe("messages of peers", () => {
     ["a name of 129 bytes in a fragment", RING_FN.partialMcast, longName(partial(1)), "message of 200 bytes"],
     ["a fragment of type 0", RING_FN.partialMcast, partial(0), "message of 200 bytes"],
     ["a fragment of type 4", RING_FN.partialMcast, partial(4), "message of 200 bytes"],
-    ["a leave for the reason 1", RING_FN.procLeave, leave(REASON.join), "leave for the reason 1"],
-    ["a leave for the reason 77", RING_FN.procLeave, leave(77), "leave for the reason 77"],
+    ["a leave with reason 1", RING_FN.procLeave, leave(REASON.join), "leave with reason 1"],
+    ["a leave with reason 77", RING_FN.procLeave, leave(77), "leave with reason 77"],
   ];
   for (const [what, fn, message, logged] of cases)
-    it(`with ${what} are dropped with a word in the log (D7)`, () => {
+    it(`with ${what} are dropped and logged (D7)`, () => {
       const node = new CpgNode();
       const client = joined(node, 5, "g");
       node.receive(1, fn, message);
@@ -132,7 +132,7 @@ describe("messages of peers", () => {
       expect(node.log).toEqual([`warning ${logged} from node 1 is malformed`]);
     });
 
-  it("of peers is dropped, never thrown", () => {
+  it("from peers is dropped and never throws", () => {
     const node = new CpgNode();
     joined(node, 5, "g");
     const seed = protocol.procChange.encode({ name: nameBytes("g"), pid: 5, reason: 1 });

@@ -27,7 +27,7 @@ function synchronize(node: CpgNode, members: number[], sequence: number): void {
 }
 
 describe("the lists of a membership event", () => {
-  it("are whole for our clients: 300 members, and 300 that leave at once", () => {
+  it("are complete for our clients: 300 members, and 300 that leave at once", () => {
     const { node, client } = crowd();
     expect(protocol.decodeConfchg(client.events.at(-1)!.copy()).members).toHaveLength(301);
     const before = client.events.length;
@@ -39,16 +39,16 @@ describe("the lists of a membership event", () => {
     expect(node.log).toEqual([]);
   });
 
-  it("have 128 entries at most for libcpg, whose arrays end there", () => {
+  it("are limited to 128 entries for libcpg, the size of its arrays", () => {
     const { node, client } = crowd("libqb");
     expect(protocol.decodeConfchg(client.events.at(-1)!.copy()).members).toHaveLength(128);
-    expect(node.log.at(-1)).toContain("group g has 301 members, events name the first 128");
+    expect(node.log.at(-1)).toContain("group g has 301 members; membership events list only the first 128");
     const before = client.events.length;
     synchronize(node, [1], 8);
     expect(changes(client, before).map(({ left }) => left.length)).toEqual([128, 128, 44]);
   });
 
-  it("are the same for each client that gets them, whatever library the others have", () => {
+  it("do not depend on the library of other clients", () => {
     const { node, client } = crowd("libqb");
     const ours = node.client(6);
     ours.join("g");
@@ -60,7 +60,7 @@ describe("the lists of a membership event", () => {
     expect(changes(ours, 1)).toHaveLength(1);
   });
 
-  it("have one process each when its node does not list it any more (4.6, zombies)", () => {
+  it("have one process each when its node no longer lists it (4.6, zombies)", () => {
     const { node, client } = crowd();
     const before = client.events.length;
     synchronize(node, [1, 2], 8);

@@ -96,10 +96,10 @@ export class FakeConnection implements ClientConnection {
 
   event(id: number, bytes: Uint8Array): void {
     responseHeader.encodeInto({ id, size: bytes.length, error: 1 }, bytes.subarray(0, 24));
-    const lent = new Uint8Array(bytes.length + 9);
-    lent.set(bytes, 9);
-    this.onEvent!(new ByteSpan(lent, 9));
-    lent.fill(0xdd); // the bytes were valid only during the call
+    const borrowed = new Uint8Array(bytes.length + 9);
+    borrowed.set(bytes, 9);
+    this.onEvent!(new ByteSpan(borrowed, 9));
+    borrowed.fill(0xdd); // the bytes were valid only during the call
   }
 
   message(nodeId: number, pid: number, data: Uint8Array): void {

@@ -42,7 +42,7 @@ async function listed(from: EngineConnection, options?: GroupIterationOptions): 
 }
 
 describe("the membership of a group", () => {
-  it("is whole, and in the same order, when the group has more members than one answer names", async () => {
+  it("is complete and ordered when the members do not fit into one response", async () => {
     const node = new CpgNode();
     const members = [];
     for (let pid = 400; pid > 0; pid--) {
@@ -57,8 +57,8 @@ describe("the membership of a group", () => {
   });
 });
 
-describe("the iteration of groups", () => {
-  it("gives all processes, the group of the last process first, those of one group, or names alone", async () => {
+describe("group iteration", () => {
+  it("lists all processes in reverse group order, the processes of one group, or names only", async () => {
     const executive = connection();
     expect(await listed(executive)).toEqual(["b 3:30", "a 2:20", "a 2:21"]);
     expect(await listed(executive, { group: "a" })).toEqual(["a 2:20", "a 2:21"]);
@@ -66,13 +66,13 @@ describe("the iteration of groups", () => {
     expect(await listed(executive, { namesOnly: true })).toEqual(["b 0:0", "a 0:0"]);
   });
 
-  it("is closed when it is left early", async () => {
+  it("is closed when the loop exits early", async () => {
     const executive = connection();
     for (let i = 0; i < MANY; i++) for await (const _ of iterateGroups(executive)) break;
     expect(await listed(executive)).toHaveLength(3);
   });
 
-  it("is closed when its signal aborts, before the executive has answered and later", async () => {
+  it("is closed when its signal aborts, before or after the executive responds", async () => {
     const executive = connection();
     for (let i = 0; i < MANY; i++) {
       const stop = new AbortController();
@@ -86,7 +86,7 @@ describe("the iteration of groups", () => {
     expect(await listed(executive)).toHaveLength(3);
   });
 
-  it("ends at once when its signal aborts, though the executive answers nothing", async () => {
+  it("ends immediately when its signal aborts, even if the executive never responds", async () => {
     const executive = connection();
     const stop = new AbortController();
     const iteration = iterateGroups(executive, { signal: stop.signal });

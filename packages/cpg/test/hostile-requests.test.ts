@@ -64,7 +64,7 @@ describe("a request that is too short for its fields", () => {
       expect(node.sent).toEqual([]);
     });
 
-  it("mcast: is dropped with a word in the log, since it has no response", () => {
+  it("mcast: is dropped and logged, since it has no response", () => {
     const node = new CpgNode();
     const client = member(node);
     for (let length = 16; length < 40; length++)
@@ -100,7 +100,7 @@ describe("the length of a name", () => {
       expect(node.sent).toEqual([]);
     });
 
-  it("is not looked at where an iteration has no name", () => {
+  it("is ignored for an iteration without a name", () => {
     const client = member(new CpgNode());
     for (const type of [ITERATION_TYPE.nameOnly, ITERATION_TYPE.all]) {
       const request = raw(REQUEST_ID.iterationInitialize, 160, { 16: 0xffff_ffff, 152: type });
@@ -110,7 +110,7 @@ describe("the length of a name", () => {
 });
 
 describe("join", () => {
-  it("takes any pid and any flags, of which only bit 0 counts", () => {
+  it("accepts any pid and any flags, and uses only bit 0", () => {
     const node = new CpgNode();
     const client = node.client(0);
     const request = raw(REQUEST_ID.join, 168, { 16: 1, 152: 0xffff_ffff, 160: 0xffff_fffe });
@@ -122,7 +122,7 @@ describe("join", () => {
 });
 
 describe("leave", () => {
-  it("does not evict the process that it names: the connection's own pid leaves", () => {
+  it("uses the connection's own pid and cannot evict another process", () => {
     const node = new CpgNode();
     member(node, 5);
     const client = member(node, 6);
@@ -138,7 +138,7 @@ describe("mcast", () => {
     ["almost 4 GiB", 0xffff_ffff],
     ["2 GiB, which is negative to some", 0x8000_0000],
   ] as const)
-    it(`that claims ${what} is dropped with a word in the log`, () => {
+    it(`that claims ${what} is dropped and logged`, () => {
       const node = new CpgNode();
       const client = member(node);
       client.mcast(nameBytes("abc"), claimed);
@@ -146,21 +146,21 @@ describe("mcast", () => {
       expect(node.log).toEqual(["warning mcast request of 43 bytes is malformed"]);
     });
 
-  it("that claims less than there is sends what it claims", () => {
+  it("that declares fewer bytes than it has sends only those", () => {
     const node = new CpgNode();
     const client = member(node);
     client.mcast(nameBytes("abc"), 2);
     expect(node.sent[0]!.bytes).toHaveLength(186);
   });
 
-  it("above the longest message is dropped with a word in the log", () => {
+  it("above the maximum length is dropped and logged", () => {
     const node = new CpgNode();
     member(node).mcast(new Uint8Array(protocol.MAX_ATOMIC_MESSAGE_BYTES + 1));
     expect(node.sent).toEqual([]);
     expect(node.log).toEqual(["warning mcast of 1047553 bytes is too long and was dropped"]);
   });
 
-  it("of any guarantee is sent: all of them are agreed delivery", () => {
+  it("is sent with agreed delivery, whatever guarantee it requests", () => {
     const node = new CpgNode();
     const client = member(node);
     for (const guarantee of [0, 3, 4, 0xffff_ffff])
@@ -194,7 +194,7 @@ describe("partial_mcast", () => {
       expect(node.sent).toEqual([]);
     });
 
-  it("of a connection in no group is refused", () => {
+  it("from a connection without a group is refused", () => {
     const node = new CpgNode();
     expect(answer(node.client(1), partial({}))).toEqual([RESPONSE_ID.partialSend, NOT_EXIST]);
   });
@@ -211,13 +211,13 @@ describe("iterations", () => {
       expect(open(member(new CpgNode()), type)).toBe(INVALID_PARAM);
     });
 
-  it("are 64 on a connection at most, and share one list of processes", () => {
+  it("are limited to 64 per connection, and share one process list", () => {
     const client = member(new CpgNode());
     for (let i = 0; i < 64; i++) expect(open(client, ITERATION_TYPE.all)).toBe(OK);
     expect(open(client, ITERATION_TYPE.all)).toBe(NO_RESOURCES);
   });
 
-  it("of other connections, guessed handles and closed ones are unknown", () => {
+  it("reject handles of other connections, guessed handles and closed ones", () => {
     const node = new CpgNode();
     const client = member(node);
     open(client, ITERATION_TYPE.all);
@@ -249,7 +249,7 @@ describe("zero copy", () => {
         expect(answer(client, raw(id, size))).toEqual([14, NOT_SUPPORTED]);
     });
 
-  it("has the buffer's file removed, which libcpg leaves", () => {
+  it("removes the buffer file that libcpg leaves behind", () => {
     const node = new CpgNode();
     const request = raw(REQUEST_ID.zcAlloc, protocol.zeroCopyAllocRequest.size);
     request.set(nameBytes("/dev/shm/a buffer\0"), 24);
@@ -258,8 +258,8 @@ describe("zero copy", () => {
   });
 });
 
-describe("any bytes of a client", () => {
-  it("have one response, or none for mcast, and never throw", () => {
+describe("arbitrary client bytes", () => {
+  it("get one response, or none for mcast, and never throw", () => {
     const node = new CpgNode();
     const client = member(node);
     fc.assert(

@@ -19,7 +19,7 @@ async function joined(maxAssemblyBytes?: number) {
 }
 
 describe("the announced length of a message", () => {
-  it("that no receiver would take is refused by the executive, in every fragment", () => {
+  it("is refused by the executive in every fragment if it exceeds the limit", () => {
     const node = new CpgNode();
     const client = node.client(5);
     client.join("g");
@@ -33,7 +33,7 @@ describe("the announced length of a message", () => {
     expect(node.sent).toEqual([]);
   });
 
-  it("costs a receiver nothing, whatever a node without that check lets through", async () => {
+  it("allocates nothing at a receiver, even if the sender's node does not check it", async () => {
     const { connection, next } = await joined();
     const before = process.memoryUsage().arrayBuffers;
     for (let pid = 100; pid < 400; pid++)
@@ -54,8 +54,8 @@ describe("the announced length of a message", () => {
   });
 });
 
-describe("the bytes that a receiver holds of long messages", () => {
-  it("end the group when they exceed the bound, those of all senders together", async () => {
+describe("a receiver's reassembly buffers", () => {
+  it("close the group when their total exceeds the limit", async () => {
     const { connection, group } = await joined(1000);
     connection.fragment(100, PARTIAL_TYPE.first, 5000, new Uint8Array(600));
     connection.fragment(101, PARTIAL_TYPE.first, 5000, new Uint8Array(400));
@@ -64,7 +64,7 @@ describe("the bytes that a receiver holds of long messages", () => {
     expect(await group.closed).toMatchObject({ code: "CS_ERR_NO_MEMORY" });
   });
 
-  it("are free again with the end of a message, of its sender, and with a new beginning", async () => {
+  it("are freed when a message completes, its sender leaves, or a new message starts", async () => {
     const { connection, next } = await joined(1000);
     const part = new Uint8Array(500);
     for (let i = 0; i < 3; i++) {
@@ -81,7 +81,7 @@ describe("the bytes that a receiver holds of long messages", () => {
     }
   });
 
-  it("stay in their order, however many fragments there are", async () => {
+  it("keep the order of any number of fragments", async () => {
     const { connection, next } = await joined();
     const message = Uint8Array.from({ length: 5000 }, (_, i) => i * 7);
     const { first, continued, last } = PARTIAL_TYPE;

@@ -19,7 +19,7 @@ function joined(node: CpgNode, pid: number, group: string): CpgTestClient {
 }
 
 describe("states of a connection (3.1)", () => {
-  it("unjoined: nothing can be left or sent", () => {
+  it("unjoined: cannot leave or send", () => {
     const node = new CpgNode();
     const client = node.client(5);
     expect(client.leave("g")).toBe(NOT_EXIST);
@@ -28,7 +28,7 @@ describe("states of a connection (3.1)", () => {
     expect(node.sent).toEqual([]);
   });
 
-  it("join started: sends, cannot leave or join, sees nothing yet", () => {
+  it("join started: can send, cannot leave or join, and receives nothing yet", () => {
     const node = new CpgNode();
     const client = node.client(5);
     expect(client.join("g")).toBe(OK);
@@ -73,7 +73,7 @@ describe("states of a connection (3.1)", () => {
     expect(client.lastEvent()).toBe("m 2:7/0 l  j 2:7/1");
   });
 
-  it("one pid is in a group once, whatever its connections", () => {
+  it("a pid can be in a group only once, across connections", () => {
     const node = new CpgNode();
     joined(node, 5, "g");
     const second = node.client(5);
@@ -93,7 +93,7 @@ describe("states of a connection (3.1)", () => {
     expect(again.lastEvent()).toBe("m 1:5/0 l  j 1:5/1");
   });
 
-  it("so must one whose former connection never saw its join", () => {
+  it("a pid whose former connection never saw its join must try again", () => {
     const node = new CpgNode();
     const client = node.client(5);
     client.join("g");
@@ -104,7 +104,7 @@ describe("states of a connection (3.1)", () => {
     expect(again.join("g")).toBe(OK);
   });
 
-  it("names have 0 to 128 bytes, zero bytes among them", () => {
+  it("names have 0 to 128 bytes, which may include NUL", () => {
     const node = new CpgNode();
     const request = new Uint8Array(168);
     requestHeader.encodeInto({ id: REQUEST_ID.join, size: 168 }, request);
@@ -119,7 +119,7 @@ describe("states of a connection (3.1)", () => {
     expect(other.lastEvent()).toBe("m 1:5/0 l  j 1:5/1");
   });
 
-  it("what follows a name's length is not part of it", () => {
+  it("bytes beyond a name's length are ignored", () => {
     const node = new CpgNode();
     const client = joined(node, 5, "g");
     const message = protocol.procChange.encode({ name: nameBytes("gone"), pid: 9, reason: REASON.join });
@@ -140,7 +140,7 @@ describe("leaving", () => {
     expect(node.sent).toHaveLength(1);
   });
 
-  it("in C any group can be, and the empty one never is (D2)", () => {
+  it("in C any group can be left, except the one with the empty name (D2)", () => {
     const node = new CpgNode(C_CPG_BEHAVIOUR);
     expect(joined(node, 5, "g").leave("h")).toBe(OK);
     expect(protocol.procChange.decode(node.sent[0]!.bytes).name).toEqual(nameBytes("h"));
@@ -149,7 +149,7 @@ describe("leaving", () => {
     expect(node.sent).toEqual([]);
   });
 
-  it("is told to members even of a process nobody knew", () => {
+  it("is reported to members even for an unknown process", () => {
     const node = new CpgNode();
     const client = joined(node, 5, "g");
     node.remote(3, RING_FN.procLeave, "g", 77, REASON.procDown);
@@ -158,7 +158,7 @@ describe("leaving", () => {
     expect(client.events).toHaveLength(2);
   });
 
-  it("waits for room, and is sent in order", () => {
+  it("waits for room in the queue, and is sent in order", () => {
     const node = new CpgNode();
     const a = joined(node, 5, "g");
     const b = joined(node, 6, "g");
@@ -173,7 +173,7 @@ describe("leaving", () => {
     expect(node.works).toEqual([]);
   });
 
-  it("after finalize there are no more events, and the leave comes with the close", () => {
+  it("after finalize no events follow, and the leave is sent on close", () => {
     const node = new CpgNode();
     const client = joined(node, 5, "g");
     expect(client.request(encodeBareRequest(REQUEST_ID.finalize))).toBe(OK);
@@ -183,7 +183,7 @@ describe("leaving", () => {
     expect(node.sent.map((m) => m.fn)).toEqual([RING_FN.procLeave]);
   });
 
-  it("a request without room is put off and changes nothing", () => {
+  it("a request is deferred without effect while the queue is full", () => {
     const node = new CpgNode();
     node.room = 0;
     const client = node.client(5);
@@ -202,7 +202,7 @@ describe("leaving", () => {
 });
 
 describe("a full queue", () => {
-  it("has a multicast wait for room, and be sent once (D6)", () => {
+  it("defers a multicast and sends it exactly once (D6)", () => {
     const node = new CpgNode();
     const client = joined(node, 5, "g");
     node.room = 0;

@@ -23,12 +23,12 @@ function membersAfterAbort(behaviour: CpgBehaviour): string[] {
   return members.map(({ nodeId, pid }) => `${nodeId}:${pid}`);
 }
 
-describe("the joinlist of a synchronization that was given up (D5)", () => {
-  it("brings a process of a dead node into the group with C's behaviour", () => {
+describe("the joinlist of an aborted synchronization (D5)", () => {
+  it("adds a process of a dead node to the group with C's behaviour", () => {
     expect(membersAfterAbort({ ...CPG_BEHAVIOUR, clearJoinlistAtSyncStart: false })).toEqual(["1:5", "2:7"]);
   });
 
-  it("is forgotten by ours", () => {
+  it("is discarded with ours", () => {
     expect(membersAfterAbort(CPG_BEHAVIOUR)).toEqual(["1:5"]);
   });
 });

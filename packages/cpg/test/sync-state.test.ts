@@ -56,7 +56,7 @@ function sent({ ring, from_node: nodeId, expect: downlist }: Recorded, members: 
   return node.sent.map(({ bytes }) => Buffer.from(bytes).toString("hex"));
 }
 
-describe("what a node says in a synchronization is what C's node said", () => {
+describe("a node's synchronization messages match those of C", () => {
   for (const file of FILES) {
     const messages = recorded(file);
     for (const downlist of messages.filter((message) => message.expect.msg === "downlist")) {
@@ -76,7 +76,7 @@ describe("what a node says in a synchronization is what C's node said", () => {
   }
 });
 
-it("is said again where there was no room for it, and nothing twice", () => {
+it("resumes sending after a full queue, without duplicates", () => {
   const node = new CpgNode();
   node.client(5).join("g");
   node.flush();

@@ -61,7 +61,7 @@ async function countersAfter(request: number) {
 
 it.each([
   ["is answered", ANSWERED, { events: 0, deferred: 0, invalidRequests: 0 }],
-  ["causes two events", WITH_TWO_EVENTS, { events: 2, eventsTaken: 2, deferred: 0, invalidRequests: 0 }],
+  ["causes two events", WITH_TWO_EVENTS, { events: 2, eventsDelivered: 2, deferred: 0, invalidRequests: 0 }],
   ["finds no room on the ring at first", DEFERRED_ONCE, { events: 0, deferred: 1, invalidRequests: 0 }],
   ["the service does not have", UNKNOWN, { events: 0, deferred: 0, invalidRequests: 1 }],
 ])("a request that %s is counted as that", async (_what, request, counted) => {

@@ -62,7 +62,7 @@ describe.each(TRANSPORTS)("transport: $name", (kind) => {
       expect(await client.closed).toBeNull();
     });
 
-    it("sent before the client closes are handled before it is forgotten", async () => {
+    it("sent before the client closes are handled before the connection ends", async () => {
       const { connect } = await start();
       const client = await connect();
       post(client, 0, 30_000);
@@ -74,7 +74,7 @@ describe.each(TRANSPORTS)("transport: $name", (kind) => {
       expect(lines).toEqual([]);
     });
 
-    it("out of bounds are refused where they are made", async () => {
+    it("of invalid size are rejected by the client", async () => {
       const { connect } = await start({ limits: { maxMessageBytes: 20_000 } });
       const client = await connect();
       expect(client.maxMessageBytes).toBe(20_000);
@@ -84,7 +84,7 @@ describe.each(TRANSPORTS)("transport: $name", (kind) => {
       expect(isReply(await client.request(request(ASK, 19_992, 5)), 5)).toBe(true);
     });
 
-    it("that a handler fails on cost the client its connection, and nobody else", async () => {
+    it("that make a handler throw close only that client's connection", async () => {
       const { connect } = await start();
       echo.before = (_, message) => {
         if (message.u32(16) === 13) throw new Error("unlucky");
@@ -100,7 +100,7 @@ describe.each(TRANSPORTS)("transport: $name", (kind) => {
   });
 
   describe("flow control", () => {
-    it("keeps a request that is put off, and its followers, until resume", async () => {
+    it("holds a deferred request and those behind it until resume", async () => {
       const { connect, server } = await start();
       const client = await connect();
       let room = 3;
@@ -119,7 +119,7 @@ describe.each(TRANSPORTS)("transport: $name", (kind) => {
       expect(echo.taken).toEqual(range(0, 2000));
     });
 
-    it("stops everyone while the word is not 0, and tells the clients", async () => {
+    it("stops all clients while the word is not 0, and notifies them", async () => {
       const { connect, server } = await start();
       const [client, other] = [await connect(), await connect()];
       await client.request(request(ASK, 24, 0));
@@ -137,7 +137,7 @@ describe.each(TRANSPORTS)("transport: $name", (kind) => {
       expect(client.flowControl).toBe(0);
     });
 
-    it("drains what a client left behind when the word is 0 again", async () => {
+    it("handles a disconnected client's remaining requests when the word is 0 again", async () => {
       const { connect, server } = await start();
       const client = await connect();
       await client.request(request(ASK, 24, 0));
@@ -152,7 +152,7 @@ describe.each(TRANSPORTS)("transport: $name", (kind) => {
       await echo.until(() => echo.closed.length === 1);
     });
 
-    it("lets no client take a whole turn", async () => {
+    it("does not let one client use a whole turn", async () => {
       const { connect } = await start({ limits: { requestsPerTurn: 10 } });
       const [greedy, modest] = [await connect(), await connect()];
       post(greedy, 0, 20_000);
@@ -163,8 +163,8 @@ describe.each(TRANSPORTS)("transport: $name", (kind) => {
     });
   });
 
-  describe("a share of a turn", () => {
-    it("is what each client gets, at least one request", async () => {
+  describe("the turn share", () => {
+    it("limits each client, but allows at least one request", async () => {
       const { connect, server } = await start({ limits: { requestsPerTurn: 10 } });
       const client = await connect();
       /** The most requests that were taken in one turn of the event loop. */
@@ -188,7 +188,7 @@ describe.each(TRANSPORTS)("transport: $name", (kind) => {
   });
 
   describe("events", () => {
-    it("come in order and complete", async () => {
+    it("arrive complete and in order", async () => {
       const { connect } = await start();
       echo.before = (connection, message) => {
         const number = message.u32(16);
@@ -225,7 +225,7 @@ describe.each(TRANSPORTS)("transport: $name", (kind) => {
       expect(numbers).toEqual(range(0, 500));
     });
 
-    it("that a client does not take end its connection, at the bound", async () => {
+    it("that a client does not read close its connection at the limit", async () => {
       const { connect } = await start({ limits: { queuedBytes: 8 * 1024 * 1024 } });
       const [client, other] = [await connect(), await connect()];
       await client.request(request(ASK, 24, 0));
@@ -240,7 +240,7 @@ describe.each(TRANSPORTS)("transport: $name", (kind) => {
       fillReply(connection.event(100), 9, 0);
       await echo.until(() => echo.closed.length === 1);
       expect(lines).toEqual([
-        expect.stringMatching(/does not read: \d+ bytes would wait, the limit is 8388608/),
+        expect.stringMatching(/does not read: \d+ queued bytes would exceed the limit of 8388608/),
       ]);
       expect(isReply(await other.request(request(ASK, 24, 7)), 7)).toBe(true);
       client.resume();
@@ -274,7 +274,7 @@ describe.each(TRANSPORTS)("transport: $name", (kind) => {
       await (await connect()).close();
     });
 
-    it("close after the answer to a last request, or when the server does nothing", async () => {
+    it("close after the response to a last request, or when the server stalls", async () => {
       const { connect } = await start({ clientLimits: { stallTimeoutMs: 100 } });
       const client = await connect();
       post(client, 0, 50, 1000);
@@ -286,14 +286,14 @@ describe.each(TRANSPORTS)("transport: $name", (kind) => {
       expect([await client.closed, await other.closed]).toEqual([null, null]);
     });
 
-    it("have ids of their own", async () => {
+    it("have unique ids", async () => {
       const { connect } = await start();
       await Promise.all(range(0, 20).map(() => connect()));
       expect(new Set(echo.opened.map(({ id }) => id)).size).toBe(20);
     });
 
     if (kind.readsAfterTheEnd)
-      it("that the service closes still get what was gathered", async () => {
+      it("that the service closes still receive the buffered output", async () => {
         const { connect } = await start();
         const client = await connect();
         await client.request(request(ASK, 24, 0));
@@ -311,7 +311,7 @@ describe.each(TRANSPORTS)("transport: $name", (kind) => {
         await expect(client.drained()).rejects.toThrow(CsError);
       });
 
-    it("end for requests and drains that wait, when the server goes", async () => {
+    it("reject pending requests and drains when the server closes", async () => {
       const { connect, server } = await start({ clientLimits: { lowWaterBytes: 0 } });
       const client = await connect();
       await client.request(request(ASK, 24, 0));
@@ -329,19 +329,21 @@ describe.each(TRANSPORTS)("transport: $name", (kind) => {
       await expect(connect()).rejects.toBeInstanceOf(CsError);
     });
 
-    it("above the limit are turned away", async () => {
+    it("above the limit are refused", async () => {
       const { connect } = await start({ limits: { connections: 2 } });
       const first = await connect();
       await connect();
       await expect(connect()).rejects.toMatchObject({ code: "CS_ERR_LIBRARY" });
-      expect(lines).toEqual([expect.stringMatching(/connection refused: there are \d+ already/)]);
+      expect(lines).toEqual([
+        expect.stringMatching(/connection refused: too many connections \(\d+ files are open\)/),
+      ]);
       await first.close();
       await someTurns();
       await (await connect()).close();
     });
   });
 
-  it("shows the client what is pending, and when it has drained", async () => {
+  it("reports the pending bytes to the client, and when they have drained", async () => {
     const { connect, server } = await start({ clientLimits: { pendingBytes: 30_000_000 } });
     const client = await connect();
     await client.request(request(ASK, 24, 0));

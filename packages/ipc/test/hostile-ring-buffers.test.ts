@@ -8,7 +8,7 @@ import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { listenStream, type SharedMemory, serviceAddress, type TransportServer } from "../src/index.ts";
 import { decodeAnswer, encodeHello, LIBQB_REPLY_BYTES, type LibqbReply } from "../src/protocol/handshake.ts";
 import { ASK, Echo } from "./echo.ts";
-import { askOwnProcess, connectLibqb, memoryOfFiles, withoutMagic } from "./libqb-transport.ts";
+import { connectLibqb, memoryOfFiles, ownCredentials, withoutMagic } from "./libqb-transport.ts";
 import { isReply, request } from "./messages.ts";
 
 let directory: string;
@@ -34,12 +34,12 @@ function listen(memory: SharedMemory): Promise<TransportServer> {
     address: serviceAddress("test", directory),
     handler: echo,
     log: (_level, text) => lines.push(text),
-    getPeerCredentials: askOwnProcess,
+    getPeerCredentials: ownCredentials,
     sharedMemory: () => memory,
   });
 }
 
-/** How many clients of this process have rings; others may come and go meanwhile. */
+/** How many clients of this process have ring buffers; others may come and go meanwhile. */
 function ringFolders(): number {
   return readdirSync("/dev/shm").filter((name) => name.startsWith(`qb-${process.pid}-`)).length;
 }
@@ -60,40 +60,44 @@ async function intruder(): Promise<{ socket: Socket; paths: LibqbReply["paths"] 
 }
 
 const ATTEMPTS: readonly [string, (paths: LibqbReply["paths"]) => Uint8Array, RegExp][] = [
-  ["tells of a request that is not there", () => Uint8Array.of(1), /a message that is not in its ring/],
   [
-    "tells of more requests than can be there",
-    () => new Uint8Array(200_000),
-    /not in its ring|more than its ring can hold/,
+    "announces a request that it has not written",
+    () => Uint8Array.of(1),
+    /an announced message is not in the ring buffer/,
   ],
   [
-    "cuts off its requests",
+    "announces more requests than fit",
+    () => new Uint8Array(200_000),
+    /not in the ring buffer|more than its ring buffer can hold/,
+  ],
+  [
+    "truncates its requests",
     ({ request }) => {
       truncateSync(`${request}-data`, randomInt(4096));
       return Uint8Array.of(1);
     },
-    /it cut off the files of its rings|not in its ring/,
+    /it truncated its ring buffer files|not in the ring buffer/,
   ],
   [
-    "cuts off what tells of its requests",
+    "truncates the header of its requests",
     ({ request }) => {
       truncateSync(`${request}-header`, randomInt(4));
       return Uint8Array.of(1);
     },
-    /a message that is not in its ring/,
+    /an announced message is not in the ring buffer/,
   ],
   [
-    "cuts off everything",
+    "truncates everything",
     ({ request, response, event }) => {
       for (const ring of [request, response, event])
         for (const part of ["header", "data"]) truncateSync(`${ring}-${part}`, randomInt(4));
       return Uint8Array.of(1);
     },
-    /it cut off the files of its rings/,
+    /it truncated its ring buffer files/,
   ],
 ];
 
-it.each(ATTEMPTS)("who %s is disconnected, and others are not", async (_title, attempt, reason) => {
+it.each(ATTEMPTS)("a client that %s is disconnected, and others are not", async (_title, attempt, reason) => {
   const other = await connectLibqb(serviceAddress("test", directory));
   const { socket, paths } = await intruder();
   expect(existsSync(`${paths.event}-header`)).toBe(true);
@@ -105,14 +109,14 @@ it.each(ATTEMPTS)("who %s is disconnected, and others are not", async (_title, a
   await other.close();
 });
 
-it("keeps answers that find no room until the client has taken others", async () => {
+it("queues responses until the client has made room for them", async () => {
   const client = await connectLibqb(serviceAddress("test", directory));
   const answers = Array.from({ length: 40 }, (_, n) => client.request(request(ASK, 60_000, n)));
   expect((await Promise.all(answers)).every((answer, n) => isReply(answer, n))).toBe(true);
   await client.close();
 });
 
-it("leaves nothing of a client in shared memory when it ends", async () => {
+it("removes a client's shared memory when it disconnects", async () => {
   const before = ringFolders();
   const clients = await Promise.all([1, 2, 3].map(() => connectLibqb(serviceAddress("test", directory))));
   expect(ringFolders()).toBe(before + 3);
@@ -121,7 +125,7 @@ it("leaves nothing of a client in shared memory when it ends", async () => {
   expect(ringFolders()).toBe(before);
 });
 
-it("refuses a client with the system's error when there is no room for its rings", async () => {
+it("refuses a client with the system error when there is no space for its ring buffers", async () => {
   await server.close();
   server = await listen({
     ...memoryOfFiles,
@@ -134,5 +138,5 @@ it("refuses a client with the system's error when there is no room for its rings
     code: "CS_ERR_NO_SPACE",
   });
   expect(ringFolders()).toBe(before);
-  expect(lines).toEqual([expect.stringMatching(/gets no shared memory: no room: -28 \(ENOSPC\)/)]);
+  expect(lines).toEqual([expect.stringMatching(/cannot create its shared memory: no room: -28 \(ENOSPC\)/)]);
 });

@@ -82,9 +82,9 @@ describe("a hostile peer", () => {
     [
       "no hello",
       (peer) => send(peer, Buffer.from("GET / HTTP/1.1\r\nHost: \r\n")),
-      /no hello \(id 542393671\)/,
+      /invalid hello \(id 542393671\)/,
     ],
-    ["bytes after the hello", (peer) => send(peer, Buffer.concat([HELLO, HELLO])), /more than the 24 bytes/],
+    ["bytes after the hello", (peer) => send(peer, Buffer.concat([HELLO, HELLO])), /longer than 24 bytes/],
     [
       "a frame longer than allowed",
       (peer) => send(peer, HELLO, Uint8Array.of(0, 0, 0, 127, 0, 0, 0, 0)),
@@ -101,7 +101,7 @@ describe("a hostile peer", () => {
       /response frame from a client/,
     ],
     [
-      "a proof that nobody asked for",
+      "an unrequested proof",
       (peer) => send(peer, HELLO, encodeFrame(FrameType.identityProof, new Uint8Array(0))),
       /identityProof frame/,
     ],
@@ -113,7 +113,7 @@ describe("a hostile peer", () => {
     [
       "a request of another size",
       (peer) => send(peer, HELLO, encodeFrame(FrameType.request, request(1, 24).fill(25, 8, 9))),
-      /request 1 says 25 bytes and has 24/,
+      /request 1 declares 25 bytes but has 24/,
     ],
     [
       "a negative id",
@@ -123,7 +123,7 @@ describe("a hostile peer", () => {
     [
       "libqb's disconnect",
       (peer) => send(peer, HELLO, encodeFrame(FrameType.request, request(-3, 24))),
-      /asked for it/,
+      /requested the disconnect/,
     ],
   ])("that sends %s is disconnected", (_, attack, reason) => {
     const peer = new RawPeer(loop, server);
@@ -135,19 +135,17 @@ describe("a hostile peer", () => {
     expect(echo.closed.length).toBe(echo.opened.length - 1);
   });
 
-  it("that says half a hello and no more is disconnected in time", () => {
+  it("that sends an incomplete hello is disconnected after the timeout", () => {
     const silent = new RawPeer(loop, server);
     send(silent, HELLO.subarray(0, 23));
     loop.advance(9_999);
     expect(silent.over).toBe(false);
     loop.advance(1);
     expect(silent.over).toBe(true);
-    expect(lines).toEqual([
-      expect.stringMatching(/client 2 disconnected: it did not introduce itself in time/),
-    ]);
+    expect(lines).toEqual([expect.stringMatching(/client 2 disconnected: handshake timed out/)]);
   });
 
-  it("that says its hello byte by byte is let in", () => {
+  it("that sends its hello byte by byte is accepted", () => {
     const slow = new RawPeer(loop, server);
     for (const byte of HELLO) send(slow, Uint8Array.of(byte));
     expect(slow.got.length).toBe(ANSWER_BYTES);
@@ -157,28 +155,28 @@ describe("a hostile peer", () => {
     expect(slow.over).toBe(false);
   });
 
-  it("that speaks no version of ours is told so", () => {
+  it("that uses an unsupported version is refused", () => {
     const peer = new RawPeer(loop, server);
     send(peer, HELLO.slice().fill(0, 12, 16));
     expect(peer.got.readInt32LE(16)).toBe(-22);
     expect(peer.over).toBe(true);
   });
 
-  it("that floods is logged ten times a second and then counted", () => {
+  it("that floods is logged ten times a second, and the rest is counted", () => {
     for (let n = 0; n < 100; n++) send(new RawPeer(loop, server), new Uint8Array(24));
     expect(lines.length).toBe(10);
     loop.advance(1000);
     expect(lines.length).toBe(11);
-    expect(lines[10]).toMatch(/90 more lines/);
+    expect(lines[10]).toMatch(/suppressed 90 messages/);
     loop.advance(1000);
     expect(lines.length).toBe(11);
   });
 
-  it("that takes a place and says nothing loses it in time, or to who comes", () => {
+  it("that stays silent times out, or is evicted by a new connection", () => {
     server = newServer({ connections: 5 });
     const peers = Array.from({ length: 8 }, () => new RawPeer(loop, server));
     expect(peers.map((peer) => peer.over)).toEqual([true, true, true, false, false, false, false, false]);
-    expect(lines.at(-1)).toMatch(/it did not introduce itself, and others came/);
+    expect(lines.at(-1)).toMatch(/handshake not finished and the connection limit is reached/);
     const client = new RawPeer(loop, server);
     send(client, HELLO);
     expect([peers[3]!.over, peers[4]!.over]).toEqual([true, false]);
@@ -187,7 +185,7 @@ describe("a hostile peer", () => {
     expect([client.got.length, client.over]).toEqual([ANSWER_BYTES, false]);
   });
 
-  it("that uses libqb is refused with ENOTSUP in one piece", () => {
+  it("that uses libqb is refused with ENOTSUP in one write", () => {
     const peer = new RawPeer(loop, server);
     const sizes: number[] = [];
     peer.received = (bytes) => {
@@ -214,7 +212,7 @@ describe("a hostile peer", () => {
     );
   });
 
-  describe("that has to show who it is", () => {
+  describe("that must prove its identity", () => {
     const PROOF = encodeFrame(FrameType.identityProof, new Uint8Array(0));
     const hello = encodeHello(1_048_576, FEATURE_PROVE_IDENTITY);
     let found: Promise<{ pid: number; uid: number; gid: number } | null> = Promise.resolve(null);
@@ -230,7 +228,7 @@ describe("a hostile peer", () => {
       loop.run();
     }
 
-    it("is asked, looked up, judged and let in", async () => {
+    it("is challenged, identified, authorized and accepted", async () => {
       const judged: unknown[] = [];
       echo.accept = (...args: unknown[]) => judged.push(...args) - 1;
       const peer = new RawPeer(loop, server);
@@ -245,7 +243,7 @@ describe("a hostile peer", () => {
       expect(echo.opened.at(-1)!.credentials).toEqual({ pid: 0, uid: 42, gid: 43 });
     });
 
-    it("is told when it is refused", async () => {
+    it("is notified when it is refused", async () => {
       echo.verdict = -13;
       const peer = new RawPeer(loop, server);
       send(peer, hello, PROOF);
@@ -255,7 +253,7 @@ describe("a hostile peer", () => {
       expect(echo.opened.length).toBe(1);
     });
 
-    it("may not ask for anything before", async () => {
+    it("may not send requests before that", async () => {
       const early = encodeFrame(FrameType.request, request(ASK, 24, 5));
       const [one, two, three] = [0, 1, 2].map(() => new RawPeer(loop, server));
       send(one!, hello, early);
@@ -267,13 +265,13 @@ describe("a hostile peer", () => {
       expect(lines.length).toBe(3);
     });
 
-    it("is disconnected when its identity cannot be looked up, and forgotten when it leaves meanwhile", async () => {
+    it("is disconnected when the identity check fails, and cleaned up when it leaves during the check", async () => {
       found = Promise.reject(new Error("no such place"));
       const unlucky = new RawPeer(loop, server);
       send(unlucky, hello, PROOF);
       await checked();
       expect(unlucky.over).toBe(true);
-      expect(lines).toEqual([expect.stringMatching(/its identity cannot be checked/)]);
+      expect(lines).toEqual([expect.stringMatching(/cannot check its identity/)]);
       found = Promise.resolve(null);
       const leaving = new RawPeer(loop, server);
       send(leaving, hello, PROOF);

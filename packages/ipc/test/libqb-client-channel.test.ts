@@ -11,12 +11,12 @@ import { fillReply, request } from "./messages.ts";
 const MAX_MESSAGE_BYTES = 1024;
 const EVENT_BYTES = 40;
 
-/** A client on the rings of a C daemon that does nothing by itself. */
+/** A client on the ring buffers of a C daemon that does nothing by itself. */
 function clientOfStandingDaemon() {
   const loop = new ManualLoop();
   const events = new Uint8Array(4096);
   const requests = { wordCount: 1024, messageCount: 0, flowControl: 0 };
-  const rings: ClientRingBuffers = {
+  const buffers: ClientRingBuffers = {
     request: Object.assign(requests, {
       write: () => undefined,
       readWord: () => 0,
@@ -44,14 +44,14 @@ function clientOfStandingDaemon() {
       this.destroyed = true;
     },
   };
-  const channel = new LibqbClientChannel(socket, rings, MAX_MESSAGE_BYTES, loop);
+  const channel = new LibqbClientChannel(socket, buffers, MAX_MESSAGE_BYTES, loop);
   const handshake = { maxMessageBytes: MAX_MESSAGE_BYTES, reader: new FrameReader(MAX_MESSAGE_BYTES) };
   const client = new IpcClient(channel, handshake, loop);
   channel.sink = client;
   return { loop, events, requests, socket, client };
 }
 
-it("does not leave before a daemon that stands still has taken what was sent", () => {
+it("does not disconnect before a stalled daemon has read the requests", () => {
   const { loop, requests, socket, client } = clientOfStandingDaemon();
   client.send(40).write(0, request(2, 40));
   loop.run();
@@ -64,7 +64,7 @@ it("does not leave before a daemon that stands still has taken what was sent", (
   expect([client.pendingBytes, socket.destroyed]).toEqual([0, true]);
 });
 
-it("takes the events that a daemon has left, although they were paused", () => {
+it("delivers the remaining events of a closed daemon, even while paused", () => {
   const { loop, events, socket, client } = clientOfStandingDaemon();
   const numbers: number[] = [];
   client.onEvent = (event) => numbers.push(event.u32(24));

@@ -31,7 +31,7 @@ class Program {
   readonly #events = new RingBufferReader(this.#event, FrameType.event, MAX_BYTES);
   readonly #channel: LibqbServerChannel;
   readonly #frame: Uint8Array;
-  #told = 0;
+  #announced = 0;
 
   constructor(lengthBytes: number) {
     this.#frame = encodeFrame(FrameType.request, new Uint8Array(lengthBytes));
@@ -39,18 +39,18 @@ class Program {
       ...QUIET,
       sink: NO_SINK,
       write: (notices) => {
-        this.#told += notices.length;
+        this.#announced += notices.length;
         this.loop.schedule(() => socket.sink.written());
       },
     };
-    const rings = {
+    const buffers = {
       request: this.#request,
       response: new MemoryRingBuffer(WORDS),
       event: this.#event,
       setFlowControl: () => undefined,
       close: () => undefined,
     };
-    this.#channel = new LibqbServerChannel(socket, rings, MAX_BYTES, this.loop);
+    this.#channel = new LibqbServerChannel(socket, buffers, MAX_BYTES, this.loop);
     const reader = new FrameReader(MAX_BYTES);
     const received = (frames: Uint8Array) => {
       reader.push(frames);
@@ -67,14 +67,14 @@ class Program {
   send(inTurn: boolean): void {
     if (this.#requests.write(this.#frame.slice(), 0).count === 0) return;
     this.sent++;
-    const there = inTurn ? this.#told : 0;
-    // The service sees the request while the program is still reading, before the event ring has room again.
+    const there = inTurn ? this.#announced : 0;
+    // The service sees the request while the program is still reading, before the event ring buffer has room again.
     this.#channel.received(Uint8Array.of(0));
     this.readEvents(there);
   }
 
-  readEvents(count = this.#told): void {
-    this.#told -= count;
+  readEvents(count = this.#announced): void {
+    this.#announced -= count;
     for (let left = count; left > 0; this.#events.release()) {
       const taken = this.#events.take(left).count;
       left -= taken;
@@ -83,9 +83,9 @@ class Program {
   }
 }
 
-describe("the rings of a program that uses libqb", () => {
+describe("the ring buffers of a libqb client", () => {
   it.each([64, 3_000, 6_000, 10_000])(
-    "keep a program in step that sends and reads in turn %i bytes",
+    "pace a program that alternates between sending and reading %i bytes",
     (lengthBytes) => {
       const program = new Program(lengthBytes);
       let most = 0;
@@ -102,7 +102,7 @@ describe("the rings of a program that uses libqb", () => {
     },
   );
 
-  it("do not make a program wait for long that reads when it has sent all", () => {
+  it("do not stall a program that reads only after sending everything", () => {
     const program = new Program(10_000);
     for (let ms = 0; program.sent < 60 && ms < 500; ms++) {
       program.send(false);
@@ -118,7 +118,7 @@ describe("the rings of a program that uses libqb", () => {
   });
 
   it.each(["the timer", "another response"])(
-    "resume reading requests without a further notice when %s empties the response queue",
+    "resume reading requests without another notification when %s empties the response queue",
     (trigger) => {
       const request = new MemoryRingBuffer(WORDS);
       const response = new MemoryRingBuffer(WORDS);

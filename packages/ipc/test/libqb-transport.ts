@@ -8,12 +8,12 @@ import {
   type GetPeerCredentials,
   type SharedMemory,
 } from "../src/index.ts";
-import { greet } from "../src/transports/stream/connect.ts";
+import { performHandshake } from "../src/transports/stream/connect.ts";
 
 /** Within one process, updates of a word need not be atomic, and there is no sleeping process to wake. */
 export const memoryOfFiles: SharedMemory = {
   pageBytes: 4096,
-  touchable: false,
+  directAccess: false,
   semaphoreShared: 0x80,
   shareWords(descriptor) {
     const word = new DataView(new ArrayBuffer(4));
@@ -35,7 +35,7 @@ export const memoryOfFiles: SharedMemory = {
   },
 };
 
-export const askOwnProcess: GetPeerCredentials = () => ({
+export const ownCredentials: GetPeerCredentials = () => ({
   pid: process.pid,
   uid: process.geteuid!(),
   gid: process.getegid!(),
@@ -63,7 +63,7 @@ export async function connectLibqb(
     return write(withoutMagic(hello));
   };
   return new Promise((resolve, reject) => {
-    greet(socket, "connect to test", { address, limits }, (outcome) =>
+    performHandshake(socket, "connect to test", { address, limits }, (outcome) =>
       outcome instanceof Error ? reject(outcome) : resolve(outcome),
     );
   });

@@ -16,8 +16,8 @@ const WORDS = 1024;
 const nothing = openSync("/dev/null", "r+");
 afterAll(() => closeSync(nothing));
 
-/** A ring in memory, with a record of its wake-up calls. */
-function newRing() {
+/** A ring buffer in memory, with a record of its wake-up calls. */
+function newRingBuffer() {
   const header = new ArrayBuffer(RING_BUFFER_HEADER_BYTES);
   const woken: number[] = [];
   const words = (memory: ArrayBuffer): SharedWords => ({
@@ -32,11 +32,11 @@ function newRing() {
   return { ring, header: new DataView(header), woken };
 }
 
-it("a ring in memory carries all messages in order, and shows both ends where it stands", () => {
+it("a mapped ring buffer carries all messages in order, and publishes both positions", () => {
   const lengths = fc.array(fc.integer({ min: 0, max: 900 }), { minLength: 1, maxLength: 100 });
   fc.assert(
     fc.property(lengths, fc.integer({ min: 1, max: 9 }), (all, most) => {
-      const { ring, header } = newRing();
+      const { ring, header } = newRingBuffer();
       const writer = new RingBufferWriter(ring);
       const reader = new RingBufferReader(ring, FrameType.event, 1000);
       const messages = all.map((length, n) => Uint8Array.from({ length }, (_, i) => n + i));
@@ -59,8 +59,8 @@ it("a ring in memory carries all messages in order, and shows both ends where it
   );
 });
 
-it("a ring in memory calls the system only where somebody waits", () => {
-  const { ring, header, woken } = newRing();
+it("a mapped ring buffer makes a system call only when a process is waiting", () => {
+  const { ring, header, woken } = newRingBuffer();
   ring.post(3, 1);
   expect(woken).toEqual([]);
   header.setUint32(RingBufferHeader.messageCount + 4, 1, true);

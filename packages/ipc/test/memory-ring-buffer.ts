@@ -1,7 +1,7 @@
 import type { WritableRingBuffer } from "../src/transports/libqb/ring-buffer.ts";
 import type { IncomingRingBuffer } from "../src/transports/libqb/server-channel.ts";
 
-/** Both ends of a ring in memory, whose reader marks what it has taken as libqb's does. */
+/** Both ends of a ring buffer in memory, whose reader marks what it has taken as libqb's does. */
 export class MemoryRingBuffer implements IncomingRingBuffer, WritableRingBuffer {
   readonly wordCount: number;
   readonly data: Uint8Array;

@@ -16,7 +16,7 @@ async function connected(loop: ManualLoop, connecting: Promise<ClientConnection>
 }
 
 describe("memory transport on an injected loop", () => {
-  it("does the same in the same order each time, and nothing outside the loop's turns", async () => {
+  it("is deterministic, and runs only within the loop's turns", async () => {
     const traces: string[][] = [];
     for (let run = 0; run < 2; run++) {
       const loop = new ManualLoop();
@@ -46,7 +46,7 @@ describe("memory transport on an injected loop", () => {
     expect(traces[0]).toEqual(traces[1]);
   });
 
-  it("tells the handler the credentials that it was given", async () => {
+  it("passes the configured credentials to the handler", async () => {
     const loop = new ManualLoop();
     const echo = new Echo();
     const credentials = { pid: 1, uid: 2, gid: 3 };
@@ -55,7 +55,7 @@ describe("memory transport on an injected loop", () => {
     expect(echo.opened[0]!.credentials).toEqual(credentials);
   });
 
-  it("serves clients while the word is not 0 when it is told to", async () => {
+  it("can serve clients while the flow-control word is not 0", async () => {
     const loop = new ManualLoop();
     const echo = new Echo();
     const transport = memoryTransport(echo, { loop });
@@ -69,7 +69,7 @@ describe("memory transport on an injected loop", () => {
     expect([echo.taken, client.flowControl]).toEqual([[5], 2]);
   });
 
-  it("gives a client that waits for a stuck server up in time", async () => {
+  it("times out a client that waits for a stalled server", async () => {
     const loop = new ManualLoop();
     const echo = new Echo();
     const transport = memoryTransport(echo, { loop });
@@ -88,7 +88,7 @@ describe("memory transport on an injected loop", () => {
     expect(echo.closed.length).toBe(1);
   });
 
-  it("sends what was on its way before it closes, however slow the server", async () => {
+  it("sends pending data before closing, however slow the server is", async () => {
     const loop = new ManualLoop();
     const echo = new Echo();
     const transport = memoryTransport(echo, { loop });
@@ -105,7 +105,7 @@ describe("memory transport on an injected loop", () => {
     expect(echo.taken).toEqual(range(0, 10));
   });
 
-  it("gives a server up that takes nothing for half a minute", async () => {
+  it("aborts when the server reads nothing for 30 seconds", async () => {
     const loop = new ManualLoop();
     const transport = memoryTransport(new Echo(), { loop });
     const client = await connected(loop, transport.connect());
@@ -127,20 +127,20 @@ describe("memory transport on an injected loop", () => {
     }
   });
 
-  it("fails a question whose answer lies behind events that the program does not take", async () => {
+  it("fails a request whose response is queued behind unread events", async () => {
     const loop = new ManualLoop();
     const echo = new Echo();
     const transport = memoryTransport(echo, { loop, clientLimits: { heldBytes: 500 } });
     const client = await connected(loop, transport.connect());
     let events = 0;
     client.onEvent = () => events++;
-    const ask = async (patient: boolean) => {
+    const ask = async (readsEvents: boolean) => {
       client.pause();
       for (const number of range(0, 10)) fillReply(echo.opened[0]!.event(100), 1, number);
       const answer = client.request(request(ASK, 24));
       answer.catch(() => undefined);
       loop.run();
-      if (patient) client.resume();
+      if (readsEvents) client.resume();
       loop.advance(30_000);
       return await answer;
     };
@@ -148,7 +148,10 @@ describe("memory transport on an injected loop", () => {
     expect(events).toBe(10);
     await expect(ask(false)).rejects.toMatchObject({
       code: "CS_ERR_LIBRARY",
-      cause: { message: "the program takes no events, and an answer cannot come before them" },
+      cause: {
+        message:
+          "timed out waiting for a response: it is queued behind events that the program does not read",
+      },
     });
   });
 

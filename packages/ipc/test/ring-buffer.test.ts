@@ -27,7 +27,7 @@ function payload(n: number, lengthBytes: number): Uint8Array {
   return Uint8Array.from({ length: lengthBytes }, (_, i) => 0x10 + n + i);
 }
 
-describe("a ring of libqb", () => {
+describe("a libqb ring buffer", () => {
   it(`has the same bytes as libqb's after each of ${recorded.length} steps`, () => {
     const ring = new MemoryRingBuffer(dataFileBytes(recorded[0]!.len, 4096) / 4);
     const writer = new RingBufferWriter(ring);
@@ -84,7 +84,7 @@ describe("a ring of libqb", () => {
     );
   });
 
-  it("does not believe a message that is not there, too long, or changes while it is read", () => {
+  it("rejects a message that is missing, too long, or modified while it is read", () => {
     const ring = new MemoryRingBuffer(1024);
     const reader = new RingBufferReader(ring, FrameType.request, 1000);
     expect(() => reader.take(1)).toThrow(ProtocolError);
@@ -92,23 +92,25 @@ describe("a ring of libqb", () => {
       ring.write(new Uint8Array(Uint32Array.of(lengthBytes, 0xa1a1a1a1).buffer), 0);
     };
     put(1001);
-    expect(() => reader.take(1)).toThrow(/message of 1001 bytes exceeds its message limit of 1000/);
+    expect(() => reader.take(1)).toThrow(/message of 1001 bytes exceeds the limit of 1000/);
     put(600);
     const { read } = ring;
     ring.read = (into, fromWord) => {
       read.call(ring, into, fromWord);
       put(900);
     };
-    expect(() => reader.take(1)).toThrow(/changes a message/);
+    expect(() => reader.take(1)).toThrow(/changed while it was being read/);
   });
 
-  it("does not believe a reader that is nowhere", () => {
+  it("rejects a read position outside the buffer", () => {
     const ring = new MemoryRingBuffer(1024);
     const writer = new RingBufferWriter(ring);
     const frame = encodeFrame(FrameType.event, new Uint8Array(4096 - 3 * FRAME_HEADER_BYTES));
     expect(writer.write(frame, 0).count).toBe(1);
     ring.releasedWord = 1024;
-    expect(() => writer.write(frame, 0)).toThrow(/it reads at word 1024 of a ring of 1024/);
+    expect(() => writer.write(frame, 0)).toThrow(
+      /read position 1024 is outside the ring buffer of 1024 words/,
+    );
   });
 });
 

@@ -5,7 +5,7 @@ import { ManualLoop } from "./manual-loop.ts";
 import { fillReply, range } from "./messages.ts";
 
 const EVENT_BYTES = 10_000;
-const TOLD_A_ROUND = 20;
+const EVENTS_PER_ROUND = 20;
 const READ_A_ROUND = 10;
 const LIMIT_BYTES = 500_000;
 
@@ -23,7 +23,7 @@ async function slowReaders(count: number) {
     const connecting = transport.connect();
     loop.run();
     const client = await connecting;
-    const reader = { client, served: echo.opened[index]!, told: 0, read: 0, slow: true };
+    const reader = { client, served: echo.opened[index]!, sent: 0, read: 0, slow: true };
     client.onEvent = () => {
       reader.read++;
       if (reader.slow && reader.read % READ_A_ROUND === 0) client.pause();
@@ -38,18 +38,19 @@ async function slowReaders(count: number) {
   };
   const round = () => {
     for (const reader of readers.filter(({ served }) => served.open))
-      for (const _ of range(0, TOLD_A_ROUND)) fillReply(reader.served.event(EVENT_BYTES), 9, reader.told++);
+      for (const _ of range(0, EVENTS_PER_ROUND))
+        fillReply(reader.served.event(EVENT_BYTES), 9, reader.sent++);
     loop.advance(100);
     readOn();
   };
   return { readers, lines, readOn, round };
 }
 
-it("clients that all read, but too slowly, leave no more than twice the bound waiting", async () => {
+it("slow readers cannot queue more than twice the limit", async () => {
   const { readers, lines, readOn, round } = await slowReaders(8);
   for (let rounds = 0; rounds < 5; rounds++) {
     round();
-    const events = readers.map(({ served, told, read }) => (served.open ? told - read : 0));
+    const events = readers.map(({ served, sent, read }) => (served.open ? sent - read : 0));
     expect(EVENT_BYTES * events.reduce((sum, one) => sum + one, 0)).toBeLessThanOrEqual(2 * LIMIT_BYTES);
   }
   for (const reader of readers) reader.slow = false;
@@ -57,7 +58,9 @@ it("clients that all read, but too slowly, leave no more than twice the bound wa
   const [left, given] = [true, false].map((open) => readers.filter(({ served }) => served.open === open));
   // Nothing is dropped silently: remaining clients get every event, and each disconnect is reported and logged.
   expect(left!.length).toBeGreaterThan(0);
-  for (const { told, read } of left!) expect(read).toBe(told);
+  for (const { sent, read } of left!) expect(read).toBe(sent);
   for (const { client } of given!) expect(await client.closed).toMatchObject({ code: "CS_ERR_LIBRARY" });
-  expect(lines).toEqual(given!.map(() => expect.stringMatching(/disconnected: it reads too slowly: \d+ of/)));
+  expect(lines).toEqual(
+    given!.map(() => expect.stringMatching(/disconnected: it reads too slowly: \d+ bytes/)),
+  );
 });

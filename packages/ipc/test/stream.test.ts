@@ -45,12 +45,12 @@ describe("service addresses", () => {
   });
 });
 
-it("says where nobody answers, and what to do", async () => {
+it("names the address when nothing is listening, and gives advice", async () => {
   const name = `nobody-${process.pid}`;
   const error = await connectStream({ address: serviceAddress(name) }).catch((reason: Error) => reason);
   const { message, cause } = error as Error;
   expect(message).toContain(
-    `connect to @${name}: CS_ERR_LIBRARY. Nobody answers at @${name}. Start a Corosync engine`,
+    `connect to @${name}: CS_ERR_LIBRARY. Nothing is listening on @${name}. Start the daemon`,
   );
   expect(cause).toMatchObject({ message: `connect ECONNREFUSED @${name}`, code: "ECONNREFUSED" });
   expect(inspect(error)).not.toContain("x00");
@@ -81,7 +81,7 @@ describe("stream transport", () => {
     rmSync(directory, { recursive: true, force: true });
   });
 
-  it.each(["abstract", "path"])("says which address is in use: %s", async (kind) => {
+  it.each(["abstract", "path"])("reports which address is in use: %s", async (kind) => {
     const address = kind === "path" ? path : abstract;
     await listen(address);
     const second = listen(address);
@@ -90,7 +90,7 @@ describe("stream transport", () => {
     expect(isReply(await (await connectStream({ address })).request(request(ASK, 24, 1)), 1)).toBe(true);
   });
 
-  it("tells whether somebody listens there", async () => {
+  it("detects whether an address has a listener", async () => {
     for (const address of [abstract, path]) {
       expect(await isAddressServed(address)).toBe(false);
       await listen(address);
@@ -102,7 +102,7 @@ describe("stream transport", () => {
     expect(await isAddressServed(join(directory, "file", "test"))).toBe(false);
   });
 
-  it("tells a paused client of the server's end within seconds, after all that was sent", async () => {
+  it("notifies a paused client within seconds that the server closed, after all data", async () => {
     const echo = new Echo();
     const server = await listen(path, echo);
     const client = await connectStream({ address: path });
@@ -117,7 +117,7 @@ describe("stream transport", () => {
     expect(numbers).toEqual(range(0, 10));
   });
 
-  it("replaces a socket's file that nobody answers on, open to all users", async () => {
+  it("replaces a stale socket file, and makes it accessible to all users", async () => {
     const dead = createServer().listen(path);
     await new Promise((resolve) => dead.once("listening", resolve));
     const kept = join(directory, "kept");
@@ -130,7 +130,7 @@ describe("stream transport", () => {
     await (await connectStream({ address: path })).close();
   });
 
-  it("does not remove a file that is no socket", async () => {
+  it("does not remove a file that is not a socket", async () => {
     writeFileSync(path, "precious");
     await expect(listen(path)).rejects.toBeInstanceOf(AddressInUseError);
     expect(existsSync(path)).toBe(true);
@@ -140,23 +140,23 @@ describe("stream transport", () => {
     const operation = "join cpg";
     await expect(connectStream({ address: abstract, operation })).rejects.toMatchObject({
       code: "CS_ERR_LIBRARY",
-      message: expect.stringMatching(/^join cpg: CS_ERR_LIBRARY\. Nobody answers at @/),
+      message: expect.stringMatching(/^join cpg: CS_ERR_LIBRARY\. Nothing is listening on @/),
     });
     await expect(connectStream({ address: path })).rejects.toMatchObject({ code: "CS_ERR_NOT_EXIST" });
   });
 
   it.each([
     ["closes at once", (): string => "", "CS_ERR_LIBRARY"],
-    ["is no executive", (): string => "48545450".repeat(10), "CS_ERR_LIBRARY"],
-    ["speaks over libqb's sockets", (): string => libqbReply(0, 0), "CS_ERR_NOT_SUPPORTED"],
+    ["is not an executive", (): string => "48545450".repeat(10), "CS_ERR_LIBRARY"],
+    ["uses libqb's socket transport", (): string => libqbReply(0, 0), "CS_ERR_NOT_SUPPORTED"],
     [
-      "tells of rings that are not there",
+      "names ring buffers that do not exist",
       (): string => libqbReply(0, 1, "/dev/shm/qb-1-x"),
       "CS_ERR_NOT_EXIST",
     ],
-    ["tells of rings elsewhere", (): string => libqbReply(0, 1, "/etc"), "CS_ERR_LIBRARY"],
+    ["names ring buffers outside /dev/shm", (): string => libqbReply(0, 1, "/etc"), "CS_ERR_LIBRARY"],
     ["refuses as libqb does", (): string => libqbReply(-11, 0), "CS_ERR_TRY_AGAIN"],
-  ])("gives up on a daemon that %s", async (_, answer, code) => {
+  ])("fails to connect to a daemon that %s", async (_, answer, code) => {
     const daemon = createServer((socket) => {
       socket.once("data", () => socket.end(Buffer.from(answer(), "hex")));
     }).listen({ path: abstract });
@@ -165,7 +165,7 @@ describe("stream transport", () => {
     await expect(connectStream({ address: abstract })).rejects.toMatchObject({ name: "CsError", code });
   });
 
-  it("stops connecting when told", async () => {
+  it("stops connecting when the signal aborts", async () => {
     const silent = createServer().listen({ path: abstract });
     servers.push(silent);
     await new Promise((resolve) => silent.once("listening", resolve));
@@ -187,7 +187,7 @@ describe("stream transport", () => {
     await client.close();
   });
 
-  it("asks the system who its clients are, where it can, and believes that without a proof", async () => {
+  it("takes a client's credentials from the kernel where possible, without a proof", async () => {
     const echo = new Echo();
     const peer = { pid: 7, uid: 8, gid: 9 };
     const asked: string[] = [];
@@ -204,7 +204,7 @@ describe("stream transport", () => {
     expect(asked).toEqual([expect.stringMatching(/^socket:/), expect.stringMatching(/^socket:/)]);
   });
 
-  it("lets its clients show who they are when the system does not tell", async () => {
+  it("asks clients for a proof when the kernel gives no credentials", async () => {
     const echo = new Echo();
     await listen(abstract, echo, () => {
       throw new Error("ENOPROTOOPT");
@@ -214,7 +214,7 @@ describe("stream transport", () => {
     expect(echo.opened[0]!.credentials).toEqual({ pid: 0, uid, gid });
   });
 
-  it("handles what a client sent before it died, also when it was put off", async () => {
+  it("handles a dead client's remaining requests, including deferred ones", async () => {
     const echo = new Echo();
     const server = await listen(abstract, echo);
     let open = false;

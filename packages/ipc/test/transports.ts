@@ -17,7 +17,7 @@ import {
   type TransportServer,
 } from "../src/index.ts";
 import { ROOT_RESERVE } from "../src/server/limits.ts";
-import { askOwnProcess, connectLibqb, memoryOfFiles } from "./libqb-transport.ts";
+import { connectLibqb, memoryOfFiles, ownCredentials } from "./libqb-transport.ts";
 
 export interface TransportUnderTest {
   readonly server: TransportServer;
@@ -81,17 +81,17 @@ function stream(name: string, address: (directory: string) => string): Transport
   };
 }
 
-/** The number of places that each libqb client takes. */
+/** The number of open files that each libqb client takes. */
 const FILES_OF_LIBQB = 7;
 
 /** The connection limit that admits this many clients from this process. */
-function placesOf(clients: number): number {
+function filesOf(clients: number): number {
   return FILES_OF_LIBQB * clients - (process.geteuid!() === 0 ? ROOT_RESERVE : 0);
 }
 
 /** The transport that C programs use. */
 const libqb: TransportKind = {
-  name: "rings of libqb",
+  name: "libqb ring buffers",
   readsAfterTheEnd: false,
   async open(handler, { clientLimits, limits, ...options } = {}) {
     const directory = mkdtempSync(join(tmpdir(), "corosync-ipc-"));
@@ -100,10 +100,10 @@ const libqb: TransportKind = {
       service: "test",
       address,
       handler,
-      getPeerCredentials: askOwnProcess,
+      getPeerCredentials: ownCredentials,
       sharedMemory: () => memoryOfFiles,
       ...options,
-      ...(limits && { limits: { ...limits, connections: placesOf(limits.connections ?? 1024) } }),
+      ...(limits && { limits: { ...limits, connections: filesOf(limits.connections ?? 1024) } }),
     });
     return {
       server,

@@ -49,7 +49,7 @@ export type OpenBatchSocket = (options: {
   readonly received: DatagramTaker;
   readonly portUnreachable: (address: string) => void;
   readonly failed: (reason: string) => void;
-  readonly uncut: (reason: string) => void;
+  readonly segmentationFailed: (reason: string) => void;
 }) => BatchSocket;
 
 /** The local end of a link. */
@@ -222,7 +222,7 @@ class BatchLinkSocket implements LinkSocket {
       received,
       portUnreachable,
       failed: (reason) => log("error", `UDP socket of ${address}: ${reason}`),
-      uncut: (reason) => log("info", `No UDP segmentation offload for ${address} (${reason})`),
+      segmentationFailed: (reason) => log("info", `No UDP segmentation offload for ${address} (${reason})`),
     });
     this.#port = port;
   }

@@ -46,7 +46,7 @@ export function compressionCodec(name: CompressionLibrary): CompressionCodec | n
 }
 
 function written(name: string, out: Uint8Array, length: number): Uint8Array {
-  if (!(length > 0 && length <= out.length)) throw new Error(`${name}: the library refused the bytes`);
+  if (!(length > 0 && length <= out.length)) throw new Error(`${name}: the library rejected the data`);
   return out.subarray(0, length);
 }
 
@@ -62,14 +62,14 @@ const LIBRARIES: Readonly<Record<CompressionLibrary, () => Calls>> = {
   zstd,
 };
 
-function lz4(compressor: string, usualLevel: number): Calls {
+function lz4(compressor: string, defaultLevel: number): Calls {
   const library = koffi.load("liblz4.so.1");
   const compress = library.func(compressor, "int", [BYTES, BYTES, "int", "int", "int"]);
   const decompress = library.func("LZ4_decompress_safe", "int", [BYTES, BYTES, "int", "int"]);
   return {
     bound: library.func("LZ4_compressBound", "int", ["int"]),
     compress: (message, out, level) =>
-      compress(message, out, message.length, out.length, level > 0 ? level : usualLevel),
+      compress(message, out, message.length, out.length, level > 0 ? level : defaultLevel),
     decompress: (payload, out) => decompress(payload, out, payload.length, out.length),
   };
 }
@@ -120,19 +120,19 @@ function lzma(): Calls {
     compress(message, out, level) {
       const length = new BigUint64Array(1);
       const check = LZMA_CHECK_NONE;
-      const answer = encode(level, check, null, message, message.length, out, length, out.length);
-      return answer === 0 ? Number(length[0]) : 0;
+      const result = encode(level, check, null, message, message.length, out, length, out.length);
+      return result === 0 ? Number(length[0]) : 0;
     },
     decompress(payload, out) {
       const [read, length] = [new BigUint64Array(1), new BigUint64Array(1)];
       const limit = BigUint64Array.of(LZMA_MEMORY_BYTES_MAX);
-      const answer = decode(limit, 0, null, payload, read, payload.length, out, length, out.length);
-      return answer === 0 ? Number(length[0]) : 0;
+      const result = decode(limit, 0, null, payload, read, payload.length, out, length, out.length);
+      return result === 0 ? Number(length[0]) : 0;
     },
   };
 }
 
-const USUAL_BZIP2_LEVEL = 9;
+const DEFAULT_BZIP2_LEVEL = 9;
 
 function bzip2(): Calls {
   const library = koffi.load("libbz2.so.1.0");
@@ -143,8 +143,8 @@ function bzip2(): Calls {
     bound: (length) => length + Math.ceil(length / 100) + 600,
     compress(message, out, level) {
       const length = Uint32Array.of(out.length);
-      const answer = compress(out, length, message, message.length, level || USUAL_BZIP2_LEVEL, 0, 0);
-      return answer === 0 ? length[0]! : 0;
+      const result = compress(out, length, message, message.length, level || DEFAULT_BZIP2_LEVEL, 0, 0);
+      return result === 0 ? length[0]! : 0;
     },
     decompress(payload, out) {
       const length = Uint32Array.of(out.length);
@@ -153,7 +153,7 @@ function bzip2(): Calls {
   };
 }
 
-const USUAL_ZSTD_LEVEL = 3;
+const DEFAULT_ZSTD_LEVEL = 3;
 
 function zstd(): Calls {
   const library = koffi.load("libzstd.so.1");
@@ -163,7 +163,7 @@ function zstd(): Calls {
   return {
     bound: library.func("ZSTD_compressBound", SIZE, [SIZE]),
     compress: (message, out, level) =>
-      Number(compress(out, out.length, message, message.length, level || USUAL_ZSTD_LEVEL)),
+      Number(compress(out, out.length, message, message.length, level || DEFAULT_ZSTD_LEVEL)),
     decompress: (payload, out) => Number(decompress(out, out.length, payload, payload.length)),
   };
 }

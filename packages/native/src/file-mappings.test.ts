@@ -9,7 +9,7 @@ const MAPS = `00400000-00bb2000 r--p 00000000 fe:00 1234                        
 ffffffffff600000-ffffffffff601000 --xp 00000000 00:00 0                  [vsyscall]
 `;
 
-it("takes what is mapped from files and can be read", () => {
+it("returns the readable file mappings", () => {
   expect(fileMappings(MAPS)).toEqual([
     { address: 0x400000n, lengthBytes: 0x7b2000 },
     { address: 0xbb2000n, lengthBytes: 0x15a5000 },

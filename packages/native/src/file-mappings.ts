@@ -1,4 +1,4 @@
-/** A piece of a process's address space. */
+/** A range of a process's address space. */
 export interface Mapping {
   readonly address: bigint;
   readonly lengthBytes: number;

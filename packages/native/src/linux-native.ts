@@ -63,8 +63,8 @@ export function linuxNative(): Native {
   const datagrams = endianness() === "LE" ? datagramCalls(library) : null;
 
   /** @throws the system's error when a call returns -1 */
-  const check = (call: string, answer: number) => {
-    if (answer === -1) throw systemError(call, koffi.errno());
+  const check = (call: string, result: number) => {
+    if (result === -1) throw systemError(call, koffi.errno());
   };
 
   return {
@@ -72,12 +72,12 @@ export function linuxNative(): Native {
 
     setRealtimePriority(priority, others) {
       for (const thread of readdirSync("/proc/self/task").map(Number)) {
-        const answer = setScheduler(thread, SCHED_RR | SCHED_RESET_ON_FORK, {
+        const result = setScheduler(thread, SCHED_RR | SCHED_RESET_ON_FORK, {
           priority: thread === process.pid ? priority : others,
         });
         // A thread that has ended meanwhile needs no priority.
-        if (answer === -1 && koffi.errno() === ESRCH) continue;
-        check("sched_setscheduler", answer);
+        if (result === -1 && koffi.errno() === ESRCH) continue;
+        check("sched_setscheduler", result);
       }
     },
 

@@ -9,7 +9,7 @@ const ARCHITECTURES: ReadonlySet<string> = new Set(["x64", "arm64", "loong64", "
  */
 export async function loadNative(failed: (reason: string) => void = () => undefined): Promise<Native | null> {
   if (process.platform !== "linux" || !ARCHITECTURES.has(process.arch)) {
-    failed(`not made for ${process.platform} on ${process.arch}`);
+    failed(`unsupported platform: ${process.platform} on ${process.arch}`);
     return null;
   }
   try {

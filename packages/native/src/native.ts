@@ -40,7 +40,7 @@ export interface SharedMemory {
   /** Length of a page of memory. */
   readonly pageBytes: number;
   /** Whether the C library keeps a semaphore's waiter count in the word after its value, as glibc does. */
-  readonly touchable: boolean;
+  readonly directAccess: boolean;
   /** The value that the C library writes into a semaphore which several processes use. */
   readonly semaphoreShared: number;
   /** Maps the words of a file. @param descriptor open for reading and writing */

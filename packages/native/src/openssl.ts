@@ -79,7 +79,7 @@ function opensslOf(library: ReturnType<typeof koffi.load>): Openssl {
       return {
         update(at, length) {
           const address = context.addressOf(at, length);
-          if (runCipher(context.address, address, address, length) < 0) throw new Error(`${name} has failed`);
+          if (runCipher(context.address, address, address, length) < 0) throw new Error(`${name} failed`);
         },
         free: () => context.free(),
       };
@@ -102,7 +102,7 @@ function opensslOf(library: ReturnType<typeof koffi.load>): Openssl {
             keyHmac(context.address, null, 0, 0, 0) === 1 &&
             addToHmac(context.address, address, length) === 1 &&
             finishHmac(context.address, resultAddress, 0) === 1;
-          if (!done) throw new Error(`HMAC of ${name} has failed`);
+          if (!done) throw new Error(`HMAC of ${name} failed`);
           for (let i = 0; i < digest.length && i < DIGEST_BYTES_MAX; i++) digest[i] = result[i]!;
         },
         free: () => context.free(),

@@ -72,8 +72,8 @@ export function openPacketTap(library: ReturnType<typeof koffi.load>): PacketTap
   // With protocol 0, no packet arrives before the filter is attached.
   const descriptor = socket(AF_PACKET, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
   if (descriptor === -1) throw systemError("socket", koffi.errno());
-  const check = (call: string, answer: number) => {
-    if (answer !== -1) return;
+  const check = (call: string, result: number) => {
+    if (result !== -1) return;
     const errno = koffi.errno();
     close(descriptor);
     throw systemError(call, errno);

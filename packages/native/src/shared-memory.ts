@@ -65,7 +65,7 @@ export function linuxSharedMemory(
 
   return {
     pageBytes: pageSize(),
-    touchable: isGlibc && endianness() === "LE",
+    directAccess: isGlibc && endianness() === "LE",
     semaphoreShared: isGlibc ? 0x80 : 0,
 
     shareWords(descriptor, lengthBytes) {
@@ -75,7 +75,7 @@ export function linuxSharedMemory(
       /** After `unmap`, other memory may have the same address. */
       const addressOf = (at: number) => {
         if (at % 4 !== 0 || at < 0 || at + 4 > mappedBytes)
-          throw new RangeError(`no word at ${at} of ${mappedBytes} mapped bytes`);
+          throw new RangeError(`offset ${at} is unaligned or outside the ${mappedBytes} mapped bytes`);
         return start + at;
       };
       return {

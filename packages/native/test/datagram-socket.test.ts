@@ -28,7 +28,7 @@ async function freePort(address: string): Promise<number> {
 
 function member(address: string, port: number, take?: (received: Received) => void) {
   const received: Received[] = [];
-  const uncut: string[] = [];
+  const segmentationFailed: string[] = [];
   const failed: string[] = [];
   const socket = open!({
     address,
@@ -40,10 +40,10 @@ function member(address: string, port: number, take?: (received: Received) => vo
       take?.(packet);
     },
     failed: (reason) => failed.push(reason),
-    uncut: (reason) => uncut.push(reason),
+    segmentationFailed: (reason) => segmentationFailed.push(reason),
   });
   cleanups.push(() => socket.close());
-  return { socket, received, uncut, failed };
+  return { socket, received, segmentationFailed, failed };
 }
 
 /** Packets of these lengths in slots of 66,000 bytes, each filled with its number. */
@@ -79,7 +79,7 @@ describe.runIf(open !== null)("a datagram socket", () => {
     },
   );
 
-  it("takes what was sent as one in one turn", async () => {
+  it("receives a segmented datagram in one turn", async () => {
     const port = await freePort("127.8.5.1");
     const { socket } = member("127.8.5.1", port);
     let turn = 0;
@@ -96,7 +96,7 @@ describe.runIf(open !== null)("a datagram socket", () => {
     expect(new Set(turns).size).toBe(1);
   });
 
-  it("sends to some of the destinations alone", async () => {
+  it("sends to a subset of the destinations", async () => {
     const addresses = ["127.8.2.1", "127.8.2.2", "127.8.2.3", "127.8.2.4"];
     const port = await freePort(addresses[0]!);
     const [sender, ...receivers] = addresses.map((address) => member(address, port));
@@ -130,11 +130,11 @@ describe.runIf(open !== null)("a datagram socket", () => {
         expect(received.map(shape).sort()).toEqual(Array(copies).fill(expected).flat().sort());
         expect(new Set(received.map(({ from }) => from))).toEqual(new Set([addresses[0]]));
       }
-      expect(sender!.uncut).toEqual([]);
+      expect(sender!.segmentationFailed).toEqual([]);
     });
   }
 
-  it("keeps the order of what it sends, one packet or many", async () => {
+  it("keeps the order of single packets and batches", async () => {
     const port = await freePort("127.8.2.1");
     const { received } = member("127.8.2.2", port);
     const { socket } = member("127.8.2.1", port);
@@ -147,7 +147,7 @@ describe.runIf(open !== null)("a datagram socket", () => {
     expect(received.map(shape)).toEqual(Array(20).fill(["1000 x 1", "1000 x 2", "300 x 3", "2 x 9"]).flat());
   });
 
-  it("answers the system's errors, and throws those of opening", async () => {
+  it("returns send errors, and throws errors from opening", async () => {
     const port = await freePort("127.8.3.1");
     const { socket } = member("127.8.3.1", port);
     const error = { code: "EADDRINUSE", address: "127.8.3.1", port };
@@ -158,7 +158,7 @@ describe.runIf(open !== null)("a datagram socket", () => {
     expect(socket.send(0, new Uint8Array(65_600))).toMatchObject({ code: "EMSGSIZE" });
   });
 
-  it("runs promises that a packet settled, and takes nothing after its end", async () => {
+  it("runs microtasks after a packet, and receives nothing after close", async () => {
     const port = await freePort("127.8.4.1");
     let socket: DatagramSocket | null = null;
     const settled = new Promise<void>((resolve) => {

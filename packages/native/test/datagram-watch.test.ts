@@ -20,7 +20,7 @@ afterAll(() => {
   vi.resetModules();
 });
 
-it("watches a socket again after an error, for which libuv stops", () => {
+it("resumes polling a socket after libuv stops on an error", () => {
   const library = { func: () => () => 0 } as unknown as ReturnType<typeof koffi.load>;
   const ready = vi.fn();
   const watch = datagramCalls(library).watch(7, ready);

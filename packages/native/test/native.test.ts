@@ -16,8 +16,8 @@ function run(statements: string, wrapper: readonly string[] = []): string {
     const native = await loadNative((reason) => console.log("failed:", reason));
     const attempt = (action) => { try { return action(); } catch (error) { return error.code; } };
     ${statements}`;
-  const [command, ...words] = [...wrapper, process.execPath, "--input-type=module", "--eval", program];
-  const { stdout, stderr, status } = spawnSync(command!, words, { encoding: "utf8" });
+  const [command, ...args] = [...wrapper, process.execPath, "--input-type=module", "--eval", program];
+  const { stdout, stderr, status } = spawnSync(command!, args, { encoding: "utf8" });
   expect({ status, stderr }).toEqual({ status: 0, stderr: "" });
   return stdout;
 }
@@ -25,11 +25,11 @@ function run(statements: string, wrapper: readonly string[] = []): string {
 const setsPriority = spawnSync("chrt", ["--rr", "1", "true"]).status === 0;
 
 describe("loadNative", () => {
-  it("finds the calls", () => {
+  it("loads the system calls", () => {
     expect(run("console.log(native.maxRealtimePriority)")).toBe("99\n");
   });
 
-  it("answers null with a reason where koffi is not there", () => {
+  it("returns null with a reason when koffi is missing", () => {
     const hook = `export const resolve = (name, context, next) => {
       if (name === "koffi") throw new Error("no koffi");
       return next(name, context);
@@ -42,15 +42,12 @@ describe("loadNative", () => {
   });
 });
 
-it.each(["platform", "arch"])(
-  "loadNative answers null where the %s is one that it does not know",
-  (field) => {
-    const pretend = `Object.defineProperty(process, "${field}", { value: "other" });`;
-    const again = `console.log(await loadNative((reason) => console.log(reason)));`;
-    const place = field === "platform" ? `other on ${process.arch}` : "linux on other";
-    expect(run(pretend + again)).toBe(`not made for ${place}\nnull\n`);
-  },
-);
+it.each(["platform", "arch"])("loadNative returns null on an unsupported %s", (field) => {
+  const pretend = `Object.defineProperty(process, "${field}", { value: "other" });`;
+  const again = `console.log(await loadNative((reason) => console.log(reason)));`;
+  const platform = field === "platform" ? `other on ${process.arch}` : "linux on other";
+  expect(run(pretend + again)).toBe(`unsupported platform: ${platform}\nnull\n`);
+});
 
 describe("setRealtimePriority", () => {
   const policies = `readdirSync("/proc/self/task").map((id) => {
@@ -58,7 +55,7 @@ describe("setRealtimePriority", () => {
     return (Number(id) === process.pid ? "main " : "") + fields[37] + "/" + fields[38];
   })`;
 
-  it("puts every thread under SCHED_RR where that is allowed, and no child; says EPERM elsewhere", () => {
+  it("puts every thread but no child under SCHED_RR if permitted, and otherwise throws EPERM", () => {
     const child = `spawnSync("cut", ["-d", " ", "-f", "41", "/proc/self/stat"], { encoding: "utf8" }).stdout.trim()`;
     const output = run(`
       const refused = attempt(() => native.setRealtimePriority(7, 6));
@@ -66,7 +63,7 @@ describe("setRealtimePriority", () => {
     expect(output).toBe(setsPriority ? "undefined main 7/2,6/2 0\n" : "EPERM main 0/0,0/0 0\n");
   });
 
-  it("says EPERM without privileges", () => {
+  it("throws EPERM without privileges", () => {
     expect(run("console.log(attempt(() => native.setRealtimePriority(1, 1)))", UNPRIVILEGED)).toBe("EPERM\n");
   });
 });
@@ -74,7 +71,7 @@ describe("setRealtimePriority", () => {
 describe("lockProgramMemory", () => {
   const locked = `Number(/VmLck:\\s+(\\d+) kB/.exec(readFileSync("/proc/self/status", "latin1"))[1]) * 1024`;
 
-  it("locks what is mapped from files, up to the limit; the heap goes on living", () => {
+  it("locks file mappings up to the limit, and leaves the heap usable", () => {
     const output = run(`
       const bytes = attempt(() => native.lockProgramMemory());
       let garbage = [];
@@ -86,7 +83,7 @@ describe("lockProgramMemory", () => {
     if (typeof bytes === "number") expect(lockedBytes).toBeGreaterThan(10_000_000);
   });
 
-  it("says so when the limit is too low", () => {
+  it("throws when the limit is too low", () => {
     const limited = ["prlimit", "--memlock=65536:65536", ...UNPRIVILEGED];
     expect(run("console.log(attempt(() => native.lockProgramMemory()))", limited)).toBe("ENOMEM\n");
     expect(run("console.log(attempt(() => native.liftMemoryLockLimit()))", limited)).toBe("EPERM\n");
@@ -100,7 +97,7 @@ describe("lockRecord", () => {
   });
   afterEach(() => rmSync(folder, { recursive: true }));
 
-  it("is refused while another process holds it, and free when that has closed the file", () => {
+  it("fails while another process holds the lock, and succeeds after it closes the file", () => {
     const path = join(folder, "lock");
     writeFileSync(path, "");
     const take = `import("${ENTRY}").then(async ({ loadNative }) => {
@@ -133,7 +130,7 @@ describe("shareMemory", () => {
     const words = native.shareMemory().shareWords(file, 16);
     const word = (at) => { const bytes = Buffer.alloc(4); readSync(file, bytes, 0, 4, at); return bytes.readInt32LE(); };`;
 
-  it("changes words for all who have the file", () => {
+  it("changes words for all processes that share the file", () => {
     const changes = `
       const seen = [];
       for (const amount of [1, 2047, 2048, 1_000_000, -2048, -5000]) { words.add(8, amount); seen.push(word(8)); }
@@ -143,23 +140,27 @@ describe("shareMemory", () => {
     expect(run(shared + changes)).toBe("1 2048 4096 1004096 1002048 997048 0 0 0 0\n");
   });
 
-  it("gives their memory to who may touch it, until the mapping is given back", () => {
+  it("gives direct access to the memory until it is unmapped", () => {
     const touched = `
       const numbers = new Int32Array(words.memory());
       words.add(8, 5);
       Atomics.add(numbers, 2, 2);
       words.wake(8, 1);
-      console.log(numbers.length, numbers[2], word(8), native.shareMemory().touchable);
+      console.log(numbers.length, numbers[2], word(8), native.shareMemory().directAccess);
       words.unmap();
       for (const call of [() => words.memory(), () => words.wake(8, 1)])
         try { call(); } catch (error) { console.log(error.message); }
       rmSync(folder, { recursive: true });`;
     expect(run(shared + touched)).toBe(
-      ["4 7 7 true", ...[0, 8].map((at) => `no word at ${at} of 0 mapped bytes`), ""].join("\n"),
+      [
+        "4 7 7 true",
+        ...[0, 8].map((at) => `offset ${at} is unaligned or outside the 0 mapped bytes`),
+        "",
+      ].join("\n"),
     );
   });
 
-  it("answers with an error when the file was cut off, or given back", () => {
+  it("throws when the file was truncated or unmapped", () => {
     const ends = `
       ftruncateSync(file, 0);
       console.log(attempt(() => words.add(8, 1)), attempt(() => words.clear(8)));
@@ -167,7 +168,11 @@ describe("shareMemory", () => {
       for (const at of [8, 6, 16]) try { words.add(at, 1); } catch (error) { console.log(error.message); }
       rmSync(folder, { recursive: true });`;
     expect(run(shared + ends)).toBe(
-      ["EFAULT EFAULT", ...[8, 6, 16].map((at) => `no word at ${at} of 0 mapped bytes`), ""].join("\n"),
+      [
+        "EFAULT EFAULT",
+        ...[8, 6, 16].map((at) => `offset ${at} is unaligned or outside the 0 mapped bytes`),
+        "",
+      ].join("\n"),
     );
   });
 });
@@ -182,7 +187,7 @@ describe("socketPeer", () => {
     const peer = attempt(() => native.socketPeer(socket._handle.fd));
     client.destroy(); socket.destroy(); server.close();`;
 
-  it("is who opened the other end of a unix socket", () => {
+  it("returns the credentials of a unix socket's peer", () => {
     const own = "[process.pid, process.geteuid(), process.getegid()].join()";
     const output = run(
       `${ends('"\\0corosync-native-" + process.pid')} console.log([peer.pid, peer.uid, peer.gid].join() === ${own});`,
@@ -190,7 +195,7 @@ describe("socketPeer", () => {
     expect(output).toBe("true\n");
   });
 
-  it("is nobody elsewhere, and never root", () => {
+  it("never reports root for other descriptors", () => {
     expect(run(`${ends("0")} console.log(peer.uid);`)).toBe(`${2 ** 32 - 1}\n`);
     expect(run(`console.log(attempt(() => native.socketPeer(openSync("/etc/passwd", "r"))))`)).toBe(
       "ENOTSOCK\n",

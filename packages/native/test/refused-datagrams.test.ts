@@ -10,18 +10,18 @@ const EINVAL = 22;
 
 let kernel: FakeKernel;
 let socket: LinuxDatagramSocket;
-let uncut: string[];
+let segmentationFailed: string[];
 
 beforeEach(() => {
   kernel = new FakeKernel();
-  uncut = [];
+  segmentationFailed = [];
   socket = new LinuxDatagramSocket(kernel, {
     address: "192.0.2.1",
     port: 5405,
     bufferBytes: 1,
     received: () => undefined,
     failed: () => undefined,
-    uncut: (reason) => uncut.push(reason),
+    segmentationFailed: (reason) => segmentationFailed.push(reason),
   });
   socket.setDestinations(["192.0.2.2", "192.0.2.3"], 5405);
 });
@@ -36,13 +36,13 @@ function packets(...texts: string[]): PacketSlices {
 const line = ({ to, text }: SentDatagram) => `${to} ${text}`;
 const sent = () => kernel.sent.splice(0).map(line);
 
-it("packets of one length leave as one datagram, with one shorter at its end", () => {
+it("packets of equal length are sent as one datagram, of which the last may be shorter", () => {
   socket.multicast(packets("aa", "bb", "c", "dd", "eee"));
   expect(kernel.sent.map(({ segmentBytes }) => segmentBytes)).toEqual([2, 2, 0, 0, 0, 0]);
   expect(sent()).toEqual(["2 aabbc", "3 aabbc", "2 dd", "3 dd", "2 eee", "3 eee"]);
 });
 
-it("what the system has no room for waits in order, and so does what follows", () => {
+it("packets are queued in order while the kernel's buffer is full", () => {
   let room = 1;
   kernel.judge = () => (room-- > 0 ? 0 : EAGAIN);
   socket.multicast(packets("aa", "bb"));
@@ -62,41 +62,41 @@ it("what the system has no room for waits in order, and so does what follows", (
   expect([socket.congested, kernel.wantsWritable]).toEqual([false, false]);
 });
 
-it("an interface that cannot cut gets each packet by itself from then on, which is told once", () => {
+it("an interface without segmentation gets single packets, and is reported once", () => {
   kernel.judge = ({ segmentBytes }) => (segmentBytes > 0 ? EIO : 0);
   socket.multicast(packets("aa", "bb"));
   // The first packet tests whether the run or the destination caused the error.
   expect(sent()).toEqual(["2 aa", "2 aa", "3 aa", "2 bb", "3 bb"]);
-  expect(uncut).toEqual(["EIO: sendmmsg answered 5"]);
+  expect(segmentationFailed).toEqual(["EIO: sendmmsg answered 5"]);
   kernel.judge = ({ segmentBytes }) => {
     expect(segmentBytes).toBe(0);
     return 0;
   };
   socket.multicast(packets("cc", "dd"));
   expect(sent()).toEqual(["2 cc", "3 cc", "2 dd", "3 dd"]);
-  expect(uncut).toHaveLength(1);
+  expect(segmentationFailed).toHaveLength(1);
 });
 
-it("an interface that is down says nothing about cutting", () => {
+it("an interface that is down does not disable segmentation", () => {
   kernel.judge = () => EIO;
   socket.multicast(packets("aa", "bb"));
   expect(socket.send(1, Buffer.from("x"))).toMatchObject({ code: "EIO" });
   kernel.judge = () => 0;
   socket.multicast(packets("cc", "dd"));
   expect(sent()).toEqual(["2 ccdd", "3 ccdd"]);
-  expect(uncut).toEqual([]);
+  expect(segmentationFailed).toEqual([]);
 });
 
-it("one destination that is refused does not keep the others from theirs", () => {
+it("a failing destination does not affect the others", () => {
   for (const errno of [EPERM, EINVAL]) {
     kernel.judge = ({ to }) => (to === 2 ? errno : 0);
     socket.multicast(packets("aa", "bb"));
     expect(sent()).toEqual(["3 aabb"]);
   }
-  expect(uncut).toEqual([]);
+  expect(segmentationFailed).toEqual([]);
 });
 
-it("nothing leaves after the end", () => {
+it("nothing is sent after close", () => {
   kernel.judge = () => EAGAIN;
   socket.multicast(packets("aa"));
   socket.close();

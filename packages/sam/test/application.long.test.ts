@@ -9,18 +9,18 @@ const REGISTER = "const { instanceId } = await sam.register();";
 /** Makes every instance after the first exit successfully. */
 const SECOND_ENDS = `if (instanceId > 1) { say("second", process.pid); process.exit(0); }`;
 
-describe("an application under its own supervision", () => {
-  it("goes on behind register as instance 1, 2, 3 and so on, in other processes than the one started", async () => {
+describe("a self-supervised application", () => {
+  it("continues after register as instance 1, 2, 3 and so on, in child processes", async () => {
     const run = new Program(`${RESTART(0)} ${REGISTER} say(instanceId, process.pid, process.ppid);
       await sam.start(); if (instanceId === 3) await sam.stop(); process.exit(7);`);
     expect(await run.ended).toBe(7);
-    const words = run.lines.map((line) => line.split(" ").map(Number));
-    expect(words.map(([instance]) => instance)).toEqual([1, 2, 3]);
-    expect(new Set(words.map(([, pid]) => pid)).size).toBe(3);
-    expect(words.map(([, , parent]) => parent)).toEqual([run.pid, run.pid, run.pid]);
+    const fields = run.lines.map((line) => line.split(" ").map(Number));
+    expect(fields.map(([instance]) => instance)).toEqual([1, 2, 3]);
+    expect(new Set(fields.map(([, pid]) => pid)).size).toBe(3);
+    expect(fields.map(([, , parent]) => parent)).toEqual([run.pid, run.pid, run.pid]);
   });
 
-  it("keeps arguments, options of node and standard streams, and hands no place of its own to its children", async () => {
+  it("keeps its arguments, Node options and standard streams, and does not pass its instance variables to children", async () => {
     const run = new Program(
       `process.argv.push("x"); ${RESTART(0)} ${REGISTER}
       say(JSON.stringify(process.execArgv), process.argv.length, Object.keys(process.env).filter((n) => /SAM/.test(n)));`,
@@ -47,13 +47,13 @@ describe("an application under its own supervision", () => {
     expect(await run.ended).toBe(code);
   });
 
-  it("ends with 128 and the number of the signal when that is asked for", async () => {
+  it("exits with 128 plus the signal number with signalExitCode", async () => {
     const run = new Program(`await sam.initialize({ intervalMs: 0, recovery: "quit", signalExitCode: true });
       ${REGISTER} process.kill(process.pid, "SIGSEGV");`);
     expect(await run.ended).toBe(139);
   });
 
-  it("fails its health check when it hangs between two of its own", async () => {
+  it("fails its health check when it hangs between two heartbeats", async () => {
     const run = new Program(`${RESTART(800)} ${REGISTER} ${SECOND_ENDS}
       await sam.start(); for (let beat = 0; beat < 6; beat++) { await sleep(200); await sam.hcSend(); }
       say("silent"); await sleep(100_000);`);
@@ -61,7 +61,7 @@ describe("an application under its own supervision", () => {
     expect(run.lines.map((line) => line.split(" ")[0])).toEqual(["silent", "second"]);
   });
 
-  it("fails its health check with a busy event loop, though a callback says that it is well", async () => {
+  it("fails its health check with a blocked event loop, even if the callback reports health", async () => {
     const run = new Program(`${RESTART(800)} ${REGISTER} ${SECOND_ENDS}
       process.on("SIGTERM", () => say("never"));
       await sam.hcCallbackRegister(() => true); await sam.start(); await sleep(1_200); say("busy"); hang();`);
@@ -72,7 +72,7 @@ describe("an application under its own supervision", () => {
     expect(performance.now() - busyAt).toBeGreaterThan(1_400);
   });
 
-  it("lets a busy loop pass that is shorter than the interval", async () => {
+  it("tolerates a busy loop shorter than the interval", async () => {
     const run = new Program(`${RESTART(1_800)} ${REGISTER} ${SECOND_ENDS}
       await sam.hcCallbackRegister(() => true); await sam.start();
       for (let i = 0; i < 3; i++) { const end = performance.now() + 900; while (performance.now() < end); await sleep(500); }
@@ -81,7 +81,7 @@ describe("an application under its own supervision", () => {
     expect(run.lines).toEqual(["well"]);
   });
 
-  it("is warned by the signal that it has chosen, which holds for the next instance too", async () => {
+  it("is warned with its chosen signal, which also applies to the next instance", async () => {
     const run = new Program(`${RESTART(800)} ${REGISTER}
       for (const signal of ["SIGTERM", "SIGUSR2"]) process.on(signal, () => { say(instanceId, signal); process.exit(0); });
       if (instanceId === 3) process.exit(0);
@@ -91,7 +91,7 @@ describe("an application under its own supervision", () => {
     expect(run.lines).toEqual(["1 SIGUSR2", "2 SIGUSR2"]);
   });
 
-  it("can do what it must when it is warned: what is stored then is there", async () => {
+  it("can still store data after the warning", async () => {
     const run = new Program(`${RESTART(1_000)} ${REGISTER}
       process.on("SIGTERM", async () => { await sam.dataStore(bytes("last words")); process.exit(1); });
       if (instanceId === 2) { say(text(await sam.dataRestore())); process.exit(0); }
@@ -100,7 +100,7 @@ describe("an application under its own supervision", () => {
     expect(run.lines).toEqual(["last words"]);
   });
 
-  it("is not restarted when its supervisor is told to end: it gets the signal, and SIGKILL if it stays", async () => {
+  it("is not restarted when its supervisor is terminated: it gets the signal, then SIGKILL", async () => {
     const program = (handler: string) => `${RESTART(0)} ${REGISTER} ${handler}
       await sam.start(); say("up", instanceId, process.pid); await sleep(100_000);`;
     const polite = new Program(program(`process.on("SIGTERM", () => { say("bye"); process.exit(5); });`));
@@ -120,7 +120,7 @@ describe("an application under its own supervision", () => {
     expect(stubborn.lines.slice(1)).toEqual(["no"]);
   });
 
-  it("ends when its supervisor is killed, or does what it has said that it would do", async () => {
+  it("exits when its supervisor is killed, or runs onSupervisorLost", async () => {
     for (const [options, expected] of [
       ["", []],
       [`, onSupervisorLost: () => { say("alone"); process.exit(0); }`, ["alone"]],
@@ -135,21 +135,21 @@ describe("an application under its own supervision", () => {
     }
   });
 
-  it("goes on alone behind finalize", async () => {
+  it("continues unsupervised after finalize", async () => {
     const run = new Program(`${RESTART(1_000)} ${REGISTER}
       await sam.start(); await sam.finalize(); say(process.pid); await sleep(2_000); say("alive"); process.exit(9);`);
     expect(await run.ended).toBe(9);
     expect(run.lines.slice(1)).toEqual(["alive"]);
   });
 
-  it("ends by itself when it has nothing more to do: the channel keeps no process alive", async () => {
+  it("exits when it has no more work, because the channel does not keep it alive", async () => {
     const run = new Program(`${RESTART(5_000)} ${REGISTER}
       await sam.hcCallbackRegister(() => true); await sam.start(); await sam.stop(); say("done");`);
     expect(await run.ended).toBe(0);
     expect(run.lines).toEqual(["done"]);
   });
 
-  it("is not failed by a pause of its supervisor: health checks that wait in the channel count", async () => {
+  it("does not fail when its supervisor is paused, because queued heartbeats count", async () => {
     const run = new Program(`${RESTART(1_000)} ${REGISTER}
       await sam.hcCallbackRegister(() => true); await sam.start(); say("up", instanceId);
       process.on("SIGTERM", () => { say("warned"); process.exit(1); });
@@ -165,7 +165,7 @@ describe("an application under its own supervision", () => {
 });
 
 describe("the supervising process", () => {
-  it("has one child at a time and leaves none, dead or alive, over many restarts", async () => {
+  it("has one child at a time and leaves no orphans or zombies over many restarts", async () => {
     const run = new Program(`${RESTART(0)} ${REGISTER} say(instanceId, process.pid);
       await sam.start(); if (instanceId === 12) await sam.stop(); process.exit(1);`);
     for (let instance = 1; instance <= 12; instance++) {

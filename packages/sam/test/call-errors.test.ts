@@ -8,8 +8,8 @@ const RESTART = (intervalMs: number) =>
   `await sam.initialize({ intervalMs: ${intervalMs}, recovery: "restart" });`;
 const REGISTER = "const { instanceId } = await sam.register();";
 
-describe("calls at the wrong time, and with what is wrong (spec services 10.2)", () => {
-  it("fail with C's errors in each status", async () => {
+describe("calls in the wrong state or with invalid arguments (spec services 10.2)", () => {
+  it("fail with C's errors in each state", async () => {
     const calls = [
       "initialize({ intervalMs: 0, recovery: 'quit' })",
       "register()",
@@ -52,7 +52,7 @@ describe("calls at the wrong time, and with what is wrong (spec services 10.2)",
     ]);
   });
 
-  it("refuse intervals, policies and signals that are none, and a callback without an interval", async () => {
+  it("reject invalid intervals, policies and signals, and a callback without an interval", async () => {
     const run = new Program(`const number = (error) => error.number;
       const options = [{ intervalMs: -1, recovery: "quit" }, { intervalMs: 1.5, recovery: "quit" },
         { intervalMs: 0, recovery: "watchdog" }, { intervalMs: 2 ** 31, recovery: "quit" }, { intervalMs: 0, recovery: "quit", maxRestarts: -1 }];
@@ -66,7 +66,7 @@ describe("calls at the wrong time, and with what is wrong (spec services 10.2)",
     expect(run.lines).toEqual(["7", "7", "7", "7", "7", "7", "7 7"]);
   });
 
-  it("need the daemon where the policy does, and none where it does not", async () => {
+  it("need the daemon only when the policy requires it", async () => {
     const run = new Program(`process.env.COROSYNC_SOCKET_DIR = "/nonexistent";
       const name = (error) => error.message.split(".")[0];
       if (process.env.COROSYNC_SAM_INSTANCE === undefined)
@@ -77,7 +77,7 @@ describe("calls at the wrong time, and with what is wrong (spec services 10.2)",
     expect(run.lines).toEqual(["connect to quorum: CS_ERR_NOT_EXIST", "connect to cmap: CS_ERR_NOT_EXIST"]);
   });
 
-  it("of a process that only looks like an instance end in an error", async () => {
+  it("fail in a process that has instance variables but no supervisor", async () => {
     const secret = randomBytes(4).toString("hex");
     const run = new Program(`Object.assign(process.env, { COROSYNC_SAM_INSTANCE: "1", COROSYNC_SAM_FD: "0",
         COROSYNC_SAM_POLICY: "1", COROSYNC_SAM_INTERVAL: "0", COROSYNC_SAM_ON_DEMAND: "0" });

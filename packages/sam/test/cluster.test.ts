@@ -13,7 +13,7 @@ async function register(cluster: FakeCluster, nowNs = () => 5n): Promise<Process
 }
 
 describe("the keys resources.process.PID.* (spec services 10.6)", () => {
-  it("are those of C, with its types, and are gone after a clean end", async () => {
+  it("match those of C, including types, and are deleted after a clean exit", async () => {
     const cluster = new FakeCluster();
     const keys = await register(cluster);
     expect(await keys.publish("stopped")).toBe(0);
@@ -31,7 +31,7 @@ describe("the keys resources.process.PID.* (spec services 10.6)", () => {
     expect(cluster.connections).toBe(0);
   });
 
-  it("stay behind after a failure, with the state failed", async () => {
+  it("remain after a failure, with the state failed", async () => {
     const cluster = new FakeCluster();
     const keys = await register(cluster);
     await keys.publish("running");
@@ -41,17 +41,17 @@ describe("the keys resources.process.PID.* (spec services 10.6)", () => {
     expect(cluster.connections).toBe(0);
   });
 
-  it("cost one write for any number of commands while one is under way", async () => {
+  it("coalesce updates while a write is in progress", async () => {
     const cluster = new FakeCluster();
     let now = 0n;
     const keys = await register(cluster, () => ++now);
     for (let command = 0; command < 100_000; command++) keys.touch();
     await keys.publish("running");
-    await cluster.until(() => cluster.trace.some((words) => words.startsWith("last_updated")));
-    expect(cluster.trace.filter((words) => words.startsWith("last_updated")).length).toBeLessThan(3);
+    await cluster.until(() => cluster.trace.some((text) => text.startsWith("last_updated")));
+    expect(cluster.trace.filter((text) => text.startsWith("last_updated")).length).toBeLessThan(3);
   });
 
-  it("pass on what the daemon refuses, and leave nothing when it refuses at the start", async () => {
+  it("report the daemon's errors, and leave no keys when registration is refused", async () => {
     const cluster = new FakeCluster();
     const keys = await register(cluster);
     cluster.refusal = 11;
@@ -66,7 +66,7 @@ describe("the keys resources.process.PID.* (spec services 10.6)", () => {
     await expect(register(cluster)).rejects.toThrow("CS_ERR_TRY_AGAIN");
   });
 
-  it("are written again when a daemon is restarted, and no state is refused while it is away", async () => {
+  it("are rewritten after a daemon restart, and accept updates while it is down", async () => {
     const cluster = new FakeCluster();
     const keys = await register(cluster);
     await keys.publish("running");
@@ -83,7 +83,7 @@ describe("the keys resources.process.PID.* (spec services 10.6)", () => {
     expect(cluster.map.size).toBe(0);
   });
 
-  it("let a program end that has lost its daemon", async () => {
+  it("do not keep a program from exiting after it has lost its daemon", async () => {
     const cluster = new FakeCluster();
     const keys = await register(cluster);
     cluster.stop();
@@ -93,7 +93,7 @@ describe("the keys resources.process.PID.* (spec services 10.6)", () => {
 });
 
 describe("quorum as SAM sees it", () => {
-  it("comes from the daemon, and is lost with it until one is back that has it", async () => {
+  it("comes from the daemon, and counts as lost until a quorate daemon is back", async () => {
     const cluster = new FakeCluster(false);
     const watch = await QuorumWatch.open(cluster);
     const changes: boolean[] = [];

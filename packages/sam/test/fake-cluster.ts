@@ -11,9 +11,9 @@ export class FakeCluster implements SamCluster {
   /** For each watcher, a function that reports the current state to it. */
   readonly #quorumWatches = new Set<() => void>();
   readonly #mapWatches = new Set<() => void>();
-  readonly #looks = new Set<() => void>();
+  readonly #waiters = new Set<() => void>();
   #quorate: boolean;
-  /** Null while the daemon is away. */
+  /** Null while the daemon is unavailable. */
   #daemon: object | null = {};
 
   constructor(quorate = true) {
@@ -22,7 +22,7 @@ export class FakeCluster implements SamCluster {
 
   set quorate(quorate: boolean) {
     this.#quorate = quorate;
-    for (const tell of this.#quorumWatches) tell();
+    for (const notify of this.#quorumWatches) notify();
   }
 
   /** Stops the daemon, which loses its map and its connections. */
@@ -52,11 +52,11 @@ export class FakeCluster implements SamCluster {
   async until(condition: () => boolean): Promise<void> {
     while (!condition()) {
       await new Promise<void>((resolve) => {
-        const look = () => {
-          this.#looks.delete(look);
+        const wake = () => {
+          this.#waiters.delete(wake);
           resolve();
         };
-        this.#looks.add(look);
+        this.#waiters.add(wake);
       });
     }
   }
@@ -67,24 +67,24 @@ export class FakeCluster implements SamCluster {
 
   #change(daemon: object | null): void {
     this.#daemon = daemon;
-    for (const tell of [...this.#quorumWatches, ...this.#mapWatches]) tell();
+    for (const notify of [...this.#quorumWatches, ...this.#mapWatches]) notify();
   }
 
-  #watch(watches: Set<() => void>, tell: () => void): () => Promise<void> {
+  #watch(watches: Set<() => void>, notify: () => void): () => Promise<void> {
     if (this.#daemon === null) throw new CsError("CS_ERR_TRY_AGAIN", "connect");
-    watches.add(tell);
-    tell();
-    return async () => void watches.delete(tell);
+    watches.add(notify);
+    notify();
+    return async () => void watches.delete(notify);
   }
 
   #mapOf(daemon: object): ProcessMap {
-    const written = async (words: string, change: () => void) => {
+    const written = async (text: string, change: () => void) => {
       await Promise.resolve();
       if (daemon !== this.#daemon) throw new CsError("CS_ERR_LIBRARY", "cmap");
       if (this.refusal !== 0) throw new CsError(this.refusal, "cmap");
       change();
-      this.trace.push(words.replace(/resources\.process\.\d+\./, ""));
-      for (const look of [...this.#looks]) look();
+      this.trace.push(text.replace(/resources\.process\.\d+\./, ""));
+      for (const wake of [...this.#waiters]) wake();
     };
     return {
       set: (key, value) => written(`${key} = ${value.value}`, () => void this.map.set(key, value)),

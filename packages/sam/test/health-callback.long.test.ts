@@ -10,7 +10,7 @@ const REGISTER = "const { instanceId } = await sam.register();";
 const SECOND_ENDS = `if (instanceId > 1) { say("second", process.pid); process.exit(0); }`;
 
 describe("event-driven health checks (spec services 10.7)", () => {
-  it("run the callback once in an interval, and fail an instance whose callback says no", async () => {
+  it("run the callback once per interval, and fail an instance whose callback returns false", async () => {
     const run = new Program(`${RESTART(1_200)} ${REGISTER} ${SECOND_ENDS}
       let calls = 0; const since = performance.now();
       process.on("SIGTERM", () => say("warned", Math.round(performance.now() - since)));
@@ -38,7 +38,7 @@ describe("event-driven health checks (spec services 10.7)", () => {
     expect(run.lines).toHaveLength(1);
   });
 
-  it("take a callback that needs time, up to an interval, and end with null", async () => {
+  it("allow a callback to take up to an interval, and stop with null", async () => {
     const run = new Program(`${RESTART(1_200)} ${REGISTER} ${SECOND_ENDS}
       await sam.hcCallbackRegister(async () => { await sleep(900); return true; });
       await sam.start(); await sleep(4_500); await sam.stop(); say("well");
@@ -47,7 +47,7 @@ describe("event-driven health checks (spec services 10.7)", () => {
     expect(run.lines.map((line) => line.split(" ")[0])).toEqual(["well", "second"]);
   });
 
-  it("are asked for by the supervisor with onDemand, callback or not", async () => {
+  it("are requested by the supervisor with onDemand, with or without a callback", async () => {
     for (const callback of [
       "await sam.hcCallbackRegister(() => { say('asked'); return calls++ < 3; });",
       "",

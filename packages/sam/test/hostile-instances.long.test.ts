@@ -34,7 +34,7 @@ async function underSupervision(source: string, options: Partial<SuperviseOption
 }
 
 describe("the supervisor survives an instance that", () => {
-  it("writes garbage to its channel without end: it stays small, and misses the health checks", async () => {
+  it("floods its channel with garbage: memory stays bounded, and the health checks fail", async () => {
     const run = supervisorOf(
       `const garbage = new Uint8Array(1 << 16).fill(0xee);
        process.on("SIGTERM", () => {});
@@ -54,7 +54,7 @@ describe("the supervisor survives an instance that", () => {
     expect(run.lines.filter((line) => line.includes("missed health check"))).toHaveLength(2);
   });
 
-  it("asks without end and reads no answer: it is heard no further, and the supervisor stays small", async () => {
+  it("floods commands and reads no replies: reading stops, and memory stays bounded", async () => {
     const run = supervisorOf(
       `const ask = new Uint8Array(50_000); for (let at = 0; at < ask.length; at += 5) ask.set([4, 15, 0, 0, 0], at);
        process.on("SIGTERM", () => {});
@@ -78,7 +78,7 @@ describe("the supervisor survives an instance that", () => {
     expect(supervisor.storedData).toHaveLength(0);
   });
 
-  it("closes the channel once it has started: it is warned, then killed", async () => {
+  it("closes the channel after starting: it is warned, then killed", async () => {
     const { outcome, signals } = await underSupervision(
       `process.on("SIGTERM", () => {}); writeSync(3, Uint8Array.of(0)); closeSync(3); await sleep(100_000);`,
       { killAfterMs: 200 },
@@ -87,7 +87,7 @@ describe("the supervisor survives an instance that", () => {
     expect(outcome).toMatchObject({ failed: true, exit: { code: null, signal: 9 }, exitCode: 0 });
   });
 
-  it("closes the channel before it has started: it may live without SAM", async () => {
+  it("closes the channel before starting: it may run unsupervised", async () => {
     const { outcome, signals } = await underSupervision(`closeSync(3); await sleep(300); process.exit(8);`, {
       intervalMs: 100,
     });
@@ -120,7 +120,7 @@ describe("the supervisor survives an instance that", () => {
     }
   });
 
-  it("leaves a process behind that holds the channel", async () => {
+  it("leaves behind a process that keeps the channel open", async () => {
     const { outcome, supervisor } = await underSupervision(
       `const { spawn } = await import("node:child_process");
        const left = spawn("sleep", ["100"], { stdio: ["ignore", "ignore", "ignore", 3], detached: true });
@@ -137,7 +137,7 @@ describe("the supervisor survives an instance that", () => {
     await gone(left);
   });
 
-  it("stops itself: SIGKILL ends even that", async () => {
+  it("stops itself: SIGKILL still ends it", async () => {
     const { outcome, signals } = await underSupervision(
       `writeSync(3, Uint8Array.of(0)); process.kill(process.pid, "SIGSTOP"); await sleep(100_000);`,
       { intervalMs: 200 },
@@ -146,7 +146,7 @@ describe("the supervisor survives an instance that", () => {
     expect(outcome.exit).toEqual({ code: null, signal: 9 });
   });
 
-  it("has left no descriptors to make a process with: it is tried again until there are some", async () => {
+  it("exhausted the file descriptors: the spawn is retried until it succeeds", async () => {
     // A limit leaves the supervisor without free descriptors until instance 2 has failed to start.
     const run = supervisorOf(
       `process.exit(1);`,

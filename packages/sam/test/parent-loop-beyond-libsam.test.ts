@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import { BEAT, policyOf, START, STOP, SupervisionHarness } from "./supervision-harness.ts";
 
 describe("beyond libsam", () => {
-  it("asks for health checks in the middle of the interval", async () => {
+  it("requests health checks in the middle of the interval", async () => {
     const run = new SupervisionHarness({ policy: policyOf("quit"), onDemand: true });
     await run.write(START);
     run.pass(200);
@@ -24,7 +24,7 @@ describe("beyond libsam", () => {
     expect(run.end).toEqual({ failed: true, exit: { code: 1, signal: null }, restarts: 2 });
   });
 
-  it("tries again when the machine has no room for an instance, but for the first, and counts that", async () => {
+  it("retries a spawn that fails for lack of resources, except the first, and counts it as a restart", async () => {
     const run = new SupervisionHarness({ policy: policyOf("restart"), maxRestarts: 3 });
     await run.write(START);
     run.exit(1);
@@ -47,7 +47,7 @@ describe("beyond libsam", () => {
     expect(other.end).toEqual({ failed: true, exit: null, restarts: 1 });
   });
 
-  it("waits between instances when it is told to, and can be ended then", async () => {
+  it("waits for the restart delay, and can be terminated during it", async () => {
     const run = new SupervisionHarness({ policy: policyOf("restart"), restartDelayMs: 50 });
     await run.write(START);
     run.exit(1);
@@ -62,7 +62,7 @@ describe("beyond libsam", () => {
     expect(run.taken()).toEqual([[50, "ended"]]);
   });
 
-  it("lets a plain program run from its first moment, with time for its first health check", async () => {
+  it("treats a plain program as running at once, with a start timeout for its first health check", async () => {
     const run = new SupervisionHarness({
       policy: policyOf("quit", "cmap"),
       plain: true,
@@ -79,7 +79,7 @@ describe("beyond libsam", () => {
     ]);
   });
 
-  it("gives a plain program no process before there is quorum", async () => {
+  it("does not spawn a plain program before there is quorum", async () => {
     const run = new SupervisionHarness({ policy: policyOf("restart", "quorum", "cmap"), plain: true }, false);
     run.pass(10_000);
     expect(run.taken().map(([, what]) => what)).toEqual(["stopped", "waiting for quorum"]);
@@ -97,7 +97,7 @@ describe("beyond libsam", () => {
     expect(run.taken().map(([, what]) => what)).toEqual(["ended"]);
   });
 
-  it("takes the end of a plain program with 0 for its end under quit, and all else for a failure", () => {
+  it("treats only exit code 0 of a plain program as success under quit", () => {
     const failed = [0, 1].map((code) => {
       const run = new SupervisionHarness({ policy: policyOf("quit"), plain: true });
       run.exit(code);
@@ -106,7 +106,7 @@ describe("beyond libsam", () => {
     expect(failed).toEqual([false, true]);
   });
 
-  it("passes every request to end on; only the first says when it is killed", async () => {
+  it("forwards every termination request, but only the first sets the kill deadline", async () => {
     const run = new SupervisionHarness({ policy: policyOf("restart") });
     await run.write(START);
     run.supervision.terminate(15);
@@ -120,7 +120,7 @@ describe("beyond libsam", () => {
     ]);
   });
 
-  it("passes a request to end on, kills when it is ignored, and calls that no failure", async () => {
+  it("forwards a termination request, kills when it is ignored, and does not count that as a failure", async () => {
     const run = new SupervisionHarness({ policy: policyOf("restart", "quorum", "cmap") });
     await run.write(START);
     run.taken();

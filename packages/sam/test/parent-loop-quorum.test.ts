@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import { BEAT, policyOf, START, SupervisionHarness } from "./supervision-harness.ts";
 
 describe("quorum (spec services 10.5)", () => {
-  it("lets a start wait for quorum, and answers then", async () => {
+  it("delays the reply to a start until there is quorum", async () => {
     const run = new SupervisionHarness({ policy: policyOf("restart", "quorum", "cmap") }, false);
     await run.write(START);
     run.pass(10_000);
@@ -20,7 +20,7 @@ describe("quorum (spec services 10.5)", () => {
     expect(run.taken()).toEqual([[10_400, "signal 15: missed health check"]]);
   });
 
-  it("warns when quorum is lost, kills an interval later, and changes nothing when it is back", async () => {
+  it("warns when quorum is lost, and kills an interval later even if it returns", async () => {
     const run = new SupervisionHarness({ policy: policyOf("restart", "quorum") });
     await run.write(START);
     run.taken();
@@ -37,7 +37,7 @@ describe("quorum (spec services 10.5)", () => {
     ]);
   });
 
-  it("kills at once when quorum is lost again behind the warning", async () => {
+  it("kills at once when quorum is lost again after the warning", async () => {
     const run = new SupervisionHarness({ policy: policyOf("restart", "quorum") });
     await run.write(START);
     for (const quorate of [false, true, false]) run.supervision.quorumChanged(quorate);
@@ -48,7 +48,7 @@ describe("quorum (spec services 10.5)", () => {
     ]);
   });
 
-  it("replaces an instance that dies while it waits for quorum, and does not say that it runs", async () => {
+  it("replaces an instance that dies while waiting for quorum, and does not report it as running", async () => {
     const run = new SupervisionHarness({ policy: policyOf("restart", "quorum", "cmap") }, false);
     await run.write(START);
     run.exit(null, 11);
@@ -62,7 +62,7 @@ describe("quorum (spec services 10.5)", () => {
     expect(run.answerHex).toBe("");
   });
 
-  it("looks after quorum only where the policy says so, and only while health checks run", async () => {
+  it("reacts to quorum only with the quorum policy, and only while health checks run", async () => {
     const without = new SupervisionHarness({ policy: policyOf("restart") });
     await without.write(START);
     without.supervision.quorumChanged(false);
@@ -74,7 +74,7 @@ describe("quorum (spec services 10.5)", () => {
     ]);
   });
 
-  it("sees a loss that comes while cmap is told of the start", async () => {
+  it("detects a loss of quorum while the start is being published in cmap", async () => {
     const run = new SupervisionHarness({ policy: policyOf("quit", "quorum", "cmap") });
     run.cmapError = null;
     await run.write(START);

@@ -11,7 +11,7 @@ import {
 } from "./supervision-harness.ts";
 
 describe("the table of the parent loop (spec services 10.4)", () => {
-  it("judges nothing before a start: time passes, and the end of the instance is the end", async () => {
+  it("applies no timeout before a start, and ends when the instance exits", async () => {
     for (const recovery of ["quit", "restart"] as const) {
       const run = new SupervisionHarness({ policy: policyOf(recovery) });
       run.pass(10_000);
@@ -25,7 +25,7 @@ describe("the table of the parent loop (spec services 10.4)", () => {
     }
   });
 
-  it("warns after an interval of silence, kills after another, and brings up the next instance", async () => {
+  it("warns after an interval of silence, kills after another, and starts the next instance", async () => {
     const run = new SupervisionHarness({ policy: policyOf("restart"), intervalMs: 500, killAfterMs: 500 });
     await run.write(START);
     run.pass(1_200);
@@ -42,7 +42,7 @@ describe("the table of the parent loop (spec services 10.4)", () => {
     expect(run.taken()).toEqual([[1_700, "signal 15: missed health check"]]);
   });
 
-  it("lets an instance live that sends its health checks, and any command counts", async () => {
+  it("keeps an instance that sends heartbeats, and counts any command as one", async () => {
     const run = new SupervisionHarness({ policy: policyOf("quit") });
     await run.write(START);
     for (const command of [[BEAT], [DATA, 1, 0, 0, 0, 0, 0, 0, 0, 7], [WARN, 10, 0, 0, 0], [START], [BEAT]]) {
@@ -54,7 +54,7 @@ describe("the table of the parent loop (spec services 10.4)", () => {
     expect(run.taken()).toEqual([[2_395, "signal 10: missed health check"]]);
   });
 
-  it("takes bytes that are no command neither for a command nor for a sign of life", async () => {
+  it("ignores unknown bytes and does not count them as heartbeats", async () => {
     const run = new SupervisionHarness({ policy: policyOf("quit") });
     await run.write(START);
     run.pass(300);
@@ -63,7 +63,7 @@ describe("the table of the parent loop (spec services 10.4)", () => {
     expect(run.taken()).toContainEqual([400, "signal 15: missed health check"]);
   });
 
-  it("kills an instance that ignores the warning though it sends health checks; C lets it live", async () => {
+  it("kills an instance that ignores the warning but sends heartbeats, unlike C", async () => {
     const run = new SupervisionHarness({ policy: policyOf("restart") });
     await run.write(START);
     run.pass(400);
@@ -89,7 +89,7 @@ describe("the table of the parent loop (spec services 10.4)", () => {
     expect(run.taken()).toEqual([[11_100, "signal 9: missed health check"]]);
   });
 
-  it("has no time limit with the interval 0, and the end of the instance is a failure still", async () => {
+  it("has no timeout with interval 0, but an exit is still a failure", async () => {
     const run = new SupervisionHarness({ policy: policyOf("restart"), intervalMs: 0, killAfterMs: 5_000 });
     await run.write(START);
     run.pass(1_000_000);
@@ -97,7 +97,7 @@ describe("the table of the parent loop (spec services 10.4)", () => {
     expect(run.taken().map(([, what]) => what)).toEqual(["instance 1", "instance 2"]);
   });
 
-  it("does nothing on stop when stopped and on start when started, and answers neither", async () => {
+  it("ignores stop when stopped and start when started, without a reply", async () => {
     const run = new SupervisionHarness({ policy: policyOf("quit", "cmap") });
     await run.write(STOP);
     expect(run.answerHex).toBe("");
@@ -106,7 +106,7 @@ describe("the table of the parent loop (spec services 10.4)", () => {
     expect(run.answerHex).toBe("00");
   });
 
-  it("takes an instance that closes its channel for failed once it has started, and for free before", async () => {
+  it("treats a closed channel as a failure only after a start", async () => {
     const run = new SupervisionHarness({ policy: policyOf("quit") });
     run.supervision.channelClosed();
     run.pass(10_000);

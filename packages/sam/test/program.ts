@@ -19,7 +19,7 @@ export function writeProgram(source: string): string {
   const imports = `import { MAX_STORED_BYTES, sam, supervise } from "${PACKAGE}";`;
   const reads = `import { closeSync, writeSync } from "node:fs";
 const text = (bytes) => new TextDecoder().decode(bytes), bytes = (text) => new TextEncoder().encode(text);
-const say = (...words) => writeSync(1, words.join(" ") + "\\n");
+const say = (...args) => writeSync(1, args.join(" ") + "\\n");
 const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 const hang = () => { for (;;); };`;
   writeFileSync(file, `${imports}\n${reads}\n${source}\n`);
@@ -42,7 +42,7 @@ export class Program {
   readonly lines: string[] = [];
   stderr = "";
   readonly #child: ChildProcess;
-  #looks = new Set<() => void>();
+  #waiters = new Set<() => void>();
   #over = false;
 
   constructor(source: string, ...options: readonly string[]) {
@@ -53,17 +53,17 @@ export class Program {
     running.add(this);
     createInterface({ input: this.#child.stdout! }).on("line", (line) => {
       this.lines.push(line);
-      this.#look();
+      this.#wakeWaiters();
     });
-    this.#child.stderr!.setEncoding("utf8").on("data", (words: string) => {
-      this.stderr += words;
+    this.#child.stderr!.setEncoding("utf8").on("data", (text: string) => {
+      this.stderr += text;
     });
     this.ended = new Promise((resolve) => {
       this.#child.once("close", (code, signal) => {
         this.#over = true;
         running.delete(this);
         resolve(code ?? signal!);
-        this.#look();
+        this.#wakeWaiters();
       });
     });
   }
@@ -82,13 +82,13 @@ export class Program {
       const found = this.lines.find((line) => pattern.test(line));
       if (found !== undefined) return found;
       if (this.#over) throw new Error(`no ${pattern} in:\n${this.lines.join("\n")}\n${this.stderr}`);
-      await new Promise<void>((resolve) => this.#looks.add(resolve));
+      await new Promise<void>((resolve) => this.#waiters.add(resolve));
     }
   }
 
-  #look(): void {
-    for (const look of this.#looks) look();
-    this.#looks.clear();
+  #wakeWaiters(): void {
+    for (const wake of this.#waiters) wake();
+    this.#waiters.clear();
   }
 }
 

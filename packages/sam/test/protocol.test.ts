@@ -23,17 +23,17 @@ const hex = (...parts: readonly Uint8Array[]) => Buffer.concat(parts).toString("
 
 /** Parses the chunks and returns the commands as text. */
 function readCommands(chunks: readonly Uint8Array[]): string[] {
-  const told: string[] = [];
+  const calls: string[] = [];
   const reader = commandReader({
-    start: () => told.push("start"),
-    stop: () => told.push("stop"),
-    heartbeat: () => told.push("heartbeat"),
-    storeData: (data) => told.push(`store ${data === null ? null : Buffer.from(data).toString("hex")}`),
-    setWarnSignal: (signal) => told.push(`warn ${signal}`),
-    markFailed: () => told.push("failed"),
+    start: () => calls.push("start"),
+    stop: () => calls.push("stop"),
+    heartbeat: () => calls.push("heartbeat"),
+    storeData: (data) => calls.push(`store ${data === null ? null : Buffer.from(data).toString("hex")}`),
+    setWarnSignal: (signal) => calls.push(`warn ${signal}`),
+    markFailed: () => calls.push("failed"),
   });
   for (const chunk of chunks) reader.push(chunk);
-  return told;
+  return calls;
 }
 
 describe("bytes recorded from libsam (spec services 10.3)", () => {
@@ -54,7 +54,7 @@ describe("bytes recorded from libsam (spec services 10.3)", () => {
     expect(run.answerHex).toBe(expected.join(""));
   });
 
-  it("are those that our instances write", () => {
+  it("match what our instances write", () => {
     const data = new TextEncoder().encode("hello-world");
     const written = [
       [encodeCommand.start(), encodeCommand.heartbeat()],
@@ -67,7 +67,7 @@ describe("bytes recorded from libsam (spec services 10.3)", () => {
     expect(written.map((parts) => hex(...parts))).toEqual(vectors.cases.map(({ c2p }) => c2p.join("")));
   });
 
-  it("have the times of C's warning and kill", async () => {
+  it("match the timing of C's warning and kill", async () => {
     // The times were recorded with a real clock: 505, 1006, 1508, 2010.
     const recorded = vectors.timelines[0]!.events.map(([ms]) => ms).filter((ms) => typeof ms === "number");
     const run = new SupervisionHarness({ policy: policyOf("restart"), intervalMs: 500, killAfterMs: 500 });
@@ -90,7 +90,7 @@ describe("bytes recorded from libsam (spec services 10.3)", () => {
 });
 
 describe("the policies (spec services 10.1)", () => {
-  it("have C's numbers, and no others are one", () => {
+  it("have C's numbers, and all other numbers are invalid", () => {
     expect(policyNumber(policyOf("quit", "quorum"))).toBe(9);
     expect(policyNumber(policyOf("restart", "quorum"))).toBe(10);
     expect(policyNumber(policyOf("quit", "cmap"))).toBe(17);
@@ -108,7 +108,7 @@ describe("readers", () => {
     fc.uint8Array({ maxLength: 300 }).map((data) => ({ what: "store", data })),
   );
 
-  it("find the same commands however the stream is cut", () => {
+  it("find the same commands however the stream is split", () => {
     fc.assert(
       fc.property(
         fc.array(command, { maxLength: 20 }),
@@ -138,7 +138,7 @@ describe("readers", () => {
     );
   });
 
-  it("live through any bytes", () => {
+  it("survive arbitrary bytes", () => {
     fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 64 }), { maxLength: 20 }), (chunks) => {
         readCommands(chunks);
@@ -148,7 +148,7 @@ describe("readers", () => {
     );
   });
 
-  it("take no memory for a size that is only announced, and pass over what is too large", () => {
+  it("allocate nothing for a size that is only announced, and skip oversized data", () => {
     const before = process.memoryUsage().arrayBuffers;
     const readers = Array.from({ length: 100 }, () => {
       const reader = commandReader({
@@ -173,12 +173,12 @@ describe("readers", () => {
   });
 
   it("read the supervisor's frames", () => {
-    const told: unknown[] = [];
+    const calls: unknown[] = [];
     const reader = replyReader({
-      reply: (error) => told.push(error),
-      checkRequested: () => told.push("check"),
-      instance: (warnSignal, data) => told.push([warnSignal, [...data]]),
-      broken: () => told.push("broken"),
+      reply: (error) => calls.push(error),
+      checkRequested: () => calls.push("check"),
+      instance: (warnSignal, data) => calls.push([warnSignal, [...data]]),
+      broken: () => calls.push("broken"),
     });
     const stream = [
       encodeReply.instance(10, 3),
@@ -190,6 +190,6 @@ describe("readers", () => {
       Uint8Array.of(9),
     ];
     for (const byte of Buffer.concat(stream)) reader.push(Uint8Array.of(byte));
-    expect(told).toEqual([[10, [7, 8, 9]], 0, 12, "check", [15, []], "broken"]);
+    expect(calls).toEqual([[10, [7, 8, 9]], 0, 12, "check", [15, []], "broken"]);
   });
 });

@@ -22,7 +22,7 @@ it("runs the example of the README, which has at most 15 lines", async () => {
   expect(performance.now() - startedAt).toBeGreaterThan(900);
 });
 
-it("shows examples that are right under the strictness of this repository", async () => {
+it("shows examples that compile with this repository's strict settings", async () => {
   const examples = [...README.matchAll(/```ts[^\n]*\n(.*?)```/gs)];
   expect(examples).toHaveLength(2);
   const directory = mkdtempSync(join(import.meta.dirname, "readme-"));

@@ -26,7 +26,7 @@ describe("stored data (spec services 10.2)", () => {
     for (let stored = 0; stored < 8; stored += 2) expect(run.lines[stored + 1]).toBe(run.lines[stored]);
   });
 
-  it("above the limit are refused, and what was stored stays", async () => {
+  it("above the limit are refused, and the stored data is kept", async () => {
     const run = new Program(`${RESTART(0)} ${REGISTER}
       if (instanceId === 2) { say(text(await sam.dataRestore())); process.exit(0); }
       await sam.start(); await sam.dataStore(bytes("before"));
@@ -36,7 +36,7 @@ describe("stored data (spec services 10.2)", () => {
     expect(run.lines).toEqual(["sam data store: CS_ERR_TOO_BIG", "before", "before"]);
   });
 
-  it("are a copy, can be stored before register, and are forgotten with null", async () => {
+  it("are copied, can be stored before register, and are deleted with null", async () => {
     const run = new Program(`${RESTART(0)} await sam.dataStore(bytes("first")); ${REGISTER}
       say(instanceId, text(await sam.dataRestore()), await sam.dataGetSize());
       await sam.start();
@@ -48,7 +48,7 @@ describe("stored data (spec services 10.2)", () => {
     expect(run.lines).toEqual(["1 first 5", "2 kept 4", "3  0"]);
   });
 
-  it("and commands of many kinds at once are answered each", async () => {
+  it("and other concurrent commands each get a reply", async () => {
     const run = new Program(`${RESTART(0)} ${REGISTER}
       const stored = Array.from({ length: 50 }, (_, i) => sam.dataStore(bytes("n" + i)));
       const others = Array.from({ length: 50 }, (_, i) => i % 2 ? sam.warnSignalSet(i) : sam.dataGetSize());

@@ -18,7 +18,7 @@ export const policyOf = (recovery: "quit" | "restart", ...flags: ("quorum" | "cm
   cmap: flags.includes("cmap"),
 });
 
-/** Runs a supervision in virtual time and logs its effects as `[ms, words]`. */
+/** Runs a supervision in virtual time and logs its effects as `[ms, text]`. */
 export class SupervisionHarness {
   readonly supervision: Supervision;
   readonly log: [ms: number, what: string][] = [];

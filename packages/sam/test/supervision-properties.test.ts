@@ -130,8 +130,8 @@ class Judge {
   }
 }
 
-describe("whatever happens, in any order", () => {
-  it("a supervision has one process at a time, owes what it answers, and ends once", () => {
+describe("for any sequence of events", () => {
+  it("a supervision has one process at a time, sends no unrequested replies, and ends once", () => {
     fc.assert(
       fc.property(settings, fc.boolean(), fc.array(input, { maxLength: 120 }), (setting, quorate, inputs) => {
         const judge = new Judge(setting, quorate);
@@ -143,7 +143,7 @@ describe("whatever happens, in any order", () => {
     );
   });
 
-  it("an instance that runs and is silent is killed after the interval and the time behind the warning", () => {
+  it("a silent running instance is killed after the interval plus killAfterMs", () => {
     fc.assert(
       fc.property(settings, fc.array(input, { maxLength: 60 }), (setting, inputs) => {
         const judge = new Judge({ ...setting, intervalMs: 400, startTimeoutMs: 400 }, true);
@@ -157,7 +157,7 @@ describe("whatever happens, in any order", () => {
     );
   });
 
-  it("a request to end ends every supervision whose instance dies", () => {
+  it("a termination request ends the supervision once the instance dies", () => {
     fc.assert(
       fc.property(settings, fc.boolean(), fc.array(input, { maxLength: 60 }), (setting, quorate, inputs) => {
         const judge = new Judge(setting, quorate);

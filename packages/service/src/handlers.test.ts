@@ -39,22 +39,22 @@ function answerOf(answer: () => RequestResult) {
 }
 
 describe("requestHandler", () => {
-  it("answers success and errors with a bare header", () => {
+  it("responds to success and errors with a bare header", () => {
     expect(answerOf(() => "CS_OK")).toMatchObject({ outcome: "done", header: { id: 7, size: 24, error: 1 } });
     expect(answerOf(() => "CS_ERR_EXIST").header).toEqual({ id: 7, size: 24, error: 14 });
   });
 
-  it("writes the header of a response, whose fields stay", () => {
+  it("writes the header of a response and keeps its fields", () => {
     const { bytes, header } = answerOf(() => new Uint8Array(28).fill(5));
     expect(header).toEqual({ id: 7, size: 28, error: 1 });
     expect([...bytes!.subarray(24)]).toEqual([5, 5, 5, 5]);
   });
 
-  it("puts off what has no room, without an answer", () => {
+  it("defers a request without responding", () => {
     expect(answerOf(() => "later")).toEqual({ outcome: "later", bytes: undefined, header: null });
   });
 
-  it("leaves what is pending to the engine, which answers in the same way", () => {
+  it("leaves a pending response to the engine, which sends it in the same format", () => {
     expect(answerOf(() => "pending")).toEqual({ outcome: "done", bytes: undefined, header: null });
     const { server, written } = connection();
     sendResponse(server, 7, "CS_ERR_EXIST");
@@ -65,7 +65,7 @@ describe("requestHandler", () => {
     ]);
   });
 
-  it("refuses bytes that do not decode, and passes other faults on", () => {
+  it("refuses undecodable bytes, and rethrows other errors", () => {
     const malformed = () => {
       throw new CodecError("x", "y", "z");
     };
@@ -78,13 +78,13 @@ describe("requestHandler", () => {
 });
 
 describe("messageHandler", () => {
-  const complaints: string[] = [];
+  const onErrorts: string[] = [];
   const host = {
     logRarely: (level: string, subject: string, text: string) =>
-      complaints.push(`${level} ${subject}: ${text}`),
+      onErrorts.push(`${level} ${subject}: ${text}`),
   } as unknown as ServiceHost;
 
-  it("hands the bytes on, and logs those that do not decode with their sender", () => {
+  it("passes the bytes on, and logs undecodable ones with their sender", () => {
     const heard: string[] = [];
     const handler = messageHandler({ host }, (nodeId, message) => {
       if (message.length < 17) throw new CodecError("x", "size", "too short");
@@ -93,7 +93,7 @@ describe("messageHandler", () => {
     handler(3, new ByteSpan(new Uint8Array(30), 3, 17));
     handler(4, new ByteSpan(new Uint8Array(16)));
     expect(heard).toEqual(["3: 17"]);
-    expect(complaints).toEqual(["warning node 4: from node 4: x.size: too short"]);
+    expect(onErrorts).toEqual(["warning node 4: from node 4: x.size: too short"]);
   });
 });
 

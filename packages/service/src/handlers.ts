@@ -12,20 +12,20 @@ import { responseHeader } from "./message-header.ts";
 export type RequestResult = "CS_OK" | CsErrorName | Uint8Array | "later" | "pending";
 
 /**
- * Creates a request handler that sends the result of `answer` as the response, and fills in the header. A request that
+ * Creates a request handler that sends the result of `handle` as the response, and fills in the header. A request that
  * cannot be decoded is answered with `CS_ERR_INVALID_PARAM`.
  *
  * @param flowControl see `RequestHandler`
- * @param answer receives the request's bytes, which are valid only during the call
+ * @param handle receives the request's bytes, which are valid only during the call
  */
 export function requestHandler(
   flowControl: boolean,
-  answer: (connection: ServerConnection, request: Uint8Array) => RequestResult,
+  handle: (connection: ServerConnection, request: Uint8Array) => RequestResult,
 ): RequestHandler {
   return {
     flowControl,
     handle(connection, request) {
-      const outcome = decoded(() => answer(connection, request.subarray())) ?? "CS_ERR_INVALID_PARAM";
+      const outcome = decoded(() => handle(connection, request.subarray())) ?? "CS_ERR_INVALID_PARAM";
       if (outcome === "later") return "later";
       if (outcome !== "pending") sendResponse(connection, request.i32(0), outcome);
       return "done";
@@ -36,18 +36,18 @@ export function requestHandler(
 /**
  * Answers a request that was `pending`. It is not an error if the client has disconnected.
  * @param id the id of the request
- * @param answer the result; if it is a response, this function supplies its header (the first 24 bytes)
+ * @param result if it is a response, this function supplies its header (the first 24 bytes)
  */
 export function sendResponse(
   connection: ServerConnection,
   id: number,
-  answer: Exclude<RequestResult, "later" | "pending">,
+  result: Exclude<RequestResult, "later" | "pending">,
 ): void {
-  const isResponse = typeof answer !== "string";
-  const size = isResponse ? answer.length : responseHeader.size;
-  const error = isResponse || answer === "CS_OK" ? CS_OK : csErrorCode(answer);
+  const isResponse = typeof result !== "string";
+  const size = isResponse ? result.length : responseHeader.size;
+  const error = isResponse || result === "CS_OK" ? CS_OK : csErrorCode(result);
   const response = connection.respond(size);
-  if (isResponse) response.write(0, answer);
+  if (isResponse) response.write(0, result);
   response.write(0, responseHeader.encode({ id, size, error }));
 }
 
@@ -56,15 +56,15 @@ export function sendResponse(
  * its sender.
  *
  * @param engine its `host` is read only when a message arrives, so it need not be set yet
- * @param heard receives the message's bytes, which are valid only during the call
+ * @param handle receives the message's bytes, which are valid only during the call
  */
 export function messageHandler(
   engine: { readonly host: ServiceHost },
-  heard: (nodeId: number, message: Uint8Array) => void,
+  handle: (nodeId: number, message: Uint8Array) => void,
 ): MessageHandler {
   return (nodeId, message) => {
     decoded(
-      () => heard(nodeId, message.subarray()),
+      () => handle(nodeId, message.subarray()),
       (reason) => engine.host.logRarely("warning", `node ${nodeId}`, `from node ${nodeId}: ${reason}`),
     );
   };
@@ -78,12 +78,12 @@ export function sendEvent(connection: ServerConnection, id: number, event: Uint8
 }
 
 /** Returns the result of `work`, or undefined if it throws a CodecError. */
-function decoded<T>(work: () => T, complain: (reason: string) => void = () => undefined): T | undefined {
+function decoded<T>(work: () => T, onError: (reason: string) => void = () => undefined): T | undefined {
   try {
     return work();
   } catch (error) {
     if (!(error instanceof CodecError)) throw error;
-    complain(error.message);
+    onError(error.message);
     return undefined;
   }
 }

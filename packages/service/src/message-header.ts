@@ -26,7 +26,7 @@ export function writeResponseHeader(message: ByteSpan, id: number, error: number
 /** The `cs_error_t` of a response. @throws CodecError when it is shorter than its header */
 export function responseError(response: Uint8Array): number {
   if (response.length < responseHeader.size)
-    throw new CodecError("response header", "size", `${response.length} bytes are fewer than its 24`);
+    throw new CodecError("response header", "size", `expected at least 24 bytes, got ${response.length}`);
   return response[16]! | (response[17]! << 8) | (response[18]! << 16) | (response[19]! << 24);
 }
 

@@ -27,7 +27,7 @@ class Ring {
 const message = () => new Uint8Array(16);
 
 describe("multicastAll", () => {
-  it("goes on where the ring had no room", () => {
+  it("resumes where the ring's queue was full", () => {
     const ring = new Ring();
     const waiting: OutgoingMessage[] = [1, 2, 3].map((fn) => ({ fn, message }));
     ring.room = false;
@@ -47,7 +47,7 @@ describe("an outbox", () => {
     expect([ring.sent, ring.works.length, ring.outbox.length]).toEqual([[1, 2], 0, 0]);
   });
 
-  it("keeps the order while there is no room, with one piece of work for the token", () => {
+  it("keeps the order while the queue is full, with one afterToken callback", () => {
     const ring = new Ring();
     ring.room = false;
     for (const fn of [1, 2, 3]) ring.outbox.post(fn, message);
@@ -65,7 +65,7 @@ describe("an outbox", () => {
     expect(ring.sent).toEqual([1, 2, 3, 4]);
   });
 
-  it("waits for the end of a synchronization, and makes its messages then", () => {
+  it("waits for the end of a synchronization, and builds its messages then", () => {
     const ring = new Ring();
     ring.synchronizing = true;
     let made = 0;

@@ -34,7 +34,7 @@ export class QuorumState {
 
   /** Registers a provider. The node is inquorate until it reports otherwise. @throws Error if there already is one */
   provide(): void {
-    if (this.#hasProvider) throw new Error("a quorum provider is at work already");
+    if (this.#hasProvider) throw new Error("a quorum provider is already registered");
     this.#hasProvider = true;
     this.#quorate = false;
   }

@@ -22,8 +22,8 @@ export interface ServiceClient<Client> {
   readonly ipcName: string;
   /**
    * Creates the client that a program uses.
-   * @param connector opens connections that close with the cluster object that owns the client. If reconnecting is enabled,
-   *   they are restored after a restart of the executive.
+   * @param connector opens connections that close with the cluster object that owns the client. If reconnecting is
+   *   enabled, they are restored after a restart of the executive.
    */
   createClient(connector: ServiceConnector): Client;
 }

@@ -76,7 +76,7 @@ describe("C programs on a daemon of ours", () => {
         await expect(host.run(["/usr/sbin/corosync-cmapctl", "-g", "totem.version"])).rejects.toThrow();
         await cluster
           .node(1)
-          .waitForLog(/no room for \/dev\/shm\/qb-\S+-data: it needs 1052672 bytes, and \S+ has \d+ left/);
+          .waitForLog(/no space for \/dev\/shm\/qb-\S+-data: it needs 1052672 bytes, and \S+ has \d+ left/);
       }),
   );
 

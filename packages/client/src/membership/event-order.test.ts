@@ -3,8 +3,8 @@ import type { QuorumEvent } from "@corosync/quorum";
 import { CsError, type SubscriptionEvent } from "@corosync/service";
 import type { VotequorumEvent } from "@corosync/votequorum";
 import { describe, expect, it } from "vitest";
-import type { Placed } from "./event-order.ts";
-import { placedGroupEvents, placedQuorumEvents, placedVoteEvents } from "./event-order.ts";
+import type { PositionedEvent } from "./event-order.ts";
+import { positionGroupEvents, positionQuorumEvents, positionVoteEvents } from "./event-order.ts";
 
 const LOST = { type: "disconnected", error: new CsError("CS_ERR_LIBRARY", "test") } as const;
 const BACK = { type: "reconnected" } as const;
@@ -38,20 +38,20 @@ async function* arriving<E>(events: readonly E[]): AsyncGenerator<E, void, undef
   yield* events;
 }
 
-/** Each event as `ring.step type`, or its type alone where it has no place. */
-async function places(placed: AsyncIterable<Placed>): Promise<string[]> {
+/** Each event as `ring.step type`, or its type alone where it has no position. */
+async function positions(positioned: AsyncIterable<PositionedEvent>): Promise<string[]> {
   const texts: string[] = [];
-  for await (const { place, event } of placed) {
+  for await (const { position, event } of positioned) {
     const { type } = "event" in event ? event.event : event;
-    texts.push(place === null ? type : `${place.ring}.${place.step} ${type}`);
+    texts.push(position === null ? type : `${position.ring}.${position.step} ${type}`);
   }
   return texts;
 }
 
-describe("the place of a group's event", () => {
+describe("the position of a group event", () => {
   it.each<[string, CpgEvent[], string[]]>([
     [
-      "the own join comes before its configuration",
+      "the process's own join precedes its configuration",
       [changed("join"), configuration(4)],
       ["4.0 membership", "4.1 configuration"],
     ],
@@ -66,7 +66,7 @@ describe("the place of a group's event", () => {
       ["4.1 configuration", "8.0 membership", "8.0 membership", "8.1 configuration"],
     ],
     [
-      "a change whose ring is not told any more ends the ring before",
+      "a change without a configuration goes at the end of the previous ring",
       [configuration(4), changed("nodeDown"), LOST, BACK, changed("join"), configuration(12)],
       [
         "4.1 configuration",
@@ -78,26 +78,28 @@ describe("the place of a group's event", () => {
       ],
     ],
     [
-      "a join whose ring is not told comes before all rings",
+      "a join without a configuration precedes all rings",
       [changed("join"), LOST, BACK, changed("join"), configuration(4)],
       ["0.6 membership", "disconnected", "reconnected", "4.0 membership", "4.1 configuration"],
     ],
     [
-      "the last change of a group that is left is told too",
+      "the last change is yielded when the group is left",
       [configuration(4), changed("nodeDown")],
       ["4.1 configuration", "4.6 membership"],
     ],
   ])("%s", async (_rule, events, expected) => {
-    expect(await places(placedGroupEvents({} as CpgGroup, arriving(events)))).toEqual(expected);
+    expect(await positions(positionGroupEvents({} as CpgGroup, arriving(events)))).toEqual(expected);
   });
 
-  it("is not to be found without a configuration", async () => {
+  it("cannot be determined without a configuration", async () => {
     const events = Array.from({ length: 1025 }, () => message);
-    await expect(places(placedGroupEvents({} as CpgGroup, arriving(events)))).rejects.toThrow("has no place");
+    await expect(positions(positionGroupEvents({} as CpgGroup, arriving(events)))).rejects.toThrow(
+      "without its configuration",
+    );
   });
 });
 
-describe("the place of an event of quorum", () => {
+describe("the position of a quorum event", () => {
   it.each<[string, boolean, SubscriptionEvent<QuorumEvent>[], string[]]>([
     [
       "the first decision for a ring is part of its change, a later one is not",
@@ -106,7 +108,7 @@ describe("the place of an event of quorum", () => {
       ["4.2 members", "4.4 quorum", "4.6 quorum"],
     ],
     [
-      "a decision of the ring before stands before that of the new ring",
+      "the previous ring's decision precedes that of the new ring",
       true,
       [members(8), decided(4), decided(8)],
       ["8.2 members", "8.2 quorum", "8.4 quorum"],
@@ -118,17 +120,17 @@ describe("the place of an event of quorum", () => {
       ["4.2 members", "4.6 quorum", "8.2 members"],
     ],
     [
-      "after a loss it begins anew",
+      "positions restart after a reconnect",
       true,
       [members(8), LOST, BACK, members(4), decided(4)],
       ["8.2 members", "disconnected", "reconnected", "4.2 members", "4.4 quorum"],
     ],
   ])("%s", async (_rule, decides, events, expected) => {
-    expect(await places(placedQuorumEvents(arriving(events), decides))).toEqual(expected);
+    expect(await positions(positionQuorumEvents(arriving(events), decides))).toEqual(expected);
   });
 });
 
-describe("the place of an event of votequorum", () => {
+describe("the position of a votequorum event", () => {
   it.each<[string, SubscriptionEvent<VotequorumEvent>[], string[]]>([
     [
       "the first decision after the members is part of the change, a later one is not",
@@ -141,11 +143,11 @@ describe("the place of an event of votequorum", () => {
       ["4.3 members", "4.3 expectedVotes", "4.5 quorum", "4.6 expectedVotes"],
     ],
     [
-      "after a loss it begins anew",
+      "positions restart after a reconnect",
       [members(8), LOST, BACK, members(4), voted],
       ["8.3 members", "disconnected", "reconnected", "4.3 members", "4.5 quorum"],
     ],
   ])("%s", async (_rule, events, expected) => {
-    expect(await places(placedVoteEvents(arriving(events)))).toEqual(expected);
+    expect(await positions(positionVoteEvents(arriving(events)))).toEqual(expected);
   });
 });

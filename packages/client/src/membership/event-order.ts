@@ -4,11 +4,11 @@ import type { Disconnected, Reconnected, SubscriptionEvent } from "@corosync/ser
 import type { VotequorumEvent } from "@corosync/votequorum";
 
 /** The events of a service, without those about its connection. */
-export type Said<E> = Exclude<E, Disconnected | Reconnected>;
+export type ServiceEvent<E> = Exclude<E, Disconnected | Reconnected>;
 
 /** An event of one of a node's services, in the one order that `Cluster.membership` gives them. */
 export type MembershipEvent =
-  | { readonly type: "cpg"; readonly group: CpgGroup; readonly event: Said<CpgEvent> }
+  | { readonly type: "cpg"; readonly group: CpgGroup; readonly event: ServiceEvent<CpgEvent> }
   | { readonly type: "quorum"; readonly event: QuorumEvent }
   | { readonly type: "votequorum"; readonly event: VotequorumEvent }
   | Disconnected
@@ -36,19 +36,19 @@ export const STEP = {
 } as const;
 
 /** Where an event belongs: the ring's sequence number, which only grows, and the step. */
-export interface Place {
+export interface Position {
   readonly ring: number;
   readonly step: number;
 }
 
-/** An event with its place. The place is null for `disconnected` and `reconnected`. */
-export interface Placed {
-  readonly place: Place | null;
+/** An event with its position. The position is null for `disconnected` and `reconnected`. */
+export interface PositionedEvent {
+  readonly position: Position | null;
   readonly event: MembershipEvent;
 }
 
 /** Negative when `a` comes first. */
-export function comparePlaces(a: Place, b: Place): number {
+export function comparePositions(a: Position, b: Position): number {
   return a.ring - b.ring || a.step - b.step;
 }
 
@@ -56,100 +56,103 @@ export function comparePlaces(a: Place, b: Place): number {
 const MAX_HELD = 1024;
 
 /**
- * Assigns places to a group's events. Each configuration identifies the ring. Processes that leave or join with their
- * nodes are reported just before it and belong to it; if it never arrives, they go at the end of the previous ring.
+ * Assigns positions to a group's events. Each configuration identifies the ring. Processes that leave or join with
+ * their nodes are reported just before it and belong to it; if it never arrives, they go at the end of the previous
+ * ring.
  * @throws Error when the group reports no configuration
  */
-export async function* placedGroupEvents(
+export async function* positionGroupEvents(
   group: CpgGroup,
   events: AsyncIterable<CpgEvent>,
-): AsyncGenerator<Placed, void, undefined> {
+): AsyncGenerator<PositionedEvent, void, undefined> {
   let ring: number | null = null;
-  let held: Said<CpgEvent>[] = [];
-  const at = (place: Place, event: Said<CpgEvent>): Placed => ({
-    place,
+  let held: ServiceEvent<CpgEvent>[] = [];
+  const at = (position: Position, event: ServiceEvent<CpgEvent>): PositionedEvent => ({
+    position,
     event: { type: "cpg", group, event },
   });
-  const release = (place: Place): Placed[] => {
-    const released = held.map((event) => at(place, event));
+  const release = (position: Position): PositionedEvent[] => {
+    const released = held.map((event) => at(position, event));
     held = [];
     return released;
   };
-  const lastOnes = () => release({ ring: ring ?? 0, step: STEP.after });
+  const releaseAtEnd = () => release({ ring: ring ?? 0, step: STEP.after });
   try {
     for await (const event of events) {
       if (event.type === "disconnected" || event.type === "reconnected") {
-        yield* lastOnes();
+        yield* releaseAtEnd();
         ring = null;
-        yield { place: null, event };
+        yield { position: null, event };
       } else if (event.type === "configuration") {
         ring = event.ringId.sequence;
         yield* release({ ring, step: STEP.processes });
         yield at({ ring, step: STEP.configuration }, event);
-      } else if (ring === null || held.length > 0 || comesWithNodes(event)) {
+      } else if (ring === null || held.length > 0 || isNodeChange(event)) {
         held.push(event);
         if (held.length > MAX_HELD) {
           held = [];
-          throw new Error("a group whose configuration was taken before, or not asked for, has no place");
+          throw new Error(
+            "cannot order the events of a group without its configuration: join it with initialConfiguration, and do not iterate over it before calling membership()",
+          );
         }
       } else yield at({ ring, step: STEP.after }, event);
     }
   } catch (error) {
-    yield* lastOnes();
+    yield* releaseAtEnd();
     throw error;
   }
-  yield* lastOnes();
+  yield* releaseAtEnd();
 }
 
-function comesWithNodes(event: CpgEvent): boolean {
+function isNodeChange(event: CpgEvent): boolean {
   if (event.type !== "membership") return false;
   const { left, joined } = event;
   return left.some(({ reason }) => reason === "nodeDown") || joined.some(({ reason }) => reason === "nodeUp");
 }
 
 /** Events of the quorum service. @param decides whether a decision follows each list of members */
-export async function* placedQuorumEvents(
+export async function* positionQuorumEvents(
   events: AsyncIterable<SubscriptionEvent<QuorumEvent>>,
   decides: boolean,
-): AsyncGenerator<Placed, void, undefined> {
+): AsyncGenerator<PositionedEvent, void, undefined> {
   let ring = 0;
-  let awaited = false;
+  let expected = false;
   for await (const event of events) {
-    if (event.type === "disconnected" || event.type === "reconnected") yield { place: null, event };
+    if (event.type === "disconnected" || event.type === "reconnected") yield { position: null, event };
     else if (event.type === "members") {
       ring = event.ringId.sequence;
-      awaited = decides;
-      yield { place: { ring, step: STEP.members }, event: { type: "quorum", event } };
+      expected = decides;
+      yield { position: { ring, step: STEP.members }, event: { type: "quorum", event } };
     } else {
-      // When tracking starts within a change, the first event tells the decision of the previous ring.
+      // When tracking starts within a change, the first event reports the decision of the previous ring.
       const ofThisRing = event.ringId.sequence === ring;
-      const step = !awaited ? STEP.after : ofThisRing ? STEP.decision : STEP.members;
-      if (ofThisRing) awaited = false;
-      yield { place: { ring, step }, event: { type: "quorum", event } };
+      const step = !expected ? STEP.after : ofThisRing ? STEP.decision : STEP.members;
+      if (ofThisRing) expected = false;
+      yield { position: { ring, step }, event: { type: "quorum", event } };
     }
   }
 }
 
 /** Events of votequorum. Its decision names no ring: it is the first one after the list of members. */
-export async function* placedVoteEvents(
+export async function* positionVoteEvents(
   events: AsyncIterable<SubscriptionEvent<VotequorumEvent>>,
-): AsyncGenerator<Placed, void, undefined> {
+): AsyncGenerator<PositionedEvent, void, undefined> {
   let ring = 0;
-  let awaited = false;
+  let expected = false;
   for await (const event of events) {
     if (event.type === "disconnected" || event.type === "reconnected") {
-      yield { place: null, event };
+      yield { position: null, event };
       continue;
     }
-    let step: number = awaited ? STEP.voters : STEP.after;
+    let step: number = expected ? STEP.voters : STEP.after;
     if (event.type === "members") {
       ring = event.ringId.sequence;
-      awaited = true;
+      expected = true;
       step = STEP.voters;
-    } else if (event.type === "quorum" && awaited) {
-      awaited = false;
+    } else if (event.type === "quorum" && expected) {
+      expected = false;
       step = STEP.votes;
     }
-    yield { place: { ring, step }, event: { type: "votequorum", event } };
+    yield { position: { ring, step }, event: { type: "votequorum", event } };
   }
 }

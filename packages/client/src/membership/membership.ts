@@ -10,9 +10,9 @@ import {
 import type { Votequorum, VotequorumEvent } from "@corosync/votequorum";
 import {
   type MembershipEvent,
-  placedGroupEvents,
-  placedQuorumEvents,
-  placedVoteEvents,
+  positionGroupEvents,
+  positionQuorumEvents,
+  positionVoteEvents,
   STEP,
 } from "./event-order.ts";
 import { type MergeInput, mergeInOrder } from "./ordered-merge.ts";
@@ -43,7 +43,7 @@ export class Membership implements Events<MembershipEvent>, AsyncDisposable {
   readonly #stream = new EventStream<MembershipEvent>();
   readonly #subscriptions: readonly AsyncDisposable[];
   /** Aborted to stop reading events from the groups. */
-  readonly #life: AbortController;
+  readonly #abort: AbortController;
   #resolveClosed!: (error: Error | null) => void;
   #isClosed = false;
   /** Set while too many events are queued. The connections are not read meanwhile, so they pause in turn. */
@@ -53,9 +53,9 @@ export class Membership implements Events<MembershipEvent>, AsyncDisposable {
   private constructor(
     inputs: readonly MergeInput[],
     subscriptions: readonly AsyncDisposable[],
-    life: AbortController,
+    abort: AbortController,
   ) {
-    this.#life = life;
+    this.#abort = abort;
     this.#subscriptions = subscriptions;
     this.closed = new Promise((resolve) => {
       this.#resolveClosed = resolve;
@@ -87,12 +87,12 @@ export class Membership implements Events<MembershipEvent>, AsyncDisposable {
       await quorum.close();
       throw error;
     }
-    const life = new AbortController();
-    const groupInputs = groups.map((group) => groupInput(group, life.signal));
+    const abort = new AbortController();
+    const groupInputs = groups.map((group) => groupInput(group, abort.signal));
     // A provider other than votequorum may decide before the members are announced, late, or not at all.
     const inputs = [...groupInputs, quorumInput(quorum, votes !== null)];
     if (votes !== null) inputs.push(voteInput(votes));
-    return new Membership(inputs, votes === null ? [quorum] : [quorum, votes], life);
+    return new Membership(inputs, votes === null ? [quorum] : [quorum, votes], abort);
   }
 
   /** Adds a listener for one type of event, and returns a function that removes it. */
@@ -137,23 +137,23 @@ export class Membership implements Events<MembershipEvent>, AsyncDisposable {
     this.#isClosed = true;
     this.#resume();
     this.#stream.end(error);
-    this.#life.abort();
+    this.#abort.abort();
     for (const subscription of this.#subscriptions) await subscription[Symbol.asyncDispose]();
     this.#resolveClosed(error);
   }
 }
 
 function groupInput(group: CpgGroup, signal: AbortSignal): MergeInput {
-  return { events: placedGroupEvents(group, group.events({ signal })), steps: [STEP.configuration] };
+  return { events: positionGroupEvents(group, group.events({ signal })), steps: [STEP.configuration] };
 }
 
 function quorumInput(events: AsyncIterable<SubscriptionEvent<QuorumEvent>>, decides: boolean): MergeInput {
   const steps = decides ? [STEP.members, STEP.decision] : [STEP.members];
-  return { events: placedQuorumEvents(events, decides), steps };
+  return { events: positionQuorumEvents(events, decides), steps };
 }
 
 function voteInput(events: AsyncIterable<SubscriptionEvent<VotequorumEvent>>): MergeInput {
-  return { events: placedVoteEvents(events), steps: [STEP.voters, STEP.votes] };
+  return { events: positionVoteEvents(events), steps: [STEP.voters, STEP.votes] };
 }
 
 /** Tracks votequorum. Returns null if the quorum provider is not votequorum. */

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { type MembershipEvent, type Placed, STEP } from "./event-order.ts";
+import { type MembershipEvent, type PositionedEvent, STEP } from "./event-order.ts";
 import { type MergeInput, mergeInOrder } from "./ordered-merge.ts";
 
 /** A fake event, identified by its service and a text. */
@@ -9,19 +9,19 @@ const said = (service: "quorum" | "votequorum" | "cpg", text: string): Membershi
 const textOf = (event: MembershipEvent): string =>
   "event" in event ? (event.event as unknown as { text: string }).text : event.type;
 
-const LOST: Placed = {
-  place: null,
+const LOST: PositionedEvent = {
+  position: null,
   event: { type: "disconnected", error: new Error("gone") as never },
 };
-const BACK: Placed = { place: null, event: { type: "reconnected" } };
+const BACK: PositionedEvent = { position: null, event: { type: "reconnected" } };
 
 /** A connection on which events arrive when the test says so. */
-class Arrivals implements AsyncIterator<Placed> {
-  #waiting: Placed[] = [];
+class Arrivals implements AsyncIterator<PositionedEvent> {
+  #waiting: PositionedEvent[] = [];
   #ended = false;
   #wake: () => void = () => undefined;
 
-  arrive(...events: Placed[]): void {
+  arrive(...events: PositionedEvent[]): void {
     this.#waiting.push(...events);
     this.#wake();
   }
@@ -31,7 +31,7 @@ class Arrivals implements AsyncIterator<Placed> {
     this.#wake();
   }
 
-  async next(): Promise<IteratorResult<Placed>> {
+  async next(): Promise<IteratorResult<PositionedEvent>> {
     while (this.#waiting.length === 0 && !this.#ended)
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
@@ -64,13 +64,13 @@ function merging() {
   return { connections, given, settled, done };
 }
 
-const event = (service: number, ring: number, step: number, text = `${ring}.${step}`): Placed => ({
-  place: { ring, step },
+const event = (service: number, ring: number, step: number, text = `${ring}.${step}`): PositionedEvent => ({
+  position: { ring, step },
   event: said(NAMES[service]!, text),
 });
 
-describe("the order of a change of membership", () => {
-  it("is that of the engine, whichever connection is read first", async () => {
+describe("the order of a membership change", () => {
+  it("matches the engine's, whichever connection is read first", async () => {
     const { connections, settled } = merging();
     const [cpg, quorum, votes] = connections;
     votes.arrive(event(2, 4, STEP.voters), event(2, 4, STEP.votes));
@@ -98,7 +98,7 @@ describe("the order of a change of membership", () => {
     expect(await settled()).toEqual(["quorum lost"]);
   });
 
-  it("lets messages of the old ring pass before the new ring, and holds the new ring until all are there", async () => {
+  it("delivers the old ring's messages first, and holds the new ring until all inputs reach it", async () => {
     const { connections, settled } = merging();
     const [cpg, quorum, votes] = connections;
     cpg.arrive(event(0, 4, 1));
@@ -111,7 +111,7 @@ describe("the order of a change of membership", () => {
     expect(await settled()).toEqual(["8.0", "8.1", "8.2", "8.3", "8.4", "8.5"]);
   });
 
-  it("goes on when a change was given up for the next one", async () => {
+  it("continues when a change is superseded by the next one", async () => {
     const { connections, settled } = merging();
     const [cpg, quorum, votes] = connections;
     cpg.arrive(event(0, 4, 1), event(0, 8, 1));
@@ -121,7 +121,7 @@ describe("the order of a change of membership", () => {
     expect(await settled()).toEqual(["4.1", "4.2", "8.1", "8.2", "8.3", "8.4", "8.5"]);
   });
 
-  it("is kept for any history and any way the connections are read", async () => {
+  it("holds for any history and any read interleaving", async () => {
     const history = fc.array(
       fc.record({
         /** The number of steps completed before the next change. */
@@ -135,7 +135,7 @@ describe("the order of a change of membership", () => {
         history,
         fc.array(fc.integer({ min: 0, max: 2 }), { maxLength: 80 }),
         async (rings, reads) => {
-          const queues: Placed[][] = [[], [], []];
+          const queues: PositionedEvent[][] = [[], [], []];
           const changes: string[] = [];
           rings.forEach(({ taken, after }, i) => {
             const ring = 4 * (i + 1);
@@ -172,7 +172,7 @@ describe("the order of a change of membership", () => {
 });
 
 describe("a lost executive", () => {
-  it("is told once, and its return when every connection is back; then the order holds again", async () => {
+  it("is reported once, and the reconnect once all connections are restored; then the order holds again", async () => {
     const { connections, settled } = merging();
     const [cpg, quorum, votes] = connections;
     cpg.arrive(event(0, 4, 1));
@@ -193,7 +193,7 @@ describe("a lost executive", () => {
     expect(await settled()).toEqual(["12.1", "12.2", "12.3", "12.4", "12.5"]);
   });
 
-  it("does not hold back what the others have said before they notice", async () => {
+  it("does not hold back earlier events of the connections that have not noticed yet", async () => {
     const { connections, settled } = merging();
     const [cpg, quorum, votes] = connections;
     quorum.arrive(event(1, 4, 2), event(1, 4, 4));
@@ -204,7 +204,7 @@ describe("a lost executive", () => {
 });
 
 describe("a connection that ends", () => {
-  it("is not waited for any more", async () => {
+  it("is no longer waited for", async () => {
     const { connections, settled, done } = merging();
     const [cpg, quorum, votes] = connections;
     quorum.arrive(event(1, 4, 2), event(1, 4, 4));
@@ -217,16 +217,16 @@ describe("a connection that ends", () => {
     await done;
   });
 
-  it("with an error ends the merge with it", async () => {
-    const failing: AsyncIterator<Placed> = { next: () => Promise.reject(new Error("broken")) };
+  it("with an error ends the merge with that error", async () => {
+    const failing: AsyncIterator<PositionedEvent> = { next: () => Promise.reject(new Error("broken")) };
     const merged = mergeInOrder([{ events: failing, steps: [STEP.members] }]);
     await expect(merged.next()).rejects.toThrow("broken");
   });
 
-  it("with an error lets the others tell what had come, without a wait for more", async () => {
+  it("with an error still yields the events that the others have received", async () => {
     const quorum = new Arrivals();
     const votes = new Arrivals();
-    const failing: AsyncIterator<Placed> = { next: () => Promise.reject(new Error("broken")) };
+    const failing: AsyncIterator<PositionedEvent> = { next: () => Promise.reject(new Error("broken")) };
     const merged = mergeInOrder([
       { events: failing, steps: [STEP.configuration] },
       { events: quorum, steps: STEPS[1]! },

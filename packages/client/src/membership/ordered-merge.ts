@@ -1,23 +1,28 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { comparePlaces, type MembershipEvent, type Place, type Placed } from "./event-order.ts";
+import {
+  comparePositions,
+  type MembershipEvent,
+  type Position,
+  type PositionedEvent,
+} from "./event-order.ts";
 
 /** Events of one connection, in its own order. */
 export interface MergeInput {
-  readonly events: AsyncIterator<Placed>;
+  readonly events: AsyncIterator<PositionedEvent>;
   /** The steps that this connection reports in every change, in ascending order. */
   readonly steps: readonly number[];
 }
 
-/** `away` means that the connection is lost. `back` means that it is restored while others are still lost. */
-type State = "there" | "away" | "back" | "over";
+/** `reconnected` means that the connection is restored while others are still disconnected. */
+type State = "connected" | "disconnected" | "reconnected" | "ended";
 
 class Input {
   readonly #input: MergeInput;
-  state: State = "there";
+  state: State = "connected";
   /** The event that has been read from the connection but not yet passed on. */
-  head: Placed | null = null;
-  /** The place of the last event that was passed on. */
-  #last: Place | null = null;
+  head: PositionedEvent | null = null;
+  /** The position of the last event that was passed on. */
+  #last: Position | null = null;
   #pending: Promise<void> | null = null;
   error: unknown = null;
 
@@ -27,36 +32,37 @@ class Input {
 
   /** Resolves when the next event arrives or the input ends. Returns null if there is nothing to wait for. */
   pull(): Promise<void> | null {
-    if (this.head !== null || this.state === "over") return null;
+    if (this.head !== null || this.state === "ended") return null;
     this.#pending ??= this.#next();
     return this.#pending;
   }
 
-  give(): MembershipEvent {
-    const { place, event } = this.head!;
-    this.#last = place;
+  take(): MembershipEvent {
+    const { position, event } = this.head!;
+    this.#last = position;
     this.head = null;
     return event;
   }
 
-  /** Whether this input can no longer produce an event that belongs before `place`. */
-  hasPassed(place: Place): boolean {
-    if (this.state === "away" || this.state === "over") return true;
-    if (this.head !== null) return this.head.place === null || comparePlaces(this.head.place, place) >= 0;
+  /** Whether this input can no longer produce an event that belongs before `position`. */
+  hasPassed(position: Position): boolean {
+    if (this.state === "disconnected" || this.state === "ended") return true;
+    if (this.head !== null)
+      return this.head.position === null || comparePositions(this.head.position, position) >= 0;
     if (this.#last === null) return false;
-    if (this.#last.ring !== place.ring) return this.#last.ring > place.ring;
+    if (this.#last.ring !== position.ring) return this.#last.ring > position.ring;
     const { steps } = this.#input;
-    const needed = steps.filter((step) => step < place.step).at(-1) ?? steps[0]!;
+    const needed = steps.filter((step) => step < position.step).at(-1) ?? steps[0]!;
     return this.#last.step >= needed;
   }
 
   async #next(): Promise<void> {
     try {
       const { value, done } = await this.#input.events.next();
-      if (done === true) this.state = "over";
+      if (done === true) this.state = "ended";
       else this.head = value;
     } catch (error) {
-      this.state = "over";
+      this.state = "ended";
       this.error = error;
     } finally {
       this.#pending = null;
@@ -92,49 +98,50 @@ class Merge {
   /** The next event, or null when it has not come yet. */
   next(): MembershipEvent | null {
     for (const input of this.#inputs) {
-      const event = input.head?.place === null ? this.#connectionChanged(input) : null;
+      const event = input.head?.position === null ? this.#connectionChanged(input) : null;
       if (event !== null) return event;
     }
-    const away = this.#inputs.some(({ state }) => state === "away");
+    const anyDisconnected = this.#inputs.some(({ state }) => state === "disconnected");
     let first: Input | null = null;
     for (const input of this.#inputs) {
-      const place = input.head?.place;
-      if (place === undefined || place === null || (away && input.state === "back")) continue;
-      if (first === null || comparePlaces(place, first.head!.place!) < 0) first = input;
+      const position = input.head?.position;
+      if (position === undefined || position === null || (anyDisconnected && input.state === "reconnected"))
+        continue;
+      if (first === null || comparePositions(position, first.head!.position!) < 0) first = input;
     }
     if (first === null) return null;
-    const place = first.head!.place!;
-    const certain = this.#inputs.every((input) => input === first || input.hasPassed(place));
-    return certain ? first.give() : null;
+    const position = first.head!.position!;
+    const certain = this.#inputs.every((input) => input === first || input.hasPassed(position));
+    return certain ? first.take() : null;
   }
 
   /** Waits for the next event. False when all inputs have ended. @throws the error of an input */
   async arrival(): Promise<boolean> {
-    const awaited = this.#inputs.flatMap((input) => input.pull() ?? []);
+    const pending = this.#inputs.flatMap((input) => input.pull() ?? []);
     const failed = this.#inputs.find(({ error }) => error !== null);
-    if (awaited.length === 0) {
+    if (pending.length === 0) {
       if (failed !== undefined) throw failed.error;
       return false;
     }
     // After a failure, the other inputs get one turn of the event loop to deliver their earlier events.
     const isQuiet = failed === undefined ? [] : [nextTurn(true)];
-    if ((await Promise.race([...awaited, ...isQuiet])) === true)
-      for (const input of this.#inputs) if (input.head === null) input.state = "over";
+    if ((await Promise.race([...pending, ...isQuiet])) === true)
+      for (const input of this.#inputs) if (input.head === null) input.state = "ended";
     return true;
   }
 
   /** Reports only the first connection that is lost and the last one that is restored. */
   #connectionChanged(input: Input): MembershipEvent | null {
-    const event = input.give();
+    const event = input.take();
     if (event.type === "disconnected") {
-      input.state = "away";
+      input.state = "disconnected";
       if (this.#lost) return null;
       this.#lost = true;
       return event;
     }
-    input.state = "back";
-    if (this.#inputs.some(({ state }) => state === "away")) return null;
-    for (const other of this.#inputs) if (other.state === "back") other.state = "there";
+    input.state = "reconnected";
+    if (this.#inputs.some(({ state }) => state === "disconnected")) return null;
+    for (const other of this.#inputs) if (other.state === "reconnected") other.state = "connected";
     this.#lost = false;
     return event;
   }

@@ -69,7 +69,7 @@ function clientStatistics(
     ["queued", count("u32", () => counters.eventsWaiting)],
     ["invalid_request", count("u64", () => counters.invalidRequests)],
     ["overload", count("u64", () => counters.deferred)],
-    ["sent", count("u32", () => counters.eventsTaken)],
+    ["sent", count("u32", () => counters.eventsDelivered)],
     ["procname", { type: "str", read: () => name }],
     ["requests", count("u64", () => counters.requests)],
     ["responses", count("u64", () => counters.responses)],

@@ -76,7 +76,7 @@ describe("the map of statistics", () => {
     clients.opened(2, one);
     clients.opened(2, connection(2, null));
     const counted = { requests: 5, eventsWaiting: 3, flowControl: 2, flowControlCount: 4 };
-    const others = { invalidRequests: 6, deferred: 7, eventsTaken: 8, responses: 9, events: 10 };
+    const others = { invalidRequests: 6, deferred: 7, eventsDelivered: 8, responses: 9, events: 10 };
     Object.assign(one.counters, counted, others);
     const value = (name: string) => {
       const found = statistics.get(`stats.ipcs.service2.7.0x1.${name}`)!;

@@ -56,7 +56,7 @@ const SYSTEM = section("system", [
     "qb_ipc_type",
     "str",
     "native",
-    "carrier between clients and daemon",
+    "transport between clients and daemon",
     { words: ["native", "shm", "socket"] },
   ],
   ["sched_rr", "str", "yes", "real-time scheduling", { words: YES_NO }],

@@ -26,7 +26,7 @@ const MAX_ASSEMBLIES = 65_536;
  * A buffer grows to this multiple of the bytes received. So a message of up to four full fragments is never
  * reallocated, and reallocating a longer one copies at most four thirds of its length.
  */
-const ROOM_FACTOR = 4;
+const GROWTH_FACTOR = 4;
 
 /**
  * Reassembles fragmented messages, one at a time per sender. An inconsistent fragment is counted as malformed and
@@ -34,7 +34,7 @@ const ROOM_FACTOR = 4;
  * gigabytes and C executives do not check the length.
  */
 export class Assemblies {
-  readonly #underway = new Map<string, Assembly>();
+  readonly #inFlight = new Map<string, Assembly>();
   #bytes = 0;
   malformed = 0;
 
@@ -51,11 +51,11 @@ export class Assemblies {
     if (type === PARTIAL_TYPE.first) {
       this.#drop(sender);
       if (messageLength === 0) return null;
-      if (this.#underway.size >= MAX_ASSEMBLIES) return "tooBig";
-      this.#underway.set(sender, { messageLength, message: new Uint8Array(0), length: 0 });
+      if (this.#inFlight.size >= MAX_ASSEMBLIES) return "tooBig";
+      this.#inFlight.set(sender, { messageLength, message: new Uint8Array(0), length: 0 });
     }
     // There is no assembly if we joined, or the sender left, in the middle of the message.
-    const assembly = this.#underway.get(sender);
+    const assembly = this.#inFlight.get(sender);
     if (assembly === undefined) return null;
     const end = assembly.length + fragmentLength;
     const last = type === PARTIAL_TYPE.last;
@@ -67,7 +67,7 @@ export class Assemblies {
     }
     if (this.#bytes + fragmentLength > this.maxBytes) return "tooBig";
     this.#bytes += fragmentLength;
-    makeRoom(assembly, end);
+    grow(assembly, end);
     assembly.message.set(event.subarray(dataAt, dataAt + fragmentLength), assembly.length);
     assembly.length = end;
     if (!last) return null;
@@ -81,8 +81,8 @@ export class Assemblies {
   }
 
   #drop(sender: string): void {
-    this.#bytes -= this.#underway.get(sender)?.length ?? 0;
-    this.#underway.delete(sender);
+    this.#bytes -= this.#inFlight.get(sender)?.length ?? 0;
+    this.#inFlight.delete(sender);
   }
 }
 
@@ -90,9 +90,9 @@ function keyOf({ nodeId, pid }: CpgMember): string {
   return `${nodeId}:${pid}`;
 }
 
-function makeRoom(assembly: Assembly, length: number): void {
+function grow(assembly: Assembly, length: number): void {
   if (length <= assembly.message.length) return;
-  const message = new Uint8Array(Math.min(assembly.messageLength, length * ROOM_FACTOR));
+  const message = new Uint8Array(Math.min(assembly.messageLength, length * GROWTH_FACTOR));
   message.set(assembly.message.subarray(0, assembly.length));
   assembly.message = message;
 }

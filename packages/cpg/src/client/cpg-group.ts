@@ -25,8 +25,8 @@ import { requestJoin } from "./join-request.ts";
 import { type GroupName, groupNameBytes, readLocalNodeId } from "./queries.ts";
 import { Sender } from "./sender.ts";
 
-/** `joining` until this process's first join is delivered, then `in`; `away` while disconnected; `over` at the end. */
-type State = "joining" | "in" | "away" | "over";
+/** `joining` lasts until this process's first join is delivered. */
+type State = "joining" | "joined" | "disconnected" | "closed";
 
 /**
  * Membership in a closed process group. Iterating it yields the group's events, starting with this process's own join.
@@ -50,7 +50,7 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
   #reader: EventReader | null = null;
   #sender: Sender | null = null;
   /** Malformed events of former connections. */
-  #formerlyMalformed = 0;
+  #earlierMalformed = 0;
   /** Multicasts fail with this while there is no sender. */
   #refusal = new CsError("CS_ERR_BAD_HANDLE", "cpg multicast");
   #failure: CsError | null = null;
@@ -75,8 +75,8 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
    * Joins a group on a dedicated connection, which closes with the group. Resolves when this process's join has been
    * delivered, which is the group's first event.
    *
-   * @throws CsError CS_ERR_EXIST when the pid is already in the group, CS_ERR_NAME_TOO_LONG, or any error of the connector;
-   *   the signal's reason when it aborts
+   * @throws CsError CS_ERR_EXIST when the pid is already in the group, CS_ERR_NAME_TOO_LONG, or any error of the
+   *   connector; the signal's reason when it aborts
    */
   static async join(connector: ServiceConnector, name: GroupName, options: JoinOptions): Promise<CpgGroup> {
     const group = new CpgGroup(groupNameBytes(name, "cpg join"), options);
@@ -164,7 +164,7 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
 
   /** How many events were dropped because they could not be read. */
   get malformedEvents(): number {
-    return this.#formerlyMalformed + (this.#reader?.malformed ?? 0);
+    return this.#earlierMalformed + (this.#reader?.malformed ?? 0);
   }
 
   /**
@@ -201,7 +201,9 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
 
   get #queue(): EventStream<CpgEvent> {
     if (this.#options.receiver !== undefined)
-      throw new CsError("CS_ERR_INVALID_PARAM", "iteration of a group whose events go to a receiver");
+      throw new CsError("CS_ERR_INVALID_PARAM", "cpg events", {
+        advice: "The group was joined with a receiver, which gets all its events.",
+      });
     return this.#stream;
   }
 
@@ -213,7 +215,7 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
       maxAssemblyBytes: this.#options.maxAssemblyBytes ?? 4 * MAX_MESSAGE_BYTES,
       initialConfiguration: this.#options.initialConfiguration ?? true,
     });
-    this.#formerlyMalformed = this.malformedEvents;
+    this.#earlierMalformed = this.malformedEvents;
     this.#reader = reader;
     const joined = new Promise<void>((resolve, reject) => {
       this.#onJoined = resolve;
@@ -225,7 +227,7 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
       await requestJoin(connection, this.name, this.#options, signal);
       await abortable(joined, signal);
     } catch (error) {
-      if (this.#state === "in")
+      if (this.#state === "joined")
         this.#disconnected(new CsError("CS_ERR_LIBRARY", "cpg join", { cause: error }));
       throw error;
     }
@@ -254,7 +256,7 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
   }
 
   #take(reader: EventReader, event: ByteSpan): void {
-    if (this.#state === "over" || this.#failure !== null) return;
+    if (this.#state === "closed" || this.#failure !== null) return;
     try {
       reader.take(event);
     } catch (error) {
@@ -265,11 +267,11 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
   }
 
   #ownJoin(connection: ClientConnection): void {
-    if (this.#state === "away") {
+    if (this.#state === "disconnected") {
       this.#options.receiver?.reconnected?.();
       this.#stream.push({ type: "reconnected" });
     }
-    this.#state = "in";
+    this.#state = "joined";
     this.#stream.flow = connection;
     this.#sender = new Sender(connection, { maxPendingBytes: this.#options.maxPendingBytes ?? 1024 * 1024 });
     this.#onJoined();
@@ -280,11 +282,11 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
       void this.#session?.close();
       return;
     }
-    this.#state = "away";
+    this.#state = "disconnected";
     this.#sender?.close(error);
     this.#sender = null;
     this.#connection = null;
-    this.#refusal = new CsError("CS_ERR_TRY_AGAIN", "cpg multicast while the executive is away", {
+    this.#refusal = new CsError("CS_ERR_TRY_AGAIN", "cpg multicast while disconnected", {
       cause: error,
     });
     this.#stream.flow = null;
@@ -294,7 +296,7 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
 
   /** Ends the event stream and refuses further multicasts. */
   #finish(error: CsError): void {
-    this.#state = "over";
+    this.#state = "closed";
     this.#refuse(error);
     this.#stream.end(null);
   }
@@ -313,13 +315,13 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
   }
 
   #connectionEnded(error: Error | null): void {
-    const failure = this.#state === "over" ? null : (this.#failure ?? error);
+    const failure = this.#state === "closed" ? null : (this.#failure ?? error);
     this.#refuse(
       failure instanceof CsError
         ? failure
         : new CsError("CS_ERR_LIBRARY", "cpg multicast", failure === null ? {} : { cause: failure }),
     );
-    this.#state = "over";
+    this.#state = "closed";
     this.#stream.end(failure);
     this.#resolveClosed(failure);
   }

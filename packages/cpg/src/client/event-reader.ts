@@ -34,9 +34,9 @@ export class EventReader {
   readonly #observer: GroupObserver;
   readonly #assemblies: Assemblies;
   readonly #wantsInitialConfiguration: boolean;
-  readonly #lent = new ByteSpan(new Uint8Array(0));
+  readonly #borrowed = new ByteSpan(new Uint8Array(0));
   /** Whether this process's join has been delivered. */
-  #isIn = false;
+  #hasJoined = false;
   /** The latest configuration received before the join. It is kept because the executive may not send it again. */
   #earlyConfiguration: CpgConfiguration | null = null;
   #malformed = 0;
@@ -72,8 +72,8 @@ export class EventReader {
       this.#malformed++;
       return;
     }
-    this.#lent.pointAt(event.bytes, event.view, event.offset + DELIVER_DATA, length);
-    this.#observer.message(event.u32(168), event.u32(176), this.#lent, null);
+    this.#borrowed.pointAt(event.bytes, event.view, event.offset + DELIVER_DATA, length);
+    this.#observer.message(event.u32(168), event.u32(176), this.#borrowed, null);
   }
 
   #takeFragment(event: ByteSpan): void {
@@ -100,7 +100,7 @@ export class EventReader {
     if (entered) this.#observer.ownJoin();
     this.#observer.membership(membership);
     if (entered) {
-      this.#isIn = true;
+      this.#hasJoined = true;
       if (this.#earlyConfiguration !== null) this.#observer.configuration(this.#earlyConfiguration);
     }
     if (membership.left.some((member) => this.#isMe(member))) this.#observer.ownLeave();
@@ -111,7 +111,7 @@ export class EventReader {
     const { ringId, members } = decodeTotemConfchg(event.subarray());
     const configuration: CpgConfiguration = { type: "configuration", ringId, members };
     const early = this.#earlyConfiguration;
-    if (!this.#isIn) {
+    if (!this.#hasJoined) {
       if (this.#wantsInitialConfiguration) this.#earlyConfiguration = configuration;
       return;
     }

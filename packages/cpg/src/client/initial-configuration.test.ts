@@ -42,14 +42,14 @@ function group(initialConfiguration = true) {
 }
 
 describe("the initial configuration", () => {
-  it("follows the own join when the executive sends it then", () => {
+  it("follows the process's own join when the executive sends it afterwards", () => {
     const { events, ring, join } = group();
     join();
     ring(5);
     expect(events).toEqual(["join", "ring 5"]);
   });
 
-  it("follows the own join when the ring changed while the join was under way", () => {
+  it("follows the process's own join when the ring changed during the join", () => {
     const { events, ring, join } = group();
     ring(5);
     ring(9);
@@ -59,7 +59,7 @@ describe("the initial configuration", () => {
     expect(events).toEqual(["join", "ring 9", "ring 13"]);
   });
 
-  it("comes once when the executive sends it before and after the join", () => {
+  it("is delivered once when the executive sends it before and after the join", () => {
     const { events, ring, join } = group();
     ring(5);
     join();
@@ -68,7 +68,7 @@ describe("the initial configuration", () => {
     expect(events).toEqual(["join", "ring 5", "ring 9"]);
   });
 
-  it("is left out when it is not wanted", () => {
+  it("is omitted when it is not requested", () => {
     const { events, ring, join } = group(false);
     ring(5);
     join();

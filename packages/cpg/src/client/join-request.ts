@@ -7,8 +7,8 @@ import { joinRequest } from "../protocol/requests.ts";
 const JOIN_ATTEMPTS = 500;
 const JOIN_RETRY_MS = 10;
 
-/** The process that asks to join. */
-export interface Joiner {
+/** What a join request carries. */
+export interface JoinParameters {
   readonly pid: number;
   readonly initialConfiguration?: boolean;
 }
@@ -17,18 +17,18 @@ export interface Joiner {
 export async function requestJoin(
   connection: ClientConnection,
   name: Uint8Array,
-  joiner: Joiner,
+  parameters: JoinParameters,
   signal: AbortSignal,
 ): Promise<void> {
-  const flags = joiner.initialConfiguration === false ? 0 : DELIVER_INITIAL_TOTEM_CONF;
-  const request = encodeRequest(REQUEST_ID.join, joinRequest, { name, pid: joiner.pid, flags });
+  const flags = parameters.initialConfiguration === false ? 0 : DELIVER_INITIAL_TOTEM_CONF;
+  const request = encodeRequest(REQUEST_ID.join, joinRequest, { name, pid: parameters.pid, flags });
   for (let attempt = 1; ; attempt++) {
     try {
       await ask(connection, request, "cpg join", signal);
       return;
     } catch (error) {
       if (error instanceof CsError && error.code === "CS_ERR_EXIST") {
-        const advice = `A process with pid ${joiner.pid} on this node is a member already. Processes in different containers can have the same pid; give each its own with the option pid.`;
+        const advice = `A process with pid ${parameters.pid} on this node is already a member. Processes in different containers can have the same pid; give each a distinct one with the pid option.`;
         throw new CsError("CS_ERR_EXIST", "cpg join", { advice });
       }
       const leaving =

@@ -71,7 +71,7 @@ export class Sender {
       requireBytes(bytes);
       if (bytes.length <= MAX_ATOMIC_MESSAGE_BYTES && this.trySend(bytes)) return DONE;
       requirePossibleLength(bytes);
-      return this.#inTurn(signal, () => this.#sendOne(bytes, signal));
+      return this.#enqueue(signal, () => this.#sendOne(bytes, signal));
     } catch (error) {
       return Promise.reject(error);
     }
@@ -82,7 +82,7 @@ export class Sender {
       requireBytes(bytes);
       requirePossibleLength(bytes);
     }
-    await this.#inTurn(signal, async () => {
+    await this.#enqueue(signal, async () => {
       for (const bytes of list) {
         if (bytes.length > MAX_ATOMIC_MESSAGE_BYTES || this.#congested) await this.#sendOne(bytes, signal);
         else this.#write(bytes);
@@ -94,7 +94,7 @@ export class Sender {
     return this.connection.pendingBytes >= this.options.maxPendingBytes;
   }
 
-  async #inTurn(signal: AbortSignal | undefined, work: () => Promise<void>): Promise<void> {
+  async #enqueue(signal: AbortSignal | undefined, work: () => Promise<void>): Promise<void> {
     if (this.#stopped !== null) throw this.#stopped;
     if (this.#waiting >= MAX_WAITING) throw new CsError("CS_ERR_TRY_AGAIN", "cpg multicast");
     this.#waiting++;
@@ -182,7 +182,10 @@ export class Sender {
 
 /** Rejects strings and other arrays, whose elements would be silently coerced to bytes. */
 function requireBytes(bytes: Uint8Array): void {
-  if (!(bytes instanceof Uint8Array)) throw new TypeError("multicast: a message is a Uint8Array");
+  if (!(bytes instanceof Uint8Array))
+    throw new TypeError(
+      `the message must be a Uint8Array, but is ${Object.prototype.toString.call(bytes).slice(8, -1)}`,
+    );
 }
 
 function requirePossibleLength({ length }: Uint8Array): void {

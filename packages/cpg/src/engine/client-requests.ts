@@ -244,7 +244,7 @@ export class ClientRequests {
 
   /** Stops the connection's events. Its leave is sent when it closes. */
   #finalize(connection: GroupConnection): RequestOutcome {
-    this.membership.silence(connection);
+    this.membership.finalize(connection);
     return respondError(connection, RESPONSE_ID.finalize, null);
   }
 }

@@ -117,8 +117,8 @@ class CpgEngine implements CpgServiceEngine {
     const connection = this.#membership?.connections.get(server.id);
     if (this.#membership === null || connection === undefined) return;
     const { group, pid, state } = connection;
-    const namedEnough = this.behaviour.leaveOnlyJoinedGroup || (group?.name.length ?? 0) > 0;
-    if (group !== null && state !== "leaveStarted" && namedEnough) this.#departures?.add(pid, group);
+    const canLeave = this.behaviour.leaveOnlyJoinedGroup || (group?.name.length ?? 0) > 0;
+    if (group !== null && state !== "leaveStarted" && canLeave) this.#departures?.add(pid, group);
     this.#membership.forget(connection);
   }
 
@@ -143,7 +143,7 @@ function procLeaveDelivered(
   if (change === null) return;
   // Check the reason, because it is passed to clients. A join's reason is never read (spec services-cpg-sam 4.1).
   if (change.reason !== REASON.leave && change.reason !== REASON.procDown) {
-    const text = `leave for the reason ${change.reason} from node ${nodeId} is malformed`;
+    const text = `leave with reason ${change.reason} from node ${nodeId} is malformed`;
     membership.host.logRarely("warning", `change ${nodeId}`, text);
     return;
   }

@@ -16,17 +16,17 @@ interface Departure {
  */
 export class Departures {
   readonly #unsent: Departure[] = [];
-  readonly #underway: Departure[] = [];
+  readonly #inFlight: Departure[] = [];
   #retrying = false;
 
   constructor(readonly membership: Membership) {}
 
   get length(): number {
-    return this.#unsent.length + this.#underway.length;
+    return this.#unsent.length + this.#inFlight.length;
   }
 
   add(pid: number, group: Group): void {
-    group.holders++;
+    group.references++;
     this.#unsent.push({ pid, group });
     this.sendWaiting();
   }
@@ -34,16 +34,16 @@ export class Departures {
   /** True between the end of a process and the delivery of its leave. */
   has(pid: number, group: Group): boolean {
     const same = (d: Departure) => d.pid === pid && d.group === group;
-    return this.#unsent.some(same) || this.#underway.some(same);
+    return this.#unsent.some(same) || this.#inFlight.some(same);
   }
 
   /** Records that a PROCLEAVE from this node was delivered. */
   delivered(pid: number, name: Uint8Array): void {
     const group = this.membership.groups.findName(name);
-    const index = this.#underway.findIndex((d) => d.pid === pid && d.group === group);
+    const index = this.#inFlight.findIndex((d) => d.pid === pid && d.group === group);
     if (index < 0) return;
-    const [{ group: left }] = this.#underway.splice(index, 1) as [Departure];
-    left.holders--;
+    const [{ group: left }] = this.#inFlight.splice(index, 1) as [Departure];
+    left.references--;
     this.membership.groups.release(left);
   }
 
@@ -63,7 +63,7 @@ export class Departures {
       const message = procChange.encode({ name: group.name, pid, reason: REASON.procDown });
       if (!host.multicast(RING_FN.procLeave, new ByteSpan(message))) return false;
       this.#unsent.shift();
-      this.#underway.push(departure);
+      this.#inFlight.push(departure);
     }
     return true;
   }

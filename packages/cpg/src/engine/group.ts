@@ -63,7 +63,7 @@ export class Group {
   /** Local connections that get the group's events. */
   receivers: GroupConnection[] = [];
   /** The number of connections and pending leaves that refer to the group and keep it from being released. */
-  holders = 0;
+  references = 0;
 
   constructor(
     name: Uint8Array,
@@ -75,7 +75,7 @@ export class Group {
   }
 
   get unused(): boolean {
-    return this.processes.length === 0 && this.receivers.length === 0 && this.holders === 0;
+    return this.processes.length === 0 && this.receivers.length === 0 && this.references === 0;
   }
 }
 

@@ -14,7 +14,7 @@ function listed(lists: Joinlists): string[] {
   return entries;
 }
 
-it("passes over whoever has left since, by node, process and group", () => {
+it("skips processes that have left, matched by node, pid and group", () => {
   const lists = new Joinlists();
   const entries = ["a", "b", "ab"].map((group, i) => ({ pid: 7 + (i % 2), name: name(group) }));
   for (const nodeId of [1, 2, 3]) lists.add(nodeId, new ByteSpan(encodeJoinlist(entries)));
@@ -24,7 +24,7 @@ it("passes over whoever has left since, by node, process and group", () => {
   expect(listed(lists)).toEqual(["3/8 b", "3/7 a", "2/7 ab", "2/8 b"]);
 });
 
-it("keeps of a message no more than its entries", () => {
+it("stores only the entries of a message", () => {
   const lists = new Joinlists();
   const long = new Uint8Array(1024 * 1024);
   long.set(encodeJoinlist([{ pid: 7, name: name("a") }]));
@@ -36,7 +36,7 @@ it("keeps of a message no more than its entries", () => {
   expect(kept).toEqual([joinlistEntryAt(1)]);
 });
 
-it("passes over thousands that have left, among more departures than it keeps", () => {
+it("skips thousands of departed processes when departures exceed the limit", () => {
   const lists = new Joinlists();
   const entries = Array.from({ length: 5000 }, (_, pid) => ({ pid, name: name("a") }));
   lists.add(2, new ByteSpan(encodeJoinlist(entries)));

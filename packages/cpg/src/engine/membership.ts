@@ -20,7 +20,7 @@ const MAX_EVENT_ENTRIES = 14_000;
 /** The size of the arrays into which libcpg copies the lists. */
 const MAX_LIBCPG_ENTRIES = 128;
 
-/** Knows the members of each group, and tells local connections about them. */
+/** Knows the members of each group, and notifies local connections of changes. */
 export class Membership {
   readonly groups = new GroupTable();
   readonly processes = new ProcessList();
@@ -40,26 +40,26 @@ export class Membership {
 
   /** Assigns a group to the connection, which receives events once its join is delivered. */
   enter(connection: GroupConnection, group: Group, pid: number, wantsTotemConfiguration: boolean): void {
-    this.letGo(connection);
-    group.holders++;
+    this.detach(connection);
+    group.references++;
     connection.enter(group, pid, this.host.nodeId);
     if (wantsTotemConfiguration) this.#awaitingConfiguration.add(connection);
     else this.#awaitingConfiguration.delete(connection);
   }
 
   /** Detaches the connection from its group. */
-  letGo(connection: GroupConnection): void {
+  detach(connection: GroupConnection): void {
     const group = connection.group;
     connection.state = "unjoined";
     connection.group = null;
     if (group === null) return;
     group.receivers = group.receivers.filter((other) => other !== connection);
-    group.holders--;
+    group.references--;
     this.groups.release(group);
   }
 
   /** Stops the connection's events. Its process stays in the group until the connection closes. */
-  silence(connection: GroupConnection): void {
+  finalize(connection: GroupConnection): void {
     this.#finalized.add(connection);
     this.#awaitingConfiguration.delete(connection);
     const group = connection.group;
@@ -70,10 +70,10 @@ export class Membership {
     this.#finalized.delete(connection);
     this.#awaitingConfiguration.delete(connection);
     this.connections.delete(connection.server.id);
-    this.letGo(connection);
+    this.detach(connection);
   }
 
-  isSilenced(connection: GroupConnection): boolean {
+  isFinalized(connection: GroupConnection): boolean {
     return this.#finalized.has(connection);
   }
 
@@ -119,7 +119,7 @@ export class Membership {
     this.#completeJoins(group, joined);
     const change = { name: group.name, members: group.processes, left, joined };
     const shared = group.receivers.length > 1 ? encodeConfchg(change) : null;
-    for (const connection of group.receivers) this.#tell(connection, change, shared);
+    for (const connection of group.receivers) this.#notify(connection, change, shared);
     this.#completeLeaves(group, left);
     if (this.#awaitingConfiguration.size > 0) this.#sendConfiguration(this.#awaitingConfiguration);
     this.groups.release(group);
@@ -131,7 +131,7 @@ export class Membership {
    * @param shared the encoded change if several connections receive it. With a single connection, which is usual when
    *   the ring changes, it is null and the event is encoded in place.
    */
-  #tell(connection: GroupConnection, change: MembershipChange, shared: Uint8Array | null): void {
+  #notify(connection: GroupConnection, change: MembershipChange, shared: Uint8Array | null): void {
     const { server } = connection;
     const maxEntries = server.clientLibrary === "libqb" ? MAX_LIBCPG_ENTRIES : MAX_EVENT_ENTRIES;
     const { name, members } = change;
@@ -139,7 +139,7 @@ export class Membership {
       this.host.logRarely(
         "warning",
         "members",
-        `group ${groupText(name)} has ${members.length} members, events name the first ${maxEntries}`,
+        `group ${groupText(name)} has ${members.length} members; membership events list only the first ${maxEntries}`,
       );
     for (const part of partsOf(change, maxEntries)) {
       const event = server.event(confchgLength(part));
@@ -165,7 +165,7 @@ export class Membership {
     for (const { nodeId, pid } of left) {
       if (nodeId !== this.host.nodeId) continue;
       const connection = this.localConnection(pid, group);
-      if (connection?.state === "leaveStarted") this.letGo(connection);
+      if (connection?.state === "leaveStarted") this.detach(connection);
     }
   }
 

@@ -39,7 +39,11 @@ export class Multicast {
       return "done";
     }
     if (!connection.sends) {
-      host.logRarely("warning", "mcast state", `mcast from pid ${connection.pid}, which is in no group`);
+      host.logRarely(
+        "warning",
+        "mcast state",
+        `mcast from pid ${connection.pid} was dropped: it is not in a group`,
+      );
       return "done";
     }
     if (length > MAX_ATOMIC_MESSAGE_BYTES || DATA + length > host.maxMessageBytes) {
@@ -107,7 +111,7 @@ export class Multicast {
       return;
     }
     if (!group.processesOfNode.has(nodeId)) {
-      this.#stranger(nodeId);
+      this.#unknownSender(nodeId);
       return;
     }
     const pid = message.u32(160);
@@ -141,7 +145,7 @@ export class Multicast {
       return;
     }
     if (!group.processesOfNode.has(nodeId)) {
-      this.#stranger(nodeId);
+      this.#unknownSender(nodeId);
       return;
     }
     for (const { server } of group.receivers) {
@@ -169,10 +173,10 @@ export class Multicast {
     this.membership.host.logRarely("warning", `message ${nodeId}`, text);
   }
 
-  #stranger(nodeId: number): void {
+  #unknownSender(nodeId: number): void {
     this.membership.host.logRarely(
       "warning",
-      `stranger ${nodeId}`,
+      `unknown sender ${nodeId}`,
       `Unknown node ${nodeId} -> we will not deliver message`,
     );
   }

@@ -20,7 +20,7 @@ export class RingState implements SyncCallbacks {
   #leftNodes: readonly number[] = [];
   readonly #joinlists = new Joinlists();
   /** Numbers the activations. */
-  #round = 0;
+  #syncNumber = 0;
   /** Messages of this node's state that are not multicast yet; null before they are made. */
   #unsent: OutgoingMessage[] | null = null;
 
@@ -61,7 +61,7 @@ export class RingState implements SyncCallbacks {
   activate(): void {
     const { membership } = this;
     const left = this.#leftNodes;
-    this.#round++;
+    this.#syncNumber++;
     membership.viewMembers = this.#members;
     membership.removeTogether(
       membership.processes.all.filter((process) => left.includes(process.nodeId)),
@@ -70,7 +70,7 @@ export class RingState implements SyncCallbacks {
     this.#takeJoinlists();
     const own = membership.host.nodeId;
     for (const zombie of membership.processes.all.filter(
-      (process) => process.nodeId !== own && process.listedIn !== this.#round,
+      (process) => process.nodeId !== own && process.listedIn !== this.#syncNumber,
     ))
       membership.removeTogether([zombie], REASON.procDown);
     this.#joinlists.clear();
@@ -88,7 +88,7 @@ export class RingState implements SyncCallbacks {
         process = processes.add(nodeId, pid, group);
         joined.push(process);
       }
-      process.listedIn = this.#round;
+      process.listedIn = this.#syncNumber;
     });
     this.membership.announceTogether(joined, REASON.nodeUp);
   }

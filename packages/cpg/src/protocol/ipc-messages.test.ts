@@ -217,8 +217,8 @@ describe("IPC messages recorded between libcpg and the C daemon", () => {
   });
 });
 
-describe("IPC messages from anywhere", () => {
-  it("refuse counts that the bytes do not hold", () => {
+describe("arbitrary IPC messages", () => {
+  it("are rejected when a count exceeds the message length", () => {
     const event = new Uint8Array(184);
     new DataView(event.buffer).setUint32(176, 1, true);
     expect(() => decodeConfchg(event)).toThrow(/1 entries in 184 bytes/);

@@ -77,7 +77,7 @@ function headed(fn: number, message: Uint8Array): Uint8Array {
 
 describe("ring messages recorded from C nodes", () => {
   const kinds = new Set(recorded.map((m) => m.expected.msg));
-  it("are of every kind that C sends unfragmented", () => {
+  it("cover every kind that C sends unfragmented", () => {
     expect([...kinds].sort()).toEqual(["downlist", "joinlist", "mcast", "procjoin", "procleave"]);
   });
 
@@ -100,7 +100,7 @@ describe("ring messages recorded from C nodes", () => {
         expect(encodeJoinlist(entries)).toEqual(bytes);
       });
     } else if (expected.msg === "downlist") {
-      it(`${label} decodes and encodes to the same bytes but for ids after the list`, () => {
+      it(`${label} decodes and encodes to the same bytes except for ids after the list`, () => {
         const list = decodeDownlist(new ByteSpan(bytes));
         expect(list).toEqual({ oldMembers: expected.old_members, left: expected.nodeids });
         const listed = 32 + 4 * list.left.length;
@@ -109,7 +109,7 @@ describe("ring messages recorded from C nodes", () => {
         expect(encoded.subarray(0, listed)).toEqual(bytes.subarray(0, listed));
       });
     } else {
-      it(`${label} decodes and encodes to the same bytes but for the opaque source`, () => {
+      it(`${label} decodes and encodes to the same bytes except for the opaque source`, () => {
         const fields = mcastHeader.decode(bytes);
         expect({ ...fields, name: text(fields.name) }).toEqual({
           name: expected.cpg_group,
@@ -148,7 +148,7 @@ describe("ring messages recorded from C nodes", () => {
   }
 });
 
-describe("ring messages from anywhere", () => {
+describe("arbitrary ring messages", () => {
   it("decode or throw a CodecError, whatever the bytes", () => {
     const seeds = recorded.map((m) => m.bytes);
     fc.assert(

@@ -22,8 +22,8 @@ export interface HandshakeResult {
   readonly maxMessageBytes: number;
   /** Holds any bytes that arrived after the handshake. */
   readonly reader: FrameReader;
-  /** The rings that carry all further messages. Present only when the server is a C daemon. */
-  readonly rings?: RingBufferPaths;
+  /** The ring buffers that carry all further messages. Present only when the server is a C daemon. */
+  readonly ringBuffers?: RingBufferPaths;
 }
 
 export interface ClientHandshakeOptions {
@@ -88,12 +88,12 @@ export class ClientHandshake implements ByteSink {
     if (this.#answerBytes === 0 || this.#answerLength < this.#answerBytes) return;
     const answer = decodeAnswer(this.#answer.subarray(0, this.#answerBytes));
     if (answer.error < 0) this.#refused(answer.error);
-    else if (answer.kind === "stream") this.#agreed(answer, rest);
+    else if (answer.kind === "stream") this.#accepted(answer, rest);
     else if (answer.connectionType === SHARED_MEMORY_CONNECTION_TYPE) {
       const { maxMessageBytes, paths } = answer;
-      this.#end({ maxMessageBytes, reader: new FrameReader(maxMessageBytes), rings: paths });
+      this.#end({ maxMessageBytes, reader: new FrameReader(maxMessageBytes), ringBuffers: paths });
     } else {
-      const cause = new Error("the daemon speaks over sockets of libqb (qb_ipc_type)");
+      const cause = new Error("the daemon uses qb_ipc_type: socket, which is not supported; set it to shm");
       this.#fail(new CsError("CS_ERR_NOT_SUPPORTED", this.#options.operation, { cause }));
     }
   }
@@ -109,12 +109,13 @@ export class ClientHandshake implements ByteSink {
       at += count;
       if (this.#answerLength < wanted || this.#answerBytes !== 0) break;
       this.#answerBytes = answerLength(this.#answer);
-      if (this.#answerBytes === 0) throw new ProtocolError("the server's answer is none of corosync's");
+      if (this.#answerBytes === 0)
+        throw new ProtocolError("invalid handshake response: the server is not a Corosync daemon");
     }
     return bytes.subarray(at);
   }
 
-  #agreed(answer: StreamAnswer, rest: Uint8Array): void {
+  #accepted(answer: StreamAnswer, rest: Uint8Array): void {
     this.#maxMessageBytes = answer.maxMessageBytes;
     this.#reader = new FrameReader(answer.maxMessageBytes);
     this.#reader.push(rest);
@@ -128,27 +129,30 @@ export class ClientHandshake implements ByteSink {
     if (type === FrameType.identityChallenge && this.#challenge === null && body.length === CHALLENGE_BYTES) {
       this.#challenge = body.copy();
       reader.advance();
-      this.#show(this.#challenge);
+      this.#prove(this.#challenge);
     } else if (type === FrameType.admission && this.#challenge !== null && body.length === 4) {
       const error = body.i32(0);
       reader.advance();
       if (error < 0) this.#refused(error);
       else this.#finish(reader);
-    } else throw new ProtocolError(`${frameTypeName(type)} frame of ${body.length} bytes in the handshake`);
+    } else
+      throw new ProtocolError(
+        `unexpected ${frameTypeName(type)} frame of ${body.length} bytes in the handshake`,
+      );
   }
 
-  #show(challenge: Uint8Array): void {
+  #prove(challenge: Uint8Array): void {
     const proof = this.#options.proof;
     if (proof === null)
-      throw new ProtocolError("the server asks for a proof of identity that was not offered");
-    const tell = (): void => {
+      throw new ProtocolError("the server requires a proof of identity, which this client cannot give");
+    const sendProof = (): void => {
       if (!this.#over) this.#channel.write(encodeFrame(FrameType.identityProof, new Uint8Array(0)));
     };
-    proof.show(challenge).then(tell, tell);
+    proof.create(challenge).then(sendProof, sendProof);
   }
 
   #refused(error: number): void {
-    const cause = new Error(`the server answered ${describeErrno(error)}`);
+    const cause = new Error(`the server refused the connection: ${describeErrno(error)}`);
     this.#fail(new CsError(csErrorOfErrno(-error), this.#options.operation, { cause }));
   }
 
@@ -165,7 +169,7 @@ export class ClientHandshake implements ByteSink {
   #end(outcome: HandshakeResult | Error): void {
     if (this.#over) return;
     this.#over = true;
-    if (this.#challenge !== null) this.#options.proof?.withdraw(this.#challenge).catch(() => undefined);
+    if (this.#challenge !== null) this.#options.proof?.remove(this.#challenge).catch(() => undefined);
     this.#options.done(outcome);
   }
 }

@@ -64,7 +64,7 @@ export class IpcClient implements ClientConnection, ByteSink {
   readonly #reader: FrameReader;
   readonly #output: OutputBuffer;
   readonly #held: HeldEvents;
-  readonly #answers = new ResponseQueue();
+  readonly #responses = new ResponseQueue();
   #drains: DrainWaiter[] = [];
   #state: State = "open";
   #paused = false;
@@ -80,7 +80,7 @@ export class IpcClient implements ClientConnection, ByteSink {
     this.#work();
   };
   #sending = false;
-  readonly #sendGathered = (): void => {
+  readonly #sendBuffered = (): void => {
     this.#sending = false;
     this.#work();
   };
@@ -125,12 +125,12 @@ export class IpcClient implements ClientConnection, ByteSink {
 
   request(bytes: Uint8Array): Promise<Uint8Array> {
     return new Promise((resolve, reject) => {
-      if (this.#answers.length >= this.#limits.outstandingRequests)
+      if (this.#responses.length >= this.#limits.outstandingRequests)
         throw new CsError("CS_ERR_TRY_AGAIN", "request");
       this.send(bytes.length).write(0, bytes);
-      this.#answers.push(resolve, reject);
+      this.#responses.push(resolve, reject);
       this.#channel.expectResponse?.();
-      this.#loop.answerExpected?.();
+      this.#loop.responseExpected?.();
     });
   }
 
@@ -150,7 +150,7 @@ export class IpcClient implements ClientConnection, ByteSink {
 
   resume(): void {
     this.#paused = false;
-    if (this.#state === "open") this.#forgetTimer();
+    if (this.#state === "open") this.#clearTimer();
     this.#wake();
   }
 
@@ -161,7 +161,7 @@ export class IpcClient implements ClientConnection, ByteSink {
   }
 
   async close(lastRequest?: Uint8Array): Promise<void> {
-    if (lastRequest !== undefined) await this.#askLast(lastRequest);
+    if (lastRequest !== undefined) await this.#sendLastRequest(lastRequest);
     if (this.#state === "open") {
       this.#state = "closing";
       this.#output.flushAll();
@@ -174,8 +174,8 @@ export class IpcClient implements ClientConnection, ByteSink {
   }
 
   /** Sends a last request and waits for the response. Aborts the connection if the server stalls for too long. */
-  async #askLast(request: Uint8Array): Promise<void> {
-    const answer = this.request(request);
+  async #sendLastRequest(request: Uint8Array): Promise<void> {
+    const response = this.request(request);
     let cancel: () => void;
     const watch = (before: number): void => {
       cancel = this.#loop.setTimer(this.#limits.stallTimeoutMs, () => {
@@ -184,12 +184,12 @@ export class IpcClient implements ClientConnection, ByteSink {
           return;
         }
         this.#state = "closing";
-        this.#rejectAll(new CsError("CS_ERR_LIBRARY", "the server does not answer"));
+        this.#rejectAll(new CsError("CS_ERR_LIBRARY", "the server did not respond in time"));
         this.#channel.destroy();
       });
     };
     watch(this.pendingBytes);
-    await answer.catch(() => undefined);
+    await response.catch(() => undefined);
     cancel!();
   }
 
@@ -197,7 +197,7 @@ export class IpcClient implements ClientConnection, ByteSink {
   #linger(): void {
     const before = this.pendingBytes;
     const { lingerMs, stallTimeoutMs } = this.#limits;
-    this.#forgetTimer();
+    this.#clearTimer();
     this.#cancelTimer = this.#loop.setTimer(before === 0 ? lingerMs : stallTimeoutMs, () => {
       if (this.pendingBytes < before) this.#linger();
       else this.#channel.destroy();
@@ -227,7 +227,7 @@ export class IpcClient implements ClientConnection, ByteSink {
   }
 
   gone(): void {
-    this.#forgetTimer();
+    this.#clearTimer();
     if (this.#state === "open") this.#break(new Error("the connection broke"));
     this.#state = "closed";
     this.#output.drop();
@@ -252,7 +252,7 @@ export class IpcClient implements ClientConnection, ByteSink {
     if (this.#loop.soon === undefined) this.#wake();
     else if (!this.#sending) {
       this.#sending = true;
-      this.#loop.soon(this.#sendGathered);
+      this.#loop.soon(this.#sendBuffered);
     }
   }
 
@@ -270,13 +270,13 @@ export class IpcClient implements ClientConnection, ByteSink {
     }
   }
 
-  get #holdsBack(): boolean {
+  get #isHoldingEvents(): boolean {
     return this.#paused && !this.#serverGone;
   }
 
   /** @returns whether there may be more */
   #takeFrame(): boolean {
-    if (!this.#holdsBack) {
+    if (!this.#isHoldingEvents) {
       const held = this.#held.take();
       if (held !== null) {
         this.onEvent?.(held);
@@ -284,7 +284,7 @@ export class IpcClient implements ClientConnection, ByteSink {
       }
     }
     // Keep reading during `drained`: the server may not read requests until this client has read its events.
-    const wanted = !this.#holdsBack || this.#answers.length > 0 || this.#drains.length > 0;
+    const wanted = !this.#isHoldingEvents || this.#responses.length > 0 || this.#drains.length > 0;
     if (wanted && this.#reader.peek()) {
       if (this.#take()) return true;
       this.#setChannelPaused(true);
@@ -299,33 +299,40 @@ export class IpcClient implements ClientConnection, ByteSink {
     const { type, body } = this.#reader;
     if (type === FrameType.event) {
       checkMessage("event", body, RESPONSE_HEADER_BYTES);
-      if (this.#holdsBack && !this.#held.keep(body)) {
-        this.#awaitProgram();
+      if (this.#isHoldingEvents && !this.#held.keep(body)) {
+        this.#startStallTimer();
         return false;
       }
       this.#reader.advance();
-      if (!this.#holdsBack) this.onEvent?.(body);
+      if (!this.#isHoldingEvents) this.onEvent?.(body);
     } else if (type === FrameType.response) {
       checkMessage("response", body, RESPONSE_HEADER_BYTES);
-      if (!this.#answers.answer(body.copy())) throw new ProtocolError("response without a request");
+      if (!this.#responses.resolveNext(body.copy())) throw new ProtocolError("response without a request");
       this.#reader.advance();
     } else if (type === FrameType.flowControl && body.length === 4) {
       this.#flowControl = body.u32(0);
       this.#reader.advance();
-    } else throw new ProtocolError(`${frameTypeName(type)} frame of ${body.length} bytes from the server`);
+    } else
+      throw new ProtocolError(
+        `unexpected ${frameTypeName(type)} frame of ${body.length} bytes from the server`,
+      );
     return true;
   }
 
   /** Starts the timeout for a program whose event buffer is full while more events precede its response. */
-  #awaitProgram(): void {
+  #startStallTimer(): void {
     this.#cancelTimer ??= this.#loop.setTimer(this.#limits.stallTimeoutMs, () => {
       this.#cancelTimer = null;
-      if (this.#answers.length > 0)
-        this.#break(new Error("the program takes no events, and an answer cannot come before them"));
+      if (this.#responses.length > 0)
+        this.#break(
+          new Error(
+            "timed out waiting for a response: it is queued behind events that the program does not read",
+          ),
+        );
     });
   }
 
-  #forgetTimer(): void {
+  #clearTimer(): void {
     this.#cancelTimer?.();
     this.#cancelTimer = null;
   }
@@ -348,7 +355,7 @@ export class IpcClient implements ClientConnection, ByteSink {
   }
 
   #rejectAll(error: Error): void {
-    this.#answers.rejectAll(error);
+    this.#responses.rejectAll(error);
     const drains = this.#drains;
     this.#drains = [];
     for (const drain of drains) drain.reject(error);

@@ -19,7 +19,7 @@ export class ResponseQueue {
   }
 
   /** Resolves the oldest call. Returns false if no call is waiting. */
-  answer(response: Uint8Array): boolean {
+  resolveNext(response: Uint8Array): boolean {
     const waiter = this.#waiters[this.#next];
     if (waiter === undefined) return false;
     this.#next++;

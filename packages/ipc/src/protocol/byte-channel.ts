@@ -47,7 +47,7 @@ export interface EventLoop {
   /** Runs `task` after the current task and its promises. If this method is absent, `schedule` is used. */
   soon?(task: () => void): void;
   /** Hints that a response is imminent, so that polling is cheaper than going to sleep. */
-  answerExpected?(): void;
+  responseExpected?(): void;
 }
 
 /** A libqb client that has passed the access check. */
@@ -59,7 +59,7 @@ export interface LibqbClient {
 
 /** The resources that a libqb client needs in addition to its socket. */
 export interface LibqbConnection {
-  /** The handshake reply, which tells the client where its rings are. */
+  /** The handshake reply, which tells the client where its ring buffers are. */
   readonly reply: Uint8Array;
   /** Creates the channel for the client's messages. Call it after sending the reply. */
   attach(socket: ByteChannel): ByteChannel;
@@ -67,7 +67,7 @@ export interface LibqbConnection {
   close(): void;
 }
 
-/** Creates the rings for a libqb client. If that fails, it rejects with the system error. */
+/** Creates the ring buffers for a libqb client. If that fails, it rejects with the system error. */
 export type LibqbAcceptor = (client: LibqbClient) => Promise<LibqbConnection>;
 
 /** The server's check of a client's identity. */
@@ -80,6 +80,6 @@ export interface IdentityCheck {
 
 /** Proves a client's identity. Neither call fails: a client that cannot create a proof continues without one. */
 export interface IdentityProof {
-  show(challenge: Uint8Array): Promise<void>;
-  withdraw(challenge: Uint8Array): Promise<void>;
+  create(challenge: Uint8Array): Promise<void>;
+  remove(challenge: Uint8Array): Promise<void>;
 }

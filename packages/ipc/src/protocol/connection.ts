@@ -100,8 +100,8 @@ export interface ClientConnection {
   readonly closed: Promise<Error | null>;
   /**
    * Sends the pending data and disconnects once the server has read it. `closed` then resolves with null.
-   * @param lastRequest a request to send and await first. If the server stalls for `stallTimeoutMs` (30 s by default), the
-   *   connection is aborted.
+   * @param lastRequest a request to send and await first. If the server stalls for `stallTimeoutMs` (30 s by default),
+   *   the connection is aborted.
    */
   close(lastRequest?: Uint8Array): Promise<void>;
 }
@@ -118,7 +118,7 @@ export interface ConnectionCounters {
   /** Events that the client may not have received yet. */
   eventsWaiting: number;
   /** Events that the client has received. */
-  eventsTaken: number;
+  eventsDelivered: number;
   /** The flow-control word, and how often it was set. */
   flowControl: number;
   flowControlCount: number;
@@ -133,7 +133,7 @@ export function newConnectionCounters(): ConnectionCounters {
     invalidRequests: 0,
     deferred: 0,
     eventsWaiting: 0,
-    eventsTaken: 0,
+    eventsDelivered: 0,
     flowControl: 0,
     flowControlCount: 0,
   };

@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { csErrorOfErrno, describeErrno, Errno } from "./errno.ts";
 
 describe("error numbers", () => {
-  it("are those of Linux", () => {
+  it("match those of Linux", () => {
     const known: Record<string, number> = constants.errno;
     for (const [name, number] of Object.entries(Errno))
       if (known[name] !== undefined) expect([name, number]).toEqual([name, known[name]]);
@@ -23,7 +23,7 @@ describe("error numbers", () => {
     expect(csErrorOfErrno(errno)).toBe(name);
   });
 
-  it("are named in messages", () => {
+  it("are formatted with their names", () => {
     expect(describeErrno(-95)).toBe("-95 (ENOTSUP)");
     expect(describeErrno(-4095)).toBe("-4095 (unknown)");
   });

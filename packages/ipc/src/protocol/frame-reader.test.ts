@@ -38,7 +38,7 @@ const frames = fc.array(
 );
 
 describe("frame reader", () => {
-  it("gives the same frames however the stream is cut", () => {
+  it("yields the same frames however the stream is split", () => {
     fc.assert(
       fc.property(frames, fc.array(fc.integer({ min: 1, max: 5000 })), fc.nat(3), (sent, cuts, lag) => {
         const stream = join(sent.map(({ type, body }) => encodeFrame(type, body)));
@@ -63,7 +63,7 @@ describe("frame reader", () => {
     );
   });
 
-  it("shows a frame again until it is taken", () => {
+  it("returns the same frame until it is consumed", () => {
     const reader = new FrameReader(100);
     const frame = encodeFrame(FrameType.request, Uint8Array.of(1, 2, 3));
     reader.push(join([frame, frame.slice(0, 9)]));
@@ -85,7 +85,7 @@ describe("frame reader", () => {
     expect(reader.body.bytes).toBe(chunk);
   });
 
-  it("throws nothing but ProtocolError on random bytes", () => {
+  it("throws only ProtocolError on random bytes", () => {
     let refused = 0;
     fc.assert(
       fc.property(fc.array(fc.uint8Array({ minLength: 1, maxLength: 64 }), { maxLength: 20 }), (chunks) => {

@@ -72,5 +72,5 @@ export function checkMessage(kind: string, message: ByteSpan, headerBytes: numbe
     throw new ProtocolError(`${kind} of ${message.length} bytes is shorter than its header`);
   const size = message.i32(8);
   if (size !== message.length)
-    throw new ProtocolError(`${kind} ${message.i32(0)} says ${size} bytes and has ${message.length}`);
+    throw new ProtocolError(`${kind} ${message.i32(0)} declares ${size} bytes but has ${message.length}`);
 }

@@ -35,7 +35,7 @@ interface Recorded {
 }
 
 const vectors: { handshakes: Recorded[] } = JSON.parse(
-  readFileSync(new URL("../test/vectors/handshake.json", import.meta.url), "utf8"),
+  readFileSync(new URL("../../test/vectors/handshake.json", import.meta.url), "utf8"),
 );
 
 function fromHex(hex: string, length = hex.length / 2): Uint8Array {
@@ -73,7 +73,7 @@ describe("recorded handshakes of libqb", () => {
       expect(encodeLibqbReply(decodeAnswer(reply) as LibqbReply)).toEqual(reply);
   });
 
-  it("covers hellos and a refusal that is written byte for byte", () => {
+  it("include hellos and a refusal that is encoded byte for byte", () => {
     const refusal = vectors.handshakes.find(({ fields }) => fields.error === -13);
     expect(vectors.handshakes.some(({ requestHex }) => requestHex !== undefined)).toBe(true);
     expect(encodeLibqbRefusal(-13)).toEqual(fromHex(refusal!.responseHeadHex, refusal!.responseLength));
@@ -81,7 +81,7 @@ describe("recorded handshakes of libqb", () => {
 });
 
 describe("handshake of the stream transport", () => {
-  it("is a hello that libqb takes for its own", () => {
+  it("uses a hello that libqb accepts", () => {
     const hello = encodeHello(1_048_576, 1);
     const plain = hello.slice();
     for (const at of [4, 12, 20]) plain.fill(0, at, at + 4);
@@ -89,7 +89,7 @@ describe("handshake of the stream transport", () => {
     expect(Buffer.from(hello.subarray(4, 8)).toString()).toBe("TSIP");
   });
 
-  it("reads what it writes", () => {
+  it("decodes what it encodes", () => {
     fc.assert(
       fc.property(fc.nat(), fc.nat(), fc.integer({ max: 0 }), fc.maxSafeNat(), (max, features, error, id) => {
         expect(decodeHello(encodeHello(max, features))).toEqual({
@@ -106,7 +106,7 @@ describe("handshake of the stream transport", () => {
     );
   });
 
-  it("knows what is neither", () => {
+  it("recognizes unknown protocols", () => {
     expect(decodeHello(Buffer.from("GET / HTTP/1.1\r\nHost: x\r\n"))).toMatchObject({ kind: "unknown" });
     expect(answerLength(Buffer.from("HTTP/1.1 400 Bad Request"))).toBe(0);
     const wrongSize = encodeStreamAnswer({ error: 0, features: 0, maxMessageBytes: 1, connectionNumber: 1 });

@@ -5,7 +5,7 @@
 export const HELLO_BYTES = 24;
 export const STREAM_ANSWER_BYTES = 40;
 export const LIBQB_REPLY_BYTES = 12328;
-/** The part of an answer that tells its kind and length. */
+/** The part of an answer that gives its kind and length. */
 export const ANSWER_HEAD_BYTES = 16;
 
 const STREAM_VERSION = 1;
@@ -13,7 +13,7 @@ const STREAM_VERSION = 1;
 export const FEATURE_PROVE_IDENTITY = 1;
 
 /** libqb raises the message limit that a client requests to at least this value. */
-const LEAST_MAX_MESSAGE_BYTES = 12328;
+const MIN_MESSAGE_LIMIT_BYTES = 12328;
 
 const AUTHENTICATE = -1;
 const MAGIC = 0x50495354; // "TSIP"
@@ -51,7 +51,7 @@ export function decodeHello(bytes: Uint8Array): Hello {
   const view = new DataView(bytes.buffer, bytes.byteOffset, HELLO_BYTES);
   const id = view.getInt32(0, true);
   if (id !== AUTHENTICATE) return { kind: "unknown", id };
-  const maxMessageBytes = Math.max(view.getUint32(16, true), LEAST_MAX_MESSAGE_BYTES);
+  const maxMessageBytes = Math.max(view.getUint32(16, true), MIN_MESSAGE_LIMIT_BYTES);
   if (view.getUint32(4, true) !== MAGIC) return { kind: "libqb", maxMessageBytes };
   return {
     kind: "stream",
@@ -90,14 +90,14 @@ export function encodeLibqbRefusal(error: number): Uint8Array {
   return libqbAnswer(error).bytes;
 }
 
-/** The rings of a client. Each is given as the common prefix of its two file names, up to 255 bytes long. */
+/** The ring buffers of a client. Each is given as the common prefix of its two file names, up to 255 bytes long. */
 export interface RingBufferPaths {
   readonly request: string;
   readonly response: string;
   readonly event: string;
 }
 
-/** Where a client that uses libqb finds its rings (spec ipc 3.2). */
+/** Where a client that uses libqb finds its ring buffers (spec ipc 3.2). */
 export interface LibqbReply {
   readonly maxMessageBytes: number;
   readonly connectionNumber: number;

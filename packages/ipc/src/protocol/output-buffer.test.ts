@@ -7,7 +7,7 @@ import { ChunkPool, OutputBuffer } from "./output-buffer.ts";
 const MIB = 1024 * 1024;
 
 describe("output buffer", () => {
-  it("writes what was reserved, in order, whatever is flushed and written when", () => {
+  it("writes reserved frames in order, for any interleaving of flushes and writes", () => {
     const step = fc.oneof(
       fc.record({ do: fc.constant("reserve" as const), length: fc.integer({ min: 1, max: 3000 }) }),
       fc.record({ do: fc.constant("reserve" as const), length: fc.integer({ min: 30_000, max: 70_000 }) }),
@@ -46,7 +46,7 @@ describe("output buffer", () => {
     );
   });
 
-  it("gathers small frames into one write", () => {
+  it("coalesces small frames into one write", () => {
     let writes = 0;
     const output = new OutputBuffer(new ChunkPool(), () => writes++);
     for (let n = 0; n < 100; n++) output.reserve(FrameType.request, 64);
@@ -54,7 +54,7 @@ describe("output buffer", () => {
     expect(writes).toBe(1);
   });
 
-  it("stops handing over at 1 MiB and counts what is pending", () => {
+  it("stops writing at 1 MiB and counts the pending bytes", () => {
     let handed = 0;
     const output = new OutputBuffer(new ChunkPool(), (bytes) => {
       handed += bytes.length;
@@ -70,7 +70,7 @@ describe("output buffer", () => {
     expect(output.pendingBytes).toBe(39 * (100_000 + FRAME_HEADER_BYTES));
   });
 
-  it("uses chunks again", () => {
+  it("reuses chunks", () => {
     const seen = new Set<ArrayBufferLike>();
     const output = new OutputBuffer(new ChunkPool(), (bytes) => seen.add(bytes.buffer));
     for (let n = 0; n < 10; n++) {

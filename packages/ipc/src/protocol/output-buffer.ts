@@ -13,7 +13,7 @@ export interface Chunk {
 export const LARGE_FRAME_BYTES = 32 * 1024;
 
 /** The size of the largest chunk that the pool keeps. Sizes are powers of two, so that chunks can be reused. */
-const LARGEST_KEPT_BYTES = 2 * 1024 * 1024;
+const MAX_POOLED_BYTES = 2 * 1024 * 1024;
 
 function newChunk(lengthBytes: number): Chunk {
   const bytes = new Uint8Array(lengthBytes);
@@ -36,18 +36,18 @@ export class ChunkPool {
     this.#maxFreeBytes = maxFreeBytes;
   }
 
-  /** Returns an empty chunk that is at least as large as both `leastBytes` and `usualBytes`. */
-  take(leastBytes: number, usualBytes = this.#chunkBytes): Chunk {
-    const bits = 32 - Math.clz32(Math.max(leastBytes, usualBytes) - 1);
+  /** Returns an empty chunk that is at least as large as both `minBytes` and `defaultBytes`. */
+  take(minBytes: number, defaultBytes = this.#chunkBytes): Chunk {
+    const bits = 32 - Math.clz32(Math.max(minBytes, defaultBytes) - 1);
     const chunk = this.#free[bits]!.pop();
     if (chunk === undefined) return newChunk(1 << bits);
     this.#freeBytes -= chunk.bytes.length;
     return chunk;
   }
 
-  giveBack(chunk: Chunk): void {
+  release(chunk: Chunk): void {
     const lengthBytes = chunk.bytes.length;
-    if (lengthBytes > LARGEST_KEPT_BYTES || this.#freeBytes + lengthBytes > this.#maxFreeBytes) return;
+    if (lengthBytes > MAX_POOLED_BYTES || this.#freeBytes + lengthBytes > this.#maxFreeBytes) return;
     chunk.bytes.fill(0, 0, chunk.used);
     chunk.used = 0;
     this.#freeBytes += lengthBytes;
@@ -129,7 +129,7 @@ export class OutputBuffer {
     if (chunk === undefined) return;
     this.#unsentBytes -= chunk.used;
     this.#backlog.bytes -= chunk.used;
-    this.#pool.giveBack(chunk);
+    this.#pool.release(chunk);
   }
 
   /** Discards all data. Chunks are not returned to the pool, because the channel may still read them. */
@@ -171,7 +171,7 @@ export class OutputBuffer {
     const chunk = this.#pool.take(small.used + frameBytes);
     chunk.bytes.set(small.bytes.subarray(0, small.used));
     chunk.used = small.used;
-    this.#pool.giveBack(small);
+    this.#pool.release(small);
     return chunk;
   }
 

@@ -21,7 +21,7 @@ import type { ClientErrorLog } from "./transport-log.ts";
 
 /**
  * `open`; `draining`: the client is gone, the requests it sent are still handled; `closing`: we
- * disconnect it, the handler is told in the next turn; `closed`: the handler was told.
+ * disconnect it, the handler is notified in the next turn; `closed`: the handler was notified.
  */
 type State = "open" | "draining" | "closing" | "closed";
 
@@ -33,7 +33,7 @@ export interface AcceptedClient {
   readonly clientLibrary?: "libqb";
 }
 
-/** The server end of a service, as its connections use it. */
+/** The server of a service, as its connections use it. */
 interface Server {
   readonly handler: ConnectionHandler;
   readonly loop: EventLoop;
@@ -49,7 +49,7 @@ interface Server {
   readonly serving: boolean;
   readonly turnShare: number;
   wake(connection: AcceptedConnection): void;
-  tellClosed(connection: AcceptedConnection): void;
+  notifyClosed(connection: AcceptedConnection): void;
   forget(peer: ByteSink): void;
 }
 
@@ -74,7 +74,7 @@ export class AcceptedConnection implements ServerConnection, ByteSink, Reader {
   readonly #throttle: RequestThrottle;
   #awake = false;
   /** The flow-control word that was last sent to the client. */
-  #toldFlowControl = 0;
+  #sentFlowControl = 0;
   #read = false;
   #requestsLeft: number;
   #bytesLeft: number;
@@ -107,7 +107,7 @@ export class AcceptedConnection implements ServerConnection, ByteSink, Reader {
   }
 
   /** Disconnects a client that does not read, and discards its queued output at once. */
-  giveUp(reason: string): void {
+  disconnect(reason: string): void {
     this.#output.drop();
     this.#drop(reason);
   }
@@ -130,11 +130,11 @@ export class AcceptedConnection implements ServerConnection, ByteSink, Reader {
   close(reason: string): void {
     if (this.#state !== "open") return;
     this.#server.clientErrors.report(`client ${this.id} disconnected: ${reason}`);
-    this.dismiss();
+    this.shutDown();
   }
 
   /** Sends the buffered output and disconnects, without logging. */
-  dismiss(): void {
+  shutDown(): void {
     if (this.#state === "draining") this.#finish();
     if (this.#state !== "open") return;
     this.#state = "closing";
@@ -143,14 +143,14 @@ export class AcceptedConnection implements ServerConnection, ByteSink, Reader {
   }
 
   /** Sends the client the flow-control word (spec ipc 5.6) in its next turn, if it differs from the last one sent. */
-  tellFlowControl(word: number): void {
+  setFlowControl(word: number): void {
     this.counters.flowControl = word;
     if (word !== 0) this.counters.flowControlCount++;
     this.wake();
   }
 
   /** Offers a deferred request to the handler again in the next turn. */
-  offerAgain(): void {
+  retryDeferred(): void {
     if (!this.#deferred) return;
     this.#deferred = false;
     this.wake();
@@ -210,8 +210,8 @@ export class AcceptedConnection implements ServerConnection, ByteSink, Reader {
 
   #flush(): void {
     const { flowControl } = this.counters;
-    if (flowControl !== this.#toldFlowControl) {
-      this.#toldFlowControl = flowControl;
+    if (flowControl !== this.#sentFlowControl) {
+      this.#sentFlowControl = flowControl;
       this.#output.reserve(FrameType.flowControl, 4).setU32(0, flowControl);
     }
     this.#output.flush();
@@ -219,22 +219,25 @@ export class AcceptedConnection implements ServerConnection, ByteSink, Reader {
 
   #reserve(type: FrameType, length: number): ByteSpan {
     if (length < RESPONSE_HEADER_BYTES)
-      throw new RangeError(`a ${frameTypeName(type)} of ${length} bytes has no room for its header`);
+      throw new RangeError(`a ${frameTypeName(type)} of ${length} bytes is shorter than its header`);
     if (this.#state !== "open") return new ByteSpan(new Uint8Array(length));
     if (length > this.#maxMessageBytes)
-      return this.#breakOff(length, `${length} bytes exceed its message limit of ${this.#maxMessageBytes}`);
+      return this.#dropOnWrite(
+        length,
+        `message of ${length} bytes exceeds its limit of ${this.#maxMessageBytes}`,
+      );
     const queuedBytes = this.#output.queuedBytes + FRAME_HEADER_BYTES + length;
     const limit = this.#server.limits.queuedBytes;
     if (queuedBytes > limit)
-      return this.#breakOff(
+      return this.#dropOnWrite(
         length,
-        `it does not read: ${queuedBytes} bytes would wait, the limit is ${limit}`,
+        `it does not read: ${queuedBytes} queued bytes would exceed the limit of ${limit}`,
       );
     this.wake();
     return this.#output.reserve(type, length);
   }
 
-  #breakOff(length: number, reason: string): ByteSpan {
+  #dropOnWrite(length: number, reason: string): ByteSpan {
     this.#drop(reason);
     return new ByteSpan(new Uint8Array(length));
   }
@@ -242,7 +245,7 @@ export class AcceptedConnection implements ServerConnection, ByteSink, Reader {
   /** Records that the client has received all buffered output. */
   #allTaken(): void {
     const { counters } = this;
-    counters.eventsTaken += counters.eventsWaiting;
+    counters.eventsDelivered += counters.eventsWaiting;
     counters.eventsWaiting = 0;
   }
 
@@ -287,10 +290,11 @@ export class AcceptedConnection implements ServerConnection, ByteSink, Reader {
   }
 
   #checkRequest(type: FrameType, request: ByteSpan): void {
-    if (type !== FrameType.request) throw new ProtocolError(`${frameTypeName(type)} frame from a client`);
+    if (type !== FrameType.request)
+      throw new ProtocolError(`unexpected ${frameTypeName(type)} frame from a client`);
     checkMessage("request", request, REQUEST_HEADER_BYTES);
     const id = request.i32(0);
-    if (id === DISCONNECT_ID) throw new ProtocolError("it asked for it");
+    if (id === DISCONNECT_ID) throw new ProtocolError("it requested the disconnect");
     if (id < 0) throw new ProtocolError(`request has the reserved id ${id}`);
   }
 
@@ -320,7 +324,7 @@ export class AcceptedConnection implements ServerConnection, ByteSink, Reader {
       this.#channel.end();
       this.#setPaused(false);
     }
-    this.#server.tellClosed(this);
+    this.#server.notifyClosed(this);
     if (!this.#channelGone)
       this.#cancelLinger = this.#server.loop.setTimer(this.#server.limits.lingerMs, () =>
         this.#channel.destroy(),

@@ -16,7 +16,7 @@ function watched(...waiting: number[]) {
         reader.reads = false;
         return reads;
       },
-      giveUp: (reason) => {
+      disconnect: (reason) => {
         given.push(`${index}: ${reason}`);
         watch.backlog.bytes -= reader.pendingBytes;
         reader.pendingBytes = 0;
@@ -36,20 +36,24 @@ function watched(...waiting: number[]) {
   return { watch, readers, given, timers, pass: () => timers.shift()?.() };
 }
 
-describe("the bound of what waits for all clients", () => {
-  it("gives those up that take nothing, most waiting first, until it is kept", () => {
+describe("the limit on output queued for all clients", () => {
+  it("disconnects clients that do not read, longest queue first, until the limit is met", () => {
     const { given, pass, timers } = watched(300, 500, 400);
     expect(given).toEqual([]);
     pass();
-    expect(given).toEqual(["1: it does not read: 500 of more than the 1000 bytes that may wait for all"]);
+    expect(given).toEqual([
+      "1: it does not read: 500 bytes are queued for it, and more than 1000 for all clients",
+    ]);
     expect(timers).toEqual([]);
   });
 
-  it("spares who reads, up to twice as much, and looks again", () => {
+  it("spares reading clients up to twice the limit, and checks again", () => {
     const { readers, given, pass } = watched(1990, 10, 0);
     readers[0]!.reads = true;
     pass();
-    expect(given).toEqual(["1: it does not read: 10 of more than the 1000 bytes that may wait for all"]);
+    expect(given).toEqual([
+      "1: it does not read: 10 bytes are queued for it, and more than 1000 for all clients",
+    ]);
     readers[0]!.reads = true;
     pass();
     expect(given).toHaveLength(1);
@@ -57,7 +61,7 @@ describe("the bound of what waits for all clients", () => {
     expect(given).toHaveLength(2);
   });
 
-  it("does not count what was read before the bound was exceeded", () => {
+  it("ignores reads from before the limit was exceeded", () => {
     const { readers, watch, given, pass } = watched(100);
     readers[0]!.reads = true;
     readers[0]!.pendingBytes = 2000;
@@ -67,7 +71,7 @@ describe("the bound of what waits for all clients", () => {
     expect(given).toHaveLength(1);
   });
 
-  it("gives those up at once that most waits for, though they read, while twice as much waits", () => {
+  it("disconnects even reading clients, longest queue first, above twice the limit", () => {
     const { readers, watch, given } = watched(0, 0, 0, 0);
     for (const [index, bytes] of [600, 900, 10, 800].entries()) {
       readers[index]!.reads = true;
@@ -75,12 +79,14 @@ describe("the bound of what waits for all clients", () => {
       watch.backlog.bytes += bytes;
     }
     watch.check();
-    expect(given).toEqual(["1: it reads too slowly: 900 of more than the 2000 bytes that may wait for all"]);
+    expect(given).toEqual([
+      "1: it reads too slowly: 900 bytes are queued for it, and more than 2000 for all clients",
+    ]);
     watch.check();
     expect(given).toHaveLength(1);
   });
 
-  it("sets no timer while it is kept, and one at a time when it is not", () => {
+  it("sets no timer below the limit, and one at a time above it", () => {
     const { watch, timers } = watched(1000);
     expect(timers).toEqual([]);
     watch.backlog.bytes = 1001;

@@ -7,13 +7,13 @@ const INTERVAL_MS = 200;
 /** Above this multiple of the limit, even clients that read are disconnected. */
 const READING_FACTOR = 2;
 
-/** A client as the watch sees it. */
+/** A client as the monitor sees it. */
 export interface Reader {
   /** Bytes that wait for the client. */
   readonly pendingBytes: number;
   /** Whether the client has read anything since the last call. */
   hasRead(): boolean;
-  giveUp(reason: string): void;
+  disconnect(reason: string): void;
 }
 
 /**
@@ -34,28 +34,30 @@ export class BacklogMonitor {
   /** Enforces the limit. Call it once per turn. */
   check(): void {
     if (this.backlog.bytes <= this.limitBytes) return;
-    this.#giveUp(this.readers, READING_FACTOR * this.limitBytes, "it reads too slowly");
+    this.#disconnectUntil(this.readers, READING_FACTOR * this.limitBytes, "it reads too slowly");
     if (this.#watching || this.backlog.bytes <= this.limitBytes) return;
     this.#watching = true;
     for (const reader of this.readers) reader.hasRead();
     // Wait one more turn: after this process was stalled, the timer fires before the clients' reads are reported.
-    this.loop.setTimer(INTERVAL_MS, () => this.loop.schedule(() => this.#look()));
+    this.loop.setTimer(INTERVAL_MS, () => this.loop.schedule(() => this.#recheck()));
   }
 
-  #look(): void {
+  #recheck(): void {
     this.#watching = false;
     const idle = [...this.readers].filter((reader) => !reader.hasRead() && reader.pendingBytes > 0);
-    this.#giveUp(idle, this.limitBytes, "it does not read");
+    this.#disconnectUntil(idle, this.limitBytes, "it does not read");
     this.check();
   }
 
   /** Disconnects clients, longest queue first, until the total is at most `limitBytes`. */
-  #giveUp(readers: Iterable<Reader>, limitBytes: number, fault: string): void {
+  #disconnectUntil(readers: Iterable<Reader>, limitBytes: number, fault: string): void {
     if (this.backlog.bytes <= limitBytes) return;
     for (const reader of [...readers].sort((a, b) => b.pendingBytes - a.pendingBytes)) {
       if (this.backlog.bytes <= limitBytes) return;
       const { pendingBytes } = reader;
-      reader.giveUp(`${fault}: ${pendingBytes} of more than the ${limitBytes} bytes that may wait for all`);
+      reader.disconnect(
+        `${fault}: ${pendingBytes} bytes are queued for it, and more than ${limitBytes} for all clients`,
+      );
     }
   }
 }

@@ -24,7 +24,7 @@ export interface IpcServerOptions {
   readonly connectionLimit?: ConnectionLimit | undefined;
   /** Checks the identity of clients whose credentials are not known otherwise. */
   readonly identity?: IdentityCheck | null;
-  /** Creates rings for libqb clients. Without it they are refused. */
+  /** Creates ring buffers for libqb clients. Without it they are refused. */
   readonly libqb?: LibqbAcceptor | null;
   /** The credentials of clients that come without any of their own. */
   readonly knownCredentials?: PeerCredentials | null;
@@ -56,13 +56,13 @@ export class IpcServer implements TransportServer {
   readonly #log: TransportLog;
   readonly #nextConnectionId: () => number;
   readonly #connectionLimit: ConnectionLimit;
-  readonly #admissions = new Set<ServerHandshake>();
+  readonly #handshakes = new Set<ServerHandshake>();
   readonly #connections = new Set<AcceptedConnection>();
   #awake: AcceptedConnection[] = [];
   #turning: AcceptedConnection[] = [];
   readonly #runTurns = (): void => this.#turns();
   /** Resolves the promise of `close` when the last peer has gone. */
-  #allGone: (() => void) | null = null;
+  #onAllClosed: (() => void) | null = null;
   #closed: Promise<void> | null = null;
 
   constructor(options: IpcServerOptions) {
@@ -88,32 +88,34 @@ export class IpcServer implements TransportServer {
       channel.destroy();
       return;
     }
-    const admission = new ServerHandshake(this, channel, this.#nextConnectionId(), credentials);
-    this.#admissions.add(admission);
-    channel.sink = admission;
-    if (this.#connectionLimit.take(admission, credentials)) return;
-    this.clientErrors.report(`connection refused: there are ${this.#connectionLimit.taken} already`);
-    admission.break();
+    const handshake = new ServerHandshake(this, channel, this.#nextConnectionId(), credentials);
+    this.#handshakes.add(handshake);
+    channel.sink = handshake;
+    if (this.#connectionLimit.take(handshake, credentials)) return;
+    this.clientErrors.report(
+      `connection refused: too many connections (${this.#connectionLimit.taken} files are open)`,
+    );
+    handshake.break();
   }
 
-  /** Takes `count` more places for a peer in the handshake. Returns false if too few are free. */
-  reserveFiles(admission: ServerHandshake, count: number, credentials: PeerCredentials): boolean {
-    return this.#connectionLimit.takeMore(admission, count, credentials);
+  /** Reserves `count` more open files for a pending connection. Returns false at the limit. */
+  reserveFiles(handshake: ServerHandshake, count: number, credentials: PeerCredentials): boolean {
+    return this.#connectionLimit.takeMore(handshake, count, credentials);
   }
 
   /** Creates the connection for a peer that has finished its handshake. */
-  admit(admission: ServerHandshake, channel: ByteChannel, client: AcceptedClient): void {
-    this.#admissions.delete(admission);
+  admit(handshake: ServerHandshake, channel: ByteChannel, client: AcceptedClient): void {
+    this.#handshakes.delete(handshake);
     const connection = new AcceptedConnection(this, channel, client);
     this.#connections.add(connection);
-    this.#connectionLimit.establish(admission, connection);
+    this.#connectionLimit.establish(handshake, connection);
     channel.sink = connection;
     try {
       this.handler.connectionOpened(connection);
     } catch (error) {
       connection.close(`its service failed: ${String(error)}`);
     }
-    if (this.flowControl !== 0) connection.tellFlowControl(this.flowControl);
+    if (this.flowControl !== 0) connection.setFlowControl(this.flowControl);
   }
 
   /** Gives the connection a share of the next turn. */
@@ -123,30 +125,30 @@ export class IpcServer implements TransportServer {
   }
 
   /** Asks the handler whether to let a client in: 0 or a negative errno. */
-  ask(credentials: PeerCredentials | null): number {
+  authorize(credentials: PeerCredentials | null): number {
     if (this.closing) return -Errno.ENOSYS;
     try {
       const error = this.handler.accept(credentials);
       return error > 0 ? -error : error;
     } catch (error) {
-      this.#log("error", `ipc: the service failed to judge a client: ${String(error)}`);
+      this.#log("error", `ipc: the service failed while accepting a client: ${String(error)}`);
       return -Errno.ENOSYS;
     }
   }
 
-  tellClosed(connection: AcceptedConnection): void {
+  notifyClosed(connection: AcceptedConnection): void {
     try {
       this.handler.connectionClosed(connection);
     } catch (error) {
-      this.#log("error", `ipc: the service failed to let go of client ${connection.id}: ${String(error)}`);
+      this.#log("error", `ipc: the service failed while closing client ${connection.id}: ${String(error)}`);
     }
   }
 
   forget(peer: ByteSink): void {
-    this.#connectionLimit.leave(peer);
+    this.#connectionLimit.release(peer);
     if (peer instanceof AcceptedConnection) this.#connections.delete(peer);
-    else if (peer instanceof ServerHandshake) this.#admissions.delete(peer);
-    if (this.#connections.size + this.#admissions.size === 0) this.#allGone?.();
+    else if (peer instanceof ServerHandshake) this.#handshakes.delete(peer);
+    if (this.#connections.size + this.#handshakes.size === 0) this.#onAllClosed?.();
   }
 
   setFlowControl(word: 0 | 1 | 2, serving = word === 0): void {
@@ -155,7 +157,7 @@ export class IpcServer implements TransportServer {
     if (resumed) for (const connection of this.#connections) connection.wake();
     if (this.flowControl === word) return;
     this.flowControl = word;
-    for (const connection of this.#connections) connection.tellFlowControl(word);
+    for (const connection of this.#connections) connection.setFlowControl(word);
   }
 
   setTurnShare(share: number): void {
@@ -163,7 +165,7 @@ export class IpcServer implements TransportServer {
   }
 
   resume(): void {
-    for (const connection of this.#connections) connection.offerAgain();
+    for (const connection of this.#connections) connection.retryDeferred();
   }
 
   /** Disconnects everyone; resolves when all channels are gone. */
@@ -171,11 +173,11 @@ export class IpcServer implements TransportServer {
     if (this.#closed !== null) return this.#closed;
     this.closing = true;
     this.#closed = new Promise((resolve) => {
-      this.#allGone = resolve;
+      this.#onAllClosed = resolve;
     });
-    for (const admission of this.#admissions) admission.break();
-    for (const connection of this.#connections) connection.dismiss();
-    if (this.#connections.size + this.#admissions.size === 0) this.#allGone?.();
+    for (const handshake of this.#handshakes) handshake.break();
+    for (const connection of this.#connections) connection.shutDown();
+    if (this.#connections.size + this.#handshakes.size === 0) this.#onAllClosed?.();
     return this.#closed;
   }
 

@@ -4,7 +4,10 @@ import type { PeerCredentials } from "../protocol/connection.ts";
 export interface ServerLimits {
   /** Longest message, header included, in bytes; clients may ask for less. Default 1 MiB. */
   readonly maxMessageBytes: number;
-  /** The most connections at a time, including those in the handshake. Ignored with shared places. Default 1024. */
+  /**
+   * The most connections at a time, including those in the handshake. Ignored with a shared `ConnectionLimit`. Default
+   * 1024.
+   */
   readonly connections: number;
   /**
    * The most bytes of events that may be queued for one client before it is disconnected. Above half of this limit, the
@@ -38,7 +41,7 @@ export const DEFAULT_SERVER_LIMITS: ServerLimits = {
   lingerMs: 1000,
 };
 
-/** Extra places reserved for root, so that an administrator's tools still work when all other places are taken. */
+/** Extra open files reserved for root, so that an administrator's tools still work at the limit. */
 export const ROOT_RESERVE = 64;
 const ROOT_UID = 0;
 
@@ -49,12 +52,12 @@ export interface PendingConnection {
 }
 
 /**
- * Counts the open files used by the connections of all services. Each file takes one place. When all places are taken,
- * a new client replaces the one that has waited longest without finishing its handshake.
+ * Counts the open files used by the connections of all services. At the limit, a new connection evicts the
+ * one that has waited longest without finishing its handshake.
  */
 export class ConnectionLimit {
   readonly #limit: number;
-  /** The number of places of each connection. */
+  /** The number of open files of each connection. */
   readonly #takenBy = new Map<object, number>();
   #takenCount = 0;
   readonly #pending = new Set<PendingConnection>();
@@ -63,47 +66,47 @@ export class ConnectionLimit {
     this.#limit = limit;
   }
 
-  /** The total number of places in use. */
+  /** The total number of open files. */
   get taken(): number {
     return this.#takenCount;
   }
 
   /**
-   * Takes a place for a new connection.
-   * @returns false when there is none
+   * Counts the socket of a new connection.
+   * @returns false when the limit is reached and no pending connection can be evicted
    */
   take(pending: PendingConnection, credentials: PeerCredentials | null): boolean {
     if (this.#takenCount >= this.#limitFor(credentials)) {
       const [longest] = this.#pending;
       if (longest === undefined) return false;
-      this.leave(longest);
+      this.release(longest);
       longest.evict();
     }
-    this.#give(pending, 1);
+    this.#setCount(pending, 1);
     this.#pending.add(pending);
     return true;
   }
 
   /**
-   * Takes further places for a connection that needs more than one.
-   * @returns false when there are too few
+   * Counts further files of a connection.
+   * @returns false when they would exceed the limit
    */
   takeMore(pending: PendingConnection, count: number, credentials: PeerCredentials | null): boolean {
     if (this.#takenCount + count > this.#limitFor(credentials)) return false;
-    this.#give(pending, (this.#takenBy.get(pending) ?? 0) + count);
+    this.#setCount(pending, (this.#takenBy.get(pending) ?? 0) + count);
     return true;
   }
 
-  /** Transfers a peer's places to `client` when the handshake has finished. */
+  /** Transfers a pending connection's files to `client` when the handshake has finished. */
   establish(pending: PendingConnection, client: object): void {
     const count = this.#takenBy.get(pending) ?? 1;
-    this.leave(pending);
-    this.#give(client, count);
+    this.release(pending);
+    this.#setCount(client, count);
   }
 
-  /** Gives back the places of a connection that has ended. */
-  leave(peer: PendingConnection | object): void {
-    this.#give(peer, 0);
+  /** Releases the files of a connection that has ended. */
+  release(peer: PendingConnection | object): void {
+    this.#setCount(peer, 0);
     this.#pending.delete(peer as PendingConnection);
   }
 
@@ -111,7 +114,7 @@ export class ConnectionLimit {
     return credentials?.uid === ROOT_UID ? this.#limit + ROOT_RESERVE : this.#limit;
   }
 
-  #give(peer: object, count: number): void {
+  #setCount(peer: object, count: number): void {
     this.#takenCount += count - (this.#takenBy.get(peer) ?? 0);
     if (count === 0) this.#takenBy.delete(peer);
     else this.#takenBy.set(peer, count);

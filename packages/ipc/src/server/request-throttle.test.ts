@@ -25,7 +25,7 @@ function throttled() {
   return { throttle, expire, hasTimer: () => timer !== null, releases: () => released };
 }
 
-it("holds requests while more than the limit waits for a client that reads", () => {
+it("delays requests while a reading client's queue exceeds the limit", () => {
   const { throttle, expire, releases } = throttled();
   expect(throttle.holds(LIMIT_BYTES)).toBe(false);
   for (let i = 0; i < 3; i++) {
@@ -40,7 +40,7 @@ it("holds requests while more than the limit waits for a client that reads", () 
   expect(throttle.holds(LIMIT_BYTES)).toBe(false);
 });
 
-it("lets requests of a client go on that took nothing for a second, until it reads again", () => {
+it("stops delaying a client that has not read for a second, until it reads again", () => {
   const { throttle, expire, releases } = throttled();
   expect(throttle.holds(LIMIT_BYTES + 1)).toBe(true);
   expire();
@@ -50,7 +50,7 @@ it("lets requests of a client go on that took nothing for a second, until it rea
   expect(throttle.holds(LIMIT_BYTES + 1)).toBe(true);
 });
 
-it("has no timer while nothing is held, nor when the client is gone", () => {
+it("has no timer while nothing is delayed, or after the client disconnects", () => {
   const { throttle, hasTimer } = throttled();
   throttle.holds(LIMIT_BYTES);
   expect(hasTimer()).toBe(false);

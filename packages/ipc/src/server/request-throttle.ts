@@ -1,7 +1,7 @@
 import type { EventLoop } from "../protocol/byte-channel.ts";
 
 /** A client that has read nothing for this long may be waiting for its requests to be handled first. */
-const PATIENCE_MS = 1000;
+const STALL_TIMEOUT_MS = 1000;
 
 /**
  * Delays a client's requests while many events are queued for it. Requests usually cause more events, and a client that
@@ -48,7 +48,7 @@ export class RequestThrottle {
   #watch(): void {
     if (this.#cancelTimer !== null) return;
     this.#tookSome = false;
-    this.#cancelTimer = this.#loop.setTimer(PATIENCE_MS, () => {
+    this.#cancelTimer = this.#loop.setTimer(STALL_TIMEOUT_MS, () => {
       this.#cancelTimer = null;
       if (!this.#holding) return;
       if (this.#tookSome) {

@@ -30,22 +30,22 @@ const MAX_PROOF_BYTES = 64;
 
 /**
  * `hello`: waiting for the client's first bytes; `proof`: waiting for its proof of identity; `checking`: checking the
- * proof or creating the rings; `over`: the client was admitted or refused.
+ * proof or creating the ring buffers; `over`: the client was admitted or refused.
  */
 type State = "hello" | "proof" | "checking" | "over";
 
 type StreamHello = Extract<Hello, { kind: "stream" }>;
 
-/** The parts of the server end that the handshake uses. */
+/** The parts of the server that the handshake uses. */
 interface Server {
   readonly loop: EventLoop;
   readonly limits: { readonly maxMessageBytes: number; readonly helloTimeoutMs: number };
   readonly identity: IdentityCheck | null;
   readonly libqb: LibqbAcceptor | null;
   readonly clientErrors: ClientErrorLog;
-  ask(credentials: PeerCredentials | null): number;
-  reserveFiles(admission: ServerHandshake, count: number, credentials: PeerCredentials): boolean;
-  admit(admission: ServerHandshake, channel: ByteChannel, client: AcceptedClient): void;
+  authorize(credentials: PeerCredentials | null): number;
+  reserveFiles(handshake: ServerHandshake, count: number, credentials: PeerCredentials): boolean;
+  admit(handshake: ServerHandshake, channel: ByteChannel, client: AcceptedClient): void;
   forget(peer: ByteSink): void;
 }
 
@@ -78,7 +78,7 @@ export class ServerHandshake implements ByteSink, PendingConnection {
   received(bytes: Uint8Array): void {
     if (this.#state === "hello") this.#receiveHello(bytes);
     else if (this.#state === "proof") this.#receiveProof(bytes);
-    else if (this.#state === "checking") this.#drop("sent more before it was identified");
+    else if (this.#state === "checking") this.#drop("it sent more data before it was identified");
   }
 
   written(): void {}
@@ -94,7 +94,7 @@ export class ServerHandshake implements ByteSink, PendingConnection {
   }
 
   evict(): void {
-    this.#drop("did not introduce itself, and others came");
+    this.#drop("handshake not finished and the connection limit is reached");
     this.break();
   }
 
@@ -106,55 +106,56 @@ export class ServerHandshake implements ByteSink, PendingConnection {
 
   #receiveHello(bytes: Uint8Array): void {
     if (this.#helloLength + bytes.length > HELLO_BYTES) {
-      this.#drop(`sent more than the ${HELLO_BYTES} bytes of a hello`);
+      this.#drop(`its hello is longer than ${HELLO_BYTES} bytes`);
       return;
     }
     this.#hello.set(bytes, this.#helloLength);
     this.#helloLength += bytes.length;
     if (this.#helloLength < HELLO_BYTES) return;
     const hello = decodeHello(this.#hello);
-    if (hello.kind === "stream") this.#greetStream(hello);
-    else if (hello.kind === "libqb") this.#greetLibqb(hello.maxMessageBytes);
-    else this.#drop(`its first bytes are no hello (id ${hello.id})`);
+    if (hello.kind === "stream") this.#acceptStream(hello);
+    else if (hello.kind === "libqb") this.#acceptLibqb(hello.maxMessageBytes);
+    else this.#drop(`invalid hello (id ${hello.id})`);
   }
 
-  /** Gives a libqb client its rings, or refuses it if shared memory is not available. */
-  #greetLibqb(maxMessageBytes: number): void {
+  /** Gives a libqb client its ring buffers, or refuses it if shared memory is not available. */
+  #acceptLibqb(maxMessageBytes: number): void {
     const credentials = this.#credentials;
     const { libqb, limits } = this.#server;
     if (libqb === null || credentials === null) {
-      this.#refuseLibqb("uses libqb's shared memory, which is not served", -Errno.ENOTSUP);
+      this.#refuseLibqb("it uses libqb, and shared memory is not available", -Errno.ENOTSUP);
       return;
     }
-    const error = this.#server.ask(credentials);
+    const error = this.#server.authorize(credentials);
     if (error !== 0) {
       this.#refuse(encodeLibqbRefusal(error));
       return;
     }
     if (!this.#server.reserveFiles(this, LIBQB_FILES, credentials)) {
-      this.#refuseLibqb("needs more open files than there are left", -Errno.EMFILE);
+      this.#refuseLibqb("too many open files", -Errno.EMFILE);
       return;
     }
     this.#maxMessageBytes = Math.min(maxMessageBytes, limits.maxMessageBytes);
     this.#state = "checking";
     libqb({ id: this.#id, credentials, maxMessageBytes: this.#maxMessageBytes }).then(
-      (connection) => this.#enterLibqb(connection, credentials),
-      (error: unknown) => this.#refuseLibqb(`gets no shared memory: ${reasonOf(error)}`, errnoOf(error)),
+      (connection) => this.#attachLibqb(connection, credentials),
+      (error: unknown) =>
+        this.#refuseLibqb(`cannot create its shared memory: ${reasonOf(error)}`, errnoOf(error)),
     );
   }
 
-  #enterLibqb(connection: LibqbConnection, credentials: PeerCredentials): void {
+  #attachLibqb(connection: LibqbConnection, credentials: PeerCredentials): void {
     if (this.#state !== "checking") connection.close();
     else this.#admit(connection.reply, credentials, connection);
   }
 
   #refuseLibqb(reason: string, error: number): void {
     if (this.#state === "over") return;
-    this.#server.clientErrors.report(`client ${this.#id} ${reason}: ${describeErrno(error)}`);
+    this.#server.clientErrors.report(`client ${this.#id} refused: ${reason}: ${describeErrno(error)}`);
     this.#refuse(encodeLibqbRefusal(error));
   }
 
-  #greetStream(hello: StreamHello): void {
+  #acceptStream(hello: StreamHello): void {
     this.#maxMessageBytes = Math.min(hello.maxMessageBytes, this.#server.limits.maxMessageBytes);
     const credentials = this.#credentials;
     const identity = credentials === null ? this.#server.identity : null;
@@ -165,7 +166,7 @@ export class ServerHandshake implements ByteSink, PendingConnection {
       this.#channel.write(this.#answer(0, FEATURE_PROVE_IDENTITY));
       this.#channel.write(encodeFrame(FrameType.identityChallenge, this.#challenge));
     } else {
-      const error = this.#server.ask(credentials);
+      const error = this.#server.authorize(credentials);
       if (error !== 0) this.#refuse(this.#answer(error, 0));
       else this.#admit(this.#answer(0, 0), credentials);
     }
@@ -180,24 +181,24 @@ export class ServerHandshake implements ByteSink, PendingConnection {
       return;
     }
     if (this.#reader.type !== FrameType.identityProof) {
-      this.#drop(`sent a ${frameTypeName(this.#reader.type)} frame before it was identified`);
+      this.#drop(`it sent a ${frameTypeName(this.#reader.type)} frame before it was identified`);
       return;
     }
     this.#reader.advance();
     if (this.#reader.bufferedBytes > 0) {
-      this.#drop("sent more before it was identified");
+      this.#drop("it sent more data before it was identified");
       return;
     }
     this.#state = "checking";
     this.#server.identity!.owner(this.#challenge!).then(
       (credentials) => this.#identified(credentials),
-      (error: unknown) => this.#drop(`its identity cannot be checked: ${String(error)}`),
+      (error: unknown) => this.#drop(`cannot check its identity: ${String(error)}`),
     );
   }
 
   #identified(credentials: PeerCredentials | null): void {
     if (this.#state !== "checking") return;
-    const error = this.#server.ask(credentials);
+    const error = this.#server.authorize(credentials);
     const verdict = new Uint8Array(4);
     new DataView(verdict.buffer).setInt32(0, error, true);
     const frame = encodeFrame(FrameType.admission, verdict);
@@ -237,15 +238,13 @@ export class ServerHandshake implements ByteSink, PendingConnection {
 
   #timedOut(): void {
     if (this.#state !== "over")
-      this.#server.clientErrors.report(
-        `client ${this.#id} disconnected: it did not introduce itself in time`,
-      );
+      this.#server.clientErrors.report(`client ${this.#id} disconnected: handshake timed out`);
     this.break();
   }
 
   #drop(reason: string): void {
     if (this.#state === "over") return;
-    this.#server.clientErrors.report(`client ${this.#id} disconnected: it ${reason}`);
+    this.#server.clientErrors.report(`client ${this.#id} disconnected: ${reason}`);
     this.break();
   }
 }

@@ -6,9 +6,9 @@ import { outputTo } from "./split-output.ts";
 
 /** A channel that records each write, and never reports an event as written. */
 function channelOf(seen: string[]): ByteChannel {
-  const take = (way: string) => (bytes: Uint8Array) => {
+  const take = (transport: string) => (bytes: Uint8Array) => {
     for (let at = 0; at < bytes.length; at += FRAME_HEADER_BYTES + 4)
-      seen.push(`${way} ${bytes[at + FRAME_HEADER_BYTES]}`);
+      seen.push(`${transport} ${bytes[at + FRAME_HEADER_BYTES]}`);
   };
   const nothing = () => undefined;
   return {
@@ -23,7 +23,7 @@ function channelOf(seen: string[]): ByteChannel {
 }
 
 // After a response, a C program checks for the related events without waiting for them.
-it("writes events before answers, and answers although events wait", () => {
+it("writes events before responses, and responses even while events are queued", () => {
   const seen: string[] = [];
   const output = outputTo(channelOf(seen), new ChunkPool(), { bytes: 0 });
   const put = (type: FrameType, number: number) => output.reserve(type, 4).setU32(0, number);

@@ -14,23 +14,23 @@ export type Output = Pick<
 export function outputTo(channel: ByteChannel, pool: ChunkPool, backlog: Backlog): Output {
   const events = new OutputBuffer(pool, (bytes) => channel.write(bytes), backlog);
   if (channel.writeResponses === undefined) return events;
-  const answers = new OutputBuffer(pool, (bytes) => {
+  const responses = new OutputBuffer(pool, (bytes) => {
     // Flush events first, so that a client that has its response also finds the events that its request caused.
     events.flush();
     channel.writeResponses!(bytes);
-    answers.written();
+    responses.written();
   });
-  return new SplitOutput(events, answers);
+  return new SplitOutput(events, responses);
 }
 
 /** Sends responses however many events are queued, because a client may await one without reading events. */
 class SplitOutput implements Output {
   readonly #events: OutputBuffer;
-  readonly #answers: OutputBuffer;
+  readonly #responses: OutputBuffer;
 
-  constructor(events: OutputBuffer, answers: OutputBuffer) {
+  constructor(events: OutputBuffer, responses: OutputBuffer) {
     this.#events = events;
-    this.#answers = answers;
+    this.#responses = responses;
   }
 
   get queuedBytes(): number {
@@ -42,17 +42,17 @@ class SplitOutput implements Output {
   }
 
   reserve(type: FrameType, lengthBytes: number): ByteSpan {
-    return (type === FrameType.event ? this.#events : this.#answers).reserve(type, lengthBytes);
+    return (type === FrameType.event ? this.#events : this.#responses).reserve(type, lengthBytes);
   }
 
   flush(): void {
-    this.#answers.flushAll();
+    this.#responses.flushAll();
     this.#events.flush();
   }
 
   flushAll(): void {
     this.#events.flushAll();
-    this.#answers.flushAll();
+    this.#responses.flushAll();
   }
 
   written(): void {
@@ -60,7 +60,7 @@ class SplitOutput implements Output {
   }
 
   drop(): void {
-    this.#answers.drop();
+    this.#responses.drop();
     this.#events.drop();
   }
 }

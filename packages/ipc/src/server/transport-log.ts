@@ -8,7 +8,7 @@ const WINDOW_MS = 1000;
 /** Logs at most `linesPerSecond` lines about misbehaving clients, and then the number of suppressed lines. */
 export class ClientErrorLog {
   #passed = 0;
-  #leftOut = 0;
+  #suppressed = 0;
   readonly #service: string;
   readonly #log: TransportLog;
   readonly #loop: EventLoop;
@@ -23,7 +23,7 @@ export class ClientErrorLog {
 
   report(text: string): void {
     if (this.#passed >= this.#linesPerSecond) {
-      this.#leftOut++;
+      this.#suppressed++;
       return;
     }
     if (this.#passed === 0) this.#loop.setTimer(WINDOW_MS, () => this.#reopen());
@@ -32,9 +32,9 @@ export class ClientErrorLog {
   }
 
   #reopen(): void {
-    const count = this.#leftOut;
-    this.#leftOut = 0;
+    const count = this.#suppressed;
+    this.#suppressed = 0;
     this.#passed = 0;
-    if (count > 0) this.report(`${count} more lines about clients in the last second left out`);
+    if (count > 0) this.report(`suppressed ${count} messages about clients in the last second`);
   }
 }

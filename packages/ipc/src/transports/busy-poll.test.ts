@@ -21,11 +21,11 @@ function turnsOf(ask: (poll: BusyPoll, turn: number) => void): number {
   return turn;
 }
 
-it("keeps the loop awake for a tenth of a millisecond after a question", () => {
+it("keeps the event loop awake for 0.1 ms after a request", () => {
   expect(turnsOf((poll, turn) => turn === 0 && poll.begin())).toBe(4);
 });
 
-it("goes on from one question to the next, and is one however many ask", () => {
+it("extends one polling loop across requests", () => {
   const ask = (poll: BusyPoll, turn: number) => {
     if (turn > 10) return;
     poll.begin();

@@ -6,16 +6,16 @@ const POLL_MS = 0.1;
 
 /**
  * Keeps the event loop from sleeping while a response is imminent. The kernel needs 30 to 50 µs to wake a process on an
- * idle CPU, whose caches are then cold. That is longer than a whole short call takes (docs/performance.md, "Questions to
- * the configuration map").
+ * idle CPU, whose caches are then cold. That is longer than a whole short call takes (docs/performance.md, "Requests
+ * to the configuration map").
  */
 export class BusyPoll {
   readonly #nextTurn: (task: () => void) => void;
   readonly #nowMs: () => number;
   #untilMs = 0;
   #polling = false;
-  readonly #look = (): void => {
-    if (this.#nowMs() < this.#untilMs) this.#nextTurn(this.#look);
+  readonly #poll = (): void => {
+    if (this.#nowMs() < this.#untilMs) this.#nextTurn(this.#poll);
     else this.#polling = false;
   };
 
@@ -30,6 +30,6 @@ export class BusyPoll {
     this.#untilMs = this.#nowMs() + POLL_MS;
     if (this.#polling) return;
     this.#polling = true;
-    this.#nextTurn(this.#look);
+    this.#nextTurn(this.#poll);
   }
 }

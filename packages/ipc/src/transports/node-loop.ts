@@ -28,7 +28,7 @@ export const clientLoop: EventLoop = {
   soon(task) {
     process.nextTick(task);
   },
-  answerExpected() {
+  responseExpected() {
     if (canPoll) poll.begin();
   },
 };

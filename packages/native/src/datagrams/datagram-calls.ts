@@ -35,9 +35,9 @@ export function datagramCalls(library: ReturnType<typeof koffi.load>): DatagramC
 
   const open = (address: Uint8Array, addressBytes: number, bufferBytes: number): number => {
     const family = address[0]!;
-    const check = (call: string, answer: number): number => {
-      if (answer === -1) throw systemError(call, koffi.errno());
-      return answer;
+    const check = (call: string, result: number): number => {
+      if (result === -1) throw systemError(call, koffi.errno());
+      return result;
     };
     const descriptor = check("socket", socket(family, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
     try {

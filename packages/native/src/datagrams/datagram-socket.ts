@@ -25,7 +25,7 @@ export interface DatagramSocketOptions {
   /** Called for an asynchronous socket error. The socket keeps working. */
   readonly failed: (reason: string) => void;
   /** Called when the kernel refuses UDP segmentation. From then on, each datagram is sent separately. */
-  readonly uncut: (reason: string) => void;
+  readonly segmentationFailed: (reason: string) => void;
 }
 
 /** A UDP socket that sends and receives many datagrams in one system call. */

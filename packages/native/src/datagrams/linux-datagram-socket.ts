@@ -9,7 +9,7 @@ const MSG_DONTWAIT = 0x40;
 const EINTR = 4;
 const EAGAIN = 11;
 /** EIO, EINVAL, EMSGSIZE and EOPNOTSUPP: the errors for a run that the kernel cannot segment on this interface. */
-const CUT_REFUSALS: ReadonlySet<number> = new Set([5, 22, 90, 95]);
+const SEGMENTATION_ERRORS: ReadonlySet<number> = new Set([5, 22, 90, 95]);
 
 /** The maximum number of datagrams or runs per call. With UDP_GRO, a run that was sent as one arrives as one. */
 const RECEIVED_MAX = 32;
@@ -59,7 +59,7 @@ export class LinuxDatagramSocket implements DatagramSocket {
   #outgoing = new MessageHeaders(0);
   /** The index after the last destination of the current call. */
   #end = 0;
-  #cuts = true;
+  #segmentation = true;
   #closed = false;
 
   constructor(calls: DatagramCalls, options: DatagramSocketOptions) {
@@ -102,14 +102,14 @@ export class LinuxDatagramSocket implements DatagramSocket {
     this.#destinations = destinations;
     this.#outgoing = outgoing;
     this.#run.reset();
-    this.#cuts = true;
+    this.#segmentation = true;
   }
 
   multicast(packets: PacketSlices, first = 0, count = this.#outgoing.count - first): void {
     this.#end = first + count;
     if (this.#closed || count === 0) return;
     for (let packet = 0; packet < packets.count; ) {
-      const taken = this.#run.take(packets, packet, this.#cuts);
+      const taken = this.#run.take(packets, packet, this.#segmentation);
       this.#sendRun(packets, packet, taken, first);
       packet += taken;
     }
@@ -125,10 +125,14 @@ export class LinuxDatagramSocket implements DatagramSocket {
       else if (sent === -EAGAIN) {
         this.#postpone(packets, first, count, next);
         return;
-      } else if (count > 1 && CUT_REFUSALS.has(-sent) && this.#takesUncut(packets, first, next)) {
-        this.#cuts = false;
-        this.#options.uncut(this.#calls.systemError("sendmmsg", -sent).message);
-        this.#sendUncut(packets, first, count, next);
+      } else if (
+        count > 1 &&
+        SEGMENTATION_ERRORS.has(-sent) &&
+        this.#acceptsSinglePacket(packets, first, next)
+      ) {
+        this.#segmentation = false;
+        this.#options.segmentationFailed(this.#calls.systemError("sendmmsg", -sent).message);
+        this.#sendUnsegmented(packets, first, count, next);
         return;
       } else next++;
     }
@@ -141,13 +145,17 @@ export class LinuxDatagramSocket implements DatagramSocket {
   }
 
   /** Whether a single packet can be sent where a run failed. If so, segmentation is the problem. */
-  #takesUncut({ bytes, offsets, lengths }: PacketSlices, index: number, destination: number): boolean {
+  #acceptsSinglePacket(
+    { bytes, offsets, lengths }: PacketSlices,
+    index: number,
+    destination: number,
+  ): boolean {
     const packet = bytes.slice(offsets[index], offsets[index]! + lengths[index]!);
     return this.#waiting.sendNow(packet, this.#destination(destination), this.#destinationBytes) === 0;
   }
 
   /** Sends each packet separately. One destination gets the first packet twice; the ring ignores duplicates. */
-  #sendUncut(packets: PacketSlices, first: number, count: number, from: number): void {
+  #sendUnsegmented(packets: PacketSlices, first: number, count: number, from: number): void {
     for (let i = first; i < first + count; i++) {
       this.#run.take(packets, i, false);
       this.#sendRun(packets, i, 1, from);
@@ -197,7 +205,7 @@ export class LinuxDatagramSocket implements DatagramSocket {
     }
     const { memory } = this.#incoming;
     const count = this.#calls.receiveMessages(this.#descriptor, memory, RECEIVED_MAX, MSG_DONTWAIT);
-    if (count < 0) this.#tell(this.#calls.errno());
+    if (count < 0) this.#reportError(this.#calls.errno());
     for (let i = 0; i < count; i++) this.#take(i);
   }
 
@@ -224,7 +232,7 @@ export class LinuxDatagramSocket implements DatagramSocket {
     this.#incoming.setControl(index, this.#controlsAddress + index * RUN_CONTROL_BYTES, RUN_CONTROL_BYTES);
   }
 
-  #tell(errno: Errno): void {
+  #reportError(errno: Errno): void {
     // An ICMP error that has just arrived also fails the read.
     if (errno !== EAGAIN && errno !== EINTR && this.#readErrors() === 0)
       this.#options.failed(this.#calls.systemError("recvmmsg", errno).message);

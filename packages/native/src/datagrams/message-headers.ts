@@ -68,7 +68,7 @@ export class MessageHeaders {
   }
 }
 
-/** An array of `struct iovec`: pieces of memory. */
+/** An array of `struct iovec`: ranges of memory. */
 export class Vectors {
   readonly memory: ArrayBuffer;
   readonly #words: Uint32Array;

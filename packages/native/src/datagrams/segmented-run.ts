@@ -37,14 +37,14 @@ export class SegmentedRun {
     this.#control.setInt32(12, UDP_SEGMENT, true);
   }
 
-  /** Takes as many packets from `first` on as can be sent together, or one if `cut` is false. Returns the count. */
-  take({ bytes, offsets, lengths, count }: PacketSlices, first: number, cut: boolean): number {
+  /** Takes as many packets from `first` on as can be sent together, or one if `segment` is false. Returns the count. */
+  take({ bytes, offsets, lengths, count }: PacketSlices, first: number, segment: boolean): number {
     if (bytes !== this.#bytes) {
       this.#bytes = bytes;
       this.#bytesAddress = Number(this.#addressOf(bytes));
     }
     const segmentBytes = lengths[first]!;
-    const end = cut ? Math.min(count, first + SEGMENTS_MAX) : first + 1;
+    const end = segment ? Math.min(count, first + SEGMENTS_MAX) : first + 1;
     let total = 0;
     let next = first;
     for (let short = false; next < end && !short; next++) {

@@ -8,7 +8,7 @@ const BEATS_PER_CALLBACK = 4;
  * with every fourth. It runs on the event loop, so a blocked loop sends none. The heartbeats also stop if the callback
  * returns false or does not settle within an interval, and the supervisor then starts recovery.
  */
-export class HealthCallbackBeat {
+export class Heartbeat {
   readonly #intervalMs: number;
   readonly #send: () => void;
   #callback: HealthCallback | null = null;
@@ -34,7 +34,7 @@ export class HealthCallbackBeat {
 
   start(): void {
     if (this.#callback === null || this.#failed) return;
-    this.#later();
+    this.#schedule();
   }
 
   stop(): void {
@@ -48,7 +48,7 @@ export class HealthCallbackBeat {
     if (!this.#failed) this.#send();
   }
 
-  #later(): void {
+  #schedule(): void {
     const ms = Math.max(1, Math.floor(this.#intervalMs / BEATS_PER_CALLBACK));
     this.#timer = setTimeout(() => this.#beat(), ms).unref();
   }
@@ -61,7 +61,7 @@ export class HealthCallbackBeat {
       if (this.#pending) this.#failed = true;
       else void this.#ask();
     }
-    this.#later();
+    this.#schedule();
   }
 
   async #ask(): Promise<void> {

@@ -4,7 +4,7 @@ import { daemonCluster } from "../cluster/daemon-cluster.ts";
 import { QuorumWatch } from "../cluster/quorum-watch.ts";
 import { encodeCommand, MAX_STORED_BYTES } from "../protocol/commands.ts";
 import {
-  type InstancePlace,
+  type InstanceInfo,
   readInstanceVariables,
   removeInstanceVariables,
 } from "../protocol/instance-variables.ts";
@@ -14,7 +14,7 @@ import {
   completeOptions,
   type SupervisionOptions,
 } from "../supervisor/supervisor-options.ts";
-import { type HealthCallback, HealthCallbackBeat } from "./health-callback.ts";
+import { type HealthCallback, Heartbeat } from "./health-callback.ts";
 import { SupervisorChannel } from "./supervisor-channel.ts";
 
 const MAX_SIGNAL = 64;
@@ -33,7 +33,7 @@ type Status = "new" | "initialized" | "registered" | "started" | "finalized";
 interface Session {
   readonly options: CompleteOptions & SamOptions;
   /** Null in the process that becomes the supervisor. */
-  readonly place: InstancePlace | null;
+  readonly instance: InstanceInfo | null;
   readonly quorum: QuorumWatch | null;
 }
 
@@ -45,11 +45,11 @@ export class Sam {
   #status: Status = "new";
   #session: Session | null = null;
   #channel: SupervisorChannel | null = null;
-  #beat: HealthCallbackBeat | null = null;
+  #beat: Heartbeat | null = null;
   #data: Uint8Array = new Uint8Array(0);
   #warnSignal = constants.signals.SIGTERM as number;
   /** Serializes the commands that expect a reply. */
-  #turn: Promise<void> = Promise.resolve();
+  #queueTail: Promise<void> = Promise.resolve();
 
   /**
    * Initializes SAM and must be called first. In an instance, the supervisor's interval and policy take precedence.
@@ -60,11 +60,11 @@ export class Sam {
     this.#require("sam initialize", "new");
     const complete = { ...options, ...completeOptions(options) };
     this.#status = "initialized";
-    const place = readInstanceVariables(process.env);
+    const instance = readInstanceVariables(process.env);
     try {
-      const watched = place === null && complete.quorum;
+      const watched = instance === null && complete.quorum;
       const quorum = watched ? await QuorumWatch.open(options.cluster ?? daemonCluster()) : null;
-      this.#session = { options: complete, place, quorum };
+      this.#session = { options: complete, instance, quorum };
     } catch (error) {
       this.#status = "new";
       throw error;
@@ -80,15 +80,15 @@ export class Sam {
    *   connecting to the daemon
    */
   async register(): Promise<{ readonly instanceId: number }> {
-    const { place } = this.#sessionFor("sam register", "initialized");
-    return place === null ? this.#becomeSupervisor() : this.#becomeInstance(place);
+    const { instance } = this.#sessionFor("sam register", "initialized");
+    return instance === null ? this.#becomeSupervisor() : this.#becomeInstance(instance);
   }
 
   /** Starts the health checks. With `quorum` it resolves when this node's partition is quorate. */
   async start(): Promise<void> {
     const operation = "sam start";
-    const { policy, onDemand } = this.#placeFor(operation, "registered");
-    await this.#inTurn(operation, ["registered"], async (channel) => {
+    const { policy, onDemand } = this.#instanceFor(operation, "registered");
+    await this.#enqueue(operation, ["registered"], async (channel) => {
       if (policy.quorum || policy.cmap) await channel.ask(operation, encodeCommand.start());
       else await channel.send(operation, encodeCommand.start());
       this.#require(operation, "registered");
@@ -100,8 +100,8 @@ export class Sam {
   /** Stops the health checks. After that, hanging or exiting does not count as a failure. */
   async stop(): Promise<void> {
     const operation = "sam stop";
-    const { policy } = this.#placeFor(operation, "started");
-    await this.#inTurn(operation, ["started"], async (channel) => {
+    const { policy } = this.#instanceFor(operation, "started");
+    await this.#enqueue(operation, ["started"], async (channel) => {
       if (policy.cmap) await channel.ask(operation, encodeCommand.stop());
       else await channel.send(operation, encodeCommand.stop());
       this.#beat?.stop();
@@ -109,9 +109,9 @@ export class Sam {
     });
   }
 
-  /** Tells the supervisor that this program is healthy. */
+  /** Reports to the supervisor that this program is healthy. */
   async hcSend(): Promise<void> {
-    this.#placeFor("sam hc send", "started");
+    this.#instanceFor("sam hc send", "started");
     await this.#channel!.send("sam hc send", encodeCommand.heartbeat());
   }
 
@@ -122,7 +122,7 @@ export class Sam {
    * @throws CsError CS_ERR_INVALID_PARAM if the interval is 0, or for null if no callback is registered
    */
   async hcCallbackRegister(callback: HealthCallback | null): Promise<void> {
-    const { intervalMs } = this.#placeFor("sam hc callback register", "registered");
+    const { intervalMs } = this.#instanceFor("sam hc callback register", "registered");
     if (intervalMs === 0 || (callback === null && !this.#beat!.known))
       throw new CsError("CS_ERR_INVALID_PARAM", "sam hc callback register");
     this.#beat!.set(callback);
@@ -175,7 +175,7 @@ export class Sam {
    * @throws CsError CS_ERR_INVALID_PARAM without the policy `cmap`
    */
   async markFailed(): Promise<void> {
-    const { policy } = this.#placeFor("sam mark failed", "registered", "started");
+    const { policy } = this.#instanceFor("sam mark failed", "registered", "started");
     if (!policy.cmap) throw new CsError("CS_ERR_INVALID_PARAM", "sam mark failed");
     await this.#channel!.send("sam mark failed", encodeCommand.markFailed());
   }
@@ -190,11 +190,11 @@ export class Sam {
 
   async #becomeSupervisor(): Promise<never> {
     const { options, quorum } = this.#session!;
-    const words = [...process.execArgv, ...process.argv.slice(1)];
+    const args = [...process.execArgv, ...process.argv.slice(1)];
     const supervisor = await startSupervisor(quorum, {
       ...options,
       command: process.execPath,
-      words,
+      args,
       plain: false,
       probe: null,
       startTimeoutMs: options.intervalMs,
@@ -210,22 +210,22 @@ export class Sam {
     process.exit(exitCode);
   }
 
-  async #becomeInstance(place: InstancePlace): Promise<{ readonly instanceId: number }> {
+  async #becomeInstance(instance: InstanceInfo): Promise<{ readonly instanceId: number }> {
     removeInstanceVariables(process.env);
-    this.#beat = new HealthCallbackBeat(place.intervalMs, () => this.#sendBeat());
+    this.#beat = new Heartbeat(instance.intervalMs, () => this.#sendBeat());
     try {
-      this.#channel = new SupervisorChannel(place.fd, {
+      this.#channel = new SupervisorChannel(instance.fd, {
         checkRequested: () => this.#checkRequested(),
         lost: () => this.#supervisorLost(),
       });
     } catch (error) {
       throw new CsError("CS_ERR_LIBRARY", "sam register", { cause: error });
     }
-    const { data, warnSignal } = await this.#channel.inheritance;
+    const { data, warnSignal } = await this.#channel.initialState;
     this.#data = data;
     this.#warnSignal = warnSignal;
     this.#status = "registered";
-    return { instanceId: place.instanceId };
+    return { instanceId: instance.instanceId };
   }
 
   #sendBeat(): void {
@@ -245,18 +245,18 @@ export class Sam {
   }
 
   #ask(operation: string, ...parts: readonly Uint8Array[]): Promise<void> {
-    return this.#inTurn(operation, ["registered", "started"], (channel) => channel.ask(operation, ...parts));
+    return this.#enqueue(operation, ["registered", "started"], (channel) => channel.ask(operation, ...parts));
   }
 
   /** Runs requests one after the other, as the lock of libsam does. */
-  async #inTurn(
+  async #enqueue(
     operation: string,
     allowed: readonly Status[],
     action: (channel: SupervisorChannel) => Promise<void>,
   ): Promise<void> {
-    const before = this.#turn;
+    const before = this.#queueTail;
     let done: () => void = () => {};
-    this.#turn = new Promise((resolve) => {
+    this.#queueTail = new Promise((resolve) => {
       done = resolve;
     });
     await before;
@@ -278,10 +278,10 @@ export class Sam {
     return this.#session;
   }
 
-  #placeFor(operation: string, ...allowed: readonly Status[]): InstancePlace {
-    const { place } = this.#sessionFor(operation, ...allowed);
-    if (place === null) throw new CsError("CS_ERR_BAD_HANDLE", operation);
-    return place;
+  #instanceFor(operation: string, ...allowed: readonly Status[]): InstanceInfo {
+    const { instance } = this.#sessionFor(operation, ...allowed);
+    if (instance === null) throw new CsError("CS_ERR_BAD_HANDLE", operation);
+    return instance;
   }
 }
 

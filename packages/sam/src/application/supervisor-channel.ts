@@ -5,7 +5,7 @@ import type { FrameReader } from "../protocol/frame-reader.ts";
 import { replyReader } from "../protocol/replies.ts";
 
 /** The values that a supervisor passes to a new instance in its first frame. */
-export interface Inheritance {
+export interface InitialState {
   readonly warnSignal: number;
   readonly data: Uint8Array;
 }
@@ -17,8 +17,8 @@ export interface ChannelReceiver {
   lost(): void;
 }
 
-interface Heir {
-  readonly resolve: (inheritance: Inheritance) => void;
+interface InitialStateWaiter {
+  readonly resolve: (initialState: InitialState) => void;
   readonly reject: (error: Error) => void;
 }
 
@@ -31,27 +31,27 @@ interface Waiter {
 /** An instance's end of the channel to its supervisor. It keeps the process alive only while an answer is due. */
 export class SupervisorChannel {
   /** Resolves with the first frame, or rejects with CS_ERR_LIBRARY if the channel is lost before it. */
-  readonly inheritance: Promise<Inheritance>;
+  readonly initialState: Promise<InitialState>;
   readonly #socket: Socket;
   readonly #receiver: ChannelReceiver;
   readonly #reader: FrameReader;
   #waiters: Waiter[] = [];
-  /** Settles `inheritance`. It is null once the first frame has arrived. */
-  #heir: Heir | null = null;
+  /** Settles `initialState`. It is null once the first frame has arrived. */
+  #initialWaiter: InitialStateWaiter | null = null;
   #lost = false;
 
   /** @throws Error if the descriptor is not a socket */
   constructor(fd: number, receiver: ChannelReceiver) {
-    if (!fstatSync(fd).isSocket()) throw new Error(`file descriptor ${fd} leads to no supervisor`);
+    if (!fstatSync(fd).isSocket()) throw new Error(`file descriptor ${fd} is not a socket to a supervisor`);
     this.#socket = new Socket({ fd, readable: true, writable: true });
     this.#receiver = receiver;
-    this.inheritance = new Promise((resolve, reject) => {
-      this.#heir = { resolve, reject };
+    this.initialState = new Promise((resolve, reject) => {
+      this.#initialWaiter = { resolve, reject };
     });
     this.#reader = replyReader({
       reply: (error) => this.#reply(error),
       checkRequested: () => receiver.checkRequested(),
-      instance: (warnSignal, data) => this.#inherited({ warnSignal, data }),
+      instance: (warnSignal, data) => this.#initialStateReceived({ warnSignal, data }),
       broken: () => this.#lose(),
     });
     this.#socket.on("data", (chunk: Uint8Array) => this.#reader.push(chunk));
@@ -83,24 +83,24 @@ export class SupervisorChannel {
     await Promise.all([answered, this.send(operation, ...parts)]);
   }
 
-  #inherited(inheritance: Inheritance): void {
-    const heir = this.#heir;
-    this.#heir = null;
-    this.#rest();
-    if (heir === null) this.#lose();
-    else heir.resolve(inheritance);
+  #initialStateReceived(initialState: InitialState): void {
+    const waiter = this.#initialWaiter;
+    this.#initialWaiter = null;
+    this.#unrefIfIdle();
+    if (waiter === null) this.#lose();
+    else waiter.resolve(initialState);
   }
 
   #reply(error: number): void {
     const waiter = this.#waiters.shift();
-    this.#rest();
+    this.#unrefIfIdle();
     if (waiter === undefined) this.#lose();
     else if (error === 0) waiter.resolve();
     else waiter.reject(new CsError(error, waiter.operation));
   }
 
-  #rest(): void {
-    if (this.#waiters.length === 0 && this.#heir === null) this.#socket.unref();
+  #unrefIfIdle(): void {
+    if (this.#waiters.length === 0 && this.#initialWaiter === null) this.#socket.unref();
   }
 
   #lose(): void {
@@ -109,8 +109,8 @@ export class SupervisorChannel {
     this.#socket.destroy();
     for (const { operation, reject } of this.#waiters) reject(lostError(operation));
     this.#waiters = [];
-    this.#heir?.reject(lostError("sam register"));
-    this.#heir = null;
+    this.#initialWaiter?.reject(lostError("sam register"));
+    this.#initialWaiter = null;
     this.#receiver.lost();
   }
 }

@@ -8,7 +8,7 @@ const CS_ERR_LIBRARY = 2;
 /** The maximum number of writes that wait for a slow daemon. Beyond it the oldest is dropped. */
 const MAX_WAITING = 64;
 /** The timeout for the final writes, in ms. */
-const FAREWELL_MS = 1_000;
+const CLOSE_TIMEOUT_MS = 1_000;
 
 interface Write {
   readonly key: string;
@@ -18,7 +18,7 @@ interface Write {
 }
 
 /**
- * The keys `resources.process.PID.*` of one supervised program (spec services 10.6). While the daemon is away
+ * The keys `resources.process.PID.*` of one supervised program (spec services 10.6). While the daemon is unavailable
  * they are remembered, and written when it is back.
  */
 export class ProcessKeys {
@@ -28,7 +28,7 @@ export class ProcessKeys {
   readonly #wanted = new Map<string, ProcessKeyValue>();
   #waiting: Write[] = [];
   #touchWaiting = false;
-  /** Null while the daemon is away. */
+  /** Null while the daemon is unavailable. */
   #map: ProcessMap | null = null;
   #end: (() => Promise<void>) | null = null;
   /** The map that is currently being written to. */
@@ -64,7 +64,7 @@ export class ProcessKeys {
     throw new CsError(error, "sam register");
   }
 
-  /** @returns the `cs_error_t` if the daemon refuses the write; 0 on success or while the daemon is away */
+  /** @returns the `cs_error_t` if the daemon refuses the write; 0 on success or while the daemon is unavailable */
   publish(state: ProcessState): Promise<number> {
     return this.#set("state", { type: "str", value: state });
   }
@@ -92,7 +92,7 @@ export class ProcessKeys {
   async #leave(writes: readonly Promise<number>[]): Promise<void> {
     let timer: ReturnType<typeof setTimeout> | undefined;
     const overdue = new Promise((resolve) => {
-      timer = setTimeout(resolve, FAREWELL_MS);
+      timer = setTimeout(resolve, CLOSE_TIMEOUT_MS);
     });
     await Promise.race([Promise.all(writes), overdue]);
     clearTimeout(timer);

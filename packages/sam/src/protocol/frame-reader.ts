@@ -33,7 +33,7 @@ export class FrameReader {
   #body = NO_BYTES;
   #bodyBytes = 0;
   #bodyRead = 0;
-  #passOver = 0;
+  #bytesToSkip = 0;
 
   constructor(layouts: ReadonlyMap<number, FrameLayout>, maxBodyBytes: number, receiver: FrameReceiver) {
     this.#layouts = layouts;
@@ -47,7 +47,7 @@ export class FrameReader {
   push(bytes: Uint8Array): void {
     let at = 0;
     while (at < bytes.length) {
-      if (this.#passOver > 0) at += this.#skip(bytes.length - at);
+      if (this.#bytesToSkip > 0) at += this.#skip(bytes.length - at);
       else if (this.#layout === null) this.#begin(bytes[at++]!);
       else if (this.#fieldsRead < this.#layout.fieldBytes) at += this.#readFields(this.#layout, bytes, at);
       else at += this.#readBody(bytes, at);
@@ -55,8 +55,8 @@ export class FrameReader {
   }
 
   #skip(available: number): number {
-    const count = Math.min(available, this.#passOver);
-    this.#passOver -= count;
+    const count = Math.min(available, this.#bytesToSkip);
+    this.#bytesToSkip -= count;
     return count;
   }
 
@@ -84,7 +84,7 @@ export class FrameReader {
     const size = layout.bodySizeAt === undefined ? 0 : this.#size(layout.bodySizeAt);
     if (size > this.#maxBodyBytes) {
       this.#layout = null;
-      this.#passOver = size;
+      this.#bytesToSkip = size;
       this.#receiver.oversized(this.#code);
       return;
     }

@@ -1,7 +1,7 @@
 import { policyNumber, policyOfNumber, type RecoveryPolicy } from "../recovery-policy.ts";
 
-/** The place of an instance: which one it is, and how it reaches its supervisor. */
-export interface InstancePlace {
+/** Which instance a process is, and how it reaches its supervisor. */
+export interface InstanceInfo {
   readonly instanceId: number;
   /** File descriptor of the channel to the supervisor. */
   readonly fd: number;
@@ -20,13 +20,13 @@ const ON_DEMAND = "COROSYNC_SAM_ON_DEMAND";
 const NAMES = [INSTANCE, FD, POLICY, INTERVAL, ON_DEMAND] as const;
 
 /** The variables of an instance's environment. */
-export function instanceVariables(place: InstancePlace): Record<string, string> {
+export function instanceVariables(instance: InstanceInfo): Record<string, string> {
   return {
-    [INSTANCE]: String(place.instanceId),
-    [FD]: String(place.fd),
-    [POLICY]: String(policyNumber(place.policy)),
-    [INTERVAL]: String(place.intervalMs),
-    [ON_DEMAND]: place.onDemand ? "1" : "0",
+    [INSTANCE]: String(instance.instanceId),
+    [FD]: String(instance.fd),
+    [POLICY]: String(policyNumber(instance.policy)),
+    [INTERVAL]: String(instance.intervalMs),
+    [ON_DEMAND]: instance.onDemand ? "1" : "0",
   };
 }
 
@@ -36,7 +36,7 @@ export function removeInstanceVariables(environment: Variables): void {
 }
 
 /** @returns null if the variables are missing or invalid */
-export function readInstanceVariables(environment: Variables): InstancePlace | null {
+export function readInstanceVariables(environment: Variables): InstanceInfo | null {
   const numbers = NAMES.map((name) => wholeNumber(environment[name]));
   const [instanceId, fd, policyCode, intervalMs, onDemand] = numbers;
   if (instanceId === undefined || fd === undefined || policyCode === undefined) return null;

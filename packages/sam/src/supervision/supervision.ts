@@ -14,20 +14,20 @@ const MAX_SIGNAL = 64;
 const CS_ERR_INVALID_PARAM = 7;
 const CS_ERR_TOO_BIG = 26;
 /** The minimum pause in ms after a spawn failed for lack of resources. It prevents a busy loop of retries. */
-const NO_ROOM_PAUSE_MS = 1_000;
+const SPAWN_RETRY_MS = 1_000;
 /** The limit on replies queued behind a pending start. Our own instances wait for each reply before they go on. */
-const MAX_HELD_ANSWERS = 64;
+const MAX_HELD_REPLIES = 64;
 
 /**
  * - idle: not begun
- * - admission: a plain program waits for quorum before it has a process
+ * - awaitingSpawn: a plain program waits for quorum before it has a process
  * - stopped: the process is there, its health checks are not
- * - quorum, publication: a start waits for quorum, then for cmap
+ * - quorum, publishing: a start waits for quorum, then for cmap
  * - running: health checks run
  * - pause: between two instances
  * - ended
  */
-type Phase = "idle" | "admission" | "stopped" | "quorum" | "publication" | "running" | "pause" | "ended";
+type Phase = "idle" | "awaitingSpawn" | "stopped" | "quorum" | "publishing" | "running" | "pause" | "ended";
 
 /**
  * The state machine of SAM's parent process, without any I/O (spec services 10.4, 10.5). Its inputs are the commands
@@ -43,7 +43,7 @@ export class Supervision implements CommandReceiver {
   /** Whether the current instance has been warned, so that the next signal is SIGKILL. */
   #warned = false;
   /** Whether SIGKILL is pending. The warning sets this, and stopping the health checks clears it. */
-  #doomed = false;
+  #killPending = false;
   #killed = false;
   #markedFailed = false;
   #terminating = false;
@@ -51,7 +51,7 @@ export class Supervision implements CommandReceiver {
   #stopPublication = false;
   /** The number of the latest state that cmap has to confirm. Confirmations of earlier states are ignored. */
   #publication = 0;
-  #heldAnswers: number[] = [];
+  #heldReplies: number[] = [];
   #data: Uint8Array;
   #warnSignal: number;
 
@@ -81,46 +81,46 @@ export class Supervision implements CommandReceiver {
     return this.#phase === "running";
   }
 
-  /** Brings the first instance up. */
+  /** Starts the first instance. */
   begin(): void {
     this.#environment.publish("stopped", null);
     this.#launch();
   }
 
   start(): void {
-    this.#heard();
+    this.#commandReceived();
     if (this.#phase !== "stopped" || this.#stopPublication || this.#terminating) return;
     if (this.#settings.policy.quorum && !this.#quorate) {
       this.#phase = "quorum";
       this.#environment.publish("waiting for quorum", null);
-    } else this.#goOnStarting();
+    } else this.#continueStart();
   }
 
   stop(): void {
-    this.#heard();
+    this.#commandReceived();
     if (this.#phase !== "running") return;
     this.#phase = "stopped";
     if (!this.#terminating) this.#clearTimers();
-    this.#doomed = false;
+    this.#killPending = false;
     this.#stopPublication = this.#settings.policy.cmap;
     this.#publishConfirmed("stopped");
   }
 
   heartbeat(): void {
-    this.#heard();
+    this.#commandReceived();
   }
 
   storeData(data: Uint8Array | null): void {
-    this.#heard();
+    this.#commandReceived();
     if (data !== null) this.#data = data;
-    this.#answer(data === null ? CS_ERR_TOO_BIG : 0);
+    this.#reply(data === null ? CS_ERR_TOO_BIG : 0);
   }
 
   setWarnSignal(signal: number): void {
-    this.#heard();
+    this.#commandReceived();
     const valid = signal >= 0 && signal <= MAX_SIGNAL;
     if (valid) this.#warnSignal = signal;
-    this.#answer(valid ? 0 : CS_ERR_INVALID_PARAM);
+    this.#reply(valid ? 0 : CS_ERR_INVALID_PARAM);
   }
 
   markFailed(): void {
@@ -138,7 +138,7 @@ export class Supervision implements CommandReceiver {
    */
   statePublished(publication: number, error: number): void {
     if (publication !== this.#publication) return;
-    if (this.#phase === "publication") {
+    if (this.#phase === "publishing") {
       if (error === 0) this.#run(this.#settings.intervalMs);
       else this.#phase = "stopped";
     } else if (this.#stopPublication) {
@@ -146,7 +146,7 @@ export class Supervision implements CommandReceiver {
       // As in C, the instance stays started if cmap refuses the new state.
       if (error !== 0) this.#run(this.#settings.intervalMs);
     } else return;
-    this.#answerAll(error);
+    this.#replyAll(error);
     if (this.#phase === "running" && this.#settings.policy.quorum && !this.#quorate)
       this.#fail("quorum lost");
   }
@@ -157,8 +157,8 @@ export class Supervision implements CommandReceiver {
     this.#quorate = quorate;
     if (!this.#settings.policy.quorum) return;
     if (!quorate && this.#phase === "running") this.#fail("quorum lost");
-    else if (quorate && this.#phase === "quorum") this.#goOnStarting();
-    else if (quorate && this.#phase === "admission") this.#spawn();
+    else if (quorate && this.#phase === "quorum") this.#continueStart();
+    else if (quorate && this.#phase === "awaitingSpawn") this.#spawn();
   }
 
   /** Called when the instance closes its end of the channel but keeps running. */
@@ -182,13 +182,13 @@ export class Supervision implements CommandReceiver {
 
   /**
    * Called when the process of the instance could not be spawned.
-   * @param noRoom whether memory, processes or descriptors ran out. The previous instance may have used them up, so the
-   *   spawn is retried as after a failure, except for the first instance.
+   * @param outOfResources whether memory, processes or descriptors ran out. The previous instance may have used them
+   *   up, so the spawn is retried as after a failure, except for the first instance.
    */
-  spawnFailed(noRoom: boolean): void {
+  spawnFailed(outOfResources: boolean): void {
     this.#forgetInstance();
-    const again = noRoom && this.#restarts > 0 && this.#restarts < this.#settings.maxRestarts;
-    if (again && !this.#terminating) this.#recover(NO_ROOM_PAUSE_MS);
+    const again = outOfResources && this.#restarts > 0 && this.#restarts < this.#settings.maxRestarts;
+    if (again && !this.#terminating) this.#recover(SPAWN_RETRY_MS);
     else this.#finish(this.#restarts > 0, null);
   }
 
@@ -209,7 +209,7 @@ export class Supervision implements CommandReceiver {
     }
     this.#terminating = true;
     this.#clearTimers();
-    if (this.#phase === "idle" || this.#phase === "pause" || this.#phase === "admission") {
+    if (this.#phase === "idle" || this.#phase === "pause" || this.#phase === "awaitingSpawn") {
       this.#finish(false, null);
       return;
     }
@@ -218,17 +218,17 @@ export class Supervision implements CommandReceiver {
   }
 
   get #started(): boolean {
-    return this.#phase === "running" || this.#phase === "quorum" || this.#phase === "publication";
+    return this.#phase === "running" || this.#phase === "quorum" || this.#phase === "publishing";
   }
 
   #launch(): void {
     this.#instanceId++;
     this.#warned = false;
-    this.#doomed = false;
+    this.#killPending = false;
     this.#killed = false;
     const { plain, policy } = this.#settings;
     if (plain && policy.quorum && !this.#quorate) {
-      this.#phase = "admission";
+      this.#phase = "awaitingSpawn";
       this.#environment.publish("waiting for quorum", null);
     } else this.#spawn();
   }
@@ -242,13 +242,13 @@ export class Supervision implements CommandReceiver {
     this.#run(this.#settings.startTimeoutMs);
   }
 
-  #goOnStarting(): void {
+  #continueStart(): void {
     const { cmap } = this.#settings.policy;
-    if (cmap) this.#phase = "publication";
+    if (cmap) this.#phase = "publishing";
     this.#publishConfirmed("running");
     if (cmap) return;
     this.#run(this.#settings.intervalMs);
-    if (this.#settings.policy.quorum) this.#answerAll(0);
+    if (this.#settings.policy.quorum) this.#replyAll(0);
   }
 
   /** Publishes a state. With the cmap policy, the next step waits for the confirmation. */
@@ -262,13 +262,13 @@ export class Supervision implements CommandReceiver {
   }
 
   /** Counts any command from the instance as a sign of life. */
-  #heard(): void {
+  #commandReceived(): void {
     this.#environment.touch();
     this.#awaitCheck(this.#settings.intervalMs);
   }
 
   #awaitCheck(ms: number): void {
-    if (this.#phase !== "running" || this.#doomed || this.#terminating || ms === 0) return;
+    if (this.#phase !== "running" || this.#killPending || this.#terminating || ms === 0) return;
     this.#environment.setTimer("check", ms);
     if (this.#settings.onDemand) this.#environment.setTimer("request", Math.floor(ms / 2));
   }
@@ -277,7 +277,7 @@ export class Supervision implements CommandReceiver {
   #fail(reason: FailureReason): void {
     if (this.#terminating) return;
     this.#clearTimers();
-    this.#doomed = true;
+    this.#killPending = true;
     if (this.#warned) {
       this.#kill(reason);
       return;
@@ -294,23 +294,23 @@ export class Supervision implements CommandReceiver {
   }
 
   /** Replies in the order of the commands, so a pending start or stop holds back later replies. */
-  #answer(error: number): void {
-    if (this.#phase !== "quorum" && this.#phase !== "publication" && !this.#stopPublication) {
+  #reply(error: number): void {
+    if (this.#phase !== "quorum" && this.#phase !== "publishing" && !this.#stopPublication) {
       this.#environment.reply(error);
-    } else if (this.#heldAnswers.length < MAX_HELD_ANSWERS) {
-      this.#heldAnswers.push(error);
+    } else if (this.#heldReplies.length < MAX_HELD_REPLIES) {
+      this.#heldReplies.push(error);
     } else this.#fail("protocol broken");
   }
 
-  #answerAll(error: number): void {
+  #replyAll(error: number): void {
     this.#environment.reply(error);
-    for (const held of this.#heldAnswers) this.#environment.reply(held);
-    this.#heldAnswers = [];
+    for (const held of this.#heldReplies) this.#environment.reply(held);
+    this.#heldReplies = [];
   }
 
   #forgetInstance(): void {
     this.#clearTimers();
-    this.#heldAnswers = [];
+    this.#heldReplies = [];
     this.#stopPublication = false;
     this.#publication++;
   }

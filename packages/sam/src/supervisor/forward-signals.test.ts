@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { SignalForwarder } from "./forward-signals.ts";
 
-it("passes on the signals that ask to end, and gives them back at the end", () => {
+it("forwards termination signals, and removes its handlers on stop", () => {
   const before = process.listenerCount("SIGHUP");
   const forwarded: number[] = [];
   const forwarder = new SignalForwarder((signal) => forwarded.push(signal));

@@ -7,7 +7,7 @@ export class HealthProbes {
   readonly #intervalMs: number;
   readonly #healthy: () => void;
   /** Counts the instances, so that a late answer about an earlier one is ignored. */
-  #round = 0;
+  #generation = 0;
   #timer: NodeJS.Timeout | undefined;
   #abort: AbortController | null = null;
 
@@ -20,29 +20,29 @@ export class HealthProbes {
   /** Starts or restarts probing. A late result for the previous instance is ignored. */
   start(): void {
     this.stop();
-    this.#later(this.#round);
+    this.#schedule(this.#generation);
   }
 
   stop(): void {
-    this.#round++;
+    this.#generation++;
     clearTimeout(this.#timer);
     this.#abort?.abort();
     this.#abort = null;
   }
 
-  #later(round: number): void {
-    this.#timer = setTimeout(() => void this.#run(round), Math.max(1, Math.floor(this.#intervalMs / 4)));
+  #schedule(generation: number): void {
+    this.#timer = setTimeout(() => void this.#run(generation), Math.max(1, Math.floor(this.#intervalMs / 4)));
   }
 
-  async #run(round: number): Promise<void> {
+  async #run(generation: number): Promise<void> {
     // Probes run one at a time and with a timeout, so that they do not pile up when the program hangs.
     const abort = new AbortController();
     this.#abort = abort;
     const overdue = setTimeout(() => abort.abort(), this.#intervalMs);
     const healthy = await this.#probe(abort.signal).catch(() => false);
     clearTimeout(overdue);
-    if (round !== this.#round) return;
+    if (generation !== this.#generation) return;
     if (healthy) this.#healthy();
-    this.#later(round);
+    this.#schedule(generation);
   }
 }

@@ -6,7 +6,7 @@ import type { InstanceExit } from "../supervision/supervision-environment.ts";
 /** The file descriptor of the channel in the instance. */
 export const CHANNEL_FD = 3;
 /** When this many replies wait for the instance to read them, the supervisor stops reading its commands. */
-const MAX_UNTAKEN_ANSWERS = 256;
+const MAX_UNREAD_REPLIES = 256;
 /** How long to wait for the exit, in ms, after the channel closes. An exiting process closes its channel first. */
 const END_MS = 200;
 /** The timeout in ms for reading a dead instance's output, since another process may keep the channel open. */
@@ -27,7 +27,7 @@ export class InstanceProcess {
   readonly #receiver: InstanceReceiver;
   readonly #child: ChildProcess | null;
   readonly #channel: Socket | null;
-  #untaken = 0;
+  #unreadReplies = 0;
   #ended = false;
   #exitSeen = false;
   #channelOpen = true;
@@ -38,13 +38,13 @@ export class InstanceProcess {
    */
   constructor(
     command: string,
-    words: readonly string[],
+    args: readonly string[],
     environment: Record<string, string | undefined>,
     withChannel: boolean,
     receiver: InstanceReceiver,
   ) {
     this.#receiver = receiver;
-    this.#child = this.#spawn(command, words, environment, withChannel);
+    this.#child = this.#spawn(command, args, environment, withChannel);
     this.#channel = channelTo(this.#child);
     this.#channel?.on("data", (chunk: Uint8Array) => receiver.bytes(chunk));
     this.#channel?.on("error", () => {});
@@ -61,12 +61,12 @@ export class InstanceProcess {
   write(bytes: Uint8Array): void {
     const channel = this.#channel;
     if (channel === null || !channel.writable) return;
-    this.#untaken++;
+    this.#unreadReplies++;
     channel.write(bytes, () => {
-      this.#untaken--;
-      if (this.#untaken < MAX_UNTAKEN_ANSWERS && channel.isPaused()) channel.resume();
+      this.#unreadReplies--;
+      if (this.#unreadReplies < MAX_UNREAD_REPLIES && channel.isPaused()) channel.resume();
     });
-    if (this.#untaken >= MAX_UNTAKEN_ANSWERS) channel.pause();
+    if (this.#unreadReplies >= MAX_UNREAD_REPLIES) channel.pause();
   }
 
   /** @param signal a signal number, which is ignored if the system does not know it */
@@ -83,13 +83,13 @@ export class InstanceProcess {
 
   #spawn(
     command: string,
-    words: readonly string[],
+    args: readonly string[],
     env: Record<string, string | undefined>,
     withChannel: boolean,
   ): ChildProcess | null {
     const streams = ["inherit", "inherit", "inherit"] as const;
     try {
-      return spawn(command, words, { stdio: withChannel ? [...streams, "pipe"] : [...streams], env });
+      return spawn(command, args, { stdio: withChannel ? [...streams, "pipe"] : [...streams], env });
     } catch (error) {
       setImmediate(() => this.#failed(error instanceof Error ? error : new Error(String(error))));
       return null;

@@ -42,7 +42,7 @@ export interface SuperviseOptions extends SupervisionOptions {
  */
 export async function supervise(
   command: string,
-  words: readonly string[],
+  args: readonly string[],
   options: SuperviseOptions,
 ): Promise<Supervisor> {
   const complete = completeOptions(options);
@@ -51,7 +51,7 @@ export async function supervise(
   return startSupervisor(quorum, {
     ...complete,
     command,
-    words,
+    args,
     plain: options.program === "plain",
     probe: options.probe ?? null,
     startTimeoutMs: options.startTimeoutMs ?? complete.intervalMs,

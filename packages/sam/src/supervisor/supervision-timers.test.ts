@@ -8,7 +8,7 @@ import { SupervisionTimers } from "./supervision-timers.ts";
 
 afterEach(() => vi.useRealTimers());
 
-it("expires once, in time, and not when it was cleared or set anew", () => {
+it("expires once and on time, unless it was cleared or restarted", () => {
   vi.useFakeTimers();
   const expired: string[] = [];
   const timers = new SupervisionTimers((timer) => expired.push(timer));
@@ -31,7 +31,7 @@ it("expires once, in time, and not when it was cleared or set anew", () => {
   expect(expired).toEqual(["check", "request", "check"]);
 });
 
-it("expires behind what has arrived while the process slept", async () => {
+it("expires only after the input that arrived while the process was blocked", async () => {
   const folder = mkdtempSync(join(tmpdir(), "corosync-sam-"));
   const server = createServer().listen(join(folder, "socket"));
   await once(server, "listening");

@@ -4,7 +4,7 @@ interface SetTimer {
   readonly ms: number;
   readonly handle: NodeJS.Timeout;
   /** Counts the restarts of the timer, so that an outdated expiry can be ignored. */
-  round: number;
+  generation: number;
 }
 
 /**
@@ -24,21 +24,21 @@ export class SupervisionTimers {
     const known = this.#timers.get(timer);
     if (known !== undefined && known.ms === ms) {
       // Every health check takes this path, so it reuses the timer.
-      known.round++;
+      known.generation++;
       known.handle.refresh();
       return;
     }
     clearTimeout(known?.handle);
     if (ms === null) this.#timers.delete(timer);
-    else this.#timers.set(timer, { ms, handle: setTimeout(() => this.#due(timer), ms), round: 0 });
+    else this.#timers.set(timer, { ms, handle: setTimeout(() => this.#due(timer), ms), generation: 0 });
   }
 
   #due(timer: SupervisionTimer): void {
     const due = this.#timers.get(timer);
     if (due === undefined) return;
-    const { round } = due;
+    const { generation } = due;
     setImmediate(() => {
-      if (this.#timers.get(timer) !== due || due.round !== round) return;
+      if (this.#timers.get(timer) !== due || due.generation !== generation) return;
       this.#timers.delete(timer);
       this.#expired(timer);
     });

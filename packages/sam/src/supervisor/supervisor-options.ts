@@ -61,10 +61,17 @@ export function completeOptions(options: SupervisionOptions): CompleteOptions {
     maxRestarts: options.maxRestarts ?? Number.POSITIVE_INFINITY,
     signalExitCode: options.signalExitCode ?? false,
   };
-  const times = [complete.intervalMs, complete.killAfterMs, complete.restartDelayMs];
-  const counts = complete.maxRestarts === Number.POSITIVE_INFINITY ? times : [...times, complete.maxRestarts];
-  const right = counts.every((value) => Number.isInteger(value) && value >= 0 && value <= MAX_INT);
-  if (!right || (recovery !== "quit" && recovery !== "restart"))
-    throw new CsError("CS_ERR_INVALID_PARAM", "sam initialize");
+  for (const name of ["intervalMs", "killAfterMs", "restartDelayMs", "maxRestarts"] as const) {
+    const value = complete[name];
+    if (name === "maxRestarts" && value === Number.POSITIVE_INFINITY) continue;
+    if (!Number.isInteger(value) || value < 0 || value > MAX_INT)
+      throw invalid(`${name} must be an integer between 0 and ${MAX_INT}, but is ${value}.`);
+  }
+  if (recovery !== "quit" && recovery !== "restart")
+    throw invalid(`recovery must be "quit" or "restart", but is ${JSON.stringify(recovery)}.`);
   return complete;
+}
+
+function invalid(advice: string): CsError {
+  return new CsError("CS_ERR_INVALID_PARAM", "sam initialize", { advice });
 }

@@ -14,7 +14,7 @@ import type { CompleteOptions, SupervisionEvent } from "./supervisor-options.ts"
 
 const LINE_END = 0x0a;
 /** The spawn errors that mean a temporary lack of resources. */
-const NO_ROOM: ReadonlySet<unknown> = new Set(["EAGAIN", "ENOMEM", "EMFILE", "ENFILE"]);
+const OUT_OF_RESOURCES: ReadonlySet<unknown> = new Set(["EAGAIN", "ENOMEM", "EMFILE", "ENFILE"]);
 
 /** How a supervision has ended. */
 export interface SupervisionOutcome extends SupervisionEnd {
@@ -27,7 +27,7 @@ export interface SupervisionOutcome extends SupervisionEnd {
 /** The settings and resources with which a supervisor starts. */
 export interface SupervisorStart extends Omit<CompleteOptions, "quorum"> {
   readonly command: string;
-  readonly words: readonly string[];
+  readonly args: readonly string[];
   readonly plain: boolean;
   readonly probe: HealthProbe | "lines" | null;
   readonly startTimeoutMs: number;
@@ -130,7 +130,7 @@ export class Supervisor {
   }
 
   #spawn(instanceId: number): void {
-    const { command, words, plain, probe, env, onEvent } = this.#start;
+    const { command, args, plain, probe, env, onEvent } = this.#start;
     const commands = commandReader({
       start: () => this.#supervision.start(),
       stop: () => this.#supervision.stop(),
@@ -140,7 +140,7 @@ export class Supervisor {
       markFailed: () => this.#supervision.markFailed(),
     });
     const withChannel = !plain || probe === "lines";
-    const instance = new InstanceProcess(command, words, this.#variables(env, instanceId), withChannel, {
+    const instance = new InstanceProcess(command, args, this.#variables(env, instanceId), withChannel, {
       bytes: (chunk) => this.#bytes(chunk, commands),
       channelClosed: () => this.#supervision.channelClosed(),
       exited: (exit) => {
@@ -153,7 +153,7 @@ export class Supervisor {
         this.#probes?.stop();
         this.#spawnError = error;
         onEvent({ type: "spawn failed", error });
-        this.#supervision.spawnFailed("code" in error && NO_ROOM.has(error.code));
+        this.#supervision.spawnFailed("code" in error && OUT_OF_RESOURCES.has(error.code));
       },
     });
     this.#instance = instance;

@@ -2,7 +2,7 @@ import { getEventListeners } from "node:events";
 import { expect, it } from "vitest";
 import { abortable, whenAborted } from "./abortable.ts";
 
-it("has one listener on a signal for all that wait, and none when nobody does", async () => {
+it("adds one listener to a signal for all waiters, and removes it with the last", async () => {
   const { signal } = new AbortController();
   const listeners = () => getEventListeners(signal, "abort").length;
   for (let round = 0; round < 3; round++) {
@@ -19,7 +19,7 @@ it("has one listener on a signal for all that wait, and none when nobody does", 
   }
 });
 
-it("rejects all that wait with the signal's reason, and who comes later at once", async () => {
+it("rejects all waiters with the signal's reason, and later ones immediately", async () => {
   const asked = new AbortController();
   const never = new Promise<never>(() => undefined);
   const waiting = [1, 2, 3].map(() => abortable(never, asked.signal));
@@ -30,7 +30,7 @@ it("rejects all that wait with the signal's reason, and who comes later at once"
   );
 });
 
-it("does not call back who has gone", () => {
+it("does not call a removed callback", () => {
   const asked = new AbortController();
   const called: number[] = [];
   const [forget] = [1, 2].map((number) => whenAborted(asked.signal, () => called.push(number)));

@@ -32,7 +32,7 @@ async function take(stream: EventStream<Event>, count: number): Promise<unknown[
 }
 
 describe("an event stream, iterated", () => {
-  it("keeps events in their order, and goes on where the last iteration stopped", async () => {
+  it("keeps events in order, and continues where the last iteration stopped", async () => {
     const stream = new EventStream<Event>();
     for (let value = 0; value < 3000; value++) stream.push(number(value));
     expect(await take(stream, 1500)).toEqual(Array.from({ length: 1500 }, (_, i) => i));
@@ -40,7 +40,7 @@ describe("an event stream, iterated", () => {
     expect(await take(stream, 9999)).toEqual(Array.from({ length: 1500 }, (_, i) => 1500 + i));
   });
 
-  it("pauses its flow above the bound and resumes it at half of that", async () => {
+  it("pauses its flow above the limit and resumes it at half of that", async () => {
     const { stream, flow } = bounded();
     for (let value = 0; value < 3; value++) stream.push(number(value));
     expect(flow.paused).toBe(false);
@@ -52,7 +52,7 @@ describe("an event stream, iterated", () => {
     expect(flow.paused).toBe(false);
   });
 
-  it("pauses a new flow while too many wait", async () => {
+  it("pauses a new flow while the queue is full", async () => {
     const { stream } = bounded();
     for (let value = 0; value < 4; value++) stream.push(number(value));
     const next = { pause: vi.fn(), resume: vi.fn() };
@@ -62,7 +62,7 @@ describe("an event stream, iterated", () => {
     expect(next.resume).toHaveBeenCalledOnce();
   });
 
-  it("gives all that waits as one batch", async () => {
+  it("yields all queued events as one batch", async () => {
     const stream = new EventStream<Event>();
     const batches = stream.batches();
     stream.push(number(1));
@@ -73,7 +73,7 @@ describe("an event stream, iterated", () => {
     expect((await waiting).value).toEqual([number(3)]);
   });
 
-  it("throws the error of its end after what waits, and drops what comes after the end", async () => {
+  it("throws its error after the queued events, and drops later ones", async () => {
     const stream = new EventStream<Event>();
     stream.push(number(1));
     stream.end(new Error("gone"));
@@ -96,7 +96,7 @@ describe("an event stream, iterated", () => {
 });
 
 describe("an event stream with more than one iteration", () => {
-  it("refuses one that would wait beside another, which loses nothing", async () => {
+  it("rejects a second waiting iteration, and the first loses nothing", async () => {
     const stream = new EventStream<Event>();
     const waiting = stream.events().next();
     await expect(stream.events().next()).rejects.toMatchObject({ code: "CS_ERR_BUSY" });
@@ -107,7 +107,7 @@ describe("an event stream with more than one iteration", () => {
     expect(await take(stream, 1)).toEqual([2]);
   });
 
-  it("lets one begin in the turn in which another is aborted", async () => {
+  it("lets one start in the same turn in which another is aborted", async () => {
     const stream = new EventStream<Event>();
     const abort = new AbortController();
     const aborted = stream.events({ signal: abort.signal }).next();
@@ -118,7 +118,7 @@ describe("an event stream with more than one iteration", () => {
     expect(await next).toEqual({ done: false, value: number(1) });
   });
 
-  it("gives each event to one of two that take what is there", async () => {
+  it("gives each queued event to exactly one of two iterations", async () => {
     const stream = new EventStream<Event>();
     const [first, second] = [stream.events(), stream.events()];
     const waiting = first.next();
@@ -130,8 +130,8 @@ describe("an event stream with more than one iteration", () => {
   });
 });
 
-describe("an event stream, listened to", () => {
-  it("calls listeners of the event's type at once, in the order in which they came", () => {
+describe("an event stream with listeners", () => {
+  it("calls the listeners of the event's type synchronously, in registration order", () => {
     const stream = new EventStream<Event>();
     const seen: string[] = [];
     stream.on("number", (event) => seen.push(`first ${event.value}`));
@@ -142,7 +142,7 @@ describe("an event stream, listened to", () => {
     expect(seen).toEqual(["first 1", "second 1", "over"]);
   });
 
-  it("tells the listeners that come together what waited before them, ahead of what comes then", async () => {
+  it("replays queued events to listeners added together, before newer events", async () => {
     const stream = new EventStream<Event>();
     stream.push(number(1));
     stream.push({ type: "end", why: "early" });
@@ -155,7 +155,7 @@ describe("an event stream, listened to", () => {
     expect(seen).toEqual([1, "early", 2, 3]);
   });
 
-  it("holds nothing back for an iteration that was not begun, so that its bound is never reached", async () => {
+  it("queues nothing when no iteration was started, so the limit is never reached", async () => {
     const { stream, flow } = bounded();
     let count = 0;
     stream.on("number", () => count++);
@@ -164,7 +164,7 @@ describe("an event stream, listened to", () => {
     expect([count, flow.paused]).toEqual([100, false]);
   });
 
-  it("gives events to listeners and to an iteration that was begun before", async () => {
+  it("delivers events both to listeners and to an earlier iteration", async () => {
     const stream = new EventStream<Event>();
     const iterating = take(stream, 2);
     const seen: number[] = [];
@@ -177,7 +177,7 @@ describe("an event stream, listened to", () => {
     ]);
   });
 
-  it("keeps events again when the last listener is gone, by its function or its signal", async () => {
+  it("queues events again after the last listener is removed, by its function or its signal", async () => {
     const stream = new EventStream<Event>();
     const abort = new AbortController();
     const seen: number[] = [];
@@ -193,7 +193,7 @@ describe("an event stream, listened to", () => {
     expect(await take(stream, 1)).toEqual([3]);
   });
 
-  it("goes on when a listener throws; the exception surfaces as uncaught", async () => {
+  it("continues when a listener throws, and the exception surfaces as uncaught", async () => {
     const stream = new EventStream<Event>();
     const seen: number[] = [];
     const uncaught = new Promise<Error>((resolve) => {
@@ -213,7 +213,7 @@ describe("an event stream, listened to", () => {
     expect(seen).toEqual([1]);
   });
 
-  it("has listeners wait a second for who has left an iteration, who is then told what is missing", async () => {
+  it("drops queued events a second after an iteration was left, and fails the next iteration", async () => {
     vi.useFakeTimers();
     try {
       const { stream, flow } = bounded();
@@ -253,7 +253,7 @@ describe("an event stream, listened to", () => {
     }
   });
 
-  it("keeps what waits when a listener comes whose signal has aborted", async () => {
+  it("keeps queued events when a listener is added with an aborted signal", async () => {
     const stream = new EventStream<Event>();
     stream.push(number(1));
     stream.on("number", () => undefined, { signal: AbortSignal.abort() });
@@ -261,7 +261,7 @@ describe("an event stream, listened to", () => {
     expect(await take(stream, 1)).toEqual([1]);
   });
 
-  it("pauses its flow while an iteration is under way, listeners or not", async () => {
+  it("pauses its flow during an iteration, with or without listeners", async () => {
     const { stream, flow } = bounded();
     const iteration = stream.events();
     stream.push(number(1));

@@ -8,7 +8,7 @@ const DEFAULT_MAX_BYTES = 4 * 1024 * 1024;
 /** The list is compacted when this many of its events have been consumed. */
 const COMPACT_AT = 1024;
 /** How long listeners wait for a program that has left an iteration to begin the next. */
-const RETURN_MS = 1000;
+const IDLE_TIMEOUT_MS = 1000;
 
 /** A source of events, such as a connection. It is paused while too many events are queued. */
 export interface EventFlow {
@@ -76,11 +76,11 @@ export class EventStream<E extends TypedEvent> implements Events<E> {
   #iterated = false;
   /** The number of running iterations. */
   #iterations = 0;
-  #relieving = false;
+  #dropScheduled = false;
   /** Whether events were dropped. The next iteration then throws. */
   #missed = false;
   /** Whether the queued events are about to be passed to the first listeners. */
-  #handingOver = false;
+  #replaying = false;
 
   constructor(options: EventStreamOptions<E> = {}) {
     this.#maxBytes = options.maxBytes ?? DEFAULT_MAX_BYTES;
@@ -96,7 +96,7 @@ export class EventStream<E extends TypedEvent> implements Events<E> {
   /** Adds an event. Does nothing after `end`. */
   push(event: E): void {
     if (this.#ended) return;
-    if (!this.#listeners.isEmpty && !this.#handingOver) {
+    if (!this.#listeners.isEmpty && !this.#replaying) {
       this.#listeners.emit(event);
       if (!this.#iterated) return;
     }
@@ -105,7 +105,7 @@ export class EventStream<E extends TypedEvent> implements Events<E> {
     if (!this.#paused && this.#bytes > this.#maxBytes) {
       this.#paused = true;
       this.#flow?.pause();
-      this.#relieveLater();
+      this.#dropWhenIdle();
     }
     this.#wake();
   }
@@ -125,8 +125,8 @@ export class EventStream<E extends TypedEvent> implements Events<E> {
   ): () => void {
     const off = this.#listeners.on(type, listener, options);
     const isWaiting = this.#taken < this.#events.length && !this.#listeners.isEmpty;
-    if (!this.#iterated && !this.#handingOver && isWaiting) this.#handOver();
-    this.#relieveLater();
+    if (!this.#iterated && !this.#replaying && isWaiting) this.#replay();
+    this.#dropWhenIdle();
     return off;
   }
 
@@ -149,7 +149,7 @@ export class EventStream<E extends TypedEvent> implements Events<E> {
       }
     } finally {
       this.#iterations--;
-      this.#relieveLater();
+      this.#dropWhenIdle();
     }
   }
 
@@ -162,7 +162,7 @@ export class EventStream<E extends TypedEvent> implements Events<E> {
       }
     } finally {
       this.#iterations--;
-      this.#relieveLater();
+      this.#dropWhenIdle();
     }
   }
 
@@ -170,7 +170,9 @@ export class EventStream<E extends TypedEvent> implements Events<E> {
     this.#iterated = true;
     if (this.#missed) {
       this.#missed = false;
-      throw new CsError("CS_ERR_NO_SPACE", "iteration of events that were not kept");
+      throw new CsError("CS_ERR_NO_SPACE", "iterate over events", {
+        advice: "Events were dropped because the queue was full and no iteration was running.",
+      });
     }
     this.#iterations++;
   }
@@ -179,24 +181,24 @@ export class EventStream<E extends TypedEvent> implements Events<E> {
    * Drops the queued events if the queue stays full and nobody iterates, so that listeners are not blocked. The delay
    * gives a program that reads in several short iterations time to start the next one.
    */
-  #relieveLater(): void {
+  #dropWhenIdle(): void {
     const isStuck = () => this.#paused && !this.#listeners.isEmpty && this.#iterations === 0;
-    if (!isStuck() || this.#relieving) return;
-    this.#relieving = true;
+    if (!isStuck() || this.#dropScheduled) return;
+    this.#dropScheduled = true;
     setTimeout(() => {
-      this.#relieving = false;
+      this.#dropScheduled = false;
       if (!isStuck()) return;
       this.#iterated = false;
       this.#missed = true;
       this.#takeAll();
-    }, RETURN_MS).unref();
+    }, IDLE_TIMEOUT_MS).unref();
   }
 
   /** Passes the queued events to the listeners in a microtask, so that all listeners added together get them. */
-  #handOver(): void {
-    this.#handingOver = true;
+  #replay(): void {
+    this.#replaying = true;
     queueMicrotask(() => {
-      this.#handingOver = false;
+      this.#replaying = false;
       const waiting = this.#iterated ? this.#events.slice(this.#taken) : this.#takeAll();
       for (const event of waiting) this.#listeners.emit(event);
     });
@@ -208,7 +210,10 @@ export class EventStream<E extends TypedEvent> implements Events<E> {
     while (this.#taken === this.#events.length) {
       if (this.#ended && this.#error !== null) throw this.#error;
       if (this.#ended) return false;
-      if (this.#arrival !== null) throw new CsError("CS_ERR_BUSY", "iteration beside another that waits");
+      if (this.#arrival !== null)
+        throw new CsError("CS_ERR_BUSY", "iterate over events", {
+          advice: "Another iteration is already waiting for the next event.",
+        });
       await this.#nextArrival(signal);
     }
     return true;

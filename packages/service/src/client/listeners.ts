@@ -1,4 +1,4 @@
-/** An event that is told apart from others by its type. */
+/** An event with a discriminating `type`. */
 export interface TypedEvent {
   readonly type: string;
 }

@@ -1,8 +1,8 @@
 import type { ClientConnection, CsError } from "@corosync/ipc";
 
 /**
- * Connects the client of a service to its engine. `connect()` of `@corosync/client` creates a connector for each service;
- * `soleConnection` creates one from an existing connection.
+ * Connects the client of a service to its engine. `connect()` of `@corosync/client` creates a connector for each
+ * service; `soleConnection` creates one from an existing connection.
  */
 export interface ServiceConnector {
   /**

@@ -4,7 +4,7 @@ import type { Session, SessionHandler } from "./service-connector.ts";
 import { SharedConnection } from "./shared-connection.ts";
 
 const connection = (name: string) => ({ name }) as unknown as ClientConnection;
-const away = new CsError("CS_ERR_LIBRARY", "connection lost");
+const lost = new CsError("CS_ERR_LIBRARY", "connection lost");
 const { signal } = new AbortController();
 
 /** A connector whose sessions the test controls. */
@@ -26,7 +26,7 @@ class Sessions {
 }
 
 describe("a shared connection", () => {
-  it("is opened once for all that ask, and prepared before they get it", async () => {
+  it("is opened once for all callers, and prepared before they get it", async () => {
     const connector = new Sessions();
     const asking = [connector.shared.get(), connector.shared.get()];
     const first = connection("first");
@@ -36,29 +36,29 @@ describe("a shared connection", () => {
     expect([connector.handlers.length, connector.seen]).toEqual([1, ["resumed first"]]);
   });
 
-  it("is waited for while it is away", async () => {
+  it("makes callers wait during a reconnect", async () => {
     const connector = new Sessions();
     void connector.shared.get();
     const [handler] = connector.handlers;
     await handler!.resume(connection("first"), signal);
-    handler!.disconnected!(away);
-    const impatient = connector.shared.get(AbortSignal.abort(new Error("enough")));
-    await expect(impatient).rejects.toThrow("enough");
-    const patient = connector.shared.get();
+    handler!.disconnected!(lost);
+    const aborted = connector.shared.get(AbortSignal.abort(new Error("enough")));
+    await expect(aborted).rejects.toThrow("enough");
+    const waiting = connector.shared.get();
     const second = connection("second");
     await handler!.resume(second, signal);
-    expect(await patient).toBe(second);
+    expect(await waiting).toBe(second);
     expect(connector.seen).toEqual(["resumed first", "lost CS_ERR_LIBRARY", "resumed second"]);
   });
 
-  it("fails as its connector does, says so once, and is opened anew for the next", async () => {
+  it("fails with its connector's error, reports that once, and reopens for the next caller", async () => {
     const connector = new Sessions();
     connector.failure = new Error("nobody there");
     const failing = connector.shared.get();
     await expect(failing).rejects.toMatchObject({ code: "CS_ERR_LIBRARY", cause: connector.failure });
     connector.failure = null;
     const next = connector.shared.get();
-    connector.handlers[0]!.ended(away);
+    connector.handlers[0]!.ended(lost);
     const second = connection("second");
     await connector.handlers[1]!.resume(second, signal);
     expect([await next, await connector.shared.get()]).toEqual([second, second]);

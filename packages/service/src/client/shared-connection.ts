@@ -46,14 +46,14 @@ class SharedSession implements SessionHandler {
   connection: Promise<ClientConnection>;
   readonly #options: SharedConnectionOptions;
   readonly #forget: () => void;
-  #isOver = false;
+  #isEnded = false;
   #resolve!: (connection: ClientConnection) => void;
   #reject!: (error: CsError) => void;
 
   constructor(options: SharedConnectionOptions, forget: () => void) {
     this.#options = options;
     this.#forget = forget;
-    this.connection = this.#awaited();
+    this.connection = this.#nextConnection();
   }
 
   async resume(connection: ClientConnection, signal: AbortSignal): Promise<void> {
@@ -62,14 +62,16 @@ class SharedSession implements SessionHandler {
   }
 
   disconnected(error: CsError): void {
-    this.connection = this.#awaited();
+    this.connection = this.#nextConnection();
     this.#options.lost?.(error);
   }
 
-  /** Called twice when the first connection fails: by the connector, and again with the error that the connector throws. */
+  /**
+   * Called twice when the first connection fails: by the connector, and again with the error that the connector throws.
+   */
   ended(cause: Error | null): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
+    if (this.#isEnded) return;
+    this.#isEnded = true;
     this.#forget();
     const closed = new CsError("CS_ERR_BAD_HANDLE", "the connection was closed");
     const failed = cause instanceof CsError ? cause : new CsError("CS_ERR_LIBRARY", "connect", { cause });
@@ -78,7 +80,7 @@ class SharedSession implements SessionHandler {
     this.#options.lost?.(error);
   }
 
-  #awaited(): Promise<ClientConnection> {
+  #nextConnection(): Promise<ClientConnection> {
     const awaited = new Promise<ClientConnection>((resolve, reject) => {
       this.#resolve = resolve;
       this.#reject = reject;

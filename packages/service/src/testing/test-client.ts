@@ -33,10 +33,10 @@ export class TestClient implements ServerConnection {
   /** Sends a request. @returns the bytes of the response, "later", or null when there is none yet */
   ask(bytes: Uint8Array): Uint8Array | "later" | null {
     const before = this.responses.length;
-    const lent = new ByteSpan(new Uint8Array(bytes.length + 3), 3);
-    lent.write(0, bytes);
-    const outcome = this.engine.requests[requestHeader.decode(bytes).id]!.handle(this, lent);
-    lent.bytes.fill(0xdd); // the bytes were valid only during the call
+    const borrowed = new ByteSpan(new Uint8Array(bytes.length + 3), 3);
+    borrowed.write(0, bytes);
+    const outcome = this.engine.requests[requestHeader.decode(bytes).id]!.handle(this, borrowed);
+    borrowed.bytes.fill(0xdd); // the bytes were valid only during the call
     if (outcome === "later") return "later";
     return this.responses.length === before ? null : this.responses.at(-1)!.copy();
   }
@@ -64,7 +64,8 @@ export class TestClient implements ServerConnection {
 
 function checkedHeader(bytes: Uint8Array) {
   const header = responseHeader.decode(bytes);
-  if (header.size !== bytes.length) throw new Error(`${bytes.length} bytes claim ${header.size}`);
+  if (header.size !== bytes.length)
+    throw new Error(`message declares ${header.size} bytes but has ${bytes.length}`);
   return header;
 }
 

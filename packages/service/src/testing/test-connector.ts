@@ -33,7 +33,7 @@ export class TestConnector implements ServiceConnector {
     const open = async () =>
       soleConnection(await this.#connect()).session(
         {
-          resume: (connection, life) => handler.resume(connection, life),
+          resume: (connection, closing) => handler.resume(connection, closing),
           ended: (error) => this.#breaking || handler.ended(error),
         },
         signal,

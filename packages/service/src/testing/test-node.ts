@@ -63,7 +63,7 @@ export class TestNode implements OrderedNode<RingMessage> {
     this.synchronizing = synchronizing;
   }
 
-  /** Tells the engines of a new ring, with which a synchronization begins. */
+  /** Notifies the engines of a new ring, with which a synchronization begins. */
   configurationChanged(change: ConfigurationChange): void {
     if (change.kind === "transitional") {
       this.transitional = change.members;

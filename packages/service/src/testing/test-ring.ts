@@ -30,7 +30,8 @@ export class TestRing<Node extends TestNode> extends TotalOrder<RingMessage, Nod
       this.settle();
       yield { service, waiting: states.filter(({ ready }) => !ready).map(({ nodeId }) => nodeId) };
       for (const { nodeId, sync, ready } of states)
-        if (!ready && !sync!.process()) throw new Error(`${service} of node ${nodeId} still waits`);
+        if (!ready && !sync!.process())
+          throw new Error(`${service} on node ${nodeId} did not finish synchronizing`);
       for (const { sync } of states) sync?.activate();
       this.settle();
     }

@@ -59,7 +59,7 @@ export class BusNode extends MemoryGroups implements OrderedNode<GroupMessage> {
     this.tell(change);
   }
 
-  /** Gives up to `window` queued messages their places in the order. */
+  /** Gives up to `window` queued messages their positions in the order. */
   send(window = WINDOW): void {
     const usable = this.#waitingForAcknowledge ? [this.#transitional] : [this.#transitional, this.#normal];
     let left = window;
@@ -116,7 +116,7 @@ export class TotalOrderBus<Node extends BusNode = BusNode> extends TotalOrder<Gr
   /** Rotates until nothing is queued, undelivered or waiting for a token. */
   settle(first?: number): void {
     for (let rotations = 0; [...this.nodes.values()].some(({ busy }) => busy); rotations++) {
-      if (rotations === 10_000) throw new Error("the bus does not settle");
+      if (rotations === 10_000) throw new Error("the bus is still busy after 10000 rotations");
       this.rotate(first);
     }
   }

@@ -4,7 +4,7 @@ import type { ConfigurationChange, RingId } from "@corosync/virtual-synchrony";
 export interface OrderedRing<Message> {
   readonly id: RingId;
   readonly members: readonly number[];
-  /** The total order so far; members are at different places in it. */
+  /** The total order so far; members are at different positions in it. */
   readonly log: { readonly sender: number; readonly message: Message }[];
 }
 
@@ -23,7 +23,7 @@ export interface OrderedNode<Message> {
 
 /**
  * Extended virtual synchrony without packets. The test decides when rings form and when a member receives its next
- * message. Subclasses decide when a multicast gets its place in the order.
+ * message. Subclasses decide when a multicast gets its position in the order.
  */
 export class TotalOrder<Message, Node extends OrderedNode<Message>> {
   readonly nodes = new Map<number, Node>();
@@ -59,16 +59,16 @@ export class TotalOrder<Message, Node extends OrderedNode<Message>> {
     for (const nodeId of members) this.#sequences.set(nodeId, sequence);
     const ring = { id: { representative: members[0]!, sequence }, members, log: [] };
     const moves = nodes.map((node) => {
-      const along = node.ring === null ? [node] : nodes.filter((other) => other.ring === node.ring);
-      const furthest = Math.max(...along.map(({ delivered }) => delivered));
+      const survivors = node.ring === null ? [node] : nodes.filter((other) => other.ring === node.ring);
+      const furthest = Math.max(...survivors.map(({ delivered }) => delivered));
       const gap = Math.max(furthest, Math.min(safe, node.ring?.log.length ?? 0));
-      return { node, along: along.map(({ nodeId }) => nodeId), gap };
+      return { node, survivors: survivors.map(({ nodeId }) => nodeId), gap };
     });
-    for (const { node, along, gap } of moves) leaveRing(node, along, gap, ring.id);
-    for (const { node, along } of moves) {
+    for (const { node, survivors, gap } of moves) leaveRing(node, survivors, gap, ring.id);
+    for (const { node, survivors } of moves) {
       node.ring = ring;
       node.delivered = 0;
-      const joined = members.filter((nodeId) => !along.includes(nodeId));
+      const joined = members.filter((nodeId) => !survivors.includes(nodeId));
       node.configurationChanged({ kind: "regular", members, left: [], joined, ringId: ring.id });
     }
   }
@@ -83,10 +83,15 @@ function deliverNext<Message>(node: OrderedNode<Message>, from?: readonly number
   if (from === undefined || from.includes(sender)) node.deliver(sender, message);
 }
 
-/** Delivers the messages before the gap, the transitional configuration, and then later messages from `along`. */
-function leaveRing(node: OrderedNode<unknown>, along: readonly number[], gap: number, ringId: RingId): void {
+/** Delivers the messages before the gap, the transitional configuration, and then later messages from `survivors`. */
+function leaveRing(
+  node: OrderedNode<unknown>,
+  survivors: readonly number[],
+  gap: number,
+  ringId: RingId,
+): void {
   while (node.delivered < gap) deliverNext(node);
-  const left = (node.ring?.members ?? []).filter((nodeId) => !along.includes(nodeId));
-  node.configurationChanged({ kind: "transitional", members: along, left, joined: [], ringId });
-  while (behind(node) > 0) deliverNext(node, along);
+  const left = (node.ring?.members ?? []).filter((nodeId) => !survivors.includes(nodeId));
+  node.configurationChanged({ kind: "transitional", members: survivors, left, joined: [], ringId });
+  while (behind(node) > 0) deliverNext(node, survivors);
 }

@@ -28,7 +28,7 @@ export type OpenDatagramSocket = (options: {
   readonly received: DatagramTaker;
   readonly portUnreachable: (address: string) => void;
   readonly failed: (reason: string) => void;
-  readonly uncut: (reason: string) => void;
+  readonly segmentationFailed: (reason: string) => void;
 }) => DatagramSocket;
 
 /** One socket for all members. */
@@ -54,7 +54,8 @@ export class BatchedMemberSockets implements MemberSockets {
       received: take,
       portUnreachable,
       failed: (reason) => log("error", `UDP receive socket: ${reason}`),
-      uncut: (reason) => log("info", `No UDP segmentation offload on this interface (${reason})`),
+      segmentationFailed: (reason) =>
+        log("info", `No UDP segmentation offload on this interface (${reason})`),
     });
     try {
       this.list(peers);

@@ -3,7 +3,7 @@ import { FrameType } from "../../protocol/frame.ts";
 import type { ReadableRingBuffer, WritableRingBuffer } from "./ring-buffer.ts";
 import { RingBufferReader, RingBufferWriter } from "./ring-buffer.ts";
 
-/** The request ring, with the state that the daemon publishes in its header. */
+/** The request ring buffer, with the state that the daemon publishes in its header. */
 export interface OutgoingRingBuffer extends WritableRingBuffer {
   /** Messages that the daemon has not taken yet. */
   readonly messageCount: number;
@@ -11,13 +11,13 @@ export interface OutgoingRingBuffer extends WritableRingBuffer {
   readonly flowControl: number;
 }
 
-/** The response ring. Responses are not announced on the socket. */
+/** The response ring buffer. Responses are not announced on the socket. */
 export interface ResponseRingBuffer extends ReadableRingBuffer {
   /** Whether a complete message starts at `atWord`, which must be the position of the next message. */
   holdsMessage(atWord: number): boolean;
 }
 
-/** The rings that a C daemon made for this client. */
+/** The ring buffers that a C daemon made for this client. */
 export interface ClientRingBuffers {
   readonly request: OutgoingRingBuffer;
   readonly response: ResponseRingBuffer;
@@ -25,23 +25,23 @@ export interface ClientRingBuffers {
   close(): void;
 }
 
-/** The most requests in flight. All their responses must fit into the ring, or a C daemon drops some. */
-const REQUESTS_MOST = 12;
-const NOTICES = new Uint8Array(REQUESTS_MOST);
+/** The most requests in flight. All their responses must fit into the ring buffer, or a C daemon drops some. */
+const MAX_REQUESTS = 12;
+const NOTIFICATIONS = new Uint8Array(MAX_REQUESTS);
 /**
- * The daemon does not signal its progress, so the rings are polled: first this many times in consecutive turns, then
- * every millisecond, and less often after about a second.
+ * The daemon does not signal its progress, so the ring buffers are polled: first this many times in consecutive turns,
+ * then every millisecond, and less often after about a second.
  */
-const LOOKS_AT_ONCE = 100;
-const FREQUENT_LOOKS = 1000;
-const LOOK_MS = 1;
-const SELDOM_LOOK_MS = 10;
+const IMMEDIATE_POLLS = 100;
+const FAST_POLLS = 1000;
+const FAST_POLL_MS = 1;
+const SLOW_POLL_MS = 10;
 
-/** Presents the rings of a C daemon to our client as a channel of frames (spec ipc 10.4). */
+/** Presents the ring buffers of a C daemon to our client as a channel of frames (spec ipc 10.4). */
 export class LibqbClientChannel implements ByteChannel, ByteSink {
   sink: ByteSink = NO_SINK;
   readonly #socket: ByteChannel;
-  readonly #rings: ClientRingBuffers;
+  readonly #buffers: ClientRingBuffers;
   readonly #loop: EventLoop;
   readonly #requests: RingBufferWriter;
   readonly #responses: RingBufferReader;
@@ -49,41 +49,41 @@ export class LibqbClientChannel implements ByteChannel, ByteSink {
   readonly #chunks: Uint8Array[] = [];
   #chunkAt = 0;
   /** The number of responses still expected. */
-  #due = 0;
+  #pendingResponses = 0;
   /** The number of announced events that have not been read yet. */
-  #waiting = 0;
+  #unreadEvents = 0;
   #paused = false;
   #ending = false;
   #gone = false;
-  #looking = false;
-  #looks = 0;
-  readonly #look = (): void => {
-    this.#looking = false;
-    this.#attempt();
+  #pollScheduled = false;
+  #polls = 0;
+  readonly #onPoll = (): void => {
+    this.#pollScheduled = false;
+    this.#poll();
   };
 
-  constructor(socket: ByteChannel, rings: ClientRingBuffers, maxMessageBytes: number, loop: EventLoop) {
+  constructor(socket: ByteChannel, buffers: ClientRingBuffers, maxMessageBytes: number, loop: EventLoop) {
     this.#socket = socket;
-    this.#rings = rings;
+    this.#buffers = buffers;
     this.#loop = loop;
-    this.#requests = new RingBufferWriter(rings.request);
-    this.#responses = new RingBufferReader(rings.response, FrameType.response, maxMessageBytes);
-    this.#events = new RingBufferReader(rings.event, FrameType.event, maxMessageBytes);
+    this.#requests = new RingBufferWriter(buffers.request);
+    this.#responses = new RingBufferReader(buffers.response, FrameType.response, maxMessageBytes);
+    this.#events = new RingBufferReader(buffers.event, FrameType.event, maxMessageBytes);
     socket.sink = this;
   }
 
   get flowControl(): number {
-    return this.#gone ? 0 : this.#rings.request.flowControl;
+    return this.#gone ? 0 : this.#buffers.request.flowControl;
   }
 
   write(bytes: Uint8Array): void {
     this.#chunks.push(bytes);
-    this.#lookSoon();
+    this.#pollSoon();
   }
 
   expectResponse(): void {
-    this.#due++;
-    this.#lookSoon();
+    this.#pendingResponses++;
+    this.#pollSoon();
   }
 
   pause(): void {
@@ -92,13 +92,13 @@ export class LibqbClientChannel implements ByteChannel, ByteSink {
 
   resume(): void {
     this.#paused = false;
-    this.#lookSoon();
+    this.#pollSoon();
   }
 
   /** Closes once the daemon has read all requests, because a C daemon drops unread ones when the socket closes. */
   end(): void {
     this.#ending = true;
-    this.#lookSoon();
+    this.#pollSoon();
   }
 
   destroy(): void {
@@ -106,8 +106,8 @@ export class LibqbClientChannel implements ByteChannel, ByteSink {
   }
 
   received(bytes: Uint8Array): void {
-    this.#waiting += bytes.length;
-    this.#attempt();
+    this.#unreadEvents += bytes.length;
+    this.#poll();
   }
 
   written(): void {}
@@ -115,50 +115,50 @@ export class LibqbClientChannel implements ByteChannel, ByteSink {
   ended(error: Error | null): void {
     this.sink.readOn?.();
     this.#paused = false;
-    this.#attempt();
+    this.#poll();
     this.sink.ended(error);
   }
 
   gone(): void {
     this.#gone = true;
-    this.#rings.close();
+    this.#buffers.close();
     this.sink.gone();
   }
 
   /** Schedules a poll, and returns to the fastest polling rate. */
-  #lookSoon(): void {
-    this.#looks = 0;
-    this.#lookLater();
+  #pollSoon(): void {
+    this.#polls = 0;
+    this.#schedulePoll();
   }
 
-  #lookLater(): void {
-    if (this.#looking || this.#gone) return;
-    this.#looking = true;
-    const looks = this.#looks++;
-    if (looks < LOOKS_AT_ONCE) this.#loop.schedule(this.#look);
-    else this.#loop.setTimer(looks < FREQUENT_LOOKS ? LOOK_MS : SELDOM_LOOK_MS, this.#look);
+  #schedulePoll(): void {
+    if (this.#pollScheduled || this.#gone) return;
+    this.#pollScheduled = true;
+    const polls = this.#polls++;
+    if (polls < IMMEDIATE_POLLS) this.#loop.schedule(this.#onPoll);
+    else this.#loop.setTimer(polls < FAST_POLLS ? FAST_POLL_MS : SLOW_POLL_MS, this.#onPoll);
   }
 
   /** Reads and sends as much as possible, and polls again if work remains. */
-  #attempt(): void {
+  #poll(): void {
     if (this.#gone) return;
     try {
-      const moved = this.#takeAnswers() + this.#takeEvents() + this.#send();
-      if (moved > 0) this.#looks = 0;
+      const moved = this.#takeResponses() + this.#takeEvents() + this.#send();
+      if (moved > 0) this.#polls = 0;
     } catch (error) {
       this.sink.ended(error instanceof Error ? error : new Error(String(error)));
       return;
     }
-    if (this.#chunks.length > 0 || (this.#due > 0 && !this.#ending)) this.#lookLater();
+    if (this.#chunks.length > 0 || (this.#pendingResponses > 0 && !this.#ending)) this.#schedulePoll();
     else if (this.#ending) this.#socket.destroy();
   }
 
-  #takeAnswers(): number {
+  #takeResponses(): number {
     let taken = 0;
-    while (this.#due > 0 && this.#rings.response.holdsMessage(this.#responses.readWord)) {
+    while (this.#pendingResponses > 0 && this.#buffers.response.holdsMessage(this.#responses.readWord)) {
       const { frames } = this.#responses.take(1);
       this.#responses.release();
-      this.#due--;
+      this.#pendingResponses--;
       taken++;
       this.sink.received(frames);
     }
@@ -167,10 +167,10 @@ export class LibqbClientChannel implements ByteChannel, ByteSink {
 
   #takeEvents(): number {
     let taken = 0;
-    while (this.#waiting > 0 && !this.#paused) {
-      const { count, frames } = this.#events.take(this.#waiting);
+    while (this.#unreadEvents > 0 && !this.#paused) {
+      const { count, frames } = this.#events.take(this.#unreadEvents);
       this.#events.release();
-      this.#waiting -= count;
+      this.#unreadEvents -= count;
       taken += count;
       this.sink.received(frames);
     }
@@ -179,7 +179,7 @@ export class LibqbClientChannel implements ByteChannel, ByteSink {
 
   /** Sends more requests once the daemon has read the previous ones, which only then count as written. */
   #send(): number {
-    const { request } = this.#rings;
+    const { request } = this.#buffers;
     if (this.#chunks.length === 0 || request.messageCount > 0) return 0;
     if (this.#chunkAt === this.#chunks[0]!.length) {
       this.#chunks.shift();
@@ -188,9 +188,9 @@ export class LibqbClientChannel implements ByteChannel, ByteSink {
     }
     const chunk = this.#chunks[0];
     if (chunk === undefined || request.flowControl !== 0) return 0;
-    const { count, next } = this.#requests.write(chunk, this.#chunkAt, REQUESTS_MOST);
+    const { count, next } = this.#requests.write(chunk, this.#chunkAt, MAX_REQUESTS);
     this.#chunkAt = next;
-    if (count > 0) this.#socket.write(NOTICES.subarray(0, count));
+    if (count > 0) this.#socket.write(NOTIFICATIONS.subarray(0, count));
     return count;
   }
 }

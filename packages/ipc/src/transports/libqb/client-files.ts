@@ -8,12 +8,12 @@ import { checkedPaths, checkRingBufferFile, removeLeftovers } from "./ring-buffe
 const READ_AND_WRITE = constants.O_RDWR | constants.O_NOFOLLOW;
 
 /**
- * Opens the rings that a daemon has created for this client, using only Node's own API (spec ipc 10.4).
- * @param told the paths that the daemon sent
- * @throws ProtocolError if the rings do not belong to this client, or the system error
+ * Opens the ring buffers that a daemon has created for this client, using only Node's own API (spec ipc 10.4).
+ * @param announced the paths that the daemon sent
+ * @throws ProtocolError if the ring buffers do not belong to this client, or the system error
  */
-export function openRingBuffers(told: RingBufferPaths): ClientRingBuffers {
-  const paths = checkedPaths(told);
+export function openRingBuffers(announced: RingBufferPaths): ClientRingBuffers {
+  const paths = checkedPaths(announced);
   const descriptors: number[] = [];
   const close = () => {
     for (const descriptor of descriptors.splice(0)) closeSync(descriptor);
@@ -41,8 +41,8 @@ export function openRingBuffers(told: RingBufferPaths): ClientRingBuffers {
 }
 
 /**
- * A ring whose other end is a C daemon. The daemon counts messages with atomic operations, which Node cannot perform on
- * a file. So this class writes header words only when a concurrent change by the daemon is harmless.
+ * A ring buffer whose other end is a C daemon. The daemon counts messages with atomic operations, which Node cannot
+ * perform on a file. So this class writes header fields only when a concurrent change by the daemon is harmless.
  */
 class OpenedRingBuffer {
   readonly wordCount: number;
@@ -95,7 +95,7 @@ class OpenedRingBuffer {
 
   #readAt(into: Uint8Array, at: number): void {
     if (readSync(this.#data, into, 0, into.length, at) !== into.length)
-      throw new ProtocolError("the files of the connection's rings are shorter than they say");
+      throw new ProtocolError("a ring buffer file of this connection is truncated");
   }
 }
 
@@ -119,7 +119,7 @@ class RequestFiles extends OpenedRingBuffer implements OutgoingRingBuffer {
   }
 }
 
-/** A ring that this client reads. The daemon may check the read position at any moment. */
+/** A ring buffer that this client reads. The daemon may check the read position at any moment. */
 class IncomingRingBuffer extends OpenedRingBuffer {
   /** The read position that was last published to the daemon. */
   #released = 0;
@@ -131,12 +131,12 @@ class IncomingRingBuffer extends OpenedRingBuffer {
 
   /** Advances the read position by changing a single byte, if the result lies between the old and new positions. */
   protected releaseSome(nextWord: number): void {
-    const stepsMost = (nextWord - this.#released + this.wordCount) % this.wordCount;
+    const maxSteps = (nextWord - this.#released + this.wordCount) % this.wordCount;
     for (const byte of [2, 1]) {
       const value = (nextWord >>> (8 * byte)) & 0xff;
       const word = (this.#released & ~(0xff << (8 * byte))) | (value << (8 * byte));
       const steps = (word - this.#released + this.wordCount) % this.wordCount;
-      if (steps === 0 || steps > stepsMost || word >= this.wordCount) continue;
+      if (steps === 0 || steps > maxSteps || word >= this.wordCount) continue;
       this.setHeaderByte(RingBufferHeader.readWord + byte, value);
       this.#released = word;
       return;
@@ -146,21 +146,22 @@ class IncomingRingBuffer extends OpenedRingBuffer {
 
 class EventFiles extends IncomingRingBuffer implements ReadableRingBuffer {
   /**
-   * When the ring is empty, the daemon checks the count and treats the ring as full unless it is 0. Resetting the count
-   * may lose concurrent increments. That is harmless, because each event is also announced on the socket.
+   * When the ring buffer is empty, the daemon checks the count and treats the ring buffer as full unless it is 0.
+   * Resetting the count may lose concurrent increments. That is harmless, because each event is also announced on the
+   * socket.
    */
   release(nextWord: number): void {
     this.setHeaderWord(RingBufferHeader.messageCount, 0);
-    // An empty ring holds nothing that the daemon could overwrite.
+    // An empty ring buffer holds nothing that the daemon could overwrite.
     if (this.isWrittenUpTo(nextWord)) this.releaseAll(nextWord);
     else this.releaseSome(nextWord);
   }
 }
 
 /**
- * The response ring. The daemon does not signal responses, and counts each one only after it has become visible. It
- * checks the count only when the ring is empty. So the ring is marked empty only when all responses have been counted;
- * until then, the space of the last response is not released.
+ * The response ring buffer. The daemon does not signal responses, and counts each one only after it has become visible.
+ * It checks the count only when the ring buffer is empty. So the ring buffer is marked empty only when all responses
+ * have been counted; until then, the space of the last response is not released.
  */
 class ResponseFiles extends IncomingRingBuffer implements ResponseRingBuffer {
   readonly #nextHeader = new DataView(new ArrayBuffer(MESSAGE_HEADER_BYTES));

@@ -5,8 +5,8 @@ import type { IncomingRingBuffer } from "./server-channel.ts";
 import type { SharedWords } from "./shared-memory.ts";
 
 /**
- * The two files of a ring, accessed with read and write calls. A client may truncate them at any moment, which would
- * kill a process that touches the lost part of a mapping.
+ * The two files of a ring buffer, accessed with read and write calls. A client may truncate them at any moment, which
+ * would kill a process that touches the lost part of a mapping.
  */
 export class FileRingBuffer implements IncomingRingBuffer, WritableRingBuffer {
   readonly wordCount: number;
@@ -43,7 +43,7 @@ export class FileRingBuffer implements IncomingRingBuffer, WritableRingBuffer {
 
   /**
    * The client may check the read position at any moment, and must never see it too far ahead. So the position grows in
-   * atomic steps up to the end of the ring, and then restarts at 0.
+   * atomic steps up to the end of the ring buffer, and then restarts at 0.
    */
   release(nextWord: number, count: number): void {
     this.#words.add(RingBufferHeader.messageCount, -count);
@@ -86,7 +86,7 @@ export class FileRingBuffer implements IncomingRingBuffer, WritableRingBuffer {
   }
 
   /** Clears the reference count, which shows the client that the daemon has left, and unmaps the header. */
-  leave(): void {
+  detach(): void {
     try {
       this.#words.clear(RingBufferHeader.referenceCount);
     } catch {
@@ -98,10 +98,10 @@ export class FileRingBuffer implements IncomingRingBuffer, WritableRingBuffer {
 
 function readWhole(descriptor: number, into: NodeJS.ArrayBufferView, at: number): void {
   if (readSync(descriptor, into, 0, into.byteLength, at) !== into.byteLength)
-    throw new ProtocolError("it cut off the files of its rings");
+    throw new ProtocolError("it truncated its ring buffer files");
 }
 
 function writeWhole(descriptor: number, bytes: Uint8Array, offset: number, length: number, at: number): void {
   if (writeSync(descriptor, bytes, offset, length, at) !== length)
-    throw new ProtocolError("there is no room for its messages in /dev/shm");
+    throw new ProtocolError("no space left in /dev/shm for its messages");
 }

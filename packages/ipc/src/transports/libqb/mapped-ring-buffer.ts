@@ -12,8 +12,8 @@ const FLOW_CONTROL = RingBufferHeader.flowControl / 4;
 const NOTHING = new Uint8Array(0);
 
 /**
- * A ring mapped into this process, which needs a system call only to wake the client. A client that truncates the files
- * kills this process, so this class is only for clients that have the right to kill it anyway.
+ * A ring buffer mapped into this process, which needs a system call only to wake the client. A client that truncates
+ * the files kills this process, so this class is only for clients that have the right to kill it anyway.
  */
 export class MappedRingBuffer extends FileRingBuffer {
   readonly #words: SharedWords;
@@ -84,8 +84,8 @@ export class MappedRingBuffer extends FileRingBuffer {
     if (tillEnd < bytes.length) this.#bytes.set(bytes.subarray(tillEnd), 0);
   }
 
-  override leave(): void {
-    super.leave();
+  override detach(): void {
+    super.detach();
     // The memory is no longer mapped, and touching it would crash the process.
     this.#numbers = new Int32Array(0);
     this.#bytes = NOTHING;

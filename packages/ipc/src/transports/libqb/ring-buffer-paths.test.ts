@@ -16,7 +16,7 @@ afterEach(() => {
 
 function ringsIn(folder: string): RingBufferPaths {
   const [request, response, event] = ["request", "response", "event"].map(
-    (ring) => `${folder}/qb-${ring}-cmap`,
+    (kind) => `${folder}/qb-${kind}-cmap`,
   );
   return { request: request!, response: response!, event: event! };
 }
@@ -27,24 +27,24 @@ function beSomebodyElse(): void {
   vi.spyOn(process as Required<typeof process>, "geteuid").mockReturnValue(uid + 1);
 }
 
-it("takes rings in a folder of this client's, and the names of older daemons", () => {
+it("accepts paths in a folder that this client owns, and the names of older daemons", () => {
   expect(checkedPaths(ringsIn(FOLDER))).toEqual(ringsIn(FOLDER));
   const names = { request: "a-request", response: "a-response", event: "a-event" };
   expect(checkedPaths(names).event).toBe("/dev/shm/qb-a-event");
 });
 
-it.each<[string, (rings: RingBufferPaths) => RingBufferPaths]>([
-  ["one of them elsewhere", (rings) => ({ ...rings, response: "/dev/shm/PostgreSQL.1" })],
-  ["one of them in another folder", (rings) => ({ ...rings, event: `${FOLDER}2/qb-event-cmap` })],
-  ["one twice", (rings) => ({ ...rings, event: rings.request })],
+it.each<[string, (buffers: RingBufferPaths) => RingBufferPaths]>([
+  ["one of them elsewhere", (buffers) => ({ ...buffers, response: "/dev/shm/PostgreSQL.1" })],
+  ["one of them in another folder", (buffers) => ({ ...buffers, event: `${FOLDER}2/qb-event-cmap` })],
+  ["one twice", (buffers) => ({ ...buffers, event: buffers.request })],
   ["all in a folder with another name", () => ringsIn("/dev/shm/qb-x")],
-  ["a way up", () => ringsIn("/dev/shm/qb-1-x/../../../tmp")],
-  ["a name and a way", () => ({ request: "a", response: "b", event: "../c" })],
+  ["a path that goes up", () => ringsIn("/dev/shm/qb-1-x/../../../tmp")],
+  ["a name mixed with a path", () => ({ request: "a", response: "b", event: "../c" })],
 ])("refuses %s", (_title, change) => {
   expect(() => checkedPaths(change(ringsIn(FOLDER)))).toThrow(ProtocolError);
 });
 
-it("refuses a folder, a link to one and a file that belong to somebody else", () => {
+it("refuses another user's folder or file, and a symbolic link to a folder", () => {
   const file = `${FOLDER}/qb-request-cmap-header`;
   writeFileSync(file, "");
   const descriptor = openSync(file, "r");
@@ -59,7 +59,7 @@ it("refuses a folder, a link to one and a file that belong to somebody else", ()
   closeSync(descriptor);
 });
 
-it("removes what a daemon has left that is dead, also before its parent knows", async () => {
+it("removes the files of a dead daemon, even while it is a zombie", async () => {
   const header = `${ringsIn(FOLDER).request}-header`;
   writeFileSync(header, "");
   removeLeftovers(ringsIn(FOLDER));

@@ -18,54 +18,59 @@ const FOLDER = /^\/dev\/shm\/qb-(\d+)-[^/]+$/;
 const EXITING = 4;
 
 /**
- * Checks the ring paths that a daemon has sent to this client (spec ipc 5.1). While no daemon runs, anyone can listen
- * on its address and could trick a root client into overwriting or removing other users' files. So the names must look
- * like libqb's, and this client must own the files, as it would with a real daemon.
+ * Checks the ring buffer paths that a daemon has sent to this client (spec ipc 5.1). While no daemon runs, anyone can
+ * listen on its address and could trick a root client into overwriting or removing other users' files. So the names
+ * must look like libqb's, and this client must own the files, as it would with a real daemon.
  * @throws ProtocolError, or the system error
  */
-export function checkedPaths(told: RingBufferPaths): RingBufferPaths {
-  const folder = dirname(told.request);
+export function checkedPaths(announced: RingBufferPaths): RingBufferPaths {
+  const folder = dirname(announced.request);
   // Older daemons send names without a folder.
   if (folder === ".")
-    return { request: named(told.request), response: named(told.response), event: named(told.event) };
-  for (const ring of ["request", "response", "event"] as const) {
-    const name = told[ring].slice(folder.length + 1);
-    if (dirname(told[ring]) !== folder || !name.startsWith(`qb-${ring}-`)) throw misplaced(told[ring]);
+    return {
+      request: named(announced.request),
+      response: named(announced.response),
+      event: named(announced.event),
+    };
+  for (const kind of ["request", "response", "event"] as const) {
+    const name = announced[kind].slice(folder.length + 1);
+    if (dirname(announced[kind]) !== folder || !name.startsWith(`qb-${kind}-`))
+      throw foreignFile(announced[kind]);
   }
-  if (!FOLDER.test(folder)) throw misplaced(told.request);
+  if (!FOLDER.test(folder)) throw foreignFile(announced.request);
   const found = lstatSync(folder);
-  if (!found.isDirectory() || !isOurs(found)) throw misplaced(told.request);
-  return told;
+  if (!found.isDirectory() || !isOurs(found)) throw foreignFile(announced.request);
+  return announced;
 }
 
 /** @throws ProtocolError for an open file that no daemon made for this client */
 export function checkRingBufferFile(descriptor: number, path: string): void {
   const found = fstatSync(descriptor);
-  if (!found.isFile() || !isOurs(found)) throw misplaced(path);
+  if (!found.isFile() || !isOurs(found)) throw foreignFile(path);
 }
 
 /**
- * Removes the ring files if the daemon was killed and could not do so. Its process id is in the folder's name.
- * @param rings the result of `checkedPaths`
+ * Removes the ring buffer files if the daemon was killed and could not do so. Its process id is in the folder's name.
+ * @param buffers the result of `checkedPaths`
  */
-export function removeLeftovers(rings: RingBufferPaths): void {
-  const pid = FOLDER.exec(dirname(rings.request))?.[1];
-  if (pid !== undefined && !isRunning(Number(pid))) removeRingBuffers(rings);
+export function removeLeftovers(buffers: RingBufferPaths): void {
+  const pid = FOLDER.exec(dirname(buffers.request))?.[1];
+  if (pid !== undefined && !isRunning(Number(pid))) removeRingBuffers(buffers);
 }
 
 /** Whether a process is alive. One that is exiting or a zombie still exists, but does not count. */
 function isRunning(pid: number): boolean {
   try {
     // The command name may contain any character, and ends at the last parenthesis.
-    const words = readFileSync(`/proc/${pid}/stat`, "latin1").split(") ").at(-1)!.split(" ");
-    return words[0] !== "Z" && (Number(words[6]) & EXITING) === 0;
+    const fields = readFileSync(`/proc/${pid}/stat`, "latin1").split(") ").at(-1)!.split(" ");
+    return fields[0] !== "Z" && (Number(fields[6]) & EXITING) === 0;
   } catch {
-    return isThere(pid);
+    return exists(pid);
   }
 }
 
 /** Whether a process exists. This works even when /proc hides the processes of other users. */
-function isThere(pid: number): boolean {
+function exists(pid: number): boolean {
   try {
     process.kill(pid, 0);
     return true;
@@ -75,7 +80,7 @@ function isThere(pid: number): boolean {
 }
 
 function named(name: string): string {
-  if (name.includes("/")) throw misplaced(name);
+  if (name.includes("/")) throw foreignFile(name);
   return `/dev/shm/qb-${name}`;
 }
 
@@ -83,16 +88,16 @@ function isOurs({ uid }: Stats): boolean {
   return uid === process.geteuid?.();
 }
 
-function misplaced(path: string): ProtocolError {
-  return new ProtocolError(`the daemon tells of a ring in ${path}, which is none of this client's`);
+function foreignFile(path: string): ProtocolError {
+  return new ProtocolError(`the daemon named a ring buffer that does not belong to this connection: ${path}`);
 }
 
 const FOLDER_ITSELF = constants.O_RDONLY | constants.O_DIRECTORY | constants.O_NOFOLLOW;
 
 /**
- * Removes the files of a client's rings, and their folder. The client owns the folder and may have put anything in it,
- * so only files with the known names are removed. The client may also replace the folder with a symbolic link at any
- * moment, so the files are removed through the descriptor of the opened folder.
+ * Removes the files of a client's ring buffers, and their folder. The client owns the folder and may have put anything
+ * in it, so only files with the known names are removed. The client may also replace the folder with a symbolic link at
+ * any moment, so the files are removed through the descriptor of the opened folder.
  */
 export function removeRingBuffers(paths: RingBufferPaths): void {
   const folder = dirname(paths.request);

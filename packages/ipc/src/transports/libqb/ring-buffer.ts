@@ -5,17 +5,17 @@ interface RingBuffer {
   readonly wordCount: number;
 }
 
-/** A ring as its one writer sees it. */
+/** A ring buffer as its one writer sees it. */
 export interface WritableRingBuffer extends RingBuffer {
   /** Writes starting at `fromWord`, and wraps around at the end. */
   write(bytes: Uint8Array, fromWord: number): void;
   /** The position of the oldest message that the reader still needs, as reported by the reader. */
   readWord(): number;
-  /** Tells the reader that `count` more messages are there. @param nextWord where the next one will be */
+  /** Publishes `count` more messages to the reader. @param nextWord where the next one will be */
   post(nextWord: number, count: number): void;
 }
 
-/** A ring as its one reader sees it. */
+/** A ring buffer as its one reader sees it. */
 export interface ReadableRingBuffer extends RingBuffer {
   /** Reads starting at `fromWord`, and wraps around at the end. */
   read(into: Uint8Array, fromWord: number): void;
@@ -23,7 +23,7 @@ export interface ReadableRingBuffer extends RingBuffer {
   release(nextWord: number, count: number): void;
 }
 
-/** Byte offsets in a ring's header file (spec ipc 5.2). */
+/** Byte offsets in a ring buffer's header file (spec ipc 5.2). */
 export const RingBufferHeader = {
   /** Word where the next message goes. */
   writeWord: 0,
@@ -32,13 +32,13 @@ export const RingBufferHeader = {
   wordCount: 8,
   headerPath: 12,
   dataPath: 4108,
-  /** The number of processes that have the ring open. */
+  /** The number of processes that have the ring buffer open. */
   referenceCount: 8204,
-  /** The number of messages in the ring, as the value of a POSIX semaphore. */
+  /** The number of messages in the ring buffer, as the value of a POSIX semaphore. */
   messageCount: 8208,
   /** Marks the semaphore as shared between processes. */
   semaphoreShared: 8216,
-  /** The flow-control word, in the ring of requests. */
+  /** The flow-control word, in the ring buffer of requests. */
   flowControl: 8240,
 } as const;
 
@@ -55,7 +55,7 @@ export function messageWords(lengthBytes: number): number {
   return (MESSAGE_HEADER_BYTES + lengthBytes + 3) >>> 2;
 }
 
-/** An upper bound on the number of messages in a ring of this size, since each needs at least a header. */
+/** An upper bound on the number of messages in a ring buffer of this size, since each needs at least a header. */
 export function maxMessageCount(wordCount: number): number {
   return Math.ceil((wordCount * 4) / MESSAGE_HEADER_BYTES);
 }
@@ -70,9 +70,9 @@ const SHORT_BYTES = 512;
 /** The most bytes to read ahead for several messages together. */
 const LONG_BYTES = 16 * 1024;
 
-/** Reads messages from a ring. It publishes its read position, but relies only on its private copy. */
+/** Reads messages from a ring buffer. It publishes its read position, but relies only on its private copy. */
 export class RingBufferReader {
-  readonly #ring: ReadableRingBuffer;
+  readonly #buffer: ReadableRingBuffer;
   readonly #type: FrameType;
   readonly #maxMessageBytes: number;
   #readWord = 0;
@@ -80,8 +80,8 @@ export class RingBufferReader {
   #unreleased = 0;
 
   /** @param type the frame type to give to the messages */
-  constructor(ring: ReadableRingBuffer, type: FrameType, maxMessageBytes: number) {
-    this.#ring = ring;
+  constructor(buffer: ReadableRingBuffer, type: FrameType, maxMessageBytes: number) {
+    this.#buffer = buffer;
     this.#type = type;
     this.#maxMessageBytes = maxMessageBytes;
   }
@@ -108,15 +108,15 @@ export class RingBufferReader {
     while (taken < count && at + MESSAGE_HEADER_BYTES <= bytes.length) {
       const lengthBytes = this.#lengthAt(bytes, at);
       if (at + MESSAGE_HEADER_BYTES + lengthBytes > bytes.length) break;
-      // Messages in a ring are word-aligned; frames are not.
+      // Messages in a ring buffer are word-aligned; frames are not.
       if (end !== at) bytes.copyWithin(end, at, at + MESSAGE_HEADER_BYTES + lengthBytes);
       writeFrameHeader(view, end, this.#type, lengthBytes);
       end += FRAME_HEADER_BYTES + lengthBytes;
       at += messageWords(lengthBytes) * 4;
       taken++;
     }
-    if (taken === 0) throw new ProtocolError("it changes a message while it is read");
-    this.#readWord = (this.#readWord + at / 4) % this.#ring.wordCount;
+    if (taken === 0) throw new ProtocolError("a message in the ring buffer changed while it was being read");
+    this.#readWord = (this.#readWord + at / 4) % this.#buffer.wordCount;
     this.#unreleased += taken;
     return { count: taken, frames: bytes.subarray(0, end) };
   }
@@ -124,96 +124,102 @@ export class RingBufferReader {
   /** Returns the space of all messages read so far to the writer. */
   release(): void {
     if (this.#unreleased === 0) return;
-    this.#ring.release(this.#readWord, this.#unreleased);
+    this.#buffer.release(this.#readWord, this.#unreleased);
     this.#unreleased = 0;
   }
 
   #read(lengthBytes: number): Uint8Array {
-    const bytes = new Uint8Array(Math.min(lengthBytes, this.#ring.wordCount * 4));
-    this.#ring.read(bytes, this.#readWord);
+    const bytes = new Uint8Array(Math.min(lengthBytes, this.#buffer.wordCount * 4));
+    this.#buffer.read(bytes, this.#readWord);
     return bytes;
   }
 
   #lengthAt(bytes: Uint8Array, at: number): number {
     const view = new DataView(bytes.buffer, at, MESSAGE_HEADER_BYTES);
     if (view.getUint32(4, true) !== COMMITTED)
-      throw new ProtocolError("it told of a message that is not in its ring");
+      throw new ProtocolError("an announced message is not in the ring buffer");
     const lengthBytes = view.getUint32(0, true);
     if (lengthBytes > this.#maxMessageBytes)
       throw new ProtocolError(
-        `message of ${lengthBytes} bytes exceeds its message limit of ${this.#maxMessageBytes}`,
+        `message of ${lengthBytes} bytes exceeds the limit of ${this.#maxMessageBytes}`,
       );
     return lengthBytes;
   }
 }
 
-/** Writes messages into a ring. It publishes its write position, but relies only on its private copy. */
+/** Writes messages into a ring buffer. It publishes its write position, but relies only on its private copy. */
 export class RingBufferWriter {
-  readonly #ring: WritableRingBuffer;
+  readonly #buffer: WritableRingBuffer;
   #writeWord = 0;
   /** The reader's position when it was last checked. */
   #readWord = 0;
 
-  constructor(ring: WritableRingBuffer) {
-    this.#ring = ring;
+  constructor(buffer: WritableRingBuffer) {
+    this.#buffer = buffer;
   }
 
   /**
-   * Writes as many frames as fit into the ring. A frame header is as long as a message header, so it is converted in
-   * place and the frames need no extra copy.
+   * Writes as many frames as fit into the ring buffer. A frame header is as long as a message header, so it is
+   * converted in place and the frames need no extra copy.
    * @param frames complete frames, starting at `at`
-   * @param most the maximum number of messages to write
+   * @param maxCount the maximum number of messages to write
    * @returns how many messages were written, and where the rest begins
-   * @throws ProtocolError when the reader's position is outside the ring
+   * @throws ProtocolError when the reader's position is outside the ring buffer
    */
-  write(frames: Uint8Array, at: number, most = Number.POSITIVE_INFINITY): { count: number; next: number } {
+  write(
+    frames: Uint8Array,
+    at: number,
+    maxCount = Number.POSITIVE_INFINITY,
+  ): { count: number; next: number } {
     const view = new DataView(frames.buffer, frames.byteOffset, frames.byteLength);
     let count = 0;
     let next = at;
-    /** The bytes between `start` and `next` are already in the ring's format, and are written together. */
+    /** The bytes between `start` and `next` are already in the ring buffer's format, and are written together. */
     let start = at;
-    while (next < frames.length && count < most) {
+    while (next < frames.length && count < maxCount) {
       const lengthBytes = view.getUint32(next, true);
       const startWord = this.#writeWord + ((next - start) >>> 2);
       if (!this.#hasRoom(startWord, lengthBytes)) break;
       view.setUint32(next + 4, COMMITTED, true);
       next += FRAME_HEADER_BYTES + lengthBytes;
       count++;
-      // Messages in a ring are word-aligned; frames are not.
+      // Messages in a ring buffer are word-aligned; frames are not.
       if (lengthBytes % 4 !== 0) {
         this.#put(frames.subarray(start, next));
         start = next;
       }
     }
     if (next > start) this.#put(frames.subarray(start, next));
-    if (count > 0) this.#ring.post(this.#writeWord, count);
+    if (count > 0) this.#buffer.post(this.#writeWord, count);
     return { count, next };
   }
 
   #put(messages: Uint8Array): void {
-    this.#ring.write(messages, this.#writeWord);
-    this.#writeWord = (this.#writeWord + ((messages.length + 3) >>> 2)) % this.#ring.wordCount;
+    this.#buffer.write(messages, this.#writeWord);
+    this.#writeWord = (this.#writeWord + ((messages.length + 3) >>> 2)) % this.#buffer.wordCount;
   }
 
   /** Whether a message fits at position `word`, which may lie beyond the end of the data. */
   #hasRoom(word: number, lengthBytes: number): boolean {
     if (this.#fits(word, lengthBytes)) return true;
-    const { wordCount } = this.#ring;
-    this.#readWord = this.#ring.readWord();
+    const { wordCount } = this.#buffer;
+    this.#readWord = this.#buffer.readWord();
     if (this.#readWord >= wordCount)
-      throw new ProtocolError(`it reads at word ${this.#readWord} of a ring of ${wordCount}`);
+      throw new ProtocolError(
+        `read position ${this.#readWord} is outside the ring buffer of ${wordCount} words`,
+      );
     return this.#fits(word, lengthBytes);
   }
 
-  /** One word always stays free: a full ring would look like an empty one. */
+  /** One word always stays free: a full ring buffer would look like an empty one. */
   #fits(word: number, lengthBytes: number): boolean {
-    const { wordCount } = this.#ring;
+    const { wordCount } = this.#buffer;
     const usedWords = (word - this.#readWord + wordCount) % wordCount;
     return messageWords(lengthBytes) <= wordCount - 1 - usedWords;
   }
 }
 
-/** A queue of frames that wait for room in a ring. */
+/** A queue of frames that wait for room in a ring buffer. */
 export class WriteQueue {
   readonly #writer: RingBufferWriter;
   readonly #written: () => void;
@@ -221,7 +227,7 @@ export class WriteQueue {
   /** How far the first chunk was written. */
   #at = 0;
 
-  /** @param written called for each chunk, in order, once all of it is in the ring */
+  /** @param written called for each chunk, in order, once all of it is in the ring buffer */
   constructor(writer: RingBufferWriter, written: () => void) {
     this.#writer = writer;
     this.#written = written;

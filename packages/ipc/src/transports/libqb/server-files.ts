@@ -21,30 +21,30 @@ import { removeRingBuffers } from "./ring-buffer-paths.ts";
 import { LibqbServerChannel, type RingBuffers } from "./server-channel.ts";
 import type { SharedMemory } from "./shared-memory.ts";
 
-/** Creates the shared-memory rings for a libqb client. @throws the system error */
+/** Creates the shared-memory ring buffers for a libqb client. @throws the system error */
 export function createLibqbConnection(
   memory: SharedMemory,
   service: string,
   { id, credentials, maxMessageBytes }: LibqbClient,
 ): LibqbConnection {
-  const rings = createRingBufferFiles(memory, service, credentials, maxMessageBytes);
+  const buffers = createRingBufferFiles(memory, service, credentials, maxMessageBytes);
   return {
-    reply: encodeLibqbReply({ maxMessageBytes, connectionNumber: id, paths: rings.paths }),
-    attach: (socket) => new LibqbServerChannel(socket, rings, maxMessageBytes, nodeLoop),
-    close: () => rings.close(),
+    reply: encodeLibqbReply({ maxMessageBytes, connectionNumber: id, paths: buffers.paths }),
+    attach: (socket) => new LibqbServerChannel(socket, buffers, maxMessageBytes, nodeLoop),
+    close: () => buffers.close(),
   };
 }
 
 /** Where C programs and their daemon share memory. */
-const PLACE = "/dev/shm";
+const SHM_DIRECTORY = "/dev/shm";
 
-/** RingBuffers with the paths by which the client opens them. */
+/** Ring buffers with the paths by which the client opens them. */
 export interface RingBufferFiles extends RingBuffers {
   readonly paths: RingBufferPaths;
 }
 
 /**
- * Creates the files of a client's rings, which only its user may open (spec ipc 5.1).
+ * Creates the files of a client's ring buffers, which only its user may open (spec ipc 5.1).
  * @throws the system error
  */
 export function createRingBufferFiles(
@@ -53,8 +53,8 @@ export function createRingBufferFiles(
   client: PeerCredentials,
   maxMessageBytes: number,
 ): RingBufferFiles {
-  let freeBytes = freeBytesOf(PLACE);
-  const directory = mkdtempSync(`${PLACE}/qb-${process.pid}-${client.pid}-`);
+  let freeBytes = freeBytesOf(SHM_DIRECTORY);
+  const directory = mkdtempSync(`${SHM_DIRECTORY}/qb-${process.pid}-${client.pid}-`);
   const pathOf = (name: string) => `${directory}/qb-${name}-${service}`;
   const paths: RingBufferPaths = {
     request: pathOf("request"),
@@ -62,20 +62,20 @@ export function createRingBufferFiles(
     event: pathOf("event"),
   };
   const descriptors: number[] = [];
-  const rings: FileRingBuffer[] = [];
-  const trusted = memory.touchable && mayEndThisProcess(client);
+  const buffers: FileRingBuffer[] = [];
+  const trusted = memory.directAccess && mayKillThisProcess(client);
   const close = () => {
-    for (const ring of rings) ring.leave();
+    for (const buffer of buffers) buffer.detach();
     for (const descriptor of descriptors) closeSync(descriptor);
     removeRingBuffers(paths);
   };
   const createFile = (path: string, lengthBytes: number) => {
     // Check for space now: the client allocates the file later, and the daemon would not learn of a failure.
-    if (lengthBytes > freeBytes) throw noRoom(path, lengthBytes, freeBytes);
+    if (lengthBytes > freeBytes) throw noSpace(path, lengthBytes, freeBytes);
     freeBytes -= lengthBytes;
     const descriptor = openSync(path, "wx+", 0o600);
     descriptors.push(descriptor);
-    giveTo(client, (uid, gid) => fchownSync(descriptor, uid, gid));
+    chownTo(client, (uid, gid) => fchownSync(descriptor, uid, gid));
     ftruncateSync(descriptor, lengthBytes);
     return descriptor;
   };
@@ -85,11 +85,11 @@ export function createRingBufferFiles(
     const data = createFile(`${path}-data`, dataBytes);
     initRingBuffer(header, data, path, dataBytes / 4, memory.semaphoreShared);
     const words = memory.shareWords(header, RING_BUFFER_HEADER_BYTES);
-    const ring = trusted
+    const buffer = trusted
       ? new MappedRingBuffer(header, data, words, dataBytes / 4, () => memory.shareWords(data, dataBytes))
       : new FileRingBuffer(header, data, words, dataBytes / 4);
-    rings.push(ring);
-    return ring;
+    buffers.push(buffer);
+    return buffer;
   };
   try {
     const request = create(paths.request);
@@ -97,7 +97,7 @@ export function createRingBufferFiles(
     const event = create(paths.event);
     // Change the owner last: an owner could replace the folder with a link and have the files created elsewhere.
     chmodSync(directory, 0o770);
-    giveTo(client, (uid, gid) => chownSync(directory, uid, gid));
+    chownTo(client, (uid, gid) => chownSync(directory, uid, gid));
     return {
       request,
       response,
@@ -113,22 +113,22 @@ export function createRingBufferFiles(
 }
 
 /** Whether the client could kill this process anyway, because it runs as root or as the same user. */
-function mayEndThisProcess({ uid }: PeerCredentials): boolean {
+function mayKillThisProcess({ uid }: PeerCredentials): boolean {
   return uid === 0 || uid === process.geteuid?.();
 }
 
-function freeBytesOf(place: string): number {
-  const { blocks, bavail, bsize } = statfsSync(place);
+function freeBytesOf(directory: string): number {
+  const { blocks, bavail, bsize } = statfsSync(directory);
   // A tmpfs without a size limit reports zero blocks.
   return blocks === 0 ? Number.POSITIVE_INFINITY : bavail * bsize;
 }
 
-function noRoom(path: string, lengthBytes: number, freeBytes: number): Error {
-  const text = `no room for ${path}: it needs ${lengthBytes} bytes, and ${PLACE} has ${freeBytes} left`;
+function noSpace(path: string, lengthBytes: number, freeBytes: number): Error {
+  const text = `no space for ${path}: it needs ${lengthBytes} bytes, and ${SHM_DIRECTORY} has ${freeBytes} left`;
   return Object.assign(new Error(text), { errno: -Errno.ENOSPC });
 }
 
-/** Initializes a new ring the way libqb expects. */
+/** Initializes a new ring buffer the way libqb expects. */
 function initRingBuffer(
   header: number,
   data: number,
@@ -145,7 +145,7 @@ function initRingBuffer(
 }
 
 /** Makes the client the owner. A non-root executive serves only its own user, who already owns the files. */
-function giveTo(client: PeerCredentials, change: (uid: number, gid: number) => void): void {
+function chownTo(client: PeerCredentials, change: (uid: number, gid: number) => void): void {
   if (process.geteuid?.() === 0) change(client.uid, client.gid);
 }
 

@@ -20,7 +20,7 @@ export interface SharedMemory {
   /** The size of a memory page. */
   readonly pageBytes: number;
   /** Whether `memory` can be used, and the C library counts a semaphore's waiters in the word after its value. */
-  readonly touchable: boolean;
+  readonly directAccess: boolean;
   /** The value with which the C library marks a semaphore as shared between processes. */
   readonly semaphoreShared: number;
   /** Maps the words of a file that is open for reading and writing. */

@@ -123,13 +123,13 @@ export class PortChannel implements ByteChannel {
       const bytes = this.#inbox.shift()!;
       if (bytes === null) this.#end();
       else {
-        if (this.#taken++ === 0) setImmediate(() => this.#tellTaken());
+        if (this.#taken++ === 0) setImmediate(() => this.#acknowledge());
         this.sink.received(bytes);
       }
     }
   }
 
-  #tellTaken(): void {
+  #acknowledge(): void {
     if (!this.#closed) this.#port.postMessage(this.#taken);
     this.#taken = 0;
   }

@@ -13,7 +13,8 @@ const SUN_PATH_BYTES = 108;
  */
 export function serviceAddress(service: string, directory?: string): string {
   const lengthBytes = Buffer.byteLength(service);
-  if (lengthBytes === 0 || service.includes("\0")) throw new RangeError(`"${service}" is no service name`);
+  if (lengthBytes === 0 || service.includes("\0"))
+    throw new RangeError(`"${service}" is not a valid service name`);
   if (directory === undefined) {
     if (lengthBytes > SUN_PATH_BYTES - 1)
       throw new RangeError(`service name of ${lengthBytes} bytes exceeds ${SUN_PATH_BYTES - 1}`);
@@ -31,7 +32,7 @@ export function describeAddress(address: string): string {
 }
 
 /** The errors of `connect` that mean that no process is listening. */
-const NOBODY = new Set(["ECONNREFUSED", "ENOENT", "ENOTDIR"]);
+const NOT_LISTENING = new Set(["ECONNREFUSED", "ENOENT", "ENOTDIR"]);
 
 /**
  * Whether a process listens on an address from `serviceAddress`. The result is also true when this user is denied
@@ -44,6 +45,6 @@ export function isAddressServed(address: string): Promise<boolean> {
       probe.destroy();
       resolve(true);
     });
-    probe.once("error", ({ code }: NodeJS.ErrnoException) => resolve(!NOBODY.has(code ?? "")));
+    probe.once("error", ({ code }: NodeJS.ErrnoException) => resolve(!NOT_LISTENING.has(code ?? "")));
   });
 }

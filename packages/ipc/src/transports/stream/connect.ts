@@ -10,7 +10,7 @@ import { openRingBuffers } from "../libqb/client-files.ts";
 import { clientLoop } from "../node-loop.ts";
 import { describeAddress } from "./address.ts";
 import { canProveIdentity, shmIdentityProof } from "./identity.ts";
-import { noticeLossWhilePaused, SocketChannel } from "./socket-channel.ts";
+import { onCloseWhilePaused, SocketChannel } from "./socket-channel.ts";
 
 /** The address that a client connects to, and the limits of the connection. */
 export interface ConnectStreamOptions {
@@ -27,7 +27,7 @@ export interface ConnectStreamOptions {
 /**
  * Connects to a service of the executive.
  *
- * @throws CsError by the table of spec ipc 7.6: CS_ERR_LIBRARY when nobody listens, CS_ERR_ACCESS,
+ * @throws CsError by the table of spec ipc 7.6: CS_ERR_LIBRARY when nothing listens, CS_ERR_ACCESS,
  *   CS_ERR_TRY_AGAIN and so on when the executive refuses; the signal's reason when it aborts
  */
 export function connectStream(options: ConnectStreamOptions): Promise<ClientConnection> {
@@ -46,34 +46,38 @@ export function connectStream(options: ConnectStreamOptions): Promise<ClientConn
       else resolve(outcome);
     };
     const refused = (error: NodeJS.ErrnoException): void => {
-      done(unreached(error, operation, describeAddress(options.address)));
+      done(connectError(error, operation, describeAddress(options.address)));
     };
     socket.once("error", refused);
     socket.once("connect", () => {
       socket.off("error", refused);
-      greet(socket, operation, options, done);
+      performHandshake(socket, operation, options, done);
     });
   });
 }
 
 /** Builds the error for a failed connect. It gives advice for the most common cause: no engine is running. */
-function unreached({ code = "", errno }: NodeJS.ErrnoException, operation: string, address: string): CsError {
+function connectError(
+  { code = "", errno }: NodeJS.ErrnoException,
+  operation: string,
+  address: string,
+): CsError {
   // Node's own error contains the padded socket name, which is mostly NUL bytes.
   const cause = Object.assign(new Error(`connect ${code} ${address}`), { code, errno, syscall: "connect" });
-  const nobody = code === "ECONNREFUSED" || code === "ENOENT";
-  const advice = `Nobody answers at ${address}. Start a Corosync engine, by "systemctl start corosync" or "corosync -f"; one that runs does not have this service. For the cluster of "npm start", set COROSYNC_SOCKET_DIR as it printed.`;
-  return new CsError(csErrorOfErrno(code), operation, nobody ? { cause, advice } : { cause });
+  const notListening = code === "ECONNREFUSED" || code === "ENOENT";
+  const advice = `Nothing is listening on ${address}. Start the daemon with "systemctl start corosync" or "corosync -f"; if it is running, it does not provide this service. To reach the cluster of "npm start", set COROSYNC_SOCKET_DIR to the directory that it printed.`;
+  return new CsError(csErrorOfErrno(code), operation, notListening ? { cause, advice } : { cause });
 }
 
-/** Chooses how messages travel: through the socket, or the rings of a C daemon. */
-function wayOf(
+/** Chooses how messages travel: through the socket, or the ring buffers of a C daemon. */
+function channelFor(
   socket: SocketChannel,
-  { rings, maxMessageBytes }: HandshakeResult,
+  { ringBuffers, maxMessageBytes }: HandshakeResult,
   operation: string,
 ): ByteChannel | CsError {
-  if (rings === undefined) return socket;
+  if (ringBuffers === undefined) return socket;
   try {
-    return new LibqbClientChannel(socket, openRingBuffers(rings), maxMessageBytes, clientLoop);
+    return new LibqbClientChannel(socket, openRingBuffers(ringBuffers), maxMessageBytes, clientLoop);
   } catch (error) {
     socket.destroy();
     const { code = "" } = error as NodeJS.ErrnoException;
@@ -82,7 +86,7 @@ function wayOf(
 }
 
 /** Performs the client's handshake on a connected socket. */
-export function greet(
+export function performHandshake(
   socket: Socket,
   operation: string,
   options: ConnectStreamOptions,
@@ -103,14 +107,14 @@ export function greet(
         done(outcome);
         return;
       }
-      const way = wayOf(channel, outcome, operation);
-      if (way instanceof Error) {
-        done(way);
+      const transport = channelFor(channel, outcome, operation);
+      if (transport instanceof Error) {
+        done(transport);
         return;
       }
-      const client = new IpcClient(way, outcome, clientLoop, options.limits);
-      way.sink = client;
-      noticeLossWhilePaused(socket, () => client.readOn());
+      const client = new IpcClient(transport, outcome, clientLoop, options.limits);
+      transport.sink = client;
+      onCloseWhilePaused(socket, () => client.readOn());
       done(client);
     },
   });

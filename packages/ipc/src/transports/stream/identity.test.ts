@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { shmIdentityCheck, shmIdentityProof } from "./identity.ts";
 
-describe("identity shown by a directory", () => {
+describe("identity proof by a directory", () => {
   let challenge = new Uint8Array(16);
   let path = "";
   beforeEach(() => {
@@ -13,18 +13,18 @@ describe("identity shown by a directory", () => {
   });
   afterEach(() => rmSync(path, { recursive: true, force: true }));
 
-  it("is the owner's, and the directory goes", async () => {
-    await shmIdentityProof.show(challenge);
+  it("yields the owner and removes the directory", async () => {
+    await shmIdentityProof.create(challenge);
     expect(statSync(path).mode & 0o777).toBe(0o700);
     const { uid, gid } = statSync(path);
     expect(await shmIdentityCheck.owner(challenge)).toEqual({ pid: 0, uid, gid });
     expect(existsSync(path)).toBe(false);
-    await shmIdentityProof.withdraw(challenge);
+    await shmIdentityProof.remove(challenge);
   });
 
-  it("is withdrawn by the client when the server could not remove it", async () => {
-    await shmIdentityProof.show(challenge);
-    await shmIdentityProof.withdraw(challenge);
+  it("is removed by the client when the server could not remove it", async () => {
+    await shmIdentityProof.create(challenge);
+    await shmIdentityProof.remove(challenge);
     expect(existsSync(path)).toBe(false);
   });
 
@@ -32,12 +32,12 @@ describe("identity shown by a directory", () => {
     ["nothing", () => undefined],
     ["a file", () => writeFileSync(path, "")],
     ["a link to a directory", () => symlinkSync(tmpdir(), path)],
-  ])("is not shown by %s", async (_, make) => {
+  ])("does not accept %s", async (_, make) => {
     make();
     expect(await shmIdentityCheck.owner(challenge)).toBeNull();
   });
 
-  it("is asked for under a new name each time", () => {
+  it("uses a new name for each challenge", () => {
     const names = new Set(
       Array.from({ length: 50 }, () => Buffer.from(shmIdentityCheck.challenge()).toString("hex")),
     );
@@ -45,9 +45,9 @@ describe("identity shown by a directory", () => {
     expect([...names].every((name) => name.length === 32)).toBe(true);
   });
 
-  it("survives a directory that is there already", async () => {
+  it("tolerates an existing directory", async () => {
     mkdirSync(path);
-    await shmIdentityProof.show(challenge);
+    await shmIdentityProof.create(challenge);
     expect(await shmIdentityCheck.owner(challenge)).not.toBeNull();
   });
 });

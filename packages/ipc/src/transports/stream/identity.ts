@@ -7,16 +7,16 @@ import type { PeerCredentials } from "../../protocol/connection.ts";
  * A client proves its user by creating a directory here (spec ipc 10.5). A file would prove nothing, because the client
  * could hard-link another user's file. The process id stays unknown (0).
  */
-const PLACE = "/dev/shm";
+const SHM_DIRECTORY = "/dev/shm";
 
 function proofPath(challenge: Uint8Array): string {
-  return `${PLACE}/.cs-id-${Buffer.from(challenge).toString("hex")}`;
+  return `${SHM_DIRECTORY}/.cs-id-${Buffer.from(challenge).toString("hex")}`;
 }
 
 /** Whether this process may create proofs in /dev/shm. */
 export function canProveIdentity(): boolean {
   try {
-    accessSync(PLACE, constants.W_OK | constants.X_OK);
+    accessSync(SHM_DIRECTORY, constants.W_OK | constants.X_OK);
     return true;
   } catch {
     return false;
@@ -24,10 +24,10 @@ export function canProveIdentity(): boolean {
 }
 
 export const shmIdentityProof: IdentityProof = {
-  async show(challenge) {
+  async create(challenge) {
     await files.mkdir(proofPath(challenge), { mode: 0o700 }).catch(() => undefined);
   },
-  async withdraw(challenge) {
+  async remove(challenge) {
     await files.rmdir(proofPath(challenge)).catch(() => undefined);
   },
 };

@@ -25,7 +25,9 @@ export interface ListenStreamOptions {
   readonly log?: TransportLog;
   /** Asks the kernel for a client's credentials. Without it, clients prove their user, and their pid is unknown. */
   readonly getPeerCredentials?: GetPeerCredentials | null;
-  /** Provides shared memory. Programs that use libqb are refused unless both this and `getPeerCredentials` are given. */
+  /**
+   * Provides shared memory. Programs that use libqb are refused unless both this and `getPeerCredentials` are given.
+   */
   readonly sharedMemory?: (() => SharedMemory | null) | null;
   /** Longest message, header included, in bytes. Default 1 MiB. */
   readonly maxMessageBytes?: number;
@@ -53,7 +55,7 @@ export async function listenStream(options: ListenStreamOptions): Promise<Transp
   const getPeerCredentials = options.getPeerCredentials ?? null;
   const identity = canProveIdentity() ? shmIdentityCheck : null;
   if (identity === null && getPeerCredentials === null)
-    log("warning", `ipc ${options.service}: without /dev/shm nothing tells who the clients are`);
+    log("warning", `ipc ${options.service}: cannot identify clients: /dev/shm is not writable`);
   const limits =
     options.maxMessageBytes === undefined
       ? options.limits

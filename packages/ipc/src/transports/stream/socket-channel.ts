@@ -63,7 +63,7 @@ export class SocketChannel implements ByteChannel {
  */
 export type GetPeerCredentials = (descriptor: number) => PeerCredentials;
 
-/** The process at the other end of a socket; null when the system cannot tell. */
+/** The process at the other end of a socket; null when the system does not report it. */
 export function socketPeer(socket: Socket, ask: GetPeerCredentials | null): PeerCredentials | null {
   const descriptor = ask === null ? null : socketDescriptor(socket);
   if (ask === null || descriptor === null) return null;
@@ -92,7 +92,7 @@ const NOTHING = new Uint8Array(0);
  * has been read, but a zero-length write fails at once. Writing directly to the file descriptor leaves Node's socket
  * intact, so the remaining data can still be read.
  */
-export function noticeLossWhilePaused(socket: Socket, lost: () => void): void {
+export function onCloseWhilePaused(socket: Socket, lost: () => void): void {
   const descriptor = socketDescriptor(socket);
   if (descriptor === null) return;
   let timer: NodeJS.Timeout | undefined;
@@ -100,7 +100,7 @@ export function noticeLossWhilePaused(socket: Socket, lost: () => void): void {
     clearInterval(timer);
     timer = undefined;
   };
-  const look = () => {
+  const probe = () => {
     try {
       writeSync(descriptor, NOTHING);
     } catch {
@@ -109,7 +109,7 @@ export function noticeLossWhilePaused(socket: Socket, lost: () => void): void {
     }
   };
   socket.on("pause", () => {
-    timer ??= setInterval(look, INTERVAL_MS).unref();
+    timer ??= setInterval(probe, INTERVAL_MS).unref();
   });
   socket.on("resume", stop);
   socket.on("close", stop);

@@ -14,7 +14,7 @@ function joined(node: CpgNode, pid: number, group: string): CpgTestClient {
   return client;
 }
 
-describe("questions", () => {
+describe("queries", () => {
   /** The recorded iteration: (1,p1,g1) (1,p2,g1) (1,p3,g2) (1,p4,a) (2,q1,g1) (2,q2,g1) (2,q3,g2). */
   function populated(): CpgNode {
     const node = new CpgNode();
@@ -72,7 +72,7 @@ describe("questions", () => {
     expect(iterate(client, protocol.ITERATION_TYPE.oneGroup, "unknown")).toEqual([]);
   });
 
-  it("name the members of any group by node and pid", () => {
+  it("list the members of any group by node and pid", () => {
     const client = populated().client(99);
     const ask = (group: string) => {
       const layout = protocol.membershipGetRequest;

@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
 import { DATA, policyOf, START, STOP, SupervisionHarness, WARN } from "./supervision-harness.ts";
 
-describe("answers", () => {
-  it("of cmap to the instance before are not taken for those to this one", async () => {
+describe("replies", () => {
+  it("from cmap for the previous instance are ignored", async () => {
     const run = new SupervisionHarness({ policy: policyOf("restart", "cmap") });
     run.cmapError = null;
     await run.write(START);
@@ -15,7 +15,7 @@ describe("answers", () => {
     expect(run.answerHex).toBe("00");
   });
 
-  it("come in the order of the commands, those behind a start that waits when it is answered", async () => {
+  it("keep the order of the commands, and wait behind a pending start", async () => {
     const run = new SupervisionHarness({ policy: policyOf("quit", "quorum") }, false);
     await run.write(START, WARN, 255, 0, 0, 0);
     expect(run.answerHex).toBe("");
@@ -23,7 +23,7 @@ describe("answers", () => {
     expect(run.answerHex).toBe("000107000000");
   });
 
-  it("of more commands than an instance can have under way are a failure, not a growing list", async () => {
+  it("above the queue limit fail the instance", async () => {
     const run = new SupervisionHarness({ policy: policyOf("quit", "quorum") }, false);
     await run.write(START);
     for (let i = 0; i < 65; i++) await run.write(WARN, 15, 0, 0, 0);
@@ -32,7 +32,7 @@ describe("answers", () => {
     expect(run.answers).toHaveLength(65);
   });
 
-  it("pass on what cmap refuses: a start leaves the instance stopped, a stop leaves it started", async () => {
+  it("report cmap's errors: a start leaves the instance stopped, a stop leaves it started", async () => {
     const run = new SupervisionHarness({ policy: policyOf("quit", "cmap") });
     run.cmapError = 11;
     await run.write(START);
@@ -48,7 +48,7 @@ describe("answers", () => {
     expect(run.taken()).toEqual([[1_400, "signal 15: missed health check"]]);
   });
 
-  it("refuse to store more than there may be, and what is no signal", async () => {
+  it("reject oversized data and invalid signals", async () => {
     const run = new SupervisionHarness({ policy: policyOf("quit") });
     await run.write(DATA, 2, 0, 0, 0, 0, 0, 0, 0, 65, 66);
     await run.write(WARN, 65, 0, 0, 0);
