@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
-import { loadConfig } from "@corosync/config";
+import { knetLinks, loadConfig } from "@corosync/config";
 import { createEnvelope, fillSystemRandom } from "@corosync/crypto";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { nodeSettings } from "./node-settings.ts";
@@ -28,7 +28,9 @@ async function load(totem: string) {
     defaultStateDirectory: folder,
   });
   if (configuration === null) return { error: error?.message ?? "", settings: null, warnings };
-  return { error: "", settings: nodeSettings(configuration, (text) => warnings.push(text)), warnings };
+  const { crypto } = nodeSettings(configuration, (text) => warnings.push(text));
+  // An unencrypted udpu ring has no envelope.
+  return { error: "", settings: crypto ?? { cipher: "none", hash: "none", key: null }, warnings };
 }
 
 const CIPHERS = ["none", "aes128", "aes192", "aes256", "3des"] as const;
@@ -143,9 +145,10 @@ describe("files as distributions write them", () => {
       defaultStateDirectory: folder,
     });
     const settings = nodeSettings(configuration!, () => undefined);
-    expect(settings).toMatchObject(suite);
-    expect(settings.transport).toMatchObject({
-      links: { policy: "passive", links: ports.map((port) => ({ port })) },
+    expect(settings.crypto).toMatchObject({ ...suite, format: "knet" });
+    expect(knetLinks(settings.file)).toMatchObject({
+      policy: "passive",
+      links: ports.map((port) => ({ port })),
     });
   });
 });

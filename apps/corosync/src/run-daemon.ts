@@ -5,15 +5,19 @@ import { strerror } from "@corosync/codec";
 import {
   type ConfigError,
   type Configuration,
+  type ConfigurationReading,
+  findBindAddress,
   type LoadConfigOptions,
   loadConfig,
+  localInterfaces,
+  parseIpAddress,
   readConfiguration,
 } from "@corosync/config";
+import type { ClusterNode } from "@corosync/executive";
 import { loadNative, type Native } from "@corosync/native";
 import { KnetTransport } from "@corosync/totem";
 import type { Starter } from "./background.ts";
 import { awaitBindAddress } from "./bind-address.ts";
-import type { DaemonDoors } from "./cfg/cfg-environment.ts";
 import type { CommandLine } from "./command-line.ts";
 import { Crash, LOG_DEADLINE_MS, logExit } from "./crash.ts";
 import { DaemonExit } from "./daemon-exit.ts";
@@ -26,9 +30,7 @@ import { TargetOpener } from "./logging/open-targets.ts";
 import { DEFAULT_LOG_SETTINGS } from "./logging/settings.ts";
 import { SyslogTarget, writeEarlyError } from "./logging/syslog-target.ts";
 import { loopbackFault } from "./loopback-address.ts";
-import { watchTriggers } from "./map-triggers.ts";
 import { lockMemory } from "./memory-lock.ts";
-import { type NodeServices, startNodeServices } from "./node-services.ts";
 import { type NodeSettings, nodeSettings } from "./node-settings.ts";
 import { type DefaultPaths, defaultPaths } from "./paths.ts";
 import { isCorosyncProcess, PidFile } from "./pid-file.ts";
@@ -36,10 +38,10 @@ import { moveToRootCgroup } from "./root-cgroup.ts";
 import { watchSchedule } from "./schedule-watch.ts";
 import { applyScheduling, othersMayWait, runsInRealtime, setNice } from "./scheduling.ts";
 import { handleSignals, handleStopSignals } from "./signals.ts";
-import { type StopReason, StopRequest } from "./stop-request.ts";
+import { startNode } from "./start-node.ts";
+import { type ExitReason, StopRequest } from "./stop-request.ts";
 import { systemdReady } from "./systemd.ts";
 import { openTestControl } from "./test-control.ts";
-import { followTotemKeys } from "./totem-keys.ts";
 import { FEATURES, VERSION_TEXT } from "./version.ts";
 
 type RunCommand = Extract<CommandLine, { kind: "run" }>;
@@ -126,33 +128,37 @@ class Daemon {
       const native = await loadNative((reason) => warn(withoutNativeText(realtime, reason)));
       applyScheduling(configuration.system, { ...calls, native }, this.#log);
       if (native !== null) lockMemory(native, this.#log);
-      const doors = this.#doors(configuration, settings.stateDirectory, absolutePath, paths);
-      await this.#serveLocked(settings, doors, lockPath ?? paths.pidFile, native);
+      const readAgain = () => readConfiguration(absolutePath, this.#loadOptions(paths));
+      await this.#serveLocked(settings, readAgain, lockPath ?? paths.pidFile, native);
     }
     this.#log("notice", "Corosync Cluster Engine exiting normally");
   }
 
   async #serveLocked(
     settings: NodeSettings,
-    doors: DaemonDoors,
+    readAgain: () => ConfigurationReading,
     pidPath: string,
     native: Native | null,
   ): Promise<void> {
-    enterStateDirectory(settings.stateDirectory);
+    enterStateDirectory(settings.file.system.stateDirectory);
     const pidFile =
       native === null
         ? PidFile.acquire(pidPath, process.pid, isCorosyncProcess)
         : lockPidFile(pidPath, process.pid, native);
     try {
-      await this.#serve(settings, doors, native);
+      await this.#serve(settings, readAgain, native);
     } finally {
       pidFile.release();
     }
   }
 
-  async #serve(settings: NodeSettings, doors: DaemonDoors, native: Native | null): Promise<void> {
+  async #serve(
+    settings: NodeSettings,
+    readAgain: () => ConfigurationReading,
+    native: Native | null,
+  ): Promise<void> {
     const stop = this.#stop;
-    const flightData = new FlightData(this.#logs, settings.stateDirectory);
+    const flightData = new FlightData(this.#logs, settings.file.system.stateDirectory);
     this.#crash.dumpFlightData = () => flightData.dumpNow();
     const logKeys = new LogKeys(settings.map, {
       reconfigure: (next) => this.#targets.reconfigure(next),
@@ -161,7 +167,7 @@ class Daemon {
     handleSignals({
       reopenLogs: () => this.#targets.reopenFiles(),
       reloadLogging: () => {
-        logKeys.readAgain(() => doors.readConfiguration().files);
+        logKeys.readAgain(() => readAgain().files);
         this.#targets.reopenFiles();
       },
       dumpFlightData: () => void flightData.dump(),
@@ -169,40 +175,37 @@ class Daemon {
       crashed: (error) => void this.#crash.end(error),
     });
     const control = openTestControl(() =>
-      stop.request({ kind: "asked", text: "The test control has ended" }),
+      stop.request({ kind: "requested", text: "The test control has ended" }),
     );
-    const bindAddress = await this.#bindAddress(settings);
+    const bindAddress = await this.#bindAddress(settings.file);
     if (bindAddress === null) return this.#end(null, await stop.reason);
 
-    const services = await startNodeServices(settings, bindAddress, this.#logs, doors, native);
-    if (services === null) return this.#end(null, await stop.reason);
-    watchTriggers(settings.map, {
+    const node = await startNode(settings, {
+      logs: this.#logs,
+      native,
+      bindAddress,
+      stop,
+      readConfiguration: readAgain,
+      applyLogging: (next) => this.#targets.reconfigure(next),
+      reopenLogFiles: () => this.#targets.reopenFiles(),
       dumpFlightData: () => void flightData.dump(),
-      forceGather: () => services.ring.totem.forceGather(),
-      log: this.#log,
     });
-    followTotemKeys(settings.map, {
-      memberCount: settings.members.length,
-      knet: typeof settings.transport === "object" && "links" in settings.transport,
-      // A request may be served inside a delivery, which must finish with the values it started with.
-      reconfigure: (config) => queueMicrotask(() => services.ring.totem.reconfigure(config)),
-      log: this.#logs.subsystem("TOTEM"),
-    });
+    if (node === null) return this.#end(null, await stop.reason);
     control?.control(({ block, links }) => {
-      const { transport } = services.ring;
+      const { transport } = node.ring;
       transport.block(block);
       if (transport instanceof KnetTransport) transport.knet.blockLinks(links);
     });
-    void services.executive.ready.then(() => {
+    void node.executive.ready.then(() => {
       control?.ready();
       this.#starter.ready();
     });
     const systemd = systemdReady(process.pid, (text) => this.#log("warning", text));
-    if (systemd !== null) services.executive.onSynchronized(systemd);
+    if (systemd !== null) node.executive.onSynchronized(systemd);
     const tokenTimeoutMs = () => settings.map.number("runtime.config.totem.token", "u32")!;
     const schedule = watchSchedule(tokenTimeoutMs, (text, epochMs, delayMs) => {
       this.#log("warning", text);
-      services.scheduleMisses.add(epochMs, delayMs);
+      node.scheduleMisses.add(epochMs, delayMs);
     });
     // Log a scheduling pause before the ring's messages that it explains.
     this.#logs.beforeEach = schedule.look;
@@ -210,51 +213,35 @@ class Daemon {
     const reason = await stop.reason;
     this.#logs.beforeEach = null;
     schedule.end();
-    await this.#end(services, reason);
+    await this.#end(node, reason);
   }
 
   /** Returns this node's address on the first link, or null if the daemon is asked to stop before it has one. */
-  async #bindAddress({ transport, totem, findBindAddress }: NodeSettings): Promise<string | null> {
+  async #bindAddress({ transport, totem, wantedBindAddress }: Configuration): Promise<string | null> {
     const log = this.#logs.subsystem("TOTEM");
-    if (typeof transport === "object" && "links" in transport) {
+    const wanted = parseIpAddress(wantedBindAddress!)!;
+    if (transport === "knet") {
       log("notice", "Initializing transport (Kronosnet).");
       log("info", "totemknet initialized");
-      return findBindAddress();
+      // Each knet link waits for its own address while the other links carry the ring.
+      return wanted.text;
     }
     return awaitBindAddress({
-      findBindAddress,
+      findBindAddress: () => findBindAddress(wanted, localInterfaces())?.text ?? null,
       transportName: transport === "udpu" ? "UDP/IP Unicast" : "UDP/IP Multicast",
       downcheckMs: totem.downcheckMs,
       log,
-      signal: this.#stop.asked,
+      signal: this.#stop.requested,
     });
   }
 
-  /** @param stateDirectory the absolute path of the state directory */
-  #doors(
-    configuration: Configuration,
-    stateDirectory: string,
-    path: string,
-    paths: DefaultPaths,
-  ): DaemonDoors {
-    const { system } = configuration;
-    return {
-      started: { ...configuration, system: { ...system, stateDirectory } },
-      readConfiguration: () => readConfiguration(path, this.#loadOptions(paths)),
-      reopenLogFiles: () => this.#targets.reopenFiles(),
-      applyLogging: (settings) => this.#targets.reconfigure(settings),
-      stop: (reason) => this.#stop.request(reason),
-      stopped: this.#stop.asked,
-    };
-  }
-
-  async #end(services: NodeServices | null, reason: StopReason): Promise<void> {
+  async #end(node: ClusterNode | null, reason: ExitReason): Promise<void> {
     if (reason instanceof DaemonExit) {
-      await services?.abandon();
+      await node?.close();
       throw reason;
     }
     if (reason.text !== null) this.#log("notice", reason.text);
-    await services?.leave(this.#stop.hurry);
+    await node?.leave(this.#stop.hurry);
   }
 
   /** The configuration of this machine, or the first error in it and what is needed to report it. */

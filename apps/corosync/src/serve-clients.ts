@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { strerror } from "@corosync/codec";
-import type { Executive } from "@corosync/executive";
+import type { Listen } from "@corosync/executive";
 import {
   AddressInUseError,
   ConnectionLimit,
@@ -16,23 +16,23 @@ import type { LogSystem } from "./logging/log-system.ts";
 import { alreadyRunning } from "./pid-file.ts";
 
 /**
- * Lets clients connect to the services of the executive.
+ * Returns the function that opens the socket of a service.
  *
  * @param socketDirectory the folder of the sockets, or null for the abstract names of libqb
  * @param native provides client credentials and support for libqb clients; null if native calls are unavailable
- * @throws DaemonExit 18 when another process serves these names, 20 when listening fails for another reason
+ * @returns a function that rejects with DaemonExit 18 when another process serves the name, and with 20 when listening
+ *   fails for another reason
  */
-export function serveClients(
-  executive: Executive,
+export function clientListener(
   socketDirectory: string | null,
   logs: LogSystem,
   native: Native | null,
-): Promise<void> {
+): Listen {
   const log = logs.subsystem("QB");
   const connectionLimit = clientLimit();
   const getPeerCredentials = native?.socketPeer ?? null;
   const sharedMemory = native?.shareMemory ?? null;
-  return executive.serve((service, handler) => {
+  return (service, handler) => {
     const address = serviceAddress(service, socketDirectory ?? undefined);
     log("info", `server name: ${service}`);
     return listenStream({
@@ -50,7 +50,7 @@ export function serveClients(
       logs.subsystem("SERV")("error", `Service engine '${service}' failed to load for reason '${reason}'`);
       throw new DaemonExit(EXIT.serviceStart, reason, { cause: error });
     });
-  });
+  };
 }
 
 /**

@@ -1,10 +1,8 @@
 import type { Configuration } from "@corosync/config";
-import { createExecutive, LocalRing, ServiceLoadError } from "@corosync/executive";
+import { createExecutive, LocalRing, machineLoad, nodeMap, ServiceLoadError } from "@corosync/executive";
 import { createQuorumEngine } from "@corosync/quorum";
 import { createMonEngine } from "@corosync/resources";
 import { createVotequorumEngine } from "@corosync/votequorum";
-import { nodeMap } from "./node-map.ts";
-import { machineLoad } from "./services/machine-load.ts";
 
 /** The effects of a configuration on the services when they start. */
 export interface ServiceStart {

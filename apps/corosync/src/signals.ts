@@ -15,7 +15,7 @@ export interface SignalActions {
 /** Makes TERM, INT and QUIT stop the daemon cleanly (spec config 10.6), even during startup. */
 export function handleStopSignals(stop: StopRequest): void {
   for (const signal of ["SIGTERM", "SIGINT", "SIGQUIT"] as const) {
-    process.on(signal, () => stop.request({ kind: "asked", text: "Node was shut down by a signal" }));
+    process.on(signal, () => stop.request({ kind: "requested", text: "Node was shut down by a signal" }));
   }
 }
 

@@ -2,15 +2,15 @@ import { describe, expect, it } from "vitest";
 import { DaemonExit } from "./daemon-exit.ts";
 import { StopRequest } from "./stop-request.ts";
 
-const SIGNAL = { kind: "asked", text: "Node was shut down by a signal" } as const;
-const SERVICE = { kind: "asked", text: null } as const;
+const SIGNAL = { kind: "requested", text: "Node was shut down by a signal" } as const;
+const SERVICE = { kind: "requested", text: null } as const;
 
 describe("requests to stop", () => {
   it("hurry the daemon when a second signal comes", async () => {
     const stop = new StopRequest();
-    expect(stop.asked.aborted).toBe(false);
+    expect(stop.requested.aborted).toBe(false);
     stop.request(SIGNAL);
-    expect([stop.asked.aborted, stop.hurry.aborted]).toEqual([true, false]);
+    expect([stop.requested.aborted, stop.hurry.aborted]).toEqual([true, false]);
     stop.request(SIGNAL);
     expect(stop.hurry.aborted).toBe(true);
     expect(await stop.reason).toBe(SIGNAL);
@@ -20,7 +20,7 @@ describe("requests to stop", () => {
     const stop = new StopRequest();
     stop.request(SERVICE);
     stop.request(SIGNAL);
-    expect([stop.asked.aborted, stop.hurry.aborted]).toEqual([true, false]);
+    expect([stop.requested.aborted, stop.hurry.aborted]).toEqual([true, false]);
     expect(await stop.reason).toBe(SERVICE);
     stop.request(SIGNAL);
     expect(stop.hurry.aborted).toBe(true);

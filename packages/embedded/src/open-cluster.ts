@@ -2,7 +2,7 @@ import type { Cluster } from "@corosync/client";
 import { type MemoryTransport, memoryTransport } from "@corosync/ipc";
 import { connectNode } from "./connect-node.ts";
 import { connectThread } from "./node-thread.ts";
-import { type NodeOptions, ringConfig, startNode } from "./start-node.ts";
+import { type NodeOptions, startNode } from "./start-node.ts";
 import { watchLoop } from "./watch-loop.ts";
 
 /** The options of an embedded node, and a signal that aborts the wait for it. */
@@ -23,14 +23,16 @@ export interface OpenClusterOptions extends NodeOptions {
 export async function openCluster(options: OpenClusterOptions | URL): Promise<Cluster> {
   if (options instanceof URL) return await connectThread(options);
   const transports = new Map<string, MemoryTransport>();
-  const leave = await startNode(options, (service, handler) => {
+  const { node, leave } = await startNode(options, (service, handler) => {
     const transport = memoryTransport(handler, { service });
     transports.set(service, transport);
     return transport.server;
   });
   const { signal } = options;
-  const { failureTimeoutMs, tokenTimeoutMs } = ringConfig(options);
-  const unwatch = watchLoop(failureTimeoutMs || tokenTimeoutMs);
+  const { failureTimeoutMs, tokenTimeoutMs } = node.ringConfig;
+  const unwatch = watchLoop(failureTimeoutMs || tokenTimeoutMs, (blockedMs) =>
+    node.scheduleMisses.add(Date.now(), blockedMs),
+  );
   const end = async () => {
     unwatch();
     await leave();

@@ -1,22 +1,25 @@
-import { randomInt } from "node:crypto";
-import { createCmapEngine } from "@corosync/cmap";
-import { createCpgEngine } from "@corosync/cpg";
-import { createExecutive } from "@corosync/executive";
-import { Icmap } from "@corosync/icmap";
-import type { ConnectionHandler, TransportServer } from "@corosync/ipc";
-import { createQuorumEngine } from "@corosync/quorum";
-import type { LogLevel, ServiceEngine } from "@corosync/service";
+import { ConfigMap, storeConfiguration, volatileTotem } from "@corosync/config";
 import {
+  type ClusterNode,
+  createNode,
+  type Listen,
+  nodeMap,
+  type StopReason,
+  systemPlatform,
+} from "@corosync/executive";
+import type { Icmap } from "@corosync/icmap";
+import type { ServiceEngine } from "@corosync/service";
+import {
+  type Logger,
   type Member,
   type OpenTransport,
   openTotem,
-  RingIdFile,
+  subsystemLogs,
   type TotemConfig,
   type TotemSettings,
   totemConfig,
   USUAL_FAILURE_TIMEOUT_MS,
 } from "@corosync/totem";
-import { createVotequorumEngine } from "@corosync/votequorum";
 
 /** The options of a node that runs inside a program. */
 export interface NodeOptions {
@@ -35,92 +38,105 @@ export interface NodeOptions {
   readonly ringIdDirectory: string;
   /** Additional services, such as that of `@corosync/lock`. They must be the same on all nodes. */
   readonly services?: readonly ServiceEngine[];
-  /** Receives log messages, which are worded as in Corosync. */
-  readonly log?: (subsystem: string, level: LogLevel, text: string) => void;
+  /** A pino logger. Each subsystem logs to a child, such as `{ subsys: "TOTEM" }`, with Corosync's wording. */
+  readonly logger?: Logger;
 }
 
-/** How long `end` waits for the others to learn that this node leaves. */
-const LEAVE_MS = 2000;
-
-/** The settings of a node's ring, with the defaults of embedded nodes. */
-export function ringConfig({ members, settings = {} }: NodeOptions): TotemConfig {
-  // A program that sets a token timeout has chosen how long a node may be silent.
-  const failureTimeoutMs = settings.tokenTimeoutMs === undefined ? USUAL_FAILURE_TIMEOUT_MS : 0;
-  return totemConfig(members.length, { failureTimeoutMs, ...settings });
+/** A node that runs in this thread. */
+export interface StartedNode {
+  readonly node: ClusterNode;
+  /** Leaves the ring, unless the node has stopped already. */
+  leave(): Promise<void>;
 }
+
+/** The keys under `totem.` of the ring's settings. */
+const TOTEM_KEYS = {
+  tokenTimeoutMs: "token",
+  failureTimeoutMs: "failure_timeout",
+  trustPortUnreachable: "trust_port_unreachable",
+  tokenWarningPercent: "token_warning",
+  tokenRetransmitMs: "token_retransmit",
+  tokenRetransmitsBeforeLossConst: "token_retransmits_before_loss_const",
+  holdMs: "hold",
+  joinMs: "join",
+  sendJoinMs: "send_join",
+  consensusMs: "consensus",
+  mergeMs: "merge",
+  downcheckMs: "downcheck",
+  failRecvConst: "fail_recv_const",
+  seqnoUnchangedConst: "seqno_unchanged_const",
+  missCountConst: "miss_count_const",
+  windowSizePackets: "window_size",
+  maxMessagesPackets: "max_messages",
+  heartbeatFailuresAllowed: "heartbeat_failures_allowed",
+  maxNetworkDelayMs: "max_network_delay",
+  netMtuBytes: "netmtu",
+  cancelTokenHoldOnRetransmit: "cancel_token_hold_on_retransmit",
+  blockUnlistedIps: "block_unlisted_ips",
+  acceleratedWindowPackets: "accelerated_window",
+} as const satisfies Record<Exclude<keyof TotemConfig, "sequenceOrigin">, string>;
+
+const STOP_REASONS = {
+  shutdown: "it was asked to shut down",
+  killed: "it was killed",
+  loadTest: "a load test has ended",
+} as const;
 
 /**
- * Runs the ring and the services in this thread.
- * @param serve creates the server that the clients of a service connect to
- * @returns a function that leaves the ring
- * @throws RingIdFileError; the transport's error when it cannot be opened
+ * Runs a node in this thread. Where a daemon would exit, the node stops and a process warning is emitted.
+ * @param listen creates the server that the clients of a service connect to
+ * @throws RangeError for an invalid member list; RingIdFileError; the transport's error when it cannot be opened
  */
-export async function startNode(
-  options: NodeOptions,
-  serve: (service: string, handler: ConnectionHandler) => TransportServer,
-): Promise<() => Promise<void>> {
-  const { nodeId, members, transport, services = [], log = () => undefined } = options;
-  const mustGrow = services.some(({ needsGrowingRingSequence }) => needsGrowingRingSequence);
-  const config = ringConfig(options);
-  const ring = await openTotem({
-    nodeId,
-    members,
-    config,
-    transport,
-    ringIds: new RingIdFile(options.ringIdDirectory, nodeId, mustGrow),
-    log: (level, text) => log("totem", level, text),
-    onFatal: (error) => {
-      log("totem", "error", error.message);
-      void end();
-    },
+export async function startNode(options: NodeOptions, listen: Listen): Promise<StartedNode> {
+  const { nodeId, members, transport, settings = {}, services = [] } = options;
+  // A program that sets a token timeout has chosen how long a node may be silent.
+  const failureTimeoutMs = settings.tokenTimeoutMs === undefined ? USUAL_FAILURE_TIMEOUT_MS : 0;
+  const totem = totemConfig(members.length, { failureTimeoutMs, ...settings });
+  const map = configurationMap(options, {
+    ...settings,
+    failureTimeoutMs: totem.failureTimeoutMs,
+    netMtuBytes: totem.netMtuBytes,
   });
-  const executive = createExecutive({
-    totem: ring.totem.groups,
-    services: [
-      createCmapEngine(),
-      createCpgEngine(),
-      createQuorumEngine({ providers: { corosync_votequorum: () => createVotequorumEngine() } }),
-      ...services,
-    ],
-    map: configurationMap(nodeId, members, config),
-    log,
-    random: () => randomInt(2 ** 32),
-    nowMs: () => performance.now(),
-    setTimer: (ms, expired) => {
-      const timer = setTimeout(expired, ms);
-      return () => clearTimeout(timer);
+  let stopping: Promise<void> | undefined;
+  const stop = (reason: StopReason): void => {
+    stopping ??= starting.then((node) => {
+      const why = reason instanceof Error ? reason.message : STOP_REASONS[reason];
+      process.emitWarning(`Node ${nodeId} has stopped: ${why}`, "ClusterWarning");
+      return reason === "shutdown" ? node.leave() : node.close();
+    });
+  };
+  const starting: Promise<ClusterNode> = createNode(
+    { nodeId, members, totem, map },
+    {
+      ...systemPlatform(nodeId, options.ringIdDirectory, subsystemLogs(options.logger)),
+      openRing: (ring) => openTotem({ ...ring, transport }),
+      services: () => services,
+      listen,
+      stop,
     },
-  });
-  async function end(): Promise<void> {
-    await executive.close(AbortSignal.timeout(LEAVE_MS));
-    await ring.leave();
-  }
-  try {
-    await executive.serve(serve);
-    ring.start();
-    return end;
-  } catch (error) {
-    await end();
-    throw error;
-  }
+  );
+  const node = await starting;
+  return { node, leave: () => (stopping ??= node.leave()) };
 }
 
-/** Builds the configuration keys that the services read. */
-function configurationMap(nodeId: number, members: readonly Member[], config: TotemConfig): Icmap {
-  const map = new Icmap();
-  map.setNumber("totem.failure_timeout", "u32", config.failureTimeoutMs);
-  map.setNumber("runtime.config.totem.token", "u32", config.tokenTimeoutMs);
-  map.setNumber("runtime.config.totem.consensus", "u32", config.consensusMs);
+/** Builds the map that a daemon would have if its corosync.conf said the same as the options. */
+function configurationMap({ nodeId, members }: NodeOptions, settings: TotemSettings): Icmap {
+  const keys = new ConfigMap();
+  for (const [name, key] of Object.entries(TOTEM_KEYS)) {
+    const value = settings[name as keyof typeof TOTEM_KEYS];
+    if (typeof value === "boolean") keys.setString(`totem.${key}`, value ? "yes" : "no");
+    else if (value !== undefined) keys.setNumber(`totem.${key}`, "u32", Math.ceil(value));
+  }
+  // Unlike `token` in corosync.conf, `tokenTimeoutMs` does not grow with the number of nodes.
+  if (settings.tokenTimeoutMs !== undefined) keys.setNumber("totem.token_coefficient", "u32", 0);
+  const map = nodeMap(keys);
+  storeConfiguration(map, volatileTotem(keys, members.length, false).published);
   for (const [position, member] of members.entries()) {
     map.setNumber(`nodelist.node.${position}.nodeid`, "u32", member.nodeId);
+    if (member.nodeId === nodeId) map.setNumber("nodelist.local_node_pos", "u32", position);
     for (const [link, address] of member.addresses.entries())
       if (address !== null) map.setString(`nodelist.node.${position}.ring${link}_addr`, address);
   }
-  map.setNumber(
-    "nodelist.local_node_pos",
-    "u32",
-    members.findIndex((member) => member.nodeId === nodeId),
-  );
   map.setString("quorum.provider", "corosync_votequorum");
   return map;
 }

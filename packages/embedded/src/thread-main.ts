@@ -6,9 +6,9 @@ import { type NodeOptions, startNode } from "./start-node.ts";
 const program = parentPort!;
 const { default: options } = (await import(workerData)) as { readonly default?: NodeOptions };
 if (options === undefined)
-  throw new TypeError(`${workerData}: its default export has to be a node's options`);
+  throw new TypeError(`${workerData}: the default export must be the options of a node`);
 const servers = new Map<string, PortServer>();
-const leave = await startNode(options, (service, handler) => {
+const { leave } = await startNode(options, (service, handler) => {
   const served = servePorts({ service, handler });
   servers.set(service, served);
   return served.server;

@@ -1,20 +1,23 @@
 /** How many times the event loop is checked within the timeout. */
-const LOOKS = 5;
+const CHECKS = 5;
 
 /**
  * Emits a process warning when the event loop was blocked for longer than a node may be silent.
+ * @param blocked called with the duration of each such block
  * @returns a function that stops the checks
  */
-export function watchLoop(timeoutMs: number): () => void {
-  const everyMs = timeoutMs / LOOKS;
+export function watchLoop(timeoutMs: number, blocked: (blockedMs: number) => void): () => void {
+  const everyMs = timeoutMs / CHECKS;
+  const seconds = (ms: number) => `${(ms / 1000).toFixed(1)} s`;
   let lastMs = performance.now();
   const timer = setInterval(() => {
     const nowMs = performance.now();
-    const stoodMs = nowMs - lastMs - everyMs;
+    const blockedMs = nowMs - lastMs - everyMs;
     lastMs = nowMs;
-    if (stoodMs < timeoutMs) return;
-    const words = `This program let nothing else run for ${(stoodMs / 1000).toFixed(1)} s. Its node answers nobody then, and the others take it for dead after ${(timeoutMs / 1000).toFixed(1)} s: give the node a thread of its own, or compute in one.`;
-    process.emitWarning(words, "ClusterWarning");
+    if (blockedMs < timeoutMs) return;
+    blocked(blockedMs);
+    const message = `The event loop was blocked for ${seconds(blockedMs)}, and other nodes exclude this node after ${seconds(timeoutMs)}. Run the node in its own thread, or move the computation to a worker.`;
+    process.emitWarning(message, "ClusterWarning");
   }, everyMs);
   timer.unref();
   return () => clearInterval(timer);

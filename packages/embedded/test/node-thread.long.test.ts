@@ -21,8 +21,8 @@ async function freeUdpPort(): Promise<number> {
 async function play(scenario: string): Promise<unknown> {
   const directory = mkdtempSync(join(tmpdir(), "embedded-"));
   try {
-    const words = [PROGRAM, scenario, directory, `${await freeUdpPort()}`];
-    const { stdout } = await promisify(execFile)(process.execPath, words, { timeout: 50_000 });
+    const args = [PROGRAM, scenario, directory, `${await freeUdpPort()}`];
+    const { stdout } = await promisify(execFile)(process.execPath, args, { timeout: 50_000 });
     return JSON.parse(stdout);
   } finally {
     rmSync(directory, { recursive: true });
@@ -34,10 +34,10 @@ describe("a node in a thread of its own", () => {
     expect(await play("computes")).toEqual(["message"]);
   });
 
-  it("says what is wrong with its module or its options", async () => {
+  it("reports an invalid module or invalid options", async () => {
     expect(await play("refused")).toMatchObject([
       { code: "ERR_MODULE_NOT_FOUND" },
-      { name: "TypeError", message: expect.stringContaining("its default export has to be") },
+      { name: "TypeError", message: expect.stringContaining("the default export must be") },
       { code: "CS_ERR_LIBRARY", message: expect.stringContaining("The thread of this node has ended.") },
       { name: "RangeError" },
     ]);
@@ -46,7 +46,7 @@ describe("a node in a thread of its own", () => {
   it("is lost like a daemon when its thread fails", async () => {
     expect(await play("fails")).toMatchObject([
       { code: "CS_ERR_LIBRARY" },
-      { name: "ClusterWarning", message: "The thread of this node has failed: as it was told" },
+      { name: "ClusterWarning", message: "The thread of this node has failed: injected failure" },
       { code: "CS_ERR_LIBRARY" },
     ]);
   });

@@ -1,9 +1,11 @@
+import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import type { Cluster } from "@corosync/client";
 import { createMemoryNetwork, type OpenTransport, type TotemSettings } from "@corosync/totem";
+import { pino } from "pino";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { openCluster } from "../src/index.ts";
 
@@ -62,7 +64,7 @@ it("goes on without a silent node after the default failure timeout", async () =
     members,
     transport,
     ringIdDirectory,
-    log: (...line) => log.push(line[2]),
+    logger: pino({}, { write: (line) => log.push(line) }),
   });
   clusters.push(one);
   await open(2);
@@ -74,7 +76,7 @@ it("goes on without a silent node after the default failure timeout", async () =
   expect(log).toContainEqual(expect.stringContaining("node 2 did not answer (failure_timeout expired)"));
 });
 
-it("warns a program that lets its node answer nobody", async () => {
+it("warns when the program blocks the event loop for longer than the timeout", async () => {
   await open(1, { tokenTimeoutMs: 500 });
   const warning = new Promise<Error>((resolve) => {
     process.once("warning", resolve);
@@ -83,7 +85,41 @@ it("warns a program that lets its node answer nobody", async () => {
   await new Promise((resolve) => setTimeout(resolve, 150));
   const endMs = performance.now() + 1200;
   while (performance.now() < endMs);
-  expect((await warning).message).toMatch(/^This program let nothing else run for 1\.\d s\..* after 0\.5 s/);
+  expect((await warning).message).toMatch(/^The event loop was blocked for 1\.\d s, .* after 0\.5 s/);
+});
+
+it("logs to a child of the pino logger for each subsystem", async () => {
+  const lines: unknown[] = [];
+  const logger = pino({ base: { app: "mine" } }, { write: (line) => lines.push(JSON.parse(line)) });
+  const { transport } = network;
+  clusters.push(await openCluster({ nodeId: 1, members, transport, ringIdDirectory, logger }));
+  const logged = (subsys: string, text: string) =>
+    expect.objectContaining({ level: 30, app: "mine", subsys, msg: expect.stringContaining(text) });
+  expect(lines).toContainEqual(logged("TOTEM", "A new membership"));
+  expect(lines).toContainEqual(logged("MAIN", "Completed service synchronization"));
+  expect(lines).not.toContainEqual(expect.objectContaining({ level: 20 }));
+});
+
+it("stops the node, but not the program, when another node kills it", async () => {
+  const [one, two] = await Promise.all([open(1, { tokenTimeoutMs: 200 }), open(2, { tokenTimeoutMs: 200 })]);
+  await vi.waitFor(async () => expect(await one.quorum.isQuorate()).toBe(true));
+  const group = await two.cpg.join("greetings");
+  const warning = once(process, "warning");
+  await one.cfg.kill(2, "test");
+  expect(await warning).toMatchObject([{ message: "Node 2 has stopped: it was killed" }]);
+  expect(await group.closed).toMatchObject({ code: "CS_ERR_LIBRARY" });
+  await vi.waitFor(async () => expect(await one.quorum.isQuorate()).toBe(false), { timeout: 4000 });
+});
+
+it("refuses a reload, because there is no file", async () => {
+  await expect((await open(1)).cfg.reload()).rejects.toMatchObject({ code: "CS_ERR_NOT_SUPPORTED" });
+});
+
+it("keeps the other settings when a key of totem is written", async () => {
+  const { cmap } = await open(1, { tokenTimeoutMs: 700, windowSizePackets: 80 });
+  await cmap.set("totem.join", "u32", 60);
+  const values = ["join", "token", "window_size"].map((key) => cmap.get(`runtime.config.totem.${key}`));
+  expect(await Promise.all(values)).toMatchObject([{ value: 60 }, { value: 700 }, { value: 80 }]);
 });
 
 it("has a README whose example has at most 20 lines", () => {

@@ -19,7 +19,7 @@ function open(nodeId, more = {}) {
 }
 
 /** @param {unknown} error */
-function words(error) {
+function summary(error) {
   const { name, code = null, message } = /** @type {Error & { code?: string }} */ (error);
   return { name, code, message };
 }
@@ -49,7 +49,9 @@ async function refused() {
     (name) => new URL(name, import.meta.url),
   );
   const attempts = [...modules.map((module) => openCluster(module)), open(3)];
-  return (await Promise.allSettled(attempts)).map((outcome) => "reason" in outcome && words(outcome.reason));
+  return (await Promise.allSettled(attempts)).map(
+    (outcome) => "reason" in outcome && summary(outcome.reason),
+  );
 }
 
 /** The thread throws while a group is joined. */
@@ -57,15 +59,15 @@ async function fails() {
   const warning = new Promise((resolve) => {
     process.once("warning", resolve);
   });
-  const cluster = await open(1, { fails: "when it is told" });
+  const cluster = await open(1, { fails: "on request" });
   const group = await cluster.cpg.join("greetings");
   const failure = new BroadcastChannel("failure");
   failure.postMessage("now");
   const end = await group.closed;
   failure.close();
-  const later = await cluster.cpg.join("greetings").catch(words);
+  const later = await cluster.cpg.join("greetings").catch(summary);
   await cluster.close();
-  return [words(end), words(await warning), later];
+  return [summary(end), summary(await warning), later];
 }
 
 const scenarios = { computes, refused, fails };

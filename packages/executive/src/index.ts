@@ -7,5 +7,13 @@ export {
   ServiceLoadError,
 } from "./executive.ts";
 export { LocalRing, type LocalRingOptions } from "./local-ring.ts";
+export { type ClusterNode, createNode } from "./node/create-node.ts";
+export type { KnetControl } from "./node/link-status.ts";
+export { knetCompression, type NodeConfiguration, nodeConfiguration } from "./node/node-configuration.ts";
+export { nodeMap, sectionKeys } from "./node/node-map.ts";
+export type { NodePlatform, ReloadPlatform, StopReason } from "./node/platform.ts";
+export type { CryptoSuite } from "./node/ring-crypto.ts";
 export type { ExecutiveLog } from "./rare-log.ts";
 export type { ClientObserver } from "./service-endpoint.ts";
+export { machineLoad } from "./system/machine-load.ts";
+export { systemPlatform } from "./system/system-platform.ts";

@@ -83,10 +83,12 @@ export class Cluster {
       asC: id <= profile.cNodes,
       disk: this.disk(id),
     });
-    node.packetMs = profile.packetMs;
-    this.#nodes.set(id, node);
     this.event(id, "start", node.disk.ringSequence, () => `ring sequence ${node.disk.ringSequence}`);
-    await node.start();
+    await scheduler.hold(async () => {
+      await node.start();
+      node.packetMs = profile.packetMs;
+      this.#nodes.set(id, node);
+    });
   }
 
   /** Restarts a dead node, unless it has been restarted already. */
@@ -126,12 +128,12 @@ export class Cluster {
 
   /** The settings of the living nodes' rings, which differ while some have not heard of a reload. */
   get ringConfigs(): readonly TotemConfig[] {
-    return this.nodes.filter(({ alive }) => alive).map(({ ringConfig }) => ringConfig);
+    return this.nodes.filter(({ alive }) => alive).map(({ daemon }) => daemon.ringConfig);
   }
 
   /** The longest time that a link needs to come up: the required pongs, plus one that an earlier fault may lose. */
   get linkUpMs(): number {
-    const times = this.nodes.flatMap(({ machine }) => knetLinks(machine.running).links);
+    const times = this.nodes.flatMap(({ daemon }) => knetLinks(daemon.file!).links);
     if (this.context.settings.links === 0) return 0;
     return Math.max(
       ...times.map((link) => (link === null ? 0 : (link.pongCount + 2) * (link.pingIntervalMs + TICK_MS))),

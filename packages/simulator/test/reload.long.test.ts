@@ -67,6 +67,25 @@ describe("configurations that change", { timeout: 120_000 }, () => {
     for (const text of found) expect(text).toContain("expectedVotes");
   });
 
+  it("change the key of encrypted links without a new ring", async () => {
+    const profile = { ...PROFILES.reload, links: 2, encryption: 1, tokenTimeoutMs: 1200 };
+    for (let seed = 1; seed <= 3; seed++) {
+      let changes = 0;
+      const check = ({ text }: TraceEvent) => {
+        if (text.startsWith("crypto reconfigured")) changes++;
+      };
+      const { violation } = await runSimulation({
+        seed,
+        nodeCount: 3,
+        durationMs: seconds(8),
+        profile,
+        check,
+      });
+      expect(violation, `seed ${seed}`).toBeNull();
+      expect(changes).toBeGreaterThanOrEqual(3);
+    }
+  });
+
   it("give the same run for the same seed", async () => {
     const hashes = [await expectSeedPasses(7, "reload", 8, 4), await expectSeedPasses(7, "reload", 8, 4)];
     expect(hashes[0]!.traceHash).toBe(hashes[1]!.traceHash);

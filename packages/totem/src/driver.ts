@@ -33,7 +33,8 @@ export interface EventLoop {
   random(limit: number): number;
 }
 
-const SYSTEM: EventLoop = {
+/** The real clock, timers and random numbers. */
+export const SYSTEM_LOOP: EventLoop = {
   now: () => performance.now(),
   schedule: (task) => void setImmediate(task),
   setTimer: (delayMs, task) => {
@@ -127,7 +128,7 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
     private readonly options: TotemDriverOptions,
     readonly transport: Transport,
   ) {
-    const { nodeId, config, loop = SYSTEM, transitions, behaviour } = options;
+    const { nodeId, config, loop = SYSTEM_LOOP, transitions, behaviour } = options;
     this.loop = loop;
     this.listed = options.members;
     const { packetBytes } = transport;

@@ -21,10 +21,12 @@ export {
   type OpenTotemOptions,
   openTotem,
   type RingIdStore,
+  SYSTEM_LOOP,
   TotemDriver,
   type TotemDriverOptions,
 } from "./driver.ts";
 export type { GroupCounters } from "./group/totem-groups.ts";
+export { type Logger, subsystemLogs } from "./logger.ts";
 export type { RingCounters } from "./ring/counters.ts";
 export type { LogLevel, PacketBatch, RingEnvironment } from "./ring/environment.ts";
 export type { MembershipState } from "./ring/ring-core.ts";

@@ -5,9 +5,9 @@ import {
   readLogSettings,
   storeConfiguration,
 } from "@corosync/config";
+import { sectionKeys } from "@corosync/executive";
 import type { Icmap } from "@corosync/icmap";
 import { DaemonExit } from "../daemon-exit.ts";
-import { sectionKeys } from "../node-map.ts";
 
 const SECTION = "logging.";
 const RELOADING = "config.reload_in_progress";

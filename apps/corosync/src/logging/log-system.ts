@@ -1,6 +1,9 @@
 import { FlightRecorder } from "@corosync/blackbox";
 import type { LogSettings } from "@corosync/config";
+import type { ExecutiveLog } from "@corosync/executive";
 import type { LogLevel } from "@corosync/service";
+import { subsystemLogs } from "@corosync/totem";
+import { type DestinationStream, type Logger, pino } from "pino";
 import { type CallSite, callSite } from "../call-site.ts";
 import { LEVEL_NUMBER, LineFormat, type LogEntry, type LogIdentity } from "./line-format.ts";
 import type { LineTarget } from "./line-target.ts";
@@ -16,16 +19,38 @@ export interface LogTargets {
   readonly files: ReadonlyMap<string, LineTarget>;
 }
 
+/** Corosync's levels for pino, where a higher number is more severe. */
+const PINO_LEVELS = Object.fromEntries(
+  Object.entries(LEVEL_NUMBER).map(([level, number]) => [level, 100 - 10 * number]),
+) as Record<LogLevel, number>;
+const LEVEL_NAMES = new Map(
+  Object.entries(PINO_LEVELS).map(([level, number]) => [number, level as LogLevel]),
+);
+
+/** The last message of a pino logger, which pino sets on a destination that asks for it. */
+interface PinoMetadata {
+  lastLevel?: number;
+  lastMsg?: string;
+  lastObj?: { readonly site?: CallSite };
+  lastLogger?: Pick<Logger, "bindings">;
+}
+
 /**
- * The daemon's log: gives each message the C daemon's form, or that of JSON, and hands it to the targets that want it.
- * Settings and targets can be replaced at run time.
+ * The daemon's log: a pino logger with a child for each subsystem, and its destination. The destination feeds the
+ * flight recorder, applies the levels of corosync.conf, and hands the targets either pino's JSON or the C daemon's line
+ * format. Settings and targets can be replaced at run time.
  */
 export class LogSystem {
   /** Called before each message, so that it can log another message first. */
   beforeEach: (() => void) | null = null;
   readonly #identity: LogIdentity;
   readonly #now: () => number;
-  readonly #subsystems = new Map<string, SubsystemLog>();
+  readonly #logger: Logger<LogLevel>;
+  readonly #logToChild: ExecutiveLog;
+  /** The subsystems of the child loggers, because `bindings()` parses JSON at each call. */
+  readonly #subsystems = new WeakMap<object, string>();
+  /** The time of the message that is being logged. */
+  #timeMs = 0;
   #recorder: FlightRecorder | null = null;
   #settings: LogSettings;
   #targets: LogTargets;
@@ -38,7 +63,19 @@ export class LogSystem {
     this.#settings = settings;
     this.#targets = targets;
     this.#format = new LineFormat(settings, identity);
+    const destination: PinoMetadata & DestinationStream = {
+      [Symbol.for("pino.metadata")]: true,
+      write: (json) => this.#write(json, destination as Required<PinoMetadata>),
+    };
+    this.#logger = this.#createLogger(destination);
+    this.#logToChild = subsystemLogs(this.#logger);
   }
+
+  /** Logs a message of a subsystem. */
+  readonly log: ExecutiveLog = (subsystem, level, text) => {
+    this.beforeEach?.();
+    this.#logToChild(subsystem, level, text);
+  };
 
   /** Replaces settings and targets; the caller closes the old targets. */
   configure(settings: LogSettings, targets: LogTargets): void {
@@ -59,44 +96,52 @@ export class LogSystem {
   }
 
   subsystem(name: string): SubsystemLog {
-    let subsystem = this.#subsystems.get(name);
-    if (subsystem === undefined) {
-      subsystem = this.#newSubsystem(name);
-      this.#subsystems.set(name, subsystem);
-    }
-    return subsystem;
+    const log: SubsystemLog = (level, text) => this.log(name, level, text);
+    return log;
   }
 
   /** Logs a text with a given source location instead of the caller's. */
   logAt(site: CallSite, subsystem: string, level: LogLevel, text: string): void {
-    this.#take({ timeMs: this.#now(), level, subsystem, text, site });
+    this.#logger.child({ subsys: subsystem })[level]({ site }, text);
   }
 
   /** Formats a line without logging it, for a target's own status reports. */
   lineFor(target: "stderr" | "file", level: LogLevel, text: string): string {
-    const entry: LogEntry = { timeMs: this.#now(), level, subsystem: "MAIN", text, site: null };
-    return this.#settings.json ? this.#json(entry) : this.#format[target](entry);
-  }
-
-  #json({ level, timeMs, subsystem, text, site }: LogEntry): string {
-    const { pid, hostName: host } = this.#identity;
-    const time = new Date(timeMs).toISOString();
-    return JSON.stringify({ level, time, pid, host, subsys: subsystem, ...(site && { site }), msg: text });
-  }
-
-  #newSubsystem(name: string): SubsystemLog {
-    const take = (level: LogLevel, text: string) => {
-      this.beforeEach?.();
-      this.#take({ timeMs: this.#now(), level, subsystem: name, text, site: null });
+    if (!this.#settings.json)
+      return this.#format[target]({ timeMs: this.#now(), level, subsystem: "MAIN", text, site: null });
+    let line = "";
+    const write = (json: string) => {
+      line = json.trimEnd();
     };
-    return function log(this: void, level, text) {
-      take(level, text);
-    };
+    this.#createLogger({ write }).child({ subsys: "MAIN" })[level](text);
+    return line;
   }
 
-  /** @param given usually has no call site: finding one is slow, so it is done only for lines that show it */
-  #take(given: LogEntry): void {
-    const { level, subsystem, text } = given;
+  #createLogger(destination: DestinationStream): Logger<LogLevel> {
+    return pino<LogLevel>(
+      {
+        // The flight recorder keeps all levels, so the destination filters.
+        level: "trace",
+        customLevels: PINO_LEVELS,
+        useOnlyCustomLevels: true,
+        base: { pid: this.#identity.pid, host: this.#identity.hostName },
+        formatters: { level: (level) => ({ level }) },
+        timestamp: () => {
+          this.#timeMs = this.#now();
+          return `,"time":"${new Date(this.#timeMs).toISOString()}"`;
+        },
+      },
+      destination,
+    );
+  }
+
+  /** @param jsonLine pino's line, with its line break */
+  #write(jsonLine: string, { lastLevel, lastMsg: text, lastObj, lastLogger }: Required<PinoMetadata>): void {
+    const subsystem = this.#subsystems.get(lastLogger) ?? String(lastLogger.bindings()["subsys"]);
+    this.#subsystems.set(lastLogger, subsystem);
+    const level = LEVEL_NAMES.get(lastLevel)!;
+    // Finding the call site is slow, so it is done only for lines that show it.
+    const given: LogEntry = { timeMs: this.#timeMs, level, subsystem, text, site: lastObj.site ?? null };
     const number = LEVEL_NUMBER[level];
     this.#recorder?.record({
       timeMs: given.timeMs,
@@ -114,7 +159,7 @@ export class LogSystem {
     const isShown = fileLine || functionName;
     const entry = isShown && given.site === null ? { ...given, site: callSite(logCallStack()) } : given;
     if (toFile) {
-      const line = json ? this.#json(given) : null;
+      const line = json ? jsonLine.slice(0, -1) : null;
       this.#targets.stderr?.write(line ?? this.#format.stderr(entry));
       const file = rules.logFile === null ? undefined : this.#targets.files.get(rules.logFile);
       file?.write(line ?? this.#format.file(entry));
@@ -125,7 +170,11 @@ export class LogSystem {
 
 /** The stack of the innermost function called `log`, whose caller wrote the text. */
 function logCallStack(): Error {
+  // The default limit of ten frames could end within the logging functions.
+  const { stackTraceLimit } = Error;
+  Error.stackTraceLimit = 20;
   const error = new Error("call site");
+  Error.stackTraceLimit = stackTraceLimit;
   const frames = (error.stack ?? "").split("\n");
   const first = frames.findIndex((frame) => / at (?:\S+\.)?#?log /.test(frame));
   error.stack = ["Error", ...frames.slice(Math.max(first, 1))].join("\n");

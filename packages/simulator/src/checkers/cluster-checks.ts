@@ -61,8 +61,8 @@ export class ClusterChecks {
   /** Checks that the CPG engines hold the living processes and no stale entries. */
   #checkEngines(nodes: readonly SimulatedNode[]): void {
     const living = nodes.flatMap((node) => [...node.clients, ...node.visitors]).filter(({ gone }) => !gone);
-    for (const { nodeId, services, clients, visitors } of nodes) {
-      const { sizes } = services.cpg;
+    for (const { nodeId, daemon, clients, visitors } of nodes) {
+      const { sizes } = daemon.cpg;
       const expected = {
         connections: [...clients, ...visitors].filter(({ gone }) => !gone).length,
         processes: living.length,

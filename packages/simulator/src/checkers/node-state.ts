@@ -32,11 +32,12 @@ export function configurationKeys(map: Icmap): readonly string[] {
  * Returns the state of a node that follows from its configuration, with one line for each key or value. It covers the
  * map, votequorum, the monitors, the watchdog and the settings of the ring.
  */
-export function nodeState(node: SimulatedNode): readonly string[] {
-  const { map, services, executive, ringConfig } = node;
+export function nodeState({ daemon }: SimulatedNode): readonly string[] {
+  const { executive, votequorum, ringConfig } = daemon;
+  const { map } = executive;
   const { quorate, view } = executive.quorum;
   // votequorum remembers former members, even those that have been removed from the nodelist.
-  const votes = { ...services.votequorum.view, knownNodes: undefined };
+  const votes = { ...votequorum.view, knownNodes: undefined };
   return [
     ...configurationKeys(map),
     ...lines(map, VOTE_PREFIX).filter((line) => !ZERO.test(line) && !PAST.test(line)),

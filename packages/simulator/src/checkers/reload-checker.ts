@@ -15,7 +15,7 @@ export class ReloadChecker {
 
   /** Checks a node after it has reloaded its file. @param ok whether the node accepted the file */
   reloaded(node: SimulatedNode, ok: boolean): void {
-    const state = configurationKeys(node.map);
+    const state = configurationKeys(node.executive.map);
     const expected = startKeys(node);
     if (ok !== (expected !== null))
       throw new Violation(

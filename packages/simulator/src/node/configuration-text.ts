@@ -21,6 +21,8 @@ export interface ClusterSettings {
   readonly linkMode: Configuration["linkMode"];
   /** Whether the traffic on the links is encrypted. */
   readonly encrypted: boolean;
+  /** Each version is a different key. Default 0. */
+  readonly keyVersion?: number;
   readonly quorum: QuorumSettings;
   /** The token timeout, or 0 for Corosync's default for this number of nodes. */
   readonly tokenTimeoutMs: number;
@@ -76,11 +78,11 @@ export function addressOf(nodeId: number, link = 0): string {
 }
 
 /** Returns the knet settings. Each link has a higher priority than the one before. */
-function knetLines({ links, linkMode, encrypted }: ClusterSettings): readonly string[] {
+function knetLines({ links, linkMode, encrypted, keyVersion = 0 }: ClusterSettings): readonly string[] {
   const interfaces = Array.from({ length: links }, (_, link) =>
     section("interface", [`linknumber: ${link}`, `knet_link_priority: ${link + 1}`]),
   );
-  const crypto = encrypted ? ["crypto_cipher: aes128", "crypto_hash: sha1", `key: ${KEY}`] : [];
+  const crypto = encrypted ? ["crypto_cipher: aes128", "crypto_hash: sha1", `key: ${KEY}${keyVersion}`] : [];
   return ["transport: knet", `link_mode: ${linkMode}`, ...crypto, ...interfaces.flat()];
 }
 

@@ -6,6 +6,7 @@ import {
   parseConfiguration,
   parseIpAddress,
 } from "@corosync/config";
+import { AuthkeyError } from "@corosync/crypto";
 import { addressOf } from "./configuration-text.ts";
 
 const LINKS_MAX = 8;
@@ -35,6 +36,11 @@ export function machineOf(nodeId: number): ConfigEnvironment {
     openLogFile: () => null,
     enterDirectory: () => null,
   };
+}
+
+/** Simulated machines have no key files: the key is in corosync.conf. */
+export function readKeyFile(path: string): never {
+  throw new AuthkeyError(`Could not open ${path}: No such file or directory`);
 }
 
 /** The configuration with which a node starts. @throws ConfigError */

@@ -1,8 +1,9 @@
 import { ByteSpan } from "@corosync/codec";
-import { type Configuration, inlineKey, knetLinks, ringMembers } from "@corosync/config";
-import { authkeyFromConfig, BARE_ENVELOPE, createEnvelope, type PacketEnvelope } from "@corosync/crypto";
+import { type Configuration, knetLinks, ringMembers } from "@corosync/config";
+import type { PacketEnvelope } from "@corosync/crypto";
+import { type KnetControl, knetCompression } from "@corosync/executive";
 import { createCompression, type Datagrams, KnetCore, type KnetTopology, TICK_MS } from "@corosync/knet";
-import type { EventLoop, Member, PacketBatch, Transport, TransportReceiver } from "@corosync/totem";
+import type { EventLoop, LogLevel, Member, PacketBatch, Transport, TransportReceiver } from "@corosync/totem";
 import { KnetChecks } from "../checkers/knet-checker.ts";
 import type { RingLog } from "../checkers/ring-log.ts";
 import { SequenceWatch } from "../checkers/sequence-watch.ts";
@@ -16,13 +17,17 @@ const INTERFACE_MTU_BYTES = 1500;
 /** The length of an unencrypted ping. Ring messages are longer, which identifies a ping sent along with one. */
 const PING_BYTES = 26;
 
+type KnetLinks = ReturnType<typeof knetLinks>;
+
 /** One incarnation of a node on the simulated network, with the daemon's knet between the ring and its links. */
-export class NodeKnet implements Transport {
+export class NodeKnet implements Transport, KnetControl {
   readonly packetBytes: number;
   readonly nodeReceiver: NodeReceiver;
   readonly core: KnetCore;
   readonly checks: KnetChecks;
-  #configuration: Configuration;
+  readonly knet: KnetControl["knet"];
+  changed: () => void = () => undefined;
+  #links: KnetLinks;
   #members: readonly Member[];
   #blocked: readonly number[] = [];
   #receiver: TransportReceiver | null = null;
@@ -32,24 +37,23 @@ export class NodeKnet implements Transport {
   /** The number of waiting datagrams whose messages are to be discarded. */
   #discarded = 0;
   #tickedMs: number;
-  readonly #pingBytes: number;
 
   constructor(
     readonly owner: TransportOwner,
     configuration: Configuration,
+    readonly envelope: PacketEnvelope,
     readonly loop: EventLoop,
     readonly network: Network,
     readonly sends: SendQueue,
     readonly ringLog: RingLog,
-    log: (text: string) => void,
+    log: (level: LogLevel, text: string) => void,
   ) {
     const { nodeId } = owner;
-    const envelope = envelopeOf(configuration, loop);
     this.packetBytes = configuration.totem.netMtuBytes;
-    this.#configuration = configuration;
+    this.#links = knetLinks(configuration);
     this.#members = ringMembers(configuration);
     this.#sequences = new SequenceWatch(network.counts);
-    this.checks = new KnetChecks(nodeId, envelope === BARE_ENVELOPE);
+    this.checks = new KnetChecks(nodeId, configuration.crypto.keySource.from === "none");
     this.nodeReceiver = new NodeReceiver(
       owner,
       network,
@@ -57,8 +61,7 @@ export class NodeKnet implements Transport {
       (from, link) => this.core.portUnreachable(link, addressOf(from, link)),
     );
     this.#tickedMs = loop.now();
-    this.#pingBytes = envelope.sealedLength(PING_BYTES);
-    const compression = createCompression({ model: "none", level: 0, thresholdBytes: 0 });
+    const compression = createCompression(knetCompression(configuration));
     this.core = new KnetCore(this.#topology(), envelope, compression, {
       now: () => loop.now(),
       send: (link, hostIds, datagrams) => this.#send(link, hostIds, datagrams),
@@ -70,14 +73,19 @@ export class NodeKnet implements Transport {
       suspect: (hostId, evidence) => this.#receiver?.suspect(hostId, evidence),
       heard: (hostId) => this.#receiver?.heard(hostId),
       pathChanged: (hostId) => this.#receiver?.pathChanged(hostId),
-      log: (level, text) => {
-        if (level !== "debug") log(text);
-      },
+      log,
     });
+    this.knet = {
+      core: this.core,
+      prepareCompression: (settings) => {
+        const next = createCompression(settings);
+        return () => this.core.setCompression(next);
+      },
+    };
   }
 
   #topology(): KnetTopology {
-    const { links, ...rest } = knetLinks(this.#configuration);
+    const { links, ...rest } = this.#links;
     return {
       ...rest,
       hostId: this.owner.nodeId,
@@ -157,8 +165,8 @@ export class NodeKnet implements Transport {
   #send(link: number, hostIds: readonly number[], { bytes, offsets, lengths, count }: Datagrams): boolean {
     const { pool } = this.network;
     const receivers = hostIds.filter((hostId) => !this.#blocked.includes(hostId));
-    const message = lengths[0]! > this.#pingBytes ? this.#sending : null;
-    if (message !== null && this.#configuration.linkMode === "passive")
+    const message = lengths[0]! > this.envelope.sealedLength(PING_BYTES) ? this.#sending : null;
+    if (message !== null && this.#links.policy === "passive")
       for (const hostId of hostIds) this.checks.leaves(this.core, hostId, link);
     for (let i = 0; i < count; i++) {
       if (!this.sends.accepts()) continue;
@@ -173,14 +181,15 @@ export class NodeKnet implements Transport {
     return false;
   }
 
-  /** The links of the configuration are applied with the next member list. */
-  set configuration(configuration: Configuration) {
-    this.#configuration = configuration;
+  /** Replaces the links. The change takes effect at the next `setMemberList`. */
+  setLinks(links: KnetLinks): void {
+    this.#links = links;
   }
 
   async setMemberList(members: readonly Member[]): Promise<void> {
     this.#members = members;
     this.core.setTopology(this.#topology());
+    this.changed();
   }
 
   block(nodeIds: readonly number[]): void {
@@ -197,14 +206,4 @@ export class NodeKnet implements Transport {
     this.sends.discard();
     this.network.detach(this.nodeReceiver);
   }
-}
-
-function envelopeOf({ crypto, cmap }: Configuration, loop: EventLoop): PacketEnvelope {
-  const { cipher, hash, keySource } = crypto;
-  if (keySource.from === "none") return BARE_ENVELOPE;
-  const key = authkeyFromConfig(inlineKey(cmap)!);
-  const fillRandom = (bytes: Uint8Array): void => {
-    for (let i = 0; i < bytes.length; i++) bytes[i] = loop.random(256);
-  };
-  return createEnvelope({ cipher, hash, key, fillRandom, format: "knet" }) ?? BARE_ENVELOPE;
 }

@@ -1,21 +1,24 @@
-import { type Configuration, ringMembers, storeConfiguration } from "@corosync/config";
-import { createExecutive, type Executive } from "@corosync/executive";
-import { Icmap } from "@corosync/icmap";
+import type { Configuration } from "@corosync/config";
+import { C_CPG_BEHAVIOUR } from "@corosync/cpg";
+import type { PacketEnvelope } from "@corosync/crypto";
 import {
-  type ClientConnection,
-  type EventLoop as ClientLoop,
-  type MemoryTransport,
-  memoryTransport,
-} from "@corosync/ipc";
-import type { QuorumState, ServiceEngine } from "@corosync/service";
+  type ClusterNode,
+  createNode,
+  type Executive,
+  type NodePlatform,
+  nodeConfiguration,
+  type StopReason,
+} from "@corosync/executive";
+import { type ClientConnection, type MemoryTransport, memoryTransport } from "@corosync/ipc";
+import type { LogLevel, QuorumState, ServiceEngine } from "@corosync/service";
 import {
   C_TOTEM_BEHAVIOUR,
   type EventLoop,
-  TOTEM_BEHAVIOUR,
   type Totem,
-  type TotemConfig,
+  type TotemDriverOptions,
   type TotemObservation,
 } from "@corosync/totem";
+import { C_VOTEQUORUM_BEHAVIOUR } from "@corosync/votequorum";
 import type { RingState } from "../checkers/incarnation.ts";
 import type { RingChecks } from "../checkers/ring-checks.ts";
 import { RingLog } from "../checkers/ring-log.ts";
@@ -25,13 +28,11 @@ import type { Counts } from "../runtime/counts.ts";
 import type { EventQueue } from "../runtime/event-queue.ts";
 import type { SeededRandom } from "../runtime/seeded-random.ts";
 import type { NodeClock } from "./node-clock.ts";
-import { startConfiguration } from "./node-configuration.ts";
+import { machineOf, readFile, readKeyFile, startConfiguration } from "./node-configuration.ts";
 import type { NodeDisk } from "./node-disk.ts";
 import { NodeDriver } from "./node-driver.ts";
 import { NodeKnet } from "./node-knet.ts";
-import { type MachineOwner, NodeMachine } from "./node-machine.ts";
 import type { TransportOwner } from "./node-receiver.ts";
-import { type NodeServices, nodeServices } from "./node-services.ts";
 import { NodeTransport } from "./node-transport.ts";
 import { type ClientContext, SimulatedClient } from "./simulated-client.ts";
 
@@ -39,6 +40,8 @@ import { type ClientContext, SimulatedClient } from "./simulated-client.ts";
 const CPG_NAME = "cpg";
 /** The length of a turn of a node's event loop. */
 const TURN_MS = 0.001;
+const MEMORY_BYTES = 2 ** 30;
+const C_BEHAVIOUR = { totem: C_TOTEM_BEHAVIOUR, cpg: C_CPG_BEHAVIOUR, votequorum: C_VOTEQUORUM_BEHAVIOUR };
 
 /** A process that is, or was, in one CPG group. */
 interface GroupProcess {
@@ -80,85 +83,48 @@ export interface NodeParts {
   readonly asC: boolean;
 }
 
-/** One incarnation of a node. Its ring, executive, service engines and clients are the real classes. */
-export class SimulatedNode implements TransportOwner, MachineOwner {
-  readonly totem: Totem;
-  readonly executive: Executive;
+/** One incarnation of a node. It is the platform for `createNode`, which assembles the daemon too. */
+export class SimulatedNode implements TransportOwner {
+  /** The configuration that the node started with. */
   readonly started: Configuration;
-  readonly map = new Icmap();
-  readonly machine: NodeMachine;
-  /** The settings of the ring. */
-  ringConfig: TotemConfig;
-  readonly services: NodeServices;
   readonly ringLog: RingLog;
-  readonly #ringLoop: EventLoop;
-  readonly #driver: NodeDriver;
-  readonly #transport: NodeTransport | NodeKnet;
+  readonly disk: NodeDisk;
+  // These are set by `start`.
+  daemon!: ClusterNode;
+  totem!: Totem;
+  executive!: Executive;
+  #driver!: NodeDriver;
+  #transport!: NodeTransport | NodeKnet;
   /** The processes of this incarnation. Ended ones are removed when a new one connects. */
   clients: readonly SimulatedClient[] = [];
   /** Processes of a workload that are in groups, too. */
   visitors: readonly GroupProcess[] = [];
   alive = true;
-  readonly disk: NodeDisk;
   #pausedUntilMs = 0;
-  /** The transports by the IPC name of their service. */
+  /** The IPC transports by the name of their service. */
   readonly #transports = new Map<string, MemoryTransport>();
-  readonly #loop: ClientLoop;
 
+  /** @throws ConfigError when the node cannot start with the file on its disk */
   constructor(
     readonly nodeId: number,
     readonly context: NodeContext,
     readonly parts: NodeParts,
   ) {
-    const { queue } = context;
-    const { clock, disk, random, asC } = parts;
-    this.disk = disk;
-    this.started = startConfiguration(disk.configuration, nodeId);
-    storeConfiguration(this.map, this.started.cmap);
-    this.machine = new NodeMachine(this);
-    this.ringConfig = this.#ringConfigOf(this.started);
-    this.services = nodeServices(this.machine, asC);
-    this.ringLog = new RingLog(nodeId, context.checks(nodeId, disk.ringSequence));
-    this.#ringLoop = this.#makeRingLoop();
-    this.#transport = this.#makeTransport();
-    this.#driver = this.#makeDriver();
-    this.totem = this.#driver.totem;
-    this.ringLog.checks.incarnation.ringState = new TotemRingState(this.totem);
-    this.#loop = {
-      schedule: (task) => queue.after(0, () => this.#turn(task)),
-      setTimer: (delayMs, task) => {
-        let cancelled = false;
-        queue.after(delayMs / clock.rate, () => {
-          if (!cancelled) this.#turn(task);
-        });
-        return () => {
-          cancelled = true;
-        };
-      },
-    };
-    this.executive = createExecutive({
-      totem: this.ringLog.watch(this.totem.groups),
-      services: [...this.services.engines, ...context.moreEngines()],
-      map: this.map,
-      log: (subsystem, level, text) => {
-        if (level === "warning" || level === "error") context.log(nodeId, `${subsystem}: ${text}`);
-      },
-      random: () => random.below(0x1_0000_0000),
-      nowMs: () => clock.nowMs(),
-      setTimer: (ms, expired) => this.#loop.setTimer(ms, expired),
-    });
-    context.watchVotes(nodeId, this.executive.quorum);
+    this.disk = parts.disk;
+    this.started = startConfiguration(this.disk.configuration, nodeId);
+    this.ringLog = new RingLog(nodeId, context.checks(nodeId, this.disk.ringSequence));
   }
 
   async start(): Promise<void> {
-    let connections = 1;
-    await this.executive.serve((service, handler) => {
-      const nextConnectionId = () => connections++;
-      const transport = memoryTransport(handler, { service, loop: this.#loop, nextConnectionId });
-      this.#transports.set(service, transport);
-      return transport.server;
-    });
-    this.#driver.start();
+    const { context, started } = this;
+    const configuration = {
+      ...nodeConfiguration(started, readKeyFile, (text) => this.#log("MAIN", "warning", text)),
+      totem: { ...started.totem, sequenceOrigin: context.sequenceOrigin },
+      ...(this.parts.asC && { behaviour: C_BEHAVIOUR }),
+    };
+    this.daemon = await createNode(configuration, this.#platform());
+    this.executive = this.daemon.executive;
+    context.watchVotes(this.nodeId, this.executive.quorum);
   }
 
   /** Connects a process to the service with this IPC name. */
@@ -230,49 +196,110 @@ export class SimulatedNode implements TransportOwner, MachineOwner {
     return this.parts.clock.nowMs();
   }
 
-  processors(): readonly number[] {
-    return this.totem.processors;
+  #platform(): NodePlatform {
+    const { nodeId, context, disk, ringLog } = this;
+    const { clock, random } = this.parts;
+    const loop = this.#makeServiceLoop();
+    let connections = 1;
+    return {
+      log: (subsystem, level, text) => this.#log(subsystem, level, text),
+      loop,
+      time: () => new Date(context.queue.nowMs).toISOString(),
+      crypto: {
+        fillRandom: (bytes) => {
+          for (let i = 0; i < bytes.length; i++) bytes[i] = random.below(256);
+        },
+      },
+      openRing: (options, envelope) => this.#openRing(options, envelope),
+      ringIds: () => ({
+        load: () => disk.ringSequence,
+        store: (sequence) => {
+          if (disk.ringSequence <= 0xffffffff && sequence > 0xffffffff) context.counts.ringSequenceWraps++;
+          disk.ringSequence = sequence;
+          ringLog.committed(this.totem.ringId);
+        },
+      }),
+      expectedVotes: {
+        load: () => disk.expectedVotes,
+        save: (votes) => {
+          disk.expectedVotes = votes;
+        },
+      },
+      listen: (service, handler) => {
+        const transport = memoryTransport(handler, { service, loop, nextConnectionId: () => connections++ });
+        this.#transports.set(service, transport);
+        return transport.server;
+      },
+      processName: () => "",
+      machine: {
+        memory: () => ({ total: MEMORY_BYTES, free: MEMORY_BYTES / 2 }),
+        load15: () => 0.5,
+        monotonicNs: () => BigInt(Math.trunc(clock.nowMs() * 1e6)),
+      },
+      services: () => context.moreEngines(),
+      reload: {
+        readConfiguration: () => ({ files: readFile(disk.configuration), environment: machineOf(nodeId) }),
+        readKeyFile,
+        applyLogging: () => null,
+        reloaded: (configuration) => context.reloaded(this, configuration),
+      },
+      stop: (reason) => this.#stop(reason),
+      observeGroups: (groups) => ringLog.watch(groups),
+    };
   }
 
-  /** Defers the new ring settings, because a reload runs inside a delivery that must finish with the old ones. */
-  reconfigure(configuration: Configuration): void {
-    if (this.#transport instanceof NodeKnet) this.#transport.configuration = configuration;
-    this.#driver
-      .setMemberList(ringMembers(configuration))
-      .catch((error: Error) => this.log(`The member list could not be applied: ${error.message}`));
-    const config = this.#ringConfigOf(configuration);
+  /** Traces what the ring and knet log, and the warnings and errors of the services. */
+  #log(subsystem: string, level: LogLevel, text: string): void {
+    if (subsystem === "TOTEM" || subsystem === "KNET") {
+      if (level !== "debug" && level !== "trace") this.context.log(this.nodeId, text);
+    } else if (level === "warning" || level === "error")
+      this.context.log(this.nodeId, `${subsystem}: ${text}`);
+  }
+
+  #stop(reason: StopReason): void {
+    if (reason instanceof Error) throw reason;
     this.context.queue.after(0, () => {
       if (!this.alive) return;
-      this.ringConfig = config;
-      this.totem.reconfigure(config);
-    });
-  }
-
-  reloaded(configuration: Configuration | null): void {
-    this.context.reloaded(this, configuration);
-  }
-
-  log(text: string): void {
-    this.context.log(this.nodeId, text);
-  }
-
-  stop(how: "leaves" | "dies"): void {
-    this.context.queue.after(0, () => {
-      if (!this.alive) return;
-      if (how === "leaves") this.leave();
+      if (reason === "shutdown") this.leave();
       else this.crash();
       this.context.stopped(this);
     });
   }
 
-  #makeTransport(): NodeTransport | NodeKnet {
-    const { context, started, parts, ringLog } = this;
-    const { network } = context;
-    const { netMtuBytes } = this.ringConfig;
-    if (started.transport !== "knet")
-      return new NodeTransport(this, ringMembers(started), netMtuBytes, network, parts.sends, ringLog);
-    const log = (text: string): void => this.log(text);
-    return new NodeKnet(this, started, this.#ringLoop, network, parts.sends, ringLog, log);
+  #openRing(options: TotemDriverOptions, envelope: PacketEnvelope | null): NodeDriver {
+    const { started, ringLog } = this;
+    const { network } = this.context;
+    const { sends } = this.parts;
+    const loop = this.#makeRingLoop();
+    const log = (level: LogLevel, text: string): void => this.#log("KNET", level, text);
+    this.#transport =
+      started.transport === "knet"
+        ? new NodeKnet(this, started, envelope!, loop, network, sends, ringLog, log)
+        : new NodeTransport(this, options.members, options.config.netMtuBytes, network, sends, ringLog);
+    this.#driver = new NodeDriver({ ...options, loop }, this.#transport, ringLog);
+    this.totem = this.#driver.totem;
+    ringLog.checks.incarnation.ringState = new TotemRingState(this.totem);
+    return this.#driver;
+  }
+
+  /** The event loop of services and clients. Promises settle after each of its turns. */
+  #makeServiceLoop(): EventLoop {
+    const { queue } = this.context;
+    const { clock, random } = this.parts;
+    return {
+      now: () => clock.nowMs(),
+      schedule: (task) => queue.after(0, () => this.#turn(task)),
+      setTimer: (delayMs, task) => {
+        let cancelled = false;
+        queue.after(delayMs / clock.rate, () => {
+          if (!cancelled) this.#turn(task);
+        });
+        return () => {
+          cancelled = true;
+        };
+      },
+      random: (limit) => random.below(limit),
+    };
   }
 
   /** The event loop of ring and transport. */
@@ -295,39 +322,6 @@ export class SimulatedNode implements TransportOwner, MachineOwner {
       },
       random: (limit) => random.below(limit),
     };
-  }
-
-  #makeDriver(): NodeDriver {
-    const { nodeId, context, disk, ringLog } = this;
-    return new NodeDriver(
-      {
-        nodeId,
-        members: ringMembers(this.started),
-        config: this.ringConfig,
-        behaviour: this.parts.asC ? C_TOTEM_BEHAVIOUR : TOTEM_BEHAVIOUR,
-        ringIds: {
-          load: () => disk.ringSequence,
-          store: (sequence) => {
-            if (disk.ringSequence <= 0xffffffff && sequence > 0xffffffff) context.counts.ringSequenceWraps++;
-            disk.ringSequence = sequence;
-            ringLog.committed(this.totem.ringId);
-          },
-        },
-        log: (level, text) => {
-          if (level !== "debug" && level !== "trace") this.log(text);
-        },
-        onFatal: (error) => {
-          throw error;
-        },
-        loop: this.#ringLoop,
-      },
-      this.#transport,
-      ringLog,
-    );
-  }
-
-  #ringConfigOf({ totem }: Configuration): TotemConfig {
-    return { ...totem, sequenceOrigin: this.context.sequenceOrigin };
   }
 
   #resume(): void {

@@ -19,6 +19,8 @@ export class Scheduler {
   readonly queue = new EventQueue();
   #failure: Error | null = null;
   #settling = true;
+  /** The number of tasks that events wait for. */
+  #holds = 0;
   #nextRealTurn = REAL_TURN_EVENTS;
   /** The time and the event count at the start of the second that is being measured. */
   #secondBeganMs = 0;
@@ -36,6 +38,17 @@ export class Scheduler {
   /** Lets pending promise callbacks run before the next event. */
   settlePromises(): void {
     this.#settling = true;
+  }
+
+  /** Runs a task that awaits nothing but promises, however many, and lets no event happen until it is done. */
+  async hold(task: () => Promise<void>): Promise<void> {
+    this.#holds++;
+    this.settlePromises();
+    try {
+      await task();
+    } finally {
+      this.#holds--;
+    }
   }
 
   /** Ends the run with this error, unless it has already failed. */
@@ -73,8 +86,8 @@ export class Scheduler {
       let finished = false;
       let hops = 0;
       const goOn = (): void => {
-        if (hops > 0) {
-          hops--;
+        if (hops > 0 || this.#holds > 0) {
+          if (this.#holds === 0) hops--;
           void SETTLED.then(goOn);
         } else if (this.#failure !== null) reject(this.#failure);
         else if (finished || queue.nextMs > endMs || queue.events >= this.#nextRealTurn) resolve(finished);

@@ -133,7 +133,8 @@ export class ReloadWorkload implements Workload {
   async #reload(cluster: Cluster, settings: ClusterSettings, running: readonly number[]): Promise<void> {
     const { scheduler, checks } = cluster.context;
     const { configurations } = checks;
-    this.#write(settings, cluster.ids);
+    // Only now can the key change: a node that missed a reload with a new key could never rejoin by itself.
+    this.#write({ ...settings, keyVersion: settings.version }, cluster.ids);
     this.#ask(cluster.node(this.#random.pick(running)), "reload", (cfg) => cfg.reload());
     await scheduler.runUntil(scheduler.nowMs + ANSWER_MS);
     // Let the clients process the responses that have already arrived.
@@ -205,7 +206,7 @@ export class ReloadWorkload implements Workload {
     this.#write(changeSettings(this.#random, this.#settings, ids), ids);
     for (const id of ids) {
       const node = this.#cluster.node(id);
-      if (node.alive && node.machine.running.members.length < ids.length) node.crash();
+      if (node.alive && node.daemon.file!.members.length < ids.length) node.crash();
     }
   }
 

@@ -1,6 +1,6 @@
 import { openTotem } from "../driver.ts";
+import { type Logger, subsystemLogs } from "../logger.ts";
 import { requireDistinctAddresses } from "../member-list.ts";
-import type { LogLevel } from "../ring/environment.ts";
 import type { TotemSettings } from "../ring/totem-config.ts";
 import { RingIdFile } from "../ring-id-file.ts";
 import type { Member, OpenTransport } from "../transport/transport.ts";
@@ -33,8 +33,8 @@ export interface CreateRingOptions {
   readonly maxQueuedBytes?: number;
   /** Aborts the wait for the first ring. */
   readonly signal?: AbortSignal;
-  /** Receives the ring's log lines, which are worded as in Corosync. */
-  readonly log?: (level: LogLevel, text: string) => void;
+  /** A pino logger. Its child `{ subsys: "TOTEM" }` gets the ring's messages, which are worded as in Corosync. */
+  readonly logger?: Logger;
 }
 
 /**
@@ -50,6 +50,7 @@ export async function createRing(options: CreateRingOptions): Promise<JoinedRing
   signal?.throwIfAborted();
   if (options.maxQueuedBytes !== undefined) checkQueuedBytes(options.maxQueuedBytes);
   requireDistinctAddresses(members);
+  const log = subsystemLogs(options.logger);
   const running = await openTotem({
     nodeId,
     members,
@@ -57,7 +58,7 @@ export async function createRing(options: CreateRingOptions): Promise<JoinedRing
     transitions: "immediate",
     transport,
     ringIds: ringIdDirectory === undefined ? FROM_THE_CLOCK : new RingIdFile(ringIdDirectory, nodeId),
-    log: options.log ?? (() => undefined),
+    log: (level, text) => log("TOTEM", level, text),
     onFatal: (error) => ring.fail(new RingError("CS_ERR_LIBRARY", error.message, { cause: error })),
   });
   const ring = new JoinedRing(running, settings, options.maxQueuedBytes);

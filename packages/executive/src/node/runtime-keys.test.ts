@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { Icmap, numberValue, stringValue } from "@corosync/icmap";
 import { type TotemConfig, totemConfig } from "@corosync/totem";
 import { describe, expect, it } from "vitest";
-import { followTotemKeys } from "./totem-keys.ts";
+import { followTotemKeys, watchTriggers } from "./runtime-keys.ts";
 
 interface Recorded {
   situation: string;
@@ -11,7 +11,7 @@ interface Recorded {
 }
 
 const records: Recorded[] = JSON.parse(
-  readFileSync(new URL("../test/vectors/cmap-runtime-changes.json", import.meta.url), "utf8"),
+  readFileSync(new URL("../../test/vectors/cmap-runtime-changes.json", import.meta.url), "utf8"),
 ).records.filter(({ situation }: Recorded) => /totem\./.test(situation));
 
 function start(memberCount = 1) {
@@ -80,5 +80,47 @@ describe("keys of totem that are written while the ring runs (spec config 7.2)",
     map.setNumber("config.reload_in_progress", "u8", 0);
     map.setNumber("totem.token", "u32", 4001);
     expect(applied).toHaveLength(1);
+  });
+});
+
+describe("keys that set something off (spec config 7.2)", () => {
+  const start = () => {
+    const map = new Icmap();
+    const done: string[] = [];
+    watchTriggers(map, {
+      dumpFlightData: () => done.push("dump"),
+      forceGather: () => done.push(`gather while ${map.string("runtime.force_gather")}`),
+      log: (level, text) => done.push(`${level} ${text}`),
+    });
+    return { map, done };
+  };
+
+  it("are there from the start and say no", () => {
+    const { map, done } = start();
+    expect([...map.keys()].map((key) => `${key} ${map.string(key)}`)).toEqual([
+      "runtime.blackbox.dump_flight_data no",
+      "runtime.blackbox.dump_state no",
+      "runtime.force_gather no",
+    ]);
+    expect(done).toEqual([]);
+  });
+
+  it("let the ring form anew for any value but no, which comes back", () => {
+    const { map, done } = start();
+    map.setString("runtime.force_gather", "yes");
+    expect(done).toEqual(["error Forcing into GATHER state", "gather while no"]);
+    map.setNumber("runtime.force_gather", "u8", 0);
+    expect(done).toHaveLength(4);
+    map.delete("runtime.force_gather");
+    map.setString("runtime.force_gather", "no");
+    expect(done).toHaveLength(4);
+  });
+
+  it("write the flight data at each change, and nothing for dump_state", () => {
+    const { map, done } = start();
+    map.setString("runtime.blackbox.dump_flight_data", "yes");
+    map.setString("runtime.blackbox.dump_flight_data", "yes");
+    map.setString("runtime.blackbox.dump_state", "yes");
+    expect(done).toEqual(["dump"]);
   });
 });

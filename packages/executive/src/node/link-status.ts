@@ -1,7 +1,17 @@
 import type { NodeAddresses, NodeLinkStatus, NodeStatus, RingStatusEntry } from "@corosync/cfg";
 import { type Configuration, parseIpAddress } from "@corosync/config";
 import type { CsErrorName } from "@corosync/service";
-import type { TotemDriver } from "@corosync/totem";
+import type { KnetTransport, TotemDriver, Transport } from "@corosync/totem";
+
+/** What a node needs of a knet transport. The simulator has one of its own. */
+export interface KnetControl extends Pick<KnetTransport, "setLinks" | "changed"> {
+  readonly knet: Pick<KnetTransport["knet"], "core" | "prepareCompression">;
+}
+
+/** Whether a transport has knet's links, compression and statistics. */
+export function isKnet(transport: Transport): transport is Transport & KnetControl {
+  return "knet" in transport;
+}
 
 const NO_LINK: NodeLinkStatus = {
   enabled: false,
@@ -17,7 +27,11 @@ const NO_LINK: NodeLinkStatus = {
  * which is always OK. With knet, the status has one character per node, in order of node id: `n` for this node, `3` for
  * a connected one.
  */
-export function ringStatus(bindAddress: string, ring: TotemDriver, self: number): readonly RingStatusEntry[] {
+export function ringStatus(
+  ring: TotemDriver,
+  self: number,
+  bindAddress = addressesOf(self, ring)[0],
+): readonly RingStatusEntry[] {
   const { transport } = ring;
   if (transport.links === undefined) return [{ name: `0 ${bindAddress}`, status: "OK" }];
   const nodeIds = ring.members.map(({ nodeId }) => nodeId).sort((a, b) => a - b);
@@ -76,13 +90,22 @@ function linkToItself(address: string): NodeLinkStatus {
 /** The configured addresses of a node, by link; null when it has none. */
 export function nodeAddresses(
   nodeId: number,
-  { links }: Configuration,
+  file: Configuration | null,
   ring: TotemDriver,
 ): NodeAddresses | null {
-  const listed = links.flatMap(({ members }) => members.filter((member) => member.nodeId === nodeId));
+  const listed = (file?.links ?? []).flatMap(({ members }) =>
+    members.filter((member) => member.nodeId === nodeId),
+  );
   const texts = listed.length > 0 ? listed.map(({ address }) => address) : addressesOf(nodeId, ring);
   const addresses = texts.flatMap((text) => parseIpAddress(text) ?? []);
   const family = addresses[0]?.family;
   if (family === undefined) return null;
   return { family, addresses: addresses.map(({ bytes }) => bytes) };
+}
+
+/** A node's addresses as C prints them: `r(0) ip(192.0.2.1) `. */
+export function interfacesText(nodeId: number, ring: TotemDriver): string {
+  return addressesOf(nodeId, ring)
+    .map((address, link) => (address === "" ? "" : `r(${link}) ip(${address}) `))
+    .join("");
 }

@@ -5,26 +5,24 @@ import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:f
 import { connect } from "node:net";
 import { constants, tmpdir } from "node:os";
 import { join } from "node:path";
-import { type Configuration, evaluate, localInterfaces, parseConfiguration } from "@corosync/config";
-import { Authkey, DEFAULT_AUTHKEY_BYTES } from "@corosync/crypto";
-import { Icmap } from "@corosync/icmap";
-import { totemConfig } from "@corosync/totem";
+import { evaluate, localInterfaces, parseConfiguration } from "@corosync/config";
+import type { ClusterNode } from "@corosync/executive";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import type { DaemonDoors } from "./cfg/cfg-environment.ts";
 import { DaemonExit } from "./daemon-exit.ts";
 import { LogSystem } from "./logging/log-system.ts";
 import { DEFAULT_LOG_SETTINGS } from "./logging/settings.ts";
-import { type NodeServices, startNodeServices } from "./node-services.ts";
-import type { NodeSettings } from "./node-settings.ts";
+import { type NodeSettings, nodeSettings } from "./node-settings.ts";
+import { startNode } from "./start-node.ts";
+import { StopRequest } from "./stop-request.ts";
 
 const TOKEN_MS = 1_000;
 const PORT = 5405;
 
 let folder = "";
 let network = "";
-const running: NodeServices[] = [];
+const running: ClusterNode[] = [];
 const lines: string[] = [];
-const keyBytes = randomBytes(DEFAULT_AUTHKEY_BYTES);
+const key = randomBytes(64).toString("hex");
 
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), "corosync-services-"));
@@ -32,33 +30,39 @@ beforeEach(() => {
   lines.length = 0;
 });
 afterEach(async () => {
-  for (const services of running.splice(0)) await services.abandon();
+  for (const node of running.splice(0)) await node.close();
   rmSync(folder, { recursive: true });
 });
 
-function settings(nodeId: number, nodeCount: number): NodeSettings {
+/** The settings of an encrypted udpu ring. @param socketDirectory default: the node's state directory */
+function settings(nodeId: number, nodeCount: number, socketDirectory?: string): NodeSettings {
   const stateDirectory = join(folder, `node${nodeId}`);
   mkdirSync(stateDirectory, { recursive: true });
-  const members = Array.from({ length: nodeCount }, (_, index) => ({
-    nodeId: index + 1,
-    addresses: [addressOf(index + 1)],
-  }));
-  return {
-    nodeId,
-    transport: "udpu",
-    totem: totemConfig(nodeCount, { tokenTimeoutMs: TOKEN_MS }),
-    members,
-    discoverMembers: false,
-    findBindAddress: () => addressOf(nodeId),
-    port: PORT,
-    cipher: "aes256",
-    hash: "sha256",
-    key: new Authkey(keyBytes),
-    stateDirectory,
-    ipcSocketDirectory: stateDirectory,
-    map: new Icmap(),
-    services: [],
-  };
+  const nodes = Array.from(
+    { length: nodeCount },
+    (_, i) => `node {\nnodeid: ${i + 1}\nname: n${i + 1}\nring0_addr: ${addressOf(i + 1)}\n}\n`,
+  );
+  const text = `totem {\nversion: 2\ntransport: udpu\ntoken: ${TOKEN_MS}\nsecauth: on\nkey: ${key}\n}
+nodelist {\n${nodes.join("")}}
+system {\nipc_socket_dir: ${socketDirectory ?? stateDirectory}\n}\n`;
+  const main = { path: "corosync.conf", content: new TextEncoder().encode(text) };
+  const keys = parseConfiguration({ main, uidgid: [] }, { userId: () => null, groupId: () => null });
+  const { configuration, error } = evaluate(keys, {
+    hostName: `n${nodeId}`,
+    interfaces: localInterfaces(),
+    defaultKeyFile: "",
+    defaultStateDirectory: stateDirectory,
+    resolve: () => [],
+    readKeyFile: () => ({ failed: "open", reason: "none" }),
+    openLogFile: () => null,
+    enterDirectory: () => null,
+  });
+  if (error !== null) throw error;
+  return nodeSettings(configuration, unexpected);
+}
+
+function unexpected(): never {
+  throw new Error("unexpected call");
 }
 
 function addressOf(nodeId: number): string {
@@ -76,47 +80,19 @@ function logs(): LogSystem {
   );
 }
 
-/** A stub daemon that expects no request to reload or stop. */
-function doors(): DaemonDoors {
-  const unexpected = () => {
-    throw new Error("nobody asked for that");
-  };
-  return {
-    started: configuration(),
+async function start(of: NodeSettings): Promise<ClusterNode> {
+  const node = await startNode(of, {
+    logs: logs(),
+    native: null,
+    bindAddress: addressOf(of.nodeId),
+    stop: new StopRequest(),
     readConfiguration: unexpected,
-    reopenLogFiles: unexpected,
     applyLogging: unexpected,
-    stop: (reason) => {
-      throw reason instanceof DaemonExit ? reason : new Error("nobody asked for an end");
-    },
-    stopped: new AbortController().signal,
-  };
-}
-
-/** A configuration of node 1, as far as services look at it when they start. */
-function configuration(): Configuration {
-  const text = `totem {\nversion: 2\ntransport: udpu\n}\nnodelist {\nnode {\nnodeid: 1\nname: n\nring0_addr: ${addressOf(1)}\n}\n}\n`;
-  const main = { path: "corosync.conf", content: new TextEncoder().encode(text) };
-  const keys = parseConfiguration({ main, uidgid: [] }, { userId: () => null, groupId: () => null });
-  const { configuration, error } = evaluate(keys, {
-    hostName: "n",
-    interfaces: localInterfaces(),
-    defaultKeyFile: "",
-    defaultStateDirectory: folder,
-    resolve: () => [],
-    readKeyFile: () => ({ failed: "open", reason: "none" }),
-    openLogFile: () => null,
-    enterDirectory: () => null,
+    reopenLogFiles: unexpected,
+    dumpFlightData: unexpected,
   });
-  if (error !== null) throw error;
-  return configuration;
-}
-
-async function start(of: NodeSettings): Promise<NodeServices> {
-  const services = await startNodeServices(of, addressOf(of.nodeId), logs(), doors(), null);
-  if (services === null) throw new Error("nobody asked for an end");
-  running.push(services);
-  return services;
+  running.push(node!);
+  return node!;
 }
 
 /** The handshake of a client that cannot prove its identity (spec ipc 10.5). */
@@ -134,7 +110,7 @@ async function answerTo(hello: Buffer, path: string): Promise<number> {
   }
 }
 
-describe("startNodeServices", { timeout: 20_000 }, () => {
+describe("startNode", { timeout: 20_000 }, () => {
   it("joins nodes into one ring, and the others see a node leave before its token is missed", async () => {
     const [one, two] = await Promise.all([start(settings(1, 2)), start(settings(2, 2))]);
     await Promise.all([one.executive.ready, two.executive.ready]);
@@ -150,8 +126,8 @@ describe("startNodeServices", { timeout: 20_000 }, () => {
 
   it("ends with 18 when another instance serves the same names", async () => {
     await start(settings(1, 1));
-    const second = { ...settings(2, 2), ipcSocketDirectory: join(folder, "node1") };
-    await expect(startNodeServices(second, addressOf(2), logs(), doors(), null)).rejects.toMatchObject({
+    const second = settings(2, 2, join(folder, "node1"));
+    await expect(start(second)).rejects.toMatchObject({
       exitCode: 18,
       message: "Another Corosync instance is already running.",
     });
@@ -163,16 +139,16 @@ describe("startNodeServices", { timeout: 20_000 }, () => {
     ["refuses", 0o750, -constants.errno.EACCES],
   ])("%s a client that does not prove who it is in a folder of mode %o", async (_what, mode, error) => {
     const of = settings(1, 1);
-    chmodSync(of.ipcSocketDirectory!, mode);
+    chmodSync(of.file.system.stateDirectory, mode);
     const { executive } = await start(of);
     await executive.ready;
-    expect(await answerTo(HELLO_WITHOUT_PROOF, join(of.ipcSocketDirectory!, "cpg"))).toBe(error);
+    expect(await answerTo(HELLO_WITHOUT_PROOF, join(of.file.system.stateDirectory, "cpg"))).toBe(error);
   });
 
   it("wipes the key when the ring has its envelope", async () => {
     const of = settings(1, 1);
     await start(of);
-    expect(() => of.key!.lend((bytes) => bytes)).toThrow("the authkey has been wiped");
+    expect(() => of.crypto!.key!.lend((bytes) => bytes)).toThrow("the authkey has been wiped");
   });
 
   it.each([
@@ -180,9 +156,9 @@ describe("startNodeServices", { timeout: 20_000 }, () => {
     ["is a file", "file", "Not a directory"],
   ])("ends with 20 and says why when the folder of the sockets %s", async (_what, name, reason) => {
     writeFileSync(join(folder, "file"), "");
-    const of = { ...settings(1, 1), ipcSocketDirectory: join(folder, name) };
+    const of = settings(1, 1, join(folder, name));
     const text = `Can't listen for clients at ${join(folder, name)}/cmap: ${reason}`;
-    await expect(startNodeServices(of, addressOf(1), logs(), doors(), null)).rejects.toMatchObject({
+    await expect(start(of)).rejects.toMatchObject({
       exitCode: 20,
       message: text,
     });
@@ -193,7 +169,7 @@ describe("startNodeServices", { timeout: 20_000 }, () => {
     const holder = createSocket("udp4");
     await new Promise<void>((resolve) => holder.bind(PORT, `${network}.1`, resolve));
     try {
-      const attempt = startNodeServices(settings(1, 1), addressOf(1), logs(), doors(), null);
+      const attempt = start(settings(1, 1));
       await expect(attempt).rejects.toMatchObject({ exitCode: 1 });
       expect(lines).toContain(
         "error   [TOTEM ] Unable to create sockets, exiting: Address already in use (98)",
@@ -206,13 +182,9 @@ describe("startNodeServices", { timeout: 20_000 }, () => {
   });
 
   it("ends with 21 when the ring id cannot be stored", async () => {
-    const attempt = startNodeServices(
-      { ...settings(1, 1), stateDirectory: join(folder, "missing") },
-      addressOf(1),
-      logs(),
-      doors(),
-      null,
-    );
+    const of = settings(1, 1, folder);
+    rmSync(of.file.system.stateDirectory, { recursive: true });
+    const attempt = start(of);
     await expect(attempt).rejects.toBeInstanceOf(DaemonExit);
     await expect(attempt).rejects.toMatchObject({ exitCode: 21 });
   });

@@ -1,4 +1,3 @@
-import { isDeepStrictEqual } from "node:util";
 import type { Configuration } from "@corosync/config";
 import { plainValue } from "@corosync/icmap";
 
@@ -45,7 +44,7 @@ export class UntilRestart {
       keys.push(...VOTEQUORUM_KEYS.filter((key) => changed(key) || (key === LAST_MAN_STANDING && comesBack)));
     }
     if (watchdog(started) !== watchdog(next)) keys.push(WATCHDOG_DEVICE);
-    if (!isDeepStrictEqual(loaded(started), loaded(next))) keys.push("service");
+    if (loaded(started) !== loaded(next)) keys.push("service");
     return keys;
   }
 }
@@ -69,7 +68,7 @@ function watchdog({ cmap }: Configuration): unknown {
   return device === "off" ? undefined : device;
 }
 
-/** The `service` sections, without their positions in the file. */
-function loaded({ services }: Configuration): unknown {
-  return services.map(({ name, settings }) => ({ name, settings }));
+/** The `service` sections, as text that does not depend on their positions or on the order of their keys. */
+function loaded({ services }: Configuration): string {
+  return JSON.stringify(services.map(({ name, settings }) => [name, [...settings].sort()]));
 }

@@ -1,8 +1,9 @@
 import { chmodSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, expect, it } from "vitest";
-import { isPrivateFolder } from "./private-folder.ts";
+import { Icmap } from "@corosync/icmap";
+import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { admittedIds, isPrivateFolder } from "./client-access.ts";
 
 const uid = process.getuid!();
 let folder = "";
@@ -33,4 +34,20 @@ it("takes no folder of somebody else, no file and nothing that is missing, and f
   expect(isPrivateFolder(link, uid)).toBe(true);
   chmodSync(folder, 0o755);
   expect(isPrivateFolder(link, uid)).toBe(false);
+});
+
+describe("admittedIds (spec config 7.2)", () => {
+  it("admits the ids that the configuration lists and those whose key is set to u8 1 at run time", () => {
+    const map = new Icmap();
+    const uids = admittedIds(map, "uid");
+    map.setNumber("uidgid.config.uid.33", "u8", 1);
+    map.setNumber("uidgid.uid.34", "u8", 1);
+    map.setNumber("uidgid.uid.35", "u8", 2);
+    map.setNumber("uidgid.uid.36", "u32", 1);
+    map.setNumber("uidgid.gid.37", "u8", 1);
+    expect([33, 34, 35, 36, 37].filter((uid) => uids.has(uid))).toEqual([33, 34]);
+    map.delete("uidgid.uid.34");
+    expect(uids.has(34)).toBe(false);
+    expect(admittedIds(map, "gid").has(37)).toBe(true);
+  });
 });

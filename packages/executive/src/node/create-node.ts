@@ -1,0 +1,285 @@
+import { type CfgEnvironment, createCfgEngine } from "@corosync/cfg";
+import {
+  addRingStatistics,
+  ClientStatistics,
+  createCmapEngine,
+  KnetStatistics,
+  ScheduleMisses,
+  StatisticsMap,
+} from "@corosync/cmap";
+import type { Configuration } from "@corosync/config";
+import { type CpgServiceEngine, createCpgEngine } from "@corosync/cpg";
+import type { Icmap } from "@corosync/icmap";
+import { createPloadEngine } from "@corosync/pload";
+import { createQuorumEngine, startYkd } from "@corosync/quorum";
+import { createMonEngine, createWdEngine, type WdEnvironment } from "@corosync/resources";
+import type { ServiceEngine } from "@corosync/service";
+import type { TotemConfig, TotemDriver } from "@corosync/totem";
+import { createVotequorumEngine, type VotequorumServiceEngine } from "@corosync/votequorum";
+import { createExecutive, type Executive, ServiceLoadError } from "../executive.ts";
+import { interfacesText, isKnet, nodeAddresses, nodeStatus, ringStatus } from "./link-status.ts";
+import type { NodeConfiguration } from "./node-configuration.ts";
+import type { NodePlatform } from "./platform.ts";
+import { Reloader } from "./reload.ts";
+import { RingCrypto } from "./ring-crypto.ts";
+import { followTotemKeys, watchTriggers } from "./runtime-keys.ts";
+
+/** The longest wait for the last messages of a leaving node to reach the others. */
+const LEAVE_TIMEOUT_MS = 2_000;
+
+/** A running node: its ring and, on it, the services. `createNode` returns it. */
+export interface ClusterNode {
+  readonly ring: TotemDriver;
+  readonly executive: Executive;
+  readonly cpg: CpgServiceEngine;
+  /** The votequorum service, which runs if `quorum.provider` names it. */
+  readonly votequorum: VotequorumServiceEngine;
+  /** The ring's current settings, which reloads and writes to `totem.*` change. */
+  readonly ringConfig: TotemConfig;
+  /** The corosync.conf that the node started with or last reloaded, or null if it has none. */
+  readonly file: Configuration | null;
+  /** The statistics `stats.schedmiss.*`, to which the owner adds the pauses of its process. */
+  readonly scheduleMisses: ScheduleMisses;
+  /** Unloads the services and leaves the ring. It waits for its last messages for 2 s, or until `signal` aborts. */
+  leave(signal?: AbortSignal): Promise<void>;
+  /** Stops without notifying the other nodes, as if the process had died. */
+  close(): Promise<void>;
+}
+
+/**
+ * Assembles and starts a node: ring, executive, all of Corosync's services, statistics, reload and key change (steps 15
+ * and 16 of spec config 3.1). The daemon, embedded nodes and the simulator differ only in their platform. Resolves when
+ * the node has begun to look for others; `executive.ready` resolves when it is in a ring.
+ *
+ * @throws CipherSuiteError, ServiceLoadError, or the error of one of the platform's functions. Whatever had been opened
+ *   is closed again.
+ */
+export async function createNode(
+  configuration: NodeConfiguration,
+  platform: NodePlatform,
+): Promise<ClusterNode> {
+  const node = new RunningNode(configuration, platform);
+  try {
+    await node.start();
+    return node;
+  } catch (error) {
+    if (error instanceof ServiceLoadError) {
+      const text = `Service engine '${error.service}' failed to load for reason '${error.message}'`;
+      platform.log("SERV", "error", text);
+    }
+    await node.close();
+    throw error;
+  }
+}
+
+class RunningNode implements ClusterNode {
+  ring!: TotemDriver;
+  executive!: Executive;
+  ringConfig: TotemConfig;
+  readonly map: Icmap;
+  readonly crypto: RingCrypto | null = null;
+  readonly cpg: CpgServiceEngine;
+  readonly votequorum: VotequorumServiceEngine;
+  readonly #statistics = new StatisticsMap();
+  readonly scheduleMisses = new ScheduleMisses(this.#statistics);
+  readonly #configuration: NodeConfiguration;
+  readonly #platform: NodePlatform;
+  readonly #reloader: Reloader | null;
+
+  constructor(configuration: NodeConfiguration, platform: NodePlatform) {
+    const { map, totem, crypto, file, behaviour } = configuration;
+    this.#configuration = configuration;
+    this.#platform = platform;
+    this.map = map;
+    this.ringConfig = totem;
+    if (crypto !== undefined) {
+      const log = (text: string) => platform.log("TOTEM", "info", text);
+      try {
+        this.crypto = new RingCrypto(crypto, { ...platform.crypto, format: crypto.format }, log);
+      } finally {
+        crypto.key?.wipe();
+      }
+    }
+    this.#reloader = file && platform.reload ? new Reloader(this, file, platform.reload, platform.log) : null;
+    this.cpg = createCpgEngine({
+      removeBuffer: (path, client) => platform.removeZeroCopyFile?.(path, client),
+      ...(behaviour && { behaviour: behaviour.cpg }),
+    });
+    this.votequorum = createVotequorumEngine({
+      expectedVotesStore: platform.expectedVotes,
+      ...(behaviour && { behaviour: behaviour.votequorum }),
+    });
+  }
+
+  get file(): Configuration | null {
+    return this.#reloader?.running ?? this.#configuration.file ?? null;
+  }
+
+  async start(): Promise<void> {
+    const platform = this.#platform;
+    const { nodeId, members, discoverMembers = false, behaviour } = this.#configuration;
+    const builtIn = this.#builtInServices();
+    const services = [...builtIn, ...((await platform.services?.(builtIn)) ?? [])];
+    this.ring = await platform.openRing(
+      {
+        nodeId,
+        members,
+        discoverMembers,
+        config: this.ringConfig,
+        ...(behaviour && { behaviour: behaviour.totem }),
+        ringIds: platform.ringIds(services.some((service) => service.needsGrowingRingSequence)),
+        log: (level, text) => platform.log("TOTEM", level, text),
+        onFatal: (error) => platform.stop(error),
+      },
+      this.crypto?.envelope ?? null,
+    );
+    this.#addRingStatistics();
+    this.executive = this.#createExecutive(services);
+    await this.executive.serve(platform.listen);
+    this.#watchKeys();
+    this.ring.start();
+  }
+
+  async leave(signal?: AbortSignal): Promise<void> {
+    const { log, loop } = this.#platform;
+    log("SERV", "notice", "Unloading all Corosync service engines.");
+    const timeout = new AbortController();
+    const cancelTimeout = loop.setTimer(LEAVE_TIMEOUT_MS, () => timeout.abort());
+    await this.executive.close(signal ? AbortSignal.any([signal, timeout.signal]) : timeout.signal);
+    cancelTimeout();
+    await this.ring.leave();
+    this.crypto?.envelope.wipe();
+  }
+
+  async close(): Promise<void> {
+    // After a failed start, executive and ring may not exist.
+    await this.executive?.close(AbortSignal.abort());
+    await this.ring?.close();
+    this.crypto?.envelope.wipe();
+  }
+
+  /** Changes the ring's settings in a later turn, because a delivery must finish with the values it started with. */
+  reconfigureRing(config: TotemConfig): void {
+    this.#platform.loop.schedule(() => {
+      this.ringConfig = { ...this.ringConfig, ...config };
+      this.ring.totem.reconfigure(this.ringConfig);
+    });
+  }
+
+  /** Corosync's services, in the order in which C starts them. The quorum service starts the configured provider. */
+  #builtInServices(): readonly ServiceEngine[] {
+    const platform = this.#platform;
+    return [
+      createCmapEngine({
+        statistics: this.#statistics,
+        outdated: () => platform.stop("shutdown"),
+        time: () => platform.time(),
+      }),
+      createCfgEngine(this.#cfgEnvironment()),
+      this.cpg,
+      createPloadEngine({ endHard: () => platform.stop("loadTest") }),
+      createMonEngine(platform.machine),
+      createWdEngine(platform.watchdog ?? this.#withoutWatchdog()),
+      createQuorumEngine({
+        providers: {
+          corosync_votequorum: () => this.votequorum,
+          corosync_ykd: (host) => {
+            startYkd(host, {
+              ring: this.ring.totem.groups,
+              log: (level, text) => platform.log("YKD", level, text),
+            });
+            return null;
+          },
+        },
+      }),
+    ];
+  }
+
+  #cfgEnvironment(): CfgEnvironment {
+    const platform = this.#platform;
+    const { nodeId: self } = this.#configuration;
+    return {
+      ringStatus: () => ringStatus(this.ring, self, platform.bindAddress),
+      nodeStatus: (nodeId) => nodeStatus(nodeId, this.ring, self),
+      nodeAddresses: (nodeId) => nodeAddresses(nodeId, this.file, this.ring),
+      reopenLogFiles: () => platform.reopenLogFiles?.(),
+      reload: (done) => {
+        if (this.#reloader !== null) this.#reloader.reload(done);
+        else done({ error: "CS_ERR_NOT_SUPPORTED", pendingSuite: null });
+      },
+      activateCrypto: () => this.crypto?.activate(),
+      cleanUpCrypto: () => this.crypto?.cleanUp(),
+      shutDown: () => platform.stop("shutdown"),
+      die: () => this.#die(),
+    };
+  }
+
+  #withoutWatchdog(): WdEnvironment {
+    return {
+      openWatchdog: () => "missing",
+      endMachine: (how) => {
+        this.#platform.log(
+          "WD",
+          "error",
+          `This node cannot trigger a ${how} of the machine, and stops instead`,
+        );
+        this.#die();
+      },
+      monotonicNs: () => this.#platform.machine.monotonicNs(),
+    };
+  }
+
+  #die(): void {
+    // A killed node must not send anything more, not even before the platform has stopped it.
+    void this.ring.close();
+    this.#platform.stop("killed");
+  }
+
+  #createExecutive(services: readonly ServiceEngine[]): Executive {
+    const { log, loop, access, observeGroups, processName } = this.#platform;
+    const { groups } = this.ring.totem;
+    const clients = new ClientStatistics(this.#statistics, processName);
+    return createExecutive({
+      totem: observeGroups?.(groups) ?? groups,
+      services,
+      map: this.map,
+      interfaces: (nodeId) => interfacesText(nodeId, this.ring),
+      clients: {
+        opened: ({ id }, connection) => clients.opened(id, connection),
+        closed: (_service, connection) => clients.closed(connection),
+      },
+      log,
+      random: () => loop.random(2 ** 32),
+      nowMs: () => loop.now(),
+      setTimer: (ms, expired) => loop.setTimer(ms, expired),
+      ...(access && { access }),
+    });
+  }
+
+  #addRingStatistics(): void {
+    const { totem, transport } = this.ring;
+    addRingStatistics(this.#statistics, {
+      counters: () => totem.counters,
+      groupCounters: () => totem.groupCounters,
+      clear: () => totem.clearCounters(),
+    });
+    if (!isKnet(transport)) return;
+    const links = new KnetStatistics(this.#statistics, transport.knet.core, this.#configuration.nodeId);
+    transport.changed = () => links.update();
+  }
+
+  #watchKeys(): void {
+    const platform = this.#platform;
+    watchTriggers(this.map, {
+      dumpFlightData: () => platform.dumpFlightData?.(),
+      forceGather: () => this.ring.totem.forceGather(),
+      log: (level, text) => platform.log("MAIN", level, text),
+    });
+    followTotemKeys(this.map, {
+      memberCount: this.#configuration.members.length,
+      knet: isKnet(this.ring.transport),
+      reconfigure: (config) => this.reconfigureRing(config),
+      log: (level, text) => platform.log("TOTEM", level, text),
+    });
+  }
+}

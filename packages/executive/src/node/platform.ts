@@ -1,0 +1,80 @@
+import type { AuthkeyFile, Configuration, ConfigurationReading, LogSettings } from "@corosync/config";
+import type { EnvelopeOptions, PacketEnvelope } from "@corosync/crypto";
+import type { PeerCredentials } from "@corosync/ipc";
+import type { MonEnvironment, WdEnvironment } from "@corosync/resources";
+import type { ServiceEngine } from "@corosync/service";
+import type { EventLoop, ProcessGroups, RingIdStore, TotemDriver, TotemDriverOptions } from "@corosync/totem";
+import type { ExpectedVotesStore } from "@corosync/votequorum";
+import type { AccessPolicy } from "../access-policy.ts";
+import type { Listen } from "../executive.ts";
+import type { ExecutiveLog } from "../rare-log.ts";
+
+/**
+ * Why a node must stop. After "shutdown" the platform calls `leave`, after the others `close`. The reason has been
+ * logged, unless it is an error.
+ * - "shutdown": a client has asked for it, or the node's `config_version` is older than the cluster's
+ * - "killed": a client or another node has killed this node
+ * - "loadTest": a pload run has ended that was started with the option to exit
+ * - an error: the ring id could not be stored
+ */
+export type StopReason = "shutdown" | "killed" | "loadTest" | Error;
+
+/** The files that a reload reads and the log settings that it changes. */
+export interface ReloadPlatform {
+  /** Reads corosync.conf as it is now. @throws ConfigError */
+  readConfiguration(): ConfigurationReading;
+  /** Reads a key file. A relative path is resolved against the state directory. @throws AuthkeyError */
+  readKeyFile(path: string, stateDirectory: string): AuthkeyFile;
+  /** Applies new log settings. Returns null, or the reason why the old ones stay in effect. */
+  applyLogging(settings: LogSettings): string | null;
+  /** Called after each reload with the new configuration, or with null if the file was refused. */
+  reloaded?(configuration: Configuration | null): void;
+}
+
+/**
+ * Everything that a node takes from outside: time, randomness, network, storage and clients. `systemPlatform` has the
+ * parts that are the same for all nodes on a real machine.
+ */
+export interface NodePlatform {
+  readonly log: ExecutiveLog;
+  /** The clock, timers and random numbers of the services. */
+  readonly loop: EventLoop;
+  /** Returns the time of day in ISO 8601 format, for the membership history. */
+  time(): string;
+  /** The random source of encryption, and the calls to OpenSSL if there are any. */
+  readonly crypto: Pick<EnvelopeOptions, "fillRandom" | "openssl">;
+  /**
+   * Opens the transport and returns a ring member on it that is not started yet, usually by `openTotem`.
+   * @param envelope encrypts the packets and follows key changes; null if the configuration has no `crypto`
+   */
+  openRing(options: TotemDriverOptions, envelope: PacketEnvelope | null): TotemDriver | Promise<TotemDriver>;
+  /** The local address of a udp or udpu ring, for the ring status. Default: this node's address in the member list. */
+  readonly bindAddress?: string;
+  /** @param durable whether a stored sequence must survive a power cut, because a service depends on it */
+  ringIds(durable: boolean): RingIdStore;
+  readonly expectedVotes: ExpectedVotesStore;
+  /** Opens the server that the clients of a service connect to. */
+  readonly listen: Listen;
+  /** Decides which clients may connect. Default: all. */
+  readonly access?: AccessPolicy;
+  /** Returns the name of a client's process for the statistics, or an empty string. */
+  processName(pid: number): string;
+  /** Memory and load of the machine. */
+  readonly machine: MonEnvironment;
+  /** The machine's watchdog. Without one, a failed resource stops the node instead of the machine. */
+  readonly watchdog?: WdEnvironment;
+  /** Returns the services to run beside the built-in ones. It is called before the transport is opened. */
+  services?(builtIn: readonly ServiceEngine[]): readonly ServiceEngine[] | Promise<readonly ServiceEngine[]>;
+  /** Without it, or without `file` in the configuration, a reload fails with CS_ERR_NOT_SUPPORTED on this node. */
+  readonly reload?: ReloadPlatform;
+  /** Asks the owner of the node to stop it. It is called during a delivery, so stop the node in a later turn. */
+  stop(reason: StopReason): void;
+  /** Reopens the log files after a rotation. */
+  reopenLogFiles?(): void;
+  /** Writes the flight recorder to a file. */
+  dumpFlightData?(): void;
+  /** Removes the file of a libcpg client's zero-copy buffer. */
+  removeZeroCopyFile?(path: string, client: PeerCredentials): void;
+  /** Wraps the process groups that the executive uses, so that a simulation can check what passes through them. */
+  observeGroups?(groups: ProcessGroups): ProcessGroups;
+}

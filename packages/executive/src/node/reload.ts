@@ -1,0 +1,156 @@
+import type { ReloadOutcome } from "@corosync/cfg";
+import { strerror } from "@corosync/codec";
+import {
+  ConfigError,
+  type Configuration,
+  type ConfigurationReading,
+  knetLinks,
+  NodeReload,
+  type PreparedChange,
+  ReloadRefusal,
+  type ReloadReport,
+  type ReloadTarget,
+  ringMembers,
+} from "@corosync/config";
+import { AuthkeyError, CipherSuiteError } from "@corosync/crypto";
+import type { Icmap } from "@corosync/icmap";
+import { CompressionError } from "@corosync/knet";
+import type { TotemConfig, TotemDriver } from "@corosync/totem";
+import type { ExecutiveLog } from "../rare-log.ts";
+import { isKnet } from "./link-status.ts";
+import { knetCompression, readSuite } from "./node-configuration.ts";
+import type { ReloadPlatform } from "./platform.ts";
+import type { RingCrypto } from "./ring-crypto.ts";
+import { UntilRestart } from "./until-restart.ts";
+
+/** The parts of a node that a reload changes. */
+interface ReloadableNode {
+  readonly map: Icmap;
+  readonly ring: TotemDriver;
+  /** Null for a ring without an envelope. */
+  readonly crypto: RingCrypto | null;
+  reconfigureRing(config: TotemConfig): void;
+}
+
+/** Reads corosync.conf again and applies it to a running node: its map, members, links, timeouts, key and log. */
+export class Reloader implements ReloadTarget {
+  readonly #node: ReloadableNode;
+  readonly #platform: ReloadPlatform;
+  readonly #reload: NodeReload;
+  readonly #untilRestart: UntilRestart;
+
+  /** @param started the configuration that the ring and the services were started with */
+  constructor(
+    node: ReloadableNode,
+    started: Configuration,
+    platform: ReloadPlatform,
+    readonly log: ExecutiveLog,
+  ) {
+    this.#node = node;
+    this.#platform = platform;
+    this.#reload = new NodeReload(node.map, started, this);
+    this.#untilRestart = new UntilRestart(started);
+  }
+
+  /** The configuration that the node runs with. */
+  get running(): Configuration {
+    return this.#reload.running;
+  }
+
+  /** Reads the file synchronously. If it contains host names, the reload continues once they are resolved. */
+  reload(done: (outcome: ReloadOutcome) => void): void {
+    const finish = ({ ok }: ReloadReport): void => {
+      this.#platform.reloaded?.(ok ? this.running : null);
+      done({ error: ok ? null : "CS_ERR_INVALID_PARAM", pendingSuite: this.#node.crypto?.pending ?? null });
+    };
+    this.#reload.begin();
+    let reading: ConfigurationReading;
+    try {
+      reading = this.#platform.readConfiguration();
+    } catch (error) {
+      if (!(error instanceof ConfigError)) throw error;
+      finish(this.#reload.unreadable(error.message));
+      return;
+    }
+    const { files, environment } = reading;
+    // The promise never rejects: a name whose lookup fails simply has no address.
+    if (environment instanceof Promise)
+      void environment.then((one) => finish(this.#reload.reload(files, one)));
+    else finish(this.#reload.reload(files, environment));
+  }
+
+  prepare(next: Configuration, running: Configuration): PreparedChange {
+    const acceptKey = this.#prepareKey(next);
+    const compress = this.#prepareCompression(next);
+    // Invalid log settings are replaced by those of the previous file. Applying these could undo run-time changes.
+    const newLogging = next.logging !== running.logging;
+    return {
+      apply: (failed) => {
+        this.#applyRing(next, failed);
+        acceptKey();
+        compress();
+        for (const text of next.riskWarnings) this.log("CFG", "warning", text);
+        return [...this.#reportUntilRestart(next), ...(newLogging ? this.#applyLogging(next) : [])];
+      },
+    };
+  }
+
+  /** @throws ReloadRefusal when the configured compression is not available */
+  #prepareCompression(next: Configuration): () => void {
+    const { transport } = this.#node.ring;
+    if (!isKnet(transport)) return () => undefined;
+    try {
+      return transport.knet.prepareCompression(knetCompression(next));
+    } catch (error) {
+      if (!(error instanceof CompressionError)) throw error;
+      throw new ReloadRefusal("validation", error.message);
+    }
+  }
+
+  /** @throws ReloadRefusal when the key cannot be loaded or used */
+  #prepareKey(next: Configuration): () => void {
+    try {
+      const suite = readSuite(next, this.#platform.readKeyFile, (text) => this.log("CFG", "warning", text));
+      try {
+        return this.#node.crypto?.prepare(suite) ?? (() => undefined);
+      } finally {
+        suite.key?.wipe();
+      }
+    } catch (error) {
+      if (!(error instanceof AuthkeyError || error instanceof CipherSuiteError)) throw error;
+      throw new ReloadRefusal("crypto", error.message);
+    }
+  }
+
+  #applyRing(next: Configuration, failed: (text: string) => void): void {
+    const { ring } = this.#node;
+    for (const { linkNumber } of next.links) this.log("TOTEM", "info", `Configuring link ${linkNumber}`);
+    if (isKnet(ring.transport)) ring.transport.setLinks(knetLinks(next));
+    // When nodes discover each other, the ring knows more members than the file lists.
+    if (next.membersListed) {
+      ring.setMemberList(ringMembers(next)).catch((error: unknown) => {
+        const text = `The member list could not be applied: ${strerror(error)}`;
+        this.log("TOTEM", "error", text);
+        failed(text);
+      });
+    }
+    this.#node.reconfigureRing(next.totem);
+  }
+
+  /** Returns the changes that need a restart, and logs them, since on most nodes no client awaits the result. */
+  #reportUntilRestart(next: Configuration): readonly string[] {
+    const keys = this.#untilRestart.keys(next);
+    for (const key of keys) {
+      this.log("CFG", "notice", `Modified entry '${key}' in corosync.conf takes effect at the next start`);
+    }
+    return keys.length === 0 ? [] : [`take effect at the next start: ${keys.join(", ")}`];
+  }
+
+  #applyLogging({ logging }: Configuration): readonly string[] {
+    const failure = this.#platform.applyLogging(logging);
+    if (failure === null) return [];
+    const text = `The log settings stay as they were: ${failure}`;
+    this.log("CFG", "error", text);
+    return [text];
+  }
+}

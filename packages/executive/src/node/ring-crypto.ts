@@ -1,0 +1,106 @@
+import { ReloadRefusal } from "@corosync/config";
+import {
+  type Authkey,
+  BARE_ENVELOPE,
+  ChangingEnvelope,
+  type CipherName,
+  createEnvelope,
+  type EnvelopeOptions,
+  type HashName,
+  type PacketEnvelope,
+  suiteFingerprint,
+} from "@corosync/crypto";
+
+/** A cipher, a hash and their key. */
+export interface CryptoSuite {
+  readonly cipher: CipherName;
+  readonly hash: HashName;
+  /** Null when neither the cipher nor the hash needs a key. */
+  readonly key: Authkey | null;
+}
+
+/** What is remembered of a suite after its key has been wiped. */
+interface SuiteId {
+  /** For the log: `aes256/sha256`. */
+  readonly name: string;
+  readonly fingerprint: number;
+}
+
+/** The envelope of a ring, and the progress of a change of its key, cipher or hash. */
+export class RingCrypto {
+  readonly envelope: ChangingEnvelope;
+  #sending: SuiteId;
+  /** The second suite accepted for incoming packets: the new one before activation, the old one afterwards. */
+  #other: SuiteId | null = null;
+  #activated = false;
+
+  /**
+   * @param suite the caller may wipe its key afterwards
+   * @param options what all envelopes of the ring have in common
+   * @throws CipherSuiteError when the cipher or hash is not available
+   */
+  constructor(
+    suite: CryptoSuite,
+    private readonly options: Omit<EnvelopeOptions, keyof CryptoSuite>,
+    private readonly log: (text: string) => void,
+  ) {
+    this.envelope = new ChangingEnvelope(this.#createEnvelope(suite));
+    this.#sending = idOf(suite);
+  }
+
+  /** The fingerprint of the new suite during a change, or null when no change is under way. */
+  get pending(): number | null {
+    if (this.#other === null) return null;
+    return this.#activated ? this.#sending.fingerprint : this.#other.fingerprint;
+  }
+
+  /**
+   * Prepares a suite. The returned function, which never fails, makes the ring accept it beside the current one.
+   * @throws ReloadRefusal when the previous change is not finished; CipherSuiteError
+   */
+  prepare(suite: CryptoSuite): () => void {
+    const id = idOf(suite);
+    // Only knet can turn encryption off at run time.
+    if (suite.key === null && this.options.format !== "knet") return () => undefined;
+    if (this.pending === id.fingerprint) return () => undefined;
+    if (this.#activated && this.#other !== null) {
+      throw new ReloadRefusal("crypto", "the last change of key, cipher or hash is not finished");
+    }
+    if (id.fingerprint === this.#sending.fingerprint) return () => this.cleanUp();
+    const next = this.#createEnvelope(suite);
+    return () => {
+      this.envelope.accept(next);
+      this.#other = id;
+      this.#activated = false;
+    };
+  }
+
+  /** Starts sending with the new suite. Called once all members accept it. */
+  activate(): void {
+    const next = this.#other;
+    if (next === null || this.#activated) return;
+    this.envelope.activate();
+    this.#other = this.#sending;
+    this.#sending = next;
+    this.#activated = true;
+    this.log(`crypto reconfigured: ${next.name}`);
+  }
+
+  /** Wipes the key that is not used for sending. Called once all members send with the new suite. */
+  cleanUp(): void {
+    this.envelope.forget();
+    this.#other = null;
+    this.#activated = false;
+  }
+
+  #createEnvelope({ cipher, hash, key }: CryptoSuite): PacketEnvelope {
+    return (key && createEnvelope({ ...this.options, cipher, hash, key })) ?? BARE_ENVELOPE;
+  }
+}
+
+function idOf({ cipher, hash, key }: CryptoSuite): SuiteId {
+  return {
+    name: `${cipher}/${hash}`,
+    fingerprint: key === null ? 0 : suiteFingerprint({ cipher, hash, key }),
+  };
+}

@@ -1,0 +1,37 @@
+import { readFileSync } from "node:fs";
+import { fillSystemRandom } from "@corosync/crypto";
+import { RingIdFile, SYSTEM_LOOP } from "@corosync/totem";
+import type { NodePlatform } from "../node/platform.ts";
+import type { ExecutiveLog } from "../rare-log.ts";
+import { ExpectedVotesFile } from "./expected-votes-file.ts";
+import { machineLoad } from "./machine-load.ts";
+
+/**
+ * The parts of a platform that all nodes on a real machine share: clock, randomness, files and `/proc`.
+ * @param stateDirectory holds the ring id and the tracked expected votes
+ */
+export function systemPlatform(
+  nodeId: number,
+  stateDirectory: string,
+  log: ExecutiveLog,
+): Omit<NodePlatform, "openRing" | "listen" | "stop"> {
+  return {
+    log,
+    loop: SYSTEM_LOOP,
+    time: () => new Date().toISOString(),
+    crypto: { fillRandom: fillSystemRandom },
+    ringIds: (durable) => new RingIdFile(stateDirectory, nodeId, durable),
+    expectedVotes: new ExpectedVotesFile(stateDirectory, (text) => log("VOTEQ", "warning", text)),
+    processName,
+    machine: machineLoad,
+  };
+}
+
+/** Returns the kernel's name for a process (at most 15 bytes), or an empty string if it is gone. */
+function processName(pid: number): string {
+  try {
+    return readFileSync(`/proc/${pid}/comm`, "utf8").replace(/\n$/, "");
+  } catch {
+    return "";
+  }
+}
