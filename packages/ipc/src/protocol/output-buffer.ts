@@ -10,7 +10,7 @@ export interface Chunk {
 }
 
 /** A larger frame gets a chunk of its own, because combining it with other frames gains nothing. */
-export const LARGE_FRAME_BYTES = 32 * 1024;
+const LARGE_FRAME_BYTES = 32 * 1024;
 
 /** The size of the largest chunk that the pool keeps. Sizes are powers of two, so that chunks can be reused. */
 const MAX_POOLED_BYTES = 2 * 1024 * 1024;

@@ -51,7 +51,7 @@ export const COMMITTED = 0xa1a1a1a1;
 const MARGIN_BYTES = 12;
 
 /** Words that a message takes with its header. */
-export function messageWords(lengthBytes: number): number {
+function messageWords(lengthBytes: number): number {
   return (MESSAGE_HEADER_BYTES + lengthBytes + 3) >>> 2;
 }
 

@@ -251,7 +251,7 @@ const MAX_TIMEOUT_MS = 250;
  * twice for each read, and its event queue would grow until it is disconnected. A client that reads only after many
  * requests may continue after a timeout.
  */
-export class RequestPacing {
+class RequestPacing {
   /** The number of requests sent before the latest events arrived, when the client may have found nothing to read. */
   #sentBefore = 0;
   #stallTimeoutMs = MIN_TIMEOUT_MS;

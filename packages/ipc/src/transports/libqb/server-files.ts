@@ -47,7 +47,7 @@ export interface RingBufferFiles extends RingBuffers {
  * Creates the files of a client's ring buffers, which only its user may open (spec ipc 5.1).
  * @throws the system error
  */
-export function createRingBufferFiles(
+function createRingBufferFiles(
   memory: SharedMemory,
   service: string,
   client: PeerCredentials,

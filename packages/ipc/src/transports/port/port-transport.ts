@@ -58,7 +58,7 @@ export function connectPort(
 type PortMessage = Uint8Array | null | number;
 
 /** A message port as a byte channel, for two threads of one program. */
-export class PortChannel implements ByteChannel {
+class PortChannel implements ByteChannel {
   sink: ByteSink = NO_SINK;
   readonly #port: MessagePort;
   /** Messages that arrived while the channel was paused. */

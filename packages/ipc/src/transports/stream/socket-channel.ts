@@ -75,7 +75,7 @@ export function socketPeer(socket: Socket, ask: GetPeerCredentials | null): Peer
 }
 
 /** The socket's file descriptor, read from an internal field of Node. Null if this version of Node lacks it. */
-export function socketDescriptor(socket: Socket): number | null {
+function socketDescriptor(socket: Socket): number | null {
   const handle: unknown = Reflect.get(socket, "_handle");
   if (typeof handle !== "object" || handle === null) return null;
   const descriptor: unknown = Reflect.get(handle, "fd");
