@@ -41,7 +41,7 @@ const PROBLEMS: readonly (readonly [CauseName, string, Difference])[] = [
   ],
   ["address-missing", "an address that is gone", { host: { interfaces: [] } }],
   [
-    "firewall-here",
+    "local-firewall",
     "a rule that drops, and a node that is missing",
     {
       ...heard({ pongs: 0 }),
@@ -49,37 +49,37 @@ const PROBLEMS: readonly (readonly [CauseName, string, Difference])[] = [
     },
   ],
   [
-    "firewall-here",
+    "local-firewall",
     "a rule that drops, and a daemon that can form no ring",
     {
       daemon: { isWithoutRing: true },
       host: { dropRules: [{ direction: "in", port: 5405, rule: "-A INPUT -j DROP" }] },
     },
   ],
-  ["packets-dropped-here", "pings that the daemon does not get", heard({}, { pongs: 0 })],
-  ["does-not-hear-us", "pings without answers", heard({ pongs: 0 })],
-  ["coming-back", "a non-member that answers pings", heard({})],
-  ["other-transport", "packets of udpu", heard({ kinds: [{ protocol: "totem", crypto: "none" }] })],
+  ["local-packet-drop", "pings that the daemon does not get", heard({}, { pongs: 0 })],
+  ["one-way-link", "pings without answers", heard({ pongs: 0 })],
+  ["rejoining", "a non-member that answers pings", heard({})],
+  ["transport-mismatch", "packets of udpu", heard({ kinds: [{ protocol: "totem", crypto: "none" }] })],
   [
-    "other-crypto",
+    "crypto-mismatch",
     "packets that are not encrypted",
     heard({ kinds: [{ protocol: "knet", crypto: "none" }] }),
   ],
   [
-    "other-key",
+    "key-mismatch",
     "packets that fail authentication",
     heard({ kinds: [{ protocol: "unknown", crypto: "unreadable" }] }),
   ],
-  ["other-port", "packets to another port", heard({ ports: [5505] })],
-  ["other-node-id", "packets of another node id", heard({ nodeIds: [4] })],
+  ["port-mismatch", "packets to another port", heard({ ports: [5505] })],
+  ["node-id-mismatch", "packets of another node id", heard({ nodeIds: [4] })],
   [
-    "other-address",
+    "address-mismatch",
     "packets of the node from an address that is not listed",
     { missing: [3], peers: { [OF_3]: null, "192.0.2.33": traffic(3) } },
   ],
   ["unlisted-node", "packets of a node that is not listed", { peers: { "192.0.2.4": traffic(4) } }],
-  ["daemon-absent-there", "a machine without a daemon", silent({ isPortClosed: true })],
-  ["silent-there", "a machine whose daemon is silent", silent({})],
+  ["peer-daemon-absent", "a machine without a daemon", silent({ isPortClosed: true })],
+  ["peer-silent", "a machine whose daemon is silent", silent({})],
   ["host-unreachable", "a machine that does not answer", silent({ host: "silent" })],
   ["partition", "no machine that answers", silent({ host: "silent" }, [2, 3])],
   ["packet-loss", "pings that are lost", { peers: { [OF_3]: traffic(3, { pongs: 5 }, { pings: 10 }) } }],
@@ -126,8 +126,8 @@ const PROBLEMS: readonly (readonly [CauseName, string, Difference])[] = [
     "a quorum device that does not run",
     { settings: { quorum: { "device.model": "net", "device.votes": 1 } } },
   ],
-  ["other-cluster-name", "a member with another name", { daemon: { otherClusterNames: { 3: "bank" } } }],
-  ["files-differ", "files of two versions", { daemon: { configVersions: { 1: 1, 2: 2, 3: 2 } } }],
+  ["cluster-name-mismatch", "a member with another name", { daemon: { otherClusterNames: { 3: "bank" } } }],
+  ["config-version-mismatch", "files of two versions", { daemon: { configVersions: { 1: 1, 2: 2, 3: 2 } } }],
 ];
 
 const ADVICE: readonly (readonly [CauseName, string, Difference])[] = [
@@ -142,7 +142,7 @@ const ADVICE: readonly (readonly [CauseName, string, Difference])[] = [
   ["clock", "an unsynchronised clock", { host: { clockSynchronised: false } }],
   ["scheduling", "a daemon that was not scheduled", { daemon: { pausesMs: [900, 3000] } }],
   [
-    "stopped-in-order",
+    "clean-shutdown",
     "a node in maintenance",
     {
       ...silent({ isPortClosed: true }),

@@ -58,7 +58,7 @@ export function causesInFile({ file, daemon }: Evidence): readonly Cause[] {
   const versions = Object.entries(daemon.configVersions);
   if (new Set(versions.map(([, version]) => version)).size > 1)
     causes.push({
-      name: "files-differ",
+      name: "config-version-mismatch",
       severity: "problem",
       text: "The nodes run with different versions of corosync.conf.",
       evidence: versions.map(([nodeId, version]) => `Node ${nodeId} has config_version ${version}.`),
@@ -88,7 +88,7 @@ function otherClusterNames(daemon: DaemonAnswers, path: string): readonly Cause[
   const lines = [`editor ${path}   # correct totem.cluster_name`, "systemctl restart corosync"];
   return [
     {
-      name: "other-cluster-name",
+      name: "cluster-name-mismatch",
       severity: "problem",
       text: `${reports[0]}, but this node has ${JSON.stringify(daemon.clusterName)}. Check that they belong to the same cluster.`,
       evidence: [

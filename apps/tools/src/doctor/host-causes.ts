@@ -59,7 +59,7 @@ export function causesOnHost(evidence: Evidence): readonly Cause[] {
   const { settings } = file;
   if (settings !== null && host.dropRules.length > 0 && peerLinks(evidence).some(isBroken))
     problem(
-      "firewall-here",
+      "local-firewall",
       `This machine's firewall drops cluster packets on UDP port ${[...new Set(host.dropRules.map(({ port }) => port))].join(", ")}.`,
       host.dropRules.map(({ direction, rule }) => `${direction === "in" ? "Incoming" : "Outgoing"}: ${rule}`),
       allowCommand(host.dropRules[0]!),

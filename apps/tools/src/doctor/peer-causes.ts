@@ -48,7 +48,7 @@ function addressMismatch(peer: PeerLink, { traffic, file }: Evidence): Found | n
   );
   if (other === undefined) return null;
   return {
-    name: "other-address",
+    name: "address-mismatch",
     peer,
     text: `Packets from WHO come from ${other[0]}, but the local nodelist has ${peer.address}.`,
     evidence: [`${other[1].received.total} packets with node id ${peer.nodeId} came from ${other[0]}.`],
@@ -69,14 +69,14 @@ function settingsMismatch(peer: PeerLink, settings: Settings): Found | null {
   if (kinds.some((kind) => isAsConfigured(kind, expected))) {
     if (!ports.includes(peer.port))
       return found(
-        "other-port",
+        "port-mismatch",
         `Packets from WHO arrive on UDP port ${ports.join(", ")}, but this node uses port ${peer.port}.`,
         `${came} to port ${ports.join(", ")}.`,
         compare("mcastport"),
       );
     if (nodeIds.length > 0 && !nodeIds.includes(peer.nodeId))
       return found(
-        "other-node-id",
+        "node-id-mismatch",
         `The machine at ${peer.address} uses node id ${nodeIds.join(", ")}, but the local nodelist has ${peer.nodeId}.`,
         `${came} with that node id.`,
         compare("nodeid|ring._addr"),
@@ -86,27 +86,27 @@ function settingsMismatch(peer: PeerLink, settings: Settings): Found | null {
   const decoded = kinds.find(({ protocol }) => protocol !== "unknown");
   if (decoded !== undefined && decoded.protocol !== expected)
     return found(
-      "other-transport",
+      "transport-mismatch",
       `The transport of WHO is ${decoded.protocol === "knet" ? "knet" : "udpu or udp"}, but this node uses ${settings.transport}.`,
       `${came} in the ${decoded.protocol === "knet" ? "knet" : "udpu"} format.`,
       compare("transport"),
     );
   if (decoded !== undefined)
     return found(
-      "other-crypto",
+      "crypto-mismatch",
       `The crypto_cipher and crypto_hash of WHO are ${decoded.crypto}, but this node uses ${localCrypto}.`,
       `${came} and can be decoded with those settings.`,
       compare("crypto|secauth"),
     );
   if (settings.hash === "none")
     return found(
-      "other-crypto",
+      "crypto-mismatch",
       "Packets from WHO are encrypted, but this node does not use encryption.",
       `${came}, and none could be decoded.`,
       compare("crypto|secauth"),
     );
   return found(
-    "other-key",
+    "key-mismatch",
     "The authkey of WHO differs from this node's.",
     `${came}, and none could be authenticated with this node's key, using any cipher and hash.`,
     [
@@ -127,7 +127,7 @@ function oneWay(peer: PeerLink, { transport }: Settings): Found {
   if (transport === "knet" && received.pings > 0 && sent.pongs === 0)
     return {
       ...common,
-      name: "packets-dropped-here",
+      name: "local-packet-drop",
       text: `Packets from WHO reach this machine, but not its daemon: a local packet filter drops UDP port ${peer.port}.`,
       evidence: [`${received.pings} pings came from ${peer.address}, and none was answered.`],
       commands: [here("nft list ruleset; iptables-save")],
@@ -135,7 +135,7 @@ function oneWay(peer: PeerLink, { transport }: Settings): Found {
   if (transport !== "knet" || received.pongs === 0)
     return {
       ...common,
-      name: "does-not-hear-us",
+      name: "one-way-link",
       text: `Packets from WHO arrive, but this node's packets get no reply. Check that UDP port ${peer.port} is open there.`,
       evidence: [
         transport === "knet"
@@ -145,7 +145,7 @@ function oneWay(peer: PeerLink, { transport }: Settings): Found {
     };
   return {
     ...common,
-    name: "coming-back",
+    name: "rejoining",
     text: "Traffic with WHO flows in both directions, but rejoining has not finished. Try again in a few seconds.",
     evidence: [`${received.total} packets came from ${peer.address}, including replies to pings.`],
   };
@@ -162,17 +162,12 @@ function whySilent(peer: PeerLink, { traffic, log }: Evidence): Found {
     const seen = `${address} reports that UDP port ${port} is closed.`;
     const isClean = peer.seen?.votes?.state === "leaving" || log?.departures[nodeId] === "clean";
     return isClean
-      ? found(
-          "stopped-in-order",
-          "The daemon on WHO was shut down cleanly.",
-          seen,
-          "systemctl start corosync",
-        )
-      : found("daemon-absent-there", "No daemon is running on WHO.", seen, "systemctl start corosync");
+      ? found("clean-shutdown", "The daemon on WHO was shut down cleanly.", seen, "systemctl start corosync")
+      : found("peer-daemon-absent", "No daemon is running on WHO.", seen, "systemctl start corosync");
   }
   if (probe?.host === "answers")
     return found(
-      "silent-there",
+      "peer-silent",
       "No cluster packets arrive from WHO, although the host is up. A firewall may drop them, the daemon may be hung, or its nodelist may lack this node's address.",
       `${address} responds on other ports.`,
       "corosync-doctor",
@@ -206,8 +201,8 @@ function mergeFindings(
     const { name } = same[0]!;
     const nodeIds = [...new Set(same.map(({ peer }) => peer.nodeId))];
     const evidence = same.flatMap((one) => one.evidence);
-    const isHarmless = name === "coming-back" && same.every(({ peer }) => peer.isMember);
-    const severity = name === "stopped-in-order" || isHarmless ? "advice" : "problem";
+    const isHarmless = name === "rejoining" && same.every(({ peer }) => peer.isMember);
+    const severity = name === "clean-shutdown" || isHarmless ? "advice" : "problem";
     const isEverybody = nodeIds.length === others.size && others.size > 1;
     if (name === "host-unreachable" && isCutOff)
       return {
@@ -219,7 +214,7 @@ function mergeFindings(
       .map((id) => nodeName(same.find(({ peer }) => peer.nodeId === id)!.peer))
       .join(" and ");
     const hint =
-      isEverybody && name.startsWith("other-")
+      isEverybody && name.endsWith("-mismatch")
         ? " This applies to all other nodes, so the mistake is probably on this node."
         : "";
     const commands = same.flatMap((one) => one.commands);

@@ -29,8 +29,8 @@ export function faultPage(page: string, results: readonly FaultResult[], kind: D
 
 function answers({ fault, diagnoses, passed }: FaultResult): string {
   const cells = [...diagnoses].map(([node, { first, exitCode }]) => {
-    if (exitCode === 0 && fault.expected[node] === "well") return `node ${node}: well`;
-    return `node ${node}: ${exitCode === 0 && first !== "well" ? `well, ${first}` : first}`;
+    if (exitCode === 0 && fault.expected[node] === "healthy") return `node ${node}: healthy`;
+    return `node ${node}: ${exitCode === 0 && first !== "healthy" ? `healthy, ${first}` : first}`;
   });
   return `${passed ? "" : "**wrong:** "}${cells.join("; ")}`;
 }

@@ -159,25 +159,25 @@ export const FAULTS: readonly Fault[] = [
     heal: async () => undefined,
   },
 
-  firewall("A firewall drops incoming packets", "knet", { 1: "does-not-hear-us", 3: "firewall-here" }, [
+  firewall("A firewall drops incoming packets", "knet", { 1: "one-way-link", 3: "local-firewall" }, [
     "-A INPUT -p udp -j DROP",
   ]),
-  firewall("A firewall has a default-deny policy", "knet", { 1: "does-not-hear-us", 3: "firewall-here" }, [
+  firewall("A firewall has a default-deny policy", "knet", { 1: "one-way-link", 3: "local-firewall" }, [
     "-A INPUT -i lo -j ACCEPT",
     "-A INPUT -p tcp --dport 22 -j ACCEPT",
     "-P INPUT DROP",
   ]),
-  firewall("A firewall drops outgoing packets", "knet", { 1: "silent-there", 3: "firewall-here" }, [
+  firewall("A firewall drops outgoing packets", "knet", { 1: "peer-silent", 3: "local-firewall" }, [
     "-A OUTPUT -p udp -j DROP",
   ]),
-  firewall("A firewall drops packets in both directions", "knet", { 1: "silent-there", 3: "firewall-here" }, [
+  firewall("A firewall drops packets in both directions", "knet", { 1: "peer-silent", 3: "local-firewall" }, [
     "-A OUTPUT -p udp -j DROP",
     "-A INPUT -p udp -j DROP",
   ]),
   {
     title: "A firewall drops the packets of one of two links",
     cluster: "knet",
-    expected: { 1: "does-not-hear-us", 3: "firewall-here" },
+    expected: { 1: "one-way-link", 3: "local-firewall" },
     inject: async (cluster) => {
       await cluster.run(3, ..."iptables -w -A INPUT -p udp --dport 5406 -j DROP".split(" "));
       // The ring stays intact, so the fault has taken effect when the link is down.
@@ -218,7 +218,7 @@ export const FAULTS: readonly Fault[] = [
   {
     title: "The daemon was killed",
     cluster: "knet",
-    expected: { 1: "daemon-absent-there", 3: "daemon-absent" },
+    expected: { 1: "peer-daemon-absent", 3: "daemon-absent" },
     remaining: [1, 2],
     inject: ({ lab }) => lab.node(3).kill(),
     heal: async (cluster) => cluster.start(3),
@@ -226,7 +226,7 @@ export const FAULTS: readonly Fault[] = [
   {
     title: "The daemon's process is stopped",
     cluster: "knet",
-    expected: { 1: "silent-there", 3: "daemon-stopped" },
+    expected: { 1: "peer-silent", 3: "daemon-stopped" },
     remaining: [1, 2],
     inject: async ({ lab }) => process.kill(lab.node(3).pid, "SIGSTOP"),
     heal: async ({ lab }) => process.kill(lab.node(3).pid, "SIGCONT"),
@@ -234,7 +234,7 @@ export const FAULTS: readonly Fault[] = [
   {
     title: "A different key on one node",
     cluster: "knet",
-    expected: { 1: "other-key", 3: "other-key" },
+    expected: { 1: "key-mismatch", 3: "key-mismatch" },
     remaining: [1, 2],
     inject: async (cluster) => {
       await cluster.lab.node(3).stop();
@@ -246,26 +246,26 @@ export const FAULTS: readonly Fault[] = [
   },
   otherSettings(
     "A different cipher on one node",
-    { 1: "other-crypto", 3: "other-crypto" },
+    { 1: "crypto-mismatch", 3: "crypto-mismatch" },
     { crypto: { cipher: "aes128", hash: "sha256" } },
   ),
   otherSettings(
     "A different hash on one node",
-    { 1: "other-crypto", 3: "other-crypto" },
+    { 1: "crypto-mismatch", 3: "crypto-mismatch" },
     { crypto: { cipher: "aes256", hash: "sha1" } },
   ),
   otherSettings(
     "One node does not encrypt",
-    { 1: "other-crypto", 3: "other-crypto" },
+    { 1: "crypto-mismatch", 3: "crypto-mismatch" },
     { crypto: { cipher: "none", hash: "none" } },
   ),
   otherSettings(
     "A different transport on one node",
     // Encrypted packets do not show their transport.
-    { 1: "other-transport", 3: "other-crypto" },
+    { 1: "transport-mismatch", 3: "crypto-mismatch" },
     { transport: "udpu", links: 1, crypto: { cipher: "none", hash: "none" } },
   ),
-  otherSettings("A different port on one node", { 1: "other-port", 3: "other-port" }, {}, (text) =>
+  otherSettings("A different port on one node", { 1: "port-mismatch", 3: "port-mismatch" }, {}, (text) =>
     text.replace(
       "totem {\n",
       "totem {\n  interface {\n    linknumber: 0\n    mcastport: 5505\n  }\n  interface {\n    linknumber: 1\n    mcastport: 5506\n  }\n",
@@ -273,28 +273,30 @@ export const FAULTS: readonly Fault[] = [
   ),
   otherSettings(
     "The nodelist of one node has wrong addresses for the others",
-    { 1: "silent-there", 3: "other-address" },
+    { 1: "peer-silent", 3: "address-mismatch" },
     {},
     (text) => text.replace(/(ring[01]_addr: \S+\.)([12])\n/g, "$110$2\n"),
   ),
   otherSettings(
     "One node's nodeid differs from the others' nodelists",
-    { 1: "other-node-id", 3: "does-not-hear-us" },
+    { 1: "node-id-mismatch", 3: "one-way-link" },
     {},
     (text) => text.replace("nodeid: 3", "nodeid: 4"),
   ),
   {
-    ...joinsWith("A different cluster name on one node", "other-cluster-name", {
+    ...joinsWith("A different cluster name on one node", "cluster-name-mismatch", {
       totem: { cluster_name: "bank" },
     }),
     pattern: /"bank"/,
     needsOurDaemon: true,
   },
-  joinsWith("A different config_version on one node", "files-differ", { totem: { config_version: 2 } }),
+  joinsWith("A different config_version on one node", "config-version-mismatch", {
+    totem: { config_version: 2 },
+  }),
   {
     title: "A new node is only in its own nodelist",
     cluster: "knet",
-    expected: { 1: "unlisted-node", 3: "silent-there" },
+    expected: { 1: "unlisted-node", 3: "peer-silent" },
     inject: async (cluster) => {
       await cluster.lab.node(3).stop();
       await cluster.waitForRing([1, 2]);
@@ -374,7 +376,7 @@ export const FAULTS: readonly Fault[] = [
   firewall(
     "A firewall drops incoming packets, with udpu",
     "udpu",
-    { 1: "does-not-hear-us", 3: "firewall-here" },
+    { 1: "one-way-link", 3: "local-firewall" },
     ["-A INPUT -p udp -j DROP"],
   ),
   firewall(
@@ -387,7 +389,7 @@ export const FAULTS: readonly Fault[] = [
   {
     title: "The daemon was killed, with udpu",
     cluster: "udpu",
-    expected: { 1: "daemon-absent-there", 3: "daemon-absent" },
+    expected: { 1: "peer-daemon-absent", 3: "daemon-absent" },
     remaining: [1, 2],
     inject: ({ lab }) => lab.node(3).kill(),
     heal: async (cluster) => cluster.start(3),
@@ -423,7 +425,7 @@ export const HEALTHY: readonly Fault[] = [
         pair: "Two nodes with two_node",
       }[cluster],
       cluster,
-      expected: { 1: "well", 2: "well" },
+      expected: { 1: "healthy", 2: "healthy" },
       inject: async () => undefined,
       heal: async () => undefined,
     }),
@@ -431,7 +433,7 @@ export const HEALTHY: readonly Fault[] = [
   {
     title: "A node was shut down cleanly",
     cluster: "knet",
-    expected: { 1: "stopped-in-order" },
+    expected: { 1: "clean-shutdown" },
     remaining: [1, 2],
     inject: ({ lab }) => lab.node(3).stop(),
     heal: async (cluster) => cluster.start(3),
@@ -439,7 +441,7 @@ export const HEALTHY: readonly Fault[] = [
   firewall(
     "A firewall that lets the cluster through",
     "knet",
-    { 1: "well", 3: "well" },
+    { 1: "healthy", 3: "healthy" },
     ["-A INPUT -p udp --dport 5405:5406 -j ACCEPT", "-A INPUT -i lo -j ACCEPT", "-P INPUT DROP"],
     null,
   ),

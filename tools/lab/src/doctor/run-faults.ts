@@ -54,11 +54,11 @@ function isExpected(
   node: number,
   { first, text, exitCode }: Diagnosis,
 ): boolean {
-  if (expected[node] === "well") return exitCode === 0;
+  if (expected[node] === "healthy") return exitCode === 0;
   return first === expected[node] && (pattern === undefined || pattern.test(text));
 }
 
-/** The answer expected from the doctor on a node: the first cause, or `well`. */
+/** The answer expected from the doctor on a node: the first cause, or `healthy`. */
 export type Answer = string;
 
 /** A fault in a cluster, and how to inject and heal it. */

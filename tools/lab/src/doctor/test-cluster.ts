@@ -33,7 +33,7 @@ const CONFIG: Readonly<Record<ClusterName, ConfigOptions>> = {
 
 /** The doctor's result on one node. */
 export interface Diagnosis {
-  /** Name of the first cause, or `well`. */
+  /** Name of the first cause, or `healthy`. */
   readonly first: string;
   readonly text: string;
   readonly exitCode: number;
@@ -115,7 +115,7 @@ export class TestCluster implements AsyncDisposable {
       if (output === "") throw error;
     }
     const { causes } = JSON.parse(output) as { causes: readonly { name: string; text: string }[] };
-    return { first: causes[0]?.name ?? "well", text: causes[0]?.text ?? "", exitCode, output };
+    return { first: causes[0]?.name ?? "healthy", text: causes[0]?.text ?? "", exitCode, output };
   }
 
   /** Writes the cluster's configuration to some hosts or all. Daemons log to a file, as on Debian. */
