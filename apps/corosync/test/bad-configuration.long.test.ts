@@ -127,7 +127,7 @@ describe("a configuration with strange content", { timeout: LIMIT_MS }, () => {
       ["dangling", "No such file or directory"],
       ["circle", "Too many levels of symbolic links"],
     ]) {
-      expect(explained.stderr).toContain(`${folder}/uidgid.d/${name}: warning: is passed over: ${reason}\n`);
+      expect(explained.stderr).toContain(`${folder}/uidgid.d/${name}: warning: skipped: ${reason}\n`);
     }
     writeFileSync(join(folder, "uidgid.d/wrong"), "uidgid {\nuid: 1\0\n}\n");
     expect(test(path)).toEqual(
@@ -148,13 +148,13 @@ describe("corosync -t --explain and --json", { timeout: LIMIT_MS }, () => {
 ${path}:18:11: error: unknown value for fileline.
    18 | fileline: onn
       |           ^^^
-  The words are on, off.
+  fileline must be one of on, off, but is "onn".
   Perhaps: on
 
 ${path}:3:12: error: Invalid transport type. Should be udpu, udp or knet
     3 | transport: updu
       |            ^^^^
-  The words are knet, udpu, udp.
+  transport must be one of knet, udpu, udp, but is "updu".
   Perhaps: udpu
 `,
     });
@@ -176,7 +176,7 @@ ${path}:3:12: error: Invalid transport type. Should be udpu, udp or knet
       source: "fileline: onn",
       key: "logging.fileline",
       text: "unknown value for fileline.",
-      reason: "The words are on, off.",
+      reason: 'fileline must be one of on, off, but is "onn".',
       suggestion: "on",
     });
   });

@@ -19,39 +19,119 @@ export interface FilePosition {
   readonly line: number;
 }
 
+/** Identifies the kind of a `ConfigError`. Unlike the message, it does not depend on the key or the value. */
+export type ConfigErrorCode =
+  // Syntax
+  | "unreadable-file"
+  | "line-too-long"
+  | "nul-byte"
+  | "invalid-line"
+  | "missing-section-name"
+  | "text-after-opening-brace"
+  | "text-around-closing-brace"
+  | "unexpected-closing-brace"
+  | "missing-closing-brace"
+  | "path-too-long"
+  | "empty-key-name"
+  | "invalid-key-name"
+  | "unexpected-section"
+  | "unexpected-key"
+  | "missing-key"
+  // Single values
+  | "invalid-integer"
+  | "invalid-choice"
+  | "invalid-port"
+  | "invalid-percentage"
+  | "invalid-priority"
+  | "invalid-subsystem"
+  | "unsupported-version"
+  | "unknown-account"
+  | "inaccessible-log-file"
+  | "inaccessible-state-directory"
+  // Encryption
+  | "cipher-without-hash"
+  | "invalid-inline-key"
+  | "unusable-key-file"
+  // Nodes and links
+  | "unresolved-address"
+  | "no-matching-interface"
+  | "no-links"
+  | "local-node-not-found"
+  | "missing-node-id"
+  | "node-id-too-large"
+  | "duplicate-node-id"
+  | "missing-node-name"
+  | "too-many-nodes"
+  | "too-many-links"
+  | "link-number-too-large"
+  | "missing-link-address"
+  | "mixed-address-families"
+  | "missing-multicast-address"
+  | "invalid-multicast-address"
+  | "unsupported-by-transport"
+  // Timeouts
+  | "timeout-too-short"
+  | "consensus-below-join"
+  | "retransmit-interval-too-short";
+
+/** What a `ConfigError` is about. Each code has the fields that apply to it. */
+export interface ConfigErrorDetails {
+  /** The key at fault, as cmap names it, or the path of a section. The file need not contain it. */
+  readonly key?: string;
+  /** The value at fault, as text. It is never the cluster's key. */
+  readonly value?: string;
+  /** Other keys that contribute to the error, the most relevant first. */
+  readonly relatedKeys?: readonly string[];
+  /** The valid values, key names or transports, if they are a fixed set. */
+  readonly allowed?: readonly string[];
+  /** The lowest and the highest valid number, in the unit of the key. */
+  readonly min?: number | bigint;
+  readonly max?: number | bigint;
+  /** The line on which the unclosed section begins. */
+  readonly sectionLine?: number;
+  /** The line at fault. Only syntax errors have it; for the others, ask `ConfigMap.position` about `key`. */
+  readonly position?: FilePosition;
+}
+
 /**
- * A configuration that cannot be used. The message is what the C daemon says, without a line end.
- * Errors of the steps `file` and `logging` come before logging is set up and are written to stderr
- * as they are; the others are messages of level error by MAIN.
+ * A configuration that cannot be used. `message` is the C daemon's text, without a newline; programs should use `code`
+ * and `details`. Errors of the steps `file` and `logging` occur before logging is set up, so the daemon writes them to
+ * stderr. It logs the others.
  */
 export class ConfigError extends Error {
   override readonly name = "ConfigError";
   readonly exitCode: ConfigExitCode;
 
+  /**
+   * @param summary the message without its prefix
+   * @param prefix what the C daemon prints before it, such as "parse error in config: "
+   */
   constructor(
     readonly step: ConfigStep,
-    message: string,
-    /** The line that is at fault; null when no single line is. */
-    readonly position: FilePosition | null = null,
-    /** An explanation that goes beyond the C daemon's message, or null. */
-    readonly detail: string | null = null,
+    readonly code: ConfigErrorCode,
+    readonly summary: string,
+    readonly details: ConfigErrorDetails = {},
+    prefix = "",
   ) {
-    super(message);
+    super(prefix + summary);
     this.exitCode = EXIT_CODES[step];
   }
 }
 
+/** The prefix of most errors that the C daemon finds after parsing. */
+export const PARSE_ERROR_PREFIX = "parse error in config: ";
+
 /**
- * An error in the current line, thrown by the file readers. Its text has one character per byte of the file. The
- * grammar adds the file name and line number.
+ * An error in the current line, thrown by the section readers. Its message, key and value have one character per byte
+ * of the file. The grammar turns it into a `ConfigError` with the file name and line number.
  */
 export class LineError extends Error {
   override readonly name = "LineError";
 
   constructor(
+    readonly code: ConfigErrorCode,
     message: string,
-    /** An explanation that goes beyond the C daemon's message, or null. */
-    readonly detail: string | null = null,
+    readonly details: ConfigErrorDetails = {},
   ) {
     super(message);
   }
@@ -61,7 +141,7 @@ export class LineError extends Error {
 export const UNPRINTABLE_ERROR = "Can't format parser error message";
 const MAX_QUOTING_CHARACTERS = 255;
 
-/** An error that quotes a key or a value; C does not print it at all when it is too long. */
-export function quotingError(text: string): LineError {
-  return new LineError(text.length > MAX_QUOTING_CHARACTERS ? UNPRINTABLE_ERROR : text);
+/** Creates an error that quotes a key or a value. C replaces such a message if it is too long. */
+export function quotingError(code: ConfigErrorCode, text: string, details: ConfigErrorDetails): LineError {
+  return new LineError(code, text.length > MAX_QUOTING_CHARACTERS ? UNPRINTABLE_ERROR : text, details);
 }

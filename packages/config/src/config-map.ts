@@ -86,7 +86,11 @@ export class ConfigMap extends TypedMap implements Iterable<[key: string, value:
    */
   store(key: string, value: IcmapValue, position: FilePosition): void {
     if (!isValidKey(key)) {
-      throw quotingError(`Can't store key "${key}" into icmap, returned error is CS_ERR_NAME_TOO_LONG`);
+      throw quotingError(
+        "invalid-key-name",
+        `Can't store key "${key}" into icmap, returned error is CS_ERR_NAME_TOO_LONG`,
+        { key },
+      );
     }
     this.set(key, value, position);
   }

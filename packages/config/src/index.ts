@@ -1,6 +1,13 @@
 export type { CatalogueKey, IntegerType, KeyType, KeyUse } from "./catalogue/catalogue-key.ts";
 export { KEY_CATALOGUE } from "./catalogue/key-catalogue.ts";
-export { ConfigError, type ConfigExitCode, type ConfigStep, type FilePosition } from "./config-error.ts";
+export {
+  ConfigError,
+  type ConfigErrorCode,
+  type ConfigErrorDetails,
+  type ConfigExitCode,
+  type ConfigStep,
+  type FilePosition,
+} from "./config-error.ts";
 export { ConfigMap, type ReadonlyConfigMap, storeConfiguration } from "./config-map.ts";
 export { findBindAddress } from "./evaluation/bind-address.ts";
 export type { Configuration, LinkSettings, Member, MulticastSettings } from "./evaluation/configuration.ts";
@@ -26,7 +33,7 @@ export {
   type LogLevel,
   type LogSettings,
   type SubsystemLogSettings,
-} from "./evaluation/log-settings.ts";
+} from "./evaluation/logging.ts";
 export { type IpVersion, namesToResolve } from "./evaluation/name-resolution.ts";
 export { knetLinks, ringMembers } from "./evaluation/ring-links.ts";
 export type { SystemSettings } from "./evaluation/system-settings.ts";

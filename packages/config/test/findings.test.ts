@@ -23,8 +23,8 @@ function findingsIn(text: string): readonly Finding[] {
 /** Summarizes each finding by its position, text and suggestion. */
 function short(findings: readonly Finding[]): string[] {
   return findings.map(({ severity, line, column, length, text, suggestion }) => {
-    const place = line === null ? "" : ` ${line}:${column}+${length}`;
-    return `${severity}${place}: ${text}${suggestion === null ? "" : ` -> ${suggestion}`}`;
+    const location = line === null ? "" : ` ${line}:${column}+${length}`;
+    return `${severity}${location}: ${text}${suggestion === null ? "" : ` -> ${suggestion}`}`;
   });
 }
 
@@ -41,10 +41,28 @@ describe("the findings of the recorded configurations", () => {
     }
     expect(stderr).toContain(errors[0]?.text);
     for (const { reason, line, column, source, length } of errors) {
-      expect(reason).not.toBe("");
+      expect(reason).not.toMatch(/^$|undefined/);
       if (line === null) continue;
       expect(column! - 1 + length).toBeLessThanOrEqual(Math.max(source!.length, column!));
     }
+  });
+});
+
+describe("ConfigError", () => {
+  it.each([
+    ["token: 3s", "invalid-integer", { key: "totem.token", value: "3s", min: 0, max: 0xffff_ffff }],
+    ["crypto_model: größe", "invalid-choice", { key: "totem.crypto_model", value: "größe" }],
+    // The C daemon's message for this one does not say what is wrong.
+    [`token: ${"x".repeat(300)}`, "invalid-integer", { key: "totem.token", value: "x".repeat(300) }],
+    ["hold: 5", "timeout-too-short", { key: "totem.hold", value: "5", min: 14 }],
+    ["secauth: on", "unusable-key-file", { key: "totem.keyfile", value: "/etc/corosync/authkey" }],
+    ["ip_version: ipv6", "unresolved-address", { key: "nodelist.node.0.ring0_addr", value: "10.66.0.1" }],
+  ])("has a code and details (%#)", (line, code, details) => {
+    const content = new TextEncoder().encode(`totem {\nversion: 2\n${line}\n}\n${NODELIST}`);
+    expect(firstError({ main: { path: "corosync.conf", content }, uidgid: [] })).toMatchObject({
+      code,
+      details,
+    });
   });
 });
 
@@ -81,39 +99,63 @@ quorum { provider: corosync_votequorum }
 sytem {
   sched_rr: yes
 `;
-    expect(short(findingsIn(text))).toEqual(
-      [
-        "error 3:18+6: Invalid cipher type. Should be none, aes256, aes192 or aes128 -> aes256",
-        'error 5:10+4: Value of key "totem.token" is expected to be integer in range (0..4294967295), but "12ms" was given -> 126',
-        "error 6:3+7: Line is not opening or closing section or key value -> join: 50",
-        "error 20:3+7: Extra characters before or after closing bracket '}' -> }",
-        "error 26:3+1: No subsys key in logger_subsys directive",
-        "error 28:10+31: Extra characters after opening bracket '{'",
-        "error 30:3+13: Missing closing brace",
-        "error 23:14+5: unknown value for to_syslog.",
-        "error 10:14+4: Invalid transport type. Should be udpu, udp or knet -> udpu",
-        "error 2:12+1: This totem parser can only parse version 2 configurations. -> version: 2",
-        "error 9:9+1: The token hold timeout parameter (5 ms) may not be less than (14 ms). -> 14",
-        "error 19:13+1: Nodeid 1 appears twice in corosync.conf -> 2",
-        "warning 8:3+8: totem.rrp_mode has no effect",
-        "note 30:3+8: unknown section of sytem.sched_rr",
-        'warning 7:12+3: totem.secauth: "yes" is none of on, off',
-        "warning 4:3+4: unknown key totem.tokn -> token",
-      ].map((line) => line.replace("note 30:3+8", "warning 30:3+8")),
-    );
+    expect(short(findingsIn(text))).toEqual([
+      "error 3:18+6: Invalid cipher type. Should be none, aes256, aes192 or aes128 -> aes256",
+      'error 5:10+4: Value of key "totem.token" is expected to be integer in range (0..4294967295), but "12ms" was given -> 126',
+      "error 6:3+7: Line is not opening or closing section or key value -> join: 50",
+      "error 20:3+7: Extra characters before or after closing bracket '}' -> }",
+      "error 26:3+1: No subsys key in logger_subsys directive",
+      "error 28:10+31: Extra characters after opening bracket '{'",
+      "error 30:3+13: Missing closing brace",
+      "error 23:14+5: unknown value for to_syslog.",
+      "error 10:14+4: Invalid transport type. Should be udpu, udp or knet -> udpu",
+      "error 2:12+1: This totem parser can only parse version 2 configurations. -> version: 2",
+      "error 9:9+1: The token hold timeout parameter (5 ms) may not be less than (14 ms). -> 14",
+      "error 19:13+1: Nodeid 1 appears twice in corosync.conf -> 2",
+      "warning 8:3+8: totem.rrp_mode has no effect",
+      "warning 30:3+8: unknown section in sytem.sched_rr",
+      'warning 7:12+3: totem.secauth must be one of on, off, but is "yes"',
+      "warning 4:3+4: unknown key totem.tokn -> token",
+    ]);
   });
 
-  it("tells which section is open, who this host is, and which key is needed", () => {
+  it("names the unclosed section, and the name and addresses of this host", () => {
     expect(findingsIn("totem {\n\nlogging {\n}\n").at(0)?.reason).toContain(
-      "Section totem of line 1 is not closed.",
+      "The section totem, opened on line 1, is never closed.",
     );
     const nobody = findingsIn(`totem {\nversion: 2\n}\n${NODELIST.replace("10.66.0.1", "10.66.0.9")}`);
     expect(nobody[0]?.reason).toContain("is called g1");
     expect(nobody[0]?.reason).toContain("10.66.0.1, 10.66.1.1");
-    const keyless = findingsIn(`totem {\nversion: 2\nsecauth: on\nkeyfile: /nonexistent\n}\n${NODELIST}`);
-    expect(short(keyless)).toEqual([
-      "error 4:10+12: Could not open /nonexistent: No such file or directory -> corosync-keygen -k /nonexistent",
-    ]);
+  });
+
+  it("advises copying a missing key, and generating one only on the first node", () => {
+    const found = findingsIn(`totem {\nversion: 2\nsecauth: on\nkeyfile: /nonexistent\n}\n${NODELIST}`);
+    expect(short(found)).toEqual(["error 4:10+12: Could not open /nonexistent: No such file or directory"]);
+    expect(found[0]?.reason).toContain(
+      'Copy it to /nonexistent from a node that has it. Run "corosync-keygen -k /nonexistent" only on the first node',
+    );
+  });
+
+  it.each([
+    ["interface {\nknet_transport: tcp\n}", 'knet_transport must be one of udp, sctp, but is "tcp".'],
+    ["interface {\nlinknumber: 1\nmcastport: 0\n}", "mcastport must be between 1 and 65535, but is 0."],
+    ["join: 5", "join must be at least 30 ms, but is 5 ms."],
+    [
+      "token_retransmit: 30\nconsensus: 40",
+      "consensus must be at least as long as join (50 ms), but is 40 ms.",
+    ],
+    [
+      "token: 40\ntoken_retransmit: 30\njoin: 49",
+      "consensus must be at least as long as join (49 ms), but is 48 ms.",
+    ],
+  ])("explains %j with the limit and the value", (lines, reason) => {
+    expect(findingsIn(`totem {\nversion: 2\n${lines}\n}\n${NODELIST}`)[0]?.reason).toBe(reason);
+  });
+
+  it("reports the same mistake in two sections twice", () => {
+    const logging = "logging {\ndebug: x\nlogger_subsys {\nsubsys: CPG\ndebug: x\n}\n}\n";
+    const found = findingsIn(`${logging}totem {\nversion: 2\n}\n${NODELIST}`);
+    expect(found.map(({ key }) => key)).toEqual(["logging.debug", "logging.logger_subsys.CPG.debug"]);
   });
 
   it("tells of no error that comes of a line which it could not read", () => {
@@ -215,8 +257,8 @@ sytem {
         reason,
       ]);
     };
-    const stranger = second("ring0_addr: 10.66.0.8").replace("10.66.0.1", "10.66.0.9");
-    expect(shown(stranger)).toEqual([
+    const otherHosts = second("ring0_addr: 10.66.0.8").replace("10.66.0.1", "10.66.0.9");
+    expect(shown(otherHosts)).toEqual([
       [
         "No valid name",
         6,
@@ -287,7 +329,7 @@ sytem {
         const recorded = caseFiles(configCases[0]!);
         const errors = findingsOf(configCases[0]!, content).filter(({ severity }) => severity === "error");
         expect(errors[0]?.text ?? null).toBe(
-          firstError({ ...recorded, main: { ...recorded.main, content } }),
+          firstError({ ...recorded, main: { ...recorded.main, content } })?.summary ?? null,
         );
       }),
       { numRuns: 300 },
@@ -295,13 +337,11 @@ sytem {
   });
 });
 
-/** Returns the text of the first error at startup, or null. */
-function firstError(files: ReturnType<typeof caseFiles>): string | null {
-  const bare = (text: string) => text.replace(/^(parser error: \S+:\d+|parse error in config): /, "");
+/** Returns the error with which the daemon would exit, or null. */
+function firstError(files: ReturnType<typeof caseFiles>): ConfigError | null {
   try {
-    const { error } = evaluate(parseConfiguration(files, caseAccounts), caseEnvironment(configCases[0]!));
-    return error === null ? null : bare(error.message);
+    return evaluate(parseConfiguration(files, caseAccounts), caseEnvironment(configCases[0]!)).error;
   } catch (error) {
-    return bare((error as Error).message);
+    return error as ConfigError;
   }
 }

@@ -45,7 +45,7 @@ describe("keys and values without effect", () => {
       `${totem("transport: udpu")}logging {\nlogger_subsys {\nsubsys: NOSUCH\ntags: enter\n}\n}\n`,
       [
         "logging.logger_subsys.NOSUCH.tags (corosync.conf:8) has no effect: kinds of messages of 1.x",
-        "logging.logger_subsys.NOSUCH.subsys (corosync.conf:7) names no subsystem: the section has no effect",
+        "logging.logger_subsys.NOSUCH.subsys (corosync.conf:7) is not a known subsystem, so the section has no effect",
       ],
     ],
     [
@@ -57,7 +57,7 @@ describe("keys and values without effect", () => {
       ],
     ],
     [
-      "multicast beside broadcast",
+      "multicast with broadcast",
       totem(`transport: udp\n${ring("mcastaddr: 239.1.1.1\nbroadcast: yes")}`),
       ["totem.interface.0.mcastaddr (corosync.conf:6) has no effect with broadcast: yes"],
     ],
@@ -77,12 +77,12 @@ describe("keys and values without effect", () => {
       ["quorum.two_node (corosync.conf:6) has no effect without quorum.provider"],
     ],
     [
-      "what goes with another option, or with no nodelist",
+      "keys that depend on another key or on the nodelist",
       `${totem("transport: udpu")}quorum {\nprovider: corosync_votequorum\nlast_man_standing_window: 9\nvotes: 2\ndevice {\ntimeout: 5\n}\n}\n`,
       [
         "quorum.device.timeout (corosync.conf:10) has no effect without quorum.device.model",
         "quorum.last_man_standing_window (corosync.conf:7) has no effect without quorum.last_man_standing",
-        "quorum.votes (corosync.conf:8) has no effect beside a nodelist",
+        "quorum.votes (corosync.conf:8) has no effect with a nodelist",
       ],
     ],
   ])("%s is named with its line at the start and by --explain", (_what, text, wanted) => {

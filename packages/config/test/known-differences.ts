@@ -74,7 +74,7 @@ export const knownDifferences: Readonly<Record<string, KnownDifference>> = {
     outcome: {
       exit: 0,
       stderr: `warning [MAIN  ] ${WITHOUT_NODELIST}
-warning [MAIN  ] Redundant rings are not there any more: only the interface section of ring 0 is used.
+warning [MAIN  ] Redundant rings are no longer supported: only the interface section of ring 0 is used.
 warning [MAIN  ] Please migrate config file to nodelist.
 ${ACCEPTED.stderr}`,
     },

@@ -87,7 +87,7 @@ describe("the log settings of the file, read again", () => {
   it("leave log and map alone when the file is wrong", () => {
     const { map, applied, log, keys } = start();
     keys.readAgain(() => {
-      throw new ConfigError("file", "parser error: no brace");
+      throw new ConfigError("file", "missing-closing-brace", "parser error: no brace");
     });
     const file = new ConfigMap();
     file.setString("logging.debug", "loud");

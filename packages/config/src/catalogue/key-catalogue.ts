@@ -33,6 +33,11 @@ export function filePath(key: string): string {
   return rule === undefined ? key : key.replace(rule[0], rule[1]);
 }
 
+/** Returns a key without its sections: `mcastport` for `totem.interface.0.mcastport`. */
+export function keyName(key: string): string {
+  return key.slice(key.lastIndexOf(".") + 1);
+}
+
 /** Returns the meaning that an obsolete section or top-level key had in 1.x or 2.x, or null for other keys. */
 export function legacyMeaning(path: string): string | null {
   return LEGACY_NAMES.get(path.split(".")[0]!) ?? null;

@@ -1,7 +1,9 @@
 import { type CatalogueKey, ON_OFF, section, YES_NO } from "./catalogue-key.ts";
 
-const SWITCH: readonly string[] = ["yes", "no", "on", "off"];
-const PRIORITIES: readonly string[] = "alert crit debug emerg err error info notice warning".split(" ");
+export const SWITCH: readonly string[] = ["yes", "no", "on", "off"];
+export const PRIORITIES: readonly string[] = "alert crit debug emerg err error info notice warning".split(
+  " ",
+);
 export const SYSLOG_FACILITIES: readonly string[] = (
   "auth authpriv cron daemon ftp kern lpr mail news syslog user uucp " +
   "local0 local1 local2 local3 local4 local5 local6 local7"

@@ -4,7 +4,7 @@ import type { ServiceSection } from "../file/service-section.ts";
 import type { CryptoSettings } from "./crypto-settings.ts";
 import type { IpFamily } from "./ip-address.ts";
 import type { Transport } from "./link.ts";
-import type { LogSettings } from "./log-settings.ts";
+import type { LogSettings } from "./logging.ts";
 import type { IpVersion } from "./name-resolution.ts";
 import type { SystemSettings } from "./system-settings.ts";
 import type { TotemConfig } from "./totem-timers.ts";

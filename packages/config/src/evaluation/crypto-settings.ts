@@ -46,7 +46,11 @@ export function readCrypto(
   const secureHash = withoutNodelist ? "sha1" : "sha256";
   const hash = word(HASHES, map.string("totem.crypto_hash")) ?? (secure ? secureHash : "none");
   if (cipher !== "none" && hash === "none") {
-    throw totemError("crypto_cipher requires crypto_hash with value other than none");
+    throw totemError("cipher-without-hash", "crypto_cipher requires crypto_hash with value other than none", {
+      key: "totem.crypto_cipher",
+      value: cipher,
+      relatedKeys: ["totem.crypto_hash"],
+    });
   }
   const needsKey = cipher !== "none" || hash !== "none";
   return {
@@ -62,16 +66,25 @@ function findKey(map: ConfigMap, environment: ConfigEnvironment, stateDirectory:
   const inline = inlineKey(map);
   if (configured === undefined && inline !== null) {
     // C counts the NUL after the text as a byte of the key.
-    if (inline.length + 1 > MAX_KEY_BYTES) throw totemError("key is too long");
-    if (inline.length + 1 < MIN_KEY_BYTES) throw totemError("key is too short");
+    const details = { key: "totem.key", min: MIN_KEY_BYTES - 1, max: MAX_KEY_BYTES - 1 };
+    if (inline.length > details.max) throw totemError("invalid-inline-key", "key is too long", details);
+    if (inline.length < details.min) throw totemError("invalid-inline-key", "key is too short", details);
     return { from: "configuration" };
   }
   const path = configured ?? environment.defaultKeyFile;
   const found = environment.readKeyFile(path, stateDirectory);
-  if ("failed" in found) throw totemError(`Could not ${found.failed} ${path}: ${found.reason}`);
+  const relatedKeys = ["totem.secauth", "totem.crypto_cipher", "totem.crypto_hash"];
+  const unusable = (message: string) =>
+    totemError("unusable-key-file", message, {
+      key: "totem.keyfile",
+      value: path,
+      relatedKeys,
+      min: MIN_KEY_BYTES,
+    });
+  if ("failed" in found) throw unusable(`Could not ${found.failed} ${path}: ${found.reason}`);
   if (found.lengthBytes < MIN_KEY_BYTES) {
     const bits = found.lengthBytes * 8;
-    throw totemError(`Could only read ${bits} bits of minimum ${MIN_KEY_BYTES * 8} bits from ${path}.`);
+    throw unusable(`Could only read ${bits} bits of minimum ${MIN_KEY_BYTES * 8} bits from ${path}.`);
   }
   return { from: "file", path };
 }

@@ -3,10 +3,9 @@ import type { ConfigMap } from "../config-map.ts";
 import type { Configuration } from "./configuration.ts";
 import type { ConfigEnvironment } from "./environment.ts";
 import { configuration } from "./evaluate.ts";
-import type { LogSettings } from "./log-settings.ts";
-import { readLogging } from "./read-logging.ts";
+import { type LogSettings, readLogging } from "./logging.ts";
 import { rereadTotem } from "./read-totem.ts";
-import { warningTexts } from "./totem-draft.ts";
+import { totemWarnings } from "./totem-draft.ts";
 import { validateTotem } from "./totem-validation.ts";
 
 /** The step at which a reload failed; the C daemon's log tells them apart (spec config 8). */
@@ -53,7 +52,7 @@ export function evaluateReload(
     stage = "validation";
     validateTotem(reading.draft, reading.totem);
     const { logging, error } = logSettings(map, environment, running);
-    const warnings = warningTexts(reading.draft.warnings);
+    const warnings = totemWarnings(reading.draft).map(({ text }) => text);
     return {
       configuration: configuration(reading, logging, running.system, warnings),
       loggingError: error,

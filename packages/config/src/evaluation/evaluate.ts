@@ -6,8 +6,7 @@ import type { Configuration, LinkSettings, Member, MulticastSettings } from "./c
 import type { ConfigEnvironment } from "./environment.ts";
 import { ineffectiveSettingWarnings } from "./ineffective-settings.ts";
 import type { Link } from "./link.ts";
-import type { LogSettings } from "./log-settings.ts";
-import { readLogging } from "./read-logging.ts";
+import { type LogSettings, readLogging } from "./logging.ts";
 import { readTotem, type TotemReading } from "./read-totem.ts";
 import { riskySettings } from "./risky-settings.ts";
 import {
@@ -16,7 +15,7 @@ import {
   readSystem,
   type SystemSettings,
 } from "./system-settings.ts";
-import { warningTexts } from "./totem-draft.ts";
+import { totemWarnings } from "./totem-draft.ts";
 import { validateTotem } from "./totem-validation.ts";
 
 /** Options of an evaluation. */
@@ -54,7 +53,7 @@ export function evaluate(
     const stateDirectory = readStateDirectory(map, environment);
     checkStateDirectory(stateDirectory, environment);
     const reading = readTotem(map, environment, stateDirectory);
-    warnings = warningTexts(reading.draft.warnings);
+    warnings = totemWarnings(reading.draft).map(({ text }) => text);
     validateTotem(reading.draft, reading.totem);
     const system = readSystem(map, environment, testOnly);
     return { configuration: configuration(reading, logging, system, warnings), error: null };

@@ -2,8 +2,8 @@ import { filePath } from "../catalogue/key-catalogue.ts";
 import type { FilePosition } from "../config-error.ts";
 import type { ReadonlyConfigMap } from "../config-map.ts";
 import { parseIpAddress } from "./ip-address.ts";
+import { OWN_SUBSYSTEMS } from "./logging.ts";
 import { nodeKeys } from "./node-keys.ts";
-import { OWN_SUBSYSTEMS } from "./read-logging.ts";
 import { isWithoutNodelist } from "./without-nodelist.ts";
 
 const SUBSYSTEM = /^logging\.logger_subsys\.([^.]+)\.subsys$/;
@@ -14,12 +14,12 @@ export interface IneffectiveSetting {
   readonly key: string;
   readonly position: FilePosition;
   readonly at: "key" | "value";
-  /** The words that follow the key in a message. */
-  readonly says: string;
+  /** The text that follows the key in a warning. */
+  readonly message: string;
   readonly reason: string;
 }
 
-type Says = Pick<IneffectiveSetting, "at" | "says" | "reason">;
+type Problem = Pick<IneffectiveSetting, "at" | "message" | "reason">;
 
 /** Returns the settings that are ignored because of the transport, other keys, or the limits of this version. */
 export function ineffectiveSettings(map: ReadonlyConfigMap): readonly IneffectiveSetting[] {
@@ -29,13 +29,13 @@ export function ineffectiveSettings(map: ReadonlyConfigMap): readonly Ineffectiv
   for (const key of map.keys()) {
     const position = map.position(key);
     if (position === undefined) continue;
-    const said =
+    const problem =
       repeated.get(key) ??
       ofKnet(key, transport) ??
       ofMulticast(map, key, transport) ??
-      ofWord(map, key) ??
+      ofValue(map, key) ??
       ofQuorum(map, key);
-    if (said !== null) settings.push({ key, position, ...said });
+    if (problem !== null) settings.push({ key, position, ...problem });
   }
   return settings;
 }
@@ -43,57 +43,61 @@ export function ineffectiveSettings(map: ReadonlyConfigMap): readonly Ineffectiv
 /** Returns the warnings about ineffective settings that are logged at startup. */
 export function ineffectiveSettingWarnings(map: ReadonlyConfigMap): readonly string[] {
   return ineffectiveSettings(map).map(
-    ({ key, position, says }) => `${key} (${position.file}:${position.line}) ${says}`,
+    ({ key, position, message }) => `${key} (${position.file}:${position.line}) ${message}`,
   );
 }
 
-function ofKnet(key: string, transport: string): Says | null {
+function ofKnet(key: string, transport: string): Problem | null {
   if (transport === "knet" || !/^totem\.(link_mode|knet_|interface\..*\.knet_)/.test(key)) return null;
   return {
     at: "key",
-    says: `has no effect with transport ${transport}`,
-    reason: "Only knet has links of its own.",
+    message: `has no effect with transport ${transport}`,
+    reason: "Only transport knet uses this key.",
   };
 }
 
-function ofMulticast(map: ReadonlyConfigMap, key: string, transport: string): Says | null {
+function ofMulticast(map: ReadonlyConfigMap, key: string, transport: string): Problem | null {
   const path = filePath(key);
   const isAddress = path === "totem.interface.mcastaddr";
   const isBroadcast = path === "totem.interface.broadcast" && map.string(key) === "yes";
   if (!isAddress && !isBroadcast) return null;
   if (transport !== "udp") {
-    const says = `has no effect with transport ${transport}`;
-    return { at: "key", says, reason: "Only transport udp sends by multicast or broadcast." };
+    const message = `has no effect with transport ${transport}`;
+    return { at: "key", message, reason: "Only transport udp sends by multicast or broadcast." };
   }
   const broadcast = key.replace(/\.mcastaddr$/, ".broadcast");
   if (isBroadcast || map.string(broadcast) !== "yes") return null;
-  return { at: "key", says: "has no effect with broadcast: yes", reason: "Packets go to everybody instead." };
+  return {
+    at: "key",
+    message: "has no effect with broadcast: yes",
+    reason: "Packets are broadcast instead of multicast.",
+  };
 }
 
-function ofWord(map: ReadonlyConfigMap, key: string): Says | null {
+function ofValue(map: ReadonlyConfigMap, key: string): Problem | null {
   if (key === "system.qb_ipc_type" && map.string(key) === "socket") {
     const reason =
-      "It is the only way for programs that use libqb; Pacemaker does not take sockets from C either.";
-    return { at: "value", says: "socket has no effect: shared memory is used", reason };
+      "libqb clients are served only over shared memory. Pacemaker requires that with C Corosync too.";
+    return { at: "value", message: "socket has no effect: shared memory is used", reason };
   }
   const subsystem = SUBSYSTEM.exec(key)?.[1];
   if (subsystem === undefined || OWN_SUBSYSTEMS.includes(subsystem)) return null;
   // It may be the subsystem of a service that is loaded.
   if (map.services.length > 0) return null;
-  const says = `names no subsystem: the section has no effect`;
-  return { at: "value", says, reason: `The subsystems are ${OWN_SUBSYSTEMS.join(", ")}.` };
+  const message = "is not a known subsystem, so the section has no effect";
+  return { at: "value", message, reason: `The subsystems are ${OWN_SUBSYSTEMS.join(", ")}.` };
 }
 
 /** Checks the quorum settings that depend on the presence or absence of another key. */
-function ofQuorum(map: ReadonlyConfigMap, key: string): Says | null {
+function ofQuorum(map: ReadonlyConfigMap, key: string): Problem | null {
   if (!key.startsWith("quorum.") || key === "quorum.provider") return null;
-  const without = (name: string, reason: string): Says => {
-    return { at: "key", says: `has no effect without ${name}`, reason };
+  const without = (name: string, reason: string): Problem => {
+    return { at: "key", message: `has no effect without ${name}`, reason };
   };
   if (map.string("quorum.provider") === undefined) {
     return without(
       "quorum.provider",
-      "Nobody counts votes, and every node is quorate: provider: corosync_votequorum",
+      'Without a provider, votes are not counted and every node is quorate. Add "provider: corosync_votequorum".',
     );
   }
   if (
@@ -101,18 +105,18 @@ function ofQuorum(map: ReadonlyConfigMap, key: string): Says | null {
     key !== "quorum.device.model" &&
     !map.string("quorum.device.model")
   ) {
-    return without("quorum.device.model", "It says which device it is: model: net");
+    return without("quorum.device.model", 'The model selects the quorum device. Add "model: net".');
   }
   if (key === "quorum.last_man_standing_window" && !isOn(map, "quorum.last_man_standing")) {
     return without(
       "quorum.last_man_standing",
-      "It is how long that waits before it lowers the expected votes.",
+      "It sets how long last_man_standing waits before it lowers the expected votes.",
     );
   }
   const votes = map.keysUnder("nodelist.node.").filter((name) => name.endsWith(".ring0_addr")).length;
   if (key === "quorum.votes" && votes > 0) {
-    const reason = "The votes of a node stand in its section: quorum_votes: NUMBER";
-    return { at: "key", says: "has no effect beside a nodelist", reason };
+    const reason = "Set quorum_votes in the node's section instead.";
+    return { at: "key", message: "has no effect with a nodelist", reason };
   }
   return null;
 }
@@ -122,9 +126,9 @@ function isOn(map: ReadonlyConfigMap, key: string): boolean {
 }
 
 /** Addresses that an earlier node has on the same link. */
-function repeatedAddresses(map: ReadonlyConfigMap): ReadonlyMap<string, Says> {
+function repeatedAddresses(map: ReadonlyConfigMap): ReadonlyMap<string, Problem> {
   const first = new Map<string, string>();
-  const repeated = new Map<string, Says>();
+  const repeated = new Map<string, Problem>();
   for (const { key, name } of nodeKeys(map)) {
     const text = /^ring[0-9]+_addr$/.test(name) ? map.string(key) : undefined;
     if (text === undefined) continue;
@@ -132,8 +136,8 @@ function repeatedAddresses(map: ReadonlyConfigMap): ReadonlyMap<string, Says> {
     const earlier = first.get(address);
     if (earlier === undefined) first.set(address, key);
     else {
-      const reason = "Packets to these nodes reach the same daemon: each node has an address of its own.";
-      repeated.set(key, { at: "value", says: `is the same as ${earlier}`, reason });
+      const reason = "Packets to both nodes would reach the same daemon. Give each node its own address.";
+      repeated.set(key, { at: "value", message: `is the same as ${earlier}`, reason });
     }
   }
   return repeated;

@@ -43,8 +43,8 @@ function linkNumber(text: string): number {
 function readLink(draft: TotemDraft, link: Link): void {
   const { map } = draft;
   const prefix = `totem.interface.${link.linkNumber}.`;
-  const bind = map.string(`${prefix}bindnetaddr`);
-  if (bind !== undefined) link.bindAddress = draft.resolve(bind, "bindnet");
+  const bindKey = `${prefix}bindnetaddr`;
+  if (map.string(bindKey) !== undefined) link.bindAddress = draft.resolve(bindKey, "bindnet");
   readMulticast(draft, link, prefix);
   if (map.string(`${prefix}broadcast`) === "yes") draft.broadcast = true;
 
@@ -53,7 +53,11 @@ function readLink(draft: TotemDraft, link: Link): void {
   link.ttl = map.number(`${prefix}ttl`, "u8") ?? 1;
   const knetTransport = map.string(`${prefix}knet_transport`) ?? "udp";
   if (knetTransport !== "udp" && knetTransport !== "sctp") {
-    throw totemError("Unrecognised knet_transport. expected 'udp' or 'sctp'");
+    throw totemError("invalid-choice", "Unrecognised knet_transport. expected 'udp' or 'sctp'", {
+      key: `${prefix}knet_transport`,
+      value: knetTransport,
+      allowed: ["udp", "sctp"],
+    });
   }
   link.knetTransport = knetTransport;
   link.configured = true;
@@ -66,9 +70,9 @@ function readLink(draft: TotemDraft, link: Link): void {
 }
 
 function readMulticast(draft: TotemDraft, link: Link, prefix: string): void {
-  const configured = draft.map.string(`${prefix}mcastaddr`);
-  if (configured !== undefined) {
-    link.multicastAddress = draft.resolve(configured, "mcast");
+  const key = `${prefix}mcastaddr`;
+  if (draft.map.string(key) !== undefined) {
+    link.multicastAddress = draft.resolve(key, "mcast");
     return;
   }
   const clusterName = draft.map.get("totem.cluster_name");
@@ -88,9 +92,11 @@ function readMembers(draft: TotemDraft, link: Link, prefix: string): void {
   }
   draft.warnings.add("membersDeprecated");
   if (keys.length > MAX_MEMBERS)
-    throw totemError(`more than ${MAX_MEMBERS} members of link ${link.linkNumber}`);
+    throw totemError("too-many-nodes", `more than ${MAX_MEMBERS} members of link ${link.linkNumber}`, {
+      max: MAX_MEMBERS,
+    });
   link.members = keys.map((key, position) => {
-    return { nodeId: 0, position, address: draft.resolve(map.string(key) ?? "", "node") };
+    return { nodeId: 0, position, address: draft.resolve(key, "node") };
   });
 }
 

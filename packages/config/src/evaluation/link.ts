@@ -3,6 +3,9 @@ import type { IpAddress } from "./ip-address.ts";
 /** The values of `totem.transport`. */
 export type Transport = "udpu" | "udp" | "knet";
 
+/** The values of `totem.link_mode`. */
+export const LINK_MODES: readonly string[] = ["passive", "active", "rr"];
+
 /** The maximum number of links in a cluster (INTERFACE_MAX). */
 export const MAX_LINKS = 8;
 /** The maximum number of nodes in a cluster (PROCESSOR_COUNT_MAX). */

@@ -28,11 +28,19 @@ export function nodePositions(map: ReadonlyConfigMap): readonly number[] {
 export function* ringAddresses(
   map: ReadonlyConfigMap,
   position: number,
-): Generator<{ readonly linkNumber: number; readonly address: string }> {
+): Generator<{ readonly key: string; readonly linkNumber: number; readonly address: string }> {
   const prefix = `nodelist.node.${position}.`;
   for (const key of map.keysUnder(prefix)) {
     const match = RING_ADDRESS.exec(key.slice(prefix.length));
     const address = map.string(key);
-    if (match !== null && address !== undefined) yield { linkNumber: Number(match[1]), address };
+    if (match !== null && address !== undefined) yield { key, linkNumber: Number(match[1]), address };
   }
+}
+
+/** Returns the `ringX_addr` keys of all nodes, for one link or for all. */
+export function ringKeys(map: ReadonlyConfigMap, link?: number): readonly string[] {
+  const addresses = nodePositions(map).flatMap((position) => [...ringAddresses(map, position)]);
+  return addresses
+    .filter(({ linkNumber }) => link === undefined || linkNumber === link)
+    .map(({ key }) => key);
 }

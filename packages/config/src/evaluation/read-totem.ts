@@ -1,9 +1,9 @@
-import { stringBytes } from "@corosync/icmap";
+import { stringBytes, textOf } from "@corosync/icmap";
 import type { ConfigMap } from "../config-map.ts";
 import { type CryptoSettings, readCrypto } from "./crypto-settings.ts";
 import type { ConfigEnvironment } from "./environment.ts";
 import { bindLinksFromNodelist, readInterfaceLinks } from "./interface-links.ts";
-import type { Transport } from "./link.ts";
+import { LINK_MODES, type Transport } from "./link.ts";
 import { findLocalNode } from "./local-node.ts";
 import { nodePositions } from "./node-keys.ts";
 import { readNodelist } from "./nodelist.ts";
@@ -33,7 +33,11 @@ export function readTotem(
   const crypto = readCrypto(draft, stateDirectory);
   const linkMode = map.get("totem.link_mode");
   if (linkMode !== undefined && stringBytes(linkMode).length > MAX_LINK_MODE_BYTES) {
-    throw totemError("totem.link_mode is too long");
+    throw totemError("invalid-choice", "totem.link_mode is too long", {
+      key: "totem.link_mode",
+      value: textOf(linkMode),
+      allowed: LINK_MODES,
+    });
   }
   readNodes(draft);
   const totem = readTotemTimers(map, draft.link(0).members.length, draft.transport === "knet");
@@ -98,7 +102,11 @@ function readListedNodes(draft: TotemDraft): void {
 function readTransport(map: ConfigMap, withoutNodelist: boolean): Transport {
   const word = map.string("totem.transport") ?? (withoutNodelist ? "udp" : "knet");
   if (word === "udpu" || word === "udp" || word === "knet") return word;
-  throw totemError("Invalid transport type. Should be udpu, udp or knet");
+  throw totemError("invalid-choice", "Invalid transport type. Should be udpu, udp or knet", {
+    key: "totem.transport",
+    value: word,
+    allowed: ["knet", "udpu", "udp"],
+  });
 }
 
 /**

@@ -30,7 +30,12 @@ export function readStateDirectory(map: ReadonlyConfigMap, environment: ConfigEn
 export function checkStateDirectory(directory: string, environment: ConfigEnvironment): void {
   const reason = environment.enterDirectory(directory);
   if (reason === null) return;
-  throw new ConfigError("state-directory", `Cannot chdir to state directory ${directory}. ${reason}`);
+  throw new ConfigError(
+    "state-directory",
+    "inaccessible-state-directory",
+    `Cannot chdir to state directory ${directory}. ${reason}`,
+    { key: "system.state_dir", value: directory },
+  );
 }
 
 /**
@@ -62,5 +67,8 @@ function priority(word: string | undefined, testOnly: boolean): SystemSettings["
   const value = INTEGER.test(word) ? Number(word) : word === "" ? 0 : Number.NaN;
   if (value >= -MAX_I32 - 1 && value <= MAX_I32) return value;
   if (testOnly) return null;
-  throw new ConfigError("system", `Priority value ${word} is invalid`);
+  throw new ConfigError("system", "invalid-priority", `Priority value ${word} is invalid`, {
+    key: "system.priority",
+    value: word,
+  });
 }

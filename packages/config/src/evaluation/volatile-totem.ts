@@ -1,6 +1,6 @@
 import { ConfigMap, type ReadonlyConfigMap } from "../config-map.ts";
 import { readTotemTimers, type TotemConfig } from "./totem-timers.ts";
-import { timerFault } from "./totem-validation.ts";
+import { timerError } from "./totem-validation.ts";
 
 const SECTION = "totem.";
 
@@ -9,7 +9,7 @@ export interface VolatileTotem {
   readonly totem: TotemConfig;
   /** The effective values as keys under `runtime.config.totem.`. */
   readonly published: ReadonlyConfigMap;
-  /** The fault in the settings, in the words of the C daemon, or null. */
+  /** The C daemon's error message if the settings are invalid, or null. */
   readonly fault: string | null;
 }
 
@@ -22,7 +22,7 @@ export function volatileTotem(map: ReadonlyConfigMap, memberCount: number, knet:
   const published = new ConfigMap();
   for (const key of map.keysUnder(SECTION)) published.set(key, map.get(key)!);
   const totem = readTotemTimers(published, memberCount, knet);
-  const reason = timerFault(published, totem);
+  const error = timerError(published, totem);
   for (const key of published.keysUnder(SECTION)) published.delete(key);
-  return { totem, published, fault: reason === null ? null : `parse error in config: ${reason}` };
+  return { totem, published, fault: error?.message ?? null };
 }

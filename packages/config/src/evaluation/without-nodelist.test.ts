@@ -51,7 +51,7 @@ describe("a file of 2.x without nodelist", () => {
       crypto: { cipher: "aes256", hash: "sha1" },
       warnings: [
         "The file has no nodelist and is read as Corosync 2 reads it.",
-        "secauth is not set: packets are encrypted with aes256 and sha1, as by Corosync 2. The word off sends them in the clear.",
+        'secauth is not set, so packets are encrypted with aes256 and sha1, as in Corosync 2. Set "secauth: off" to disable encryption.',
         "Please migrate config file to nodelist.",
       ],
     });
@@ -130,7 +130,7 @@ describe("a file of 2.x without nodelist", () => {
     expect(found?.links).toHaveLength(1);
     expect(found).toMatchObject({ bindAddress: "10.66.0.1" });
     expect(found?.warnings).toContain(
-      "Redundant rings are not there any more: only the interface section of ring 0 is used.",
+      "Redundant rings are no longer supported: only the interface section of ring 0 is used.",
     );
   });
 

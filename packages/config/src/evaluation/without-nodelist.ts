@@ -1,3 +1,4 @@
+import { PARSE_ERROR_PREFIX } from "../config-error.ts";
 import type { ReadonlyConfigMap } from "../config-map.ts";
 import { findBindAddress } from "./bind-address.ts";
 import { type IpAddress, sameAddress } from "./ip-address.ts";
@@ -31,7 +32,12 @@ export function readNodeWithoutNodelist(draft: TotemDraft): void {
   const wanted = link.bindAddress;
   const bound = wanted === null ? null : findBindAddress(wanted, draft.environment.interfaces);
   if (bound === null) {
-    throw totemError(`no address of this host is in the network of bindnetaddr '${wanted?.text ?? ""}'`);
+    const value = wanted?.text ?? "";
+    throw totemError(
+      "no-matching-interface",
+      `no address of this host is in the network of bindnetaddr '${value}'`,
+      { key: "totem.interface.0.bindnetaddr", value },
+    );
   }
   draft.nodeId = nodeId(draft, bound);
   link.localAddress = bound;
@@ -42,7 +48,10 @@ function nodeId({ map }: TotemDraft, bound: IpAddress): number {
   const configured = map.number("totem.nodeid", "u32");
   if (configured) return configured;
   const automatic = nodeIdOfAddress(bound, map);
-  if (automatic === null) throw totemError("An IPV6 network requires that a node ID be specified");
+  if (automatic === null)
+    throw totemError("missing-node-id", "An IPV6 network requires that a node ID be specified", {
+      key: "totem.nodeid",
+    });
   return automatic;
 }
 
@@ -66,7 +75,10 @@ function dropOtherRings(draft: TotemDraft): void {
   const mode = draft.map.string("totem.rrp_mode") ?? "none";
   if (mode === "none") {
     throw totemError(
-      `parse error in config: ${others.length + 1} is too many configured interfaces for the rrp_mode setting none.`,
+      "too-many-links",
+      `${others.length + 1} is too many configured interfaces for the rrp_mode setting none.`,
+      { value: String(others.length + 1), max: 1 },
+      PARSE_ERROR_PREFIX,
     );
   }
   for (const link of others) link.configured = false;

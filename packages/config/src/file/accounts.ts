@@ -1,4 +1,6 @@
-import { LineError } from "../config-error.ts";
+import { numberValue } from "@corosync/icmap";
+import { type FilePosition, LineError } from "../config-error.ts";
+import type { ConfigMap } from "../config-map.ts";
 import { displayText } from "./byte-text.ts";
 
 /** Looks up local users and groups; null when there is no such name. */
@@ -14,12 +16,24 @@ const MAX_ID = 0xffff_fffe;
 const NUMBER = /^[ \t\n\v\f\r]*[+-]?[0-9]{1,18}$/;
 
 /**
- * The cmap key of a `uid` or `gid` line: a number, or a name of the user or group database
- * (spec config 2.7).
- * @throws LineError for a name that is unknown
+ * Stores a line of a `uidgid` section. Its value is a number, or the name of a user or group (spec config 2.7).
+ * @throws LineError for another key than `uid` and `gid`, and for an unknown name
  */
-export function accessKey(kind: "uid" | "gid", value: string, accounts: AccountLookup): string {
-  return `uidgid.config.${kind}.${accountNumber(kind, value, accounts)}`;
+export function storeAccount(
+  map: ConfigMap,
+  accounts: AccountLookup,
+  path: string,
+  value: string,
+  position: FilePosition,
+): void {
+  if (path !== "uidgid.uid" && path !== "uidgid.gid") {
+    throw new LineError("unexpected-key", "uidgid: Only uid and gid are allowed items", {
+      key: path,
+      allowed: ["uid", "gid"],
+    });
+  }
+  const kind = path === "uidgid.uid" ? "uid" : "gid";
+  map.set(`uidgid.config.${kind}.${accountNumber(kind, value, accounts)}`, numberValue("u8", 1), position);
 }
 
 function accountNumber(kind: "uid" | "gid", value: string, accounts: AccountLookup): number {
@@ -30,8 +44,10 @@ function accountNumber(kind: "uid" | "gid", value: string, accounts: AccountLook
   const found = kind === "uid" ? accounts.userId(displayText(value)) : accounts.groupId(displayText(value));
   if (found !== null) return found;
   throw new LineError(
+    "unknown-account",
     kind === "uid"
       ? `The '${value}' user is not found in /etc/passwd, please read the documentation.`
       : `The '${value}' group is not found in /etc/group, please read the documentation.`,
+    { key: `uidgid.${kind}`, value },
   );
 }

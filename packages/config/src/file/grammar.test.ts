@@ -13,7 +13,7 @@ function read(text: string, refuse?: string): string[] {
       return outer + 1;
     },
     item: (path, value, depth) => {
-      if (path === refuse) throw new LineError(`no ${path}`);
+      if (path === refuse) throw new LineError("unexpected-key", `no ${path}`);
       events.push(`${path} = ${value} @${depth}`);
     },
     leave: (path, depth) => events.push(`} ${path} @${depth}`),
@@ -68,7 +68,7 @@ describe("readSections", () => {
   ])("refuses %j", (text, line, reason) => {
     const found = error(text);
     expect(found.message).toBe(`parser error: f.conf:${line}: ${reason}`);
-    expect(found.position).toEqual({ file: "f.conf", line });
+    expect(found.details.position).toEqual({ file: "f.conf", line });
     expect(found.exitCode).toBe(8);
   });
 
@@ -85,7 +85,7 @@ describe("readSections", () => {
       topLevel: null,
       enter: () => null,
       item: () => {
-        throw new LineError("x".repeat(200));
+        throw new LineError("unexpected-key", "x".repeat(200));
       },
       leave: () => {},
     };

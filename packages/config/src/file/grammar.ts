@@ -81,16 +81,14 @@ class OpenSections<S> {
       if (!section.skipped)
         this.reader.item(path, trimBlanks(line.slice(colon + 1)), section.state, position);
     } else if (line.includes("}")) this.leave(section, line);
-    else throw new LineError("Line is not opening or closing section or key value");
+    else throw new LineError("invalid-line", "Line is not opening or closing section or key value");
   }
 
   end(): void {
     const section = this.open.at(-1)!;
     if (this.open.length === 1) return;
-    throw new LineError(
-      "Missing closing brace",
-      `Section ${section.path} of line ${section.line} is not closed.`,
-    );
+    const details = { key: section.path, sectionLine: section.line };
+    throw new LineError("missing-closing-brace", "Missing closing brace", details);
   }
 
   private enter(outer: OpenSection<S>, left: string, right: string, line: number): void {
@@ -105,8 +103,12 @@ class OpenSections<S> {
   private leave(section: OpenSection<S>, line: string): void {
     const nested = this.open.length > 1;
     if (nested) this.open.pop();
-    if (line !== "}") throw new LineError("Extra characters before or after closing bracket '}'");
-    if (!nested) throw new LineError("Unexpected closing brace");
+    if (line !== "}")
+      throw new LineError(
+        "text-around-closing-brace",
+        "Extra characters before or after closing bracket '}'",
+      );
+    if (!nested) throw new LineError("unexpected-closing-brace", "Unexpected closing brace");
     if (!section.skipped) this.reader.leave(section.path, section.state);
   }
 }
@@ -115,10 +117,11 @@ function sectionPath(outer: string, left: string, right: string): string {
   const name = trimName(left);
   // C looks for the name up to the last blank after the brace, and so finds the brace itself.
   if (name === "" && !isBlank(right[0]))
-    throw new LineError("Missing section name before opening bracket '{'");
-  if (trimBlanks(right) !== "") throw new LineError("Extra characters after opening bracket '{'");
+    throw new LineError("missing-section-name", "Missing section name before opening bracket '{'");
+  if (trimBlanks(right) !== "")
+    throw new LineError("text-after-opening-brace", "Extra characters after opening bracket '{'");
   if (outer.length + name.length + 1 > MAX_KEY_CHARACTERS) {
-    throw new LineError("Start of section makes total cmap path too long");
+    throw new LineError("path-too-long", "Start of section makes total cmap path too long");
   }
   return outer === "" ? name : `${outer}.${name}`;
 }
@@ -126,9 +129,9 @@ function sectionPath(outer: string, left: string, right: string): string {
 function keyPath(section: string, left: string): string {
   const name = trimName(left);
   // C took the colon itself for the name until 3.1.10 (spec config 1.4).
-  if (name === "") throw new LineError("Key name can't be empty");
+  if (name === "") throw new LineError("empty-key-name", "Key name can't be empty");
   if (section.length + name.length + 1 > MAX_KEY_CHARACTERS) {
-    throw new LineError("New key makes total cmap path too long");
+    throw new LineError("path-too-long", "New key makes total cmap path too long");
   }
   return section === "" ? name : `${section}.${name}`;
 }
@@ -155,9 +158,13 @@ function isBlank(character: string | undefined): boolean {
   return character === " " || character === "\t";
 }
 
-function parserError(file: string, line: number, { message: reason, detail }: LineError): ConfigError {
-  const text = `parser error: ${file}:${line}: ${displayText(reason)}`;
-  const tooLong = new TextEncoder().encode(text).length > MAX_ERROR_BYTES;
-  const message = tooLong ? UNPRINTABLE_ERROR : text;
-  return new ConfigError("file", message, { file, line }, detail === null ? null : displayText(detail));
+function parserError(file: string, line: number, { code, message, details }: LineError): ConfigError {
+  const prefix = `parser error: ${file}:${line}: `;
+  const summary = displayText(message);
+  const decoded = { ...details, position: { file, line } };
+  if (details.key !== undefined) decoded.key = displayText(details.key);
+  if (details.value !== undefined) decoded.value = displayText(details.value);
+  return new TextEncoder().encode(prefix + summary).length > MAX_ERROR_BYTES
+    ? new ConfigError("file", code, UNPRINTABLE_ERROR, decoded)
+    : new ConfigError("file", code, summary, decoded, prefix);
 }

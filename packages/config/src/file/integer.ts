@@ -23,21 +23,23 @@ const RANGES: Readonly<Record<IntegerType, readonly [minimum: number, maximum: n
  * @throws LineError for invalid syntax and for a value out of range
  */
 export function parseInteger(key: string, text: string, type: IntegerType, maximum?: number): number {
-  const [least, most] = RANGES[type];
-  const limit = maximum ?? most;
+  const [min, typeMax] = RANGES[type];
+  const max = maximum ?? typeMax;
   const match = SIGNED_DECIMAL.exec(text);
   const digits = match?.[2]?.replace(/^0+(?=.)/, "") ?? "";
   const value = match?.[1] === "-" ? -Number(digits) : Number(digits);
-  if (match === null || digits.length > MAX_DIGITS || value < least || value > limit) {
+  if (match === null || digits.length > MAX_DIGITS || value < min || value > max) {
     throw quotingError(
-      `Value of key "${key}" is expected to be integer in range (${least}..${limit}), but "${text}" was given`,
+      "invalid-integer",
+      `Value of key "${key}" is expected to be integer in range (${min}..${max}), but "${text}" was given`,
+      { key, value: text, min, max },
     );
   }
   return value === 0 ? 0 : value;
 }
 
 /**
- * Reads an unsigned 64-bit integer. Everything else is an error, in the words of 3.1.10 (spec config 1.7).
+ * Reads an unsigned 64-bit integer. Everything else is an error, with the message of 3.1.10 (spec config 1.7).
  * @throws LineError
  */
 export function parseUnsigned64(key: string, text: string): bigint {
@@ -46,5 +48,9 @@ export function parseUnsigned64(key: string, text: string): bigint {
     const value = BigInt(digits);
     if (value <= MAX_U64) return value;
   }
-  throw quotingError(`Value of key "${key}" is expected to be unsigned integer, but "${text}" was given`);
+  throw quotingError(
+    "invalid-integer",
+    `Value of key "${key}" is expected to be unsigned integer, but "${text}" was given`,
+    { key, value: text, min: 0, max: MAX_U64 },
+  );
 }

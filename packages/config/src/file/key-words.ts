@@ -57,7 +57,9 @@ export function checkWord(key: string, value: string, legacyCiphers: boolean): v
   if (legacyCiphers && key === "totem.crypto_cipher" && value === "3des") return;
   // C refuses the word that its manual gives as the default (spec config 17).
   if (key === "totem.knet_compression_model" && value === "none") return;
-  throw new LineError(words.listed ? `${words.error} Should be ${listed(words.allowed)}` : words.error);
+  const { allowed, error } = words;
+  const message = words.listed ? `${error} Should be ${listed(allowed)}` : error;
+  throw new LineError("invalid-choice", message, { key, value, allowed });
 }
 
 function listed(words: readonly string[]): string {

@@ -44,13 +44,19 @@ export class LoggerSection {
   }
 
   private subsystemKeys(): StoredSection {
-    if (this.subsystem === null) throw new LineError("No subsys key in logger_subsys directive");
+    if (this.subsystem === null)
+      throw new LineError("missing-key", "No subsys key in logger_subsys directive", {
+        key: "logging.logger_subsys.subsys",
+      });
     return { prefix: `logging.logger_subsys.${this.subsystem.value}`, names: [this.subsystem] };
   }
 
   private daemonKeys(): StoredSection {
     const { daemon, subsystem } = this;
-    if (daemon === null) throw new LineError("No name key in logging_daemon directive");
+    if (daemon === null)
+      throw new LineError("missing-key", "No name key in logging_daemon directive", {
+        key: "logging.logging_daemon.name",
+      });
     if (daemon.value === "corosync") {
       return subsystem === null ? { prefix: "logging", names: [] } : this.subsystemKeys();
     }

@@ -1,8 +1,7 @@
-import { numberValue } from "@corosync/icmap";
 import type { KeyType } from "../catalogue/catalogue-key.ts";
 import { type FilePosition, LineError } from "../config-error.ts";
 import { type ConfigMap, MAX_KEY_CHARACTERS } from "../config-map.ts";
-import { type AccountLookup, accessKey } from "./accounts.ts";
+import { type AccountLookup, storeAccount } from "./accounts.ts";
 import type { FileOutline } from "./file-outline.ts";
 import type { SectionReader } from "./grammar.ts";
 import { InterfaceSection } from "./interface-section.ts";
@@ -56,7 +55,9 @@ export class MainFileReader implements SectionReader<FileState> {
     const special = SPECIAL_SECTIONS.find((section) => section === path);
     if (special === undefined) {
       if (outer === "uidgid" || outer === "totem.interface.member") {
-        throw new LineError(`Subsections are not allowed within ${outer} section`);
+        throw new LineError("unexpected-section", `Subsections are not allowed within ${outer} section`, {
+          key: path,
+        });
       }
       return outer;
     }
@@ -94,7 +95,7 @@ export class MainFileReader implements SectionReader<FileState> {
         this.logger.take(path, value, position);
         break;
       case "uidgid":
-        this.addAccount(path, value, position);
+        storeAccount(this.map, this.accounts, path, value, position);
         break;
       case "nodelist.node":
         this.addNodeKey(path, value, position);
@@ -115,17 +116,12 @@ export class MainFileReader implements SectionReader<FileState> {
 
   private addMember(path: string, value: string, position: FilePosition): void {
     if (path !== "totem.interface.member.memberaddr") {
-      throw new LineError("Only memberaddr is allowed in member section");
+      throw new LineError("unexpected-key", "Only memberaddr is allowed in member section", {
+        key: path,
+        allowed: ["memberaddr"],
+      });
     }
     this.link.addMember(value, position);
-  }
-
-  private addAccount(path: string, value: string, position: FilePosition): void {
-    if (path !== "uidgid.uid" && path !== "uidgid.gid") {
-      throw new LineError("uidgid: Only uid and gid are allowed items");
-    }
-    const kind = path === "uidgid.uid" ? "uid" : "gid";
-    this.map.set(accessKey(kind, value, this.accounts), numberValue("u8", 1), position);
   }
 
   private addNodeKey(path: string, value: string, position: FilePosition): void {

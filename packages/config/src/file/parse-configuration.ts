@@ -1,13 +1,12 @@
-import { numberValue } from "@corosync/icmap";
 import { type ConfigError, type FilePosition, LineError } from "../config-error.ts";
 import { ConfigMap } from "../config-map.ts";
-import { type AccountLookup, accessKey } from "./accounts.ts";
+import { type AccountLookup, storeAccount } from "./accounts.ts";
 import { type FileContent, fileOutline } from "./file-outline.ts";
 import { readSections, type SectionReader } from "./grammar.ts";
 import { MainFileReader } from "./main-file.ts";
 
 /** An entry of `uidgid.d` that is not a file or cannot be read, and why. */
-export interface PassedOver {
+export interface SkippedFile {
   readonly path: string;
   readonly reason: string;
 }
@@ -18,7 +17,7 @@ export interface ConfigurationFiles {
   /** The files of `uidgid.d` beside the main file, in the order of the directory. */
   readonly uidgid: readonly FileContent[];
   /** Entries of `uidgid.d` that cannot be read, which the daemon silently skips. */
-  readonly passedOver?: readonly PassedOver[];
+  readonly skipped?: readonly SkippedFile[];
 }
 
 /**
@@ -50,16 +49,16 @@ class UidgidFileReader implements SectionReader<null> {
   ) {}
 
   enter(path: string): null {
-    if (path !== "uidgid") throw new LineError("uidgid: Can't add subsection different than uidgid");
+    if (path !== "uidgid")
+      throw new LineError("unexpected-section", "uidgid: Can't add subsection different than uidgid", {
+        key: path,
+        allowed: ["uidgid"],
+      });
     return null;
   }
 
   item(path: string, value: string, _state: null, position: FilePosition): void {
-    if (path !== "uidgid.uid" && path !== "uidgid.gid") {
-      throw new LineError("uidgid: Only uid and gid are allowed items");
-    }
-    const kind = path === "uidgid.uid" ? "uid" : "gid";
-    this.map.set(accessKey(kind, value, this.accounts), numberValue("u8", 1), position);
+    storeAccount(this.map, this.accounts, path, value, position);
   }
 
   leave(): void {

@@ -10,12 +10,11 @@ import {
 import { type UnusedKey, unusedKeys } from "../catalogue/unused-keys.ts";
 import type { ReadonlyConfigMap } from "../config-map.ts";
 import { type IneffectiveSetting, ineffectiveSettings } from "../evaluation/ineffective-settings.ts";
-import type { Mark } from "./diagnosis.ts";
-import { beforeHash, HASH_IS_VALUE } from "./hidden-causes.ts";
 import { nearest } from "./nearest.ts";
+import { beforeComment, COMMENT_HINT, type Mark } from "./source-lines.ts";
 
-/** A remark about a key that the C daemon silently ignores. */
-export interface KeyRemark {
+/** A warning or note about a key that the C daemon silently ignores. */
+export interface KeyLint {
   readonly severity: "warning" | "note";
   readonly key: string;
   readonly mark: Mark;
@@ -24,44 +23,50 @@ export interface KeyRemark {
   readonly suggestion: string | null;
 }
 
-/** Keys that take a fixed set of words, which neither the parser nor evaluation checks. */
-const UNCHECKED_WORDS =
+/** Keys that take a fixed set of values, which neither the parser nor evaluation checks. */
+const UNCHECKED_CHOICES =
   /^totem\.(secauth|clear_node_high_bit|block_unlisted_ips|trust_port_unreachable|cancel_token_hold_on_retransmit|interface\.broadcast)$/;
 
-/** Returns remarks on keys that are unknown, have no effect, or have a value that is not read as it seems. */
-export function remarksOnKeys(map: ReadonlyConfigMap): readonly KeyRemark[] {
+/** Reports keys that are unknown, have no effect, or have a value that is not read as it seems. */
+export function lintKeys(map: ReadonlyConfigMap): readonly KeyLint[] {
   // Unknown keys are handled below, where they get a suggestion.
   const unused = unusedKeys(map).filter(({ kind }) => kind !== "unknown");
-  const remarks = [...unused.map(unusedKey), ...ineffectiveSettings(map).map(ineffectiveSetting)];
+  const lints = [...unused.map(unusedKey), ...ineffectiveSettings(map).map(ineffectiveSetting)];
   for (const key of map.keys()) {
     if (map.position(key) === undefined) continue;
     const path = filePath(key);
     const entry = catalogueKey(path);
-    const remark = entry === undefined ? unknownKey(key, path) : ineffectiveWord(map, key, entry);
-    if (remark !== null) remarks.push(remark);
-    const value = beforeHash(`: ${map.string(key) ?? ""}`);
-    if (value !== null) remarks.push(hashInValue(key, value));
+    const lint = entry === undefined ? unknownKey(key, path) : ignoredChoice(map, key, entry);
+    if (lint !== null) lints.push(lint);
+    const value = beforeComment(map.string(key) ?? "");
+    if (value !== null) lints.push(commentInValue(key, value));
   }
-  return remarks;
+  return lints;
 }
 
-function hashInValue(key: string, value: string): KeyRemark {
-  const text = `the value of ${key} goes on behind the #`;
-  return { severity: "warning", key, mark: "value", text, reason: HASH_IS_VALUE, suggestion: value };
+function commentInValue(key: string, value: string): KeyLint {
+  const text = `the value of ${key} includes the text after #`;
+  return { severity: "warning", key, mark: "value", text, reason: COMMENT_HINT, suggestion: value };
 }
 
-function unusedKey({ key, kind, meaning }: UnusedKey): KeyRemark {
-  const name = key;
-  const text = kind === "never" ? `${name} has no effect` : `this version does not use ${name}`;
-  return { severity: "warning", key, mark: "key", text, reason: `It is for: ${meaning}.`, suggestion: null };
+function unusedKey({ key, kind, meaning }: UnusedKey): KeyLint {
+  const text = kind === "never" ? `${key} has no effect` : `this version does not use ${key}`;
+  return {
+    severity: "warning",
+    key,
+    mark: "key",
+    text,
+    reason: `Purpose of the key: ${meaning}.`,
+    suggestion: null,
+  };
 }
 
-function ineffectiveSetting({ key, at, says, reason }: IneffectiveSetting): KeyRemark {
-  const text = `${key} ${says}`;
+function ineffectiveSetting({ key, at, message, reason }: IneffectiveSetting): KeyLint {
+  const text = `${key} ${message}`;
   return { severity: "warning", key, mark: at, text, reason, suggestion: null };
 }
 
-function unknownKey(key: string, path: string): KeyRemark | null {
+function unknownKey(key: string, path: string): KeyLint | null {
   if (isFreeKey(path) || legacyMeaning(path) !== null) return null;
   const dot = path.lastIndexOf(".");
   const section = path.slice(0, Math.max(dot, 0));
@@ -69,32 +74,32 @@ function unknownKey(key: string, path: string): KeyRemark | null {
   const meant = known
     ? nearest(path.slice(dot + 1), sectionKeys(section))
     : nearest(section, CATALOGUE_SECTIONS);
-  const stored = "Corosync keeps it for other programs and does nothing with it.";
+  const stored = "Corosync stores it for other programs, but does not use it.";
   return {
     // An unknown key may belong to another program, but one that resembles ours is more likely a typo.
     severity: meant === null ? "note" : "warning",
     key,
     mark: "key",
-    text: known ? `unknown key ${key}` : `unknown section of ${key}`,
-    reason: known || meant === null ? stored : `${stored} The section may be meant to be ${meant}.`,
+    text: known ? `unknown key ${key}` : `unknown section in ${key}`,
+    reason: known || meant === null ? stored : `${stored} Did you mean the section ${meant}?`,
     suggestion: known ? meant : null,
   };
 }
 
-/** Reports an invalid word for which C silently uses the default. */
-function ineffectiveWord(
+/** Reports an invalid value for which C silently uses the default. */
+function ignoredChoice(
   map: ReadonlyConfigMap,
   key: string,
   { words, fallback, path }: CatalogueKey,
-): KeyRemark | null {
+): KeyLint | null {
   const value = map.string(key);
-  if (!UNCHECKED_WORDS.test(path) || value === undefined || words?.includes(value) !== false) return null;
+  if (!UNCHECKED_CHOICES.test(path) || value === undefined || words?.includes(value) !== false) return null;
   return {
     severity: "warning",
     key,
     mark: "value",
-    text: `${key}: "${value}" is none of ${words.join(", ")}`,
-    reason: `It counts as the default: ${fallback ?? "none"}.`,
+    text: `${key} must be one of ${words.join(", ")}, but is "${value}"`,
+    reason: `The default is used instead: ${fallback ?? "none"}.`,
     suggestion: nearest(value, words),
   };
 }

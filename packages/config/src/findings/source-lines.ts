@@ -19,19 +19,19 @@ export class SourceLines {
 
   private secrets: readonly string[] | null = null;
 
-  constructor(files: ConfigurationFiles | null) {
-    this.files = files === null ? [] : [files.main, ...files.uidgid];
+  constructor(files: ConfigurationFiles) {
+    this.files = [files.main, ...files.uidgid];
   }
 
   /** The text of a line, "" when there is none. */
-  line(position: FilePosition | null): string {
-    return withoutSecret(this.bare(position));
+  line(position: FilePosition | undefined): string {
+    return withoutSecret(this.raw(position));
   }
 
   /** Removes the secrets of this line and of all others from a message. */
-  textAbout(position: FilePosition | null, text: string): string {
+  redact(position: FilePosition | undefined, text: string): string {
     this.secrets ??= this.longSecrets();
-    const pieces = [...secretPieces(this.bare(position)), ...this.secrets];
+    const pieces = [...secretPieces(this.raw(position)), ...this.secrets];
     return pieces.reduce((shown, piece) => shown.replaceAll(piece, HIDDEN), text);
   }
 
@@ -42,14 +42,14 @@ export class SourceLines {
       let line = 0;
       for (const _ of cutLines(content)) {
         line++;
-        for (const piece of secretPieces(this.bare({ file: path, line }))) pieces.add(piece);
+        for (const piece of secretPieces(this.raw({ file: path, line }))) pieces.add(piece);
       }
     }
     return [...pieces].filter((piece) => piece.length >= LONG_PIECE_CHARACTERS);
   }
 
-  private bare(position: FilePosition | null): string {
-    if (position === null) return "";
+  private raw(position: FilePosition | undefined): string {
+    if (position === undefined) return "";
     let lines = this.lines.get(position.file);
     if (lines === undefined) {
       const content = this.files.find(({ path }) => path === position.file)?.content;
@@ -65,9 +65,9 @@ export class SourceLines {
  * Returns the lines that could not be parsed, each prefixed with its section path: `nodelist.node.id 1`. A setting that
  * is later reported as missing may be in one of them.
  */
-export function unreadLines(errors: readonly ConfigError[], source: SourceLines): string[] {
-  return errors.flatMap(({ position }) => {
-    if (position === null) return [];
+export function unparsedLines(errors: readonly ConfigError[], source: SourceLines): string[] {
+  return errors.flatMap(({ details: { position } }) => {
+    if (position === undefined) return [];
     const open: string[] = [];
     for (let line = 1; line < position.line; line++) {
       const text = source.line({ ...position, line }).trim();
@@ -79,3 +79,59 @@ export function unreadLines(errors: readonly ConfigError[], source: SourceLines)
     return [[...open, source.line(position).trim()].join(".")];
   });
 }
+
+/** The part of a line that a finding is about. */
+export type Mark = "line" | "key" | "value" | "afterBrace" | "end";
+
+/** The first marked column, counted from 1, and the number of marked characters, which is at least one. */
+export interface MarkedPart {
+  readonly column: number;
+  readonly length: number;
+}
+
+/** Locates a part of a line. If the line has no such part, its whole text is marked. */
+export function markedPart(line: string, mark: Mark): MarkedPart {
+  const [start, end] = bounds(line, mark);
+  // Only space and tab count as blanks. Another character that looks blank may be the cause of the error.
+  const part = line.slice(start, end);
+  const first = start + (part.length - part.replace(/^[ \t]+/, "").length);
+  const last = start + part.replace(/[ \t\r]+$/, "").length;
+  if (last > first) return { column: first + 1, length: last - first };
+  return { column: Math.min(end, line.length) + 1, length: 1 };
+}
+
+function bounds(line: string, mark: Mark): [start: number, end: number] {
+  const colon = line.indexOf(":");
+  const brace = line.indexOf("{");
+  if (mark === "key" && colon !== -1) return [0, colon];
+  if (mark === "value" && colon !== -1) return [colon + 1, line.length];
+  if (mark === "afterBrace" && brace !== -1) return [brace + 1, line.length];
+  if (mark === "end") return [Math.max(0, line.length - 1), line.length];
+  return [0, line.length];
+}
+
+/** Characters that are invisible or look blank, other than space and tab. */
+const INVISIBLE = /[^\P{Z} ]|\p{Cf}/u;
+const CHARACTER_NAMES: ReadonlyMap<number, string> = new Map([
+  [0xa0, "a no-break space"],
+  [0x200b, "a zero-width space"],
+  [0xfeff, "a byte order mark"],
+]);
+
+/** Points out an invisible character in a line, or returns "". */
+export function invisibleCharacterHint(line: string): string {
+  const code = INVISIBLE.exec(line)?.[0].codePointAt(0);
+  if (code === undefined) return "";
+  const name = CHARACTER_NAMES.get(code) ?? "an invisible character";
+  const number = code.toString(16).toUpperCase().padStart(4, "0");
+  return `The line contains ${name} (U+${number}), which is not treated as whitespace. Retype the line.`;
+}
+
+/** If a value contains what looks like a trailing comment, returns the part before it, and otherwise null. */
+export function beforeComment(value: string): string | null {
+  return /^\s*(.*?)\s+#/.exec(value)?.[1] ?? null;
+}
+
+/** The explanation for a value that seems to end with a comment. */
+export const COMMENT_HINT =
+  "A # begins a comment only at the start of a line, so here it is part of the value. Move the comment to its own line.";

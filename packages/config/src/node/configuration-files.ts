@@ -3,7 +3,7 @@ import { dirname, join } from "node:path";
 import { strerror } from "@corosync/codec";
 import { ConfigError } from "../config-error.ts";
 import type { FileContent } from "../file/file-outline.ts";
-import type { ConfigurationFiles, PassedOver } from "../file/parse-configuration.ts";
+import type { ConfigurationFiles, SkippedFile } from "../file/parse-configuration.ts";
 
 /** This is far larger than any configuration. It keeps an endless device or pipe from filling the memory. */
 const MAX_FILE_BYTES = 64 * 1024 * 1024;
@@ -20,33 +20,33 @@ export function readConfigurationFiles(path: string): ConfigurationFiles {
     content = readBounded(path);
   } catch (error) {
     const reason = error instanceof RangeError ? error.message : strerror(error);
-    throw new ConfigError("file", `Can't read file ${path}: ${reason}`);
+    throw new ConfigError("file", "unreadable-file", `Can't read file ${path}: ${reason}`);
   }
   return { main: { path, content }, ...readUidgidDirectory(join(dirname(path), "uidgid.d")) };
 }
 
-function readUidgidDirectory(directory: string): Required<Pick<ConfigurationFiles, "uidgid" | "passedOver">> {
+function readUidgidDirectory(directory: string): Required<Pick<ConfigurationFiles, "uidgid" | "skipped">> {
   const uidgid: FileContent[] = [];
-  const passedOver: PassedOver[] = [];
-  for (const name of namesIn(directory, passedOver)) {
+  const skipped: SkippedFile[] = [];
+  for (const name of namesIn(directory, skipped)) {
     const path = join(directory, name);
     try {
       if (statSync(path).isFile()) uidgid.push({ path, content: readBounded(path) });
-      else passedOver.push({ path, reason: "Not a file" });
+      else skipped.push({ path, reason: "Not a file" });
     } catch (error) {
       // The C daemon skips unreadable files too.
-      passedOver.push({ path, reason: error instanceof RangeError ? error.message : strerror(error) });
+      skipped.push({ path, reason: error instanceof RangeError ? error.message : strerror(error) });
     }
   }
-  return { uidgid, passedOver };
+  return { uidgid, skipped };
 }
 
-function namesIn(directory: string, passedOver: PassedOver[]): string[] {
+function namesIn(directory: string, skipped: SkippedFile[]): string[] {
   try {
     return readdirSync(directory);
   } catch (error) {
     const isAbsent = error instanceof Error && "code" in error && error.code === "ENOENT";
-    if (!isAbsent) passedOver.push({ path: directory, reason: strerror(error) });
+    if (!isAbsent) skipped.push({ path: directory, reason: strerror(error) });
     return [];
   }
 }

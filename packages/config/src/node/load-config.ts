@@ -3,11 +3,10 @@ import type { ConfigMap, ReadonlyConfigMap } from "../config-map.ts";
 import type { Configuration } from "../evaluation/configuration.ts";
 import type { ConfigEnvironment } from "../evaluation/environment.ts";
 import { type Evaluation, evaluate } from "../evaluation/evaluate.ts";
-import type { LogSettings } from "../evaluation/log-settings.ts";
-import { readLogging } from "../evaluation/read-logging.ts";
+import { type LogSettings, readLogging } from "../evaluation/logging.ts";
 import type { AccountLookup } from "../file/accounts.ts";
 import { parseConfiguration } from "../file/parse-configuration.ts";
-import { findAll, findingOfError } from "../findings/find-all.ts";
+import { findAll, unreadableFileFinding } from "../findings/find-all.ts";
 import type { Finding, StartFault } from "../findings/finding.ts";
 import { localAccounts } from "./account-database.ts";
 import { readConfigurationFiles } from "./configuration-files.ts";
@@ -81,7 +80,7 @@ export async function checkFile(path: string, options: CheckFileOptions = {}): P
     return findAll(files, map, errors, environment, starting);
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
-    return [findingOfError(error, path)];
+    return [unreadableFileFinding(error, path)];
   }
 }
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { parseConfiguration } from "../file/parse-configuration.ts";
 import type { ConfigEnvironment } from "./environment.ts";
-import { readLogging } from "./read-logging.ts";
+import { readLogging } from "./logging.ts";
 
 const opened: string[] = [];
 const environment: ConfigEnvironment = {

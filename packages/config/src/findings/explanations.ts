@@ -1,0 +1,341 @@
+import { catalogueKey, filePath, keyName } from "../catalogue/key-catalogue.ts";
+import type { ConfigErrorCode, ConfigErrorDetails } from "../config-error.ts";
+import type { ConfigMap, ReadonlyConfigMap } from "../config-map.ts";
+import type { ConfigEnvironment } from "../evaluation/environment.ts";
+import { nearest } from "./nearest.ts";
+import type { Mark } from "./source-lines.ts";
+
+/** An error with what is known about its surroundings. */
+export interface ErrorContext extends ConfigErrorDetails {
+  readonly code: ConfigErrorCode;
+  readonly summary: string;
+  readonly map: ReadonlyConfigMap;
+  readonly environment: ConfigEnvironment;
+  /** The last part of `key`, or "". */
+  readonly name: string;
+  /** The key whose line is shown: the first of `key` and `relatedKeys` that the file contains. */
+  readonly shownKey: string | undefined;
+  /** The text of the line that is shown, or "". */
+  readonly source: string;
+}
+
+/** How `--explain` presents one kind of error, and how it gets past it. */
+export interface Explanation {
+  /** The part of the line to underline. The default is the value. */
+  readonly mark?: Mark;
+  readonly reason: string | ((context: ErrorContext) => string);
+  readonly suggestion?: (context: ErrorContext) => string | null;
+  /** The error is not reported if a line with an earlier error contains one of these, as fixing that may cure it. */
+  readonly dependsOn?: readonly string[];
+  /** Changes the map so that evaluation can find the next error. Without it, the search ends here. */
+  readonly recover?: (map: ConfigMap, context: ErrorContext) => void;
+}
+
+/** The maximum number of keys that an explanation lists. */
+const MAX_LISTED_KEYS = 16;
+const NODELIST = ["nodelist."];
+
+/**
+ * The ranges accepted at startup, where they are narrower than those of the parser. They assume that other keys have
+ * their defaults. A token of 126 ms is the shortest that leaves 30 ms between retransmits.
+ */
+const ACCEPTED_RANGES: Readonly<Record<string, readonly [min: bigint, max?: bigint]>> = {
+  "totem.token": [126n],
+  "totem.token_retransmit": [30n],
+  "totem.join": [30n],
+  "totem.consensus": [50n],
+  "totem.merge": [30n],
+  "totem.downcheck": [30n],
+  "totem.max_network_delay": [30n],
+  "totem.hold": [14n],
+  "totem.token_warning": [0n, 100n],
+  "totem.version": [2n, 2n],
+  "totem.interface.mcastport": [1n],
+  "totem.interface.linknumber": [0n, 7n],
+};
+
+/** The explanation for a configuration file that cannot be read. */
+export const UNREADABLE_FILE = "The file must exist and be readable by the user that runs the daemon.";
+
+/** The explanation for each error code. */
+export const EXPLANATIONS: Readonly<Record<ConfigErrorCode, Explanation>> = {
+  "unreadable-file": { reason: UNREADABLE_FILE },
+  "line-too-long": { mark: "end", reason: "A line must be at most 510 bytes long, even if it is a comment." },
+  "nul-byte": { mark: "line", reason: "A text file must not contain NUL bytes. The file may be corrupt." },
+  "invalid-line": {
+    mark: "line",
+    reason: 'Expected "key: value", "section {", "}" or a comment that begins with #.',
+    suggestion: ({ source }) => {
+      const match = /^\s*([A-Za-z][\w.-]*)\s*(?:=\s*|\s)(\S.*)$/.exec(source);
+      return match === null ? null : `${match[1]}: ${match[2]}`;
+    },
+  },
+  "missing-section-name": { mark: "line", reason: 'Expected a name before the brace, as in "totem {".' },
+  "text-after-opening-brace": {
+    mark: "afterBrace",
+    reason:
+      "An opening brace must end its line. Move keys, comments and the closing brace to their own lines.",
+  },
+  "text-around-closing-brace": {
+    mark: "line",
+    reason: "A closing brace must be alone on its line, without a comment.",
+    suggestion: () => "}",
+  },
+  "unexpected-closing-brace": {
+    mark: "line",
+    reason: "No section is open here. Remove the brace, or add the line that opens the section.",
+  },
+  "missing-closing-brace": {
+    mark: "line",
+    reason: ({ key, sectionLine }) => `The section ${key}, opened on line ${sectionLine}, is never closed.`,
+  },
+  "path-too-long": {
+    mark: "line",
+    reason: "A key, including its sections, must be at most 254 characters long.",
+  },
+  "empty-key-name": { mark: "line", reason: 'Expected a key before the colon, as in "token: 3000".' },
+  "invalid-key-name": {
+    mark: "key",
+    reason: "A key, including its sections, must have 3 to 254 characters from a-z A-Z 0-9 . _ - / :",
+    suggestion: ({ name }) => {
+      const fixed = name.trim().replaceAll(/[^\w./:-]+/g, "_");
+      return fixed === name || !/[A-Za-z]/.test(fixed) ? null : fixed;
+    },
+  },
+  "unexpected-section": {
+    mark: "line",
+    reason: ({ allowed }) =>
+      allowed
+        ? `This file may contain only ${allowed} sections.`
+        : "The enclosing section may contain only keys.",
+    suggestion: ({ allowed }) => (allowed ? `${allowed[0]} {` : null),
+  },
+  "unexpected-key": {
+    mark: "key",
+    reason: ({ name, allowed = [] }) =>
+      `Expected ${allowed.join(" or ")} in this section, but found "${name}".`,
+    suggestion: ({ name, allowed = [] }) => (allowed.length === 1 ? allowed[0]! : nearest(name, allowed)),
+  },
+  "missing-key": {
+    mark: "line",
+    reason: ({ name, key }) => `The section that ends here must have the key ${name}.${describe(key)}`,
+  },
+
+  "invalid-integer": {
+    reason: ({ name, key, value, min, max }) =>
+      `${name} must be a decimal integer between ${min} and ${max}, but is "${value}".${describe(key)}`,
+    suggestion: nearestNumber,
+  },
+  "invalid-choice": {
+    reason: ({ name, value, allowed = [] }) =>
+      `${name} must be one of ${allowed.join(", ")}, but is "${value}".`,
+    suggestion: ({ value = "", allowed = [] }) => nearest(value, allowed),
+    recover: removeKey,
+  },
+  "invalid-port": { reason: outOfRange, suggestion: () => "5405", recover: removeKey },
+  "invalid-percentage": {
+    reason: (context) => `${outOfRange(context)}${describe(context.key)}`,
+    suggestion: ({ key = "" }) => catalogueKey(key)?.fallback ?? null,
+    recover: removeKey,
+  },
+  "invalid-priority": {
+    reason: ({ value }) => `priority must be a 32-bit integer, max or min, but is "${value}".`,
+    recover: removeKey,
+  },
+  "invalid-subsystem": {
+    reason: "There can be at most 32 subsystems, and a name must be at most 63 characters long.",
+    recover: removeKey,
+  },
+  "unsupported-version": {
+    reason: ({ value }) => `totem.version must be 2, but is ${value ?? "not set"}.`,
+    suggestion: () => "version: 2",
+    dependsOn: ["totem.version"],
+    recover: (map) => map.setNumber("totem.version", "u32", 2),
+  },
+  "unknown-account": {
+    reason: ({ name, value }) =>
+      `This host has no local ${name === "uid" ? "user" : "group"} "${value}". Create it, or use a numeric id.`,
+  },
+  "inaccessible-log-file": {
+    reason: "The directory of the log file must exist, and the daemon must be allowed to append to the file.",
+    recover: removeKey,
+  },
+  "inaccessible-state-directory": {
+    reason: ({ value }) =>
+      `The state directory must exist and be accessible. Run "mkdir -p ${value}", or set system.state_dir.`,
+    recover: removeKey,
+  },
+
+  "cipher-without-hash": {
+    reason: ({ value }) =>
+      `Packets that are encrypted with ${value} must also be authenticated. Set crypto_hash.`,
+    suggestion: () => "crypto_hash: sha256",
+    dependsOn: ["crypto_hash"],
+    recover: disableCrypto,
+  },
+  "invalid-inline-key": {
+    reason: ({ min, max }) => `key must be between ${min} and ${max} bytes long.`,
+    recover: disableCrypto,
+  },
+  "unusable-key-file": {
+    reason: ({ value, min }) =>
+      `All nodes need the same key, of at least ${min} bytes, in a file that the daemon can read. ` +
+      `Copy it to ${value} from a node that has it. Run "corosync-keygen -k ${value}" only on the first node of a ` +
+      "new cluster: a newly generated key does not match that of any other node.",
+    recover: disableCrypto,
+  },
+
+  "unresolved-address": {
+    reason: ({ name, value, map }) => {
+      const version = map.string("totem.ip_version");
+      const condition = version === undefined ? "" : ` with ip_version ${version}`;
+      return `${name} must be an IP address or a name that this host can resolve${condition}, but is "${value}".`;
+    },
+    recover: removeKey,
+  },
+  "no-matching-interface": {
+    reason: ({ environment }) => `bindnetaddr must match an address of this host: ${addresses(environment)}.`,
+  },
+  "no-links": {
+    reason: "No node has an address, and there is no interface section. Add ring0_addr to each node.",
+    dependsOn: NODELIST,
+  },
+  "local-node-not-found": {
+    reason: (context) =>
+      `No name or ring0_addr in the nodelist matches this host, which is called ${context.environment.hostName} ` +
+      `and has the addresses ${addresses(context.environment)}. The nodes have ${relatedLines(context)}.`,
+    dependsOn: NODELIST,
+  },
+  "missing-node-id": {
+    mark: "line",
+    reason: "This node needs a nodeid. Only udp and udpu can derive one, and only from an IPv4 address.",
+    suggestion: ({ map }) => `nodeid: ${freeNodeId(map)}`,
+    dependsOn: NODELIST,
+    recover: assignNodeId,
+  },
+  "node-id-too-large": {
+    reason: outOfRange,
+    suggestion: ({ map }) => String(freeNodeId(map)),
+    recover: assignNodeId,
+  },
+  "duplicate-node-id": {
+    reason: (context) => `nodeid must be unique, but another node has ${relatedLines(context)}.`,
+    suggestion: ({ map }) => String(freeNodeId(map)),
+    recover: assignNodeId,
+  },
+  "missing-node-name": {
+    mark: "line",
+    reason: (context) =>
+      `With several links, every node needs a name. Add one to the nodes with ${relatedLines(context)}.`,
+    dependsOn: NODELIST,
+  },
+  "too-many-nodes": { reason: ({ max }) => `A cluster can have at most ${max} nodes.` },
+  "too-many-links": {
+    reason: ({ value }) => `udp and udpu support one link, but ${value} are configured. Use transport knet.`,
+  },
+  "link-number-too-large": {
+    mark: "line",
+    reason: (context) => outOfRange({ ...context, name: "A link number" }),
+    recover: (map, { relatedKeys = [] }) => {
+      for (const key of relatedKeys) map.delete(key);
+    },
+  },
+  "missing-link-address": {
+    mark: "line",
+    reason: (context) =>
+      "Every node needs an address on every link, including a link that only an interface section names. " +
+      `The nodes have ${relatedLines(context)}.`,
+    dependsOn: NODELIST,
+  },
+  "mixed-address-families": {
+    reason: (context) =>
+      `The addresses of a link must be all IPv4 or all IPv6. The link has ${relatedLines(context)}.`,
+  },
+  "missing-multicast-address": {
+    reason:
+      "Transport udp needs mcastaddr in the interface section, or totem.cluster_name to derive it from.",
+    dependsOn: ["mcastaddr", "cluster_name"],
+  },
+  "invalid-multicast-address": {
+    reason: ({ value }) =>
+      `mcastaddr must be between 224.0.0.0 and 239.255.255.255, but is ${value}. Within a site, use 239.192.0.0/14.`,
+    recover: removeKey,
+  },
+  "unsupported-by-transport": {
+    mark: "line",
+    reason: ({ name, allowed }) => `${name} can be set only with transport ${allowed}. Remove the line.`,
+    recover: removeKey,
+  },
+
+  "timeout-too-short": {
+    reason: ({ name, key, shownKey, value, min }) =>
+      `${name} must be at least ${min} ms, but is ${value} ms.${shownKey === key ? "" : ` It is derived from ${shownKey}.`}`,
+    suggestion: ({ shownKey = "", min }) => String(ACCEPTED_RANGES[shownKey]?.[0] ?? min),
+    recover: removeKey,
+  },
+  "consensus-below-join": {
+    reason: ({ value, min }) => `consensus must be at least as long as join (${min} ms), but is ${value} ms.`,
+    recover: removeKey,
+  },
+  "retransmit-interval-too-short": {
+    reason: ({ value, min }) =>
+      `token / (token_retransmits_before_loss_const + 0.2) must be at least ${min} ms, but is ${value} ms.`,
+    recover: removeKey,
+  },
+};
+
+function outOfRange({ name, value, min, max }: ErrorContext): string {
+  return `${name} must be between ${min} and ${max}, but is ${value}.`;
+}
+
+/** Returns the catalogue's description of a key, with a leading space, or "". */
+function describe(key = ""): string {
+  const entry = catalogueKey(filePath(key));
+  if (entry === undefined) return "";
+  return ` Meaning: ${entry.meaning}.${entry.fallback === null ? "" : ` Default: ${entry.fallback}.`}`;
+}
+
+/** Suggests the valid number nearest to the value. Letters that look like digits are read as digits. */
+function nearestNumber({ key = "", value = "", min = 0, max = 0 }: ErrorContext): string | null {
+  const corrected = value.replaceAll(/[oO]/g, "0").replaceAll(/[lI]/g, "1");
+  const digits = /^[0-9]+$/.test(corrected) ? corrected : /-?[0-9]+/.exec(value)?.[0];
+  if (digits === undefined) return null;
+  const number = BigInt(digits);
+  const [low = BigInt(min), high = BigInt(max)] = ACCEPTED_RANGES[filePath(key)] ?? [];
+  return String(number < low ? low : number > high ? high : number);
+}
+
+function addresses({ interfaces }: ConfigEnvironment): string {
+  return interfaces.map(({ address }) => address.text).join(", ") || "none";
+}
+
+/** Lists the names, values and line numbers of the related keys, in file order. A long list is truncated. */
+function relatedLines({ map, relatedKeys = [] }: ErrorContext): string {
+  const line = (key: string) => map.position(key)?.line ?? 0;
+  const keys = relatedKeys.filter((key) => line(key) > 0).sort((a, b) => line(a) - line(b));
+  const listed = keys
+    .slice(0, MAX_LISTED_KEYS)
+    .map((key) => `${keyName(key)} ${map.string(key) ?? map.number(key, "u32")} (line ${line(key)})`);
+  if (keys.length > listed.length) listed.push(`${keys.length - listed.length} more`);
+  return listed.join(", ") || "none";
+}
+
+/** Returns the lowest node id that is not in the nodelist. */
+function freeNodeId(map: ReadonlyConfigMap): number {
+  const taken = new Set(map.keysUnder("nodelist.node.").map((key) => map.number(key, "u32")));
+  for (let nodeId = 1; ; nodeId++) if (!taken.has(nodeId)) return nodeId;
+}
+
+function removeKey(map: ConfigMap, { shownKey }: ErrorContext): void {
+  if (shownKey !== undefined) map.delete(shownKey);
+}
+
+/** A node id is replaced rather than removed, because a missing one would be a new error. */
+function assignNodeId(map: ConfigMap, { key }: ErrorContext): void {
+  if (key !== undefined) map.setNumber(key, "u32", freeNodeId(map));
+}
+
+function disableCrypto(map: ConfigMap): void {
+  map.setString("totem.crypto_cipher", "none");
+  map.setString("totem.crypto_hash", "none");
+}
