@@ -26,12 +26,30 @@ function manifests(): Manifest[] {
     .map((path) => JSON.parse(read(path)) as Manifest);
 }
 
-const documents = [
-  ...readdirSync(root).filter((name) => name.endsWith(".md")),
-  ...readdirSync(join(root, "docs"), { encoding: "utf8", recursive: true })
-    .filter((name) => name.endsWith(".md"))
-    .map((name) => `docs/${name}`),
-];
+const GENERATED = /^(node_modules|dist|programs|\..*)$/;
+
+/** Lists the files and folders below a folder, relative to the root and without what is installed or built. */
+function tree(folder: string): string[] {
+  return readdirSync(join(root, folder), { withFileTypes: true })
+    .filter(({ name }) => !GENERATED.test(name))
+    .flatMap((entry) => {
+      const path = join(folder, entry.name);
+      return entry.isDirectory() ? [path, ...tree(path)] : [path];
+    });
+}
+
+const paths = tree("");
+const documents = paths.filter((path) => /^([^/]+|docs\/.+|\w+\/[^/]+\/README)\.md$/.test(path));
+
+/** Returns the anchors of a document's headings, as GitHub derives them. */
+function anchors(document: string): string[] {
+  return [...read(document).matchAll(/^#+ (.*)/gm)].map(([, heading = ""]) =>
+    heading
+      .toLowerCase()
+      .replace(/[^\p{L}\d _-]/gu, "")
+      .replaceAll(" ", "-"),
+  );
+}
 
 describe("the documents", () => {
   it("give the reason for every third-party package", () => {
@@ -49,12 +67,27 @@ describe("the documents", () => {
     expect([...listed].sort()).toEqual([...foreign].sort());
   });
 
-  it.each(documents)("%s links to files that exist", (document) => {
-    const targets = [...read(document).matchAll(/\]\(([^)\s]+)\)/g)].map((match) => match[1] ?? "");
-    const files = targets
-      .filter((target) => !/^(https?:|#)/.test(target))
-      .map((target) => join(dirname(document), target.replace(/#.*$/, "")));
-    expect(files.filter((file) => !existsSync(join(root, file)))).toEqual([]);
+  it.each(documents)("%s links to files and headings that exist", (document) => {
+    const targets = [...read(document).matchAll(/\]\((?!https?:)([^)\s]+)\)/g)].map(
+      (match) => match[1] ?? "",
+    );
+    const broken = targets.filter((target) => {
+      const [path = "", anchor] = target.split("#");
+      const file = path === "" ? document : join(dirname(document), path);
+      return !existsSync(join(root, file)) || (anchor !== undefined && !anchors(file).includes(anchor));
+    });
+    expect(broken).toEqual([]);
+  });
+
+  it.each(documents)("%s names source files and folders that exist", (document) => {
+    const named = [...read(document).matchAll(/`([\w./-]+?)\/?`/g)]
+      .map((match) => match[1] ?? "")
+      .filter((path) => /^(packages|apps|tools|examples|docs)\/|\w\/src\b|\w\.tsx?$/.test(path))
+      .filter((path) => !path.split("/").some((name) => GENERATED.test(name)))
+      // These are the examples of what `npm run create-service` creates.
+      .filter((path) => !["packages/NAME", "packages/votes"].includes(path));
+    // A path may be given relative to any folder that the text around it has named.
+    expect(named.filter((path) => !paths.some((known) => `/${known}`.endsWith(`/${path}`)))).toEqual([]);
   });
 
   it.each(documents)("%s names commands that exist", (document) => {
