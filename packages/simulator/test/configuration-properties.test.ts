@@ -101,18 +101,18 @@ describe("configurations (spec totem 19)", () => {
     trace.install(first!, ring(8), [1, 2], [1]);
     expect(violated(() => trace.install(second!, ring(8), [1, 2], [2]))).toBeNull();
 
-    const parted = new HandMadeTrace();
-    const [one, two] = parted.start([1, 2], ring(4));
+    const sameRing = new HandMadeTrace();
+    const [one, two] = sameRing.start([1, 2], ring(4));
     for (const checks of [one!, two!]) checks.committed(ring(8));
-    parted.install(one!, ring(8), [1, 2], [1, 2]);
-    rejects("C5", () => parted.install(two!, ring(8), [1, 2], [2]));
+    sameRing.install(one!, ring(8), [1, 2], [1, 2]);
+    rejects("C5", () => sameRing.install(two!, ring(8), [1, 2], [2]));
 
-    const strangers = new HandMadeTrace();
-    const [left, right] = strangers.start([1, 2], ring(4));
-    strangers.step([left!], ring(8), [1]);
+    const differentRings = new HandMadeTrace();
+    const [left, right] = differentRings.start([1, 2], ring(4));
+    differentRings.step([left!], ring(8), [1]);
     for (const checks of [left!, right!]) checks.committed(ring(12));
-    strangers.install(left!, ring(12), [1, 2], [1]);
-    rejects("C5", () => strangers.install(right!, ring(12), [1, 2], [1, 2]));
+    differentRings.install(left!, ring(12), [1, 2], [1]);
+    rejects("C5", () => differentRings.install(right!, ring(12), [1, 2], [1, 2]));
   });
 
   it("C6: a ring is installed only after all its members entered COMMIT", () => {

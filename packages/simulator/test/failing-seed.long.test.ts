@@ -17,7 +17,7 @@ function nobodyMisses5({ nowMs, nodeId, kind, text }: TraceEvent): void {
 }
 
 /** The arguments of a command as a shell would pass them on. */
-function words(command: string): string[] {
+function shellArguments(command: string): string[] {
   return [...command.matchAll(/'([^']*)'|(\S+)/g)].map((match) => match[1] ?? match[2]!);
 }
 
@@ -53,7 +53,7 @@ describe("a seed that fails", { timeout: 120_000 }, () => {
     const output = simulate([...args, "--schedule", '[{"kind":"pause","atMs":500,"node":2,"forMs":100}]']);
     expect(output).toContain("seed 5: FAILED L1: ");
     const replays = [...output.matchAll(/replay: npm run simulate -- (.*)/g)].map((match) =>
-      words(match[1]!),
+      shellArguments(match[1]!),
     );
     expect(replays).toHaveLength(2);
     expect(readCommand(replays[0]!).schedule).toHaveLength(1);

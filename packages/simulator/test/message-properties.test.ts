@@ -23,7 +23,7 @@ describe("messages (spec totem 19)", () => {
         trace.install(checks, ring(8), [1, 2], [1, 2], () => trace.deliver(checks, messages[2]!));
       const last = trace.send(second);
       for (const checks of [first, second]) trace.deliver(checks, last);
-      for (const checks of [first, second]) checks.atRest();
+      for (const checks of [first, second]) checks.checkQuiescent();
     };
     expect(violated(accepted)).toBeNull();
   });
@@ -89,14 +89,14 @@ describe("messages (spec totem 19)", () => {
   it("M7: a node sends and delivers its own messages", () => {
     const { trace, first } = pair(0);
     trace.multicast(first);
-    rejects("M7", () => first.atRest());
+    rejects("M7", () => first.checkQuiescent());
   });
 
   it("M8: in a stable ring, all members deliver all messages", () => {
     const { trace, first, second, messages } = pair(1);
     trace.deliver(first, messages[0]!);
-    expect(violated(() => first.atRest())).toBeNull();
-    rejects("M8", () => second.atRest());
+    expect(violated(() => first.checkQuiescent())).toBeNull();
+    rejects("M8", () => second.checkQuiescent());
   });
 
   it("M9: each queue of a sender is sent in FIFO order", () => {

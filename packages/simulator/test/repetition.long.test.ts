@@ -33,9 +33,9 @@ describe("the same seed", { timeout: 120_000 }, () => {
   it("gives the same trace with and without a reader", async () => {
     const lines: string[] = [];
     const silent = await run(9, "wrap", 4);
-    const told = await run(9, "wrap", 4, { line: (line) => lines.push(line) });
+    const traced = await run(9, "wrap", 4, { line: (line) => lines.push(line) });
     const packets = await run(9, "wrap", 4, { line: (line) => lines.push(line), packets: true });
-    expect(told.traceHash).toBe(silent.traceHash);
+    expect(traced.traceHash).toBe(silent.traceHash);
     expect(packets.traceHash).toBe(silent.traceHash);
     expect(lines.length).toBeGreaterThan(5000);
     // The time (with six decimals), the node and the kind are aligned in columns.

@@ -150,7 +150,7 @@ describe("the ring's internal state (spec totem 19, white box)", () => {
     }
   });
 
-  it("memory: every queue and list keeps its bound, and is empty at rest", () => {
+  it("memory: every queue and list keeps its bound, and is empty when quiescent", () => {
     for (const [name, size] of [
       ["regularSlots", 16_385],
       ["recoveryQueue", 16_385],
@@ -165,8 +165,8 @@ describe("the ring's internal state (spec totem 19, white box)", () => {
     }
     const { first } = three();
     first.incarnation.ringState = inside({});
-    expect(violated(() => first.atRest())).toBeNull();
+    expect(violated(() => first.checkQuiescent())).toBeNull();
     first.incarnation.ringState = inside({ sizes: { normalQueueBytes: 1 } });
-    rejects("L1", () => first.atRest());
+    rejects("L1", () => first.checkQuiescent());
   });
 });

@@ -40,9 +40,9 @@ export class ClusterChecks {
   }
 
   /** Runs the final checks, once all nodes are in one ring and no message is under way. */
-  atRest(nodes: readonly SimulatedNode[]): void {
+  checkQuiescent(nodes: readonly SimulatedNode[]): void {
     for (const node of nodes) {
-      node.ringLog.checks.atRest();
+      node.ringLog.checks.checkQuiescent();
       node.checkLinks();
     }
     this.#checkEngines(nodes);

@@ -45,7 +45,7 @@ export async function settle(cluster: Cluster): Promise<void> {
     await scheduler.runUntil(scheduler.nowMs + QUIET_MS);
   });
   checks.votes.settled(cluster.nodes, [cluster.ids]);
-  checks.atRest(cluster.nodes);
+  checks.checkQuiescent(cluster.nodes);
 }
 
 async function settlePartitioned(cluster: Cluster, random: SeededRandom): Promise<void> {

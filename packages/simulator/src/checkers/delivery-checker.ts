@@ -100,7 +100,7 @@ export class DeliveryChecker {
   }
 
   /** M8: in a stable ring, every message that was sent has been delivered. */
-  atRest(log: DeliveryLog): void {
+  checkQuiescent(log: DeliveryLog): void {
     const { ring, incarnation } = log;
     if (ring.ambiguous) return;
     for (let index = log.next; index < ring.end; index++) {

@@ -106,7 +106,7 @@ export class KnetChecks {
   }
 
   /** Checks K1 when knet delivers a message. */
-  handsUp(from: number, { view, offset, length }: ByteSpan): void {
+  delivers(from: number, { view, offset, length }: ByteSpan): void {
     const message = this.#reading;
     const name = `node ${this.nodeId} delivers ${length} bytes of node ${from}`;
     if (message === null) throw new Violation("K1", `${name}, but no message has arrived`);
@@ -152,7 +152,7 @@ export class KnetChecks {
   }
 
   /** Checks K3 each time knet has examined its links. @param pauseMs how long the node was paused before */
-  looked(core: KnetCore, nowMs: number, pauseMs: number): void {
+  ticked(core: KnetCore, nowMs: number, pauseMs: number): void {
     for (const { links } of core.hosts.values())
       for (const link of links) {
         if (link === undefined) continue;
@@ -176,7 +176,7 @@ export class KnetChecks {
   }
 
   /** K3: all links must be up once the network has been free of faults for long enough. */
-  atRest(core: KnetCore): void {
+  checkQuiescent(core: KnetCore): void {
     for (const { links } of core.hosts.values())
       for (const link of links)
         if (link?.connected === false)

@@ -169,7 +169,7 @@ export class RingChecks {
   }
 
   /** Checks that every multicast has been delivered: M7 for the node's own messages, M8 for all. */
-  atRest(): void {
+  checkQuiescent(): void {
     const { incarnation, cluster, log } = this;
     const [waiting] = incarnation.unsent.values();
     if (waiting !== undefined)
@@ -177,7 +177,7 @@ export class RingChecks {
         "M7",
         `node ${incarnation.name} never sent its message ${waiting.number} on a ring`,
       );
-    if (log !== null) cluster.deliveries.atRest(log);
+    if (log !== null) cluster.deliveries.checkQuiescent(log);
     cluster.ringStates.checkDrained(incarnation);
   }
 

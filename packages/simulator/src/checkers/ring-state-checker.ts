@@ -79,7 +79,7 @@ export class RingStateChecker {
     }
   }
 
-  /** Checks that the queues are empty when the cluster is at rest. */
+  /** Checks that the queues are empty when the cluster is quiescent. */
   checkDrained(incarnation: Incarnation): void {
     if (incarnation.ringState === null) return;
     const { sizes } = incarnation.ringState.observation;
@@ -90,7 +90,7 @@ export class RingStateChecker {
       "assemblyBytes",
     ] as const)
       if (sizes[name] > 0)
-        throw new Violation("L1", `node ${incarnation.name} at rest: ${name} is ${sizes[name]}`);
+        throw new Violation("L1", `node ${incarnation.name} when quiescent: ${name} is ${sizes[name]}`);
   }
 }
 

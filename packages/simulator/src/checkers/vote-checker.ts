@@ -2,7 +2,7 @@ import type { ClusterSettings } from "../node/configuration-text.ts";
 import { type QuorumSettings, votesOf } from "../node/quorum-settings.ts";
 import { Violation } from "./violation.ts";
 
-/** The parts of a node that the checker inspects at rest. */
+/** The parts of a node that the checker inspects when quiescent. */
 export interface VotingNode {
   readonly nodeId: number;
   readonly executive: { readonly quorum: { readonly quorate: boolean; readonly view: readonly number[] } };
@@ -20,8 +20,8 @@ interface Report {
  * Checks the guarantees of votequorum (spec services-quorum-cmap-cfg 3 and 8). It uses only the configuration and the
  * reports of the nodes, not the engine's internal state.
  *
- * - V1: at rest the view is the ring, and the members of a ring agree whether they are quorate.
- * - V2: at rest at most one partition is quorate.
+ * - V1: when quiescent the view is the ring, and the members of a ring agree whether they are quorate.
+ * - V2: when quiescent at most one partition is quorate.
  * - V3: where only votes decide, a ring is quorate if and only if it has a majority of the expected votes. The whole
  *   cluster is quorate.
  * - V4: with wait_for_all, a waiting node becomes quorate only when it sees all nodes or meets a quorate one. Seeing
@@ -99,7 +99,7 @@ export class VoteChecker {
     return report !== undefined && (report.view === view ? report.cameQuorate : report.quorate);
   }
 
-  /** Checks the cluster at rest, when each component is one ring and there are no other rings. */
+  /** Checks the quiescent cluster, when each component is one ring and there are no other rings. */
   settled(nodes: readonly VotingNode[], components: readonly (readonly number[])[]): void {
     if (!this.#isExact) return;
     const quorate = components.map((ids) => this.#checkRing(nodes, ids));

@@ -11,7 +11,7 @@ const ADDRESSES_PER_LINK = 512;
 
 /** The settings in a cluster's corosync.conf. */
 export interface ClusterSettings {
-  /** `config_version`: tells one file of a run from another. */
+  /** `config_version`: distinguishes the files of a run. */
   readonly version: number;
   /** The node ids in the order of the nodelist. */
   readonly nodeIds: readonly number[];

@@ -108,7 +108,7 @@ export class NodeKnet implements Transport, KnetControl {
     if (this.#receiver === null) return;
     const nowMs = this.loop.now();
     this.core.tick();
-    this.checks.looked(this.core, nowMs, Math.max(0, nowMs - this.#tickedMs - TICK_MS));
+    this.checks.ticked(this.core, nowMs, Math.max(0, nowMs - this.#tickedMs - TICK_MS));
     this.#tickedMs = nowMs;
     this.loop.setTimer(TICK_MS, this.#tick);
   };
@@ -123,7 +123,7 @@ export class NodeKnet implements Transport, KnetControl {
   }
 
   #deliver(message: ByteSpan, from: number): void {
-    this.checks.handsUp(from, message);
+    this.checks.delivers(from, message);
     if (this.#discarded === 0) this.#receiver?.receive(message, `node ${from}`);
   }
 

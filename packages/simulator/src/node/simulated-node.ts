@@ -163,7 +163,7 @@ export class SimulatedNode implements TransportOwner {
 
   /** Checks that all links are up. Call it only when the network has no faults. */
   checkLinks(): void {
-    if (this.#transport instanceof NodeKnet) this.#transport.checks.atRest(this.#transport.core);
+    if (this.#transport instanceof NodeKnet) this.#transport.checks.checkQuiescent(this.#transport.core);
   }
 
   /** Milliseconds that each packet keeps this node busy. */

@@ -13,7 +13,7 @@ import { changeSettings } from "./changed-settings.ts";
 import { voteInPartitions } from "./quorum-workload.ts";
 import type { Workload } from "./workload.ts";
 
-/** The time that a ring at rest is given to answer a reload request and apply it on all nodes. */
+/** The time that an idle ring is given to answer a reload request and apply it on all nodes. */
 const ANSWER_MS = 2000;
 /** Files that cannot be parsed, or with which no node starts. */
 const WRONG_FILES = ["totem {\n", "totem {\nversion: 1\n}\n", "nonsense\n"];
@@ -112,13 +112,13 @@ export class ReloadWorkload implements Workload {
     await this.#reload(cluster, changeSettings(this.#random, this.#settings, ids), running);
     if (added !== undefined) {
       await cluster.start(added);
-      await this.#rest(cluster, ids);
+      await this.#converge(cluster, ids);
     }
     const reloaded = ids.map((id) => nodeState(cluster.node(id)));
     // Crash all nodes and restart them with the same files.
     for (const id of ids) cluster.node(id).crash();
     for (const id of ids) await cluster.start(id);
-    await this.#rest(cluster, ids);
+    await this.#converge(cluster, ids);
     ids.forEach((id, i) => {
       const different = differences(nodeState(cluster.node(id)), reloaded[i]!);
       if (different !== "")
@@ -146,7 +146,7 @@ export class ReloadWorkload implements Workload {
   }
 
   /** Waits until the nodes form one ring, and checks again a little later. */
-  async #rest(cluster: Cluster, ids: readonly number[]): Promise<void> {
+  async #converge(cluster: Cluster, ids: readonly number[]): Promise<void> {
     const { scheduler } = cluster.context;
     await formed(cluster, [ids]);
     await scheduler.runUntil(scheduler.nowMs + ANSWER_MS);
