@@ -49,7 +49,7 @@ export function listLabNames(): string[] {
   return existsSync(labsDirectory()) ? readdirSync(labsDirectory()) : [];
 }
 
-export function removeLabState(name: string): void {
+function removeLabState(name: string): void {
   rmSync(labDirectory(name), { recursive: true, force: true });
 }
 

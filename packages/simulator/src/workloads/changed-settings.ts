@@ -64,7 +64,7 @@ const PERIODS_MS = [100, 500, 3000, 7000];
 const WATCHDOG_TIMEOUTS_S = [2, 6, 30, 500];
 
 /** Draws the section `resources` of a file, line by line; most of its keys may be absent. */
-export function drawResources(random: SeededRandom): readonly string[] {
+function drawResources(random: SeededRandom): readonly string[] {
   const line = (key: string, values: readonly (number | string)[]): readonly string[] =>
     random.chance(0.5) ? [`${key}: ${random.pick(values)}`] : [];
   const systems = Object.entries(LIMITS).flatMap(([name, limits]) => [
