@@ -7,7 +7,7 @@ const MONTHS = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "
 const CONTROL = /[\p{Cc}\u2028\u2029]/gu;
 
 /**
- * The lines that `qb-blackbox` prints for a file: the state of the ring, then the messages, oldest first. Control
+ * The lines that `qb-blackbox` prints for a file: the state of the ring buffer, then the messages, oldest first. Control
  * characters in messages are shown as `\xNN`.
  * @throws FlightDataError when the file is not flight data, or when the iteration reaches a damaged entry
  */
@@ -25,7 +25,7 @@ export function* flightDataText(file: Uint8Array): Generator<string> {
 }
 
 function usedBytes({ writeWord, readWord, sizeWords }: FlightDataSummary): number {
-  // libqb counts one word too few once the ring has wrapped around.
+  // libqb counts one word too few once the ring buffer has wrapped around.
   return (writeWord >= readWord ? writeWord - readWord : writeWord - readWord + sizeWords - 1) * 4;
 }
 
@@ -36,8 +36,8 @@ export function levelName(level: number): string {
 
 function entryLine(entry: FlightEntry): string {
   const level = levelName(entry.level).padEnd(7);
-  const place = `${printable(entry.function)}(${entry.line}):${entry.tag}`;
-  return `${level} ${localTime(entry.timeMs)} ${place}: ${printable(entry.text)}`;
+  const origin = `${printable(entry.function)}(${entry.line}):${entry.tag}`;
+  return `${level} ${localTime(entry.timeMs)} ${origin}: ${printable(entry.text)}`;
 }
 
 function localTime(timeMs: number): string {

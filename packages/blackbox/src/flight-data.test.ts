@@ -50,13 +50,13 @@ describe("a recorder's file", () => {
     expect(recorded([])).toEqual([]);
   });
 
-  it("cuts long texts between characters, and names", () => {
+  it("truncates long messages and function names at a character boundary", () => {
     const [long] = recorded([entry("é".repeat(600), { function: "f".repeat(100) })]);
     expect(long!.text).toBe("é".repeat(254));
     expect(long!.function).toBe("f".repeat(63));
   });
 
-  it("keeps the newest entries when there is no room for all, however they fall", () => {
+  it("keeps the newest entries when it overflows, whatever their sizes", () => {
     fc.assert(
       fc.property(fc.array(fc.integer({ min: 0, max: 520 }), { minLength: 1, maxLength: 300 }), (lengths) => {
         const entries = lengths.map((length, index) => entry(`${index} ${"x".repeat(length)}`.slice(0, 508)));
@@ -70,7 +70,7 @@ describe("a recorder's file", () => {
     );
   });
 
-  it("refuses a memory that does not hold an entry", () => {
+  it("rejects a size that is too small for an entry", () => {
     expect(() => new FlightRecorder(100)).toThrow(RangeError);
   });
 });

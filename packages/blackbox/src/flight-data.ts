@@ -1,8 +1,8 @@
 import type { FlightEntry, FlightRecorder } from "./flight-recorder.ts";
 import { printfMessage } from "./printf-message.ts";
-import { freeWords, type RingState, ringChunks } from "./word-ring.ts";
+import { freeWords, type RingBufferState, readChunks } from "./ring-buffer.ts";
 
-/** Five words at the start of files whose times have nanoseconds; older ones begin with the ring's header. */
+/** Five words at the start of files whose times have nanoseconds; older ones begin with the ring buffer's header. */
 const MARK = [0, 0xccbb_ccbb, 0xbbcc_bbcc, 2, 0] as const;
 const HEADER_BYTES = 20;
 const RING_VERSION = 1;
@@ -14,8 +14,8 @@ export class FlightDataError extends Error {
   override readonly name = "FlightDataError";
 }
 
-/** The positions in a file's ring, and the room that is left in it. */
-export interface FlightDataSummary extends RingState {
+/** The positions in a file's ring buffer, and the room that is left in it. */
+export interface FlightDataSummary extends RingBufferState {
   readonly freeBytes: number;
 }
 
@@ -66,8 +66,8 @@ export function readFlightData(file: Uint8Array): {
   };
 }
 
-function* entries(bytes: Uint8Array, state: RingState, withNanoseconds: boolean) {
-  for (const chunk of ringChunks(bytes, state)) yield readEntry(chunk, withNanoseconds);
+function* entries(bytes: Uint8Array, state: RingBufferState, withNanoseconds: boolean) {
+  for (const chunk of readChunks(bytes, state)) yield readEntry(chunk, withNanoseconds);
 }
 
 function readEntry(chunk: Uint8Array, withNanoseconds: boolean): FlightEntry {

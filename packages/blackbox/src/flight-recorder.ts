@@ -1,4 +1,4 @@
-import { type RingState, WordRing } from "./word-ring.ts";
+import { RingBuffer, type RingBufferState } from "./ring-buffer.ts";
 
 /** The size of C Corosync's recorder, which is 8 MiB plus one page (spec config 9.7). */
 const DEFAULT_SIZE_WORDS = 2_098_176;
@@ -30,7 +30,7 @@ export interface FlightEntry {
  * cannot fail; texts beyond about 500 bytes are cut.
  */
 export class FlightRecorder {
-  readonly #ring: WordRing;
+  readonly #buffer: RingBuffer;
   readonly #scratch = new Uint8Array(SCRATCH_BYTES);
   readonly #scratchWords = new Uint32Array(this.#scratch.buffer);
   readonly #view = new DataView(this.#scratch.buffer);
@@ -38,21 +38,21 @@ export class FlightRecorder {
 
   /** @param sizeWords memory in words of four bytes, at least 1024 */
   constructor(sizeWords = DEFAULT_SIZE_WORDS) {
-    if (sizeWords < 1024) throw new RangeError(`a flight recorder has at least 1024 words, not ${sizeWords}`);
-    this.#ring = new WordRing(sizeWords);
+    if (sizeWords < 1024) throw new RangeError(`sizeWords must be at least 1024, but is ${sizeWords}`);
+    this.#buffer = new RingBuffer(sizeWords);
   }
 
-  /** Positions in the ring. */
-  get state(): RingState {
-    return this.#ring.state;
+  /** Positions in the ring buffer. */
+  get state(): RingBufferState {
+    return this.#buffer.state;
   }
 
   /** The memory itself, which the next entry changes. */
   get words(): Uint32Array {
-    return this.#ring.words;
+    return this.#buffer.words;
   }
 
-  /** Appends an entry, and overwrites the oldest ones if the ring is full. */
+  /** Appends an entry, and overwrites the oldest ones if the ring buffer is full. */
   record({ timeMs, level, tag, function: name, line, text }: FlightEntry): void {
     const view = this.#view;
     view.setUint32(0, line, true);
@@ -71,7 +71,7 @@ export class FlightRecorder {
     view.setUint32(timeAt + 16, messageBytes, true);
     const end = messageAt + messageBytes;
     this.#scratch.fill(0, end, Math.ceil(end / 4) * 4);
-    this.#ring.append(this.#scratchWords, end);
+    this.#buffer.append(this.#scratchWords, end);
   }
 
   /** Writes a text with the NUL that ends it. @returns how many bytes that took, at most `limit` */

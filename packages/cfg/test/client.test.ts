@@ -47,7 +47,7 @@ describe("the client of cfg", () => {
     await expect(client.nodeAddresses(9)).rejects.toMatchObject({ code: "CS_ERR_NOT_EXIST" });
   });
 
-  it("reloads, and throws what this node came to", async () => {
+  it("reloads, and throws this node's error", async () => {
     const { node, client } = connected();
     await client.reload();
     node.reloadOutcome = { error: "CS_ERR_INVALID_PARAM", pendingSuite: null };
@@ -56,7 +56,7 @@ describe("the client of cfg", () => {
     expect(node.done).toEqual(["reload", "reload", "reopen"]);
   });
 
-  it("asks other questions while a reload takes its time, and gives up waiting when it is told to", async () => {
+  it("answers other requests during a slow reload, which can be aborted", async () => {
     const { node, client } = connected();
     node.reloadOutcome = null;
     const abort = new AbortController();
@@ -89,7 +89,7 @@ describe("the client of cfg", () => {
     expect(await tracking.closed).toBeNull();
   });
 
-  it("is told of what kind a shutdown is, and that nobody asks any more", async () => {
+  it("reports the kind of a shutdown, and fails a late reply", async () => {
     const { node, client } = connected();
     const tracking = await client.trackShutdown();
     const shutdown = client.tryShutdown("regardless");

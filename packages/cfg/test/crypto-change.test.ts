@@ -47,7 +47,7 @@ describe("a change of key", () => {
     expect(node.timers).toEqual([]);
   });
 
-  it("is activated at the latest when a C node forgets the old key, which does not say what it means", () => {
+  it("is activated at the latest when a C node, which sends no fingerprint, drops the old key", () => {
     const node = loaded(1, 2, 3);
     const ofC = (step: number) => {
       const message = protocol.cryptoReconfigMessage.encode({ phase: step, suite: 0x55d7, suiteCheck: 0 });
@@ -70,7 +70,7 @@ describe("a change of key", () => {
     expect(node.done).toEqual(["activate", "cleanup"]);
   });
 
-  it("does not wait for who has left, and says again where it stands to who is new", () => {
+  it("does not wait for nodes that left, and repeats its phase for new ones", () => {
     const node = loaded(1, 2, 3);
     node.flush();
     phase(node, 2, CRYPTO_PHASE.activate);
@@ -117,7 +117,7 @@ describe("a change of key", () => {
     expect(node.done).toEqual(["activate", "cleanup"]);
   });
 
-  it("does not count a phase that there is not", () => {
+  it("ignores an unknown phase", () => {
     const node = loaded(1, 2);
     node.flush();
     for (const unknown of [0, 3]) phase(node, 2, unknown);
@@ -144,7 +144,7 @@ describe("a change of key", () => {
     expect(node.done).toEqual(["activate"]);
   });
 
-  it("says its phase again when there was no room, and only the latest", () => {
+  it("resends only its latest phase when the send queue was full", () => {
     const node = new CfgNode();
     node.members(1, 2);
     node.room = 0;
@@ -158,7 +158,7 @@ describe("a change of key", () => {
     expect(sent(node)).toEqual([CRYPTO_PHASE.cleanup]);
   });
 
-  it("is of no concern to a node that has none under way", () => {
+  it("is ignored by a node that has none in progress", () => {
     const node = new CfgNode();
     node.members(1, 2);
     phase(node, 2, CRYPTO_PHASE.activate);

@@ -8,7 +8,7 @@ const OK = 1;
 const INVALID_PARAM = 7;
 
 describe("status requests (spec services-quorum-cmap-cfg 6.1)", () => {
-  it("tell this node's links and id", () => {
+  it("return this node's links and id", () => {
     const client = new CfgNode().client();
     expect(client.bare(REQUEST_ID.ringStatus)).toBe(OK);
     expect(protocol.decodeRingStatus(client.last())).toEqual([{ name: "0 192.0.2.1", status: "OK" }]);
@@ -26,7 +26,7 @@ describe("status requests (spec services-quorum-cmap-cfg 6.1)", () => {
     expect(protocol.decodeRingStatus(client.last())).toEqual([most]);
   });
 
-  it("tell how a node is, in version 1 only", () => {
+  it("return the status of a node, in version 1 only", () => {
     const link = {
       enabled: true,
       connected: true,
@@ -63,7 +63,7 @@ describe("status requests (spec services-quorum-cmap-cfg 6.1)", () => {
     expect(client.last().subarray(24)).toEqual(new Uint8Array(8));
   });
 
-  it("tell the addresses of a node, and of this one when asked for node 0", () => {
+  it("return the addresses of a node, or of this one for node 0", () => {
     const addresses = [Uint8Array.of(192, 0, 2, 1), Uint8Array.of(198, 51, 100, 1)];
     const asked: number[] = [];
     const client = new CfgNode({
@@ -132,7 +132,7 @@ describe("a reload", () => {
     node.receive(nodeId, RING_FN.reloadConfig, protocol.reloadConfigMessage.encode({ source }));
   };
 
-  it("is answered when it is done, to who asked, with this node's result", () => {
+  it("is answered when it finishes, with this node's result", () => {
     const node = new CfgNode();
     node.reloadOutcome = { error: "CS_ERR_INVALID_PARAM", pendingSuite: null };
     const [a, b] = [node.client(), node.client()];
@@ -144,7 +144,7 @@ describe("a reload", () => {
     expect(node.log).toEqual(["notice Config reload requested by node 1"]);
   });
 
-  it("of another node is done here as well, and answered to nobody", () => {
+  it("requested on another node runs here too, without a response", () => {
     const node = new CfgNode();
     const client = node.client();
     client.bare(REQUEST_ID.reloadConfig);
@@ -157,7 +157,7 @@ describe("a reload", () => {
     expect(client.error()).toBe(OK);
   });
 
-  it("does not begin before another is finished; those that come meanwhile are done by one", () => {
+  it("waits for the previous one, and requests made meanwhile are combined", () => {
     const node = new CfgNode();
     node.reloadOutcome = null;
     const client = node.client();
@@ -237,7 +237,7 @@ describe("bad input", () => {
     expect(node.sent).toEqual([]);
   });
 
-  it("a reason longer than its room is refused, and one without a NUL ends with its room", () => {
+  it("an oversized reason is rejected, and one without a NUL ends with its field", () => {
     const node = new CfgNode({}, 2);
     node.map.setString("runtime.members.2.status", "joined");
     const bytes = encodeRequest(REQUEST_ID.killNode, protocol.killNodeRequest, {
@@ -270,7 +270,7 @@ describe("bad input", () => {
     expect(node.log).toHaveLength(size - 16);
   });
 
-  it("a killnode whose reason claims more than its room is dropped", () => {
+  it("a killnode with an oversized reason is dropped", () => {
     const node = new CfgNode();
     const message = protocol.killNodeMessage.encode({ nodeId: 1, reason: new Uint8Array(3) });
     new DataView(message.buffer).setUint16(24, 0xffff, true);
@@ -279,7 +279,7 @@ describe("bad input", () => {
     expect(node.log).toEqual(["warning from node 4: malformed killnode of 288 bytes"]);
   });
 
-  it("a ringreenable is heard in silence", () => {
+  it("a ringreenable is ignored", () => {
     const node = new CfgNode();
     node.receive(4, RING_FN.ringReenable, new Uint8Array(32));
     expect(node.log).toEqual([]);

@@ -113,7 +113,7 @@ describe("a shutdown (spec services-quorum-cmap-cfg 6.4)", () => {
     expect(goes(node)).toBe(true);
   });
 
-  it("counts the answer of somebody who was not asked", () => {
+  it("counts the vote of a client that was not asked", () => {
     const node = new CfgNode();
     const [tracker, requester] = [node.client(), node.client()];
     tracker.track();
@@ -123,7 +123,7 @@ describe("a shutdown (spec services-quorum-cmap-cfg 6.4)", () => {
     expect(goes(node)).toBe(true);
   });
 
-  it("counts the last answer of such a one, too, however often it answers", () => {
+  it("counts only the last vote of a client that was not asked", () => {
     const node = new CfgNode();
     const [a, b, outsider, requester] = [node.client(), node.client(), node.client(), node.client()];
     a.track();
@@ -135,19 +135,22 @@ describe("a shutdown (spec services-quorum-cmap-cfg 6.4)", () => {
     expect(requester.error()).toBe(BUSY);
   });
 
-  it.each(["untrack", "close"] as const)("takes a tracker's %s for a yes, whatever it had said", (leave) => {
-    const node = new CfgNode();
-    const [a, b, requester] = [node.client(), node.client(), node.client()];
-    a.track();
-    b.track();
-    requester.tryShutdown(request);
-    a.reply(false);
-    a[leave]();
-    expect(requester.responses).toHaveLength(0);
-    b.reply(true);
-    expect(requester.error()).toBe(OK);
-    expect(goes(node)).toBe(true);
-  });
+  it.each(["untrack", "close"] as const)(
+    "treats a tracker's %s as consent, whatever it had voted",
+    (leave) => {
+      const node = new CfgNode();
+      const [a, b, requester] = [node.client(), node.client(), node.client()];
+      a.track();
+      b.track();
+      requester.tryShutdown(request);
+      a.reply(false);
+      a[leave]();
+      expect(requester.responses).toHaveLength(0);
+      b.reply(true);
+      expect(requester.error()).toBe(OK);
+      expect(goes(node)).toBe(true);
+    },
+  );
 
   it("is dropped when its requester goes, and its timer with it", () => {
     const node = new CfgNode();
@@ -210,7 +213,7 @@ describe("a shutdown (spec services-quorum-cmap-cfg 6.4)", () => {
     expect(goes(node)).toBe(true);
   });
 
-  it("counts somebody who changes its mind once, and begins each time with clean sheets", () => {
+  it("counts a changed vote once, and resets the votes for each request", () => {
     const node = new CfgNode();
     const [a, b, requester] = [node.client(), node.client(), node.client()];
     a.track();

@@ -38,7 +38,7 @@ describe("values through the client", () => {
     ["bin", new Uint8Array(16_384).fill(7)],
   ];
 
-  it.each(samples)("of type %s come back as they went: %s", async (type, value) => {
+  it.each(samples)("of type %s round-trip: %s", async (type, value) => {
     const { cmap } = client();
     await cmap.set("a.b", type, value as never);
     expect(await cmap.get("a.b")).toMatchObject({ type, value });
@@ -55,13 +55,13 @@ describe("values through the client", () => {
     ["flt", 1e39],
     ["u16", "7"],
     ["bin", 7],
-  ] as const)("that do not fit %s are refused before they go: %s", async (type, value) => {
+  ] as const)("that do not fit %s are rejected before they are sent: %s", async (type, value) => {
     const { cmap, node } = client();
     await expect(cmap.set("a.b", type, value as never)).rejects.toThrow(RangeError);
     expect(node.map.has("a.b")).toBe(false);
   });
 
-  it("may change their length and type between two questions", async () => {
+  it("may change their length and type between two requests", async () => {
     const { cmap } = client();
     const lengths = fc.array(fc.integer({ min: 0, max: 1000 }), { maxLength: 5 });
     await fc.assert(
@@ -74,7 +74,7 @@ describe("values through the client", () => {
     );
   });
 
-  it("that are no UTF-8 keep their bytes", async () => {
+  it("that are not valid UTF-8 keep their bytes", async () => {
     const { cmap, node } = client();
     node.map.set("a.b", stringValue(Uint8Array.of(0xff, 0xfe)));
     expect(await cmap.get("a.b")).toEqual({
@@ -111,7 +111,7 @@ describe("errors through the client", () => {
 });
 
 describe("counting through the client", () => {
-  it("loses no change of anybody, and wraps", async () => {
+  it("loses no concurrent change, and wraps", async () => {
     const { cmap } = client();
     await cmap.set("a.b", "u8", 250);
     await Promise.all(Array.from({ length: 10 }, () => cmap.increment("a.b")));
@@ -140,7 +140,7 @@ describe("listing through the client", () => {
     expect(await all(cmap.keys("z."))).toHaveLength(1);
   });
 
-  it("passes over a key that goes between its name and its value", async () => {
+  it("skips a key that is deleted before its value is read", async () => {
     let names = 0;
     const { cmap, node } = client(undefined, (id) => {
       if (id === protocol.REQUEST_ID.iterNext && ++names === 2) node.map.delete("k.b");
@@ -228,7 +228,7 @@ describe("the map of statistics through the client", () => {
     expect(await stats.get("stats.name")).toMatchObject({ value: "n" });
   });
 
-  it("is tracked there, where that can be told", async () => {
+  it("is tracked, where the map supports it", async () => {
     const statistics = new StatisticsMap();
     const { stats } = client(statistics);
     await expect(stats.track("stats.", { prefix: true, events: ["modify"] })).rejects.toEqual(

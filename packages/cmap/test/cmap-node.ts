@@ -49,7 +49,7 @@ export class CmapTestClient extends TestClient {
   }
 
   /** Takes the events that have come: `4 a.b`. */
-  told(): string[] {
+  reported(): string[] {
     return this.takeEvents().map((bytes) => {
       const { event, key } = protocol.decodeNotification(bytes);
       return `${event} ${key}`;

@@ -7,7 +7,7 @@ import { CmapNode } from "./cmap-node.ts";
 const FULL = "CS_ERR_NO_RESOURCES";
 
 describe("the map of the configuration", () => {
-  it("is not filled by clients with keys without end", () => {
+  it("limits the number of keys that clients can add", () => {
     const map = new Icmap();
     const clients = new ConfigurationMap(map, { keys: 2, bytes: 1000 });
     map.setNumber("own.key", "u8", 1);
@@ -17,7 +17,7 @@ describe("the map of the configuration", () => {
     expect(set("key.b")).toBeNull();
   });
 
-  it("is not filled with bytes either, whoever makes room or takes it", () => {
+  it("limits the total size, whoever adds or removes keys", () => {
     const map = new Icmap();
     const clients = new ConfigurationMap(map, { keys: 100, bytes: 100 });
     const set = (key: string, bytes: number) => clients.set(key, stringValue("x".repeat(bytes - 1)));
@@ -76,7 +76,7 @@ describe("the version of the configuration (spec quorum 4.8)", () => {
     expect(node.map.u64("runtime.members.2.config_version")).toBe(other ?? 0n);
   });
 
-  it("counts at the first meeting only, and not when nobody came along", () => {
+  it("is compared only in the first synchronization with other nodes", () => {
     const node = nodeWith(1n);
     meet(node, 2n, []);
     meet(node, 1n);
@@ -84,7 +84,7 @@ describe("the version of the configuration (spec quorum 4.8)", () => {
     expect(node.outdated).toBe(0);
   });
 
-  it("is told to all when it changes, the old one when it is deleted", () => {
+  it("is multicast when it changes, and the old one when it is deleted", () => {
     const node = nodeWith(null);
     const sent = () =>
       node.sent.splice(0).map(({ bytes }) => {
@@ -113,7 +113,7 @@ describe("the version of the configuration (spec quorum 4.8)", () => {
     expect(node.engine.sync!.process()).toBe(false);
   });
 
-  it("is complained of when it is none", () => {
+  it("is logged as invalid if it has another type", () => {
     const node = nodeWith(1n);
     node.receive(3, 0, version(0, 1n).subarray(0, 300));
     const items = [{ key: "totem.config_version", value: stringValue("7") }];
@@ -161,7 +161,7 @@ describe("the cluster name", () => {
     ]);
   });
 
-  it("is forgotten when the node comes back with our name, or as a C node that tells none", () => {
+  it("is removed when the node rejoins with our name, or as a C node that sends none", () => {
     const items = [{ key: "totem.config_version", value: null }];
     for (const message of [messageOf("shop"), protocol.encodeMapMessage({ reason: 0, items })]) {
       const node = named("shop");

@@ -48,7 +48,7 @@ describe("iterations (spec quorum 4.2)", () => {
     expect(keysUnder(client, "t.o.")).toEqual(keys.map((key) => `t.o.${key}`));
   });
 
-  it("go on from where they were when keys around them come and go", () => {
+  it("continue correctly when keys are added and deleted", () => {
     const step = fc.record({ what: fc.constantFrom("set", "delete", "next"), key: fc.nat(5) });
     fc.assert(
       fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
@@ -67,10 +67,10 @@ describe("iterations (spec quorum 4.2)", () => {
             expect(client.set(key, one)).toBe(OK);
             present.add(key);
           } else {
-            client.told();
+            client.reported();
             // The key is deleted at once, not when the iterator moves on.
             expect(client.delete(key)).toBe(present.has(key) ? OK : NOT_EXIST);
-            expect(client.told()).toEqual(present.delete(key) ? [`1 ${key}`] : []);
+            expect(client.reported()).toEqual(present.delete(key) ? [`1 ${key}`] : []);
             expect(client.get(key)).toBe(NOT_EXIST);
           }
         }
@@ -88,15 +88,15 @@ describe("iterations (spec quorum 4.2)", () => {
     for (let i = 0; i < 16_384; i++) if (client.track(`k.${i}`, 15) !== OK) throw new Error(`${i}`);
     expect(client.track("one.more", 7)).toBe(NO_RESOURCES);
     node.map.setNumber("k.1", "u8", 1);
-    expect(client.told()).toEqual(["4 k.1"]);
+    expect(client.reported()).toEqual(["4 k.1"]);
     expect(cpuMs(() => client.close())).toBeLessThan(MAX_CLOSE_MS);
     node.map.setNumber("k.1", "u8", 2);
-    expect(client.told()).toEqual([]);
+    expect(client.reported()).toEqual([]);
   });
 });
 
-describe("requests that lie (spec quorum 11, row 5)", () => {
-  it("about the length of a value, beyond the message", () => {
+describe("malformed requests (spec quorum 11, row 5)", () => {
+  it("with a value length beyond the message", () => {
     const node = new CmapNode();
     const client = node.client();
     for (const length of [2n, 16_384n, 0xffff_ffffn, 0xffff_ffff_ffff_ffffn]) {
@@ -122,7 +122,7 @@ describe("requests that lie (spec quorum 11, row 5)", () => {
     expect(client.get("a.b", 65_536)).toBe(OK);
   });
 
-  it("with handles of nobody, or of another client", () => {
+  it("with unknown handles, or those of another client", () => {
     const node = new CmapNode();
     const [mine, other] = [node.client(), node.client()];
     const handle = mine.iterate(null);
@@ -191,7 +191,7 @@ describe("keys that clients may not change (spec quorum 4.6)", () => {
     expect(node.map.number(key, "u32")).toBe(1);
   });
 
-  it("come before a bad name, and leave the others free", () => {
+  it("are checked before the name, and other keys stay writable", () => {
     const client = new CmapNode().client();
     expect(client.set("system. x", one)).toBe(ACCESS);
     expect(client.set("sys tem.x", one)).toBe(NAME_TOO_LONG);
@@ -201,7 +201,7 @@ describe("keys that clients may not change (spec quorum 4.6)", () => {
 });
 
 describe("the maps of a connection (spec quorum 4.5)", () => {
-  it("let go of as many trackers of statistics as quickly", () => {
+  it("release many statistics trackers quickly", () => {
     const statistics = new StatisticsMap();
     const ends = Array.from({ length: 16_384 }, (_, i) => statistics.track(`k.${i}`, 7, () => undefined));
     const endAll = () => {
@@ -232,7 +232,7 @@ describe("the maps of a connection (spec quorum 4.5)", () => {
     ["schedmiss", "schedmiss"],
     ["all", "knet ipc totem schedmiss"],
     ["totem.and.more", "totem"],
-  ])("clear %s begins %s anew", (word, wanted) => {
+  ])("clear %s resets %s", (word, wanted) => {
     const statistics = new StatisticsMap();
     const cleared: string[] = [];
     for (const subject of ["knet", "ipc", "totem", "schedmiss"] as const)
@@ -245,7 +245,7 @@ describe("the maps of a connection (spec quorum 4.5)", () => {
     expect(client.delete(`stats.clear.${word}`)).toBe(19);
   });
 
-  it("tell changed statistics every 1.5 s, and silent keys to nobody", () => {
+  it("report changed statistics every 1.5 s, and never silent keys", () => {
     const statistics = new StatisticsMap();
     const node = new CmapNode({ statistics });
     let value = 1n;
@@ -256,20 +256,20 @@ describe("the maps of a connection (spec quorum 4.5)", () => {
     expect(client.track("stats.", 13)).toBe(OK);
     statistics.add("stats.schedmiss.0.delay", { type: "flt", read: () => numberValue("flt", 1) }, true);
     node.expireTimers();
-    expect(client.told()).toEqual([]);
+    expect(client.reported()).toEqual([]);
     value = 2n;
     node.expireTimers();
     node.expireTimers();
-    expect(client.told()).toEqual(["2 stats.srp.x"]);
+    expect(client.reported()).toEqual(["2 stats.srp.x"]);
     // A client that tracks only the key's deletion gets no other events. C notifies every tracker of the key.
     const other = node.client();
     other.setMap(1);
     expect(other.track("stats.srp.x", 1)).toBe(OK);
     value = 3n;
     node.expireTimers();
-    expect([client.told(), other.told()]).toEqual([["2 stats.srp.x"], []]);
+    expect([client.reported(), other.reported()]).toEqual([["2 stats.srp.x"], []]);
     statistics.remove("stats.srp.x");
-    expect([client.told(), other.told()]).toEqual([["1 stats.srp.x"], ["1 stats.srp.x"]]);
+    expect([client.reported(), other.reported()]).toEqual([["1 stats.srp.x"], ["1 stats.srp.x"]]);
     client.close();
     node.expireTimers();
     node.expireTimers();

@@ -43,8 +43,8 @@ class Replay {
       if (message.dir === "request") this.#response = this.client.respondTo(this.#withHandle(message));
       else if (message.dir === "response") this.#compare(index, message, this.#response);
     });
-    const told = this.client.events.map((span) => hex(span.copy()));
-    expect(told).toEqual(messages.filter(({ dir }) => dir === "event").map(wanted));
+    const reported = this.client.events.map((span) => hex(span.copy()));
+    expect(reported).toEqual(messages.filter(({ dir }) => dir === "event").map(wanted));
   }
 
   #compare(index: number, message: Recorded, response: Uint8Array): void {
@@ -76,7 +76,7 @@ class Replay {
 const hex = (bytes: Uint8Array) => Buffer.from(bytes).toString("hex");
 const wanted = (message: Recorded) => message.canonical_hex ?? message.hex;
 
-describe("sessions recorded with the C daemon, played to our engine", () => {
+describe("sessions recorded with the C daemon, replayed against our engine", () => {
   it.each(["cmap-track", "cmap-track-err", "cmap-map-bad", "insync-cmap"])("%s", (name) => {
     const replay = new Replay(recordedNode().client());
     replay.play(sessions.get(name)!);
@@ -92,7 +92,7 @@ describe("sessions recorded with the C daemon, played to our engine", () => {
     expect(messages[index - 1]!.decoded.key_name!.value).toBe("test.type0");
   });
 
-  it("cmap-fastinc: of a counter the old value is not told (spec quorum 4.4)", () => {
+  it("cmap-fastinc: a counter's old value is not reported (spec quorum 4.4)", () => {
     const node = recordedNode();
     const replay = new Replay(node.client());
     const messages = sessions.get("cmap-fastinc")!;

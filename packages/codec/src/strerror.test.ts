@@ -17,7 +17,7 @@ function thrownBy(action: () => unknown): unknown {
 }
 
 describe("strerror", () => {
-  it("gives C's words for what Node throws", () => {
+  it("returns C's message for an error of Node", () => {
     expect(strerror(thrownBy(() => readFileSync("/nonexistent")))).toBe("No such file or directory");
     expect(strerror(thrownBy(() => readFileSync("/")))).toBe("Is a directory");
     expect(strerror(failure("ENOSPC"))).toBe("No space left on device");
@@ -27,7 +27,7 @@ describe("strerror", () => {
     expect(strerror(thrownBy(() => readFileSync("a\0b")))).toBe("Invalid argument");
   });
 
-  it("gives them for what Node's os module throws, too", () => {
+  it("returns it for errors of node:os too", () => {
     const error = thrownBy(() => setPriority(2 ** 31 - 1, 0));
     expect(strerror(error)).toBe("No such process");
     expect(strerrorWithNumber(error)).toBe("No such process (3)");
@@ -39,7 +39,7 @@ describe("strerror", () => {
     expect(strerror("thrown text")).toBe("thrown text");
   });
 
-  it("has the words of this system's C library", () => {
+  it("matches this system's C library", () => {
     const codes = Object.keys(constants.errno).filter(
       (code) => strerror(failure(code)) !== failure(code).message,
     );

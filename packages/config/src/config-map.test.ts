@@ -16,7 +16,7 @@ describe("ConfigMap", () => {
     expect(map.keysUnder("t.o.")).toEqual(keys.map((key) => `t.o.${key}`));
   });
 
-  it("gives values of the type asked for only", () => {
+  it("returns only values of the requested type", () => {
     const map = new ConfigMap();
     map.setNumber("a.b", "u8", 1);
     map.setString("a.c", "é");

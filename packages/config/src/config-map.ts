@@ -1,6 +1,6 @@
 import { type Icmap, type IcmapValue, isValidKey, plainValue, TypedMap } from "@corosync/icmap";
 import { type FilePosition, quotingError } from "./config-error.ts";
-import type { ServiceSection } from "./file/service-section.ts";
+import type { ServiceSection } from "./parser/service-section.ts";
 
 /** Longest key name that can be stored from a file; cmap's own limit is one more. */
 export const MAX_KEY_CHARACTERS = 254;

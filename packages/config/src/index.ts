@@ -9,44 +9,44 @@ export {
   type FilePosition,
 } from "./config-error.ts";
 export { ConfigMap, type ReadonlyConfigMap, storeConfiguration } from "./config-map.ts";
-export { findBindAddress } from "./evaluation/bind-address.ts";
-export type { Configuration, LinkSettings, Member, MulticastSettings } from "./evaluation/configuration.ts";
+export { findBindAddress } from "./evaluation/addresses/bind-address.ts";
 export {
-  type CipherWord,
-  type CryptoSettings,
-  type HashWord,
-  inlineKey,
-  type KeySource,
-} from "./evaluation/crypto-settings.ts";
+  type IpAddress,
+  type IpFamily,
+  ipAddress,
+  parseIpAddress,
+} from "./evaluation/addresses/ip-address.ts";
+export { type IpVersion, namesToResolve } from "./evaluation/addresses/name-resolution.ts";
+export type { Configuration, LinkSettings, Member, MulticastSettings } from "./evaluation/configuration.ts";
+export { knetLinks, ringMembers } from "./evaluation/configuration.ts";
 export type {
   ConfigEnvironment,
   InterfaceAddress,
-  KeyFileFinding,
+  KeyFileResult,
   LogFileFailure,
 } from "./evaluation/environment.ts";
 export { type Evaluation, type EvaluationOptions, evaluate } from "./evaluation/evaluate.ts";
-export { evaluateReload, type ReloadEvaluation, type ReloadStage } from "./evaluation/evaluate-reload.ts";
-export { type IpAddress, type IpFamily, ipAddress, parseIpAddress } from "./evaluation/ip-address.ts";
-export type { Transport } from "./evaluation/link.ts";
 export {
   LOG_LEVELS,
   type LogLevel,
   type LogSettings,
   type SubsystemLogSettings,
 } from "./evaluation/logging.ts";
-export { type IpVersion, namesToResolve } from "./evaluation/name-resolution.ts";
-export { knetLinks, ringMembers } from "./evaluation/ring-links.ts";
 export type { SystemSettings } from "./evaluation/system-settings.ts";
-export type { TotemConfig } from "./evaluation/totem-timers.ts";
-export { type VolatileTotem, volatileTotem } from "./evaluation/volatile-totem.ts";
-export type { AccountLookup } from "./file/accounts.ts";
-export type { FileContent } from "./file/file-outline.ts";
-export { type ConfigurationFiles, parseConfiguration } from "./file/parse-configuration.ts";
-export type { ServiceSection } from "./file/service-section.ts";
+export {
+  type CipherName,
+  type CryptoSettings,
+  type HashName,
+  inlineKey,
+  type KeySource,
+} from "./evaluation/totem/crypto-settings.ts";
+export type { Transport } from "./evaluation/totem/totem-draft.ts";
+export type { TotemConfig } from "./evaluation/totem/totem-timers.ts";
+export { type VolatileTotem, volatileTotem } from "./evaluation/totem/totem-validation.ts";
 export type { Finding, Severity, StartFault } from "./findings/finding.ts";
-export { type AuthkeyFile, readAuthkey } from "./node/authkey-file.ts";
-export { checkDefaultsFiles } from "./node/defaults-file.ts";
-export { localInterfaces } from "./node/host-environment.ts";
+export { type AuthkeyFile, readAuthkey } from "./host/authkey-file.ts";
+export { checkDefaultsFiles } from "./host/defaults-file.ts";
+export { localInterfaces } from "./host/host-environment.ts";
 export {
   type CheckFileOptions,
   type ConfigurationReading,
@@ -55,8 +55,13 @@ export {
   loadConfig,
   readConfiguration,
   readLogSettings,
-} from "./node/load-config.ts";
-export type { NameService } from "./node/name-service.ts";
+} from "./host/load-config.ts";
+export type { NameService } from "./host/name-service.ts";
+export type { AccountLookup } from "./parser/accounts.ts";
+export type { FileContent } from "./parser/file-outline.ts";
+export { type ConfigurationFiles, parseConfiguration } from "./parser/parse-configuration.ts";
+export type { ServiceSection } from "./parser/service-section.ts";
+export { evaluateReload, type ReloadEvaluation, type ReloadStage } from "./reload/evaluate-reload.ts";
 export {
   NodeReload,
   type PreparedChange,

@@ -33,7 +33,7 @@ function isAsInC(configCase: ConfigCase): boolean {
 }
 
 describe("the recorded configurations", () => {
-  it("are judged as by the C daemon, but for what is documented", () => {
+  it("give the C daemon's results, except for documented differences", () => {
     const differing = configCases.filter((configCase) => !isAsInC(configCase)).map(({ id }) => id);
     const same = configCases.length - differing.length;
     console.log(`${same} of ${configCases.length} configurations as in C, ${differing.length} as documented`);
@@ -72,7 +72,7 @@ describe("the recorded configurations", () => {
     },
   );
 
-  it("refuses at a start what -t does not look at", () => {
+  it("fail at startup on what -t does not check", () => {
     const priority = configCases.find(({ id }) => id === "sem-priority")!;
     const { exit, stderr } = outcomeOf(priority, false);
     expect(exit).toBe(priority.start!.exit);

@@ -67,7 +67,7 @@ describe("ConfigError", () => {
 });
 
 describe("findAll", () => {
-  it("goes on after each error, of the file and of what it means", () => {
+  it("continues after syntax errors and evaluation errors", () => {
     const text = `totem {
   version: 3
   crypto_cipher: aes265
@@ -158,7 +158,7 @@ sytem {
     expect(found.map(({ key }) => key)).toEqual(["logging.debug", "logging.logger_subsys.CPG.debug"]);
   });
 
-  it("tells of no error that comes of a line which it could not read", () => {
+  it("omits errors that follow from an unparsed line", () => {
     const version = "totem {\nversion: 2\ntransport: udpu\n}\n";
     const [unread] = findingsIn(`${version}${NODELIST.replace("ring0_addr", "\u00a0ring0_addr")}`);
     expect(unread).toMatchObject({ line: 7, column: 1, suggestion: "ring0_addr" });
@@ -171,7 +171,7 @@ sytem {
     expect(texts("nodelist {\n}\n")).not.toEqual([]);
   });
 
-  it("says where a # belongs to the value, and where nobody minds", () => {
+  it("explains that a trailing # is part of the value", () => {
     const [number, name] = findingsIn(
       `totem {\nversion: 2\ntransport: udpu\ntoken: 3000 # ms\ncluster_name: a # b\n}\n${NODELIST}`,
     );
@@ -181,7 +181,7 @@ sytem {
       expect(one?.reason).toContain("A # begins a comment only at the start of a line");
   });
 
-  it("leaves the keys of pcs alone, and knows a nodeid by its end", () => {
+  it("accepts the keys of pcs, and suggests nodeid for id", () => {
     const text = `totem {\nversion: 2\ntransport: udpu\ncluster_uuid: 0123abcd\n}\n${NODELIST}`;
     expect(findingsIn(text)).toEqual([]);
     expect(short(findingsIn(text.replace("nodeid", "id")))).toEqual([
@@ -308,7 +308,7 @@ sytem {
     expect(short(found)).toEqual(["note 8:1+12: unknown key nodelist.node.0.datacenterid"]);
   });
 
-  it("shows nothing of a line beyond its limit, and finds it whatever its bytes", () => {
+  it("truncates a long line, and handles arbitrary bytes", () => {
     const long = findingsIn(`# ${"x".repeat(1 << 20)}\n\xff\xfe: 1\n`);
     expect(long[0]).toMatchObject({ line: 1, column: 511, length: 1, text: "Line too long" });
     expect(long[1]?.text).toContain("Can't store key");

@@ -14,8 +14,8 @@ function read(text: string) {
   const findings = findAll(files, map.copy(), [], environment);
   const { configuration, error } = evaluate(map, environment);
   expect(error).toBeNull();
-  const remarks = findings.map(({ severity, line, text }) => `${severity} ${line}: ${text}`);
-  return { warnings: configuration?.unusedKeyWarnings, risks: configuration?.riskWarnings, remarks };
+  const summaries = findings.map(({ severity, line, text }) => `${severity} ${line}: ${text}`);
+  return { warnings: configuration?.unusedKeyWarnings, risks: configuration?.riskWarnings, summaries };
 }
 
 const totem = (lines: string) => `totem {\nversion: 2\n${lines}\n}\n`;
@@ -86,15 +86,15 @@ describe("keys and values without effect", () => {
       ],
     ],
   ])("%s is named with its line at the start and by --explain", (_what, text, wanted) => {
-    const { warnings, remarks } = read(text.includes("nodelist {") ? text : `${text}${NODES}`);
+    const { warnings, summaries } = read(text.includes("nodelist {") ? text : `${text}${NODES}`);
     expect(warnings).toEqual(wanted);
     for (const one of wanted) {
       const line = /:([0-9]+)\)/.exec(one)![1];
-      expect(remarks.filter((remark) => remark.startsWith(`warning ${line}: `))).toHaveLength(1);
+      expect(summaries.filter((remark) => remark.startsWith(`warning ${line}: `))).toHaveLength(1);
     }
   });
 
-  it("says nothing of what has its effect", () => {
+  it("does not warn about effective settings", () => {
     const multicast = totem(`transport: udp\n${ring("mcastaddr: 239.1.1.1\nbroadcast: no")}`);
     const other = "system {\nqb_ipc_type: shm\n}\nlogging {\nlogger_subsys {\nsubsys: CPG\n}\n}\n";
     expect(read(`${multicast}${NODES}${other}`).warnings).toEqual([]);
@@ -118,9 +118,9 @@ describe("risky settings", () => {
   it("warns that two_node with three nodes allows two quorate parts", () => {
     const text =
       "quorum.two_node is set and the nodelist has 3 nodes: two parts of the cluster can be quorate at once";
-    const { risks, remarks } = read(`${twoNode}${nodes(3)}`);
+    const { risks, summaries } = read(`${twoNode}${nodes(3)}`);
     expect(risks).toEqual([expect.stringContaining(text)]);
-    expect(remarks).toEqual([`warning 7: ${text}`]);
+    expect(summaries).toEqual([`warning 7: ${text}`]);
   });
 
   it.each([
@@ -128,25 +128,25 @@ describe("risky settings", () => {
     ["a long token timeout", "token: 30000", 2, 66],
     ["a long failure timeout", "failure_timeout: 50000", 3, 50],
   ])("warns that %s stop the ring for more than 45 s", (_what, lines, count, seconds) => {
-    const { remarks } = read(`${totem(`transport: udpu\n${lines}`)}${nodes(count)}`);
-    expect(remarks).toEqual([expect.stringContaining(`stops the ring for ${seconds} s`)]);
+    const { summaries } = read(`${totem(`transport: udpu\n${lines}`)}${nodes(count)}`);
+    expect(summaries).toEqual([expect.stringContaining(`stops the ring for ${seconds} s`)]);
   });
 
   it.each([
     ["28 nodes with the defaults", "", 28],
     ["40 nodes with a failure timeout", "failure_timeout: 800", 40],
   ])("accepts %s", (_what, lines, count) => {
-    expect(read(`${totem(`transport: udpu\n${lines}`)}${nodes(count)}`).remarks).toEqual([]);
+    expect(read(`${totem(`transport: udpu\n${lines}`)}${nodes(count)}`).summaries).toEqual([]);
   });
 
   it("warns that a nodelist without ring0_addr loses the coefficient", () => {
     const named = nodes(4).replace(/ring0_addr: (.*)/g, "name: $1\nring1_addr: $1");
-    expect(read(`${totem("")}${named}`).remarks).toEqual([
+    expect(read(`${totem("")}${named}`).summaries).toEqual([
       expect.stringMatching(/token_coefficient is not applied.* 3000 ms for 4 nodes/),
     ]);
   });
 
   it("accepts two_node with two nodes", () => {
-    expect(read(`${twoNode}${nodes(2)}`)).toMatchObject({ risks: [], remarks: [] });
+    expect(read(`${twoNode}${nodes(2)}`)).toMatchObject({ risks: [], summaries: [] });
   });
 });

@@ -62,7 +62,7 @@ describe("values (spec services-quorum-cmap-cfg 4.1)", () => {
     expect(set(...new Array<number>(16385).fill(0x61))).toEqual(["CS_ERR_INVALID_PARAM", undefined]);
   });
 
-  it("are the map's own: what the caller does with its bytes later changes nothing", () => {
+  it("are copied, so the caller may reuse its bytes", () => {
     const map = new Icmap();
     const bytes = Uint8Array.of(1, 2);
     map.set("key", { type: "bin", bytes });
@@ -70,7 +70,7 @@ describe("values (spec services-quorum-cmap-cfg 4.1)", () => {
     expect(map.get("key")!.bytes[0]).toBe(1);
   });
 
-  it("are adjusted modulo their size, unless they are no integers", () => {
+  it("are adjusted modulo their size, if they are integers", () => {
     const map = new Icmap();
     map.setNumber("key.u8", "u8", 255);
     map.adjust("key.u8", 1);
@@ -104,7 +104,7 @@ describe("keys (spec services-quorum-cmap-cfg 4.1, 4.2)", () => {
     expect([...map.keys("node.1")]).toEqual(["node.1.a", "node.10"]);
   });
 
-  it("are iterated live: what comes behind the cursor appears, what goes does not break it", () => {
+  it("can be added and deleted during an iteration", () => {
     const map = new Icmap();
     for (const key of ["key.b", "key.d"]) map.setNumber(key, "u8", 1);
     const seen: string[] = [];
@@ -169,37 +169,37 @@ describe("keys (spec services-quorum-cmap-cfg 4.1, 4.2)", () => {
 describe("tracking (spec services-quorum-cmap-cfg 4.3, 4.4)", () => {
   const ALL = { add: true, modify: true, delete: true } as const;
 
-  it("tells of what is asked for, with new and old value", () => {
+  it("reports the requested events, with new and old value", () => {
     const map = new Icmap();
-    const told: unknown[] = [];
-    map.track("key.a", ALL, ({ event, new: now, old }) => told.push([event, now, old]));
-    map.track("key.a", { modify: true }, ({ event }) => told.push(event));
+    const reported: unknown[] = [];
+    map.track("key.a", ALL, ({ event, new: now, old }) => reported.push([event, now, old]));
+    map.track("key.a", { modify: true }, ({ event }) => reported.push(event));
     map.setNumber("key.a", "u8", 1);
     map.setNumber("key.a", "u8", 1);
     map.setString("key.a", "x");
     map.delete("key.a");
     const one = numberValue("u8", 1);
     const x = stringValue("x");
-    expect(told).toEqual([["add", one, null], "modify", ["modify", x, one], ["delete", null, x]]);
+    expect(reported).toEqual([["add", one, null], "modify", ["modify", x, one], ["delete", null, x]]);
   });
 
   it("goes from the key to ever shorter prefixes, in C's order", () => {
     const map = new Icmap();
-    const told: string[] = [];
-    const tell = (name: string) => () => told.push(name);
-    map.track("", { ...ALL, prefix: true }, tell("root 1"));
-    map.track("", { ...ALL, prefix: true }, tell("root 2"));
-    map.track("key.", { ...ALL, prefix: true }, tell("key. 1"));
-    map.track("key.a", { ...ALL, prefix: true }, tell("key.a prefix 1"));
-    map.track("key.a", ALL, tell("key.a 1"));
-    map.track("key.a", ALL, tell("key.a 2"));
-    map.track("key.a", { ...ALL, prefix: true }, tell("key.a prefix 2"));
-    map.track("key.", { ...ALL, prefix: true }, tell("key. 2"));
-    map.track("key.", ALL, tell("key. exact"));
-    map.track("", ALL, tell("never"));
-    map.track("other.", { ...ALL, prefix: true }, tell("never"));
+    const reported: string[] = [];
+    const record = (name: string) => () => reported.push(name);
+    map.track("", { ...ALL, prefix: true }, record("root 1"));
+    map.track("", { ...ALL, prefix: true }, record("root 2"));
+    map.track("key.", { ...ALL, prefix: true }, record("key. 1"));
+    map.track("key.a", { ...ALL, prefix: true }, record("key.a prefix 1"));
+    map.track("key.a", ALL, record("key.a 1"));
+    map.track("key.a", ALL, record("key.a 2"));
+    map.track("key.a", { ...ALL, prefix: true }, record("key.a prefix 2"));
+    map.track("key.", { ...ALL, prefix: true }, record("key. 2"));
+    map.track("key.", ALL, record("key. exact"));
+    map.track("", ALL, record("never"));
+    map.track("other.", { ...ALL, prefix: true }, record("never"));
     map.setNumber("key.a", "u8", 1);
-    expect(told).toEqual([
+    expect(reported).toEqual([
       "key.a 2",
       "key.a 1",
       "key.a prefix 1",
@@ -211,7 +211,7 @@ describe("tracking (spec services-quorum-cmap-cfg 4.3, 4.4)", () => {
     ]);
   });
 
-  it("tells of a deletion while the key is still there", () => {
+  it("reports a deletion while the key still exists", () => {
     const map = new Icmap();
     map.setNumber("key", "u8", 1);
     let seen: number | undefined;
@@ -224,32 +224,32 @@ describe("tracking (spec services-quorum-cmap-cfg 4.3, 4.4)", () => {
     expect(map.delete("key")).toBe(false);
   });
 
-  it("lets listeners change the map: nested changes are told first", () => {
+  it("lets listeners change the map, and reports nested changes first", () => {
     const map = new Icmap();
-    const told: number[] = [];
+    const reported: number[] = [];
     map.track("quorum.cancel", { modify: true, add: true }, ({ new: now }) => {
       if (now!.bytes[0] !== 0) map.setNumber("quorum.cancel", "u8", 0);
     });
     map.track("quorum.", { modify: true, add: true, prefix: true }, ({ new: now }) =>
-      told.push(now!.bytes[0]!),
+      reported.push(now!.bytes[0]!),
     );
     map.setNumber("quorum.cancel", "u8", 1);
-    expect(told).toEqual([0, 1]);
+    expect(reported).toEqual([0, 1]);
     expect(map.number("quorum.cancel", "u8")).toBe(0);
   });
 
   it("lets listeners end and add trackers within a change", () => {
     const map = new Icmap();
-    const told: string[] = [];
+    const reported: string[] = [];
     let endSecond = () => {};
     map.track("key.", { add: true, prefix: true }, () => {
-      told.push("first");
+      reported.push("first");
       endSecond();
-      map.track("key.", { add: true, prefix: true }, () => told.push("late"));
+      map.track("key.", { add: true, prefix: true }, () => reported.push("late"));
     });
-    endSecond = map.track("key.", { add: true, prefix: true }, () => told.push("second"));
+    endSecond = map.track("key.", { add: true, prefix: true }, () => reported.push("second"));
     map.setNumber("key.a", "u8", 1);
-    expect(told).toEqual(["first"]);
+    expect(reported).toEqual(["first"]);
   });
 });
 
@@ -266,21 +266,21 @@ describe("counters", () => {
     expect(map.u64("runtime.services.cpg.0.tx")).toBe(1n);
   });
 
-  it("tell trackers the new value only, also those that come later", () => {
+  it("report only the new value, also to trackers added later", () => {
     const map = new Icmap();
-    const told: unknown[] = [];
+    const reported: unknown[] = [];
     const counter = map.counter("runtime.a");
     counter.increment();
     const end = map.track("runtime.", { modify: true, prefix: true }, ({ new: now, old }) =>
-      told.push([now, old]),
+      reported.push([now, old]),
     );
     counter.increment();
     end();
     counter.increment();
-    expect(told).toEqual([[bigValue("u64", 2n), null]]);
+    expect(reported).toEqual([[bigValue("u64", 2n), null]]);
   });
 
-  it("do not look at trackers that wait for new or deleted keys, however many there are", () => {
+  it("are not slowed down by trackers of added or deleted keys", () => {
     const counting = (trackers: number) => {
       const map = new Icmap();
       const counter = map.counter("runtime.a");

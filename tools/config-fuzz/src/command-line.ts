@@ -6,8 +6,8 @@ export const SEED_MAX = 2 ** 31 - 1;
 
 export const USAGE = `usage: config-fuzz [--files N] [--seed S] [--messages]
   --files N    generated files, 1 to ${FILES_MAX} (${FILES_DEFAULT})
-  --seed S     0 to ${SEED_MAX}; another one each time if it is not given
-  --messages   tells how often C said what`;
+  --seed S     0 to ${SEED_MAX}; random by default
+  --messages   print how often the C daemon gave each message`;
 
 export interface CommandLine {
   readonly files: number;

@@ -1,9 +1,9 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { SeededRandom } from "@corosync/simulator/seeded-random";
-import { assertInside } from "./enclosure.ts";
 import { generateFile } from "./generate.ts";
 import { KNOWN_DIFFERENCES } from "./known-differences.ts";
+import { assertInside } from "./sandbox.ts";
 import { shrunk } from "./shrink.ts";
 import { type Verdict, verdictOfC, verdictOfOurs } from "./verdict.ts";
 
@@ -35,8 +35,8 @@ export class ConfigFuzz {
   private readonly path: string;
 
   /**
-   * @param folder the enclosure's folder, which holds the file that both daemons read
-   * @throws outside of the enclosure
+   * @param folder the sandbox's folder, which holds the file that both daemons read
+   * @throws outside of the sandbox
    */
   constructor(folder: string) {
     assertInside(folder);

@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { KNOWN_DIFFERENCES } from "./known-differences.ts";
 
 describe("the known differences", () => {
-  it.each(KNOWN_DIFFERENCES.map(({ name }) => [name]))("tells users: %s", (name) => {
+  it.each(KNOWN_DIFFERENCES.map(({ name }) => [name]))("are documented: %s", (name) => {
     const page = readFileSync(new URL("../../../docs/compatibility.md", import.meta.url), "utf8");
     expect(page).toContain(`\n| ${name}`);
   });

@@ -2,8 +2,8 @@ import { randomInt } from "node:crypto";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { type CommandLine, readCommandLine, SEED_MAX, USAGE } from "./command-line.ts";
-import { insideFolder, runInside } from "./enclosure.ts";
 import { ConfigFuzz, type Unexplained } from "./fuzz.ts";
+import { insideFolder, runInside } from "./sandbox.ts";
 
 function report({ seed, file, ours, c }: Unexplained): void {
   process.stdout.write(`seed ${seed}\n${Buffer.from(file).toString("latin1")}\n`);
@@ -23,7 +23,7 @@ async function fuzz(folder: string, { files, seed: given, messages }: CommandLin
   }
   for (const [name, count] of summary.known) process.stdout.write(`known: ${name}: ${count}\n`);
   process.stdout.write(
-    `${summary.files} files: C accepted ${summary.accepted} and said ${summary.messages.size} different things; ` +
+    `${summary.files} files: C accepted ${summary.accepted} and gave ${summary.messages.size} different messages; ` +
       `${summary.unexplained.length} unexplained differences\n`,
   );
   return summary.unexplained.length === 0 ? 0 : 1;

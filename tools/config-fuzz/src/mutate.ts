@@ -72,10 +72,10 @@ function mutateLines(lines: string[], random: SeededRandom): void {
     }
     default: {
       const line = lines[at] ?? "";
-      const place = random.below(line.length + 1);
+      const index = random.below(line.length + 1);
       const length = random.below(3);
       const inserted = random.chance(0.7) ? random.pick(FRAGMENTS) : "";
-      lines[at] = line.slice(0, place) + inserted + line.slice(place + length);
+      lines[at] = line.slice(0, index) + inserted + line.slice(index + length);
     }
   }
 }

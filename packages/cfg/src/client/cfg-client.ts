@@ -9,7 +9,6 @@ import {
   type SubscriptionEvent,
   subscribe,
 } from "@corosync/service";
-import { REASON_MAX_BYTES } from "../protocol/cs-name.ts";
 import { REQUEST_ID, SHUTDOWN_FLAGS } from "../protocol/message-ids.ts";
 import { decodeNodeAddresses } from "../protocol/node-addresses.ts";
 import { decodeNodeStatus, NODE_STATUS_VERSION, type NodeStatus } from "../protocol/node-status.ts";
@@ -23,6 +22,7 @@ import {
   tryShutdownRequest,
 } from "../protocol/requests.ts";
 import { decodeRingStatus, type RingStatusEntry } from "../protocol/ring-status.ts";
+import { REASON_MAX_BYTES } from "../protocol/text-fields.ts";
 import { type ShutdownKind, type ShutdownTest, shutdownTestKind } from "./shutdown-test.ts";
 
 /**
@@ -75,7 +75,7 @@ export class CfgClient {
    * logs. The call fails with CS_ERR_INVALID_PARAM if this node cannot use its file.
    */
   async reload(signal?: AbortSignal): Promise<void> {
-    await this.#askAlone(encodeBareRequest(REQUEST_ID.reloadConfig), "cfg reload_config", signal);
+    await this.#askOnOwnConnection(encodeBareRequest(REQUEST_ID.reloadConfig), "cfg reload_config", signal);
   }
 
   /** Makes the daemon of this node reopen its log files, as log rotation requires. */
@@ -90,7 +90,8 @@ export class CfgClient {
    */
   async kill(nodeId: number, reason: string, signal?: AbortSignal): Promise<void> {
     const bytes = new TextEncoder().encode(reason);
-    if (bytes.length > REASON_MAX_BYTES) throw new RangeError(`reason of ${bytes.length} bytes exceeds 255`);
+    if (bytes.length > REASON_MAX_BYTES)
+      throw new RangeError(`reason must be at most 255 bytes long, but is ${bytes.length}`);
     const request = encodeRequest(REQUEST_ID.killNode, killNodeRequest, { nodeId, reason: bytes });
     await this.#ask(request, "cfg kill_node", signal);
   }
@@ -103,7 +104,7 @@ export class CfgClient {
   async tryShutdown(kind: ShutdownKind = "request", signal?: AbortSignal): Promise<void> {
     const fields = { flags: SHUTDOWN_FLAGS[kind] };
     const request = encodeRequest(REQUEST_ID.tryShutdown, tryShutdownRequest, fields);
-    await this.#askAlone(request, "cfg try_shutdown", signal);
+    await this.#askOnOwnConnection(request, "cfg try_shutdown", signal);
   }
 
   /** Subscribes to shutdown requests: while subscribed, this program is asked before the local daemon shuts down. */
@@ -130,7 +131,11 @@ export class CfgClient {
   }
 
   /** Sends a slow request on its own connection, because responses come in order and it would delay the others. */
-  async #askAlone(request: Uint8Array, operation: string, signal: AbortSignal | undefined): Promise<void> {
+  async #askOnOwnConnection(
+    request: Uint8Array,
+    operation: string,
+    signal: AbortSignal | undefined,
+  ): Promise<void> {
     const session = await this.#connector.session(
       {
         resume: async (connection, closing) => {

@@ -4,11 +4,11 @@ import type { MessageHandler, RequestHandler, ServiceEngine, ServiceHost } from 
 import type { ConfigurationChange } from "@corosync/virtual-synchrony";
 import { CFG_SERVICE_ID, CRYPTO_PHASE, RING_FN } from "../protocol/message-ids.ts";
 import {
+  announcedSuite,
   cryptoReconfigMessage,
   killNodeMessage,
   reloadConfigMessage,
   SHUTDOWN_MESSAGE_BYTES,
-  suiteMeant,
 } from "../protocol/ring-messages.ts";
 import { ClientRequests } from "./client-requests.ts";
 import { ConfigurationReload } from "./configuration-reload.ts";
@@ -120,7 +120,7 @@ function reloadDelivered(
 function cryptoDelivered(host: ServiceHost, crypto: CryptoChange, nodeId: number, message: ByteSpan): void {
   const fields = decode(cryptoReconfigMessage, message);
   if (fields === null) malformed(host, nodeId, "crypto_reconfig", message);
-  else if (PHASES.includes(fields.phase)) crypto.delivered(nodeId, fields.phase, suiteMeant(fields));
+  else if (PHASES.includes(fields.phase)) crypto.delivered(nodeId, fields.phase, announcedSuite(fields));
   else {
     const text = `from node ${nodeId}: crypto_reconfig of the unknown phase ${fields.phase}`;
     host.logRarely("warning", `phase ${nodeId}`, text);

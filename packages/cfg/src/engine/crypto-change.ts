@@ -5,7 +5,7 @@ import { cryptoStep } from "../protocol/ring-messages.ts";
 import type { CfgEnvironment } from "./environment.ts";
 
 /** If a change is unfinished after this time, a warning names the nodes that it waits for. */
-const PATIENCE_MS = 10_000;
+const WARNING_DELAY_MS = 10_000;
 
 /** A change of key, cipher or hash that is under way. */
 interface Change {
@@ -85,7 +85,7 @@ export class CryptoChange {
       ready: new Set(),
       done: new Set(),
       activators: new Set(),
-      cancelTimer: this.host.setTimer(PATIENCE_MS, () => this.#complain()),
+      cancelTimer: this.host.setTimer(WARNING_DELAY_MS, () => this.#warn()),
     };
   }
 
@@ -128,7 +128,7 @@ export class CryptoChange {
     this.#cancelRepeat = send() ? null : this.host.afterToken(send);
   }
 
-  #complain(): void {
+  #warn(): void {
     const change = this.#change;
     if (change === null) return;
     const nodes = this.#waitedFor(change).join(", ");

@@ -37,7 +37,7 @@ export interface CfgEnvironment {
   cleanUpCrypto(): void;
   /** Unloads the services and exits normally. It is called when this node's shutdown message is delivered. */
   shutDown(): void;
-  /** Exits at once with status 255, without telling the other nodes. */
+  /** Exits at once with status 255, without notifying the other nodes. */
   die(): void;
 }
 

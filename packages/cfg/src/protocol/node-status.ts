@@ -1,6 +1,6 @@
 import { array, type Field, struct, u8, u32 } from "@corosync/codec";
-import { fixedText } from "./fixed-text.ts";
 import { MAX_LINKS } from "./message-ids.ts";
+import { fixedText } from "./text-fields.ts";
 
 /** The only existing version of the node status format. */
 export const NODE_STATUS_VERSION = 1;

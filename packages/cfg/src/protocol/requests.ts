@@ -1,5 +1,5 @@
 import { struct, u8, u32 } from "@corosync/codec";
-import { csName } from "./cs-name.ts";
+import { csName } from "./text-fields.ts";
 
 // Requests of clients (spec services-quorum-cmap-cfg 6.1), header included in the size. Those without
 // fields of their own are a bare header: ring status, ring reenable, local get, reload, reopen, track stop.

@@ -1,5 +1,5 @@
 import { struct, u32, u64Bits } from "@corosync/codec";
-import { marName } from "./cs-name.ts";
+import { marName } from "./text-fields.ts";
 
 // Messages on the ring (spec services-quorum-cmap-cfg 6.2). The service host fills in the 16-byte header.
 
@@ -32,6 +32,6 @@ export function cryptoStep(phase: number, suite: number): Uint8Array {
 }
 
 /** Returns the fingerprint in a message, or null if it came from a C node, which sends none. */
-export function suiteMeant({ suite, suiteCheck }: { suite: number; suiteCheck: number }): number | null {
+export function announcedSuite({ suite, suiteCheck }: { suite: number; suiteCheck: number }): number | null {
   return suiteCheck === ~suite >>> 0 ? suite : null;
 }

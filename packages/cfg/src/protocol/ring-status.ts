@@ -1,5 +1,5 @@
 import { array, CodecError, struct, u32 } from "@corosync/codec";
-import { fixedText } from "./fixed-text.ts";
+import { fixedText } from "./text-fields.ts";
 
 const MAX_ENTRIES = 16;
 const NAME_BYTES = 128;

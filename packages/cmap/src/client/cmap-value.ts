@@ -63,30 +63,36 @@ export function cmapValue(value: IcmapValue, operation: string): CmapValue {
 export function inputValue(type: CmapType, input: number | bigint | string | Uint8Array): IcmapValue {
   if (type === "str" || type === "bin") {
     const bytes = typeof input === "string" ? encoder.encode(input) : input;
-    if (!(bytes instanceof Uint8Array)) throw new RangeError(`${input} is no value of type ${type}`);
+    if (!(bytes instanceof Uint8Array))
+      throw new RangeError(
+        `a ${type} value must be ${type === "str" ? "a string or " : ""}a Uint8Array, but is ${input}`,
+      );
     return { type, bytes };
   }
   if (type === "i64" || type === "u64") return bigValue(type, bigInput(type, input));
-  if (typeof input !== "number") throw new RangeError(`${String(input)} is no value of type ${type}`);
+  if (typeof input !== "number")
+    throw new RangeError(`a ${type} value must be a number, but is ${String(input)}`);
   if (type !== "flt" && type !== "dbl") {
     const [least, most] = RANGES[type];
     if (!Number.isInteger(input) || input < least || input > most)
-      throw new RangeError(`${input} is no ${type}: it takes ${least} to ${most}`);
+      throw new RangeError(
+        `a ${type} value must be an integer between ${least} and ${most}, but is ${input}`,
+      );
   }
   if (type === "flt" && Number.isFinite(input) && !Number.isFinite(Math.fround(input)))
-    throw new RangeError(`${input} is no flt: it takes up to 3.4028235e38`);
+    throw new RangeError(`a flt value must be at most 3.4028235e38 in magnitude, but is ${input}`);
   return numberValue(type, input);
 }
 
 function bigInput(type: IcmapBigType, input: number | bigint | string | Uint8Array): bigint {
   const [least, most] = BIG_RANGES[type];
   if (Number.isInteger(input) && !Number.isSafeInteger(input))
-    throw new RangeError(
-      `${String(input)} is no exact number any more: a ${type} above 2^53 is given as bigint`,
-    );
+    throw new RangeError(`${String(input)} is not a safe integer: pass a ${type} above 2^53 as a bigint`);
   const number =
     typeof input === "bigint" ? input : Number.isSafeInteger(input) ? BigInt(input as number) : null;
   if (number === null || number < least || number > most)
-    throw new RangeError(`${String(input)} is no ${type}: it takes ${least} to ${most}`);
+    throw new RangeError(
+      `a ${type} value must be an integer between ${least} and ${most}, but is ${String(input)}`,
+    );
   return number;
 }

@@ -4,7 +4,7 @@ import { KEY_MAX_BYTES } from "../protocol/mar-name.ts";
 import { MAP_NUMBER, REQUEST_ID } from "../protocol/message-ids.ts";
 import { setCurrentMapRequest } from "../protocol/requests.ts";
 
-/** A map that a client can look at. */
+/** A map that a client can select. */
 export type CmapMapName = keyof typeof MAP_NUMBER;
 
 /** Selects the map that a new connection uses. Every connection starts with icmap. */

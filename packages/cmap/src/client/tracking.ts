@@ -90,7 +90,7 @@ function decodeChange(event: ByteSpan): CmapChange | null {
   if (event.i32(0) !== EVENT_ID.notify) return null;
   const { key, event: number, newValue, oldValue } = decodeNotification(event.copy());
   const type = EVENT_NAMES.get(number);
-  if (type === undefined) throw new CodecError("cmap notify", "event", `${number} is none`);
+  if (type === undefined) throw new CodecError("cmap notify", "event", `unknown event ${number}`);
   const value = (found: typeof newValue) => (found === null ? null : cmapValue(found, "cmap notify"));
   return { type, key, value: value(newValue), previous: value(oldValue) };
 }

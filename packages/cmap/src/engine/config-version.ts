@@ -26,7 +26,7 @@ export class ConfigVersion implements SyncCallbacks {
   ) {
     const all = { add: true, modify: true, delete: true };
     // Trackers run before a deleted key is removed, so other nodes then receive the old version, as in C.
-    host.map.track(KEY, all, () => this.#tellChange());
+    host.map.track(KEY, all, () => this.#announceChange());
   }
 
   init({ transitional }: SyncStart): void {
@@ -65,7 +65,7 @@ export class ConfigVersion implements SyncCallbacks {
     const item = items.find(({ key }) => key === KEY);
     if (item === undefined) return null;
     const version = versionOf(item.value);
-    if (version === null) this.#complain(nodeId, `config version of type ${item.value?.type}`);
+    if (version === null) this.#warnMalformed(nodeId, `config version of type ${item.value?.type}`);
     return version;
   }
 
@@ -74,16 +74,16 @@ export class ConfigVersion implements SyncCallbacks {
       return decodeMapMessage(message.subarray()).items;
     } catch (error) {
       if (!(error instanceof CodecError)) throw error;
-      this.#complain(nodeId, error.message);
+      this.#warnMalformed(nodeId, error.message);
       return null;
     }
   }
 
-  #complain(nodeId: number, reason: string): void {
+  #warnMalformed(nodeId: number, reason: string): void {
     this.host.logRarely("warning", `version ${nodeId}`, `from node ${nodeId}: ${reason}`);
   }
 
-  #tellChange(): void {
+  #announceChange(): void {
     this.#cancelRepeat?.();
     this.#cancelRepeat = null;
     if (this.#multicast(VERSION_REASON.change)) return;

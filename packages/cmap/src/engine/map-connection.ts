@@ -48,7 +48,7 @@ export class MapConnection {
 
   track(key: string | null, type: number, cookie: bigint): bigint | CsErrorName {
     if (this.#trackers.size >= MAX_TRACKERS) return "CS_ERR_NO_RESOURCES";
-    const end = this.map.track(key, type, (change) => this.#tell(cookie, change));
+    const end = this.map.track(key, type, (change) => this.#notify(cookie, change));
     if (typeof end === "string") return end;
     const handle = this.#nextHandle();
     this.#trackers.set(handle, { cookie, end });
@@ -71,7 +71,7 @@ export class MapConnection {
     this.iterations.clear();
   }
 
-  #tell(cookie: bigint, { event, key, new: newValue, old: oldValue }: IcmapChange): void {
+  #notify(cookie: bigint, { event, key, new: newValue, old: oldValue }: IcmapChange): void {
     if (!this.server.open) return;
     const notification = { cookie, key, event: TRACK[event], newValue, oldValue };
     const size = notificationLength(notification);

@@ -32,7 +32,7 @@ export const TRACK = { delete: 1, modify: 2, add: 4, prefix: 8 } as const;
 /** All bits that a tracker's type may have. */
 export const TRACK_BITS = 15;
 
-/** The maps that a connection can look at. */
+/** The maps that a connection can select. */
 export const MAP_NUMBER = { icmap: 0, stats: 1 } as const;
 
 /** Why a node multicasts its version: a synchronization runs, or the value has changed. */

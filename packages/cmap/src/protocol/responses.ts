@@ -31,6 +31,6 @@ export function decodeValue(response: Uint8Array, operation: string): IcmapValue
   if (getResponse.size + length > response.length)
     throw new CodecError("cmap get response", "value_len", `${length} in ${response.length} bytes`);
   const value = receivedValue(type, response.subarray(getResponse.size, getResponse.size + length));
-  if (value === null) throw new CodecError("cmap get response", "type", `${type} is none`);
+  if (value === null) throw new CodecError("cmap get response", "type", `unknown type ${type}`);
   return value;
 }

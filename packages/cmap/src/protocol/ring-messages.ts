@@ -20,7 +20,7 @@ export interface MapItem {
   readonly value: IcmapValue | null;
 }
 
-/** A message in which a node tells the others about its map. */
+/** A message in which a node announces keys of its map to the others. */
 export interface MapMessage {
   /** One of `VERSION_REASON`. */
   readonly reason: number;

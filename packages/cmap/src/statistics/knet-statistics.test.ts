@@ -67,7 +67,7 @@ describe("the statistics of knet (spec knet 14)", () => {
     expect(keysOf(map, "stats.knet.handle.")).toEqual(HANDLE_KEYS.map((key) => `${key} u64`));
   });
 
-  it("come and go with the links, and begin anew when they are cleared", () => {
+  it("are added and removed with the links, and reset when cleared", () => {
     const { core, map, statistics } = open();
     core.tick();
     const pings = () => map.get("stats.knet.node2.link1.tx_ping_packets")?.bytes[0];

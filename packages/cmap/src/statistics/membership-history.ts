@@ -10,7 +10,7 @@ const KEY_DIGITS = 8;
 
 /**
  * Shows the latest changes of membership with their reasons as `stats.membership.00000001` and so on: one key for each
- * ring, whose value is a line of JSON. Trackers are told of new ones.
+ * ring, whose value is a line of JSON. Trackers are notified of new ones.
  */
 export class MembershipHistory {
   readonly #statistics: StatisticsMap;

@@ -22,25 +22,25 @@ export class ScheduleMisses {
   /** Records a miss. @param timestampMs the time since 1970; @param delayMs how long the process did not run */
   add(timestampMs: number, delayMs: number): void {
     this.#misses = [{ timestampMs, delayMs }, ...this.#misses].slice(0, KEPT);
-    const place = this.#misses.length - 1;
-    const prefix = `stats.schedmiss.${place}.`;
-    // Trackers are not told of these, as in C.
+    const index = this.#misses.length - 1;
+    const prefix = `stats.schedmiss.${index}.`;
+    // Trackers are not notified of these, as in C.
     this.#statistics.add(
       `${prefix}timestamp`,
-      { type: "u64", read: () => bigValue("u64", BigInt(Math.trunc(this.#misses[place]!.timestampMs))) },
+      { type: "u64", read: () => bigValue("u64", BigInt(Math.trunc(this.#misses[index]!.timestampMs))) },
       true,
     );
     this.#statistics.add(
       `${prefix}delay`,
-      { type: "flt", read: () => numberValue("flt", this.#misses[place]!.delayMs) },
+      { type: "flt", read: () => numberValue("flt", this.#misses[index]!.delayMs) },
       true,
     );
   }
 
   #clear(): void {
-    this.#misses.forEach((_, place) => {
+    this.#misses.forEach((_, index) => {
       for (const name of ["timestamp", "delay"])
-        this.#statistics.remove(`stats.schedmiss.${place}.${name}`, true);
+        this.#statistics.remove(`stats.schedmiss.${index}.${name}`, true);
     });
     this.#misses = [];
   }

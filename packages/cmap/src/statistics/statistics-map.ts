@@ -4,7 +4,7 @@ import type { ClientMap, KeyShape } from "../engine/client-map.ts";
 import { TRACK } from "../protocol/message-ids.ts";
 
 /** The interval at which the values of tracked keys are polled, in ms (spec quorum 4.5). */
-const LOOK_INTERVAL_MS = 1500;
+const POLL_INTERVAL_MS = 1500;
 const CLEAR_PREFIX = "stats.clear.";
 const SUBJECTS = ["knet", "ipc", "totem", "schedmiss"] as const;
 
@@ -38,7 +38,7 @@ export class StatisticsMap implements ClientMap {
   /** The trackers, oldest first. */
   readonly #trackers = new Set<Tracker>();
   #setTimer: SetTimer = () => () => undefined;
-  #looking = false;
+  #pollScheduled = false;
 
   /** Supplies the timer for polling tracked values. It is called when the service starts. */
   start(setTimer: SetTimer): void {
@@ -48,14 +48,14 @@ export class StatisticsMap implements ClientMap {
   /** Adds a key. @param silent if true, trackers are not notified, as with the schedmiss keys in C */
   add(key: string, statistic: Statistic, silent = false): void {
     this.#statistics.set(key, statistic);
-    if (!silent) this.#tell("add", key, statistic);
+    if (!silent) this.#notify("add", key, statistic);
   }
 
   /** Removes a key. Its value is read one last time for the trackers. */
   remove(key: string, silent = false): void {
     const statistic = this.#statistics.get(key);
     if (statistic === undefined) return;
-    if (!silent) this.#tell("delete", key, statistic);
+    if (!silent) this.#notify("delete", key, statistic);
     this.#statistics.delete(key);
   }
 
@@ -114,9 +114,9 @@ export class StatisticsMap implements ClientMap {
     const both = TRACK.add | TRACK.delete;
     if ((type & TRACK.prefix) !== 0 && (type & both) !== both) return "CS_ERR_NOT_SUPPORTED";
     const tracker: Tracker = { key, type, listener, last: null };
-    if (isLookedAt(tracker)) {
+    if (isPolled(tracker)) {
       tracker.last = this.get(tracker.key)?.bytes ?? null;
-      this.#lookLater();
+      this.#schedulePoll();
     }
     this.#trackers.add(tracker);
     return () => {
@@ -129,7 +129,7 @@ export class StatisticsMap implements ClientMap {
     return [...this.#trackers].reverse();
   }
 
-  #tell(event: "add" | "delete", key: string, statistic: Statistic): void {
+  #notify(event: "add" | "delete", key: string, statistic: Statistic): void {
     let change: IcmapChange | null = null;
     for (const tracker of this.#inOrder()) {
       if ((tracker.type & TRACK[event]) === 0) continue;
@@ -142,19 +142,19 @@ export class StatisticsMap implements ClientMap {
     }
   }
 
-  #lookLater(): void {
-    if (this.#looking) return;
-    this.#looking = true;
-    this.#setTimer(LOOK_INTERVAL_MS, () => {
-      this.#looking = false;
-      this.#look();
+  #schedulePoll(): void {
+    if (this.#pollScheduled) return;
+    this.#pollScheduled = true;
+    this.#setTimer(POLL_INTERVAL_MS, () => {
+      this.#pollScheduled = false;
+      this.#poll();
     });
   }
 
-  #look(): void {
+  #poll(): void {
     for (const tracker of this.#inOrder()) {
-      if (!isLookedAt(tracker)) continue;
-      this.#lookLater();
+      if (!isPolled(tracker)) continue;
+      this.#schedulePoll();
       const { key } = tracker;
       const value = this.get(key);
       if (value === undefined || sameBytes(value.bytes, tracker.last)) continue;
@@ -165,7 +165,7 @@ export class StatisticsMap implements ClientMap {
 }
 
 /** Whether the tracker is polled: it must ask for modifications of one key. C notifies every tracker of the key. */
-function isLookedAt(tracker: Tracker): tracker is Tracker & { readonly key: string } {
+function isPolled(tracker: Tracker): tracker is Tracker & { readonly key: string } {
   return tracker.key !== null && (tracker.type & (TRACK.prefix | TRACK.modify)) === TRACK.modify;
 }
 

@@ -101,7 +101,7 @@ describe("the map of statistics", () => {
     expect(statistics.get("stats.ipcs.global.closed")!.bytes[0]).toBe(1);
   });
 
-  it("keeps the ten latest times that nothing ran", () => {
+  it("keeps the ten latest scheduling misses", () => {
     const statistics = new StatisticsMap();
     const misses = new ScheduleMisses(statistics);
     for (let i = 1; i <= 12; i++) misses.add(1000 + i, i);
@@ -114,12 +114,12 @@ describe("the map of statistics", () => {
     expect(keys(statistics)).toEqual(["stats.schedmiss.0.delay", "stats.schedmiss.0.timestamp"]);
   });
 
-  it("tells each tracker only of its own keys that come and go", () => {
+  it("notifies each tracker only of its own added and deleted keys", () => {
     const statistics = new StatisticsMap();
     const { add, delete: remove, prefix } = TRACK;
-    const told: string[] = [];
+    const reported: string[] = [];
     const track = (key: string, type: number) =>
-      statistics.track(key, type, (change) => told.push(`${key}: ${change.event} ${change.key}`));
+      statistics.track(key, type, (change) => reported.push(`${key}: ${change.event} ${change.key}`));
     track("stats.a", add | remove | prefix);
     track("stats.b", add | remove | prefix);
     track("stats.b.2", add | remove);
@@ -127,7 +127,7 @@ describe("the map of statistics", () => {
       statistics.add(key, { type: "u8", read: () => numberValue("u8", 1) });
       statistics.remove(key);
     }
-    expect(told).toEqual([
+    expect(reported).toEqual([
       "stats.a: add stats.a.1",
       "stats.a: delete stats.a.1",
       "stats.b: add stats.b.1",

@@ -21,7 +21,7 @@ export interface CatalogueKey {
   /** The default, or a description of how it is derived. Null if there is none. */
   readonly fallback: string | null;
   readonly meaning: string;
-  /** The allowed values, if the key accepts only a fixed set of words. */
+  /** The allowed values, if the key accepts only a fixed set of values. */
   readonly words?: readonly string[];
   /** The maximum value, if it is lower than the maximum of the type. */
   readonly maximum?: number;

@@ -35,10 +35,10 @@ function loggingKeys(path: string): CatalogueKey[] {
 const LOGGING: readonly CatalogueKey[] = [
   ...section("logging", [
     ["timestamp", "str", "hires", "time in front of a line", { words: ["on", "off", "hires"] }],
-    ["fileline", "str", "off", "place in the sources", { words: ON_OFF }],
+    ["fileline", "str", "off", "log the source file and line", { words: ON_OFF }],
     ["function_name", "str", "off", "name of the function", { words: ON_OFF }],
     ["blackbox", "str", "on", "flight recorder", { words: ON_OFF }],
-    ["json", "str", "no", "one JSON object a line", { words: SWITCH, use: "own" }],
+    ["json", "str", "no", "one JSON object per line", { words: SWITCH, use: "own" }],
   ]),
   ...loggingKeys("logging"),
   ...section("logging.logger_subsys", [
@@ -90,7 +90,7 @@ const QUORUM = section("quorum", [
   ["leaving_timeout", "u32", "10000", "not used by C any more", { use: "stored" }],
   ["device.model", "str", null, "kind of the quorum device, such as net"],
   ["device.votes", "u32", "sum of the nodes' votes - 1", "votes of the device"],
-  ["device.timeout", "u32", "10000", "milliseconds without word of the device"],
+  ["device.timeout", "u32", "10000", "milliseconds without a heartbeat from the device"],
   ["device.sync_timeout", "u32", "30000", "the same during a synchronization"],
   ["device.master_wins", "u8", "0", "the device's partition wins"],
 ]);
@@ -102,8 +102,8 @@ const RESOURCES = section("resources", [
     [`${name}.max`, "str", null, "limit"] as const,
     [`${name}.recovery`, "str", null, "what happens above it: watchdog, quit, reboot or shutdown"] as const,
   ]),
-  ["system.load_15min.poll_period", "u64", "3000", "milliseconds between looks, 500 to 120000"],
-  ["system.memory_used.poll_period", "u64", "3000", "milliseconds between looks, 500 to 120000"],
+  ["system.load_15min.poll_period", "u64", "3000", "milliseconds between checks, 500 to 120000"],
+  ["system.memory_used.poll_period", "u64", "3000", "milliseconds between checks, 500 to 120000"],
 ]);
 
 const NOZZLE = section(

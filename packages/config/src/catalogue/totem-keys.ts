@@ -57,17 +57,17 @@ const CRYPTO = section("totem", [
     "authentication",
     { words: ["none", "md5", "sha1", "sha256", "sha384", "sha512"] },
   ],
-  ["keyfile", "str", "/etc/corosync/authkey", "file of the key, from 128 bytes"],
-  ["key", "str", null, "the key itself, from 127 characters; used without keyfile"],
+  ["keyfile", "str", "/etc/corosync/authkey", "file of the key, at least 128 bytes"],
+  ["key", "str", null, "the key itself, at least 127 characters; used without keyfile"],
 ]);
 
 const TIMERS = section("totem", [
-  ["token", "u32", "3000", "milliseconds without a token until it counts as lost, from 30"],
+  ["token", "u32", "3000", "milliseconds without a token until it counts as lost, at least 30"],
   [
     "failure_timeout",
     "u32",
     "0",
-    "milliseconds that a node may be silent, from 200; 0 leaves it to token and consensus",
+    "milliseconds that a node may be silent, at least 200; 0 leaves it to token and consensus",
     { use: "own" },
   ],
   [
@@ -83,28 +83,28 @@ const TIMERS = section("totem", [
     "token_retransmit",
     "u32",
     "token / (token_retransmits_before_loss_const + 0.2)",
-    "milliseconds until a token is sent again, from 30",
+    "milliseconds until a token is sent again, at least 30",
   ],
   ["token_retransmits_before_loss_const", "u32", "4", "how often a token is sent again before it is lost"],
-  ["hold", "u32", "0.8 * token_retransmit - 10", "milliseconds that an idle token is held, from 14"],
-  ["join", "u32", "50", "milliseconds between joins while a ring forms, from 30"],
+  ["hold", "u32", "0.8 * token_retransmit - 10", "milliseconds that an idle token is held, at least 14"],
+  ["join", "u32", "50", "milliseconds between joins while a ring forms, at least 30"],
   ["send_join", "u32", "0", "longest random wait before a join, in milliseconds"],
-  ["consensus", "u32", "1.2 * token", "milliseconds to agree on members, from 30 and from join"],
-  ["merge", "u32", "200", "milliseconds between looks for other rings, from 30"],
-  ["downcheck", "u32", "1000", "milliseconds between looks for a missing interface, from 30"],
+  ["consensus", "u32", "1.2 * token", "milliseconds to agree on members, at least 30 and at least join"],
+  ["merge", "u32", "200", "milliseconds between checks for other rings, at least 30"],
+  ["downcheck", "u32", "1000", "milliseconds between checks for a missing interface, at least 30"],
   ["fail_recv_const", "u32", "2500", "rotations without the missing message until a node counts as failed"],
   ["seqno_unchanged_const", "u32", "30", "idle rotations until the token is held"],
   ["heartbeat_failures_allowed", "u32", "0", "heartbeats that may be missed; 0 turns them off"],
-  ["max_network_delay", "u32", "50", "milliseconds that a packet may take, from 30"],
-  ["window_size", "u32", "50", "most packets on a ring in one rotation"],
-  ["max_messages", "u32", "17", "most packets of a node in one rotation"],
+  ["max_network_delay", "u32", "50", "milliseconds that a packet may take, at least 30"],
+  ["window_size", "u32", "50", "maximum number of packets on a ring in one rotation"],
+  ["max_messages", "u32", "17", "maximum number of packets of a node in one rotation"],
   ["miss_count_const", "u32", "5", "rotations until a missing packet is asked for"],
 ]);
 
 const KNET = section("totem", [
   ["link_mode", "str", "passive", "how several links are used", { words: ["passive", "active", "rr"] }],
-  ["knet_pmtud_interval", "u32", "30", "seconds between looks for the packet size of the path"],
-  ["knet_mtu", "u32", "0", "packet size; 0 finds it out"],
+  ["knet_pmtud_interval", "u32", "30", "seconds between path MTU discoveries"],
+  ["knet_mtu", "u32", "0", "MTU in bytes; 0 discovers it"],
   [
     "knet_compression_model",
     "str",
@@ -112,7 +112,7 @@ const KNET = section("totem", [
     "library for compression",
     { words: ["none", "zlib", "lz4", "lz4hc", "lzo2", "lzma", "bzip2", "zstd"] },
   ],
-  ["knet_compression_threshold", "u32", "0", "least bytes to compress; 0 is the library's 100"],
+  ["knet_compression_threshold", "u32", "0", "minimum size to compress, in bytes; 0 is the library's 100"],
   ["knet_compression_level", "i32", "0", "level of the library"],
 ]);
 

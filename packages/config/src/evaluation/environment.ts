@@ -1,4 +1,4 @@
-import type { IpAddress } from "./ip-address.ts";
+import type { IpAddress } from "./addresses/ip-address.ts";
 
 /** One address of a network interface of this machine. */
 export interface InterfaceAddress {
@@ -11,7 +11,7 @@ export interface InterfaceAddress {
 }
 
 /** The result of reading a key file: its length, or C's message for the failure. */
-export type KeyFileFinding =
+export type KeyFileResult =
   | { readonly lengthBytes: number }
   | { readonly failed: "open" | "read"; readonly reason: string };
 
@@ -37,7 +37,7 @@ export interface ConfigEnvironment {
    * Reads a key file, and returns its length or the reason why it cannot be read.
    * @param path the configured path; a relative one is resolved against the state directory
    */
-  readKeyFile(path: string, stateDirectory: string): KeyFileFinding;
+  readKeyFile(path: string, stateDirectory: string): KeyFileResult;
   /** Checks that a log file can be opened for appending. Returns null on success. */
   openLogFile(path: string): LogFileFailure | null;
   /** Checks that a directory can be the working directory. Returns null on success, or else C's error message. */

@@ -1,9 +1,9 @@
 import { describe, expect, it } from "vitest";
-import { parseConfiguration } from "../file/parse-configuration.ts";
+import { parseConfiguration } from "../parser/parse-configuration.ts";
+import { parseIpAddress } from "./addresses/ip-address.ts";
 import type { Configuration } from "./configuration.ts";
 import type { ConfigEnvironment } from "./environment.ts";
 import { evaluate } from "./evaluate.ts";
-import { parseIpAddress } from "./ip-address.ts";
 
 const address = (text: string) => parseIpAddress(text)!;
 
@@ -69,14 +69,14 @@ describe("evaluate", () => {
     expect(found.cmap.number("nodelist.local_node_pos", "u32")).toBe(1);
   });
 
-  it("finds itself by address, and knows when no interface suits the address it found by name", () => {
+  it("finds the local node by address, and has no bind address if no interface matches", () => {
     const text = `totem {\nversion: 2\ntransport: udpu\n}\n${NODELIST}`;
     expect(accepted(text).nodeId).toBe(1);
     const elsewhere = accepted(text.replaceAll("127.0.0.", "192.0.2."), { hostName: "n3.example" });
     expect(elsewhere).toMatchObject({ nodeId: 3, bindAddress: null, wantedBindAddress: "192.0.2.3" });
   });
 
-  it("goes on with the last node where this one is not listed, as C does, and then refuses", () => {
+  it("continues with the last node if the local one is not listed, as C does, and then fails", () => {
     const nowhere = `totem {\nversion: 2\n}\n${NODELIST.replaceAll("127.0.0.", "192.0.2.")}`;
     const found = evaluated(nowhere);
     expect(found.error?.message).toBe("parse error in config: No valid name found for local host");
@@ -102,7 +102,7 @@ describe("evaluate", () => {
     expect(broadcast.multicast).toEqual({ address: "255.255.255.255", ttl: 9, broadcast: true });
   });
 
-  it("takes the name of a node without address for its address where there is one to bind, as C does", () => {
+  it("uses the name of a node without an address as its address, as C does", () => {
     const node = "nodelist {\nnode {\nname: 127.0.0.1\n}\n}\n";
     const read = (bound: string) =>
       evaluated(`totem {\nversion: 2\ntransport: udpu\n${bound}}\n${node}`, { hostName: "127.0.0.1" });
@@ -111,7 +111,7 @@ describe("evaluate", () => {
     expect(read("interface {\nbindnetaddr: 127.0.0.1\n}\n").error?.message).not.toBe(without);
   });
 
-  it.each(["udpu", "udp"])("wants node ids with IPv6, %s", (transport) => {
+  it.each(["udpu", "udp"])("requires node ids with IPv6, %s", (transport) => {
     const six = NODELIST.replaceAll(/127\.0\.0\.(\d)/g, "fd00::$1").replaceAll(/nodeid: .\n/g, "");
     const text = `totem {\nversion: 2\ntransport: ${transport}\nip_version: ipv6\ncluster_name: gold\n}\n${six}`;
     expect(evaluated(text, { hostName: "n1" }).error?.message).toBe(
@@ -124,14 +124,14 @@ describe("evaluate", () => {
     ["secauth: off", "none", "none"],
     ["secauth: on\ncrypto_cipher: 3des\ncrypto_hash: sha1", "3des", "sha1"],
     ["crypto_hash: md5", "none", "md5"],
-  ])("encrypts udpu as told by %j", (lines, cipher, hash) => {
+  ])("encrypts udpu as configured by %j", (lines, cipher, hash) => {
     const { crypto } = accepted(`totem {\nversion: 2\ntransport: udpu\n${lines}\n}\n${NODELIST}`);
     expect(crypto).toMatchObject({ cipher, hash });
     const needsKey = cipher !== "none" || hash !== "none";
     expect(crypto.keySource).toEqual(needsKey ? { from: "file", path: "/keys/authkey" } : { from: "none" });
   });
 
-  it("leaves a key that is in the file where it is", () => {
+  it("keeps an inline key in the map only", () => {
     const keyLine = `key: ${"q".repeat(127)}`;
     const { crypto } = accepted(
       `totem {\nversion: 2\ntransport: udpu\nsecauth: on\n${keyLine}\n}\n${NODELIST}`,
@@ -140,7 +140,7 @@ describe("evaluate", () => {
     expect(JSON.stringify(crypto)).not.toContain("qqq");
   });
 
-  it("knows 3des for udp and udpu only, wherever the transport stands", () => {
+  it("accepts 3des only for udp and udpu, wherever the transport line is", () => {
     const knet = `totem {\nversion: 2\ncrypto_cipher: 3des\n}\n${NODELIST}`;
     expect(() => evaluated(knet)).toThrow(
       "parser error: corosync.conf:3: Invalid cipher type. Should be none, aes256, aes192 or aes128",
@@ -149,7 +149,7 @@ describe("evaluate", () => {
     expect(accepted(late + NODELIST).crypto.cipher).toBe("3des");
   });
 
-  it("takes its own keys", () => {
+  it("reads the keys that C does not have", () => {
     const text = [
       "totem {\nversion: 2\ntransport: udpu\naccelerated_window: 20\n}",
       "system {\nstate_dir: /elsewhere\nipc_socket_dir: /run/sockets\n}",
@@ -163,7 +163,7 @@ describe("evaluate", () => {
     });
   });
 
-  it("says of an error how to log it and what to warn of first", () => {
+  it("returns the log settings and the warnings with an error", () => {
     const text = `totem {\nversion: 1\nnodeid: 9\n}\nlogging {\ntimestamp: off\n}\n${NODELIST}`;
     const found = evaluated(text);
     expect(found.error?.message).toBe(

@@ -1,22 +1,21 @@
-import { unusedKeys, unusedKeyWarnings } from "../catalogue/unused-keys.ts";
 import { ConfigError } from "../config-error.ts";
 import type { ConfigMap } from "../config-map.ts";
-import { findBindAddress } from "./bind-address.ts";
+import { ineffectiveSettingWarnings } from "../warnings/ineffective-settings.ts";
+import { riskySettings } from "../warnings/risky-settings.ts";
+import { unusedKeys, unusedKeyWarnings } from "../warnings/unused-keys.ts";
+import { findBindAddress } from "./addresses/bind-address.ts";
 import type { Configuration, LinkSettings, Member, MulticastSettings } from "./configuration.ts";
 import type { ConfigEnvironment } from "./environment.ts";
-import { ineffectiveSettingWarnings } from "./ineffective-settings.ts";
-import type { Link } from "./link.ts";
 import { type LogSettings, readLogging } from "./logging.ts";
-import { readTotem, type TotemReading } from "./read-totem.ts";
-import { riskySettings } from "./risky-settings.ts";
 import {
   checkStateDirectory,
   readStateDirectory,
   readSystem,
   type SystemSettings,
 } from "./system-settings.ts";
-import { totemWarnings } from "./totem-draft.ts";
-import { validateTotem } from "./totem-validation.ts";
+import { readTotem, type TotemReading } from "./totem/read-totem.ts";
+import { type Link, totemWarnings } from "./totem/totem-draft.ts";
+import { validateTotem } from "./totem/totem-validation.ts";
 
 /** Options of an evaluation. */
 export interface EvaluationOptions {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { parseConfiguration } from "../file/parse-configuration.ts";
+import { parseConfiguration } from "../parser/parse-configuration.ts";
 import type { ConfigEnvironment } from "./environment.ts";
 import { readLogging } from "./logging.ts";
 

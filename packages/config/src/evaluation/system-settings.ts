@@ -39,7 +39,7 @@ export function checkStateDirectory(directory: string, environment: ConfigEnviro
 }
 
 /**
- * Reads the system section. Its words were checked by the parser.
+ * Reads the system section. Its values were checked by the parser.
  * @param testOnly leaves the priority unchecked, as `corosync -t` does (spec config 3.1)
  * @throws ConfigError of step "system"
  */

@@ -7,9 +7,9 @@ import {
   legacyMeaning,
   sectionKeys,
 } from "../catalogue/key-catalogue.ts";
-import { type UnusedKey, unusedKeys } from "../catalogue/unused-keys.ts";
 import type { ReadonlyConfigMap } from "../config-map.ts";
-import { type IneffectiveSetting, ineffectiveSettings } from "../evaluation/ineffective-settings.ts";
+import { type IneffectiveSetting, ineffectiveSettings } from "../warnings/ineffective-settings.ts";
+import { type UnusedKey, unusedKeys } from "../warnings/unused-keys.ts";
 import { nearest } from "./nearest.ts";
 import { beforeComment, COMMENT_HINT, type Mark } from "./source-lines.ts";
 

@@ -1,7 +1,7 @@
 import type { ConfigError, FilePosition } from "../config-error.ts";
-import type { FileContent } from "../file/file-outline.ts";
-import { cutLines } from "../file/lines.ts";
-import type { ConfigurationFiles } from "../file/parse-configuration.ts";
+import type { FileContent } from "../parser/file-outline.ts";
+import { cutLines } from "../parser/grammar.ts";
+import type { ConfigurationFiles } from "../parser/parse-configuration.ts";
 import { HIDDEN, secretPieces, withoutSecret } from "./secret-lines.ts";
 
 const utf8 = new TextDecoder("utf-8", { ignoreBOM: true });

@@ -20,7 +20,7 @@ const FIXED_KEYS: readonly string[] = [
   "system.state_dir",
 ];
 const OWN_FIXED_KEYS: readonly string[] = ["system.ipc_socket_dir"];
-/** The keys that decide how packets are sealed. */
+/** The keys that decide how packets are encrypted and authenticated. */
 const CRYPTO_KEYS: readonly string[] = [
   "totem.secauth",
   "totem.crypto_hash",

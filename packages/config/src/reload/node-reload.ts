@@ -2,7 +2,7 @@ import { type Icmap, MAX_VALUE_BYTES, stringValue } from "@corosync/icmap";
 import type { ConfigMap } from "../config-map.ts";
 import type { Configuration } from "../evaluation/configuration.ts";
 import type { ConfigEnvironment } from "../evaluation/environment.ts";
-import type { ReloadStage } from "../evaluation/evaluate-reload.ts";
+import type { ReloadStage } from "./evaluate-reload.ts";
 import { FixedKeys } from "./fixed-keys.ts";
 import { RELOAD_BEHAVIOUR, type ReloadBehaviour } from "./reload-behaviour.ts";
 import { planReload, type ReloadPlan } from "./reload-plan.ts";

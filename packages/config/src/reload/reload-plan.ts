@@ -2,7 +2,7 @@ import type { Icmap, IcmapValue } from "@corosync/icmap";
 import type { ConfigMap } from "../config-map.ts";
 import type { Configuration } from "../evaluation/configuration.ts";
 import type { ConfigEnvironment } from "../evaluation/environment.ts";
-import { evaluateReload, type ReloadStage } from "../evaluation/evaluate-reload.ts";
+import { evaluateReload, type ReloadStage } from "./evaluate-reload.ts";
 import { type FixedKeys, sameValue } from "./fixed-keys.ts";
 import type { ReloadBehaviour } from "./reload-behaviour.ts";
 

@@ -35,7 +35,7 @@ const refused = (reason: string) => [
   "modify> config.reload_in_progress (u8) = 0",
 ];
 
-it("a reload has five stages: file read, compared, change prepared, applied, everybody told", () => {
+it("a reload has five stages: read, compare, prepare, apply, notify", () => {
   const harness = new ReloadHarness(file(), environment);
   const stages = events(harness);
   const { prepare } = harness;
@@ -65,7 +65,7 @@ it("a reload has five stages: file read, compared, change prepared, applied, eve
   ]);
 });
 
-describe("a file that a node can not go on with", () => {
+describe("an invalid file", () => {
   it.each([
     [
       "a value below its limit",
@@ -106,7 +106,7 @@ describe("a file that a node can not go on with", () => {
     expect(harness.node.running).toBe(running);
   });
 
-  it("that cannot be read ends the reload, and the flag of it", () => {
+  it("that cannot be read ends the reload and clears its flag", () => {
     const harness = new ReloadHarness(file(), environment);
     const found = events(harness);
     expect(harness.reload("junk\n").ok).toBe(false);
@@ -119,7 +119,7 @@ describe("a file that a node can not go on with", () => {
     expect(harness.map.number("config.reload_status", "i32")).toBe(1);
   });
 
-  it("is one that cannot be prepared", () => {
+  it("includes one whose change cannot be prepared", () => {
     const harness = new ReloadHarness(file(), environment);
     harness.refusal = new ReloadRefusal("crypto", "the key is gone");
     expect(harness.reload(file({ totem: "token: 5000\n" })).ok).toBe(false);
@@ -128,15 +128,15 @@ describe("a file that a node can not go on with", () => {
     expect(harness.map.number("runtime.config.totem.token", "u32")).toBe(3000);
   });
 
-  it("passes on an error that nobody expected", () => {
+  it("rethrows an unexpected error", () => {
     const harness = new ReloadHarness(file(), environment);
     harness.refusal = new TypeError("broken");
     expect(() => harness.reload(file())).toThrow("broken");
   });
 });
 
-describe("what can not change at run-time", () => {
-  it("is named in the log and to who asked, and the rest is applied", () => {
+describe("a setting that cannot change at run time", () => {
+  it("is reported to the log and the requester, and the rest is applied", () => {
     const harness = new ReloadHarness(file(), environment);
     const text = file({
       totem: "token: 5000\ncluster_name: other\ninterface {\nlinknumber: 0\nmcastport: 6000\n}\n",
@@ -157,7 +157,7 @@ describe("what can not change at run-time", () => {
     expect(harness.node.running.totem.tokenTimeoutMs).toBe(5000);
   });
 
-  it("goes on when its line is gone, and that is told, too", () => {
+  it("keeps its value when its line is removed, which is reported too", () => {
     const harness = new ReloadHarness(file(), environment);
     harness.reload(file().replace("transport: udpu\n", ""));
     expect(harness.node.running.transport).toBe("udpu");
@@ -194,7 +194,7 @@ describe("what can not change at run-time", () => {
 });
 
 describe("an applied file", () => {
-  it("may have log settings that are wrong: they stay as they were, which is told", () => {
+  it("keeps the old log settings if the new ones are invalid, and reports that", () => {
     const harness = new ReloadHarness(file({ more: "logging {\ndebug: on\n}\n" }), environment);
     const { logging } = harness.node.running;
     const report = harness.reload(file({ totem: "token: 5000\n", more: "logging {\ndebug: much\n}\n" }));
@@ -205,7 +205,7 @@ describe("an applied file", () => {
     expect(harness.node.running.totem.tokenTimeoutMs).toBe(5000);
   });
 
-  it("tells what its application found wrong", () => {
+  it("reports failures that occur while it is applied", () => {
     const harness = new ReloadHarness(file(), environment);
     harness.unapplied = ["no socket for 10.66.0.3: ÄNO"];
     expect(harness.reload(file({ nodes: NODE(1) + NODE(2) + NODE(3) })).unapplied).toEqual(harness.unapplied);
@@ -219,7 +219,7 @@ describe("an applied file", () => {
     expect(harness.map.string(ERROR_KEY)).toBe("nor for 10.66.0.5");
   });
 
-  it("is not told with the next reload what the last one found late", () => {
+  it("does not report late failures of the previous reload", () => {
     const harness = new ReloadHarness(file(), environment);
     harness.reload(file({ nodes: NODE(1) + NODE(2) + NODE(3) }));
     const late = harness.failed;
@@ -228,7 +228,7 @@ describe("an applied file", () => {
     expect(harness.map.has(ERROR_KEY)).toBe(false);
   });
 
-  it("tells that whatever clients store there, and cuts what is too long for a value", () => {
+  it("reports failures whatever clients store in the key, and truncates a long report", () => {
     const harness = new ReloadHarness(file(), environment);
     harness.reload(file({ nodes: NODE(1) + NODE(2) + NODE(3) }));
     harness.map.setString(ERROR_KEY, "x".repeat(16_384));
@@ -238,7 +238,7 @@ describe("an applied file", () => {
     expect(harness.map.string(ERROR_KEY)).toBe(`no socket; ${"y".repeat(16_384 - "no socket; ".length)}`);
   });
 
-  it("takes away what clients have set beside it", () => {
+  it("removes the keys that clients have added", () => {
     const harness = new ReloadHarness(file(), environment);
     harness.map.setNumber("totem.token", "u32", 9000);
     harness.map.setString("anything.else", "stays");
@@ -247,14 +247,14 @@ describe("an applied file", () => {
     expect(harness.map.string("anything.else")).toBe("stays");
   });
 
-  it("may move this node to another place in the list", () => {
+  it("may move this node to another position in the nodelist", () => {
     const harness = new ReloadHarness(file(), environment);
     harness.reload(file({ nodes: NODE(3) + NODE(1) }));
     expect(harness.map.number("nodelist.local_node_pos", "u32")).toBe(1);
     expect(harness.node.running.members.map(({ nodeId }) => nodeId)).toEqual([3, 1]);
   });
 
-  it("is compared with its predecessor by node, not by place", () => {
+  it("is compared with the previous one by node id, not by position", () => {
     const harness = new ReloadHarness(file({ nodes: NODE(1) + NODE(2) + NODE(3) }), environment);
     expect(harness.reload(file({ nodes: NODE(1) + NODE(3) })).ok).toBe(true);
     expect(harness.reload(file({ nodes: NODE(1) + NODE(3, "10.66.0.9") })).ok).toBe(false);

@@ -1,0 +1,73 @@
+import type { ReadonlyConfigMap } from "../../config-map.ts";
+import type { ConfigEnvironment } from "../environment.ts";
+import { nodeKeys } from "../node-keys.ts";
+import { sameAddress } from "./ip-address.ts";
+import { allAddresses } from "./name-resolution.ts";
+
+interface Candidate {
+  readonly position: number;
+  readonly text: string;
+}
+
+/**
+ * Returns the position of this machine in the nodelist, or null. The names and `ring0_addr` of the nodes are compared
+ * with the host name and the interfaces in several ways, and the first match wins (spec config 3.4).
+ */
+export function findLocalNode(map: ReadonlyConfigMap, environment: ConfigEnvironment): number | null {
+  const candidates = localNodeCandidates(map);
+  return (
+    byHostName(candidates, environment.hostName) ??
+    byInterface(candidates, environment) ??
+    byResolution(candidates, environment)
+  );
+}
+
+/** The names and first addresses of all nodes, in the order in which they are tried. */
+export function localNodeCandidates(map: ReadonlyConfigMap): readonly Candidate[] {
+  const candidates: Candidate[] = [];
+  for (const { key, position, name } of nodeKeys(map)) {
+    const text = name === "name" || name === "ring0_addr" ? map.string(key) : undefined;
+    if (text !== undefined) candidates.push({ position, text });
+  }
+  return candidates;
+}
+
+function positionOf(candidates: readonly Candidate[], name: string): number | null {
+  return candidates.find(({ text }) => text === name)?.position ?? null;
+}
+
+/** Tries the host name, dropping one label at a time from its end, and finally compares only first labels. */
+function byHostName(candidates: readonly Candidate[], hostName: string): number | null {
+  let name = hostName;
+  for (;;) {
+    const found = positionOf(candidates, name);
+    if (found !== null) return found;
+    const dot = name.lastIndexOf(".");
+    if (dot === -1) break;
+    name = name.slice(0, dot);
+  }
+  const labels = candidates.map(({ position, text }) => ({ position, text: firstLabel(text) }));
+  return positionOf(labels, name);
+}
+
+function byInterface(candidates: readonly Candidate[], environment: ConfigEnvironment): number | null {
+  for (const { address, hostName: name } of environment.interfaces) {
+    const found =
+      (name === null ? null : (positionOf(candidates, name) ?? positionOf(candidates, firstLabel(name)))) ??
+      positionOf(candidates, address.text);
+    if (found !== null) return found;
+  }
+  return null;
+}
+
+function byResolution(candidates: readonly Candidate[], environment: ConfigEnvironment): number | null {
+  const local = environment.interfaces;
+  const isLocal = ({ text }: Candidate): boolean =>
+    allAddresses(text, environment).some((found) => local.some(({ address }) => sameAddress(address, found)));
+  return candidates.find(isLocal)?.position ?? null;
+}
+
+function firstLabel(name: string): string {
+  const dot = name.indexOf(".");
+  return dot === -1 ? name : name.slice(0, dot);
+}

@@ -1,0 +1,75 @@
+import type { ReadonlyConfigMap } from "../../config-map.ts";
+import type { ConfigEnvironment } from "../environment.ts";
+import { nodeKeys } from "../node-keys.ts";
+import { type IpAddress, mappedIpv4, parseIpAddress } from "./ip-address.ts";
+
+/** Which families a name is resolved to, and which comes first (`totem.ip_version`). */
+export type IpVersion = "ipv4" | "ipv6" | "ipv4-6" | "ipv6-4";
+
+/** Returns the addresses for a configured name or numeric address, in the resolver's order. */
+export function allAddresses(text: string, environment: ConfigEnvironment): readonly IpAddress[] {
+  const numeric = parseIpAddress(text);
+  return numeric === null ? environment.resolve(text) : [numeric];
+}
+
+/** Returns the address that totem uses for a name or numeric address (spec config 3.3), or null. */
+export function resolveAddress(
+  text: string,
+  version: IpVersion,
+  environment: ConfigEnvironment,
+): IpAddress | null {
+  const answers = allAddresses(text, environment);
+  // When asked only for IPv4, the resolver treats an IPv4-mapped IPv6 address as IPv4.
+  if (version === "ipv4" && answers[0] !== undefined) {
+    const inner = mappedIpv4(answers[0]);
+    if (inner !== null) return inner;
+  }
+  const first = version.startsWith("ipv4") ? "ipv4" : "ipv6";
+  const preferred = answers.find(({ family }) => family === first);
+  if (preferred !== undefined) return preferred;
+  const onlyFirst = version === "ipv4" || version === "ipv6";
+  return onlyFirst ? null : (answers[0] ?? null);
+}
+
+/** The names that evaluation will ask the resolver for, as the resolver wants them. */
+export function namesToResolve(map: ReadonlyConfigMap): Set<string> {
+  const names = new Set<string>();
+  const add = (key: string): void => {
+    const text = map.string(key);
+    if (text !== undefined && parseIpAddress(text) === null) names.add(text);
+  };
+  for (const { key, position, name } of nodeKeys(map)) {
+    if (/^ring[0-9]+_addr$/.test(name)) add(key);
+    // The name of a node is resolved if the node has no address.
+    if (name === "name" && map.string(`nodelist.node.${position}.ring0_addr`) === undefined) add(key);
+  }
+  for (const key of map.keysUnder("totem.interface.")) {
+    if (/\.(bindnetaddr|mcastaddr|member\.[0-9]+)$/.test(key)) add(key);
+  }
+  return names;
+}
+
+/**
+ * The node id that udp and udpu derive from a node's first address: its IPv4 address as a big-endian
+ * number (spec config 3.5).
+ * @returns null without an IPv4 address
+ */
+export function automaticNodeId(
+  address: string | undefined,
+  map: ReadonlyConfigMap,
+  environment: ConfigEnvironment,
+): number | null {
+  const resolved = address === undefined ? null : resolveAddress(address, "ipv4", environment);
+  if (resolved === null) return null;
+  return nodeIdOfAddress(resolved, map);
+}
+
+/** The node id that comes from an IPv4 address; null for IPv6. */
+export function nodeIdOfAddress({ family, bytes }: IpAddress, map: ReadonlyConfigMap): number | null {
+  if (family !== "ipv4") return null;
+  const [a = 0, b = 0, c = 0, d = 0] = bytes;
+  const clearHighBit = map.string("totem.clear_node_high_bit") === "yes";
+  const high = clearHighBit ? a & 0x7f : a;
+  const nodeId = ((high << 24) | (b << 16) | (c << 8) | d) >>> 0;
+  return nodeId === 0xffff_ffff ? null : nodeId;
+}

@@ -1,0 +1,103 @@
+import { stringBytes } from "@corosync/icmap";
+import type { ConfigMap, ReadonlyConfigMap } from "../../config-map.ts";
+import type { ConfigEnvironment } from "../environment.ts";
+import { type TotemDraft, totemError } from "./totem-draft.ts";
+
+/** The values of `totem.crypto_cipher`. */
+export type CipherName = "none" | "aes128" | "aes192" | "aes256" | "3des";
+/** The values of `totem.crypto_hash`. */
+export type HashName = "none" | "md5" | "sha1" | "sha256" | "sha384" | "sha512";
+
+/** Where the key is stored. Its bytes are fetched only when they are needed. */
+export type KeySource =
+  | { readonly from: "none" }
+  /** A relative path is resolved against the state directory. */
+  | { readonly from: "file"; readonly path: string }
+  /** The value of `totem.key`, which stays in the map only (`inlineKey` fetches it). */
+  | { readonly from: "configuration" };
+
+/** How packets are encrypted and authenticated, and where the key is. */
+export interface CryptoSettings {
+  readonly model: string;
+  readonly cipher: CipherName;
+  readonly hash: HashName;
+  readonly keySource: KeySource;
+}
+
+const CIPHERS: readonly CipherName[] = ["none", "aes128", "aes192", "aes256", "3des"];
+const HASHES: readonly HashName[] = ["none", "md5", "sha1", "sha256", "sha384", "sha512"];
+const MIN_KEY_BYTES = 128;
+const MAX_KEY_BYTES = 4096;
+
+/**
+ * Reads the cipher, the hash and the source of the key (spec config 3.2 and 11). The key is checked, so that a missing
+ * one is reported now, but it is not kept.
+ * @throws ConfigError of step "totem"
+ */
+export function readCrypto(
+  { map, environment, withoutNodelist, warnings }: TotemDraft,
+  stateDirectory: string,
+): CryptoSettings {
+  const secauth = map.string("totem.secauth");
+  if (withoutNodelist && secauth === undefined) warnings.add("secauthUnset");
+  // 2.x encrypts by default (spec config 6.1).
+  const secure = withoutNodelist ? secauth !== "off" : secauth === "on";
+  const cipher = word(CIPHERS, map.string("totem.crypto_cipher")) ?? (secure ? "aes256" : "none");
+  const secureHash = withoutNodelist ? "sha1" : "sha256";
+  const hash = word(HASHES, map.string("totem.crypto_hash")) ?? (secure ? secureHash : "none");
+  if (cipher !== "none" && hash === "none") {
+    throw totemError("cipher-without-hash", "crypto_cipher requires crypto_hash with value other than none", {
+      key: "totem.crypto_cipher",
+      value: cipher,
+      relatedKeys: ["totem.crypto_hash"],
+    });
+  }
+  const needsKey = cipher !== "none" || hash !== "none";
+  return {
+    model: map.string("totem.crypto_model") ?? "nss",
+    cipher,
+    hash,
+    keySource: needsKey ? findKey(map, environment, stateDirectory) : { from: "none" },
+  };
+}
+
+function findKey(map: ConfigMap, environment: ConfigEnvironment, stateDirectory: string): KeySource {
+  const configured = map.string("totem.keyfile");
+  const inline = inlineKey(map);
+  if (configured === undefined && inline !== null) {
+    // C counts the NUL after the text as a byte of the key.
+    const details = { key: "totem.key", min: MIN_KEY_BYTES - 1, max: MAX_KEY_BYTES - 1 };
+    if (inline.length > details.max) throw totemError("invalid-inline-key", "key is too long", details);
+    if (inline.length < details.min) throw totemError("invalid-inline-key", "key is too short", details);
+    return { from: "configuration" };
+  }
+  const path = configured ?? environment.defaultKeyFile;
+  const found = environment.readKeyFile(path, stateDirectory);
+  const relatedKeys = ["totem.secauth", "totem.crypto_cipher", "totem.crypto_hash"];
+  const unusable = (message: string) =>
+    totemError("unusable-key-file", message, {
+      key: "totem.keyfile",
+      value: path,
+      relatedKeys,
+      min: MIN_KEY_BYTES,
+    });
+  if ("failed" in found) throw unusable(`Could not ${found.failed} ${path}: ${found.reason}`);
+  if (found.lengthBytes < MIN_KEY_BYTES) {
+    const bits = found.lengthBytes * 8;
+    throw unusable(`Could only read ${bits} bits of minimum ${MIN_KEY_BYTES * 8} bits from ${path}.`);
+  }
+  return { from: "file", path };
+}
+
+function word<W extends string>(words: readonly W[], value: string | undefined): W | undefined {
+  return words.find((known) => known === value);
+}
+
+/**
+ * The bytes of `totem.key`, without the NUL that Corosync counts as part of the key.
+ * @returns null when the configuration has no such key
+ */
+export function inlineKey(map: ReadonlyConfigMap): Uint8Array | null {
+  const value = map.get("totem.key");
+  return value?.type === "str" ? stringBytes(value).slice() : null;
+}

@@ -1,0 +1,142 @@
+import { stringBytes } from "@corosync/icmap";
+import type { ConfigMap } from "../../config-map.ts";
+import { type IpAddress, type IpFamily, ipAddress } from "../addresses/ip-address.ts";
+import { ringAddresses } from "../node-keys.ts";
+import {
+  DEFAULT_PING_PRECISION,
+  DEFAULT_PONG_COUNT,
+  DEFAULT_PORT,
+  type Link,
+  MAX_MEMBERS,
+  type TotemDraft,
+  totemError,
+} from "./totem-draft.ts";
+
+const LINK_KEY = /^totem\.interface\.([^.]+)\.(.+)$/;
+
+/**
+ * Gives each link of this node its `bindnetaddr` from the nodelist, which wins over a configured one
+ * (spec config 3.4).
+ */
+export function bindLinksFromNodelist(map: ConfigMap, localPosition: number): void {
+  for (const { linkNumber, address } of ringAddresses(map, localPosition)) {
+    map.setString(`totem.interface.${linkNumber}.bindnetaddr`, address);
+  }
+}
+
+/**
+ * Reads the links that have any key under `totem.interface` (spec config 3.4, "link table").
+ * @throws ConfigError of step "totem"
+ */
+export function readInterfaceLinks(draft: TotemDraft): void {
+  for (const key of draft.map.keysUnder("totem.interface.")) {
+    const [, number = "", name = ""] = LINK_KEY.exec(key) ?? [];
+    if (name === "" || (draft.transport === "udp" && name !== "bindnetaddr")) continue;
+    const link = draft.link(linkNumber(number));
+    // The first key of a link causes the whole link to be read.
+    if (!link.configured) readLink(draft, link);
+  }
+  if (draft.broadcast) {
+    draft.link(0).multicastAddress = ipAddress(Uint8Array.of(255, 255, 255, 255));
+  }
+  if (draft.transport === "udp") publishMulticast(draft);
+}
+
+/** Parses like C's atoi: text that is not a number gives link 0, and a negative number becomes far too large. */
+function linkNumber(text: string): number {
+  return (Number.parseInt(text, 10) || 0) >>> 0;
+}
+
+function readLink(draft: TotemDraft, link: Link): void {
+  const { map } = draft;
+  const prefix = `totem.interface.${link.linkNumber}.`;
+  const bindKey = `${prefix}bindnetaddr`;
+  if (map.string(bindKey) !== undefined) link.bindAddress = draft.resolve(bindKey, "bindnet");
+  readMulticast(draft, link, prefix);
+  if (map.string(`${prefix}broadcast`) === "yes") draft.broadcast = true;
+
+  const portStep = draft.broadcast ? 2 : 1;
+  link.port = map.number(`${prefix}mcastport`, "u16") ?? DEFAULT_PORT + portStep * link.linkNumber;
+  link.ttl = map.number(`${prefix}ttl`, "u8") ?? 1;
+  const knetTransport = map.string(`${prefix}knet_transport`) ?? "udp";
+  if (knetTransport !== "udp" && knetTransport !== "sctp") {
+    throw totemError("invalid-choice", "Unrecognised knet_transport. expected 'udp' or 'sctp'", {
+      key: `${prefix}knet_transport`,
+      value: knetTransport,
+      allowed: ["udp", "sctp"],
+    });
+  }
+  link.knetTransport = knetTransport;
+  link.configured = true;
+  link.priority = map.number(`${prefix}knet_link_priority`, "u8") ?? 1;
+  link.pingIntervalMs = map.number(`${prefix}knet_ping_interval`, "u32") ?? 0;
+  link.pingTimeoutMs = map.number(`${prefix}knet_ping_timeout`, "u32") ?? 0;
+  link.pingPrecision = map.number(`${prefix}knet_ping_precision`, "u32") ?? DEFAULT_PING_PRECISION;
+  link.pongCount = map.number(`${prefix}knet_pong_count`, "u32") ?? DEFAULT_PONG_COUNT;
+  readMembers(draft, link, prefix);
+}
+
+function readMulticast(draft: TotemDraft, link: Link, prefix: string): void {
+  const key = `${prefix}mcastaddr`;
+  if (draft.map.string(key) !== undefined) {
+    link.multicastAddress = draft.resolve(key, "mcast");
+    return;
+  }
+  const clusterName = draft.map.get("totem.cluster_name");
+  if (draft.transport !== "udp" || clusterName === undefined) return;
+  const family = draft.link(0).bindAddress?.family ?? "ipv4";
+  link.multicastAddress = automaticMulticastAddress(stringBytes(clusterName), link.linkNumber, family);
+}
+
+/** The `member` sections of 2.x, which count only where there is no nodelist. */
+function readMembers(draft: TotemDraft, link: Link, prefix: string): void {
+  const { map } = draft;
+  const keys = map.keysUnder(`${prefix}member.`);
+  if (keys.length === 0) return;
+  if (map.string("nodelist.node.0.ring0_addr") !== undefined) {
+    draft.warnings.add("membersIgnored");
+    return;
+  }
+  draft.warnings.add("membersDeprecated");
+  if (keys.length > MAX_MEMBERS)
+    throw totemError("too-many-nodes", `more than ${MAX_MEMBERS} members of link ${link.linkNumber}`, {
+      max: MAX_MEMBERS,
+    });
+  link.members = keys.map((key, position) => {
+    return { nodeId: 0, position, address: draft.resolve(key, "node") };
+  });
+}
+
+/** Writes default multicast addresses and ports into the map, for udp only (spec config 3.6). */
+function publishMulticast({ map, configuredLinks }: TotemDraft): void {
+  for (const { linkNumber, multicastAddress, port } of configuredLinks) {
+    const prefix = `totem.interface.${linkNumber}.`;
+    if (map.string(`${prefix}mcastaddr`) === undefined && multicastAddress !== null) {
+      map.setString(`${prefix}mcastaddr`, multicastAddress.text);
+    }
+    if (map.number(`${prefix}mcastport`, "u16") === undefined) {
+      map.setNumber(`${prefix}mcastport`, "u16", port);
+    }
+  }
+}
+
+/**
+ * The multicast address of a cluster that configures none (spec config 3.6).
+ * @param clusterName C adds up its bytes as signed chars
+ */
+function automaticMulticastAddress(clusterName: Uint8Array, linkNumber: number, family: IpFamily): IpAddress {
+  let sum = 0;
+  for (const byte of clusterName) sum = ((sum << 1) + ((byte << 24) >> 24)) | 0;
+  const id = ((sum & 0xffff) + linkNumber) & 0xffff;
+  // C uses "% 0xFF", so the last byte is never 255.
+  if (family === "ipv4") return ipAddress(Uint8Array.of(239, 192, id >> 8, id % 0xff));
+  const bytes = new Uint8Array(16);
+  bytes.set([0xff, 0x15]);
+  bytes.set([id >> 8, id & 0xff], 14);
+  return ipAddress(bytes);
+}
+
+/** Whether this is a multicast address. As in C, any IPv6 address is accepted. */
+export function isMulticastAddress(address: IpAddress): boolean {
+  return address.family === "ipv6" || (address.bytes[0]! & 0xf0) === 0xe0;
+}

@@ -1,0 +1,110 @@
+import type { ConfigError } from "../../config-error.ts";
+import { automaticNodeId, resolveAddress } from "../addresses/name-resolution.ts";
+import { nodePositions, ringAddresses } from "../node-keys.ts";
+import { type Link, MAX_MEMBERS, type TotemDraft, totemError } from "./totem-draft.ts";
+
+/** Node ids that knet can carry are below this (KNET_MAX_HOST). */
+const KNET_NODE_ID_END = 65536;
+
+/**
+ * Takes the nodes of the nodelist: this node's id, the members of every link, and node ids that udp
+ * and udpu derive (spec config 3.4 "nodes", 3.5).
+ * @param localPosition this node's position in the list, or null when it is not in it
+ * @throws ConfigError of step "totem"
+ */
+export function readNodelist(draft: TotemDraft, localPosition: number | null): void {
+  if (localPosition !== null) readLocalNodeId(draft, localPosition);
+  for (const link of draft.links) link.members = [];
+  for (const position of nodePositions(draft.map)) readNode(draft, position);
+  if (localPosition !== null) readLocalAddresses(draft, localPosition);
+}
+
+function readLocalNodeId(draft: TotemDraft, position: number): void {
+  const { map, environment, transport } = draft;
+  draft.nodeId = map.number(`nodelist.node.${position}.nodeid`, "u32") ?? 0;
+  if (draft.nodeId !== 0) return;
+  if (transport === "knet")
+    throw missingNodeId(position, "Knet requires an explicit nodeid for the local node");
+  // If bindnetaddr is set and the node has no address, C uses the node's name as its address.
+  const fallback = map.string("totem.interface.0.bindnetaddr") === undefined ? "ring0_addr" : "name";
+  const address =
+    map.string(`nodelist.node.${position}.ring0_addr`) ?? map.string(`nodelist.node.${position}.${fallback}`);
+  const nodeId = automaticNodeId(address, map, environment);
+  if (nodeId === null) throw missingNodeId(position, "An IPV6 network requires that a node ID be specified");
+  draft.nodeId = nodeId;
+}
+
+function readNode(draft: TotemDraft, position: number): void {
+  for (const { key, linkNumber, address } of ringAddresses(draft.map, position)) {
+    const link = draft.link(linkNumber);
+    const nodeId = memberNodeId(draft, position, address);
+    addMember(link, { nodeId, position, address: draft.resolve(key, "node") });
+  }
+}
+
+function memberNodeId(
+  { map, environment, transport }: TotemDraft,
+  position: number,
+  address: string,
+): number {
+  const key = `nodelist.node.${position}.nodeid`;
+  const configured = map.number(key, "u32") ?? 0;
+  if (transport === "knet") {
+    if (configured === 0) {
+      throw missingNodeId(
+        position,
+        `Knet requires an explicit nodeid to be specified for address '${address}'.`,
+      );
+    }
+    if (configured >= KNET_NODE_ID_END) {
+      throw totemError(
+        "node-id-too-large",
+        `Knet requires nodeid to be less than ${KNET_NODE_ID_END} for address '${address}'.`,
+        { key, value: String(configured), min: 1, max: KNET_NODE_ID_END - 1 },
+      );
+    }
+    return configured;
+  }
+  const first = map.string(`nodelist.node.${position}.ring0_addr`);
+  if (configured !== 0 || first === undefined) return configured;
+  const nodeId = automaticNodeId(first, map, environment);
+  if (nodeId === null) {
+    throw missingNodeId(
+      position,
+      `An IPV6 network requires that a node ID be specified for address '${address}'.`,
+    );
+  }
+  map.setNumber(key, "u32", nodeId);
+  return nodeId;
+}
+
+function missingNodeId(position: number, message: string): ConfigError {
+  const node = `nodelist.node.${position}.`;
+  return totemError("missing-node-id", message, {
+    key: `${node}nodeid`,
+    relatedKeys: [`${node}ring0_addr`, `${node}name`],
+  });
+}
+
+function addMember(link: Link, member: Link["members"][number]): void {
+  if (link.members.length === MAX_MEMBERS) {
+    throw totemError("too-many-nodes", `more than ${MAX_MEMBERS} nodes on link ${link.linkNumber}`, {
+      max: MAX_MEMBERS,
+    });
+  }
+  link.members.push(member);
+  link.configured = true;
+}
+
+function readLocalAddresses(
+  { map, configuredLinks, ipVersion, environment }: TotemDraft,
+  position: number,
+): void {
+  for (const link of configuredLinks) {
+    const text = map.string(`nodelist.node.${position}.ring${link.linkNumber}_addr`);
+    const address = text === undefined ? null : resolveAddress(text, ipVersion, environment);
+    if (address === null) continue;
+    link.localAddress = address;
+    link.fillDefaults();
+  }
+}

@@ -1,0 +1,122 @@
+import { stringBytes, textOf } from "@corosync/icmap";
+import type { ConfigMap } from "../../config-map.ts";
+import { findLocalNode } from "../addresses/local-node.ts";
+import type { ConfigEnvironment } from "../environment.ts";
+import { nodePositions } from "../node-keys.ts";
+import { type CryptoSettings, readCrypto } from "./crypto-settings.ts";
+import { bindLinksFromNodelist, readInterfaceLinks } from "./interface-links.ts";
+import { readNodelist } from "./nodelist.ts";
+import { LINK_MODES, TotemDraft, type Transport, totemError } from "./totem-draft.ts";
+import { readPingTimers, readTotemTimers, type TotemConfig } from "./totem-timers.ts";
+import { isWithoutNodelist, readNodeWithoutNodelist } from "./without-nodelist.ts";
+
+const MAX_LINK_MODE_BYTES = 63;
+
+export interface TotemReading {
+  readonly draft: TotemDraft;
+  readonly crypto: CryptoSettings;
+  readonly totem: TotemConfig;
+}
+
+/**
+ * Reads everything that concerns totem, in the order of the C daemon (spec config 3.2 to 3.6), and writes the derived
+ * values into the map.
+ * @throws ConfigError of step "totem"
+ */
+export function readTotem(
+  map: ConfigMap,
+  environment: ConfigEnvironment,
+  stateDirectory: string,
+): TotemReading {
+  const draft = newDraft(map, environment);
+  const crypto = readCrypto(draft, stateDirectory);
+  const linkMode = map.get("totem.link_mode");
+  if (linkMode !== undefined && stringBytes(linkMode).length > MAX_LINK_MODE_BYTES) {
+    throw totemError("invalid-choice", "totem.link_mode is too long", {
+      key: "totem.link_mode",
+      value: textOf(linkMode),
+      allowed: LINK_MODES,
+    });
+  }
+  readNodes(draft);
+  const totem = readTotemTimers(map, draft.link(0).members.length, draft.transport === "knet");
+  readPingTimers(map, draft.configuredLinks, totem.tokenTimeoutMs);
+  return { draft, crypto, totem };
+}
+
+/** The parts of totem's configuration, in the order in which a reload reads them. */
+export type TotemPart = "interfaces" | "timers" | "crypto";
+
+/**
+ * Reads totem's configuration again, in the order of the C daemon's reload (spec config 8, steps 7 to 10).
+ * @param begin called with each part before it is read
+ * @param pingTokenTimeoutMs the token timeout from which knet's ping times are derived; by default the new one
+ * @throws ConfigError of step "totem"
+ */
+export function rereadTotem(
+  map: ConfigMap,
+  environment: ConfigEnvironment,
+  stateDirectory: string,
+  begin: (part: TotemPart) => void,
+  pingTokenTimeoutMs?: number,
+): TotemReading {
+  begin("interfaces");
+  const draft = newDraft(map, environment);
+  readNodes(draft);
+  begin("timers");
+  const totem = readTotemTimers(map, draft.link(0).members.length, draft.transport === "knet");
+  readPingTimers(map, draft.configuredLinks, pingTokenTimeoutMs ?? totem.tokenTimeoutMs);
+  begin("crypto");
+  return { draft, crypto: readCrypto(draft, stateDirectory), totem };
+}
+
+function newDraft(map: ConfigMap, environment: ConfigEnvironment): TotemDraft {
+  const withoutNodelist = isWithoutNodelist(map);
+  const draft = new TotemDraft(map, environment, readTransport(map, withoutNodelist), withoutNodelist);
+  if (withoutNodelist) draft.warnings.add("withoutNodelist");
+  return draft;
+}
+
+function readNodes(draft: TotemDraft): void {
+  if (draft.withoutNodelist) {
+    readInterfaceLinks(draft);
+    readNodeWithoutNodelist(draft);
+  } else readListedNodes(draft);
+}
+
+function readListedNodes(draft: TotemDraft): void {
+  const { map } = draft;
+  if (map.number("totem.nodeid", "u32") !== undefined) draft.warnings.add("nodeIdSet");
+  const nodeIsListed = map.string("nodelist.node.0.ring0_addr") !== undefined;
+  const bindIsConfigured = map.string("totem.interface.0.bindnetaddr") !== undefined;
+  const localPosition = publishLocalNode(draft, nodeIsListed || !bindIsConfigured);
+  if (bindIsConfigured && nodeIsListed) draft.warnings.add("bindnetaddrIgnored");
+  if (localPosition !== null) bindLinksFromNodelist(map, localPosition);
+  readInterfaceLinks(draft);
+  if (nodeIsListed || map.string("nodelist.node.0.name") !== undefined) {
+    readNodelist(draft, localPosition ?? publishLocalNode(draft, true));
+  }
+}
+
+function readTransport(map: ConfigMap, withoutNodelist: boolean): Transport {
+  const word = map.string("totem.transport") ?? (withoutNodelist ? "udp" : "knet");
+  if (word === "udpu" || word === "udp" || word === "knet") return word;
+  throw totemError("invalid-choice", "Invalid transport type. Should be udpu, udp or knet", {
+    key: "totem.transport",
+    value: word,
+    allowed: ["knet", "udpu", "udp"],
+  });
+}
+
+/**
+ * Finds this node and writes its position into the map. If it is not listed, we continue with the last node, as C does,
+ * so errors in that node are reported before validation notices that this one is missing.
+ * @param wanted false when only an interface section says what to bind, in which case C does not search
+ */
+function publishLocalNode({ map, environment }: TotemDraft, wanted: boolean): number | null {
+  if (!wanted) return null;
+  const position = findLocalNode(map, environment);
+  if (position === null) return nodePositions(map).at(-1) ?? null;
+  map.setNumber("nodelist.local_node_pos", "u32", position);
+  return position;
+}

@@ -1,0 +1,258 @@
+import { plainValue } from "@corosync/icmap";
+import {
+  ConfigError,
+  type ConfigErrorCode,
+  type ConfigErrorDetails,
+  PARSE_ERROR_PREFIX,
+} from "../../config-error.ts";
+import { ConfigMap, type ReadonlyConfigMap } from "../../config-map.ts";
+import { nodeKeys, nodePositions, ringKeys } from "../node-keys.ts";
+import { isMulticastAddress } from "./interface-links.ts";
+import { LINK_MODES, type Link, type TotemDraft } from "./totem-draft.ts";
+import { readTotemTimers, type TotemConfig } from "./totem-timers.ts";
+
+const MIN_TIMEOUT_MS = 30;
+const MIN_HOLD_MS = 14;
+const MIN_FAILURE_TIMEOUT_MS = 200;
+
+/**
+ * Checks totem's configuration in the order of the C daemon (spec config 3.8), except that udp and
+ * udpu may be encrypted.
+ * @throws ConfigError of step "validation": the first check that fails
+ */
+export function validateTotem(draft: TotemDraft, totem: TotemConfig): void {
+  const { map, configuredLinks, transport, withoutNodelist } = draft;
+  if (configuredLinks.length === 0) throw invalid("no-links", "No interfaces defined");
+  if (!withoutNodelist && map.number("nodelist.local_node_pos", "u32") === undefined) {
+    const relatedKeys = [...nodeKeys(map)]
+      .filter(({ name }) => name === "name" || name === "ring0_addr")
+      .map(({ key }) => key);
+    throw invalid("local-node-not-found", "No valid name found for local host", { relatedKeys });
+  }
+  for (const link of configuredLinks) validateLink(draft, link);
+  if (map.number("totem.version", "u32") !== 2) {
+    throw invalid(
+      "unsupported-version",
+      "This totem parser can only parse version 2 configurations.",
+      about(map, "totem.version"),
+    );
+  }
+  const error = timerError(map, totem);
+  if (error !== null) throw error;
+  validateMembers(map, configuredLinks);
+  validateNodeIds(map);
+  const mode = map.string("totem.link_mode") ?? "passive";
+  if (!LINK_MODES.includes(mode)) {
+    const message = `The Knet link mode "${mode}" specified is invalid.  It must be active, passive or rr.`;
+    throw invalid("invalid-choice", message, { key: "totem.link_mode", value: mode, allowed: LINK_MODES });
+  }
+  const { length } = configuredLinks;
+  if (transport !== "knet" && length > 1) {
+    const message = `${length} is too many configured interfaces for non-Knet transport.`;
+    throw invalid("too-many-links", message, { value: String(length), max: 1 });
+  }
+}
+
+function invalid(code: ConfigErrorCode, summary: string, details: ConfigErrorDetails = {}): ConfigError {
+  return new ConfigError("validation", code, summary, details, PARSE_ERROR_PREFIX);
+}
+
+/** The details for a key with its value, if it has one. */
+function about(map: ConfigMap, key: string): ConfigErrorDetails {
+  const value = map.get(key);
+  return value === undefined ? { key } : { key, value: String(plainValue(value)) };
+}
+
+function validateLink({ map, transport, nodeId, broadcast }: TotemDraft, link: Link): void {
+  const { linkNumber, multicastAddress, bindAddress } = link;
+  const key = (name: string) => `totem.interface.${linkNumber}.${name}`;
+  const error = (code: ConfigErrorCode, text: string, name: string, more: ConfigErrorDetails = {}) =>
+    invalid(code, `${text} for interface ${linkNumber}`, { ...about(map, key(name)), ...more });
+  if (transport === "udp" && multicastAddress === null) {
+    throw error("missing-multicast-address", "No multicast address specified", "mcastaddr");
+  }
+  if (link.port === 0) {
+    throw error("invalid-port", "No multicast port specified", "mcastport", {
+      value: "0",
+      min: 1,
+      max: 0xffff,
+    });
+  }
+  if (transport !== "udp" && link.ttl !== 1) {
+    throw error("unsupported-by-transport", "Can only set ttl on multicast transport types", "ttl", {
+      allowed: ["udp"],
+    });
+  }
+  if (transport !== "knet" && link.priority !== 1) {
+    const text = "Can only set link priority on knet transport type";
+    throw error("unsupported-by-transport", text, "knet_link_priority", { allowed: ["knet"] });
+  }
+  if (multicastAddress?.family === "ipv6" && nodeId === 0) {
+    throw invalid(
+      "missing-node-id",
+      `An IPV6 network requires that a node ID be specified for interface ${linkNumber}`,
+    );
+  }
+  if (transport !== "udp" || broadcast || multicastAddress === null) return;
+  if (multicastAddress.family !== bindAddress?.family) {
+    const text = "Multicast address family does not match bind address family";
+    throw error("mixed-address-families", text, "mcastaddr", {
+      relatedKeys: [key("bindnetaddr"), ...ringKeys(map, linkNumber)],
+    });
+  }
+  if (!isMulticastAddress(multicastAddress)) {
+    throw error("invalid-multicast-address", "mcastaddr is not a correct multicast address", "mcastaddr");
+  }
+}
+
+/** Checks the limits of the values that may change at run time (spec config 4.2). Returns null if all are valid. */
+export function timerError(map: ConfigMap, totem: TotemConfig): ConfigError | null {
+  const tooShort = (
+    name: string,
+    label: string,
+    valueMs: number,
+    min = MIN_TIMEOUT_MS,
+  ): ConfigError | null => {
+    if (valueMs >= min) return null;
+    const message = `The ${label} parameter (${valueMs} ms) may not be less than (${min} ms).`;
+    // A timeout that is not configured can be too short only because it is derived from one of these.
+    const relatedKeys = ["totem.token_retransmit", "totem.token"];
+    return invalid("timeout-too-short", message, {
+      key: `totem.${name}`,
+      value: String(valueMs),
+      relatedKeys,
+      min,
+    });
+  };
+  return (
+    tooShort("max_network_delay", "max_network_delay", totem.maxNetworkDelayMs) ??
+    tooShort("token", "token timeout", totem.tokenTimeoutMs) ??
+    tokenWarningError(totem.tokenWarningPercent) ??
+    derivedRetransmitError(map, totem.tokenRetransmitMs) ??
+    tooShort("token_retransmit", "token retransmit timeout", totem.tokenRetransmitMs) ??
+    tooShort("hold", "token hold timeout", totem.holdMs, MIN_HOLD_MS) ??
+    tooShort("join", "join timeout", totem.joinMs) ??
+    tooShort("consensus", "consensus timeout", totem.consensusMs) ??
+    consensusError(totem) ??
+    tooShort("merge", "merge timeout", totem.mergeMs) ??
+    tooShort("downcheck", "downcheck timeout", totem.downcheckMs) ??
+    (totem.failureTimeoutMs === 0
+      ? null
+      : tooShort("failure_timeout", "failure_timeout", totem.failureTimeoutMs, MIN_FAILURE_TIMEOUT_MS))
+  );
+}
+
+function tokenWarningError(percent: number): ConfigError | null {
+  if (percent <= 100) return null;
+  // C prints the unsigned value as a signed one.
+  const message = `The token warning parameter (${percent | 0}%) must be between 0 (disabled) and 100.`;
+  return invalid("invalid-percentage", message, {
+    key: "totem.token_warning",
+    value: String(percent),
+    min: 0,
+    max: 100,
+  });
+}
+
+function derivedRetransmitError(map: ConfigMap, valueMs: number): ConfigError | null {
+  const key = "totem.token_retransmit";
+  if (valueMs >= MIN_TIMEOUT_MS || map.number(key, "u32") !== undefined) return null;
+  const message = "Not appropriate token or token_retransmits_before_loss_const value set";
+  const relatedKeys = ["totem.token_retransmits_before_loss_const", "totem.token"];
+  return invalid("retransmit-interval-too-short", message, {
+    key,
+    value: String(valueMs),
+    relatedKeys,
+    min: MIN_TIMEOUT_MS,
+  });
+}
+
+function consensusError({ consensusMs, joinMs }: TotemConfig): ConfigError | null {
+  if (consensusMs >= joinMs) return null;
+  const message = `The consensus timeout parameter (${consensusMs} ms) may not be less than join timeout (${joinMs | 0} ms).`;
+  return invalid("consensus-below-join", message, {
+    key: "totem.consensus",
+    value: String(consensusMs),
+    relatedKeys: ["totem.join"],
+    min: joinMs,
+  });
+}
+
+function validateMembers(map: ConfigMap, links: readonly Link[]): void {
+  const memberCount = links[0]!.members.length;
+  if (links.length > 1) {
+    const nodes = Array.from({ length: memberCount }, (_, position) => `nodelist.node.${position}.`);
+    const nameless = nodes.filter((node) => map.string(`${node}name`) === undefined);
+    if (nameless.length > 0) {
+      const message = "for a multi-link configuration, all nodes must have a 'name' attribute";
+      const relatedKeys = nameless.map((node) => `${node}ring0_addr`);
+      throw invalid("missing-node-name", message, { key: `${nameless[0]}name`, relatedKeys });
+    }
+    if (links.some(({ members }) => members.length !== memberCount)) {
+      throw invalid("missing-link-address", "Not all nodes have the same number of links", {
+        relatedKeys: ringKeys(map),
+      });
+    }
+  }
+  for (const { linkNumber, members } of links) {
+    const first = members[0]?.address;
+    const other = members.find(({ address }) => address.family !== first?.family);
+    if (first === undefined || other === undefined) continue;
+    const message = `Nodes for link ${linkNumber} have different IP families (compared ${other.address.text} with ${first.text})`;
+    const key = `nodelist.node.${other.position}.ring${linkNumber}_addr`;
+    throw invalid("mixed-address-families", message, {
+      key,
+      value: other.address.text,
+      relatedKeys: ringKeys(map, linkNumber),
+    });
+  }
+}
+
+/**
+ * Rejects duplicate node ids. C reports the last duplicate that it finds, and misses some where the string order of
+ * the nodes differs from their numeric order. We miss none.
+ */
+function validateNodeIds(map: ConfigMap): void {
+  const firstKeys = new Map<number, string>();
+  let duplicate: ConfigErrorDetails | null = null;
+  for (const position of nodePositions(map)) {
+    const key = `nodelist.node.${position}.nodeid`;
+    const nodeId = map.number(key, "u32");
+    if (nodeId === undefined) continue;
+    const first = firstKeys.get(nodeId);
+    if (first === undefined) firstKeys.set(nodeId, key);
+    else duplicate = { key, value: String(nodeId), relatedKeys: [first] };
+  }
+  if (duplicate === null) return;
+  throw new ConfigError(
+    "validation",
+    "duplicate-node-id",
+    `Nodeid ${duplicate.value} appears twice in corosync.conf`,
+    duplicate,
+  );
+}
+
+const SECTION = "totem.";
+
+/** The settings of a ring after a key of `totem` has changed while it runs. */
+export interface VolatileTotem {
+  readonly totem: TotemConfig;
+  /** The effective values as keys under `runtime.config.totem.`. */
+  readonly published: ReadonlyConfigMap;
+  /** The C daemon's error message if the settings are invalid, or null. */
+  readonly fault: string | null;
+}
+
+/**
+ * Recomputes the values that may change at run time (spec config 7.2). Ping times of knet stay as they are.
+ * @param map the keys of `totem` as they are now; others are ignored
+ * @param memberCount nodes that have an address on link 0
+ */
+export function volatileTotem(map: ReadonlyConfigMap, memberCount: number, knet: boolean): VolatileTotem {
+  const published = new ConfigMap();
+  for (const key of map.keysUnder(SECTION)) published.set(key, map.get(key)!);
+  const totem = readTotemTimers(published, memberCount, knet);
+  const error = timerError(published, totem);
+  for (const key of published.keysUnder(SECTION)) published.delete(key);
+  return { totem, published, fault: error?.message ?? null };
+}

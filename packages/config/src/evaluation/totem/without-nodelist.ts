@@ -1,0 +1,85 @@
+import { PARSE_ERROR_PREFIX } from "../../config-error.ts";
+import type { ReadonlyConfigMap } from "../../config-map.ts";
+import { findBindAddress } from "../addresses/bind-address.ts";
+import { type IpAddress, sameAddress } from "../addresses/ip-address.ts";
+import { nodeIdOfAddress } from "../addresses/name-resolution.ts";
+import { type Link, type LinkMember, type TotemDraft, totemError } from "./totem-draft.ts";
+
+/** A member has a provisional id until it announces its own. No host has an IPv4 address in this range. */
+const FIRST_PROVISIONAL_NODE_ID = 0xffff_0000;
+
+/**
+ * Whether a file is one of 2.x that 3.x refuses: no nodelist, but an interface section that says what
+ * to bind. With udpu the section has to name the members as well; udp finds them.
+ */
+export function isWithoutNodelist(map: ReadonlyConfigMap): boolean {
+  if (map.keysUnder("nodelist.").length > 0) return false;
+  if (map.string("totem.interface.0.bindnetaddr") === undefined) return false;
+  const transport = map.string("totem.transport") ?? "udp";
+  if (transport === "udpu") return map.keysUnder("totem.interface.0.member.").length > 0;
+  return transport === "udp";
+}
+
+/**
+ * This node and its ring in a file without nodelist (spec config 6.2): the id is `totem.nodeid`, or
+ * comes from the address that is bound; members are those that the interface section names.
+ * @throws ConfigError of step "totem"
+ */
+export function readNodeWithoutNodelist(draft: TotemDraft): void {
+  dropOtherRings(draft);
+  const link = draft.link(0);
+  const wanted = link.bindAddress;
+  const bound = wanted === null ? null : findBindAddress(wanted, draft.environment.interfaces);
+  if (bound === null) {
+    const value = wanted?.text ?? "";
+    throw totemError(
+      "no-matching-interface",
+      `no address of this host is in the network of bindnetaddr '${value}'`,
+      { key: "totem.interface.0.bindnetaddr", value },
+    );
+  }
+  draft.nodeId = nodeId(draft, bound);
+  link.localAddress = bound;
+  link.members = members(draft, link, bound);
+}
+
+function nodeId({ map }: TotemDraft, bound: IpAddress): number {
+  const configured = map.number("totem.nodeid", "u32");
+  if (configured) return configured;
+  const automatic = nodeIdOfAddress(bound, map);
+  if (automatic === null)
+    throw totemError("missing-node-id", "An IPV6 network requires that a node ID be specified", {
+      key: "totem.nodeid",
+    });
+  return automatic;
+}
+
+/** Lists this node first, and then the others with their automatic ids, which may differ from their real ones. */
+function members({ map, nodeId }: TotemDraft, link: Link, bound: IpAddress): LinkMember[] {
+  const others = link.members.filter(({ address }) => !sameAddress(address, bound));
+  return [
+    { nodeId, position: 0, address: bound },
+    ...others.map(({ address }, index) => ({
+      nodeId: nodeIdOfAddress(address, map) ?? FIRST_PROVISIONAL_NODE_ID + index,
+      position: index + 1,
+      address,
+    })),
+  ];
+}
+
+/** Keeps only the first of the redundant rings of 2.x. Several rings are an error unless `rrp_mode` allows them. */
+function dropOtherRings(draft: TotemDraft): void {
+  const others = draft.configuredLinks.filter(({ linkNumber }) => linkNumber > 0);
+  if (others.length === 0) return;
+  const mode = draft.map.string("totem.rrp_mode") ?? "none";
+  if (mode === "none") {
+    throw totemError(
+      "too-many-links",
+      `${others.length + 1} is too many configured interfaces for the rrp_mode setting none.`,
+      { value: String(others.length + 1), max: 1 },
+      PARSE_ERROR_PREFIX,
+    );
+  }
+  for (const link of others) link.configured = false;
+  draft.warnings.add("otherRings");
+}

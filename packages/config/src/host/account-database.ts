@@ -1,0 +1,40 @@
+import { readFileSync } from "node:fs";
+import type { AccountLookup } from "../parser/accounts.ts";
+
+/**
+ * Users and groups of the local files (Node has no getpwnam; other name services are not asked). The files are read
+ * when a name is first asked for; one that cannot be read counts as empty.
+ */
+export function localAccounts(passwdFile = "/etc/passwd", groupFile = "/etc/group"): AccountLookup {
+  const users = lazily(() => readNames(passwdFile));
+  const groups = lazily(() => readNames(groupFile));
+  return {
+    userId: (name) => users().get(name) ?? null,
+    groupId: (name) => groups().get(name) ?? null,
+  };
+}
+
+function lazily<T>(make: () => T): () => T {
+  let made: T | undefined;
+  return () => {
+    made ??= make();
+    return made;
+  };
+}
+
+/** Both files are lines of `NAME:PASSWORD:ID:…`; if a name appears twice, the first entry wins. */
+function readNames(file: string): ReadonlyMap<string, number> {
+  const names = new Map<string, number>();
+  let text: string;
+  try {
+    text = readFileSync(file, "utf8");
+  } catch {
+    // A host without the file has no names: the caller reports the one that it looked for.
+    return names;
+  }
+  for (const line of text.split("\n")) {
+    const [name = "", , id = ""] = line.split(":");
+    if (/^[0-9]{1,10}$/.test(id) && !names.has(name)) names.set(name, Number(id));
+  }
+  return names;
+}

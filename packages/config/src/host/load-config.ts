@@ -1,0 +1,94 @@
+import { ConfigError } from "../config-error.ts";
+import type { ConfigMap, ReadonlyConfigMap } from "../config-map.ts";
+import type { Configuration } from "../evaluation/configuration.ts";
+import type { ConfigEnvironment } from "../evaluation/environment.ts";
+import { type Evaluation, evaluate } from "../evaluation/evaluate.ts";
+import { type LogSettings, readLogging } from "../evaluation/logging.ts";
+import { findAll, unreadableFileFinding } from "../findings/find-all.ts";
+import type { Finding, StartFault } from "../findings/finding.ts";
+import type { AccountLookup } from "../parser/accounts.ts";
+import { parseConfiguration } from "../parser/parse-configuration.ts";
+import { localAccounts } from "./account-database.ts";
+import { readConfigurationFiles } from "./configuration-files.ts";
+import { type HostOptions, hostEnvironment, hostEnvironmentNow } from "./host-environment.ts";
+import { hostFiles } from "./host-files.ts";
+
+/** Options of `loadConfig`. Properties that are left out are taken from this machine. */
+export interface LoadConfigOptions extends HostOptions {
+  /** Skips the checks that are made only at startup, as `corosync -t` does. */
+  readonly testOnly?: boolean;
+  readonly accounts?: AccountLookup;
+}
+
+/**
+ * Reads and evaluates a configuration file on this machine. Log files are opened (and so created), and
+ * names are resolved; nothing else is changed.
+ * @returns the configuration, or the first error of the file with what is needed to report it
+ */
+export async function loadConfig(path: string, options: LoadConfigOptions = {}): Promise<Evaluation> {
+  try {
+    const files = readConfigurationFiles(path);
+    const map = parseConfiguration(files, options.accounts ?? localAccounts());
+    const environment = await hostEnvironment(map, options);
+    return evaluate(map, environment, { testOnly: options.testOnly ?? false });
+  } catch (error) {
+    if (!(error instanceof ConfigError)) throw error;
+    return { configuration: null, error, logging: null, warnings: [] };
+  }
+}
+
+/** The parsed configuration files, and the environment in which to evaluate them. */
+export interface ConfigurationReading {
+  readonly files: ConfigMap;
+  /** The environment, which is a promise if names have to be resolved. */
+  readonly environment: ConfigEnvironment | Promise<ConfigEnvironment>;
+}
+
+/**
+ * Reads the files synchronously for a running daemon. The caller evaluates the result.
+ * @throws ConfigError of step "file"
+ */
+export function readConfiguration(path: string, options: LoadConfigOptions = {}): ConfigurationReading {
+  const files = parseConfiguration(readConfigurationFiles(path), options.accounts ?? localAccounts());
+  return { files, environment: hostEnvironmentNow(files, options) ?? hostEnvironment(files, options) };
+}
+
+/** Options of `checkFile`. */
+export interface CheckFileOptions extends LoadConfigOptions {
+  /**
+   * Returns the problems that the calling daemon would report at startup about an otherwise valid configuration.
+   * @param configuration the result of evaluating the map, or null if it has errors
+   */
+  readonly startFaults?: (
+    map: ReadonlyConfigMap,
+    configuration: Configuration | null,
+  ) => readonly StartFault[];
+}
+
+/**
+ * Returns all findings about a configuration file on this machine. As with `loadConfig`, log files are opened and names
+ * are resolved.
+ */
+export async function checkFile(path: string, options: CheckFileOptions = {}): Promise<readonly Finding[]> {
+  try {
+    const files = readConfigurationFiles(path);
+    const errors: ConfigError[] = [];
+    const map = parseConfiguration(files, options.accounts ?? localAccounts(), (error) => errors.push(error));
+    const environment = await hostEnvironment(map, options);
+    const { configuration } = evaluate(map.copy(), environment);
+    const starting = options.startFaults?.(map, errors.length === 0 ? configuration : null);
+    return findAll(files, map, errors, environment, starting);
+  } catch (error) {
+    if (!(error instanceof ConfigError)) throw error;
+    return [unreadableFileFinding(error, path)];
+  }
+}
+
+/**
+ * Evaluates the keys under `logging.` for this machine; others do not matter. Log files are opened, and so created,
+ * and closed again.
+ * @throws ConfigError of step "logging"
+ */
+export function readLogSettings(map: ReadonlyConfigMap): LogSettings {
+  return readLogging(map, hostFiles);
+}

@@ -1,0 +1,195 @@
+import { ConfigError, type FilePosition, LineError, UNPRINTABLE_ERROR } from "../config-error.ts";
+import { MAX_KEY_CHARACTERS } from "../config-map.ts";
+import { byteText, displayText } from "./byte-text.ts";
+
+/** Longest text of a parser error that C can print, file name included (spec config 1.8). */
+const MAX_ERROR_BYTES = 383;
+
+/**
+ * Receives the sections and keys of a file. `S` is the state that decides which keys are special; a section hands it on
+ * to the sections within it. Every method may throw LineError.
+ */
+export interface SectionReader<S> {
+  readonly topLevel: S;
+  /** @param path dotted path of the section that begins; returns the state that holds within it */
+  enter(path: string, outer: S): S;
+  /**
+   * @param path dotted path of the key, section included
+   * @param position the line that it is on
+   */
+  item(path: string, value: string, state: S, position: FilePosition): void;
+  leave(path: string, state: S): void;
+}
+
+interface OpenSection<S> {
+  readonly path: string;
+  readonly state: S;
+  /** The line that opened it. */
+  readonly line: number;
+  readonly skipped: boolean;
+}
+
+/**
+ * Reads a file of sections and keys (spec config 1.2 to 1.4).
+ * @param file the file name for error messages
+ * @param tolerate receives each error, and reading continues on the next line; without it, the first error is thrown
+ * @throws ConfigError of step "file" with file and line
+ */
+export function readSections<S>(
+  file: string,
+  content: Uint8Array,
+  reader: SectionReader<S>,
+  tolerate?: (error: ConfigError) => void,
+): void {
+  let line = 0;
+  const attempt = (step: () => void): void => {
+    try {
+      step();
+    } catch (error) {
+      if (!(error instanceof LineError)) throw error;
+      const fault = parserError(file, line, error);
+      if (tolerate === undefined) throw fault;
+      tolerate(fault);
+    }
+  };
+  const sections = new OpenSections(reader);
+  for (const bytes of cutLines(content)) {
+    line++;
+    attempt(() => sections.readLine(lineText(bytes), { file, line }));
+  }
+  attempt(() => sections.end());
+}
+
+/** The sections that are open at the current line. The content of a section that failed to open is skipped. */
+class OpenSections<S> {
+  private readonly open: OpenSection<S>[];
+
+  constructor(private readonly reader: SectionReader<S>) {
+    this.open = [{ path: "", state: reader.topLevel, line: 0, skipped: false }];
+  }
+
+  readLine(text: string, position: FilePosition): void {
+    const line = trimBlanks(text);
+    if (line === "" || line.startsWith("#")) return;
+    const section = this.open.at(-1)!;
+    const brace = line.indexOf("{");
+    const colon = line.indexOf(":");
+    if (brace !== -1) this.enter(section, line.slice(0, brace), line.slice(brace + 1), position.line);
+    else if (colon !== -1) {
+      const path = keyPath(section.path, line.slice(0, colon));
+      if (!section.skipped)
+        this.reader.item(path, trimBlanks(line.slice(colon + 1)), section.state, position);
+    } else if (line.includes("}")) this.leave(section, line);
+    else throw new LineError("invalid-line", "Line is not opening or closing section or key value");
+  }
+
+  end(): void {
+    const section = this.open.at(-1)!;
+    if (this.open.length === 1) return;
+    const details = { key: section.path, sectionLine: section.line };
+    throw new LineError("missing-closing-brace", "Missing closing brace", details);
+  }
+
+  private enter(outer: OpenSection<S>, left: string, right: string, line: number): void {
+    // A section that is closed on the same line does not contain the lines that follow.
+    const closed = right.includes("}");
+    if (!closed) this.open.push({ ...outer, line, skipped: true });
+    const path = sectionPath(outer.path, left, right);
+    const state = this.reader.enter(path, outer.state);
+    this.open[this.open.length - 1] = { path, state, line, skipped: outer.skipped };
+  }
+
+  private leave(section: OpenSection<S>, line: string): void {
+    const nested = this.open.length > 1;
+    if (nested) this.open.pop();
+    if (line !== "}")
+      throw new LineError(
+        "text-around-closing-brace",
+        "Extra characters before or after closing bracket '}'",
+      );
+    if (!nested) throw new LineError("unexpected-closing-brace", "Unexpected closing brace");
+    if (!section.skipped) this.reader.leave(section.path, section.state);
+  }
+}
+
+function sectionPath(outer: string, left: string, right: string): string {
+  const name = trimName(left);
+  // C looks for the name up to the last blank after the brace, and so finds the brace itself.
+  if (name === "" && !isBlank(right[0]))
+    throw new LineError("missing-section-name", "Missing section name before opening bracket '{'");
+  if (trimBlanks(right) !== "")
+    throw new LineError("text-after-opening-brace", "Extra characters after opening bracket '{'");
+  if (outer.length + name.length + 1 > MAX_KEY_CHARACTERS) {
+    throw new LineError("path-too-long", "Start of section makes total cmap path too long");
+  }
+  return outer === "" ? name : `${outer}.${name}`;
+}
+
+function keyPath(section: string, left: string): string {
+  const name = trimName(left);
+  // C took the colon itself for the name until 3.1.10 (spec config 1.4).
+  if (name === "") throw new LineError("empty-key-name", "Key name can't be empty");
+  if (section.length + name.length + 1 > MAX_KEY_CHARACTERS) {
+    throw new LineError("path-too-long", "New key makes total cmap path too long");
+  }
+  return section === "" ? name : `${section}.${name}`;
+}
+
+/** Only space and tab are blank. */
+function trimBlanks(text: string): string {
+  let start = 0;
+  let end = text.length;
+  while (start < end && isBlank(text[start])) start++;
+  while (end > start && isBlank(text[end - 1])) end--;
+  return text.slice(start, end);
+}
+
+/** Removes blanks, and colons and braces at the end, but never the first character. */
+function trimName(text: string): string {
+  let start = 0;
+  while (start < text.length && isBlank(text[start])) start++;
+  let end = text.length;
+  while (end > start + 1 && (isBlank(text[end - 1]) || text[end - 1] === ":" || text[end - 1] === "{")) end--;
+  return text.slice(start, end);
+}
+
+function isBlank(character: string | undefined): boolean {
+  return character === " " || character === "\t";
+}
+
+function parserError(file: string, line: number, { code, message, details }: LineError): ConfigError {
+  const prefix = `parser error: ${file}:${line}: `;
+  const summary = displayText(message);
+  const decoded = { ...details, position: { file, line } };
+  if (details.key !== undefined) decoded.key = displayText(details.key);
+  if (details.value !== undefined) decoded.value = displayText(details.value);
+  return new TextEncoder().encode(prefix + summary).length > MAX_ERROR_BYTES
+    ? new ConfigError("file", code, UNPRINTABLE_ERROR, decoded)
+    : new ConfigError("file", code, summary, decoded, prefix);
+}
+
+/** C reads lines into a buffer of 511 characters and needs room for the newline (spec config 1.1). */
+const MAX_LINE_BYTES = 510;
+const NEWLINE = 0x0a;
+const CARRIAGE_RETURN = 0x0d;
+
+/** Splits a file into lines, without their newlines. */
+export function* cutLines(content: Uint8Array): Generator<Uint8Array> {
+  for (let start = 0; start < content.length; ) {
+    const newline = content.indexOf(NEWLINE, start);
+    const end = newline === -1 ? content.length : newline;
+    yield content.subarray(start, end);
+    start = end + 1;
+  }
+}
+
+/**
+ * The text of a line, without a carriage return at its end.
+ * @throws LineError for a line of more than 510 bytes and for one with a NUL byte
+ */
+export function lineText(line: Uint8Array): string {
+  if (line.length > MAX_LINE_BYTES) throw new LineError("line-too-long", "Line too long");
+  const text = byteText(line.at(-1) === CARRIAGE_RETURN ? line.subarray(0, -1) : line);
+  if (text.includes("\0")) throw new LineError("nul-byte", "Line contains a NUL byte");
+  return text;
+}

@@ -1,0 +1,40 @@
+import type { FilePosition } from "../config-error.ts";
+import { displayText } from "./byte-text.ts";
+
+/** A `service` section that names a package to load. */
+export interface ServiceSection {
+  /** Name of a package, absolute path or `file:` URL. */
+  readonly name: string;
+  /** The other keys of the section, by their path within it, for the service itself. */
+  readonly settings: ReadonlyMap<string, string>;
+  /** The line of the name. */
+  readonly position: FilePosition;
+}
+
+/** Services that corosync 1.x loaded, and those of its time that came with other programs. */
+const LEGACY_SERVICE_NAME = /^((corosync|openais)_.*|pacemaker|cman)$/;
+
+/** Gathers the keys of one `service` section. */
+export class ServiceSectionReader {
+  #name: string | null = null;
+  #position: FilePosition | null = null;
+  readonly #settings = new Map<string, string>();
+
+  take(path: string, value: string, position: FilePosition): void {
+    const key = displayText(path.slice("service.".length));
+    if (key === "name") {
+      this.#name = displayText(value);
+      this.#position = position;
+    } else this.#settings.set(key, displayText(value));
+  }
+
+  /**
+   * Returns the section, or null if it has no name or is meant for corosync 1.x (spec config 6.1). A 1.x section has
+   * the key `ver` or names a service of that time; 2.x and 3.x ignore it.
+   */
+  section(): ServiceSection | null {
+    const name = this.#name;
+    if (name === null || this.#settings.has("ver") || LEGACY_SERVICE_NAME.test(name)) return null;
+    return { name, settings: this.#settings, position: this.#position! };
+  }
+}

@@ -1,0 +1,163 @@
+import { bigValue, type IcmapValue, numberValue } from "@corosync/icmap";
+import type { IntegerType, KeyType } from "../catalogue/catalogue-key.ts";
+import { KEY_CATALOGUE } from "../catalogue/key-catalogue.ts";
+import { LineError, quotingError } from "../config-error.ts";
+import { rawString } from "./byte-text.ts";
+
+/** Keys that are not strings, by their path in the file (spec config 2). */
+export const NUMBER_KEYS: ReadonlyMap<string, Exclude<KeyType, "str">> = new Map(
+  KEY_CATALOGUE.flatMap(({ path, type }) => (type === "str" ? [] : [[path, type]])),
+);
+
+const INTERFACE = "totem.interface.";
+const interfaceKeys = KEY_CATALOGUE.filter(({ path }) => path.startsWith(INTERFACE)).map((key) => {
+  return { ...key, name: key.path.slice(INTERFACE.length) };
+});
+
+/** The numeric keys of an interface section, with any limits below those of their types (spec config 2.2). */
+export const INTERFACE_NUMBERS: ReadonlyMap<
+  string,
+  { readonly type: IntegerType; readonly maximum: number | undefined }
+> = new Map(
+  interfaceKeys.flatMap(({ name, type, maximum }) =>
+    type === "str" || type === "u64" ? [] : [[name, { type, maximum }]],
+  ),
+);
+
+/** The string keys of an interface section that are stored under the number of their link. */
+export const INTERFACE_TEXTS: ReadonlySet<string> = new Set([
+  "bindnetaddr",
+  "mcastaddr",
+  "broadcast",
+  "knet_transport",
+]);
+
+/**
+ * Converts the text of a key to its stored value.
+ * @throws LineError when it is not a valid number of the type
+ */
+export function typedValue(key: string, text: string, type: KeyType): IcmapValue {
+  if (type === "str") return rawString(text);
+  if (type === "u64") return bigValue(type, parseUnsigned64(key, text));
+  return numberValue(type, parseInteger(key, text, type));
+}
+
+const SIGNED_DECIMAL = /^[ \t\n\v\f\r]*([+-]?)([0-9]+)$/;
+const UNSIGNED_DECIMAL = /^[ \t\n\v\f\r]*\+?([0-9]+)$/;
+const MAX_U64 = 0xffff_ffff_ffff_ffffn;
+/** More digits than any value in range has; longer ones need not be converted. */
+const MAX_DIGITS = 20;
+
+const RANGES: Readonly<Record<IntegerType, readonly [minimum: number, maximum: number]>> = {
+  i8: [-0x80, 0x7f],
+  u8: [0, 0xff],
+  i16: [-0x8000, 0x7fff],
+  u16: [0, 0xffff],
+  i32: [-0x8000_0000, 0x7fff_ffff],
+  u32: [0, 0xffff_ffff],
+};
+
+/**
+ * Reads an integer as C's strtoll does with base 10 (spec config 1.7).
+ * @param key the name for the error message
+ * @param maximum the upper limit, if it is lower than that of the type
+ * @throws LineError for invalid syntax and for a value out of range
+ */
+export function parseInteger(key: string, text: string, type: IntegerType, maximum?: number): number {
+  const [min, typeMax] = RANGES[type];
+  const max = maximum ?? typeMax;
+  const match = SIGNED_DECIMAL.exec(text);
+  const digits = match?.[2]?.replace(/^0+(?=.)/, "") ?? "";
+  const value = match?.[1] === "-" ? -Number(digits) : Number(digits);
+  if (match === null || digits.length > MAX_DIGITS || value < min || value > max) {
+    throw quotingError(
+      "invalid-integer",
+      `Value of key "${key}" is expected to be integer in range (${min}..${max}), but "${text}" was given`,
+      { key, value: text, min, max },
+    );
+  }
+  return value === 0 ? 0 : value;
+}
+
+/**
+ * Reads an unsigned 64-bit integer. Everything else is an error, with the message of 3.1.10 (spec config 1.7).
+ * @throws LineError
+ */
+export function parseUnsigned64(key: string, text: string): bigint {
+  const digits = UNSIGNED_DECIMAL.exec(text)?.[1]?.replace(/^0+(?=.)/, "");
+  if (digits !== undefined && digits.length <= MAX_DIGITS) {
+    const value = BigInt(digits);
+    if (value <= MAX_U64) return value;
+  }
+  throw quotingError(
+    "invalid-integer",
+    `Value of key "${key}" is expected to be unsigned integer, but "${text}" was given`,
+    { key, value: text, min: 0, max: MAX_U64 },
+  );
+}
+
+interface Choices {
+  readonly allowed: readonly string[];
+  /** The error message. With `listed`, the allowed words are appended to it. */
+  readonly error: string;
+  readonly listed?: true;
+}
+
+const YES_NO = ["yes", "no"];
+
+/** Keys whose values the parser checks (spec config 2.1, 2.5). */
+const KEY_CHOICES: ReadonlyMap<string, Choices> = new Map<string, Choices>([
+  ["totem.ip_version", { allowed: ["ipv4", "ipv6", "ipv6-4", "ipv4-6"], error: "Invalid ip_version type" }],
+  ["totem.crypto_model", { allowed: ["nss", "openssl"], error: "Invalid crypto model.", listed: true }],
+  [
+    "totem.crypto_cipher",
+    { allowed: ["none", "aes256", "aes192", "aes128"], error: "Invalid cipher type.", listed: true },
+  ],
+  [
+    "totem.crypto_hash",
+    {
+      allowed: ["none", "md5", "sha1", "sha256", "sha384", "sha512"],
+      error: "Invalid hash type.",
+      listed: true,
+    },
+  ],
+  [
+    "totem.knet_compression_model",
+    {
+      allowed: ["zlib", "lz4", "lz4hc", "lzo2", "lzma", "bzip2", "zstd"],
+      error: "Invalid compression model.",
+      listed: true,
+    },
+  ],
+  ["system.qb_ipc_type", { allowed: ["native", "shm", "socket"], error: "Invalid system.qb_ipc_type" }],
+  ["system.sched_rr", { allowed: YES_NO, error: "Invalid system.sched_rr value" }],
+  [
+    "system.move_to_root_cgroup",
+    { allowed: ["yes", "no", "auto"], error: "Invalid system.move_to_root_cgroup" },
+  ],
+  [
+    "system.allow_knet_handle_fallback",
+    { allowed: YES_NO, error: "Invalid system.allow_knet_handle_fallback" },
+  ],
+]);
+
+/**
+ * Checks a key that accepts only a fixed set of values.
+ * @param legacyCiphers whether the transport uses the packet format of 2.x
+ * @throws LineError with the C daemon's message
+ */
+export function checkChoice(key: string, value: string, legacyCiphers: boolean): void {
+  const words = KEY_CHOICES.get(key);
+  if (words === undefined || words.allowed.includes(value)) return;
+  // 3des is valid in the packet format of 2.x, which udp and udpu use when they encrypt (spec totem 16).
+  if (legacyCiphers && key === "totem.crypto_cipher" && value === "3des") return;
+  // C refuses the word that its manual gives as the default (spec config 17).
+  if (key === "totem.knet_compression_model" && value === "none") return;
+  const { allowed, error } = words;
+  const message = words.listed ? `${error} Should be ${listed(allowed)}` : error;
+  throw new LineError("invalid-choice", message, { key, value, allowed });
+}
+
+function listed(words: readonly string[]): string {
+  return `${words.slice(0, -1).join(", ")} or ${words.at(-1)}`;
+}

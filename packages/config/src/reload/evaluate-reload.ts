@@ -1,0 +1,77 @@
+import { ConfigError } from "../config-error.ts";
+import type { ConfigMap } from "../config-map.ts";
+import type { Configuration } from "../evaluation/configuration.ts";
+import type { ConfigEnvironment } from "../evaluation/environment.ts";
+import { configuration } from "../evaluation/evaluate.ts";
+import { type LogSettings, readLogging } from "../evaluation/logging.ts";
+import { rereadTotem } from "../evaluation/totem/read-totem.ts";
+import { totemWarnings } from "../evaluation/totem/totem-draft.ts";
+import { validateTotem } from "../evaluation/totem/totem-validation.ts";
+
+/** The step at which a reload failed; the C daemon's log tells them apart (spec config 8). */
+export type ReloadStage = "interfaces" | "crypto" | "validation";
+
+/** The result of an evaluation for a running daemon. */
+export type ReloadEvaluation =
+  | {
+      readonly configuration: Configuration;
+      /** The reason why the previous log settings are kept, or null if the new ones apply. */
+      readonly loggingError: ConfigError | null;
+    }
+  | { readonly configuration: null; readonly stage: ReloadStage; readonly error: ConfigError };
+
+/** Options of an evaluation for a running daemon. */
+export interface ReloadEvaluationOptions {
+  /** The token timeout from which knet's ping times are derived. The default is the one in the map. */
+  readonly pingTokenTimeoutMs?: number;
+}
+
+/**
+ * Evaluates a map for a running daemon, in the order of the C daemon's reload (spec config 8, steps 7 to 11). Startup
+ * steps are not repeated, so the system section stays as it was.
+ * @param map receives the keys that evaluation derives; keys that cannot change must have their previous values
+ */
+export function evaluateReload(
+  map: ConfigMap,
+  environment: ConfigEnvironment,
+  running: Configuration,
+  { pingTokenTimeoutMs }: ReloadEvaluationOptions = {},
+): ReloadEvaluation {
+  let stage: ReloadStage = "interfaces";
+  try {
+    const { stateDirectory } = running.system;
+    const reading = rereadTotem(
+      map,
+      environment,
+      stateDirectory,
+      (part) => {
+        stage = part === "crypto" ? "crypto" : "interfaces";
+      },
+      pingTokenTimeoutMs,
+    );
+    stage = "validation";
+    validateTotem(reading.draft, reading.totem);
+    const { logging, error } = logSettings(map, environment, running);
+    const warnings = totemWarnings(reading.draft).map(({ text }) => text);
+    return {
+      configuration: configuration(reading, logging, running.system, warnings),
+      loggingError: error,
+    };
+  } catch (error) {
+    if (!(error instanceof ConfigError)) throw error;
+    return { configuration: null, stage, error };
+  }
+}
+
+function logSettings(
+  map: ConfigMap,
+  environment: ConfigEnvironment,
+  running: Configuration,
+): { logging: LogSettings; error: ConfigError | null } {
+  try {
+    return { logging: readLogging(map, environment), error: null };
+  } catch (error) {
+    if (!(error instanceof ConfigError)) throw error;
+    return { logging: running.logging, error };
+  }
+}

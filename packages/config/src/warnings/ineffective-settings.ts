@@ -1,0 +1,144 @@
+import { filePath } from "../catalogue/key-catalogue.ts";
+import type { FilePosition } from "../config-error.ts";
+import type { ReadonlyConfigMap } from "../config-map.ts";
+import { parseIpAddress } from "../evaluation/addresses/ip-address.ts";
+import { OWN_SUBSYSTEMS } from "../evaluation/logging.ts";
+import { nodeKeys } from "../evaluation/node-keys.ts";
+import { isWithoutNodelist } from "../evaluation/totem/without-nodelist.ts";
+
+const SUBSYSTEM = /^logging\.logger_subsys\.([^.]+)\.subsys$/;
+
+/** A known key whose value has no effect, given the rest of the file. */
+export interface IneffectiveSetting {
+  /** The name of the key in cmap. */
+  readonly key: string;
+  readonly position: FilePosition;
+  readonly at: "key" | "value";
+  /** The text that follows the key in a warning. */
+  readonly message: string;
+  readonly reason: string;
+}
+
+type Problem = Pick<IneffectiveSetting, "at" | "message" | "reason">;
+
+/** Returns the settings that are ignored because of the transport, other keys, or the limits of this version. */
+export function ineffectiveSettings(map: ReadonlyConfigMap): readonly IneffectiveSetting[] {
+  const transport = map.string("totem.transport") ?? (isWithoutNodelist(map) ? "udp" : "knet");
+  const repeated = repeatedAddresses(map);
+  const settings: IneffectiveSetting[] = [];
+  for (const key of map.keys()) {
+    const position = map.position(key);
+    if (position === undefined) continue;
+    const problem =
+      repeated.get(key) ??
+      ofKnet(key, transport) ??
+      ofMulticast(map, key, transport) ??
+      ofValue(map, key) ??
+      ofQuorum(map, key);
+    if (problem !== null) settings.push({ key, position, ...problem });
+  }
+  return settings;
+}
+
+/** Returns the warnings about ineffective settings that are logged at startup. */
+export function ineffectiveSettingWarnings(map: ReadonlyConfigMap): readonly string[] {
+  return ineffectiveSettings(map).map(
+    ({ key, position, message }) => `${key} (${position.file}:${position.line}) ${message}`,
+  );
+}
+
+function ofKnet(key: string, transport: string): Problem | null {
+  if (transport === "knet" || !/^totem\.(link_mode|knet_|interface\..*\.knet_)/.test(key)) return null;
+  return {
+    at: "key",
+    message: `has no effect with transport ${transport}`,
+    reason: "Only transport knet uses this key.",
+  };
+}
+
+function ofMulticast(map: ReadonlyConfigMap, key: string, transport: string): Problem | null {
+  const path = filePath(key);
+  const isAddress = path === "totem.interface.mcastaddr";
+  const isBroadcast = path === "totem.interface.broadcast" && map.string(key) === "yes";
+  if (!isAddress && !isBroadcast) return null;
+  if (transport !== "udp") {
+    const message = `has no effect with transport ${transport}`;
+    return { at: "key", message, reason: "Only transport udp sends by multicast or broadcast." };
+  }
+  const broadcast = key.replace(/\.mcastaddr$/, ".broadcast");
+  if (isBroadcast || map.string(broadcast) !== "yes") return null;
+  return {
+    at: "key",
+    message: "has no effect with broadcast: yes",
+    reason: "Packets are broadcast instead of multicast.",
+  };
+}
+
+function ofValue(map: ReadonlyConfigMap, key: string): Problem | null {
+  if (key === "system.qb_ipc_type" && map.string(key) === "socket") {
+    const reason =
+      "libqb clients are served only over shared memory. Pacemaker requires that with C Corosync too.";
+    return { at: "value", message: "socket has no effect: shared memory is used", reason };
+  }
+  const subsystem = SUBSYSTEM.exec(key)?.[1];
+  if (subsystem === undefined || OWN_SUBSYSTEMS.includes(subsystem)) return null;
+  // It may be the subsystem of a service that is loaded.
+  if (map.services.length > 0) return null;
+  const message = "is not a known subsystem, so the section has no effect";
+  return { at: "value", message, reason: `The subsystems are ${OWN_SUBSYSTEMS.join(", ")}.` };
+}
+
+/** Checks the quorum settings that depend on the presence or absence of another key. */
+function ofQuorum(map: ReadonlyConfigMap, key: string): Problem | null {
+  if (!key.startsWith("quorum.") || key === "quorum.provider") return null;
+  const without = (name: string, reason: string): Problem => {
+    return { at: "key", message: `has no effect without ${name}`, reason };
+  };
+  if (map.string("quorum.provider") === undefined) {
+    return without(
+      "quorum.provider",
+      'Without a provider, votes are not counted and every node is quorate. Add "provider: corosync_votequorum".',
+    );
+  }
+  if (
+    key.startsWith("quorum.device.") &&
+    key !== "quorum.device.model" &&
+    !map.string("quorum.device.model")
+  ) {
+    return without("quorum.device.model", 'The model selects the quorum device. Add "model: net".');
+  }
+  if (key === "quorum.last_man_standing_window" && !isOn(map, "quorum.last_man_standing")) {
+    return without(
+      "quorum.last_man_standing",
+      "It sets how long last_man_standing waits before it lowers the expected votes.",
+    );
+  }
+  const votes = map.keysUnder("nodelist.node.").filter((name) => name.endsWith(".ring0_addr")).length;
+  if (key === "quorum.votes" && votes > 0) {
+    const reason = "Set quorum_votes in the node's section instead.";
+    return { at: "key", message: "has no effect with a nodelist", reason };
+  }
+  return null;
+}
+
+function isOn(map: ReadonlyConfigMap, key: string): boolean {
+  return (map.number(key, "u8") ?? 0) !== 0;
+}
+
+/** Addresses that an earlier node has on the same link. */
+function repeatedAddresses(map: ReadonlyConfigMap): ReadonlyMap<string, Problem> {
+  const first = new Map<string, string>();
+  const repeated = new Map<string, Problem>();
+  for (const { key, name } of nodeKeys(map)) {
+    const text = /^ring[0-9]+_addr$/.test(name) ? map.string(key) : undefined;
+    if (text === undefined) continue;
+    const address = `${name} ${parseIpAddress(text)?.text ?? text.toLowerCase()}`;
+    const earlier = first.get(address);
+    if (earlier === undefined) first.set(address, key);
+    else {
+      const reason = "Packets to both nodes would reach the same daemon. Give each node its own address.";
+      repeated.set(key, { at: "value", message: `is the same as ${earlier}`, reason });
+    }
+  }
+  return repeated;
+}

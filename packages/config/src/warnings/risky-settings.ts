@@ -1,0 +1,71 @@
+import type { ReadonlyConfigMap } from "../config-map.ts";
+import { nodeKeys, nodePositions } from "../evaluation/node-keys.ts";
+
+/** The longest advisable time without a ring. Common watchdogs fire after 60 s, and the new ring needs time too. */
+const STALL_MAX_MS = 45_000;
+
+/** A valid setting that takes effect and puts the cluster at risk. */
+export interface RiskySetting {
+  /** The name of the key in cmap. The file need not contain it, because a default can be risky too. */
+  readonly key: string;
+  /** What can happen. */
+  readonly text: string;
+  /** Why it can happen, and what to change. */
+  readonly reason: string;
+}
+
+/** Returns the risky settings of an evaluated configuration. */
+export function riskySettings(map: ReadonlyConfigMap): readonly RiskySetting[] {
+  return [...twoNodeWithMoreNodes(map), ...longStall(map), ...missingCoefficient(map)];
+}
+
+function twoNodeWithMoreNodes(map: ReadonlyConfigMap): readonly RiskySetting[] {
+  const key = "quorum.two_node";
+  const nodeCount = nodePositions(map).length;
+  const countsVotes = map.string("quorum.provider") === "corosync_votequorum";
+  if (!countsVotes || !map.number(key, "u8") || nodeCount <= 2) return [];
+  return [
+    {
+      key,
+      text: `quorum.two_node is set and the nodelist has ${nodeCount} nodes: two parts of the cluster can be quorate at once`,
+      reason: "With two_node, a node that is cut off is quorate by itself. Remove two_node on all nodes.",
+    },
+  ];
+}
+
+function longStall(map: ReadonlyConfigMap): readonly RiskySetting[] {
+  const effectiveMs = (name: string) => map.number(`runtime.config.totem.${name}`, "u32") ?? 0;
+  const failureTimeoutMs = map.number("totem.failure_timeout", "u32") ?? 0;
+  const stallMs = failureTimeoutMs || effectiveMs("token") + effectiveMs("consensus");
+  if (stallMs <= STALL_MAX_MS) return [];
+  const names = failureTimeoutMs > 0 ? ["failure_timeout"] : ["token", "token_coefficient", "consensus"];
+  const keys = names.map((name) => `totem.${name}`);
+  const cause =
+    failureTimeoutMs > 0
+      ? "Lower failure_timeout."
+      : `That is token (${effectiveMs("token")} ms for this number of nodes) plus consensus (${effectiveMs("consensus")} ms). Set failure_timeout, or lower token or token_coefficient.`;
+  return [
+    {
+      key: keys.find((key) => map.position(key) !== undefined) ?? keys[0]!,
+      text: `a host that goes silent stops the ring for ${Math.round(stallMs / 1000)} s, which comes close to or exceeds the 60 s after which common watchdogs reset the other hosts`,
+      reason: cause,
+    },
+  ];
+}
+
+/** C counts only the nodes that have an address on link 0 (spec config 4.1), and all nodes must count alike. */
+function missingCoefficient(map: ReadonlyConfigMap): readonly RiskySetting[] {
+  const keys = [...nodeKeys(map)].filter(({ name }) => /^ring[0-9]+_addr$/.test(name));
+  const nodeCount = nodePositions(map).length;
+  const hasLink0 = keys.some(({ name }) => name === "ring0_addr");
+  if (keys.length === 0 || hasLink0 || nodeCount <= 2 || map.number("totem.token_coefficient", "u32") === 0)
+    return [];
+  return [
+    {
+      key: keys[0]!.key,
+      text: `token_coefficient is not applied, because no node has a ring0_addr: the token timeout is ${map.number("runtime.config.totem.token", "u32")} ms for ${nodeCount} nodes`,
+      reason:
+        "Only the nodes on link 0 are counted. Set totem.token to the value that you want, and token_coefficient to 0.",
+    },
+  ];
+}

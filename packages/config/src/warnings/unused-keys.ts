@@ -1,0 +1,61 @@
+import { catalogueKey, filePath, isUnknownKey, legacyMeaning } from "../catalogue/key-catalogue.ts";
+import type { FilePosition } from "../config-error.ts";
+import type { ReadonlyConfigMap } from "../config-map.ts";
+
+/** The maximum number of keys that one warning lists. */
+const NAMED_MAX = 8;
+
+/** A key of the file that has no effect. */
+export interface UnusedKey {
+  /** The name of the key in cmap. */
+  readonly key: string;
+  readonly position: FilePosition;
+  /** `never` is an obsolete key, `notYet` is one that this version does not use, and `unknown` is unrecognized. */
+  readonly kind: "never" | "notYet" | "unknown";
+  readonly meaning: string;
+}
+
+/** The keys of the file that have no effect here, in sections that Corosync knows. */
+export function unusedKeys(map: ReadonlyConfigMap): readonly UnusedKey[] {
+  const unused: UnusedKey[] = [];
+  for (const key of map.keys()) {
+    const position = map.position(key);
+    if (position === undefined) continue;
+    if (isOfService(map, key, position)) continue;
+    const path = filePath(key);
+    const entry = catalogueKey(path);
+    const legacy = entry === undefined ? legacyMeaning(path) : null;
+    if (legacy !== null) unused.push({ key, position, kind: "never", meaning: legacy });
+    else if (entry?.use === "later") unused.push({ key, position, kind: "notYet", meaning: entry.meaning });
+    else if (entry?.use === "legacy" || entry?.use === "stored") {
+      unused.push({ key, position, kind: "never", meaning: entry.meaning });
+    } else if (isUnknownKey(path)) unused.push({ key, position, kind: "unknown", meaning: "" });
+  }
+  return unused;
+}
+
+/** Whether a key loads the package of a service, or is for the service itself. */
+function isOfService(map: ReadonlyConfigMap, key: string, { line }: FilePosition): boolean {
+  if (!key.startsWith("service.")) return false;
+  const name = key.slice("service.".length);
+  return map.services.some(
+    ({ position, settings }) => settings.has(name) || (name === "name" && position.line === line),
+  );
+}
+
+/** Returns the warnings about unused keys that are logged at startup. */
+export function unusedKeyWarnings(unused: readonly UnusedKey[]): readonly string[] {
+  const named = ({ key, position }: UnusedKey) => `${key} (${position.file}:${position.line})`;
+  const past = unused.filter(({ kind }) => kind === "never");
+  const texts = past.map((one) => `${named(one)} has no effect: ${one.meaning}`);
+  const together: readonly (readonly [UnusedKey["kind"], string])[] = [
+    ["notYet", "This version does not use"],
+    ["unknown", "Unknown keys, which have no effect"],
+  ];
+  for (const [wanted, text] of together) {
+    const names = unused.filter(({ kind }) => kind === wanted).map(named);
+    const more = names.length > NAMED_MAX ? ` and ${names.length - NAMED_MAX} more` : "";
+    if (names.length > 0) texts.push(`${text}: ${names.slice(0, NAMED_MAX).join(", ")}${more}`);
+  }
+  return texts;
+}
