@@ -18,8 +18,8 @@ const C_USAGE = `usage:
         -v     : Display version, git revision and some useful information about Corosync and exit.
 `;
 
-function wrongText(words: string[]): string {
-  const parsed = parseCommandLine(words);
+function wrongText(args: string[]): string {
+  const parsed = parseCommandLine(args);
   if (parsed.kind !== "wrong") return "";
   return parsed.text.replace(/ {8}(-l|--explain|--json) .*\n/g, "");
 }
@@ -29,14 +29,14 @@ describe("the command line", () => {
     expect(parseCommandLine([])).toEqual(DEFAULTS);
   });
 
-  it("takes options apart, bundled, with the value attached or as the next word", () => {
+  it("parses bundled options, and values that are attached or in the next argument", () => {
     const expected = { ...DEFAULTS, foreground: true, configPath: "a.conf", lockPath: "b.pid" };
     expect(parseCommandLine(["-f", "-c", "a.conf", "-l", "b.pid"])).toEqual(expected);
     expect(parseCommandLine(["-fca.conf", "-lb.pid"])).toEqual(expected);
     expect(parseCommandLine(["-ft"])).toEqual({ ...DEFAULTS, foreground: true, testOnly: true });
   });
 
-  it("takes the next word as a value even when it looks like an option", () => {
+  it("takes the next argument as a value even when it looks like an option", () => {
     expect(parseCommandLine(["-c", "-f"])).toEqual({ ...DEFAULTS, configPath: "-f" });
   });
 
@@ -46,7 +46,7 @@ describe("the command line", () => {
     expect(wrongText(["--jsn"])).toBe(`corosync: invalid option -- '-'\n${C_USAGE}`);
   });
 
-  it("ignores other words and stops at --", () => {
+  it("ignores other arguments and stops at --", () => {
     expect(parseCommandLine(["word", "-f", "-"])).toEqual({ ...DEFAULTS, foreground: true });
     expect(parseCommandLine(["--", "-v"])).toEqual(DEFAULTS);
   });
@@ -62,7 +62,7 @@ describe("the command line", () => {
     [["-p"], "invalid option -- 'p'"],
     [["--foo"], "invalid option -- '-'"],
     [["-c"], "option requires an argument -- 'c'"],
-  ])("refuses %j in getopt's words, with the usage", (words, text) => {
-    expect(wrongText(words)).toBe(`corosync: ${text}\n${C_USAGE}`);
+  ])("refuses %j with getopt's message, with the usage", (args, text) => {
+    expect(wrongText(args)).toBe(`corosync: ${text}\n${C_USAGE}`);
   });
 });

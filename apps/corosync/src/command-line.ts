@@ -26,28 +26,28 @@ const USAGE = `usage:
 
 /**
  * Reads the options as getopt does with "c:fl:tv": options may be bundled (`-ft`), a value may
- * follow its letter directly, other words are ignored, `--` ends the options, `-v` acts at once. Our own
+ * follow its letter directly, other arguments are ignored, `--` ends the options, `-v` acts at once. Our own
  * `--explain` and `--json` ask for a test of the configuration, with or without `-t`.
  *
- * @param words the arguments after the program's own path
+ * @param args the arguments after the program's own path
  */
-export function parseCommandLine(words: readonly string[]): CommandLine {
+export function parseCommandLine(args: readonly string[]): CommandLine {
   let foreground = false;
   let testOnly = false;
   let configPath: string | null = null;
   let lockPath: string | null = null;
   let report: "explain" | "json" | null = null;
 
-  for (let index = 0; index < words.length; index++) {
-    const word = words[index]!;
-    if (word === "--") break;
-    if (word === "--explain" || word === "--json") {
-      report = word === "--json" ? "json" : "explain";
+  for (let index = 0; index < args.length; index++) {
+    const arg = args[index]!;
+    if (arg === "--") break;
+    if (arg === "--explain" || arg === "--json") {
+      report = arg === "--json" ? "json" : "explain";
       testOnly = true;
       continue;
     }
-    if (!word.startsWith("-") || word === "-") continue;
-    const letters = [...word.slice(1)];
+    if (!arg.startsWith("-") || arg === "-") continue;
+    const letters = [...arg.slice(1)];
     for (let position = 0; position < letters.length; position++) {
       const letter = letters[position]!;
       if (letter === "f") foreground = true;
@@ -55,7 +55,7 @@ export function parseCommandLine(words: readonly string[]): CommandLine {
       else if (letter === "v") return { kind: "version" };
       else if (letter === "c" || letter === "l") {
         const attached = letters.slice(position + 1).join("");
-        const value = attached !== "" ? attached : words[++index];
+        const value = attached !== "" ? attached : args[++index];
         if (value === undefined) return wrong(`option requires an argument -- '${letter}'`);
         if (letter === "c") configPath = value;
         else lockPath = value;

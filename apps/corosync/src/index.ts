@@ -1,6 +1,6 @@
 import { fileURLToPath } from "node:url";
 
-export type { Starter } from "./background.ts";
+export type { Starter } from "./process/background.ts";
 export { runDaemon } from "./run-daemon.ts";
 
 /** The daemon's program, to be run by itself or with node: `node ENTRY -f -c corosync.conf`. */

@@ -1,13 +1,13 @@
 import { fileURLToPath } from "node:url";
-import { starterOfThisProcess, startInBackground } from "./background.ts";
 import { parseCommandLine } from "./command-line.ts";
-import { EXIT } from "./exit-code.ts";
-import { nameProcess } from "./process-title.ts";
-import { processIds, setIdRefusal } from "./set-id.ts";
+import { EXIT } from "./exit.ts";
+import { starterOfThisProcess, startInBackground } from "./process/background.ts";
+import { nameProcess } from "./process/process-title.ts";
+import { processIds, setIdRefusal } from "./process/set-id.ts";
 
-const words = process.argv.slice(2);
+const args = process.argv.slice(2);
 const entryPath = fileURLToPath(import.meta.url);
-const command = parseCommandLine(words);
+const command = parseCommandLine(args);
 const refusal = setIdRefusal(processIds());
 
 if (refusal !== null) {
@@ -24,10 +24,10 @@ if (refusal !== null) {
   const { runDaemon } = await import("./run-daemon.ts");
   let exitCode = await runDaemon(command, starterOfThisProcess());
   if (command.report !== null) {
-    const { reportConfiguration } = await import("./configuration-report.ts");
+    const { reportConfiguration } = await import("./config-check/configuration-report.ts");
     exitCode = await reportConfiguration(command.configPath, command.report, exitCode);
   }
   process.exit(exitCode);
 } else {
-  process.exitCode = await startInBackground(entryPath, words);
+  process.exitCode = await startInBackground(entryPath, args);
 }

@@ -16,32 +16,33 @@ import {
 import type { ClusterNode } from "@corosync/executive";
 import { loadNative, type Native } from "@corosync/native";
 import { KnetTransport } from "@corosync/totem";
-import type { Starter } from "./background.ts";
-import { awaitBindAddress } from "./bind-address.ts";
 import type { CommandLine } from "./command-line.ts";
-import { Crash, LOG_DEADLINE_MS, logExit } from "./crash.ts";
-import { DaemonExit } from "./daemon-exit.ts";
-import { EXIT } from "./exit-code.ts";
-import { lockPidFile } from "./locked-pid-file.ts";
+import { DaemonExit, EXIT } from "./exit.ts";
 import { FlightData } from "./logging/flight-data.ts";
 import { LogKeys } from "./logging/log-keys.ts";
-import { LogSystem, type SubsystemLog } from "./logging/log-system.ts";
+import { DEFAULT_LOG_SETTINGS, LogSystem, type SubsystemLog } from "./logging/log-system.ts";
 import { TargetOpener } from "./logging/open-targets.ts";
-import { DEFAULT_LOG_SETTINGS } from "./logging/settings.ts";
 import { SyslogTarget, writeEarlyError } from "./logging/syslog-target.ts";
-import { loopbackFault } from "./loopback-address.ts";
-import { lockMemory } from "./memory-lock.ts";
-import { type NodeSettings, nodeSettings } from "./node-settings.ts";
-import { type DefaultPaths, defaultPaths } from "./paths.ts";
-import { isCorosyncProcess, PidFile } from "./pid-file.ts";
-import { moveToRootCgroup } from "./root-cgroup.ts";
-import { watchSchedule } from "./schedule-watch.ts";
-import { applyScheduling, othersMayWait, runsInRealtime, setNice } from "./scheduling.ts";
-import { handleSignals, handleStopSignals } from "./signals.ts";
-import { startNode } from "./start-node.ts";
-import { type ExitReason, StopRequest } from "./stop-request.ts";
-import { systemdReady } from "./systemd.ts";
-import { openTestControl } from "./test-control.ts";
+import type { Starter } from "./process/background.ts";
+import { Crash, LOG_DEADLINE_MS, logExit } from "./process/crash.ts";
+import { isCorosyncProcess, lockPidFile, PidFile } from "./process/pid-file.ts";
+import { watchSchedule } from "./process/schedule-watch.ts";
+import {
+  applyScheduling,
+  lockMemory,
+  moveToRootCgroup,
+  othersMayWait,
+  runsInRealtime,
+  setNice,
+} from "./process/scheduling.ts";
+import { type ExitReason, handleSignals, handleStopSignals, StopRequest } from "./process/signals.ts";
+import { systemdReady } from "./process/systemd.ts";
+import { openTestControl } from "./process/test-control.ts";
+import { awaitBindAddress } from "./startup/bind-address.ts";
+import { loopbackFault } from "./startup/loopback-address.ts";
+import { type NodeSettings, nodeSettings } from "./startup/node-settings.ts";
+import { type DefaultPaths, defaultPaths } from "./startup/paths.ts";
+import { startNode } from "./startup/start-node.ts";
 import { FEATURES, VERSION_TEXT } from "./version.ts";
 
 type RunCommand = Extract<CommandLine, { kind: "run" }>;
@@ -60,7 +61,7 @@ export async function runDaemon(command: RunCommand, starter: Starter): Promise<
   } catch (error) {
     if (!(error instanceof DaemonExit)) return crash.end(error);
     if (targets.configured) logExit(logs, error);
-    else await tellWithoutLog(error, command, starter);
+    else await reportWithoutLog(error, command, starter);
     return error.exitCode;
   } finally {
     await targets.close(LOG_DEADLINE_MS);
@@ -68,7 +69,7 @@ export async function runDaemon(command: RunCommand, starter: Starter): Promise<
 }
 
 /** Reports an error that occurs before the log is set up. The plain message goes to the starter and to syslog. */
-async function tellWithoutLog(error: DaemonExit, command: RunCommand, starter: Starter): Promise<void> {
+async function reportWithoutLog(error: DaemonExit, command: RunCommand, starter: Starter): Promise<void> {
   starter.write(`${error.message}\n`);
   // The errors of a configuration test are shown only to the user who runs it.
   if (!command.testOnly) await writeEarlyError(process.pid, error.message, LOG_DEADLINE_MS);
@@ -175,7 +176,7 @@ class Daemon {
       crashed: (error) => void this.#crash.end(error),
     });
     const control = openTestControl(() =>
-      stop.request({ kind: "requested", text: "The test control has ended" }),
+      stop.request({ kind: "requested", text: "The parent process closed the test control channel" }),
     );
     const bindAddress = await this.#bindAddress(settings.file);
     if (bindAddress === null) return this.#end(null, await stop.reason);
@@ -208,7 +209,7 @@ class Daemon {
       node.scheduleMisses.add(epochMs, delayMs);
     });
     // Log a scheduling pause before the ring's messages that it explains.
-    this.#logs.beforeEach = schedule.look;
+    this.#logs.beforeEach = schedule.check;
 
     const reason = await stop.reason;
     this.#logs.beforeEach = null;

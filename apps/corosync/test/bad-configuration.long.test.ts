@@ -39,9 +39,9 @@ beforeEach(() => {
 afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
 /** Runs `corosync -t`. With `asNobody`, root runs it as the user nobody, so that permissions apply. */
-function test(file: string, { words = ["-t"], asNobody = false } = {}) {
+function test(file: string, { args = ["-t"], asNobody = false } = {}) {
   const user = asNobody && process.getuid?.() === 0 ? { uid: NOBODY, gid: NOBODY } : {};
-  const { status, stdout, stderr } = spawnSync(process.execPath, [daemonEntryPath, ...words, "-c", file], {
+  const { status, stdout, stderr } = spawnSync(process.execPath, [daemonEntryPath, ...args, "-c", file], {
     encoding: "utf8",
     ...user,
   });
@@ -120,7 +120,7 @@ describe("a configuration with strange content", { timeout: LIMIT_MS }, () => {
     symlinkSync("missing", join(folder, "uidgid.d/dangling"));
     symlinkSync("circle", join(folder, "uidgid.d/circle"));
     expect(test(path)).toEqual({ exit: 0, stdout: "", stderr: ACCEPTED });
-    const explained = test(path, { words: ["--explain"] });
+    const explained = test(path, { args: ["--explain"] });
     expect(explained.exit).toBe(0);
     for (const [name, reason] of [
       ["folder", "Not a file"],
@@ -139,9 +139,9 @@ describe("a configuration with strange content", { timeout: LIMIT_MS }, () => {
 describe("corosync -t --explain and --json", { timeout: LIMIT_MS }, () => {
   const FAULTY = GOOD.replace("udpu", "updu").replace("timestamp: off", "timestamp: off\nfileline: onn");
 
-  it("shows each finding with its line, after the words of the C daemon", () => {
+  it("shows each finding with its line, after the C daemon's message", () => {
     writeFileSync(path, FAULTY);
-    expect(test(path, { words: ["-t", "--explain"] })).toEqual({
+    expect(test(path, { args: ["-t", "--explain"] })).toEqual({
       exit: 7,
       stdout: "",
       stderr: `parse error in config: unknown value for fileline.
@@ -162,7 +162,7 @@ ${path}:3:12: error: Invalid transport type. Should be udpu, udp or knet
 
   it("prints all findings for programs, and tests without -t too", () => {
     writeFileSync(path, FAULTY);
-    const { exit, stdout, stderr } = test(path, { words: ["--json"] });
+    const { exit, stdout, stderr } = test(path, { args: ["--json"] });
     expect([exit, stderr]).toEqual([7, "parse error in config: unknown value for fileline.\n"]);
     const report = JSON.parse(stdout) as { findings: object[] };
     expect(report).toMatchObject({ file: path, valid: false, exitCode: 7 });
@@ -186,7 +186,7 @@ ${path}:3:12: error: Invalid transport type. Should be udpu, udp or knet
     const service = "service {\nname: @corosync/lokc\n}\n";
     writeFileSync(path, GOOD.replace("transport", "transprot") + provider + service);
     expect(test(path).exit).toBe(0);
-    const { exit, stdout } = test(path, { words: ["--json"] });
+    const { exit, stdout } = test(path, { args: ["--json"] });
     const report = JSON.parse(stdout) as { findings: Record<string, unknown>[] };
     expect([exit, report]).toMatchObject([8, { valid: false, exitCode: 8 }]);
     expect(report.findings.map(({ severity, line, text }) => [severity, line, text])).toEqual([
@@ -198,12 +198,12 @@ ${path}:3:12: error: Invalid transport type. Should be udpu, udp or knet
 
   it("says when there is nothing to say", () => {
     writeFileSync(path, GOOD);
-    expect(test(path, { words: ["--explain"] })).toEqual({
+    expect(test(path, { args: ["--explain"] })).toEqual({
       exit: 0,
       stdout: "",
-      stderr: `${ACCEPTED}Nothing to remark.\n`,
+      stderr: `${ACCEPTED}No problems found.\n`,
     });
-    expect(JSON.parse(test(path, { words: ["--json"] }).stdout)).toEqual({
+    expect(JSON.parse(test(path, { args: ["--json"] }).stdout)).toEqual({
       file: path,
       valid: true,
       exitCode: 0,
@@ -213,11 +213,11 @@ ${path}:3:12: error: Invalid transport type. Should be udpu, udp or knet
 
   it("tells of a file that is not there, and sends nothing to the terminal that it would obey", () => {
     const missing = join(folder, "missing");
-    expect(JSON.parse(test(missing, { words: ["--json"] }).stdout)).toMatchObject({
+    expect(JSON.parse(test(missing, { args: ["--json"] }).stdout)).toMatchObject({
       valid: false,
       findings: [{ line: null, text: `Can't read file ${missing}: No such file or directory` }],
     });
     writeFileSync(path, `${GOOD}\x1b[31mword\n`);
-    expect(test(path, { words: ["--explain"] }).stderr).toContain("   19 | \\x1b[31mword");
+    expect(test(path, { args: ["--explain"] }).stderr).toContain("   19 | \\x1b[31mword");
   });
 });

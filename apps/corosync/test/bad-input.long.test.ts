@@ -21,8 +21,8 @@ afterEach(async () => {
 });
 
 /** Runs a daemon that fails to start, and returns its exit code and stderr. */
-async function startFails(words = sandbox.words): Promise<readonly [number | null, string]> {
-  const { code, stderr } = await runDaemon(["-f", ...words]);
+async function startFails(args = sandbox.args): Promise<readonly [number | null, string]> {
+  const { code, stderr } = await runDaemon(["-f", ...args]);
   return [code, stderr];
 }
 
@@ -64,10 +64,10 @@ describe("a start that cannot be", { timeout: START_MS }, () => {
     writeFileSync(sandbox.configPath, "totem {\nnonsense\n");
     const log = syslogInto(sandbox.path);
     const text = `parser error: ${sandbox.configPath}:2: Line is not opening or closing section or key value\n`;
-    const tested = await runDaemon(["-t", ...sandbox.words], log.environment);
+    const tested = await runDaemon(["-t", ...sandbox.args], log.environment);
     expect([tested.code, tested.stderr]).toEqual([8, text]);
     expect(existsSync(log.path)).toBe(false);
-    for (const words of [["-f", ...sandbox.words], sandbox.words]) {
+    for (const words of [["-f", ...sandbox.args], sandbox.args]) {
       const { code, stderr } = await runDaemon(words, log.environment);
       expect([code, stderr]).toEqual([8, text]);
       expect(readFileSync(log.path, "utf8")).toMatch(/^--prio-prefix --tag corosync --id=\d+\n<27>parser /);
@@ -79,7 +79,7 @@ describe("a start that cannot be", { timeout: START_MS }, () => {
   it("leaves in syslog that a log file cannot be opened", async () => {
     sandbox.configure({ logging: `to_logfile: yes\nlogfile: ${sandbox.path}` });
     const log = syslogInto(sandbox.path);
-    const { code, stderr } = await runDaemon(["-f", ...sandbox.words], log.environment);
+    const { code, stderr } = await runDaemon(["-f", ...sandbox.args], log.environment);
     expect(code).toBe(7);
     expect(readFileSync(log.path, "utf8")).toContain(`\n<27>${stderr}`);
   });
@@ -142,7 +142,7 @@ describe("a start that cannot be", { timeout: START_MS }, () => {
 
   it("in the background: the command ends with the code and shows the words", async () => {
     mkdirSync(join(sandbox.stateDirectory, "ringid_1"));
-    const { code, stderr } = await runDaemon(sandbox.words);
+    const { code, stderr } = await runDaemon(sandbox.args);
     expect([code, stderr]).toEqual([21, expect.stringContaining("exiting with status 21 at ")]);
   });
 });
@@ -151,7 +151,7 @@ describe("a running daemon", { timeout: 40_000 }, () => {
   it("ends with 21 and the reason when it can no longer store a ring id", async () => {
     const pair = twoNodes(() => "transport: udpu\ntoken: 1000", "to_logfile: no");
     sandboxes.push(...pair);
-    const [first, second] = pair.map(({ words }) => new DaemonProcess(["-f", ...words])) as [
+    const [first, second] = pair.map(({ args }) => new DaemonProcess(["-f", ...args])) as [
       DaemonProcess,
       DaemonProcess,
     ];

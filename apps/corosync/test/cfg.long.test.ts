@@ -18,7 +18,7 @@ afterEach(async () => {
 
 async function start(sandbox: Sandbox): Promise<DaemonProcess> {
   sandboxes.push(sandbox);
-  const daemon = new DaemonProcess(["-f", ...sandbox.words]);
+  const daemon = new DaemonProcess(["-f", ...sandbox.args]);
   daemons.push(daemon);
   await daemon.logged(READY);
   return daemon;

@@ -32,7 +32,7 @@ let sandbox: Sandbox;
 let daemon: DaemonProcess;
 beforeAll(async () => {
   sandbox = new Sandbox();
-  daemon = new DaemonProcess(["-f", ...sandbox.words], { NODE_OPTIONS });
+  daemon = new DaemonProcess(["-f", ...sandbox.args], { NODE_OPTIONS });
   await daemon.logged(READY);
 }, START_MS);
 afterAll(async () => {

@@ -14,7 +14,7 @@ afterEach(async () => {
 });
 
 async function start(): Promise<DaemonProcess> {
-  daemon = new DaemonProcess(["-f", ...sandbox.words]);
+  daemon = new DaemonProcess(["-f", ...sandbox.args]);
   await daemon.logged(READY);
   return daemon;
 }

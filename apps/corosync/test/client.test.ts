@@ -13,7 +13,7 @@ interface Target {
 
 async function daemon(sandbox: Sandbox): Promise<Target> {
   sandbox.configure({ more: "quorum {\nprovider: corosync_votequorum\n}" });
-  const process = new DaemonProcess(["-f", ...sandbox.words]);
+  const process = new DaemonProcess(["-f", ...sandbox.args]);
   await process.logged(READY);
   const cluster = await connect({ socketDirectory: sandbox.path });
   const end = () => {

@@ -13,7 +13,7 @@ const clusters: Cluster[] = [];
 const sockets: Socket[] = [];
 beforeEach(async () => {
   sandbox = new Sandbox();
-  daemon = new DaemonProcess(["-f", ...sandbox.words], {}, ["prlimit", `--nofile=${OPEN_FILES}`]);
+  daemon = new DaemonProcess(["-f", ...sandbox.args], {}, ["prlimit", `--nofile=${OPEN_FILES}`]);
   await daemon.logged(READY);
 });
 afterEach(async () => {

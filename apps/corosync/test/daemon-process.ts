@@ -69,7 +69,7 @@ ${parts.more ?? ""}
   }
 
   /** Arguments that use this sandbox alone. */
-  get words(): string[] {
+  get args(): string[] {
     return ["-c", this.configPath, "-l", this.pidPath];
   }
 
@@ -113,11 +113,11 @@ export class DaemonProcess {
 
   /** @param launcher a command that executes the daemon, such as `["prlimit", "--nofile=400"]` */
   constructor(
-    words: readonly string[],
+    args: readonly string[],
     environment: Record<string, string> = {},
     launcher: readonly string[] = [],
   ) {
-    const [program, ...rest] = [...launcher, daemonEntryPath, ...words];
+    const [program, ...rest] = [...launcher, daemonEntryPath, ...args];
     this.child = spawn(program!, rest, {
       stdio: ["ignore", "pipe", "pipe"],
       env: { ...process.env, ...environment },
@@ -127,12 +127,12 @@ export class DaemonProcess {
     });
     this.child.stderr!.on("data", (chunk: Buffer) => {
       this.#stderr += chunk.toString();
-      for (const look of this.#waiting) look();
+      for (const check of this.#waiting) check();
     });
     this.outcome = new Promise((resolve) => {
       this.child.once("close", (code) => {
         resolve({ code, stdout: this.#stdout, stderr: this.#stderr });
-        for (const look of this.#waiting) look();
+        for (const check of this.#waiting) check();
       });
     });
   }
@@ -145,15 +145,15 @@ export class DaemonProcess {
   /** Resolves once the log on stderr contains the text; rejects when the daemon ends without it. */
   logged(text: string | RegExp): Promise<void> {
     return new Promise((resolve, reject) => {
-      const look = () => {
+      const check = () => {
         const found = typeof text === "string" ? this.#stderr.includes(text) : text.test(this.#stderr);
         if (found) resolve();
         else if (this.child.exitCode !== null) reject(new Error(`no "${text}" in:\n${this.#stderr}`));
         else return;
-        this.#waiting = this.#waiting.filter((one) => one !== look);
+        this.#waiting = this.#waiting.filter((one) => one !== check);
       };
-      this.#waiting.push(look);
-      look();
+      this.#waiting.push(check);
+      check();
     });
   }
 
@@ -163,6 +163,6 @@ export class DaemonProcess {
 }
 
 /** Runs the daemon to its end. */
-export function runDaemon(words: readonly string[], environment?: Record<string, string>): Promise<Outcome> {
-  return new DaemonProcess(words, environment).outcome;
+export function runDaemon(args: readonly string[], environment?: Record<string, string>): Promise<Outcome> {
+  return new DaemonProcess(args, environment).outcome;
 }

@@ -43,7 +43,7 @@ describe("the daemon's command line", () => {
 
 describe("the configuration test, -t", () => {
   it("says that all is well and exits 0", async () => {
-    const { code, stderr } = await runDaemon(["-t", ...sandbox.words]);
+    const { code, stderr } = await runDaemon(["-t", ...sandbox.args]);
     expect([code, stderr]).toEqual([0, "notice  [MAIN  ] Corosync Cluster Engine exiting normally\n"]);
     expect(existsSync(sandbox.pidPath)).toBe(false);
   });
@@ -56,12 +56,12 @@ describe("the configuration test, -t", () => {
   it("takes the file from COROSYNC_MAIN_CONFIG_FILE, unless -c names another", async () => {
     const environment = { COROSYNC_MAIN_CONFIG_FILE: "/nonexistent.conf" };
     expect((await runDaemon(["-t"], environment)).stderr).toContain("/nonexistent.conf");
-    expect((await runDaemon(["-t", ...sandbox.words], environment)).code).toBe(0);
+    expect((await runDaemon(["-t", ...sandbox.args], environment)).code).toBe(0);
   });
 
   it("names file and line of a syntax error: 8", async () => {
     sandbox.configure({ more: "totem {\ntoken: many\n}" });
-    const { code, stderr } = await runDaemon(["-t", ...sandbox.words]);
+    const { code, stderr } = await runDaemon(["-t", ...sandbox.args]);
     expect(code).toBe(8);
     expect(stderr).toContain(sandbox.configPath);
     expect(stderr).toMatch(/\b\d+\b/);
@@ -69,8 +69,8 @@ describe("the configuration test, -t", () => {
 
   it("finds nothing wrong with links over SCTP, which only a start refuses, in plain words: 8", async () => {
     sandbox.configure({ totem: "transport: knet\ninterface {\nlinknumber: 0\nknet_transport: sctp\n}" });
-    expect((await runDaemon(["-t", ...sandbox.words])).code).toBe(0);
-    const { code, stderr } = await runDaemon(["-f", ...sandbox.words]);
+    expect((await runDaemon(["-t", ...sandbox.args])).code).toBe(0);
+    const { code, stderr } = await runDaemon(["-f", ...sandbox.args]);
     expect(code).toBe(8);
     expect(stderr).toMatch(/^error {3}\[MAIN {2}\] .*SCTP.*knet_transport: udp/m);
     expect(stderr).toMatch(
@@ -80,13 +80,13 @@ describe("the configuration test, -t", () => {
 
   it("refuses a wrong log setting: 7", async () => {
     sandbox.configure({ logging: "debug: loud" });
-    const { code, stderr } = await runDaemon(["-t", ...sandbox.words]);
+    const { code, stderr } = await runDaemon(["-t", ...sandbox.args]);
     expect([code, stderr]).toEqual([7, "parse error in config: unknown value for debug.\n"]);
   });
 
   it("refuses a log file that cannot be opened: 7", async () => {
     sandbox.configure({ logging: "to_logfile: yes\nlogfile: /nonexistent/a.log" });
-    const { code, stderr } = await runDaemon(["-t", ...sandbox.words]);
+    const { code, stderr } = await runDaemon(["-t", ...sandbox.args]);
     expect(code).toBe(7);
     expect(stderr).toBe(
       "parse error in config: Can't open logfile '/nonexistent/a.log' for reason: No such file or directory (2).\n",
@@ -95,7 +95,7 @@ describe("the configuration test, -t", () => {
 
   it("refuses a state directory that is none: 16", async () => {
     sandbox.configure({ system: "state_dir: /etc/hostname" });
-    const { code, stderr } = await runDaemon(["-t", ...sandbox.words]);
+    const { code, stderr } = await runDaemon(["-t", ...sandbox.args]);
     expect(code).toBe(16);
     expect(stderr).toMatch(
       /^error {3}\[MAIN {2}\] Cannot chdir to state directory \/etc\/hostname\. Not a directory$/m,
@@ -105,7 +105,7 @@ describe("the configuration test, -t", () => {
 
 describe("the running daemon", { timeout: START_MS }, () => {
   it("forms a ring of one, keeps pid file and log, and leaves cleanly at SIGTERM", async () => {
-    const daemon = start(["-f", ...sandbox.words]);
+    const daemon = start(["-f", ...sandbox.args]);
     await daemon.logged(READY);
     expect(readFileSync(sandbox.pidPath, "latin1")).toBe(`${daemon.child.pid}\n`);
     expect(readFileSync(`/proc/${daemon.child.pid}/comm`, "latin1")).toBe("corosync\n");
@@ -123,7 +123,7 @@ describe("the running daemon", { timeout: START_MS }, () => {
   });
 
   it.each(["SIGINT", "SIGQUIT"] as const)("leaves cleanly at %s", async (signal) => {
-    const daemon = start(["-f", ...sandbox.words]);
+    const daemon = start(["-f", ...sandbox.args]);
     await daemon.logged(READY);
     daemon.kill(signal);
     expect((await daemon.outcome).code).toBe(0);
@@ -131,21 +131,21 @@ describe("the running daemon", { timeout: START_MS }, () => {
   });
 
   it("lets no second one run on the same pid file: 18", async () => {
-    const daemon = start(["-f", ...sandbox.words]);
+    const daemon = start(["-f", ...sandbox.args]);
     await daemon.logged(READY);
-    const { code, stderr } = await runDaemon(["-f", ...sandbox.words]);
+    const { code, stderr } = await runDaemon(["-f", ...sandbox.args]);
     expect(code).toBe(18);
     expect(stderr).toMatch(/^error {3}\[MAIN {2}\] Another Corosync instance is already running\.$/m);
     expect(readFileSync(sandbox.pidPath, "latin1")).toBe(`${daemon.child.pid}\n`);
   });
 
   it("lets no second one run on the same service names, whatever its pid file: 18", async () => {
-    const daemon = start(["-f", ...sandbox.words]);
+    const daemon = start(["-f", ...sandbox.args]);
     await daemon.logged(READY);
     const other = new Sandbox();
     try {
       other.configure({ system: `state_dir: ${other.stateDirectory}\nipc_socket_dir: ${sandbox.path}` });
-      const { code, stderr } = await runDaemon(["-f", ...other.words]);
+      const { code, stderr } = await runDaemon(["-f", ...other.args]);
       expect(code).toBe(18);
       expect(stderr).toContain("Another Corosync instance is already running.");
       expect(existsSync(other.pidPath)).toBe(false);
@@ -155,7 +155,7 @@ describe("the running daemon", { timeout: START_MS }, () => {
   });
 
   it("finds a second one on the same file with another pid file before it tries the ring's port: 18", async () => {
-    const daemon = start(["-f", ...sandbox.words]);
+    const daemon = start(["-f", ...sandbox.args]);
     await daemon.logged(READY);
     const other = `${sandbox.pidPath}2`;
     const { code, stderr } = await runDaemon(["-f", "-c", sandbox.configPath, "-l", other]);
@@ -177,12 +177,12 @@ describe("the running daemon", { timeout: START_MS }, () => {
   });
 
   it("takes over what a killed one left behind", async () => {
-    const killed = start(["-f", ...sandbox.words]);
+    const killed = start(["-f", ...sandbox.args]);
     await killed.logged(READY);
     killed.kill("SIGKILL");
     await killed.outcome;
     expect(existsSync(sandbox.pidPath)).toBe(true);
-    const next = start(["-f", ...sandbox.words]);
+    const next = start(["-f", ...sandbox.args]);
     await next.logged(READY);
     expect(readFileSync(sandbox.pidPath, "latin1")).toBe(`${next.child.pid}\n`);
   });
@@ -190,7 +190,7 @@ describe("the running daemon", { timeout: START_MS }, () => {
   it("waits while no interface has its address, and can be stopped", async () => {
     const text = readFileSync(sandbox.configPath, "utf8").replaceAll(sandbox.address, "203.0.113.1");
     writeFileSync(sandbox.configPath, text);
-    const daemon = start(["-f", ...sandbox.words]);
+    const daemon = start(["-f", ...sandbox.args]);
     await daemon.logged("warning [TOTEM ] No network interface has the address of this node");
     daemon.kill("SIGTERM");
     const { code, stderr } = await daemon.outcome;
@@ -200,7 +200,7 @@ describe("the running daemon", { timeout: START_MS }, () => {
   });
 
   it("opens its log file anew at SIGHUP", async () => {
-    const daemon = start(["-f", ...sandbox.words]);
+    const daemon = start(["-f", ...sandbox.args]);
     await daemon.logged(READY);
     renameSync(sandbox.logPath, `${sandbox.logPath}.1`);
     daemon.kill("SIGHUP");
@@ -213,7 +213,7 @@ describe("the running daemon", { timeout: START_MS }, () => {
 
   it("logs an error nobody expected with its stack, and ends with 134", async () => {
     const fault = "process.once('SIGWINCH', () => { throw new Error('boom'); });";
-    const daemon = start(["-f", ...sandbox.words], {
+    const daemon = start(["-f", ...sandbox.args], {
       NODE_OPTIONS: `--import "data:text/javascript,${fault}"`,
     });
     await daemon.logged(READY);
@@ -227,7 +227,7 @@ describe("the running daemon", { timeout: START_MS }, () => {
 
   it("writes JSON when asked", async () => {
     sandbox.configure({ logging: "json: yes" });
-    const daemon = start(["-f", ...sandbox.words]);
+    const daemon = start(["-f", ...sandbox.args]);
     await daemon.logged(READY);
     daemon.kill("SIGTERM");
     const { stderr } = await daemon.outcome;
@@ -242,7 +242,7 @@ describe("the running daemon", { timeout: START_MS }, () => {
 
 describe("a start in the background", { timeout: START_MS }, () => {
   it("exits 0 when the daemon serves, and leaves it running", async () => {
-    const { code, stderr } = await runDaemon(sandbox.words);
+    const { code, stderr } = await runDaemon(sandbox.args);
     expect(code).toBe(0);
     expect(stderr).toContain("starting up");
     // The parent process waits until the daemon is ready.
@@ -250,7 +250,7 @@ describe("a start in the background", { timeout: START_MS }, () => {
     const pid = Number(readFileSync(sandbox.pidPath, "latin1"));
     try {
       expect(readFileSync(`/proc/${pid}/comm`, "latin1")).toBe("corosync\n");
-      const { code: second, stderr: why } = await runDaemon(sandbox.words);
+      const { code: second, stderr: why } = await runDaemon(sandbox.args);
       expect(second).toBe(18);
       expect(why).toContain("Another Corosync instance is already running.");
     } finally {
@@ -263,7 +263,7 @@ describe("a start in the background", { timeout: START_MS }, () => {
 
   it("exits with the daemon's code and shows its words when it cannot start", async () => {
     sandbox.configure({ system: "state_dir: /etc/hostname" });
-    const { code, stderr } = await runDaemon(sandbox.words);
+    const { code, stderr } = await runDaemon(sandbox.args);
     expect(code).toBe(16);
     expect(stderr).toContain("Cannot chdir to state directory /etc/hostname. Not a directory");
   });

@@ -17,7 +17,7 @@ const ring: number[] = [];
 
 beforeAll(async () => {
   nodes = twoNodes(() => "transport: udpu");
-  daemons = nodes.map(({ words }) => new DaemonProcess(["-f", ...words]));
+  daemons = nodes.map(({ args }) => new DaemonProcess(["-f", ...args]));
   await Promise.all(daemons.map((daemon) => daemon.logged(READY)));
   cluster = await connect({ socketDirectory: nodes[0].path });
   bystander = await cluster.cpg.join("bystanders", { pid: 1 });

@@ -37,7 +37,7 @@ it("nodes with different keys never form one ring; both say why, at most once a 
   });
   sandboxes.push(...nodes);
   const network = nodes[0].address.replace(/\d+$/, "");
-  for (const sandbox of nodes) daemons.push(new DaemonProcess(["-f", ...sandbox.words]));
+  for (const sandbox of nodes) daemons.push(new DaemonProcess(["-f", ...sandbox.args]));
   const started = performance.now();
   await Promise.all(daemons.map((daemon) => daemon.logged(READY)));
   // Each node tries the other again and again.

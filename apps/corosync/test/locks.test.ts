@@ -17,7 +17,7 @@ afterEach(async () => {
 async function start(sandbox: Sandbox): Promise<DaemonProcess> {
   // A package of the workspace, by the name that an administrator would write.
   appendFileSync(sandbox.configPath, "service {\nname: @corosync/lock\nlease_timeout: 1500\n}\n");
-  const daemon = new DaemonProcess(["-f", ...sandbox.words]);
+  const daemon = new DaemonProcess(["-f", ...sandbox.args]);
   daemons.push(daemon);
   await daemon.logged(READY);
   return daemon;

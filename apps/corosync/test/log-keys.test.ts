@@ -12,7 +12,7 @@ describe("the log of a running daemon", () => {
 
   beforeAll(async () => {
     sandbox.configure({ logging: "to_stderr: yes\ndebug: off" });
-    daemon = new DaemonProcess(["-f", ...sandbox.words]);
+    daemon = new DaemonProcess(["-f", ...sandbox.args]);
     await daemon.logged(READY);
     cluster = await connect({ socketDirectory: sandbox.path });
   }, START_MS);

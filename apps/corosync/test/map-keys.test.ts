@@ -40,7 +40,7 @@ describe("the maps of a fresh cluster of three, transport udpu", () => {
         logging: `debug: off\nto_stderr: yes\nto_logfile: yes\nlogfile: ${sandbox.logPath}`,
         more: "quorum {\nprovider: corosync_votequorum\n}",
       });
-      daemons.push(new DaemonProcess(["-f", ...sandbox.words]));
+      daemons.push(new DaemonProcess(["-f", ...sandbox.args]));
     }
     await Promise.all(daemons.map((daemon) => daemon.logged("Members[3]: 1 2 3")));
     cluster = await connect({ socketDirectory: sandboxes[0]!.path });

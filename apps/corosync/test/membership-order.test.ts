@@ -18,7 +18,7 @@ afterEach(async () => {
 const IN_RING_OF_TWO = /Sync members\[2\]: 1 2\n(?:.*\n)*.*Completed service synchronization/;
 
 async function start(node: Sandbox, ready: string | RegExp): Promise<DaemonProcess> {
-  const daemon = new DaemonProcess(["-f", ...node.words]);
+  const daemon = new DaemonProcess(["-f", ...node.args]);
   daemons.push(daemon);
   await daemon.logged(ready);
   return daemon;

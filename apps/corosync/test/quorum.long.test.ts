@@ -31,7 +31,7 @@ function start(quorum: string, nodes: readonly string[] = [""]): DaemonProcess {
     logging: "to_stderr: yes",
     more: `quorum {\n${quorum}\n}`,
   });
-  daemon = new DaemonProcess(["-f", ...sandbox.words]);
+  daemon = new DaemonProcess(["-f", ...sandbox.args]);
   return daemon;
 }
 
@@ -89,7 +89,7 @@ describe("a quorum section that makes no sense", { timeout: START_MS }, () => {
       "corosync_votequorum",
       "configuration error: quorum.device.votes is too high or expected_votes is too low",
     ],
-  ])("ends the start with 20, in C's words: %j", async (quorum, nodes, provider, reason) => {
+  ])("ends the start with 20, with C's wording: %j", async (quorum, nodes, provider, reason) => {
     const { code, stderr } = await start(quorum, nodes).outcome;
     expect(code).toBe(20);
     const lines = stderr.split("\n");
@@ -135,7 +135,7 @@ describe("quorum on a daemon", { timeout: START_MS }, () => {
     expect(tracked()).toEqual([5, 0, 0, 0]);
   });
 
-  it("comes from the primary component with corosync_ykd, in C's words", async () => {
+  it("comes from the primary component with corosync_ykd, with C's wording", async () => {
     await start("provider: corosync_ykd").logged(/will provide service\.\n.*Members/);
     const lines = daemon!.log.split("\n").filter((line) => /\[(QUORUM|YKD *)\] (?!Sync)/.test(line));
     expect(lines).toEqual([

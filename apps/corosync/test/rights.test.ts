@@ -62,7 +62,7 @@ describe("a daemon with rights of others", { timeout: START_MS }, () => {
     ["setuid", "process.geteuid = () => process.getuid() + 1"],
     ["setgid", "process.getegid = () => process.getgid() + 1"],
   ])("is refused when it is %s: 1", async (what, javascript) => {
-    for (const words of [["-v"], ["-t", ...sandbox.words], ["-f", ...sandbox.words], sandbox.words]) {
+    for (const words of [["-v"], ["-t", ...sandbox.args], ["-f", ...sandbox.args], sandbox.args]) {
       const { code, stdout, stderr } = await runDaemon(words, preload(javascript));
       expect([code, stdout]).toEqual([1, ""]);
       expect(stderr).toMatch(new RegExp(`^corosync refuses to run ${what}: .*\\n$`));
@@ -76,7 +76,7 @@ describe("a daemon with rights of others", { timeout: START_MS }, () => {
     ["setgid", ["--rgid", `${NOBODY}`, "--keep-groups"]],
     ["setgid", ["--egid", `${NOBODY}`, "--keep-groups"]],
   ])("is refused when it really is %s, by %j: 1", (what, ids) => {
-    const words = [...ids, process.execPath, daemonEntryPath, "-f", ...sandbox.words];
+    const words = [...ids, process.execPath, daemonEntryPath, "-f", ...sandbox.args];
     const { status, stdout, stderr } = spawnSync("setpriv", words, { encoding: "utf8" });
     // Nobody but root can start a program whose ids differ.
     if (process.getuid?.() !== 0) {
@@ -96,7 +96,7 @@ describe("priority and memory", { timeout: START_MS }, () => {
     sandbox.configure({
       system: `state_dir: ${sandbox.stateDirectory}\nipc_socket_dir: ${sandbox.path}\nmove_to_root_cgroup: no`,
     });
-    const daemon = start(["-f", ...sandbox.words]);
+    const daemon = start(["-f", ...sandbox.args]);
     await daemon.logged(READY);
     expect(policy(daemon.child.pid!) & 7).toBe(realtimeAllowed ? SCHED_RR : SCHED_OTHER);
     // V8's threads have a lower priority than the main thread.
@@ -108,14 +108,14 @@ describe("priority and memory", { timeout: START_MS }, () => {
   });
 
   it("locks its program, or says why not; sched_rr no leaves it to the normal scheduler", async () => {
-    const daemon = start(["-f", ...sandbox.words]);
+    const daemon = start(["-f", ...sandbox.args]);
     await daemon.logged(READY);
     const status = readFileSync(`/proc/${daemon.child.pid}/status`, "latin1");
     const lockedKibibytes = Number(/VmLck:\s+(\d+) kB/.exec(status)![1]);
     expect(policy(daemon.child.pid!)).toBe(SCHED_OTHER);
     daemon.kill("SIGTERM");
     const { stderr } = await daemon.outcome;
-    if (stderr.includes("Locked,")) expect(lockedKibibytes).toBeGreaterThan(10_000);
+    if (stderr.includes("MiB of program memory")) expect(lockedKibibytes).toBeGreaterThan(10_000);
     else
       expect(stderr).toMatch(/not locking memory: |Could not lock memory of service to avoid page faults: /);
   });
@@ -126,7 +126,7 @@ describe("priority and memory", { timeout: START_MS }, () => {
       return next(name, context);
     }`;
     const daemon = start(
-      ["-f", ...sandbox.words],
+      ["-f", ...sandbox.args],
       `import { register } from "node:module"; register("data:text/javascript,${encodeURIComponent(hook)}");`,
     );
     await daemon.logged(READY);
@@ -180,7 +180,7 @@ describe("an unprivileged user", { timeout: START_MS }, () => {
     if (!existsSync(path)) writeFileSync(path, "");
     const drop = unprivileged();
     chmodSync(path, 0);
-    const { code, stderr } = await runDaemon(["-f", ...sandbox.words], preload(drop));
+    const { code, stderr } = await runDaemon(["-f", ...sandbox.args], preload(drop));
     chmodSync(path, 0o700);
     expect([code, stderr]).toEqual([expected, expect.stringContaining(words.replace("PATH", path))]);
   });
@@ -191,7 +191,7 @@ describe("an unprivileged user", { timeout: START_MS }, () => {
       system: `state_dir: ${sandbox.stateDirectory}\nipc_socket_dir: ${sandbox.path}`,
     });
     sandbox.makeKey();
-    const daemon = start(["-f", ...sandbox.words], unprivileged());
+    const daemon = start(["-f", ...sandbox.args], unprivileged());
     await daemon.logged(READY);
     const owner = statSync(sandbox.pidPath).uid;
     expect(owner).toBe(process.getuid?.() === 0 ? NOBODY : process.getuid?.());

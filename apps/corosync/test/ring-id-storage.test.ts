@@ -47,7 +47,7 @@ async function joinAsSecondNode(address: string): Promise<void> {
 
 it("ends with 21 when the ring id can not be stored at the start", { timeout: START_MS }, async () => {
   mkdirSync(ringIdPath);
-  const { code, stderr } = await runDaemon(["-f", ...sandbox.words]);
+  const { code, stderr } = await runDaemon(["-f", ...sandbox.args]);
   expect(code).toBe(21);
   expect(stderr).toContain(
     `error   [MAIN  ] Couldn't create ringid file '${ringIdPath}': EISDIR: illegal operation on a directory`,
@@ -57,7 +57,7 @@ it("ends with 21 when the ring id can not be stored at the start", { timeout: ST
 
 it("ends with 21 when the disk is full while it runs", { timeout: START_MS }, async () => {
   const second = configureSecondNode();
-  const daemon = new DaemonProcess(["-f", ...sandbox.words]);
+  const daemon = new DaemonProcess(["-f", ...sandbox.args]);
   cleanups.push(() => daemon.kill("SIGKILL"));
   await daemon.logged(READY);
   rmSync(ringIdPath);

@@ -17,7 +17,7 @@ afterEach(async () => {
 });
 
 function start(): DaemonProcess {
-  const daemon = new DaemonProcess(["-f", ...sandbox.words]);
+  const daemon = new DaemonProcess(["-f", ...sandbox.args]);
   daemons.push(daemon);
   return daemon;
 }

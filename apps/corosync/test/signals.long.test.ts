@@ -19,7 +19,7 @@ afterEach(async () => {
 });
 
 async function start(environment: Record<string, string> = {}): Promise<void> {
-  daemon = new DaemonProcess(["-f", ...sandbox.words], environment);
+  daemon = new DaemonProcess(["-f", ...sandbox.args], environment);
   await daemon.logged(READY);
 }
 
@@ -28,7 +28,7 @@ const flightLines = () => [...flightDataText(readFileSync(flightPath()))];
 const logFile = () => readFileSync(sandbox.logPath, "utf8");
 
 it("TERM ends a daemon in order while it still starts", { timeout: START_MS }, async () => {
-  daemon = new DaemonProcess(["-f", ...sandbox.words]);
+  daemon = new DaemonProcess(["-f", ...sandbox.args]);
   await daemon.logged("starting up");
   daemon.kill("SIGTERM");
   const { code, stderr } = await daemon.outcome;
@@ -164,7 +164,7 @@ describe("the flight recorder", { timeout: START_MS }, () => {
     sandbox.configure({ logging: "blackbox: off" });
     await start();
     daemon.kill("SIGUSR2");
-    await daemon.logged("There are no flight data: the configuration says blackbox: off");
+    await daemon.logged("Can't write flight data: logging.blackbox is off");
   });
 });
 

@@ -16,7 +16,7 @@ afterEach(async () => {
 });
 
 async function start(node: Sandbox): Promise<DaemonProcess> {
-  const daemon = new DaemonProcess(["-f", ...node.words]);
+  const daemon = new DaemonProcess(["-f", ...node.args]);
   daemons.push(daemon);
   await daemon.logged(READY);
   return daemon;

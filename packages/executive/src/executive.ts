@@ -140,7 +140,7 @@ class RunningExecutive implements Executive {
         multicast: (message: ByteSpan) => group.multicast(message),
         afterToken: (work) => totem.afterToken(work),
         completed: () => this.#synchronized(),
-        complain: (nodeId, reason) =>
+        malformed: (nodeId, reason) =>
           this.#rareLog.write("SYNC", "warning", `node ${nodeId}`, `from node ${nodeId}: ${reason}`),
       },
       callbacks,
@@ -229,7 +229,7 @@ class RunningExecutive implements Executive {
     return -EACCES;
   }
 
-  /** Tells services and map of a new configuration, in the order of spec services-cpg-sam 1.6. */
+  /** Notifies the services and the map of a new configuration, in the order of spec services-cpg-sam 1.6. */
   #configurationChanged(change: ConfigurationChange): void {
     const interrupted = this.#synchronizing;
     this.#synchronizing = true;

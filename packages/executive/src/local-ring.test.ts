@@ -35,7 +35,7 @@ describe("a ring of one node", () => {
     expect(works).toBe(2);
   });
 
-  it("refuses what exceeds its queue, and tells how full it is", () => {
+  it("refuses what exceeds its queue, and reports how full it is", () => {
     const { ring, group, turn } = ringOf(100);
     const levels: string[] = [];
     ring.onQueueLevel((level) => levels.push(level));

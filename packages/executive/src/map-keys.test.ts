@@ -61,17 +61,17 @@ describe("the keys of the members (spec quorum 5.1)", () => {
   it("say who is there, how often it came and where it is", () => {
     const map = new Icmap();
     const members = new MemberKeys(map, (nodeId) => `r(0) ip(192.0.2.${nodeId}) `);
-    const told: string[] = [];
+    const reported: string[] = [];
     map.track("", { add: true, modify: true, delete: true, prefix: true }, ({ event, key }) =>
-      told.push(`${event} ${key.slice("runtime.members.".length)}`),
+      reported.push(`${event} ${key.slice("runtime.members.".length)}`),
     );
     members.configurationChanged(change([], [1, 2]));
-    expect(told).toEqual(
+    expect(reported).toEqual(
       [1, 2].flatMap((id) => ["ip", "join_count", "status"].map((name) => `add ${id}.${name}`)),
     );
     members.configurationChanged(change([2, 3], []));
     members.configurationChanged(change([], [2]));
-    expect(told.slice(6)).toEqual(["modify 2.status", "modify 2.join_count", "modify 2.status"]);
+    expect(reported.slice(6)).toEqual(["modify 2.status", "modify 2.join_count", "modify 2.status"]);
     expect(shown(map, "runtime.members.2.")).toEqual([
       "runtime.members.2.ip (str) = r(0) ip(192.0.2.2) ",
       "runtime.members.2.join_count (u32) = 2",

@@ -77,7 +77,7 @@ export class MessageRouter {
     const id = message.i32(0);
     const engine = this.#engines[id >>> 16];
     if (engine === null || engine === undefined) {
-      this.#passOver(nodeId, id >>> 16);
+      this.#logAbsent(nodeId, id >>> 16);
       return;
     }
     const handler = engine.messages[id & 0xffff];
@@ -91,13 +91,13 @@ export class MessageRouter {
   }
 
   /** Logs once that this node lacks a service. That is normal when nodes run different services; C logs nothing. */
-  #passOver(nodeId: number, service: number): void {
+  #logAbsent(nodeId: number, service: number): void {
     const wasHere = (this.#keys[service] ?? null) !== null;
     if (service < SERVICES_OF_C || wasHere || this.#absent.has(service)) return;
     if (this.#absent.size >= MAX_ABSENT) return;
     this.#absent.add(service);
     const level = service < MAX_SERVICES ? "debug" : "warning";
-    const text = `passing over messages for service ${service}, which this node does not have; node ${nodeId} sent one`;
+    const text = `ignoring messages for service ${service}, which this node does not have; node ${nodeId} sent one`;
     this.rareLog.log("SERV", level, text);
   }
 

@@ -68,7 +68,7 @@ class Harness {
         },
         afterToken: (work) => this.works.push(work),
         completed: () => this.calls.push("completed"),
-        complain: (nodeId, reason) => this.complaints.push(`${nodeId}: ${reason}`),
+        malformed: (nodeId, reason) => this.complaints.push(`${nodeId}: ${reason}`),
       },
       new Map(services.map((id) => [id, callbacks(id)])),
     );

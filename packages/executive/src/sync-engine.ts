@@ -14,7 +14,7 @@ export interface SyncEnvironment {
   /** Every service of every member has synchronized. */
   completed(): void;
   /** Reports a malformed message from that node. */
-  complain(nodeId: number, reason: string): void;
+  malformed(nodeId: number, reason: string): void;
 }
 
 type Phase = "idle" | "build" | "process" | "barrier";
@@ -86,13 +86,13 @@ export class SyncEngine {
   deliver(nodeId: number, message: ByteSpan): void {
     try {
       const decoded = decodeSyncMessage(message);
-      if (decoded === null) this.environment.complain(nodeId, "unknown synchronization message");
+      if (decoded === null) this.environment.malformed(nodeId, "unknown synchronization message");
       else if (!sameRing(decoded.ringId, this.#ringId)) return;
       else if (decoded.kind === "barrier") this.#barrierDelivered(nodeId);
       else this.#buildDelivered(nodeId, decoded.services);
     } catch (error) {
       if (!(error instanceof CodecError)) throw error;
-      this.environment.complain(nodeId, error.message);
+      this.environment.malformed(nodeId, error.message);
     }
   }
 

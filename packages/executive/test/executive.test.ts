@@ -14,7 +14,7 @@ async function running(options?: ConstructorParameters<typeof TestCluster>[0], .
 }
 
 describe("executive", () => {
-  it("says in C's words what it loads, synchronizes and unloads, by priority and id", async () => {
+  it("says with C's wording what it loads, synchronizes and unloads, by priority and id", async () => {
     const services = () => [
       { ...silentService(5, "votequorum"), unloadPriority: 2 },
       silentService(0, "cmap"),
@@ -183,7 +183,7 @@ describe("executive", () => {
     ]);
   });
 
-  it("gives up waiting for the ring when told to", async () => {
+  it("gives up waiting for the ring when the signal aborts", async () => {
     const cluster = await running({}, 1);
     cluster.connect("A", 1).join("g");
     cluster.settle();
@@ -248,7 +248,7 @@ describe("executive", () => {
     expect(create).toThrow(expect.objectContaining({ service: "corosync_above", message: "no votes" }));
   });
 
-  it("tells listeners of each completed synchronization", async () => {
+  it("notifies listeners of each completed synchronization", async () => {
     const cluster = await running({}, 1);
     const seen: string[] = [];
     const { executive } = cluster.nodes.get(1)!;

@@ -71,7 +71,7 @@ async function send(messages: number, others: (cluster: StackCluster) => Promise
 }
 
 describe("clients that never read", () => {
-  it("hold nobody up, are disconnected at their bound, and the group is told", async () => {
+  it("hold nobody up, are disconnected at their bound, and the group is notified", async () => {
     const alone = await send(MESSAGES);
     const crowded = await send(MESSAGES, async (ring) => {
       for (let i = 0; i < 10; i++) await sleeper(ring, 100 + i);
@@ -181,13 +181,13 @@ describe("a thousand clients", () => {
 });
 
 describe("while a synchronization runs", () => {
-  it("clients are told, multicasts and joins wait, and none is lost", async () => {
+  it("clients are notified, multicasts and joins wait, and none is lost", async () => {
     const cluster = await pair();
     const member = new Member(await cluster.join(1, "g", { pid: 1 }));
     const other = new Member(await cluster.join(2, "g", { pid: 2 }));
     cluster.bus.install([1]);
     cluster.bus.install([2]);
-    // Without a round of the ring the synchronization does not end; clients are told when it takes long.
+    // Without a round of the ring the synchronization does not end; clients are notified when it takes long.
     while (!member.group.flowControlled) await nextTurn();
     expect(cluster.executives.get(1)!.synchronizing).toBe(true);
     for (let number = 0; number < 50; number++) await member.group.multicast(numbered(number, 100));

@@ -63,7 +63,7 @@ async function run(): Promise<Map<string, string[]>> {
   };
   send(400);
   for (let i = 0; i < 5; i++) cluster.bus.rotate(1 + (i % 4));
-  // Some messages have their place in the old ring, others wait in the queues.
+  // Some messages have their position in the old ring, others wait in the queues.
   cluster.bus.install([1, 2]);
   cluster.bus.install([3, 4]);
   for (let i = 0; i < 6; i++) {

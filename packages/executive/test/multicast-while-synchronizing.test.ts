@@ -13,7 +13,7 @@ async function eventsOfSender(behaviour: CpgBehaviour): Promise<string[] | undef
   cluster.settle();
   cluster.take();
   cluster.bus.install([1]);
-  // In C, a connection that has not been told of the synchronization can still send (spec services-cpg-sam 1.7).
+  // In C, a connection that has not been notified of the synchronization can still send (spec services-cpg-sam 1.7).
   sender.server.word = 0;
   sender.send("hello");
   cluster.settle();

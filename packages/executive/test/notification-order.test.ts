@@ -203,7 +203,7 @@ function trackAll(cluster: QuorumCluster): LoggingClient {
   return voter;
 }
 
-/** The changes of the first recorded run, after which every client was told. */
+/** The changes of the first recorded run, after which every client was notified. */
 async function* firstRun(cluster: QuorumCluster): AsyncGenerator<void> {
   await cluster.start(2);
   yield cluster.form([1, 2]);

@@ -245,7 +245,7 @@ describe("a process dies while a synchronization runs (8.5)", () => {
     const cluster = new TestCluster({ behaviour: C_CPG_BEHAVIOUR });
     await lose3(cluster, () => {
       cluster.client("X").send("m1");
-      cluster.bus.rotate(); // m1 got its place in the old ring
+      cluster.bus.rotate(); // m1 got its position in the old ring
       cluster.client("X").send("m2");
       cluster.client("B").send("b1");
     });

@@ -19,12 +19,12 @@ function inject(cluster: TestCluster, bytes: Uint8Array): void {
 }
 
 describe("messages on the ring that no service takes", () => {
-  it("are told once for each service that is not there, and never for those of C", async () => {
+  it("are logged once for each absent service, and never for those of C", async () => {
     const cluster = await alone();
     const { log } = cluster.nodes.get(1)!;
     const before = log.length;
     const passedOver = (service: number) =>
-      `passing over messages for service ${service}, which this node does not have; node 1 sent one`;
+      `ignoring messages for service ${service}, which this node does not have; node 1 sent one`;
     for (const service of [5, 7, 16, 16, 0x100, 0xffff, 16]) {
       cluster.nowMs += 5000;
       inject(cluster, requestHeader.encode({ id: service << 16, size: 16 }));
@@ -39,7 +39,7 @@ describe("messages on the ring that no service takes", () => {
     expect(log.length - before).toBe(64);
   });
 
-  it("are not told for a service that was unloaded", async () => {
+  it("are not logged for a service that was unloaded", async () => {
     const cluster = await alone({ services: () => [silentService(16, "gone")] });
     const node = cluster.nodes.get(1)!;
     const closing = node.executive.close();

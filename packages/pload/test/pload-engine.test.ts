@@ -84,7 +84,7 @@ describe("the load test (spec services-cpg-sam 9)", () => {
     expect(two.log.at(-1)).toBe("warning Stopping corosync the hard way");
   });
 
-  it("starts with nothing but the whole words", () => {
+  it("starts only with the complete confirmation text", () => {
     const { map, log } = one;
     map.setNumber("pload.count", "u32", 5);
     map.setString("pload.start", "yes");
@@ -95,7 +95,7 @@ describe("the load test (spec services-cpg-sam 9)", () => {
     expect(log).toEqual(["warning Starting pload!"]);
   });
 
-  it("does not begin again because the words are removed, or while a load runs", async () => {
+  it("does not begin again when the confirmation is deleted, or while a load runs", async () => {
     const { map, log } = one;
     await one.begin(500);
     one.token();

@@ -193,7 +193,7 @@ describe("resource monitoring (spec services-quorum-cmap-cfg 7.1)", () => {
     ]);
   });
 
-  it("keeps the last values while the machine tells nothing", () => {
+  it("keeps the last values while the machine reports nothing", () => {
     node.map.setString(`${MEMORY}max`, "99");
     node.map.setString(`${LOAD}max`, "99");
     start();

@@ -78,7 +78,7 @@ describe("the watchdog (spec services-quorum-cmap-cfg 7.2)", () => {
     expect(done()).toEqual(["open /dev/w"]);
   });
 
-  it("is opened, told its timeout, tickled twice in it, and closed in the magic way", () => {
+  it("is opened, given its timeout, tickled twice per timeout, and disarmed by the magic close", () => {
     node.map.setString("resources.watchdog_device", "/dev/w");
     node.map.setNumber("resources.watchdog_timeout", "u32", 10);
     start();

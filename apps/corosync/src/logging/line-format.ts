@@ -1,5 +1,5 @@
 import type { LogLevel } from "@corosync/service";
-import type { CallSite } from "../call-site.ts";
+import type { CallSite } from "./call-site.ts";
 
 /** Levels by syslog severity; 0 is the most severe, trace lies beyond syslog's range (spec config 9.1). */
 export const LEVEL_NUMBER: Readonly<Record<LogLevel, number>> = {
@@ -101,10 +101,10 @@ export class LineFormat {
 
   #subsystemAndText(entry: LogEntry): string {
     const subsystem = entry.subsystem.padEnd(6).slice(0, 6);
-    return `[${subsystem}]${this.#place(entry.site)} ${oneLine(entry.text)}`;
+    return `[${subsystem}]${this.#location(entry.site)} ${oneLine(entry.text)}`;
   }
 
-  #place(site: CallSite | null): string {
+  #location(site: CallSite | null): string {
     const { fileLine, functionName } = this.#options;
     if (site === null || (!fileLine && !functionName)) return "";
     if (!functionName) return ` ${site.file}:${site.line}`;

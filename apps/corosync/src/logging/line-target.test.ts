@@ -93,7 +93,7 @@ describe("FileTarget", () => {
     expect(readFileSync(path, "utf8")).toBe("before\n");
   });
 
-  it("tells once why writing fails, and tries again", async () => {
+  it("reports once why writing fails, and tries again", async () => {
     const target = new FileTarget("/dev/full", report, { retryMs: 5 });
     for (const line of ["1", "2", "3"]) {
       target.write(line);
@@ -103,7 +103,7 @@ describe("FileTarget", () => {
     expect(events).toEqual([FULL]);
   });
 
-  it("writes what waited when the cause is gone, says how much was lost, and tells once", async () => {
+  it("writes what waited when the cause is gone, logs how much was lost, and reports the recovery once", async () => {
     const path = join(folder, "log");
     symlinkSync("/dev/full", path);
     const target = new FileTarget(path, report, { retryMs: 5, queueLimitBytes: 1_000 });

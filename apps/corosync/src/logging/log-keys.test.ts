@@ -1,7 +1,7 @@
 import { ConfigError, ConfigMap, type LogSettings } from "@corosync/config";
 import { Icmap } from "@corosync/icmap";
 import { describe, expect, it } from "vitest";
-import { DaemonExit } from "../daemon-exit.ts";
+import { DaemonExit } from "../exit.ts";
 import { LogKeys } from "./log-keys.ts";
 
 function start() {

@@ -7,7 +7,7 @@ import {
 } from "@corosync/config";
 import { sectionKeys } from "@corosync/executive";
 import type { Icmap } from "@corosync/icmap";
-import { DaemonExit } from "../daemon-exit.ts";
+import { DaemonExit } from "../exit.ts";
 
 const SECTION = "logging.";
 const RELOADING = "config.reload_in_progress";

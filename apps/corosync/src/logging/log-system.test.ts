@@ -2,8 +2,7 @@ import { encodeFlightData, flightDataText } from "@corosync/blackbox";
 import type { LogSettings, SubsystemLogSettings } from "@corosync/config";
 import { describe, expect, it } from "vitest";
 import type { LineTarget } from "./line-target.ts";
-import { LogSystem, type LogTargets } from "./log-system.ts";
-import { DEFAULT_LOG_SETTINGS } from "./settings.ts";
+import { DEFAULT_LOG_SETTINGS, LogSystem, type LogTargets } from "./log-system.ts";
 
 class Lines implements LineTarget {
   readonly lines: string[] = [];
@@ -67,7 +66,7 @@ describe("LogSystem", () => {
     expect(recorded()).toEqual([]);
   });
 
-  it("tests the file's and syslog's thresholds apart; stderr follows the file's", () => {
+  it("tests the file's and syslog's thresholds separately; stderr follows the file's", () => {
     const topLevel = { ...QUIET, fileLevel: "error", syslogLevel: "debug" } as const;
     const { system, stderr, syslog, main } = logTo({ topLevel });
     const log = system.subsystem("TOTEM");
@@ -106,7 +105,7 @@ describe("LogSystem", () => {
     expect(syslog).toEqual([`<28> [MAIN  ] say "hi"`]);
   });
 
-  it("names the place that wrote the text, through every function that hands it on", () => {
+  it("names the call site, skipping functions that forward the message", () => {
     const { system, stderr } = logTo({ fileLine: true, functionName: true });
     const forward = system.subsystem("CPG");
     const host = { log: (text: string) => forward("info", text) };
@@ -116,7 +115,7 @@ describe("LogSystem", () => {
     expect(stderr[0]).toMatch(/^info {4}\[CPG {3}\] log-system\.test\.ts:synchronize:\d+ through two$/);
   });
 
-  it("prints a place that is given", () => {
+  it("prints a given call site", () => {
     const { system, stderr } = logTo({ fileLine: true });
     system.logAt({ file: "start.ts", line: 9, function: "start" }, "MAIN", "error", "no");
     expect(stderr).toEqual(["error   [MAIN  ] start.ts:9 no"]);

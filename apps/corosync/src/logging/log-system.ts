@@ -4,7 +4,7 @@ import type { ExecutiveLog } from "@corosync/executive";
 import type { LogLevel } from "@corosync/service";
 import { subsystemLogs } from "@corosync/totem";
 import { type DestinationStream, type Logger, pino } from "pino";
-import { type CallSite, callSite } from "../call-site.ts";
+import { type CallSite, callSite } from "./call-site.ts";
 import { LEVEL_NUMBER, LineFormat, type LogEntry, type LogIdentity } from "./line-format.ts";
 import type { LineTarget } from "./line-target.ts";
 
@@ -200,4 +200,18 @@ const TAGS: Readonly<Record<string, number>> = {
   TOTEM: 15,
   KNET: 16,
   STATS: 17,
+};
+
+/** The settings before the configuration is read. */
+export const DEFAULT_LOG_SETTINGS: LogSettings = {
+  timestamp: "hires",
+  fileLine: false,
+  functionName: false,
+  blackbox: true,
+  json: false,
+  toStderr: true,
+  toSyslog: true,
+  syslogFacility: "daemon",
+  topLevel: { fileLevel: "info", syslogLevel: "info", logFile: null },
+  subsystems: new Map(),
 };

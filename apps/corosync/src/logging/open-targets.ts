@@ -1,8 +1,7 @@
 import { strerrorWithNumber } from "@corosync/codec";
 import type { LogSettings } from "@corosync/config";
-import type { Starter } from "../background.ts";
-import { DaemonExit } from "../daemon-exit.ts";
-import { EXIT } from "../exit-code.ts";
+import { DaemonExit, EXIT } from "../exit.ts";
+import type { Starter } from "../process/background.ts";
 import { FileTarget, type LineTarget, type TargetReports } from "./line-target.ts";
 import type { LogSystem } from "./log-system.ts";
 import { SyslogTarget } from "./syslog-target.ts";

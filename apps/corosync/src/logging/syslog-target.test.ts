@@ -42,7 +42,7 @@ describe("SyslogTarget", () => {
     expect(events).toEqual([]);
   });
 
-  it("tells once that there is no such program, however often it tries", async () => {
+  it("reports once that the program is missing, however often it tries", async () => {
     const target = new SyslogTarget(1, reports, { socketPath, program: join(folder, "none"), retryMs: 5 });
     target.write("lost");
     await vi.waitFor(() => expect(events).toHaveLength(1));
@@ -67,7 +67,7 @@ describe("SyslogTarget", () => {
     target.write("three");
     await target.close(5_000);
     expect(readFileSync(output, "utf8")).toBe(
-      "<28>  [MAIN  ] 2 log lines were dropped: syslog was too slow or away\nthree\n",
+      "<28>  [MAIN  ] 2 log lines were dropped: syslog was too slow or unavailable\nthree\n",
     );
     expect(events).toHaveLength(2);
   });

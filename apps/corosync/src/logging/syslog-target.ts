@@ -31,7 +31,7 @@ export interface SyslogOptions {
  * few seconds and counts the lines it drops meanwhile.
  */
 export class SyslogTarget implements LineTarget {
-  readonly #words: readonly string[];
+  readonly #args: readonly string[];
   readonly #program: string;
   readonly #socketPath: string;
   readonly #retryMs: number;
@@ -43,7 +43,7 @@ export class SyslogTarget implements LineTarget {
   #dropped = 0;
 
   constructor(pid: number, reports: SyslogReports, options: SyslogOptions = {}) {
-    this.#words = ["--prio-prefix", "--tag", "corosync", `--id=${pid}`];
+    this.#args = ["--prio-prefix", "--tag", "corosync", `--id=${pid}`];
     this.#program = options.program ?? "logger";
     this.#socketPath = options.socketPath ?? DEFAULT_SOCKET;
     this.#retryMs = options.retryMs ?? RETRY_MS;
@@ -64,7 +64,9 @@ export class SyslogTarget implements LineTarget {
       return;
     }
     if (this.#dropped > 0) {
-      input.write(`<28>  [MAIN  ] ${this.#dropped} log lines were dropped: syslog was too slow or away\n`);
+      input.write(
+        `<28>  [MAIN  ] ${this.#dropped} log lines were dropped: syslog was too slow or unavailable\n`,
+      );
       this.#dropped = 0;
     }
     input.write(`${line}\n`);
@@ -93,7 +95,7 @@ export class SyslogTarget implements LineTarget {
       this.#failed(`nothing listens at ${this.#socketPath}`);
       return;
     }
-    const child = spawn(this.#program, this.#words, { stdio: ["pipe", "ignore", "ignore"] });
+    const child = spawn(this.#program, this.#args, { stdio: ["pipe", "ignore", "ignore"] });
     this.#child = child;
     // The child must not keep the daemon alive.
     child.unref();

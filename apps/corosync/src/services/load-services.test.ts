@@ -66,7 +66,7 @@ describe("loadServices", () => {
     expect((await load(folder)).map(({ name }) => name)).toEqual(["corosync_cpg", "my_count"]);
   });
 
-  it("looks a name up from its own installation", async () => {
+  it("resolves a name from its own installation", async () => {
     await expect(load("@corosync/service")).rejects.toThrow(
       /^corosync\.conf:3: .*\/service\/(dist\/index\.js|src\/index\.ts) exports no "service" with a function "createEngine"$/,
     );
@@ -81,7 +81,7 @@ describe("loadServices", () => {
   it.each([
     ["export const other = 1;", 'exports no "service" with a function "createEngine"'],
     ["export const service = { createEngine: 1 };", 'exports no "service" with a function "createEngine"'],
-    ["export const service = { createEngine: () => 5 };", "is no object"],
+    ["export const service = { createEngine: () => 5 };", "is not an object"],
     [source("id: 7"), "has id 7, which is not in 8..63"],
     [source("id: 64"), "has id 64, which is not in 8..63"],
     [source("id: 8.5"), "has id 8.5, which is not in 8..63"],
@@ -95,8 +95,8 @@ describe("loadServices", () => {
     [source("messages: [1]"), "has no list of handlers messages"],
     [source("requests: [() => 1]"), "has no list of handlers requests"],
     [source("sync: { init() {} }"), "has a sync that is neither null nor has init, process, activate, abort"],
-    [source('ipcName: "cpg"'), "its clients' name cpg is that of corosync_cpg"],
-    [source('name: "corosync_cpg"'), "there is a service corosync_cpg already"],
+    [source('ipcName: "cpg"'), "its ipcName cpg is already used by corosync_cpg"],
+    [source('name: "corosync_cpg"'), "a service named corosync_cpg is already loaded"],
     ["export const service = { createEngine() { throw new Error('no room') } };", "no room"],
     ["throw new Error('broken');", "bad.mjs: broken"],
     ["no module", "bad.mjs: "],
@@ -111,7 +111,7 @@ describe("loadServices", () => {
     try {
       const loading = load(file);
       vi.advanceTimersByTime(30_000);
-      await expect(loading).rejects.toThrow(`corosync.conf:3: ${file} is not loaded after 30 s`);
+      await expect(loading).rejects.toThrow(`corosync.conf:3: ${file} did not load within 30 s`);
     } finally {
       vi.useRealTimers();
     }
@@ -124,22 +124,22 @@ describe("loadServices", () => {
 
   it("refuses an id that another package has", async () => {
     const names = [moduleFile("a.mjs"), moduleFile("b.mjs", source('name: "b"'))];
-    await expect(load(...names)).rejects.toThrow("corosync.conf:4: its id 9 is that of my_count");
+    await expect(load(...names)).rejects.toThrow("corosync.conf:4: its id 9 is already used by my_count");
   });
 
   it.each(["./near.mjs", "../up.mjs", "/nowhere/at/all.mjs"])("finds nothing under %s", async (name) => {
-    await expect(load(name)).rejects.toThrow(/a path has to be absolute|ENOENT/);
+    await expect(load(name)).rejects.toThrow(/the path must be absolute|ENOENT/);
   });
 
   it("loads nothing that others can write", async () => {
     const file = moduleFile("one.mjs");
     chmodSync(file, 0o664);
     await expect(load(file)).rejects.toThrow(
-      `${file} is not loaded: ${file} can be changed by others than root and the daemon's user`,
+      `${file} is not loaded: ${file} is writable by users other than root and the daemon's user`,
     );
     chmodSync(file, 0o644);
     chmodSync(folder, 0o777);
-    await expect(load(file)).rejects.toThrow(`${folder} can be changed`);
+    await expect(load(file)).rejects.toThrow(`${folder} is writable by`);
     chmodSync(folder, 0o1777);
     expect(await load(file)).toHaveLength(2);
   });
@@ -147,6 +147,6 @@ describe("loadServices", () => {
   it.runIf(uid === 0)("loads nothing that belongs to others", async () => {
     const file = moduleFile("one.mjs");
     chownSync(folder, 4242, 4242);
-    await expect(load(file)).rejects.toThrow(`${folder} can be changed`);
+    await expect(load(file)).rejects.toThrow(`${folder} is writable by`);
   });
 });

@@ -1,10 +1,9 @@
 import { pathToFileURL } from "node:url";
 import type { ServiceSection } from "@corosync/config";
 import { abortable, type ServiceEngine, type ServicePackage } from "@corosync/service";
-import { DaemonExit } from "../daemon-exit.ts";
-import { EXIT } from "../exit-code.ts";
+import { DaemonExit, EXIT } from "../exit.ts";
 import type { SubsystemLog } from "../logging/log-system.ts";
-import { packageModule, untrustedPlace } from "./package-module.ts";
+import { packageModule, untrustedPath } from "./package-module.ts";
 
 /** Lower ids belong to Corosync's own services. */
 const FIRST_ID = 8;
@@ -55,10 +54,10 @@ async function loadEngine(
   stopped: AbortSignal,
 ): Promise<ServiceEngine> {
   const file = packageModule(name);
-  const place = untrustedPlace(file, uid);
-  if (place !== null) {
+  const path = untrustedPath(file, uid);
+  if (path !== null) {
     throw new Error(
-      `${file} is not loaded: ${place} can be changed by others than root and the daemon's user`,
+      `${file} is not loaded: ${path} is writable by users other than root and the daemon's user`,
     );
   }
   const exported = (await importModule(file, stopped))["service"];
@@ -76,7 +75,7 @@ async function importModule(file: string, stopped: AbortSignal): Promise<Readonl
   const late = new AbortController();
   // The timer also keeps the process alive when nothing else does.
   const timer = setTimeout(
-    () => late.abort(new Error(`${file} is not loaded after ${LOAD_TIMEOUT_MS / 1000} s`)),
+    () => late.abort(new Error(`${file} did not load within ${LOAD_TIMEOUT_MS / 1000} s`)),
     LOAD_TIMEOUT_MS,
   );
   const loading = import(pathToFileURL(file).href).catch((error: unknown) => {
@@ -96,7 +95,7 @@ function isServicePackage(value: unknown): value is ServicePackage {
 
 /** Checks an engine as far as that is possible. Returns what is wrong with it, or null. */
 function engineFault(engine: unknown): string | null {
-  if (!isRecord(engine)) return "is no object";
+  if (!isRecord(engine)) return "is not an object";
   const { id, ipcName } = engine;
   if (!Number.isInteger(id) || Number(id) < FIRST_ID || Number(id) > LAST_ID)
     return `has id ${String(id)}, which is not in ${FIRST_ID}..${LAST_ID}`;
@@ -121,10 +120,10 @@ function engineFault(engine: unknown): string | null {
 
 function refuseTaken(engine: ServiceEngine, others: readonly ServiceEngine[]): void {
   for (const other of others) {
-    if (other.id === engine.id) throw new Error(`its id ${engine.id} is that of ${other.name}`);
-    if (other.name === engine.name) throw new Error(`there is a service ${other.name} already`);
+    if (other.id === engine.id) throw new Error(`its id ${engine.id} is already used by ${other.name}`);
+    if (other.name === engine.name) throw new Error(`a service named ${other.name} is already loaded`);
     if (engine.ipcName !== null && other.ipcName === engine.ipcName)
-      throw new Error(`its clients' name ${engine.ipcName} is that of ${other.name}`);
+      throw new Error(`its ipcName ${engine.ipcName} is already used by ${other.name}`);
   }
 }
 

@@ -12,7 +12,7 @@ import { fileURLToPath } from "node:url";
 export function packageModule(name: string): string {
   if (name.startsWith("file:")) return fileOrFolder(fileURLToPath(name));
   if (isAbsolute(name)) return fileOrFolder(name);
-  if (name.startsWith(".")) throw new Error("a path has to be absolute");
+  if (name.startsWith(".")) throw new Error("the path must be absolute");
   return resolved(() => createRequire(import.meta.url).resolve(name));
 }
 
@@ -49,15 +49,15 @@ const STICKY = 0o1000;
  * @returns the file or folder that is at fault, or null
  * @throws when the file cannot be looked at
  */
-export function untrustedPlace(file: string, uid: number): string | null {
-  let place = realpathSync(file);
+export function untrustedPath(file: string, uid: number): string | null {
+  let path = realpathSync(file);
   for (;;) {
-    const status = statSync(place);
+    const status = statSync(path);
     const owned = status.uid === 0 || status.uid === uid;
     const open = (status.mode & OTHERS_WRITE) !== 0 && !(status.isDirectory() && status.mode & STICKY);
-    if (!owned || open) return place;
-    const above = dirname(place);
-    if (above === place) return null;
-    place = above;
+    if (!owned || open) return path;
+    const above = dirname(path);
+    if (above === path) return null;
+    path = above;
   }
 }

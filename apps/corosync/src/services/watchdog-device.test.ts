@@ -11,19 +11,19 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(folder, { recursive: true }));
 
-const place = (name: string) => join(folder, name);
+const pathOf = (name: string) => join(folder, name);
 const environment = () =>
-  watchdogEnvironment({ watchdogs: place("class"), sysrqTrigger: place("sysrq-trigger") });
+  watchdogEnvironment({ watchdogs: pathOf("class"), sysrqTrigger: pathOf("sysrq-trigger") });
 
 /** Opens a file in the place of a device. */
 function open(name: string): Watchdog {
-  writeFileSync(place(name), "");
-  return environment().openWatchdog(place(name)) as Watchdog;
+  writeFileSync(pathOf(name), "");
+  return environment().openWatchdog(pathOf(name)) as Watchdog;
 }
 
 describe("the watchdog device", () => {
   it("is missing where nothing can be written, and refused where it does not open", () => {
-    expect(environment().openWatchdog(place("watchdog"))).toBe("missing");
+    expect(environment().openWatchdog(pathOf("watchdog"))).toBe("missing");
     expect(environment().openWatchdog(folder)).toBe("refused");
   });
 
@@ -32,19 +32,19 @@ describe("the watchdog device", () => {
     watchdog.tickle();
     watchdog.tickle();
     watchdog.close();
-    expect(readFileSync(place("watchdog"), "latin1")).toBe("\0\0V");
+    expect(readFileSync(pathOf("watchdog"), "latin1")).toBe("\0\0V");
   });
 
   it.each([
     ["watchdog", "watchdog0"],
     ["watchdog1", "watchdog1"],
-  ])("called %s has the timeout that Linux tells of %s", (name, entry) => {
+  ])("called %s has the timeout that Linux reports for %s", (name, entry) => {
     const watchdog = open(name);
     expect(watchdog.setTimeout(6)).toBeNull();
-    mkdirSync(place(`class/${entry}`), { recursive: true });
-    writeFileSync(place(`class/${entry}/timeout`), "60\n");
+    mkdirSync(pathOf(`class/${entry}`), { recursive: true });
+    writeFileSync(pathOf(`class/${entry}/timeout`), "60\n");
     expect(watchdog.setTimeout(6)).toBe(60);
-    writeFileSync(place(`class/${entry}/timeout`), "0\n");
+    writeFileSync(pathOf(`class/${entry}/timeout`), "0\n");
     expect(watchdog.setTimeout(6)).toBeNull();
     watchdog.close();
   });
@@ -54,6 +54,6 @@ describe("the watchdog device", () => {
     ["shutdown", "o"],
   ] as const)("is not needed to end the machine: %s", (how, letter) => {
     environment().endMachine(how);
-    expect(readFileSync(place("sysrq-trigger"), "latin1")).toBe(letter);
+    expect(readFileSync(pathOf("sysrq-trigger"), "latin1")).toBe(letter);
   });
 });

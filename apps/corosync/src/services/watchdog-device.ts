@@ -3,28 +3,28 @@ import { basename, join } from "node:path";
 import type { Watchdog, WdEnvironment } from "@corosync/resources";
 
 /** The system paths that the watchdog uses. Tests replace them. */
-export interface WatchdogPlaces {
+export interface WatchdogPaths {
   /** The folder in which Linux describes its watchdogs, one subfolder each. */
   readonly watchdogs: string;
   readonly sysrqTrigger: string;
 }
 
-const PLACES: WatchdogPlaces = {
+const PATHS: WatchdogPaths = {
   watchdogs: "/sys/class/watchdog",
   sysrqTrigger: "/proc/sysrq-trigger",
 };
 
 /** A watchdog of this machine, for the service that tickles it. */
-export function watchdogEnvironment(places: WatchdogPlaces = PLACES): WdEnvironment {
+export function watchdogEnvironment(paths: WatchdogPaths = PATHS): WdEnvironment {
   return {
-    openWatchdog: (path) => openWatchdog(path, places),
+    openWatchdog: (path) => openWatchdog(path, paths),
     // Like reboot(2), this acts at once and notifies no program.
-    endMachine: (how) => writeFileSync(places.sysrqTrigger, how === "reboot" ? "b" : "o"),
+    endMachine: (how) => writeFileSync(paths.sysrqTrigger, how === "reboot" ? "b" : "o"),
     monotonicNs: () => process.hrtime.bigint(),
   };
 }
 
-function openWatchdog(path: string, { watchdogs }: WatchdogPlaces): Watchdog | "missing" | "refused" {
+function openWatchdog(path: string, { watchdogs }: WatchdogPaths): Watchdog | "missing" | "refused" {
   try {
     accessSync(path, constants.W_OK);
   } catch {

@@ -43,7 +43,7 @@ describe("the file of tracked expected votes (spec services-quorum-cmap-cfg 3.12
     expect(content()).toBe("00000000");
   });
 
-  it("warns and fails in C's words when it cannot be made", () => {
+  it("warns and fails with C's wording when it cannot be made", () => {
     mkdirSync(join(folder, "ev_tracking"));
     expect(() => file().load()).toThrow();
     expect(warnings).toEqual([`Unable to create ${join(folder, "ev_tracking")} file`]);

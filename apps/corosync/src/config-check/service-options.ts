@@ -1,0 +1,14 @@
+import { parseCommandLine } from "../command-line.ts";
+
+/**
+ * Checks a command line that a service manager passes (`COROSYNC_OPTIONS`). Returns what is wrong with it, or null.
+ * @param configPath the file that a service without `-c` reads
+ */
+export function serviceOptionFault(args: readonly string[], configPath: string): string | null {
+  const command = parseCommandLine(args);
+  if (command.kind === "wrong") return command.text.split("\n")[0]!.replace(/^corosync: /, "");
+  if (command.kind === "version") return "-v prints the version: the service does not start";
+  if (command.testOnly) return "the configuration is only tested: the service does not start";
+  if (command.configPath === null || command.configPath === configPath) return null;
+  return `the service reads ${command.configPath}, and this is ${configPath}`;
+}

@@ -1,0 +1,69 @@
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { checkFile } from "@corosync/config";
+import { afterAll, describe, expect, it } from "vitest";
+import { startFaults } from "./start-faults.ts";
+
+const folder = mkdtempSync(join(tmpdir(), "corosync-start-"));
+afterAll(() => rmSync(folder, { recursive: true }));
+
+/** Returns the severity, line and text of the findings for a file with, by default, three nodes. */
+async function findingsOf(quorum: string, totem = "", nodes = 3): Promise<string[]> {
+  const path = join(folder, "corosync.conf");
+  const list = Array.from(
+    { length: nodes },
+    (_, i) => `node {\nnodeid: ${i + 1}\nring0_addr: 127.0.0.${i + 1}\n}`,
+  );
+  const provider = quorum === "" ? "" : `quorum {\nprovider: corosync_votequorum\n${quorum}\n}\n`;
+  const sections = `totem {\nversion: 2\ntransport: udpu\n${totem}}\nnodelist {\n${list.join("\n")}\n}\n`;
+  writeFileSync(path, `${provider}${sections}`);
+  const found = await checkFile(path, { defaultStateDirectory: folder, startFaults });
+  return found.map(({ severity, line, text }) => `${severity} ${line}: ${text}`);
+}
+
+const DEVICE = "device {\nmodel: net\n";
+
+describe("startFaults", () => {
+  it.each([
+    [
+      `two_node: 1\n${DEVICE}votes: 1\n}`,
+      2,
+      3,
+      "two_node and quorum device cannot be configured at the same time!",
+    ],
+    [
+      "auto_tie_breaker: 1\nlast_man_standing: 1",
+      3,
+      3,
+      "auto_tie_breaker & last_man_standing not available in odd sized cluster",
+    ],
+    [`last_man_standing: 1\n${DEVICE}}`, 3, 3, "quorum.device is not compatible with last_man_standing"],
+    [`allow_downscale: 1\n${DEVICE}}`, 3, 3, "quorum.device is not compatible with allow_downscale"],
+    [
+      `expected_votes: 3\n${DEVICE}}`,
+      3,
+      3,
+      "quorum.device.votes must be specified when quorum.expected_votes is set",
+    ],
+  ])("finds what votequorum refuses: %j", async (quorum, nodes, line, reason) => {
+    expect(await findingsOf(quorum, "", nodes)).toEqual([`error ${line}: configuration error: ${reason}`]);
+  });
+
+  it("reports what votequorum starts with and turns off", async () => {
+    const found = await findingsOf("auto_tie_breaker: 1");
+    expect(found).toEqual([
+      expect.stringMatching(/^warning 3: auto_tie_breaker is set and .* has been disabled/),
+    ]);
+  });
+
+  it("says that C nodes cannot join an encrypted ring", async () => {
+    expect(await findingsOf("", `crypto_hash: sha256\nkey: ${"k".repeat(128)}\n`)).toEqual([
+      "note 4: no node of C Corosync can join a ring that is encrypted with transport udpu",
+    ]);
+  });
+
+  it("has nothing to say of a usual file", async () => {
+    expect(await findingsOf("two_node: 1", "", 2)).toEqual([]);
+  });
+});

@@ -1,0 +1,169 @@
+import { type Configuration, KEY_CATALOGUE, type ReadonlyConfigMap, type StartFault } from "@corosync/config";
+import { createExecutive, LocalRing, machineLoad, nodeMap, ServiceLoadError } from "@corosync/executive";
+import { createQuorumEngine } from "@corosync/quorum";
+import { createMonEngine } from "@corosync/resources";
+import { createVotequorumEngine } from "@corosync/votequorum";
+import { packageModule } from "../services/package-module.ts";
+import { loopbackFault } from "../startup/loopback-address.ts";
+
+/** The error message for a configuration that asks for SCTP, which Node does not support. */
+export const SCTP_UNSUPPORTED =
+  'SCTP is not supported for knet links: set "knet_transport: udp" in the interface section.';
+
+/**
+ * Returns the errors and warnings that a real start would give but that `-t`, as in C, does not detect.
+ * @param configuration the configuration evaluated from the map, or null if it is invalid
+ */
+export function startFaults(
+  map: ReadonlyConfigMap,
+  configuration: Configuration | null,
+): readonly StartFault[] {
+  const unsupported = [...ofLinks(map), ...ofQuorumProvider(map), ...ofServices(map)];
+  if (unsupported.length > 0 || configuration === null) return unsupported;
+  return [
+    ...ofServiceStart(map, configuration),
+    ...ofLoopback(map, configuration),
+    ...ofEncryption(map, configuration),
+  ];
+}
+
+function ofLoopback(map: ReadonlyConfigMap, configuration: Configuration): readonly StartFault[] {
+  const fault = loopbackFault(configuration);
+  if (fault === null) return [];
+  return [{ severity: "warning", ...fault, position: map.position(fault.key), suggestion: null }];
+}
+
+function ofEncryption(map: ReadonlyConfigMap, { crypto, transport }: Configuration): readonly StartFault[] {
+  if (transport === "knet" || (crypto.cipher === "none" && crypto.hash === "none")) return [];
+  const keys = ["totem.crypto_cipher", "totem.crypto_hash", "totem.secauth"];
+  const key = keys.find((one) => map.position(one) !== undefined) ?? null;
+  return [
+    {
+      severity: "note",
+      key,
+      position: key === null ? undefined : map.position(key),
+      text: `no node of C Corosync can join a ring that is encrypted with transport ${transport}`,
+      reason: "Corosync 3 in C encrypts with knet only. Nodes that run this daemon can join.",
+      suggestion: null,
+    },
+  ];
+}
+
+function ofServiceStart(map: ReadonlyConfigMap, configuration: Configuration): readonly StartFault[] {
+  const { refusal, warnings } = tryServiceStart(configuration);
+  const fault = (severity: StartFault["severity"], text: string, reason: string): StartFault => {
+    const key = keyNamedIn(text, map);
+    const position = key === null ? undefined : map.position(key);
+    return { severity, key, position, text, reason, suggestion: null };
+  };
+  if (refusal === null)
+    return warnings.map((text) => fault("warning", text, "The daemon logs this warning at startup."));
+  const reason = ["The daemon will not start with this file, although -t accepts it.", ...warnings].join(" ");
+  return [fault("error", refusal, reason)];
+}
+
+/** The key of the quorum section that a text is about: the first that it names. */
+function keyNamedIn(text: string, map: ReadonlyConfigMap): string | null {
+  let found: { key: string; at: number; length: number } | null = null;
+  for (const key of map.keysUnder("quorum.")) {
+    const name = key.slice(key.lastIndexOf(".") + 1);
+    const at = text.indexOf(name);
+    if (at === -1 || map.position(key) === undefined) continue;
+    const isBetter = found === null || at < found.at || (at === found.at && name.length > found.length);
+    if (isBetter) found = { key, at, length: name.length };
+  }
+  return found?.key ?? null;
+}
+
+function ofLinks(map: ReadonlyConfigMap): readonly StartFault[] {
+  if ((map.string("totem.transport") ?? "knet") !== "knet") return [];
+  return map
+    .keysUnder("totem.interface.")
+    .filter((key) => key.endsWith(".knet_transport") && map.string(key) === "sctp")
+    .map((key) => ({
+      severity: "error",
+      key,
+      position: map.position(key),
+      text: SCTP_UNSUPPORTED,
+      reason: "Corosync removed SCTP support in 3.1.10.",
+      suggestion: "knet_transport: udp",
+    }));
+}
+
+function ofQuorumProvider(map: ReadonlyConfigMap): readonly StartFault[] {
+  const key = "quorum.provider";
+  const provider = map.string(key);
+  const words = KEY_CATALOGUE.find(({ path }) => path === key)?.words ?? [];
+  if (provider === undefined || words.includes(provider)) return [];
+  const reason = `The providers are ${words.join(", ")}.`;
+  return [
+    {
+      severity: "error",
+      key,
+      position: map.position(key),
+      text: "Invalid quorum provider",
+      reason,
+      suggestion: null,
+    },
+  ];
+}
+
+function ofServices({ services }: ReadonlyConfigMap): readonly StartFault[] {
+  return services.flatMap(({ name, position }) => {
+    try {
+      packageModule(name);
+      return [];
+    } catch (error) {
+      const text = error instanceof Error ? error.message : String(error);
+      const reason = "A service section names a package of the daemon's installation, or an absolute path.";
+      return [{ severity: "error", key: "service.name", position, text, reason, suggestion: null }];
+    }
+  });
+}
+
+/** The effects of a configuration on the services when they start. */
+interface ServiceStart {
+  /** The reason why a service refuses to start, or null. */
+  readonly refusal: string | null;
+  /** The services' warnings, one string each. */
+  readonly warnings: readonly string[];
+}
+
+/** A line that comes with every refusal and does not say why. */
+const OF_ANY_REFUSAL = /^Quorum provider: .* failed to initialize\.$/;
+
+/**
+ * Starts the services that validate the configuration and returns their messages, so that `-t --explain` need not
+ * duplicate their rules. They run on a ring that never forms, and change nothing outside this process.
+ */
+function tryServiceStart({ cmap }: Configuration): ServiceStart {
+  const warnings: string[] = [];
+  let crit = false;
+  const log = (_subsystem: string, level: string, text: string): void => {
+    if ((level !== "crit" && level !== "warning") || OF_ANY_REFUSAL.test(text)) return;
+    // Consecutive lines at level crit are parts of one message.
+    if (crit && level === "crit") warnings.push(`${warnings.pop()} ${text}`);
+    else warnings.push(text);
+    crit = level === "crit";
+  };
+  const providers = {
+    corosync_votequorum: () => createVotequorumEngine(),
+    corosync_ykd: () => null,
+  };
+  try {
+    const executive = createExecutive({
+      totem: new LocalRing({ nodeId: 1, schedule: () => undefined }),
+      services: [createMonEngine(machineLoad), createQuorumEngine({ providers })],
+      map: nodeMap(cmap),
+      log,
+      random: () => 0,
+      nowMs: () => 0,
+      setTimer: () => () => undefined,
+    });
+    void executive.close(AbortSignal.abort());
+    return { refusal: null, warnings };
+  } catch (error) {
+    if (!(error instanceof ServiceLoadError)) throw error;
+    return { refusal: error.message, warnings };
+  }
+}

@@ -1,0 +1,56 @@
+import { DaemonExit, EXIT } from "../exit.ts";
+import type { LogSystem } from "../logging/log-system.ts";
+import type { TargetOpener } from "../logging/open-targets.ts";
+import type { Starter } from "./background.ts";
+
+/** The longest wait for slow log targets at exit, in milliseconds. */
+export const LOG_DEADLINE_MS = 1_000;
+
+/** Reports an internal error and ends the daemon, whose state can no longer be trusted. */
+export class Crash {
+  readonly #logs: LogSystem;
+  readonly #targets: TargetOpener;
+  readonly #starter: Starter;
+  #crashing = false;
+  /** Writes the flight recorder's file. It is set once the state directory is known. */
+  dumpFlightData: () => void = () => undefined;
+
+  constructor(logs: LogSystem, targets: TargetOpener, starter: Starter) {
+    this.#logs = logs;
+    this.#targets = targets;
+    this.#starter = starter;
+  }
+
+  /** Logs the error and its stack, and exits with the status that SIGABRT would give in C. */
+  async end(fault: unknown): Promise<never> {
+    // Exit at once if reporting the error causes another one, to avoid an endless loop.
+    if (this.#crashing) process.exit(EXIT.abort);
+    this.#crashing = true;
+    const error = fault instanceof Error ? fault : new Error(`thrown: ${String(fault)}`);
+    // The stack begins with the error message, which may have several lines.
+    const stack = (error.stack ?? "").split("\n").filter((line) => line.startsWith("    at "));
+    const lines = [`Unexpected error: ${error.message}`, ...stack.map((line) => line.trim())];
+    if (this.#targets.configured) {
+      for (const line of lines) this.#logs.subsystem("MAIN")("emerg", line);
+    } else this.#starter.write(`${lines.join("\n")}\n`);
+    logExit(
+      this.#logs,
+      new DaemonExit(EXIT.abort, "Internal error. Please report it with the stack trace above."),
+    );
+    this.dumpFlightData();
+    await this.#targets.close(LOG_DEADLINE_MS);
+    process.exit(EXIT.abort);
+  }
+}
+
+/** Logs the last two lines of a failing daemon: the error and its source location (spec config 3.1). */
+export function logExit(logs: LogSystem, { message, exitCode, site }: DaemonExit): void {
+  if (message !== "") logs.logAt(site, "MAIN", "error", message);
+  const location = `${site.file}:${site.line}`;
+  logs.logAt(
+    site,
+    "MAIN",
+    "error",
+    `Corosync Cluster Engine exiting with status ${exitCode} at ${location}.`,
+  );
+}

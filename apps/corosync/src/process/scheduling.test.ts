@@ -1,0 +1,104 @@
+import { spawnSync } from "node:child_process";
+import { describe, expect, it } from "vitest";
+import { applyScheduling, runsInRealtime } from "./scheduling.ts";
+
+const REFUSED = "warning Could not set SCHED_RR at priority 99: Operation not permitted (1)";
+const REALTIME = "realtime 99, others 98";
+
+function refusal(code: string, errno: number): Error {
+  return Object.assign(new Error(code), { code, errno: -errno });
+}
+
+interface Machine {
+  /** How many requests for real-time priority are refused before one succeeds, or null without native calls. */
+  readonly realtimeRefusals?: number | null;
+  readonly niceAllowed?: boolean;
+  readonly isRealtime?: boolean;
+  readonly othersMayWait?: boolean;
+}
+
+function apply(
+  wanted: { rr: boolean; priority?: number | "max" | "min"; cgroup?: "yes" | "no" | "auto" },
+  { realtimeRefusals = 0, niceAllowed = true, isRealtime = false, othersMayWait = true }: Machine = {},
+): string[] {
+  const events: string[] = [];
+  let refusals = realtimeRefusals ?? 0;
+  const setRealtimePriority = (priority: number, others: number) => {
+    if (refusals-- > 0) throw refusal("EPERM", 1);
+    events.push(`realtime ${priority}, others ${others}`);
+  };
+  applyScheduling(
+    {
+      realtimeScheduling: wanted.rr,
+      priority: wanted.priority ?? null,
+      moveToRootCgroup: wanted.cgroup ?? "auto",
+    },
+    {
+      native: realtimeRefusals === null ? null : { maxRealtimePriority: 99, setRealtimePriority },
+      setNice: (nice) => {
+        if (!niceAllowed) throw refusal("EACCES", 13);
+        events.push(`nice ${nice}`);
+      },
+      isRealtime,
+      othersMayWait,
+      moveToRootCgroup: () => events.push("root cgroup"),
+    },
+    (level, text) => events.push(`${level} ${text}`),
+  );
+  return events;
+}
+
+it("knows whether it runs in real-time", () => {
+  const policy = spawnSync("chrt", ["-p", String(process.pid)], { encoding: "utf8" }).stdout;
+  expect(runsInRealtime()).toBe(/SCHED_(RR|FIFO)/.test(policy));
+});
+
+describe("applyScheduling", () => {
+  it("takes the highest real-time priority", () => {
+    expect(apply({ rr: true })).toEqual([REALTIME]);
+    expect(apply({ rr: true, cgroup: "no" })).toEqual([REALTIME]);
+  });
+
+  it("gives V8's threads the same where the one that runs JavaScript may turn in a loop for them", () => {
+    expect(apply({ rr: true }, { othersMayWait: false })).toEqual(["realtime 99, others 99"]);
+  });
+
+  it("moves to the root cgroup first when configured to", () => {
+    expect(apply({ rr: true, cgroup: "yes" })).toEqual(["root cgroup", REALTIME]);
+    expect(apply({ rr: false, cgroup: "yes" })).toEqual(["root cgroup"]);
+  });
+
+  it("moves there and tries again when it was refused, if left to decide", () => {
+    expect(apply({ rr: true }, { realtimeRefusals: 1 })).toEqual(["root cgroup", REALTIME]);
+    expect(apply({ rr: true }, { realtimeRefusals: 2 })).toEqual(["root cgroup", REFUSED, "nice -20"]);
+  });
+
+  it("takes the highest nice priority when it is refused", () => {
+    expect(apply({ rr: true, cgroup: "no" }, { realtimeRefusals: 1 })).toEqual([REFUSED, "nice -20"]);
+    expect(apply({ rr: true }, { realtimeRefusals: null })).toEqual(["nice -20"]);
+  });
+
+  it("leaves a real-time priority from outside as it is where it cannot set one", () => {
+    expect(apply({ rr: true }, { realtimeRefusals: null, isRealtime: true })).toEqual([]);
+    expect(apply({ rr: false, priority: 5 }, { realtimeRefusals: null, isRealtime: true })).toEqual([
+      "nice 5",
+    ]);
+  });
+
+  it.each([
+    ["max", ["nice -20"]],
+    ["min", ["nice 19"]],
+    [5, ["nice 5"]],
+    [-100, ["nice -20"]],
+    [undefined, []],
+  ] as const)("without real-time scheduling takes priority %s", (priority, events) => {
+    expect(apply(priority === undefined ? { rr: false } : { rr: false, priority })).toEqual(events);
+  });
+
+  it("goes on when the system refuses everything", () => {
+    expect(apply({ rr: true, cgroup: "no" }, { realtimeRefusals: 1, niceAllowed: false })).toEqual([
+      REFUSED,
+      "warning Could not set priority -20: Permission denied (13)",
+    ]);
+  });
+});

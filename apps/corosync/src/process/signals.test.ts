@@ -1,0 +1,36 @@
+import { describe, expect, it } from "vitest";
+import { DaemonExit } from "../exit.ts";
+import { StopRequest } from "./signals.ts";
+
+const SIGNAL = { kind: "requested", text: "Node was shut down by a signal" } as const;
+const SERVICE = { kind: "requested", text: null } as const;
+
+describe("requests to stop", () => {
+  it("hurry the daemon when a second signal comes", async () => {
+    const stop = new StopRequest();
+    expect(stop.requested.aborted).toBe(false);
+    stop.request(SIGNAL);
+    expect([stop.requested.aborted, stop.hurry.aborted]).toEqual([true, false]);
+    stop.request(SIGNAL);
+    expect(stop.hurry.aborted).toBe(true);
+    expect(await stop.reason).toBe(SIGNAL);
+  });
+
+  it("leave time to a shutdown that a service was asked for, when one signal follows it", async () => {
+    const stop = new StopRequest();
+    stop.request(SERVICE);
+    stop.request(SIGNAL);
+    expect([stop.requested.aborted, stop.hurry.aborted]).toEqual([true, false]);
+    expect(await stop.reason).toBe(SERVICE);
+    stop.request(SIGNAL);
+    expect(stop.hurry.aborted).toBe(true);
+  });
+
+  it("keep the first reason", async () => {
+    const stop = new StopRequest();
+    const exit = new DaemonExit(15, "no way on");
+    stop.request(exit);
+    stop.request(SIGNAL);
+    expect(await stop.reason).toBe(exit);
+  });
+});

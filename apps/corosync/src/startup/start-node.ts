@@ -1,0 +1,184 @@
+import { strerrorWithNumber } from "@corosync/codec";
+import { type Configuration, type ConfigurationReading, knetLinks, type LogSettings } from "@corosync/config";
+import { CipherSuiteError, type PacketEnvelope } from "@corosync/crypto";
+import {
+  type ClusterNode,
+  createNode,
+  knetCompression,
+  type NodePlatform,
+  ServiceLoadError,
+  type StopReason,
+  systemPlatform,
+} from "@corosync/executive";
+import { CompressionError } from "@corosync/knet";
+import type { Native } from "@corosync/native";
+import type { ServiceEngine } from "@corosync/service";
+import {
+  knet,
+  type OpenTotemOptions,
+  type OpenTransport,
+  openTotem,
+  RingIdFileError,
+  type TotemDriver,
+  type TotemDriverOptions,
+  udp,
+  udpu,
+} from "@corosync/totem";
+import { clientAccess } from "../clients/client-access.ts";
+import { clientListener, refuseServedNames } from "../clients/serve-clients.ts";
+import { DaemonExit, EXIT } from "../exit.ts";
+import type { LogSystem } from "../logging/log-system.ts";
+import type { StopRequest } from "../process/signals.ts";
+import { loadServices } from "../services/load-services.ts";
+import { watchdogEnvironment } from "../services/watchdog-device.ts";
+import { removeZeroCopyFile } from "../services/zero-copy-file.ts";
+import { withBindRetries } from "./bind-address.ts";
+import { type NodeSettings, readKeyFile } from "./node-settings.ts";
+
+/** A value that never changes, so that waiting on it is a sleep. Node has no other way to sleep this briefly. */
+const NEVER_CHANGED = new Int32Array(new SharedArrayBuffer(4));
+
+/** The parts of the process that its node uses. */
+export interface DaemonContext {
+  readonly logs: LogSystem;
+  /**
+   * Provides client credentials, batching datagram sockets and faster encryption. Without it, clients must prove their
+   * identity, and Node's own sockets and ciphers are used.
+   */
+  readonly native: Native | null;
+  /** The numeric local address of the ring. */
+  readonly bindAddress: string;
+  readonly stop: StopRequest;
+  /** Reads the configuration file as it is now. @throws ConfigError */
+  readConfiguration(): ConfigurationReading;
+  /** @throws DaemonExit when a log file cannot be opened; the old settings stay in effect */
+  applyLogging(settings: LogSettings): void;
+  reopenLogFiles(): void;
+  dumpFlightData(): void;
+}
+
+/**
+ * Starts the daemon's node on this machine's sockets and files, and gives its errors their exit codes.
+ * @returns null if the daemon is asked to stop before its services are loaded
+ * @throws DaemonExit
+ */
+export async function startNode(settings: NodeSettings, daemon: DaemonContext): Promise<ClusterNode | null> {
+  try {
+    return await createNode(settings, daemonPlatform(settings, daemon));
+  } catch (error) {
+    const { requested } = daemon.stop;
+    if (requested.aborted && error === requested.reason) return null;
+    if (error instanceof CipherSuiteError)
+      throw new DaemonExit(EXIT.configuration, `crypto: ${error.message}`, { cause: error });
+    if (error instanceof ServiceLoadError)
+      throw new DaemonExit(EXIT.serviceStart, error.message, { cause: error });
+    if (error instanceof RingIdFileError) throw new DaemonExit(EXIT.storeRingId, error.message);
+    throw error;
+  }
+}
+
+function daemonPlatform({ nodeId, map, file }: NodeSettings, daemon: DaemonContext): NodePlatform {
+  const { logs, native } = daemon;
+  const { stateDirectory, ipcSocketDirectory } = file.system;
+  const system = systemPlatform(nodeId, stateDirectory, logs.log);
+  return {
+    ...system,
+    crypto: { ...system.crypto, openssl: native?.openssl ?? null },
+    openRing: (options, envelope) => openRing(options, envelope, file, daemon),
+    bindAddress: daemon.bindAddress,
+    listen: clientListener(ipcSocketDirectory, logs, native),
+    access: clientAccess(map, ipcSocketDirectory),
+    watchdog: watchdogEnvironment(),
+    services: (builtIn) => loadMoreServices(builtIn, file, daemon),
+    reload: {
+      readConfiguration: daemon.readConfiguration,
+      readKeyFile,
+      applyLogging: (settings) => {
+        try {
+          daemon.applyLogging(settings);
+          return null;
+        } catch (error) {
+          if (!(error instanceof DaemonExit)) throw error;
+          return error.message;
+        }
+      },
+    },
+    stop: (reason) => daemon.stop.request(exitOf(reason) ?? { kind: "requested", text: null }),
+    reopenLogFiles: daemon.reopenLogFiles,
+    dumpFlightData: daemon.dumpFlightData,
+    removeZeroCopyFile,
+  };
+}
+
+/** Returns null for a normal exit. */
+function exitOf(reason: StopReason): DaemonExit | null {
+  if (reason === "shutdown") return null;
+  if (reason === "killed") return new DaemonExit(EXIT.killed, "");
+  if (reason === "loadTest") return new DaemonExit(EXIT.loadTest, "The load test is over");
+  return new DaemonExit(EXIT.storeRingId, reason.message);
+}
+
+async function loadMoreServices(
+  builtIn: readonly ServiceEngine[],
+  file: Configuration,
+  { logs, stop }: DaemonContext,
+): Promise<readonly ServiceEngine[]> {
+  const engines = await loadServices({
+    sections: file.services,
+    builtIn,
+    uid: process.getuid?.() ?? 0,
+    log: logs.subsystem("SERV"),
+    stopped: stop.requested,
+  });
+  if (engines === null) throw stop.requested.reason;
+  // Check this first: a second daemon would also find the ring's port in use, but would treat that as temporary.
+  const names = engines.flatMap(({ ipcName }) => ipcName ?? []);
+  await refuseServedNames(names, file.system.ipcSocketDirectory);
+  return engines.slice(builtIn.length);
+}
+
+async function openRing(
+  ring: TotemDriverOptions,
+  envelope: PacketEnvelope | null,
+  file: Configuration,
+  daemon: DaemonContext,
+): Promise<TotemDriver> {
+  const options: OpenTotemOptions = {
+    ...ring,
+    transport: ringTransport(envelope, file, daemon),
+    sleep: (ms: number) => void Atomics.wait(NEVER_CHANGED, 0, 0, ms),
+  };
+  try {
+    return await withBindRetries(
+      () => openTotem(options),
+      (text) => ring.log("warning", text),
+    );
+  } catch (error) {
+    if (error instanceof CompressionError)
+      throw new DaemonExit(EXIT.configuration, `knet_compression_model: ${error.message}`, { cause: error });
+    ring.log("error", `Unable to create sockets, exiting: ${strerrorWithNumber(error)}`);
+    throw new DaemonExit(EXIT.failure, `Can't use ${daemon.bindAddress} port ${file.port}`, { cause: error });
+  }
+}
+
+function ringTransport(
+  envelope: PacketEnvelope | null,
+  file: Configuration,
+  { bindAddress, logs, native }: DaemonContext,
+): OpenTransport {
+  const { transport, port, multicast } = file;
+  const openDatagramSocket = native?.openDatagramSocket ?? null;
+  if (transport === "udpu") return udpu({ bindAddress, port, envelope, openDatagramSocket });
+  if (multicast !== null) {
+    const { address, ttl, broadcast } = multicast;
+    return udp({ bindAddress, port, envelope, group: broadcast ? "broadcast" : address, ttl });
+  }
+  return knet({
+    ...knetLinks(file),
+    compression: knetCompression(file),
+    envelope,
+    openBatchSocket: openDatagramSocket,
+    findCodec: native?.compressionCodec ?? (() => null),
+    log: logs.subsystem("KNET"),
+  });
+}
