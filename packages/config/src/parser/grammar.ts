@@ -187,7 +187,7 @@ export function* cutLines(content: Uint8Array): Generator<Uint8Array> {
  * The text of a line, without a carriage return at its end.
  * @throws LineError for a line of more than 510 bytes and for one with a NUL byte
  */
-export function lineText(line: Uint8Array): string {
+function lineText(line: Uint8Array): string {
   if (line.length > MAX_LINE_BYTES) throw new LineError("line-too-long", "Line too long");
   const text = byteText(line.at(-1) === CARRIAGE_RETURN ? line.subarray(0, -1) : line);
   if (text.includes("\0")) throw new LineError("nul-byte", "Line contains a NUL byte");

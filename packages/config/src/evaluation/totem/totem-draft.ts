@@ -141,7 +141,7 @@ export type Transport = "udpu" | "udp" | "knet";
 export const LINK_MODES: readonly string[] = ["passive", "active", "rr"];
 
 /** The maximum number of links in a cluster (INTERFACE_MAX). */
-export const MAX_LINKS = 8;
+const MAX_LINKS = 8;
 /** The maximum number of nodes in a cluster (PROCESSOR_COUNT_MAX). */
 export const MAX_MEMBERS = 384;
 export const DEFAULT_PORT = 5405;
@@ -183,6 +183,6 @@ export class Link {
   }
 }
 
-export function newLinks(): Link[] {
+function newLinks(): Link[] {
   return Array.from({ length: MAX_LINKS }, (_, linkNumber) => new Link(linkNumber));
 }

@@ -106,7 +106,7 @@ function validateLink({ map, transport, nodeId, broadcast }: TotemDraft, link: L
 }
 
 /** Checks the limits of the values that may change at run time (spec config 4.2). Returns null if all are valid. */
-export function timerError(map: ConfigMap, totem: TotemConfig): ConfigError | null {
+function timerError(map: ConfigMap, totem: TotemConfig): ConfigError | null {
   const tooShort = (
     name: string,
     label: string,
