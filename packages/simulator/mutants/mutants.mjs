@@ -39,45 +39,45 @@ export const mutants = [
   mutant(
     "first hole never requested",
     `${ring}/retransmission.ts`,
-    "let seq = (core.aru + 1) >>> 0; sequenceAtMost",
-    "let seq = (core.aru + 2) >>> 0; sequenceAtMost",
+    "let seq = (core.messages.aru + 1) >>> 0; sequenceAtMost",
+    "let seq = (core.messages.aru + 2) >>> 0; sequenceAtMost",
   ),
   mutant(
     "aru off by one",
-    `${ring}/ring-core.ts`,
+    `${ring}/ring-state.ts`,
     "      if (!store.has(next)) return;\n      this.aru = next;",
     "      this.aru = next;\n      if (!store.has(next)) return;",
   ),
   mutant(
     "freed one too many",
     `${ring}/delivery.ts`,
-    "core.regular.release(releaseTo);",
-    "core.regular.release(releaseTo + 1);",
+    "messages.release(releaseTo);",
+    "messages.release(releaseTo + 1);",
   ),
   mutant(
     "freed by this node's own aru",
     `${ring}/delivery.ts`,
     "let releaseTo = tokenAru;",
-    "let releaseTo = core.highDelivered;\n  core.lastAru = releaseTo;\n  void tokenAru;",
+    "let releaseTo = core.messages.highDelivered;\n  core.rotation.lastAru = releaseTo;\n  void tokenAru;",
   ),
   mutant(
     "delivered across a hole",
     `${ring}/delivery.ts`,
     "if (!regular.locate(seq)) return;",
-    "if (!regular.locate(seq)) {\n      core.highDelivered = seq;\n      continue;\n    }",
+    "if (!regular.locate(seq)) {\n      core.messages.highDelivered = seq;\n      continue;\n    }",
   ),
   mutant("sequence compared wrongly", `${ring}/sequence.ts`, "  return a < b;", "  return a <= b;"),
   mutant(
     "messages behind holes of all senders",
     `${ring}/delivery.ts`,
-    "if (core.deliverMembers.includes(systemFrom)) deliver",
+    "if (core.recovery.transitionalMembers.includes(systemFrom)) deliver",
     "if (systemFrom >= 0) deliver",
   ),
   mutant(
     "messages behind holes dropped at some",
     `${ring}/delivery.ts`,
-    "if (core.deliverMembers.includes(systemFrom)) deliver",
-    "if (core.nodeId !== 2 && core.deliverMembers.includes(systemFrom)) deliver",
+    "if (core.recovery.transitionalMembers.includes(systemFrom)) deliver",
+    "if (core.nodeId !== 2 && core.recovery.transitionalMembers.includes(systemFrom)) deliver",
   ),
   mutant(
     "old messages after the regular configuration",
@@ -88,8 +88,8 @@ export const mutants = [
   mutant(
     "old messages before the transitional configuration skipped",
     `${ring}/operational.ts`,
-    "core.highSeqReceived = core.oldHighSeqReceived;\n  deliverReceived(core);",
-    "core.highSeqReceived = core.oldHighSeqReceived;",
+    "messages.highSeqReceived = core.oldRing.highSeqReceived;\n  deliverReceived(core);",
+    "messages.highSeqReceived = core.oldRing.highSeqReceived;",
   ),
   mutant(
     "recovered messages not taken over",
@@ -106,7 +106,7 @@ export const mutants = [
   mutant(
     "recovery sends nothing",
     `${ring}/recovery.ts`,
-    "if (core.regular.has(seq)) core.retransQueue.push(seq);",
+    "if (core.messages.regular.has(seq)) recovery.queue.push(seq);",
     "void seq;",
   ),
   mutant(
@@ -118,19 +118,19 @@ export const mutants = [
   mutant(
     "recovery ends before all have it",
     `${ring}/recovery.ts`,
-    "core.retransFlgCount >= 3 && allReceived",
-    "core.retransFlgCount >= 1",
+    "recovery.retransFlgCount >= 3 && allReceived",
+    "recovery.retransFlgCount >= 1",
   ),
   mutant(
     "transitional members of other rings",
     `${ring}/recovery.ts`,
-    "return position >= 0 && sameRing(token.entries[position]!.ringId, core.oldRingId);",
+    "return position >= 0 && sameRing(oldRings[position]!, core.oldRing.id);",
     "return position >= 0;",
   ),
   mutant(
     "recovered message of another ring taken",
     `${ring}/operational.ts`,
-    "    if (!isRingIdAt(view, inner + Mcast.ringIdAt, core.oldRingId)) continue;\n",
+    "    if (!isRingIdAt(view, inner + Mcast.ringIdAt, oldRing.id)) continue;\n",
     "",
   ),
   mutant(
@@ -139,7 +139,12 @@ export const mutants = [
     "      if (length > room && count > 0 && fifo.isWhole(count) && length <= budget - 2) break;\n",
     "",
   ),
-  mutant("old ring saved anew", `${ring}/commit.ts`, "  if (core.oldRingSaved) return;\n", ""),
+  mutant(
+    "old ring saved anew",
+    `${ring}/ring-core.ts`,
+    "if (this.#oldRing === null) this.#saveOldRing();",
+    "this.#saveOldRing();",
+  ),
   mutant(
     "received flag not cleared",
     `${ring}/commit.ts`,
@@ -155,19 +160,19 @@ export const mutants = [
   mutant(
     "consensus expiry marks nobody failed",
     `${ring}/gather.ts`,
-    "  addAll(core.failed, silent);\n  noteSilent(core, silent);\n",
+    "  addAll(gather.failed, silent);\n  noteSilent(core, silent);\n",
     "  void silent;\n  void noteSilent;\n",
   ),
   mutant(
     "foreign traffic ignored",
     `${ring}/gather.ts`,
-    '  if (core.state === "operational") {\n    addAll(core.processors, [systemFrom]);',
-    '  if (core.state === "recovery") {\n    addAll(core.processors, [systemFrom]);',
+    '  if (core.state === "operational") {\n    addAll(gather.processors, [systemFrom]);',
+    '  if (core.state === "recovery") {\n    addAll(gather.processors, [systemFrom]);',
   ),
   mutant(
     "duplicate tokens accepted",
     `${ring}/token-visit.ts`,
-    "  if (sequenceAtMost(packet.u32(OrfToken.tokenSeqAt), core.tokenSeq)) return null;\n",
+    "  if (sequenceAtMost(packet.u32(OrfToken.tokenSeqAt), rotation.tokenSeq)) return null;\n",
     "",
   ),
   mutant(
@@ -185,8 +190,8 @@ export const mutants = [
   mutant(
     "held token not woken",
     `${ring}/token-timing.ts`,
-    "  if (core.holdsEarly) core.environment.sendToken(core.ringId.representative, cancel, cancel.length);\n",
-    "  if (core.holdsEarly) return;\n",
+    "  if (core.hold.early) core.environment.sendToken(core.ringId.representative, cancel, cancel.length);\n",
+    "  if (core.hold.early) return;\n",
   ),
   mutant(
     "token sequence not counted",

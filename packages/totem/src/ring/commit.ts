@@ -25,7 +25,7 @@ export function receiveCommitToken(core: RingCore, packet: ByteSpan): void {
       return;
     case "gather":
       if (
-        sameNodes(token.members, without(core.processors, core.failed)) &&
+        sameNodes(token.members, without(core.gather.processors, core.gather.failed)) &&
         token.ringId.sequence > core.ringId.sequence &&
         // Without this check a forged token with absent members would go round from this node to itself for ever.
         token.members[token.memberIndex] === core.nodeId
@@ -44,7 +44,7 @@ export function receiveCommitToken(core: RingCore, packet: ByteSpan): void {
       }
       return;
     case "recovery":
-      // A copy from the first rotation must not start the ring: the ORF token would take the place of the commit token
+      // A copy from the first rotation must not start the ring: the ORF token would replace the commit token
       // that this node may still have to send again.
       if (core.behaviour.measureRotation && token.tokenSeq <= token.members.length) return;
       if (core.isRepresentative && sameRing(token.ringId, core.ringId)) sendInitialToken(core);
@@ -54,26 +54,22 @@ export function receiveCommitToken(core: RingCore, packet: ByteSpan): void {
 
 /** Enters COMMIT with a token just made or received (spec totem 7.2). */
 export function enterCommit(core: RingCore, token: CommitToken): void {
-  saveOldRing(core);
+  core.becomeCommit(token.ringId, token.members);
   fillEntry(core, token);
-  core.newMembers = token.members;
   watchNodes(core, token.members);
-  core.tokenTarget = token.members[token.memberIndex % token.members.length]!;
+  core.savedToken.target = token.members[token.memberIndex % token.members.length]!;
   core.deadlines.cancel(Timer.join);
   core.deadlines.cancel(Timer.sendJoin);
   core.deadlines.cancel(Timer.consensus);
-  core.ringId = token.ringId;
-  core.tokenRingSequence = token.ringId.sequence;
   // Store the sequence before sending the token, so that it is not reused after a crash (spec totem Q5).
   if (core.behaviour.persistBeforeSend) core.environment.persistRingSequence(token.ringId.sequence);
   if (!core.started) return;
   core.log("debug", "entering COMMIT state.");
-  core.state = "commit";
   core.counters.commit_entered++;
   core.counters.continuous_gather = 0;
-  core.transmitCount = 0;
-  core.previousBacklog = 0;
-  core.currentBacklog = 0;
+  core.flow.transmitCount = 0;
+  core.flow.previousBacklog = 0;
+  core.flow.currentBacklog = 0;
   forwardCommitToken(core, token);
   if (!core.behaviour.persistBeforeSend) core.environment.persistRingSequence(token.ringId.sequence);
   core.armTokenTimers();
@@ -82,34 +78,22 @@ export function enterCommit(core: RingCore, token: CommitToken): void {
 /** Sends a commit token to the successor and keeps it for retransmission. */
 export function forwardCommitToken(core: RingCore, token: CommitToken): void {
   token.tokenSeq = (token.tokenSeq + 1) >>> 0;
-  core.saveToken(encodeCommitToken(token, core.nodeId));
+  core.savedToken.set(encodeCommitToken(token, core.nodeId));
   core.counters.memb_commit_token_tx++;
   if (!core.sendSavedToken()) {
-    core.log("warning", `Commit token not sent: node ${core.tokenTarget} is not a configured member`);
+    core.log("warning", `Commit token not sent: node ${core.savedToken.target} is not a configured member`);
   }
   awaitToken(core);
 }
 
-/** Saves the state of the old ring. It is kept across failed attempts, until OPERATIONAL is entered. */
-function saveOldRing(core: RingCore): void {
-  if (core.oldRingSaved) return;
-  core.oldRingSaved = true;
-  core.oldRingId = core.ringId;
-  core.oldAru = core.aru;
-  core.oldHighSeqReceived = core.highSeqReceived;
-  core.log(
-    "debug",
-    `Saving state aru ${core.oldAru.toString(16)} high seq received ${core.oldHighSeqReceived.toString(16)}`,
-  );
-}
-
 /** Fills this node's entry, and clears the received flag of members whose aru lags in the same old ring. */
 function fillEntry(core: RingCore, token: CommitToken): void {
+  const { id, aru, highSeqReceived } = core.oldRing;
   const own: CommitEntry = {
-    ringId: core.oldRingId,
-    aru: core.oldAru,
-    highDelivered: core.highDelivered,
-    received: core.oldAru === core.oldHighSeqReceived,
+    ringId: id,
+    aru,
+    highDelivered: core.messages.highDelivered,
+    received: aru === highSeqReceived,
   };
   token.entries[token.memberIndex] = own;
   const sameOldRing = token.entries
@@ -118,6 +102,5 @@ function fillEntry(core: RingCore, token: CommitToken): void {
   let highest = own.aru;
   for (const entry of sameOldRing) if (sequenceLessThan(highest, entry.aru)) highest = entry.aru;
   for (const entry of sameOldRing) if (sequenceLessThan(entry.aru, highest)) entry.received = false;
-  core.receivedFlg = own.received;
   token.memberIndex++;
 }

@@ -1,4 +1,4 @@
-import { ByteSpan } from "@corosync/codec";
+import { ByteSpan, invariantViolated } from "@corosync/codec";
 import { NODE_ID_AT } from "../wire/header.ts";
 import { Encapsulated, Mcast, mcastFault } from "../wire/mcast.ts";
 import { isRingIdAt, readRingId, sameRing } from "../wire/ring-id-field.ts";
@@ -15,6 +15,7 @@ const payload = new ByteSpan(new Uint8Array(0));
 
 /** Handles a mcast in any state (spec totem 11.1). Returns a description of the fault, or null. */
 export function receiveMcast(core: RingCore, packet: ByteSpan): string | null {
+  const { messages } = core;
   const { view, bytes, offset, length } = packet;
   const fault = mcastFault(view, offset, length);
   if (fault !== null) return fault;
@@ -28,11 +29,11 @@ export function receiveMcast(core: RingCore, packet: ByteSpan): string | null {
     return core.state === "recovery" ? receiveRecovered(core, seq, packet) : null;
   }
   // Drop a mcast of a ring that is still forming. It is retransmitted once the ring is installed (spec totem Q9).
-  if (core.behaviour.fileByRing && !sameRing(core.regularRingId, core.ringId)) return null;
-  if (core.regular.add(seq, bytes, offset, length) && sequenceLessThan(core.highSeqReceived, seq)) {
-    core.highSeqReceived = seq;
+  if (core.behaviour.fileByRing && !sameRing(messages.regularRingId, core.ringId)) return null;
+  if (messages.regular.add(seq, bytes, offset, length) && sequenceLessThan(messages.highSeqReceived, seq)) {
+    messages.highSeqReceived = seq;
   }
-  core.advanceAru(core.state === "recovery" ? core.recovery : core.regular);
+  messages.advanceAru(core.state === "recovery" ? messages.recovery : messages.regular);
   if (core.state === "operational") deliverReceived(core);
   return null;
 }
@@ -49,12 +50,13 @@ function heardForeign(core: RingCore, { view, offset }: ByteSpan): void {
  * because the node would otherwise request it for ever.
  */
 function receiveRecovered(core: RingCore, seq: number, packet: ByteSpan): string | null {
-  const isNew = core.recovery.add(seq, packet.bytes, packet.offset, packet.length);
+  const { messages } = core;
+  const isNew = messages.recovery.add(seq, packet.bytes, packet.offset, packet.length);
   if (isNew) {
-    if (sequenceLessThan(core.highSeqReceived, seq)) core.highSeqReceived = seq;
+    if (sequenceLessThan(messages.highSeqReceived, seq)) messages.highSeqReceived = seq;
     noteRecovered(core, packet);
   }
-  core.advanceAru(core.recovery);
+  messages.advanceAru(messages.recovery);
   const innerLength = packet.length - Mcast.payloadAt;
   return isNew && innerLength < Mcast.payloadAt
     ? `mcast.encapsulated: ${innerLength} bytes inside, at least ${Mcast.payloadAt} needed`
@@ -63,16 +65,21 @@ function receiveRecovered(core: RingCore, seq: number, packet: ByteSpan): string
 
 /** Delivers the received messages up to the next hole (spec totem 11.3). */
 export function deliverReceived(core: RingCore): void {
-  const { regular } = core;
-  while (core.highDelivered !== core.highSeqReceived) {
-    const seq = (core.highDelivered + 1) >>> 0;
+  const { messages } = core;
+  const { regular } = messages;
+  while (messages.highDelivered !== messages.highSeqReceived) {
+    const seq = (messages.highDelivered + 1) >>> 0;
     if (!regular.locate(seq)) return;
-    core.highDelivered = seq;
+    messages.highDelivered = seq;
     deliver(core, regular.packet);
   }
 }
 
 function deliver(core: RingCore, { bytes, view, offset, length }: ByteSpan): void {
+  // Every packet is stored under the sequence in its header, so a difference means that its slot was overwritten.
+  const seq = view.getUint32(offset + Mcast.seqAt, true);
+  if (seq !== core.messages.highDelivered)
+    invariantViolated(`packet ${seq} is delivered as packet ${core.messages.highDelivered}`);
   const nodeId = view.getUint32(offset + NODE_ID_AT, true);
   payload.pointAt(bytes, view, offset + Mcast.payloadAt, length - Mcast.payloadAt);
   const fault = core.upper.receive(nodeId, payload);
@@ -86,25 +93,27 @@ function deliver(core: RingCore, { bytes, view, offset, length }: ByteSpan): voi
  * moved on to the new ring with this node (spec totem section 9 step 7).
  */
 export function deliverBehindHoles(core: RingCore): void {
-  const { regular } = core;
-  const range = (core.oldHighSeqReceived - core.highDelivered) >>> 0;
+  const { messages } = core;
+  const { regular } = messages;
+  const range = (core.oldRing.highSeqReceived - messages.highDelivered) >>> 0;
   if (range >= SORT_QUEUE_SLOTS) return;
   for (let i = 0; i < range; i++) {
-    const seq = (core.highDelivered + 1) >>> 0;
-    core.highDelivered = seq;
+    const seq = (messages.highDelivered + 1) >>> 0;
+    messages.highDelivered = seq;
     if (!regular.locate(seq)) continue;
     const systemFrom = regular.packet.u32(Mcast.systemFromAt);
-    if (core.deliverMembers.includes(systemFrom)) deliver(core, regular.packet);
+    if (core.recovery.transitionalMembers.includes(systemFrom)) deliver(core, regular.packet);
   }
 }
 
 /** Frees the messages that all members have, as two consecutive tokens show (spec totem 11.4). */
 export function freeMessages(core: RingCore, tokenAru: number): void {
+  const { messages, rotation } = core;
   let releaseTo = tokenAru;
-  if (sequenceLessThan(core.lastAru, releaseTo)) releaseTo = core.lastAru;
-  if (sequenceLessThan(core.highDelivered, releaseTo)) releaseTo = core.highDelivered;
-  if (core.unsafeSeq !== null && !sequenceLessThan(releaseTo, core.unsafeSeq)) core.unsafeSeq = null;
-  if (!sequenceLessThan(core.lastReleased, releaseTo)) return;
-  core.regular.release(releaseTo);
-  core.lastReleased = releaseTo;
+  if (sequenceLessThan(rotation.lastAru, releaseTo)) releaseTo = rotation.lastAru;
+  if (sequenceLessThan(messages.highDelivered, releaseTo)) releaseTo = messages.highDelivered;
+  if (messages.unsafeSeq !== null && !sequenceLessThan(releaseTo, messages.unsafeSeq))
+    messages.unsafeSeq = null;
+  if (!sequenceLessThan(messages.lastReleased, releaseTo)) return;
+  messages.release(releaseTo);
 }

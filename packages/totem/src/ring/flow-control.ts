@@ -13,22 +13,25 @@ const QUIET_ROTATIONS = 3;
  * own shares, so an error would last until the next ring, and an error of a whole window would stop all sending.
  */
 export function repairFlowControl(core: RingCore, token: DataView): void {
+  const { flow } = core;
   const complete = token.getUint32(OrfToken.aruAt, true) === token.getUint32(OrfToken.seqAt, true);
-  const quiet = complete && core.seqUnchanged > 0 && token.getInt32(OrfToken.rtrEntriesAt, true) === 0;
+  const quiet =
+    complete && core.rotation.seqUnchanged > 0 && token.getInt32(OrfToken.rtrEntriesAt, true) === 0;
   const wrong = quiet && token.getUint32(OrfToken.fccAt, true) !== 0;
-  core.wrongCounts = wrong ? core.wrongCounts + 1 : 0;
-  if (core.wrongCounts > QUIET_ROTATIONS) token.setUint32(OrfToken.fccAt, 0, true);
+  flow.wrongCounts = wrong ? flow.wrongCounts + 1 : 0;
+  if (flow.wrongCounts > QUIET_ROTATIONS) token.setUint32(OrfToken.fccAt, 0, true);
 }
 
 /** Returns how many packets this visit may send, including retransmissions. Also records the backlog. */
 export function allowedPackets(core: RingCore, token: DataView, backlog: number): number {
+  const { flow } = core;
   const { maxMessagesPackets, windowSizePackets } = core.config;
   const fcc = token.getUint32(OrfToken.fccAt, true);
   let allowed = Math.min(maxMessagesPackets, windowRoom(core, windowSizePackets - fcc));
-  core.currentBacklog = backlog;
-  const ringBacklog = (token.getUint32(OrfToken.backlogAt, true) + backlog - core.previousBacklog) >>> 0;
+  flow.currentBacklog = backlog;
+  const ringBacklog = (token.getUint32(OrfToken.backlogAt, true) + backlog - flow.previousBacklog) >>> 0;
   if (ringBacklog > 0) {
-    const share = Math.floor((windowSizePackets * core.previousBacklog) / ringBacklog);
+    const share = Math.floor((windowSizePackets * flow.previousBacklog) / ringBacklog);
     if (share > 0 && allowed > share) allowed = share;
   }
   return allowed;
@@ -42,16 +45,18 @@ function windowRoom(core: RingCore, difference: number): number {
 
 /** Returns `allowed`, or 0 when too many packets are not yet freed for new ones to be stored (step 11). */
 export function guardWindow(core: RingCore, tokenSeq: number, allowed: number): number {
-  const limit = (core.lastReleased + SORT_QUEUE_SLOTS - allowed - core.config.windowSizePackets) >>> 0;
+  const limit =
+    (core.messages.lastReleased + SORT_QUEUE_SLOTS - allowed - core.config.windowSizePackets) >>> 0;
   return sequenceLessThan(limit, tokenSeq) ? 0 : allowed;
 }
 
 /** Replaces this node's share in the token's sums by what it sent and has queued now. */
 export function updateFlowControl(core: RingCore, token: DataView, sent: number): void {
+  const { flow } = core;
   const fcc = token.getUint32(OrfToken.fccAt, true);
-  token.setUint32(OrfToken.fccAt, (fcc + sent - core.transmitCount) >>> 0, true);
-  core.transmitCount = sent;
+  token.setUint32(OrfToken.fccAt, (fcc + sent - flow.transmitCount) >>> 0, true);
+  flow.transmitCount = sent;
   const backlog = token.getUint32(OrfToken.backlogAt, true);
-  token.setUint32(OrfToken.backlogAt, (backlog + core.currentBacklog - core.previousBacklog) >>> 0, true);
-  core.previousBacklog = core.currentBacklog;
+  token.setUint32(OrfToken.backlogAt, (backlog + flow.currentBacklog - flow.previousBacklog) >>> 0, true);
+  flow.previousBacklog = flow.currentBacklog;
 }

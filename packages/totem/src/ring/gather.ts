@@ -1,4 +1,4 @@
-import type { ByteSpan } from "@corosync/codec";
+import { type ByteSpan, invariantViolated } from "@corosync/codec";
 import { newCommitToken } from "../wire/commit-token.ts";
 import { decodeJoin, encodeJoin, type Join, PROCESSOR_COUNT_MAX } from "../wire/join.ts";
 import { Timer } from "./deadlines.ts";
@@ -21,16 +21,14 @@ import { noteJoinDuringHold } from "./token-timing.ts";
 
 /** Enters GATHER (spec totem 6.1). */
 export function enterGather(core: RingCore, reason: GatherReason, by: number): void {
-  const { deadlines, config, nowMs } = core;
-  core.orfTokenDiscard = true;
-  core.holdsEarly = false;
-  core.originatedOrfToken = false;
-  addAll(core.processors, [core.nodeId]);
-  if (core.state !== "gather") core.listeningSinceMs = nowMs;
+  const { deadlines, config, nowMs, gather } = core;
+  core.hold.early = false;
+  addAll(gather.processors, [core.nodeId]);
+  if (core.state !== "gather") gather.enteredMs = nowMs;
   if (core.state === "operational") endRing(core, reason, by);
   excludeUnreachable(core);
   core.detector.tokenNeeded(nowMs);
-  watchNodes(core, without(core.processors, core.failed));
+  watchNodes(core, without(gather.processors, gather.failed));
   sendJoinSoon(core);
   deadlines.arm(Timer.join, nowMs + config.joinMs);
   deadlines.arm(Timer.consensus, nowMs + config.consensusMs);
@@ -38,30 +36,35 @@ export function enterGather(core: RingCore, reason: GatherReason, by: number): v
   deadlines.cancel(Timer.tokenWarning);
   deadlines.cancel(Timer.tokenRetransmit);
   deadlines.cancel(Timer.merge);
-  core.consensus.clear();
-  core.consensus.add(core.nodeId);
+  gather.consensus.clear();
+  gather.consensus.add(core.nodeId);
   core.log("debug", `entering GATHER state from ${reason[0]}(${reason[1]}).`);
-  core.state = "gather";
+  core.becomeGather();
   core.counters.gather_entered++;
   if (reason === GatherReason.consensusTimeoutExpired) core.counters.continuous_gather++;
 }
 
 /** Records why and when the ring ends, before the state changes. @param by the node that caused it */
 function endRing(core: RingCore, reason: GatherReason, by: number): void {
-  core.gatheringSinceMs = core.nowMs;
-  core.cause ??= causeOf(core, reason, by);
-  core.lastTokenOfRingMs = core.lastTokenReceivedMs;
+  const { gather } = core;
+  gather.startedMs = core.nowMs;
+  gather.cause ??= causeOf(core, reason, by);
+  gather.lastTokenMs = core.rotation.lastReceivedMs;
 }
 
 /** Multicasts a join with the present lists (spec totem 6.2). */
 export function sendJoin(core: RingCore): void {
+  const { processors, failed, failedToReceive } = core.gather;
+  // The others would exclude this node on its own word. After its leave message that is intended.
+  if (failed.includes(core.nodeId) && !failedToReceive && core.started)
+    invariantViolated(`node ${core.nodeId} is on its own failed list: ${failed.join(", ")}`);
   core.counters.memb_join_tx++;
   core.environment.multicastControl(
     encodeJoin({
       systemFrom: core.nodeId,
       leave: false,
-      processors: core.processors,
-      failed: core.failed,
+      processors,
+      failed,
       ringSequence: core.ringId.sequence,
       ...reportUnreachable(core),
     }),
@@ -84,26 +87,28 @@ export function joinTimerExpired(core: RingCore): void {
 
 /** Whether every node that has not failed wants the same ring as this one. */
 function agreed(core: RingCore): boolean {
-  const candidates = without(core.processors, core.failed);
-  if (candidates.length === 0) return core.failedToReceive;
-  return candidates.every((id) => core.consensus.has(id));
+  const { gather } = core;
+  const candidates = without(gather.processors, gather.failed);
+  if (candidates.length === 0) return gather.failedToReceive;
+  return candidates.every((id) => gather.consensus.has(id));
 }
 
 /** Handles the consensus timeout. Also the first step of a token timeout in GATHER (spec totem 6.4). */
 export function consensusExpired(core: RingCore): void {
+  const { gather } = core;
   core.counters.consensus_timeouts++;
   // A node that lost its ring sequence counts from the start again, and must not be ignored for ever.
-  core.heardSequences.clear();
-  core.takenBack.clear();
+  gather.heardSequences.clear();
+  gather.takenBack.clear();
   if (agreed(core)) {
     // Another node has to create the commit token, so wait one token timeout for it.
-    core.consensus.clear();
-    core.consensus.add(core.nodeId);
+    gather.consensus.clear();
+    gather.consensus.add(core.nodeId);
     core.armTokenTimers();
     return;
   }
-  const silent = core.processors.filter((id) => !core.consensus.has(id));
-  addAll(core.failed, silent);
+  const silent = gather.processors.filter((id) => !gather.consensus.has(id));
+  addAll(gather.failed, silent);
   noteSilent(core, silent);
   core.transitions.gather(GatherReason.consensusTimeout);
 }
@@ -149,7 +154,7 @@ export function receiveJoin(core: RingCore, packet: ByteSpan): void {
 /** Whether the sender of a join has since been heard in a ring that it installed after sending it. */
 function isOvertaken(core: RingCore, { systemFrom, ringSequence, leave }: Join): boolean {
   if (leave || !core.behaviour.dropOvertakenJoins) return false;
-  return ringSequence < (core.heardSequences.get(systemFrom) ?? 0);
+  return ringSequence < (core.gather.heardSequences.get(systemFrom) ?? 0);
 }
 
 /**
@@ -159,32 +164,34 @@ function isOvertaken(core: RingCore, { systemFrom, ringSequence, leave }: Join):
  * and they would exchange joins without end.
  */
 function takeBack(core: RingCore, { systemFrom, ringSequence, failed, leave }: Join): void {
-  const excludedIn = core.excluders.get(systemFrom);
+  const { gather } = core;
+  const excludedIn = gather.excluders.get(systemFrom);
   if (leave || excludedIn === undefined || ringSequence < excludedIn || failed.includes(core.nodeId)) return;
-  if (core.takenBack.has(systemFrom)) return;
-  core.takenBack.add(systemFrom);
-  core.excluders.delete(systemFrom);
-  core.failed = without(core.failed, [systemFrom]);
-  core.consensus.delete(systemFrom);
+  if (gather.takenBack.has(systemFrom)) return;
+  gather.takenBack.add(systemFrom);
+  gather.excluders.delete(systemFrom);
+  gather.failed = without(gather.failed, [systemFrom]);
+  gather.consensus.delete(systemFrom);
   core.transitions.gather(GatherReason.mergeDuringJoin);
 }
 
 function processJoin(core: RingCore, join: Join): void {
+  const { gather } = core;
   const { processors, failed, systemFrom, leave } = join;
   if (leave && failed.length > 0) {
     core.log("debug", `Received LEAVE message from ${failed[failed.length - 1]}`);
-    core.leavers.add(failed[failed.length - 1]!);
+    gather.leavers.add(failed[failed.length - 1]!);
   }
   const before = core.state;
   let news = false;
-  if (sameNodes(processors, core.processors) && sameNodes(failed, core.failed)) {
-    if (!leave) core.consensus.add(systemFrom);
+  if (sameNodes(processors, gather.processors) && sameNodes(failed, gather.failed)) {
+    if (!leave) gather.consensus.add(systemFrom);
     // In COMMIT and RECOVERY a return to GATHER follows whatever is agreed here.
     if (before === "operational") endRing(core, GatherReason.joinInOperational, systemFrom);
     if (before === "gather" || before === "operational") formRingIfAgreed(core);
-  } else if (isSubset(processors, core.processors) && isSubset(failed, core.failed)) {
+  } else if (isSubset(processors, gather.processors) && isSubset(failed, gather.failed)) {
     // The join is outdated and adds nothing.
-  } else if (!core.failed.includes(systemFrom)) {
+  } else if (!gather.failed.includes(systemFrom)) {
     news = learn(core, join) || !core.behaviour.answerOnlyNews;
     if (news) core.transitions.gather(GatherReason.mergeDuringJoin, systemFrom);
   }
@@ -198,16 +205,17 @@ function processJoin(core: RingCore, join: Join): void {
  * each other's joins for ever and the consensus timer never expires.
  */
 function learn(core: RingCore, { processors, failed, systemFrom, ringSequence }: Join): boolean {
+  const { gather } = core;
   // A forged join with this node's id must not make the node count itself as failed.
   if (systemFrom === core.nodeId) return false;
-  if (!fits(core.processors, processors)) return false;
-  const newProcessors = addAll(core.processors, processors);
+  if (!fits(gather.processors, processors)) return false;
+  const newProcessors = addAll(gather.processors, processors);
   if (failed.includes(core.nodeId)) {
-    if (core.behaviour.takeBackFailed) core.excluders.set(systemFrom, ringSequence);
-    return addAll(core.failed, [systemFrom]) || newProcessors;
+    if (core.behaviour.takeBackFailed) gather.excluders.set(systemFrom, ringSequence);
+    return addAll(gather.failed, [systemFrom]) || newProcessors;
   }
-  if (!core.members.includes(systemFrom) || !fits(core.failed, failed)) return newProcessors;
-  return addAll(core.failed, failed) || newProcessors;
+  if (!core.members.includes(systemFrom) || !fits(gather.failed, failed)) return newProcessors;
+  return addAll(gather.failed, failed) || newProcessors;
 }
 
 /** Whether a list with these nodes added still fits a join. */
@@ -217,14 +225,15 @@ function fits(list: readonly number[], added: readonly number[]): boolean {
 
 /** Makes the commit token if all agree and this node has the lowest id (spec totem 6.3, 7.1). */
 function formRingIfAgreed(core: RingCore): void {
+  const { gather } = core;
   if (!agreed(core)) return;
-  if (core.failedToReceive) {
+  if (gather.failedToReceive) {
     // This node declared itself failed (spec totem 13.2). Now that all know, it continues alone.
-    core.failedToReceive = false;
-    core.processors = [core.nodeId];
-    core.failed = [];
+    gather.failedToReceive = false;
+    gather.processors = [core.nodeId];
+    gather.failed = [];
   }
-  const members = ascending(without(core.processors, core.failed));
+  const members = ascending(without(gather.processors, gather.failed));
   if (members[0] !== core.nodeId) return;
   core.log("debug", "Creating commit token because I am the rep.");
   const ringId = { representative: core.nodeId, sequence: core.tokenRingSequence + 4 };
@@ -249,7 +258,7 @@ export function interfaceChanged(core: RingCore): void {
  * showed it is dropped along with the rest; its sender repeats it.
  */
 function wasPaused(core: RingCore): boolean {
-  const elapsedMs = core.nowMs - core.lastPauseCheckMs;
+  const elapsedMs = core.nowMs - core.pause.checkedMs;
   if (elapsedMs <= core.config.tokenTimeoutMs / 2) return false;
   core.log("notice", `Process pause detected for ${Math.round(elapsedMs)} ms, flushing membership messages.`);
   notePause(core);
@@ -264,33 +273,34 @@ export function foreignTraffic(
   ringSequence: number,
   isMerge: boolean,
 ): void {
+  const { gather } = core;
   noteHeard(core, systemFrom, ringSequence, null);
-  if (core.processors.length >= PROCESSOR_COUNT_MAX || isKeptOut(core, systemFrom)) return;
-  const heard = core.heardSequences.get(systemFrom) ?? 0;
-  if (heard > 0 || core.heardSequences.size < PROCESSOR_COUNT_MAX)
-    core.heardSequences.set(systemFrom, Math.max(heard, ringSequence));
+  if (gather.processors.length >= PROCESSOR_COUNT_MAX || isKeptOut(core, systemFrom)) return;
+  const heard = gather.heardSequences.get(systemFrom) ?? 0;
+  if (heard > 0 || gather.heardSequences.size < PROCESSOR_COUNT_MAX)
+    gather.heardSequences.set(systemFrom, Math.max(heard, ringSequence));
   if (core.state === "operational") {
-    addAll(core.processors, [systemFrom]);
+    addAll(gather.processors, [systemFrom]);
     core.transitions.gather(
       isMerge ? GatherReason.mergeInOperational : GatherReason.foreignMessageInOperational,
       systemFrom,
     );
   } else if (core.state === "gather") {
-    if (!addAll(core.processors, [systemFrom])) return;
+    if (!addAll(gather.processors, [systemFrom])) return;
     core.transitions.gather(isMerge ? GatherReason.mergeInGather : GatherReason.foreignMessageInGather);
   }
 }
 
 /** Tells the others that this node is leaving, so that they need not wait for a timeout (spec totem 13.1). */
 export function sendLeave(core: RingCore): void {
-  addAll(core.failed, [core.nodeId]);
+  addAll(core.gather.failed, [core.nodeId]);
   core.counters.memb_join_tx++;
   core.environment.multicastControl(
     encodeJoin({
       systemFrom: core.nodeId,
       leave: true,
-      processors: without(core.processors, [core.nodeId]),
-      failed: core.failed,
+      processors: without(core.gather.processors, [core.nodeId]),
+      failed: core.gather.failed,
       ringSequence: core.ringId.sequence,
       ...reportUnreachable(core),
     }),

@@ -85,7 +85,7 @@ export function receiveProbe(core: RingCore, packet: ByteSpan): void {
   logFailureTimeout(core);
   if (probe.tokenOverdue || core.detector.isTokenOverdue(core.nowMs)) logTokenMismatch(core, probe);
   if (probe.isAnswer || !probe.tokenOverdue) return;
-  if (core.tokenRests) sendTokenAgain(core);
+  if (core.hold.isHolding) sendTokenAgain(core);
   else tokenMissed(core);
 }
 
@@ -94,10 +94,10 @@ function excludeFailed(core: RingCore): void {
   if (failures.length === 0) return;
   const cause = failureCause(failures);
   core.log("notice", `A processor failed, forming new configuration: ${cause.text}.`);
-  core.cause ??= cause;
-  addAll(core.failed, cause.by);
+  core.gather.cause ??= cause;
+  addAll(core.gather.failed, cause.by);
   // The first join must name them as unheard, or a node that still hears this one would keep proposing a ring with it.
-  if (core.state === "operational") core.gatheringSinceMs = core.nowMs;
+  if (core.state === "operational") core.gather.startedMs = core.nowMs;
   noteSilent(core, cause.by);
   if (core.state === "recovery") core.restoreOldRing();
   core.transitions.gather(GatherReason.nodeFailed);
@@ -109,8 +109,8 @@ function excludeFailed(core: RingCore): void {
 function logTokenMismatch(core: RingCore, { sender, tokenTimeoutMs }: LivenessProbe): void {
   const ownMs = core.config.tokenTimeoutMs;
   const differs = Math.max(ownMs, tokenTimeoutMs) > TOKEN_MISMATCH_FACTOR * Math.min(ownMs, tokenTimeoutMs);
-  if (!differs || core.loggedTokenMismatches.has(sender)) return;
-  core.loggedTokenMismatches.add(sender);
+  if (!differs || core.logged.tokenMismatches.has(sender)) return;
+  core.logged.tokenMismatches.add(sender);
   core.log(
     "warning",
     `The token timeout is ${tokenTimeoutMs} ms on node ${sender} and ${ownMs} ms on this node. Set the same totem.token on all nodes.`,
@@ -128,8 +128,8 @@ export function logFailureTimeout(core: RingCore): void {
     text = `failure_timeout has no effect, because it is not set on ${deciding.join(", ")}. A silent node is excluded after token and consensus, in ${config.tokenTimeoutMs + config.consensusMs} ms.`;
   else if (detector.timeoutMs !== config.failureTimeoutMs)
     text = `failure_timeout is ${config.failureTimeoutMs} ms on this node and ${detector.timeoutMs} ms on ${deciding.join(", ")}. The longer one applies.`;
-  if (text === core.loggedFailureTimeout) return;
-  core.loggedFailureTimeout = text;
+  if (text === core.logged.failureTimeout) return;
+  core.logged.failureTimeout = text;
   if (text !== "") core.log("warning", text);
   else core.log("notice", `failure_timeout of ${detector.timeoutMs} ms is in effect.`);
 }

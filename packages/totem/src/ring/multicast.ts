@@ -9,7 +9,7 @@ import type { RingCore } from "./ring-core.ts";
 /** Packs, numbers and sends new packets (spec totem 10.4). Those of an accelerated window are held back. */
 export function multicastNew(core: RingCore, store: PacketStore, tokenSeq: number, allowed: number): number {
   if (allowed === 0 || !store.ensure((tokenSeq + allowed) >>> 0)) return 0;
-  const { batch, upper, packetLimitBytes, nodeId, ringId } = core;
+  const { batch, upper, messages, flow, nodeId, ringId } = core;
   const { slab, view } = store;
   batch.bytes = slab;
   batch.count = 0;
@@ -17,44 +17,45 @@ export function multicastNew(core: RingCore, store: PacketStore, tokenSeq: numbe
   while (batch.count < allowed) {
     const seq = (tokenSeq + batch.count + 1) >>> 0;
     const at = store.slotOffset(seq);
-    const payloadBytes = upper.nextPacket(slab, view, at + Mcast.payloadAt, packetLimitBytes);
+    const payloadBytes = upper.nextPacket(slab, view, at + Mcast.payloadAt, flow.packetLimitBytes);
     if (payloadBytes === 0) break;
-    writeMcastHeader(view, at, Encapsulated.normal, nodeId, seq, core.thisSeqno, ringId);
-    core.thisSeqno = (core.thisSeqno + 1) | 0;
+    writeMcastHeader(view, at, Encapsulated.normal, nodeId, seq, messages.thisSeqno, ringId);
+    messages.thisSeqno = (messages.thisSeqno + 1) | 0;
     store.occupy(seq, Mcast.payloadAt + payloadBytes);
     batch.add(at, Mcast.payloadAt + payloadBytes);
   }
   if (batch.count > 1) noteFullPacket(core);
-  core.latePackets = Math.min(core.acceleratedWindowPackets, batch.count);
+  flow.latePackets = Math.min(flow.acceleratedWindowPackets, batch.count);
   const count = batch.count;
-  batch.count = count - core.latePackets;
+  batch.count = count - flow.latePackets;
   if (batch.count > 0) multicastBatch(core);
   core.counters.mcast_tx += count;
-  if (count > 0) core.unsafeSeq = (tokenSeq + count) >>> 0;
+  if (count > 0) messages.unsafeSeq = (tokenSeq + count) >>> 0;
   return count;
 }
 
 /** Sends the packets of an accelerated window, which follow the token (spec totem 20). */
 export function sendLatePackets(core: RingCore): void {
-  if (core.latePackets === 0) return;
-  const { batch } = core;
-  for (let i = 0; i < core.latePackets; i++) {
+  const { batch, flow } = core;
+  if (flow.latePackets === 0) return;
+  for (let i = 0; i < flow.latePackets; i++) {
     batch.offsets[i] = batch.offsets[batch.count + i]!;
     batch.lengths[i] = batch.lengths[batch.count + i]!;
   }
-  batch.count = core.latePackets;
-  core.latePackets = 0;
+  batch.count = flow.latePackets;
+  flow.latePackets = 0;
   multicastBatch(core);
 }
 
 /** Sends old-ring packets encapsulated (spec totem 8.1, 8.3). */
 export function multicastRecovered(core: RingCore, tokenSeq: number, allowed: number): number {
-  const { batch, recovery } = core;
+  const { batch, messages } = core;
+  const { recovery } = messages;
   let count = 0;
   while (count < allowed) {
     const seq = (tokenSeq + count + 1) >>> 0;
     if (!encapsulateNext(core, seq) || !recovery.locate(seq)) break;
-    core.thisSeqno = (core.thisSeqno + 1) | 0;
+    messages.thisSeqno = (messages.thisSeqno + 1) | 0;
     batch.bytes = recovery.packet.bytes;
     batch.count = 0;
     batch.add(recovery.packet.offset, recovery.packet.length);

@@ -16,26 +16,19 @@ import { DEFAULT_SEQNO_UNCHANGED_CONST } from "./totem-config.ts";
  * before and after the transitional configuration. The regular configuration comes last.
  */
 export function enterOperational(core: RingCore): void {
-  const { upper, deadlines } = core;
-  core.originatedOrfToken = false;
-  core.consensus.clear();
-  core.heardSequences.clear();
-  core.excluders.clear();
-  core.takenBack.clear();
-  core.oldRingSaved = false;
+  const { upper, deadlines, messages } = core;
   takeRecoveredMessages(core);
 
-  const recoveredAru = core.aru;
-  const recoveredHigh = core.highSeqReceived;
-  core.highSeqReceived = core.oldHighSeqReceived;
+  const recoveredAru = messages.aru;
+  const recoveredHigh = messages.highSeqReceived;
+  messages.highSeqReceived = core.oldRing.highSeqReceived;
   deliverReceived(core);
 
-  noteSilent(core, without(core.processors, core.newMembers));
-  const left = without(core.members, core.transitionalMembers);
-  const joined = without(core.newMembers, core.transitionalMembers);
-  const transitional = core.transitionalMembers;
+  noteSilent(core, without(core.gather.processors, core.newMembers));
+  const left = without(core.members, core.recovery.transitionalMembers);
+  const joined = without(core.newMembers, core.recovery.transitionalMembers);
+  const transitional = core.recovery.transitionalMembers;
   const reason = membershipReason(core, left, joined);
-  core.cause = null;
   core.members = [...core.newMembers];
   upper.configurationChanged({
     kind: "transitional",
@@ -56,38 +49,34 @@ export function enterOperational(core: RingCore): void {
     reason,
   });
 
-  core.aru = recoveredAru;
-  core.highSeqReceived = recoveredHigh;
+  messages.aru = recoveredAru;
+  messages.highSeqReceived = recoveredHigh;
   recoveryBecomesRegular(core);
-  core.lastAru = core.sequenceOrigin;
-  core.setRetransFlg = false;
-  core.processors = [...core.members];
-  core.failed = [];
+  core.rotation.lastAru = messages.origin;
   logMembership(core, joined, left);
   core.log("notice", reasonLine(reason));
   logOneWayLinks(core);
-  core.holdsEarly =
+  core.hold.early =
     core.behaviour.holdEarly &&
     core.config.seqnoUnchangedConst === DEFAULT_SEQNO_UNCHANGED_CONST &&
     hasNoCMember(core);
-  core.state = "operational";
+  core.becomeOperational();
   watchNodes(core, core.members);
   core.detector.installed(core.nowMs);
   logFailureTimeout(core);
   core.counters.operational_entered++;
   core.counters.continuous_gather = 0;
-  core.receivedFlg = true;
-  core.lastPauseCheckMs = core.nowMs;
+  core.pause.checkedMs = core.nowMs;
   deadlines.arm(Timer.pause, core.nowMs + core.config.tokenTimeoutMs / 5);
-  core.oldRingId = core.ringId;
 }
 
 /** Moves old-ring packets that arrived encapsulated into the old ring's queue (step 2). */
 function takeRecoveredMessages(core: RingCore): void {
-  const { recovery, regular, sequenceOrigin } = core;
-  const count = (core.aru - sequenceOrigin) >>> 0;
+  const { oldRing } = core;
+  const { recovery, regular, aru, origin } = core.messages;
+  const count = (aru - origin) >>> 0;
   for (let i = 1; i <= count; i++) {
-    const seq = (sequenceOrigin + i) >>> 0;
+    const seq = (origin + i) >>> 0;
     if (!recovery.locate(seq)) continue;
     const { bytes, view, offset, length } = recovery.packet;
     if (view.getInt8(offset + 4) !== Encapsulated.recovery) continue;
@@ -95,40 +84,37 @@ function takeRecoveredMessages(core: RingCore): void {
     const innerLength = length - Mcast.payloadAt;
     // The malformed packet was reported when it arrived.
     if (innerLength < Mcast.payloadAt) continue;
-    if (!isRingIdAt(view, inner + Mcast.ringIdAt, core.oldRingId)) continue;
+    if (!isRingIdAt(view, inner + Mcast.ringIdAt, oldRing.id)) continue;
     const oldSeq = view.getUint32(inner + Mcast.seqAt, true);
-    if (regular.add(oldSeq, bytes, inner, innerLength) && sequenceLessThan(core.oldHighSeqReceived, oldSeq)) {
-      core.oldHighSeqReceived = oldSeq;
+    if (regular.add(oldSeq, bytes, inner, innerLength) && sequenceLessThan(oldRing.highSeqReceived, oldSeq)) {
+      oldRing.highSeqReceived = oldSeq;
     }
   }
 }
 
 /**
  * Replaces the old ring's queue with the new one, whose recovered messages count as delivered (step 10). The whole ring
- * has agreed on the aru, so any message beyond it is forged. Such messages are removed, because they would take the
- * place of messages that the ring has yet to send.
+ * has agreed on the aru, so any message beyond it is forged. Such messages are removed, because they would displace
+ * messages that the ring has yet to send.
  */
 function recoveryBecomesRegular(core: RingCore): void {
-  const old = core.regular;
-  core.regular = core.recovery;
-  core.recovery = old;
+  const { messages } = core;
+  const old = messages.regular;
+  messages.regular = messages.recovery;
+  messages.recovery = old;
   old.reset();
-  core.regularRingId = core.ringId;
-  core.regular.forgetBehind(core.aru);
-  core.highSeqReceived = core.aru;
-  core.highDelivered = core.aru;
-  core.regular.release(core.aru);
-  core.lastReleased = core.aru;
-  if (core.unsafeSeq !== null) core.unsafeSeq = core.aru;
-  core.retransQueue = [];
-  core.retransQueueHead = 0;
+  messages.regularRingId = core.ringId;
+  messages.regular.forgetBehind(messages.aru);
+  messages.highSeqReceived = messages.aru;
+  messages.highDelivered = messages.aru;
+  messages.release(messages.aru);
+  if (messages.unsafeSeq !== null) messages.unsafeSeq = messages.aru;
 }
 
 function logMembership(core: RingCore, joined: readonly number[], left: readonly number[]): void {
   const joinedText = joined.length > 0 ? ` joined: ${joined.join(" ")}` : "";
   const leftText = left.length > 0 ? ` left: ${left.join(" ")}` : "";
-  const failed = left.filter((id) => !core.leavers.has(id));
-  core.leavers.clear();
+  const failed = left.filter((id) => !core.gather.leavers.has(id));
   core.log("debug", "entering OPERATIONAL state.");
   core.log(
     "notice",

@@ -17,24 +17,26 @@ const COPIES_MAX = 3;
 
 /** Handles a rotation in which `nodeId` still lacks a packet. */
 export function noteLoss(core: RingCore, nodeId: number): void {
+  const { flow } = core;
   if (!core.behaviour.shortenPackets) return;
   if (nodeId !== core.nodeId) core.environment.checkLinks?.(nodeId);
-  core.losslessVisits = 0;
-  const halfBytes = core.packetLimitBytes >> 1;
+  flow.losslessVisits = 0;
+  const halfBytes = flow.packetLimitBytes >> 1;
   // The packets of udp and udpu are single datagrams already.
   if (core.netMtuBytes > 2 * ONE_DATAGRAM_BYTES)
-    core.packetLimitBytes = Math.max(ONE_DATAGRAM_BYTES, halfBytes);
+    flow.packetLimitBytes = Math.max(ONE_DATAGRAM_BYTES, halfBytes);
 }
 
 /** Handles a visit that has filled a packet. A limit that is not reached says nothing about longer packets. */
 export function noteFullPacket(core: RingCore): void {
-  if (core.packetLimitBytes === core.netMtuBytes || ++core.losslessVisits < GROWTH_VISITS) return;
-  core.losslessVisits = 0;
-  core.packetLimitBytes = Math.min(2 * core.packetLimitBytes, core.netMtuBytes);
+  const { flow } = core;
+  if (flow.packetLimitBytes === core.netMtuBytes || ++flow.losslessVisits < GROWTH_VISITS) return;
+  flow.losslessVisits = 0;
+  flow.packetLimitBytes = Math.min(2 * flow.packetLimitBytes, core.netMtuBytes);
 }
 
 /** How often to send each fragment of a retransmission. A packet keeps its length once it has a sequence number. */
-export function fragmentCopies({ aruCount, config, behaviour }: RingCore): number {
-  const attempts = behaviour.shortenPackets ? Math.max(0, aruCount - config.missCountConst) : 0;
+export function fragmentCopies({ rotation, config, behaviour }: RingCore): number {
+  const attempts = behaviour.shortenPackets ? Math.max(0, rotation.aruCount - config.missCountConst) : 0;
   return Math.min(1 + Math.floor(attempts / ATTEMPTS_PER_COPY), COPIES_MAX);
 }

@@ -14,10 +14,9 @@ describe("PacketStore", () => {
     );
     fc.assert(
       fc.property(fc.array(step, { maxLength: 300 }), fc.constantFrom(0, 0xfffffd00), (steps, start) => {
-        const store = new PacketStore(64);
+        const store = new PacketStore(64, start);
         const model = new Map<number, Uint8Array>();
         let head = start;
-        if (start !== 0) store.release((start - 1) >>> 0);
         for (const action of steps) {
           if ("add" in action) {
             const seq = (head + action.add) >>> 0;

@@ -1,4 +1,4 @@
-import { ByteSpan } from "@corosync/codec";
+import { ByteSpan, invariantViolated } from "@corosync/codec";
 
 /** The slots of a sort queue in C (spec totem 3.2), which limit how many packets can be unfreed. */
 export const SORT_QUEUE_SLOTS = 16_384;
@@ -85,9 +85,11 @@ export class PacketStore {
     if (!this.has(seq)) return false;
     const slot = seq & (this.slots - 1);
     const length = this.lengthColumn[slot]!;
-    const large = length > this.strideBytes ? this.oversize.get(seq) : undefined;
-    if (large) this.packet.pointAt(large.bytes, large.view, 0, length);
-    else this.packet.pointAt(this.slabBytes, this.slabView, slot * this.strideBytes, length);
+    if (length > this.strideBytes) {
+      const large =
+        this.oversize.get(seq) ?? invariantViolated(`packet ${seq} of ${length} bytes has no buffer`);
+      this.packet.pointAt(large.bytes, large.view, 0, length);
+    } else this.packet.pointAt(this.slabBytes, this.slabView, slot * this.strideBytes, length);
     return true;
   }
 
@@ -114,6 +116,12 @@ export class PacketStore {
 
   /** Declares the slot of `seq` filled with a packet of `length` bytes written at `slotOffset`. */
   occupy(seq: number, length: number): void {
+    if (length > this.strideBytes)
+      invariantViolated(`packet ${seq} of ${length} bytes overflows its slot of ${this.strideBytes}`);
+    this.record(seq, length);
+  }
+
+  private record(seq: number, length: number): void {
     const slot = seq & (this.slots - 1);
     this.seqColumn[slot] = seq;
     this.lengthColumn[slot] = length;
@@ -130,14 +138,16 @@ export class PacketStore {
       const alone = offset === 0 && length === bytes.length;
       this.slabBytes.set(alone ? bytes : bytes.subarray(offset, offset + length), this.slotOffset(seq));
     }
-    this.occupy(seq, length);
+    this.record(seq, length);
     return true;
   }
 
-  /** Frees all packets up to and including `seq`, which must not precede the last freed sequence. */
+  /** Frees all packets up to and including `seq`, which must be the last freed sequence or have a slot. */
   release(seq: number): void {
+    const count = (seq + 1 - this.head) >>> 0;
+    if (count > this.slots)
+      invariantViolated(`freeing packets up to ${seq}, outside the ${this.slots} slots from ${this.head} on`);
     if (this.oversize.size > 0) {
-      const count = (seq + 1 - this.head) >>> 0;
       for (const large of this.oversize.keys()) if (this.distance(large) < count) this.oversize.delete(large);
     }
     this.head = (seq + 1) >>> 0;

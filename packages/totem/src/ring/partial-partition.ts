@@ -1,7 +1,7 @@
 import { type Join, PROCESSOR_COUNT_MAX } from "../wire/join.ts";
 import { addAll, without } from "./node-set.ts";
-import type { Peer, Unreachable } from "./peer.ts";
 import type { RingCore } from "./ring-core.ts";
+import type { Peer, Unreachable } from "./ring-state.ts";
 
 /**
  * In a partial partition, one node does not list or does not hear another, although other nodes may reach both. No ring
@@ -17,15 +17,17 @@ const JOINS_LOST_MAX = 4;
 
 /** Records that a node was heard, through a join or a packet of another ring. */
 export function noteHeard(core: RingCore, nodeId: number, ringSequence: number, join: Join | null): void {
+  const { reachability } = core;
   if (!core.behaviour.handlePartialPartitions || nodeId === core.nodeId) return;
   const peer = peerOf(core, nodeId);
   peer.heardMs = core.nowMs;
   peer.ringSequence = ringSequence;
   if (join !== null) noteJoin(core, peer, join);
-  const unreachable = core.unreachable.get(nodeId);
+  const unreachable = reachability.unreachable.get(nodeId);
   if (unreachable === undefined || !isListed(core, nodeId)) return;
   // If one unheard node is back, the fault may be fixed for all of them.
-  if (unreachable.cause === "unheard") retry(core, (id) => core.unreachable.get(id)?.cause === "unheard");
+  if (unreachable.cause === "unheard")
+    retry(core, (id) => reachability.unreachable.get(id)?.cause === "unheard");
   // A node behind a one-way link stays in its ring, so it is retried only when its ring changes or it answers.
   else if (
     unreachable.cause === "unlisted" ||
@@ -36,11 +38,12 @@ export function noteHeard(core: RingCore, nodeId: number, ringSequence: number, 
 }
 
 function peerOf(core: RingCore, nodeId: number): Peer {
-  const known = core.peers.get(nodeId);
+  const { reachability } = core;
+  const known = reachability.peers.get(nodeId);
   if (known !== undefined) return known;
   // Limit the map, because packets can carry any number of different node ids.
-  if (core.peers.size >= 2 * PROCESSOR_COUNT_MAX)
-    for (const id of core.peers.keys()) if (!core.members.includes(id)) core.peers.delete(id);
+  if (reachability.peers.size >= 2 * PROCESSOR_COUNT_MAX)
+    for (const id of reachability.peers.keys()) if (!core.members.includes(id)) reachability.peers.delete(id);
   const peer = {
     heardMs: 0,
     ringSequence: 0,
@@ -50,7 +53,7 @@ function peerOf(core: RingCore, nodeId: number): Peer {
     unheard: [],
     leftToOthersMs: 0,
   };
-  core.peers.set(nodeId, peer);
+  reachability.peers.set(nodeId, peer);
   return peer;
 }
 
@@ -70,7 +73,7 @@ function noteJoin(core: RingCore, peer: Peer, join: Join): void {
   const notHeard = unlisted === null ? failed : unheard;
   const answers = !leave && processors.includes(core.nodeId) && !notHeard.includes(core.nodeId);
   peer.answeredMs = answers ? core.nowMs : 0;
-  if (answers && core.loggedOneWay.delete(systemFrom))
+  if (answers && core.reachability.loggedOneWay.delete(systemFrom))
     core.log("notice", `Node ${systemFrom} receives our packets again.`);
 }
 
@@ -83,9 +86,12 @@ export function noteProposal(core: RingCore, { processors, failed, unlisted }: J
 
 /** Forgets which nodes the selected ones cannot reach, to learn it again from the next joins. */
 function retry(core: RingCore, isRetried: (nodeId: number) => boolean): void {
-  const retried = [...new Set([...core.unreachable.keys(), ...core.peers.keys()])].filter(isRetried);
-  for (const id of retried) core.unreachable.delete(id);
-  for (const [id, peer] of core.peers) {
+  const { reachability } = core;
+  const retried = [...new Set([...reachability.unreachable.keys(), ...reachability.peers.keys()])].filter(
+    isRetried,
+  );
+  for (const id of retried) reachability.unreachable.delete(id);
+  for (const [id, peer] of reachability.peers) {
     if (peer.unlisted === null) continue;
     peer.unlisted = retried.includes(id) ? [] : without(peer.unlisted, retried);
     peer.unheard = retried.includes(id) ? [] : without(peer.unheard, retried);
@@ -98,33 +104,35 @@ export function noteSilent(core: RingCore, silent: readonly number[]): void {
   const { holdMs, mergeMs, consensusMs } = core.config;
   // Look back further: other rings are heard only occasionally, and such a packet may have started this GATHER.
   const sinceMs = Math.min(
-    core.gatheringSinceMs - 1,
+    core.gather.startedMs - 1,
     core.nowMs - Math.max(consensusMs, 2 * (holdMs + mergeMs)),
   );
   for (const id of silent) {
     const { heardMs, answeredMs, ringSequence, unheard } = peerOf(core, id);
-    if (core.unreachable.has(id) || core.leavers.has(id) || answeredMs > sinceMs) continue;
+    if (core.reachability.unreachable.has(id) || core.gather.leavers.has(id) || answeredMs > sinceMs)
+      continue;
     // The node itself reports that it does not hear this one. That report stays valid longer than a local guess.
     if (heardMs > sinceMs && unheard.includes(core.nodeId)) continue;
-    core.unreachable.set(id, { cause: heardMs > sinceMs ? "oneWay" : "unheard", ringSequence });
+    core.reachability.unreachable.set(id, { cause: heardMs > sinceMs ? "oneWay" : "unheard", ringSequence });
   }
 }
 
 /** Marks the candidates that cannot be in the next ring as failed. */
 export function excludeUnreachable(core: RingCore): void {
+  const { reachability } = core;
   if (!core.behaviour.handlePartialPartitions) return;
-  for (const id of core.processors) {
-    if (isListed(core, id) || core.unreachable.get(id)?.cause === "unlisted") continue;
-    core.unreachable.set(id, { cause: "unlisted", ringSequence: 0 });
+  for (const id of core.gather.processors) {
+    if (isListed(core, id) || reachability.unreachable.get(id)?.cause === "unlisted") continue;
+    reachability.unreachable.set(id, { cause: "unlisted", ringSequence: 0 });
     if (core.members.includes(id)) continue;
     core.log(
       "warning",
       `Node ${id} cannot join: it is not in the nodelist of this node. Add it here and reload.`,
     );
   }
-  const unreachable = core.processors.filter((id) => core.unreachable.has(id));
-  addAll(core.failed, unreachable);
-  addAll(core.failed, candidatesToExclude(core));
+  const unreachable = core.gather.processors.filter((id) => reachability.unreachable.has(id));
+  addAll(core.gather.failed, unreachable);
+  addAll(core.gather.failed, candidatesToExclude(core));
 }
 
 /**
@@ -133,8 +141,9 @@ export function excludeUnreachable(core: RingCore): void {
  * hear the same joins make the same choice.
  */
 export function candidatesToExclude(core: RingCore): readonly number[] {
-  const { peers, members } = core;
-  let candidates = without(core.processors, core.failed);
+  const { members } = core;
+  const { peers } = core.reachability;
+  let candidates = without(core.gather.processors, core.gather.failed);
   let pairs = candidates.flatMap((one) =>
     unreachableFrom(peers.get(one))
       .filter((other) => candidates.includes(other))
@@ -160,13 +169,11 @@ export function candidatesToExclude(core: RingCore): readonly number[] {
 }
 
 /** Whether a candidate still sends joins. Members get a grace period, because they send none outside GATHER. */
-function isResponsive(
-  { peers, members, config, nowMs, listeningSinceMs }: RingCore,
-  nodeId: number,
-): boolean {
+function isResponsive({ reachability, members, config, nowMs, gather }: RingCore, nodeId: number): boolean {
   const sinceMs = nowMs - JOINS_LOST_MAX * config.joinMs - config.sendJoinMs;
   return (
-    (peers.get(nodeId)?.heardMs ?? 0) > sinceMs || (members.includes(nodeId) && listeningSinceMs > sinceMs)
+    (reachability.peers.get(nodeId)?.heardMs ?? 0) > sinceMs ||
+    (members.includes(nodeId) && gather.enteredMs > sinceMs)
   );
 }
 
@@ -176,14 +183,16 @@ function unreachableFrom(peer: Peer | undefined): readonly number[] {
 
 /** Whether to ignore a node instead of forming a new ring: it cannot join, or a C member must propose it. */
 export function isKeptOut(core: RingCore, nodeId: number): boolean {
+  const { reachability } = core;
   if (core.members.includes(nodeId)) return false;
-  if (!isListed(core, nodeId) || core.unreachable.has(nodeId)) return true;
+  if (!isListed(core, nodeId) || reachability.unreachable.has(nodeId)) return true;
   // Break a deadlock: the others may keep the node out because of this node, and this node because of them.
-  if (core.reportedUnreachable.includes(nodeId)) return false;
+  if (reachability.reported.includes(nodeId)) return false;
   if (core.state === "operational" && isLeftToOthers(core, nodeId)) return true;
-  const unreachable = unreachableFrom(core.peers.get(nodeId));
-  return without(core.members, core.failed).some(
-    (member) => unreachable.includes(member) || unreachableFrom(core.peers.get(member)).includes(nodeId),
+  const unreachable = unreachableFrom(reachability.peers.get(nodeId));
+  return without(core.members, core.gather.failed).some(
+    (member) =>
+      unreachable.includes(member) || unreachableFrom(reachability.peers.get(member)).includes(nodeId),
   );
 }
 
@@ -192,7 +201,7 @@ export function isKeptOut(core: RingCore, nodeId: number): boolean {
  * cannot hear, but it proposes every node that it does hear.
  */
 function isLeftToOthers(core: RingCore, nodeId: number): boolean {
-  const others = core.members.filter((id) => core.peers.get(id)?.unlisted === null);
+  const others = core.members.filter((id) => core.reachability.peers.get(id)?.unlisted === null);
   if (others.length === 0) return false;
   const peer = peerOf(core, nodeId);
   if (peer.leftToOthersMs === 0) peer.leftToOthersMs = core.nowMs;
@@ -207,14 +216,14 @@ function isLeftToOthers(core: RingCore, nodeId: number): boolean {
 }
 
 /** Whether a node outside the ring does not hear this node, which must then announce itself. */
-export function isMissed({ peers, members, nodeId }: RingCore): boolean {
+export function isMissed({ reachability: { peers }, members, nodeId }: RingCore): boolean {
   for (const [id, peer] of peers)
     if (!members.includes(id) && unreachableFrom(peer).includes(nodeId)) return true;
   return false;
 }
 
 /** Whether another node runs this implementation, as its joins show. */
-export function isOurNode({ peers }: RingCore, nodeId: number): boolean {
+export function isOurNode({ reachability: { peers } }: RingCore, nodeId: number): boolean {
   return (peers.get(nodeId)?.unlisted ?? null) !== null;
 }
 
@@ -226,26 +235,27 @@ export function hasNoCMember(core: RingCore): boolean {
 /** The nodes that a join names as unreachable. One-way links are omitted, because each node can detect its own. */
 export function reportUnreachable(core: RingCore): Pick<Join, "unlisted" | "unheard"> {
   if (!core.behaviour.handlePartialPartitions) return { unlisted: null, unheard: [] };
-  const entries = [...core.unreachable];
+  const entries = [...core.reachability.unreachable];
   const of = (cause: Unreachable["cause"]) =>
     entries.filter(([, one]) => one.cause === cause).map(([id]) => id);
   const unlisted = of("unlisted").filter((id) => !isListed(core, id));
   const unheard = of("unheard");
-  core.reportedUnreachable = [...unlisted, ...unheard];
+  core.reachability.reported = [...unlisted, ...unheard];
   return { unlisted, unheard };
 }
 
 /** After a ring has formed, logs one warning for each node that is heard but does not hear this one. */
 export function logOneWayLinks(core: RingCore): void {
-  const { members, environment, loggedOneWay } = core;
+  const { members, environment } = core;
+  const { peers, unreachable, loggedOneWay } = core.reachability;
   for (const id of members) peerOf(core, id).leftToOthersMs = 0;
   const port = environment.port === undefined ? "its UDP port" : `UDP port ${environment.port}`;
-  for (const [id, { unheard }] of core.peers) {
+  for (const [id, { unheard }] of peers) {
     const isReported = unheard.includes(core.nodeId);
     if (
       members.includes(id) ||
       loggedOneWay.has(id) ||
-      !(isReported || core.unreachable.get(id)?.cause === "oneWay")
+      !(isReported || unreachable.get(id)?.cause === "oneWay")
     )
       continue;
     loggedOneWay.add(id);

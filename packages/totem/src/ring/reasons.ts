@@ -21,7 +21,7 @@ export function causeOf(core: RingCore, reason: GatherReason, by: number): Reaso
   if (core.members.length === 0) return cause("started", "this node has started");
   const pausedMs = pauseSinceToken(core);
   if (pausedMs > 0) return cause("paused", `this process was paused for ${seconds(pausedMs)}`, [], pausedMs);
-  const silentMs = core.nowMs - core.lastTokenReceivedMs;
+  const silentMs = core.nowMs - core.rotation.lastReceivedMs;
   switch (reason) {
     case GatherReason.tokenLostInOperational: {
       const from = predecessor(core);
@@ -29,13 +29,13 @@ export function causeOf(core: RingCore, reason: GatherReason, by: number): Reaso
       return cause("tokenLost", `no token was received${source} for ${seconds(silentMs)}`, [from], silentMs);
     }
     case GatherReason.failedToReceive:
-      return core.failedToReceive
+      return core.gather.failedToReceive
         ? cause("failedToReceive", "this node failed to receive a message that the others had")
         : cause("messageLost", "no member could retransmit a missing message");
     case GatherReason.interfaceChange:
       return cause("interfaceChanged", "the network interface went down or came up");
   }
-  if (core.leavers.has(by)) return cause("shutDown", `node ${by} shut down`, [by]);
+  if (core.gather.leavers.has(by)) return cause("shutDown", `node ${by} shut down`, [by]);
   if (!core.members.includes(by))
     return cause("foreignNode", `node ${by} was detected outside the ring`, [by]);
   const when = `${seconds(silentMs)} after the last token`;
@@ -71,16 +71,19 @@ function predecessor({ members, nodeId }: RingCore): number {
 
 /** Records a pause of this process if far too much time has passed since the last check. */
 export function notePause(core: RingCore): void {
-  const pausedMs = core.nowMs - core.lastPauseCheckMs;
-  if (pausedMs > core.config.tokenTimeoutMs / 2) core.pause = { ms: pausedMs, endMs: core.nowMs };
-  core.lastPauseCheckMs = core.nowMs;
+  const pausedMs = core.nowMs - core.pause.checkedMs;
+  if (pausedMs > core.config.tokenTimeoutMs / 2) {
+    core.pause.ms = pausedMs;
+    core.pause.endMs = core.nowMs;
+  }
+  core.pause.checkedMs = core.nowMs;
 }
 
 /** How long this process was paused since it last had the token; 0 if it was not. */
-function pauseSinceToken({ nowMs, lastPauseCheckMs, pause, lastTokenReceivedMs, config }: RingCore): number {
-  const unnoticedMs = nowMs - lastPauseCheckMs;
+function pauseSinceToken({ nowMs, pause, rotation, config }: RingCore): number {
+  const unnoticedMs = nowMs - pause.checkedMs;
   if (unnoticedMs > config.tokenTimeoutMs / 2) return unnoticedMs;
-  return pause.endMs > lastTokenReceivedMs ? pause.ms : 0;
+  return pause.endMs > rotation.lastReceivedMs ? pause.ms : 0;
 }
 
 /** Returns why the members of the ring being installed differ from those of the last one. */
@@ -90,7 +93,7 @@ export function membershipReason(
   joined: readonly number[],
 ): MembershipReason {
   return {
-    cause: core.cause!,
+    cause: core.gather.cause!,
     left: groupByKind(left, (id) => whyLeft(core, id), leftText),
     joined: groupByKind(
       joined,
@@ -123,21 +126,22 @@ function groupByKind<Kind extends string>(
 }
 
 function whyLeft(core: RingCore, id: number): Finding<LeftKind> {
-  const { peers, unreachable, config, nowMs, newMembers } = core;
+  const { gather, config, nowMs, newMembers } = core;
+  const { peers, unreachable } = core.reachability;
   const because = (kind: LeftKind, by: readonly number[] = [], ms = 0) => ({ kind, by, ms });
   if (newMembers.includes(id)) return because("otherRing");
-  if (core.leavers.has(id)) return because("shutDown");
+  if (gather.leavers.has(id)) return because("shutDown");
   if (unreachable.get(id)?.cause === "unlisted") return because("unlisted");
   const evidence = core.detector.evidenceAgainst(id);
   if (evidence !== null) return because(evidence);
   if (core.environment.isOneWay?.(id) === true) return because("oneWayLink");
   const peer = peers.get(id);
   if (peer?.gaveUp === true) return because("failedToReceive");
-  if (core.cause!.kind === "failedToReceive") return because("leftBehind");
+  if (gather.cause!.kind === "failedToReceive") return because("leftBehind");
   // A token shows that all members were alive; a join or similar packet shows it for its sender only.
-  const heardMs = Math.max(core.lastTokenOfRingMs, peer?.heardMs ?? 0);
+  const heardMs = Math.max(gather.lastTokenMs, peer?.heardMs ?? 0);
   // Count only from the start of GATHER, because nobody sends joins in COMMIT or RECOVERY.
-  const missedMs = nowMs - Math.max(core.listeningSinceMs, heardMs);
+  const missedMs = nowMs - Math.max(gather.enteredMs, heardMs);
   const isSilent = missedMs > config.consensusMs / 2 || core.detector.isSilent(id, nowMs);
   if (peer === undefined || unreachable.get(id)?.cause === "unheard" || isSilent)
     return because("silent", [], nowMs - heardMs);
@@ -149,7 +153,7 @@ function whyLeft(core: RingCore, id: number): Finding<LeftKind> {
 }
 
 /** Whether a node has reported that it cannot share a ring with another. */
-function cannotReach({ peers }: RingCore, id: number, other: number): boolean {
+function cannotReach({ reachability: { peers } }: RingCore, id: number, other: number): boolean {
   const peer = peers.get(id);
   return peer !== undefined && (peer.unheard.includes(other) || peer.unlisted?.includes(other) === true);
 }
@@ -184,13 +188,9 @@ function howJoined(core: RingCore, id: number): Finding<JoinedKind> {
   return { kind: id === core.nodeId ? "started" : "merged", by: [], ms: 0 };
 }
 
-function joinedText(
-  { newMembers, newMemberRings }: RingCore,
-  kind: JoinedKind,
-  ids: readonly number[],
-): string {
+function joinedText({ newMembers, recovery }: RingCore, kind: JoinedKind, ids: readonly number[]): string {
   if (kind === "started") return "started";
-  const rings = new Set(ids.map((id) => formatRingId(newMemberRings[newMembers.indexOf(id)]!)));
+  const rings = new Set(ids.map((id) => formatRingId(recovery.memberRings[newMembers.indexOf(id)]!)));
   return rings.size === 1 ? `came from ring ${[...rings][0]}` : "came from other rings";
 }
 

@@ -5,6 +5,7 @@ import { OrfToken, writeInitialOrfToken } from "../wire/orf-token.ts";
 import { isRingIdAt, sameRing } from "../wire/ring-id-field.ts";
 import { SORT_QUEUE_SLOTS } from "./packet-store.ts";
 import type { RingCore } from "./ring-core.ts";
+import { RecoveryState } from "./ring-state.ts";
 import { sequenceAtMost, sequenceLessThan } from "./sequence.ts";
 import { awaitToken, tokenReturned } from "./token-timing.ts";
 
@@ -20,43 +21,31 @@ export function enterRecovery(
   forward: (token: CommitToken) => void,
 ): void {
   core.log("debug", "entering RECOVERY state.");
-  core.orfTokenDiscard = false;
-  core.recovery.reset();
-  core.retransQueue = [];
-  core.retransQueueHead = 0;
-  core.recoveredSeqs.clear();
-  forward(token);
-  const { sequenceOrigin } = core;
-  core.tokenSeq = (sequenceOrigin - 1) >>> 0;
-  core.newMemberRings = token.entries.map(({ ringId }) => ringId);
-  core.transitionalMembers = core.members.filter((id) => {
+  const { messages, rotation } = core;
+  const { origin } = messages;
+  const oldRings = token.entries.map(({ ringId }) => ringId);
+  const transitionalMembers = core.members.filter((id) => {
     const position = token.members.indexOf(id);
-    return position >= 0 && sameRing(token.entries[position]!.ringId, core.oldRingId);
+    return position >= 0 && sameRing(oldRings[position]!, core.oldRing.id);
   });
+  core.becomeRecovery(new RecoveryState(oldRings, transitionalMembers, origin));
+  messages.recovery.reset();
+  forward(token);
   logPositions(core, token);
   queueOldMessages(core, token);
-  core.aru = sequenceOrigin;
-  core.highSeqReceived = sequenceOrigin;
-  core.installSeq = sequenceOrigin;
-  core.lastReleased = sequenceOrigin;
-  core.aruCount = 0;
-  core.seqUnchanged = 0;
-  core.wrongCounts = 0;
-  core.lastSentTokenSeq = sequenceOrigin;
-  if (core.behaviour.resetRecoveryCounts) {
-    // C keeps these from an abandoned recovery. Resetting them can only delay OPERATIONAL (spec totem Q8).
-    core.retransFlgCount = 0;
-    core.rotationCounter = 0;
-    core.setRetransFlg = false;
-  }
+  messages.aru = messages.highSeqReceived = messages.lastReleased = origin;
+  rotation.tokenSeq = (origin - 1) >>> 0;
+  rotation.lastSentSeq = origin;
+  rotation.aruCount = 0;
+  rotation.seqUnchanged = 0;
+  core.flow.wrongCounts = 0;
   core.armTokenTimers();
-  core.state = "recovery";
   core.counters.recovery_entered++;
   core.counters.continuous_gather = 0;
 }
 
 function logPositions(core: RingCore, token: CommitToken): void {
-  core.transitionalMembers.forEach((id, i) => {
+  core.recovery.transitionalMembers.forEach((id, i) => {
     core.log("debug", `TRANS [${i}] member ${id}:`);
   });
   token.members.forEach((id, i) => {
@@ -71,15 +60,15 @@ function logPositions(core: RingCore, token: CommitToken): void {
 
 /** Queues for multicast every message of the old ring that a transitional member may lack. */
 function queueOldMessages(core: RingCore, token: CommitToken): void {
-  core.deliverMembers = core.transitionalMembers;
-  const entries = token.entries.filter((_, i) => core.transitionalMembers.includes(token.members[i]!));
+  const { recovery, oldRing } = core;
+  const entries = token.entries.filter((_, i) => recovery.transitionalMembers.includes(token.members[i]!));
   if (entries.every((entry) => entry.received)) {
     core.log("debug", "Did not need to originate any messages in recovery.");
     return;
   }
-  let low = core.oldHighSeqReceived;
+  let low = oldRing.highSeqReceived;
   for (const { aru } of entries) if (sequenceLessThan(aru, low)) low = aru;
-  const range = (core.oldHighSeqReceived - low) >>> 0;
+  const range = (oldRing.highSeqReceived - low) >>> 0;
   if (range >= SORT_QUEUE_SLOTS) {
     // A correct member is never that far behind, because its aru limits how far the ring can advance.
     core.log("error", `Recovery of ${range} messages refused: more than the sort queue holds`);
@@ -87,25 +76,25 @@ function queueOldMessages(core: RingCore, token: CommitToken): void {
   }
   for (let i = 1; i <= range; i++) {
     const seq = (low + i) >>> 0;
-    if (core.regular.has(seq)) core.retransQueue.push(seq);
+    if (core.messages.regular.has(seq)) recovery.queue.push(seq);
   }
   core.log(
     "debug",
-    `copying all old ring messages from ${(low + 1).toString(16)}-${core.oldHighSeqReceived.toString(16)}.`,
+    `copying all old ring messages from ${(low + 1).toString(16)}-${oldRing.highSeqReceived.toString(16)}.`,
   );
-  core.log("debug", `Originated ${core.retransQueue.length} messages in RECOVERY.`);
+  core.log("debug", `Originated ${recovery.queue.length} messages in RECOVERY.`);
 }
 
 /** The representative starts the ring when the commit token has gone round twice (spec totem 8.2). */
 export function sendInitialToken(core: RingCore): void {
-  if (core.originatedOrfToken) return;
-  core.originatedOrfToken = true;
+  const { recovery, savedToken, nodeId, ringId, messages } = core;
+  if (recovery.originatedOrfToken) return;
+  recovery.originatedOrfToken = true;
   tokenReturned(core);
   core.log("debug", "Sending initial ORF token");
-  core.setRetransFlg = core.retransQueueLength > 0;
-  const { savedTokenView, nodeId, ringId, setRetransFlg, sequenceOrigin } = core;
-  writeInitialOrfToken(savedTokenView, 0, nodeId, ringId, setRetransFlg, sequenceOrigin);
-  core.savedTokenLength = OrfToken.rtrListAt;
+  recovery.setRetransFlg = recovery.queueLength > 0;
+  writeInitialOrfToken(savedToken.view, 0, nodeId, ringId, recovery.setRetransFlg, messages.origin);
+  savedToken.length = OrfToken.rtrListAt;
   core.counters.orf_token_tx++;
   core.sendSavedToken();
   core.armTokenTimers();
@@ -116,28 +105,29 @@ export function sendInitialToken(core: RingCore): void {
  * Removes from the recovery queue the messages that another member has already sent on the new ring. The new ring gets
  * them to every member, by retransmission if necessary (spec totem Q7).
  */
-export function dropRecovered(core: RingCore): void {
-  const { recoveredSeqs } = core;
+export function dropRecovered({ recovery }: RingCore): void {
+  const { recoveredSeqs } = recovery;
   if (recoveredSeqs.size === 0) return;
-  core.retransQueue = core.retransQueue.slice(core.retransQueueHead).filter((seq) => !recoveredSeqs.has(seq));
-  core.retransQueueHead = 0;
+  recovery.queue = recovery.queue.slice(recovery.queueHead).filter((seq) => !recoveredSeqs.has(seq));
+  recovery.queueHead = 0;
   recoveredSeqs.clear();
 }
 
 /** Records which old message a newly received recovery packet carries. */
 export function noteRecovered(core: RingCore, { view, offset, length }: ByteSpan): void {
-  if (!core.behaviour.skipRecoveredMessages || core.retransQueueLength === 0) return;
+  if (!core.behaviour.skipRecoveredMessages || core.recovery.queueLength === 0) return;
   const inner = offset + Mcast.payloadAt;
-  if (length < 2 * Mcast.payloadAt || !isRingIdAt(view, inner + Mcast.ringIdAt, core.oldRingId)) return;
-  core.recoveredSeqs.add(view.getUint32(inner + Mcast.seqAt, true));
+  if (length < 2 * Mcast.payloadAt || !isRingIdAt(view, inner + Mcast.ringIdAt, core.oldRing.id)) return;
+  core.recovery.recoveredSeqs.add(view.getUint32(inner + Mcast.seqAt, true));
 }
 
 /** Encapsulates the next queued old-ring packet into the recovery store as `seq`. False when none is left. */
 export function encapsulateNext(core: RingCore, seq: number): boolean {
+  const { recovery, messages } = core;
   do {
-    if (core.retransQueueLength === 0) return false;
-  } while (!core.regular.locate(core.retransQueue[core.retransQueueHead++]!));
-  const { bytes, offset, length } = core.regular.packet;
+    if (recovery.queueLength === 0) return false;
+  } while (!messages.regular.locate(recovery.queue[recovery.queueHead++]!));
+  const { bytes, offset, length } = messages.regular.packet;
   const packet = new Uint8Array(Mcast.payloadAt + length);
   writeMcastHeader(
     new DataView(packet.buffer),
@@ -145,11 +135,11 @@ export function encapsulateNext(core: RingCore, seq: number): boolean {
     Encapsulated.recovery,
     core.nodeId,
     seq,
-    core.thisSeqno,
+    messages.thisSeqno,
     core.ringId,
   );
   packet.set(bytes.subarray(offset, offset + length), Mcast.payloadAt);
-  return core.recovery.add(seq, packet, 0, packet.length);
+  return messages.recovery.add(seq, packet, 0, packet.length);
 }
 
 /**
@@ -159,8 +149,8 @@ export function encapsulateNext(core: RingCore, seq: number): boolean {
  */
 function isOrphanedFlag(core: RingCore, token: DataView): boolean {
   return (
-    core.seqUnchanged > IDLE_ROTATIONS &&
-    !core.setRetransFlg &&
+    core.rotation.seqUnchanged > IDLE_ROTATIONS &&
+    !core.recovery.setRetransFlg &&
     token.getUint32(OrfToken.aruAt, true) === token.getUint32(OrfToken.seqAt, true) &&
     token.getInt32(OrfToken.rtrEntriesAt, true) === 0
   );
@@ -168,28 +158,25 @@ function isOrphanedFlag(core: RingCore, token: DataView): boolean {
 
 /** Finishes a token visit in RECOVERY (spec totem 8.3). @returns whether to install the new ring */
 export function recoveryTokenVisit(core: RingCore, token: DataView): boolean {
+  const { recovery } = core;
   const flgAt = OrfToken.retransFlgAt;
   if (isOrphanedFlag(core, token)) token.setInt32(flgAt, 0, true);
-  if (core.retransQueueLength > 0) {
+  if (recovery.queueLength > 0) {
     if (token.getInt32(flgAt, true) === 0) {
       token.setInt32(flgAt, 1, true);
-      core.setRetransFlg = true;
+      recovery.setRetransFlg = true;
     }
-  } else if (token.getInt32(flgAt, true) !== 0 && core.setRetransFlg) {
+  } else if (token.getInt32(flgAt, true) !== 0 && recovery.setRetransFlg) {
     // This node set the flag, so it clears it, even if the value has changed on the way.
     token.setInt32(flgAt, 0, true);
-    core.setRetransFlg = false;
+    recovery.setRetransFlg = false;
   }
-  core.retransFlgCount = token.getInt32(flgAt, true) === 0 ? core.retransFlgCount + 1 : 0;
-  if (core.retransFlgCount === 2) core.installSeq = token.getUint32(OrfToken.seqAt, true);
-  if (core.retransFlgCount >= 2 && !core.receivedFlg && sequenceAtMost(core.installSeq, core.aru)) {
-    core.receivedFlg = true;
-    core.deliverMembers = core.transitionalMembers;
-  }
-  const allReceived = sequenceAtMost(core.installSeq, token.getUint32(OrfToken.aruAt, true));
-  core.rotationCounter = core.retransFlgCount >= 3 && allReceived ? core.rotationCounter + 1 : 0;
-  if (core.rotationCounter < 2) return false;
-  core.rotationCounter = 0;
-  core.retransFlgCount = 0;
+  recovery.retransFlgCount = token.getInt32(flgAt, true) === 0 ? recovery.retransFlgCount + 1 : 0;
+  if (recovery.retransFlgCount === 2) recovery.installSeq = token.getUint32(OrfToken.seqAt, true);
+  const allReceived = sequenceAtMost(recovery.installSeq, token.getUint32(OrfToken.aruAt, true));
+  recovery.rotationCounter = recovery.retransFlgCount >= 3 && allReceived ? recovery.rotationCounter + 1 : 0;
+  if (recovery.rotationCounter < 2) return false;
+  recovery.rotationCounter = 0;
+  recovery.retransFlgCount = 0;
   return true;
 }

@@ -39,7 +39,7 @@ export function answerRequests(core: RingCore, token: DataView, store: PacketSto
 function isOpen(core: RingCore, token: DataView, at: number, seq: number): boolean {
   return (
     isRingIdAt(token, at, core.ringId) &&
-    sequenceLessThan(core.lastReleased, seq) &&
+    sequenceLessThan(core.messages.lastReleased, seq) &&
     sequenceAtMost(seq, token.getUint32(OrfToken.seqAt, true))
   );
 }
@@ -59,15 +59,21 @@ const UNANSWERED_MAX_MS = 15_000;
  * until all have failed to receive, which takes an idle ring 20 minutes (spec totem 13.2).
  */
 export function isHeldByNobody(core: RingCore, token: DataView): boolean {
+  const { messages, rotation } = core;
   const entries = token.getInt32(OrfToken.rtrEntriesAt, true);
-  const missing = (core.aru + 1) >>> 0;
-  const asked = core.aru !== token.getUint32(OrfToken.seqAt, true) && isRequested(token, entries, missing);
-  if (!asked || missing !== core.unansweredSeq) core.unansweredSinceMs = core.nowMs;
-  core.unansweredSeq = missing;
-  const othersSend = token.getUint32(OrfToken.fccAt, true) !== core.transmitCount;
+  const missing = (messages.aru + 1) >>> 0;
+  const asked =
+    messages.aru !== token.getUint32(OrfToken.seqAt, true) && isRequested(token, entries, missing);
+  if (!asked || missing !== rotation.unansweredSeq) rotation.unansweredSinceMs = core.nowMs;
+  rotation.unansweredSeq = missing;
+  const othersSend = token.getUint32(OrfToken.fccAt, true) !== core.flow.transmitCount;
   // A rotation with new messages does not count: the window may have had no room for a retransmission.
-  core.silentRotations = asked && core.seqUnchanged > 0 && !othersSend ? core.silentRotations + 1 : 0;
-  return core.silentRotations > SILENT_ROTATIONS || core.nowMs - core.unansweredSinceMs >= UNANSWERED_MAX_MS;
+  rotation.silentRotations =
+    asked && rotation.seqUnchanged > 0 && !othersSend ? rotation.silentRotations + 1 : 0;
+  return (
+    rotation.silentRotations > SILENT_ROTATIONS ||
+    core.nowMs - rotation.unansweredSinceMs >= UNANSWERED_MAX_MS
+  );
 }
 
 /** Multicasts the packet just located, as it was first sent. */
@@ -90,9 +96,9 @@ function moveEntry(token: DataView, from: number, to: number): void {
 export function requestMissing(core: RingCore, token: DataView, store: PacketStore, upTo: number): void {
   let entries = token.getInt32(OrfToken.rtrEntriesAt, true);
   // Stop at the store's capacity. Nothing beyond it has arrived, and two messages would share one miss counter.
-  const countable = (core.aru + store.slotCount) >>> 0;
+  const countable = (core.messages.aru + store.slotCount) >>> 0;
   const last = sequenceLessThan(countable, upTo) ? countable : upTo;
-  for (let seq = (core.aru + 1) >>> 0; sequenceAtMost(seq, last); seq = (seq + 1) >>> 0) {
+  for (let seq = (core.messages.aru + 1) >>> 0; sequenceAtMost(seq, last); seq = (seq + 1) >>> 0) {
     if (entries === RTR_ENTRIES_MAX || !store.inRange(seq)) break;
     if (store.has(seq)) continue;
     if (store.missed(seq) < core.config.missCountConst || isRequested(token, entries, seq)) continue;

@@ -1,14 +1,24 @@
-import type { CauseKind, Reason, RingId } from "@corosync/virtual-synchrony";
+import { invariantViolated } from "@corosync/codec";
+import type { RingId } from "@corosync/virtual-synchrony";
 import type { TotemBehaviour } from "../totem-behaviour.ts";
 import type { CommitToken } from "../wire/commit-token.ts";
-import { ORF_TOKEN_BYTES_MAX } from "../wire/orf-token.ts";
-import { NO_RING } from "../wire/ring-id-field.ts";
+import { formatRingId, NO_RING } from "../wire/ring-id-field.ts";
 import { newRingCounters, TokenTimes } from "./counters.ts";
 import { Deadlines, Timer } from "./deadlines.ts";
 import { PacketBatch, type RingEnvironment, type UpperLayer } from "./environment.ts";
 import { FailureDetector } from "./failure-detector.ts";
-import { PacketStore, SORT_QUEUE_SLOTS } from "./packet-store.ts";
-import type { Peer, Unreachable } from "./peer.ts";
+import { SORT_QUEUE_SLOTS } from "./packet-store.ts";
+import {
+  FlowState,
+  GatherState,
+  HoldState,
+  MessageState,
+  type OldRing,
+  Reachability,
+  type RecoveryState,
+  RotationState,
+  SavedToken,
+} from "./ring-state.ts";
 import { RttEstimator } from "./rtt-estimator.ts";
 import type { TotemConfig } from "./totem-config.ts";
 
@@ -49,152 +59,55 @@ export interface Transitions {
 /** Bytes of a mcast header and of the packet that it may encapsulate, on top of a totempg packet. */
 const MCAST_HEADERS_BYTES = 2 * 45;
 
-/**
- * The variables of one ring member (spec totem section 4), without their `my_`. The modules beside
- * this file work on it, each for one state or one concern.
- */
+/** The states that may follow each state (spec totem section 12). A ring of one goes from OPERATIONAL to COMMIT. */
+const NEXT_STATES: Readonly<Record<MembershipState, readonly MembershipState[]>> = {
+  operational: ["gather", "commit"],
+  gather: ["gather", "commit"],
+  commit: ["gather", "recovery"],
+  recovery: ["gather", "operational"],
+};
+
+/** One ring member. The modules beside this file work on it, each for one state or one concern. */
 export class RingCore {
-  state: MembershipState = "operational";
   started = false;
   /** Time of the input being handled, in milliseconds of a monotonic clock. */
   nowMs = 0;
 
+  /** The ring that is installed or, from COMMIT on, being formed, and its members in ascending order. */
   ringId: RingId = NO_RING;
-  oldRingId: RingId = NO_RING;
+  newMembers: readonly number[] = [];
+  /** Members of the last installed ring, ascending. */
+  members: readonly number[] = [];
   /** Highest ring sequence heard of. */
   tokenRingSequence = 0;
-
-  /** Members of the last operational ring, ascending. */
-  members: number[] = [];
-  processors: number[] = [];
-  failed: number[] = [];
-  readonly consensus = new Set<number>();
-  newMembers: readonly number[] = [];
-  /** The old ring of each node in `newMembers`, in the same order. */
-  newMemberRings: readonly RingId[] = [];
-  transitionalMembers: readonly number[] = [];
-  deliverMembers: readonly number[] = [];
-  /** The highest ring sequence heard from each node of another ring, while this node looks for a ring. */
-  readonly heardSequences = new Map<number, number>();
-  /** Nodes that count as failed because their joins listed this node as failed, with those joins' ring sequence. */
-  readonly excluders = new Map<number, number>();
-  /** The excluders that were taken back since the consensus timer last expired. */
-  readonly takenBack = new Set<number>();
-  /** The last known state of other nodes, and the nodes that cannot share a ring with this one. */
-  readonly peers = new Map<number, Peer>();
-  readonly unreachable = new Map<number, Unreachable>();
-  /** The nodes that this node's latest join named as unreachable. The other nodes still act on that list. */
-  reportedUnreachable: readonly number[] = [];
-  /** When this node left its ring to look for the next. */
-  gatheringSinceMs = 0;
-  /** When this node last entered GATHER from another state. */
-  listeningSinceMs = 0;
-  /** The nodes whose one-way link has been logged. */
-  readonly loggedOneWay = new Set<number>();
-  /** Nodes whose leave message was heard, for the log of the next membership. */
-  readonly leavers = new Set<number>();
-  /** Why this node left its ring; null while it has one. */
-  cause: Reason<CauseKind> | null = null;
-  /** When this node last had the token of the ring that it left. */
-  lastTokenOfRingMs = 0;
-
-  /** The sequence before a ring's first message, which is also the sequence of its first token. */
-  readonly sequenceOrigin: number;
-  aru: number;
-  highSeqReceived: number;
-  highDelivered: number;
-  lastReleased: number;
-  /** The last packet that this node has multicast, until every member has it. */
-  unsafeSeq: number | null = null;
-  lastAru: number;
-  aruCount = 0;
-  tokenSeq: number;
-  lastSeq = 0;
-  seqUnchanged = 0;
-  /** Consecutive visits at which `fcc` was not 0, although nothing was new, missing or requested. */
-  wrongCounts = 0;
-  /** The first message that this node lacked at the last visit, and since when the token has asked for it. */
-  unansweredSeq = 0;
-  unansweredSinceMs = 0;
-  /** Consecutive visits at which the token requested that message and no other node had sent anything. */
-  silentRotations = 0;
-  tokenHeld = false;
-  /** Whether an idle token is held early, which requires that every member is one of our nodes. */
-  holdsEarly = false;
-  /** Whether the saved token is held and no copy of it has been sent yet. */
-  tokenRests = false;
-  receivedFlg = true;
-  /** Packets sent in the last visit (my_trc), previous and current backlog (my_pbl, my_cbl). */
-  transmitCount = 0;
-  previousBacklog = 0;
-  currentBacklog = 0;
-  orfTokenDiscard = false;
-  originatedOrfToken = false;
-  failedToReceive = false;
   waitingTransAck = true;
-  thisSeqno: number;
-  /** Packets of this visit that are sent after the token (spec totem 20). */
-  latePackets = 0;
-  /** token.seq of the token this node sent last; bounds requests when accelerated (spec totem 20). */
-  lastSentTokenSeq: number;
 
-  /** Snapshot of the old ring, kept until OPERATIONAL (spec totem 7.2). */
-  oldRingSaved = false;
-  oldAru: number;
-  oldHighSeqReceived: number;
+  #state: MembershipState = "operational";
+  gather = new GatherState([]);
+  #oldRing: OldRing | null = null;
+  /** After an abandoned recovery it stays until the next, which may take over its counts (spec totem Q8). */
+  #recovery: RecoveryState | null = null;
 
-  installSeq: number;
-  retransFlgCount = 0;
-  rotationCounter = 0;
-  setRetransFlg = false;
-  /** Old-ring sequences that this node still has to multicast in RECOVERY, in order. */
-  retransQueue: number[] = [];
-  retransQueueHead = 0;
-  /** Old-ring sequences that arrived encapsulated since the last visit (spec totem Q7). */
-  readonly recoveredSeqs = new Set<number>();
-
-  /** Successor in the ring being formed or installed. */
-  tokenTarget = 0;
-  /** The last ORF or commit token this node sent or holds (spec totem section 5, "saved token"). */
-  savedToken = new Uint8Array(ORF_TOKEN_BYTES_MAX);
-  savedTokenView = new DataView(this.savedToken.buffer);
-  savedTokenLength = 0;
-  lastTokenReceivedMs = 0;
-  /** When the saved token was first sent, and when it was last sent. */
-  tokenPassedMs = 0;
-  tokenSentMs = 0;
-  /** Whether the representative may hold the token before it comes back, and whether a member has asked for it. */
-  tokenMayBeHeld = false;
-  tokenRequested = false;
-  /** How long the token had been held when a C member last gave up on it, and the longest hold that follows. */
-  abandonedHoldMs = 0;
-  holdLimitMs = Number.POSITIVE_INFINITY;
+  readonly messages: MessageState;
+  readonly rotation: RotationState;
+  readonly savedToken = new SavedToken();
+  readonly hold = new HoldState();
+  readonly flow: FlowState;
+  readonly reachability = new Reachability();
   readonly rtt = new RttEstimator();
   readonly detector: FailureDetector;
+  /** When this process last showed that it runs, and the length and end time of its latest pause (spec totem 13.3). */
+  readonly pause = { checkedMs: 0, ms: 0, endMs: 0 };
   /** What the log has said about timeouts that differ among the members. */
-  readonly loggedTokenMismatches = new Set<number>();
-  loggedFailureTimeout = "";
-  lastPauseCheckMs = 0;
-  /** The length and end time of the latest pause of this process. */
-  pause = { ms: 0, endMs: 0 };
-
-  regular: PacketStore;
-  recovery: PacketStore;
-  /** The ring whose normal mcasts `regular` holds (spec totem Q9). */
-  regularRingId: RingId = NO_RING;
-  batch: PacketBatch;
+  readonly logged = { tokenMismatches: new Set<number>(), failureTimeout: "" };
 
   readonly counters = newRingCounters();
   readonly tokenTimes = new TokenTimes();
   readonly deadlines: Deadlines;
   transitions!: Transitions;
+  batch: PacketBatch;
   /** Largest totempg packet (net_mtu of spec totem 2.9). */
   readonly netMtuBytes: number;
-  /** The length up to which new packets are filled, and the visits without loss that filled one since it changed. */
-  packetLimitBytes: number;
-  losslessVisits = 0;
-  /** Packets of a visit that may follow the token (spec totem section 20). */
-  acceleratedWindowPackets: number;
   /** Callbacks that run after each token visit, newest first (spec totem 14.4). */
   readonly tokenSent: (() => void)[] = [];
 
@@ -207,34 +120,94 @@ export class RingCore {
     packetBytes: number,
     readonly behaviour: TotemBehaviour,
   ) {
-    this.netMtuBytes = packetBytes - MCAST_HEADERS_BYTES;
-    this.packetLimitBytes = this.netMtuBytes;
-    this.detector = new FailureDetector(config.failureTimeoutMs);
-    const strideBytes = (this.netMtuBytes + MCAST_HEADERS_BYTES + 7) & ~7;
     const origin = config.sequenceOrigin ?? 0;
-    this.sequenceOrigin = origin;
-    this.thisSeqno = origin | 0;
-    this.tokenSeq = (origin - 1) >>> 0;
-    this.aru = this.highSeqReceived = this.highDelivered = origin;
-    this.lastReleased = this.lastAru = this.lastSentTokenSeq = this.installSeq = origin;
-    this.oldAru = this.oldHighSeqReceived = origin;
-    this.regular = new PacketStore(strideBytes, origin);
-    this.recovery = new PacketStore(strideBytes, origin);
+    this.netMtuBytes = packetBytes - MCAST_HEADERS_BYTES;
+    this.messages = new MessageState((packetBytes + 7) & ~7, origin);
+    this.rotation = new RotationState(origin);
+    this.flow = new FlowState(this.netMtuBytes, acceleratedWindow(config));
+    this.detector = new FailureDetector(config.failureTimeoutMs);
     this.batch = packetBatch(config);
-    this.acceleratedWindowPackets = acceleratedWindow(config);
     this.deadlines = new Deadlines((deadlineMs) => environment.wakeAt(deadlineMs));
+  }
+
+  get state(): MembershipState {
+    return this.#state;
+  }
+
+  /** Available from the first COMMIT until the new ring is installed. */
+  get oldRing(): OldRing {
+    return this.#oldRing ?? invariantViolated(`no old ring is saved in state ${this.#state}`);
+  }
+
+  /** Available only in RECOVERY. */
+  get recovery(): RecoveryState {
+    if (this.#state !== "recovery") invariantViolated(`recovery data is used in state ${this.#state}`);
+    return this.#recovery!;
+  }
+
+  becomeGather(): void {
+    this.#become("gather");
+  }
+
+  /** Moves on to the ring of a commit token. The first attempt saves the old ring; later ones keep it. */
+  becomeCommit(ringId: RingId, members: readonly number[]): void {
+    // A ring id that is used twice would let packets of one ring pass for those of the other.
+    if (ringId.sequence <= this.ringId.sequence)
+      invariantViolated(`ring ${formatRingId(ringId)} cannot follow ring ${formatRingId(this.ringId)}`);
+    if (!members.includes(this.nodeId))
+      invariantViolated(`node ${this.nodeId} commits to a ring of nodes ${members.join(", ")}`);
+    this.#become("commit");
+    if (this.#oldRing === null) this.#saveOldRing();
+    this.ringId = ringId;
+    this.tokenRingSequence = ringId.sequence;
+    this.newMembers = members;
+  }
+
+  becomeRecovery(recovery: RecoveryState): void {
+    this.#become("recovery");
+    const abandoned = this.#recovery;
+    if (abandoned !== null && !this.behaviour.resetRecoveryCounts) {
+      // Starting from zero instead, as this implementation does by default, can only delay OPERATIONAL (spec totem Q8).
+      recovery.retransFlgCount = abandoned.retransFlgCount;
+      recovery.rotationCounter = abandoned.rotationCounter;
+      recovery.setRetransFlg = abandoned.setRetransFlg;
+    }
+    this.#recovery = recovery;
+  }
+
+  /** Drops all data of the membership change. */
+  becomeOperational(): void {
+    this.#become("operational");
+    this.gather = new GatherState(this.members);
+    this.#oldRing = null;
+    this.#recovery = null;
+  }
+
+  #become(next: MembershipState): void {
+    if (!NEXT_STATES[this.#state].includes(next))
+      invariantViolated(`state ${next} cannot follow ${this.#state} in ring ${formatRingId(this.ringId)}`);
+    this.#state = next;
+  }
+
+  #saveOldRing(): void {
+    const { aru, highSeqReceived } = this.messages;
+    this.#oldRing = { id: this.ringId, aru, highSeqReceived };
+    this.log(
+      "debug",
+      `Saving state aru ${aru.toString(16)} high seq received ${highSeqReceived.toString(16)}`,
+    );
   }
 
   /** Applies a new configuration. Running timers keep their deadlines, and netmtu does not change. */
   reconfigure(config: TotemConfig): void {
     const { missCountConst, acceleratedWindowPackets } = this.config;
     this.config = config;
-    this.holdLimitMs = Number.POSITIVE_INFINITY;
-    this.loggedTokenMismatches.clear();
+    this.hold.limitMs = Number.POSITIVE_INFINITY;
+    this.logged.tokenMismatches.clear();
     this.detector.reconfigure(config.failureTimeoutMs, this.nowMs);
     if (this.started) this.armProbe();
     this.batch = packetBatch(config);
-    this.acceleratedWindowPackets = acceleratedWindow(config);
+    this.flow.acceleratedWindowPackets = acceleratedWindow(config);
     if (
       config.missCountConst !== missCountConst ||
       config.acceleratedWindowPackets !== acceleratedWindowPackets
@@ -246,7 +219,7 @@ export class RingCore {
   /** Logs a warning if `accelerated_window` has no effect. Called once for each configuration. */
   logIgnoredAcceleration(): void {
     const { missCountConst, acceleratedWindowPackets } = this.config;
-    if (this.acceleratedWindowPackets === acceleratedWindowPackets) return;
+    if (this.flow.acceleratedWindowPackets === acceleratedWindowPackets) return;
     this.log(
       "warning",
       `accelerated_window ${acceleratedWindowPackets} is ignored: it requires a miss_count_const of at least ${ACCELERATION_MISS_COUNT_MIN}, but that is ${missCountConst}.`,
@@ -255,10 +228,6 @@ export class RingCore {
 
   get isRepresentative(): boolean {
     return this.ringId.representative === this.nodeId;
-  }
-
-  get retransQueueLength(): number {
-    return this.retransQueue.length - this.retransQueueHead;
   }
 
   log(level: Parameters<RingEnvironment["log"]>[0], text: string): void {
@@ -293,37 +262,20 @@ export class RingCore {
 
   /** Discards the progress of an unfinished recovery (spec totem 8.5). */
   restoreOldRing(): void {
-    this.aru = this.oldAru;
-    this.highSeqReceived = this.oldHighSeqReceived;
+    const { aru, highSeqReceived } = this.oldRing;
+    this.messages.aru = aru;
+    this.messages.highSeqReceived = highSeqReceived;
     this.log(
       "debug",
-      `Restoring instance->my_aru ${this.aru.toString(16)} my high seq received ${this.highSeqReceived.toString(16)}`,
+      `Restoring instance->my_aru ${aru.toString(16)} my high seq received ${highSeqReceived.toString(16)}`,
     );
-  }
-
-  /** Replaces the saved token by a packet that was just encoded. */
-  saveToken(packet: Uint8Array): void {
-    if (packet.length > this.savedToken.length) {
-      this.savedToken = new Uint8Array(packet.length);
-      this.savedTokenView = new DataView(this.savedToken.buffer);
-    }
-    this.savedToken.set(packet);
-    this.savedTokenLength = packet.length;
   }
 
   /** Sends the saved token to the successor; false when that is not a configured member. */
   sendSavedToken(): boolean {
-    this.tokenRests = false;
-    return this.environment.sendToken(this.tokenTarget, this.savedToken, this.savedTokenLength);
-  }
-
-  /** Advances aru up to the next hole. */
-  advanceAru(store: PacketStore): void {
-    while (this.aru !== this.highSeqReceived) {
-      const next = (this.aru + 1) >>> 0;
-      if (!store.has(next)) return;
-      this.aru = next;
-    }
+    const { target, bytes, length } = this.savedToken;
+    this.hold.isHolding = false;
+    return this.environment.sendToken(target, bytes, length);
   }
 }
 

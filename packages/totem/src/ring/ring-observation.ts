@@ -38,15 +38,15 @@ export class RingView implements RingObservation {
 
   get ring(): RingId {
     const { core } = this;
-    return core.state === "recovery" ? core.ringId : core.regularRingId;
+    return core.state === "recovery" ? core.ringId : core.messages.regularRingId;
   }
 
   get aru(): number {
-    return this.core.aru;
+    return this.core.messages.aru;
   }
 
   get freedTo(): number {
-    return this.core.lastReleased;
+    return this.core.messages.lastReleased;
   }
 
   undeliveredOldPackets(): number[] {
@@ -60,21 +60,22 @@ export class RingView implements RingObservation {
 
 function undeliveredOldPackets(core: RingCore): number[] {
   const found: number[] = [];
-  const range = (core.oldHighSeqReceived - core.highDelivered) >>> 0;
+  const range = (core.oldRing.highSeqReceived - core.messages.highDelivered) >>> 0;
   for (let i = 1; i <= range; i++) {
-    const seq = (core.highDelivered + i) >>> 0;
-    if (core.regular.has(seq)) found.push(seq);
+    const seq = (core.messages.highDelivered + i) >>> 0;
+    if (core.messages.regular.has(seq)) found.push(seq);
   }
   return found;
 }
 
 function ringSizes(core: RingCore): RingSizes {
-  const { processors, failed, consensus, leavers, members, newMembers } = core;
+  const { members, newMembers, messages } = core;
+  const { processors, failed, consensus, leavers } = core.gather;
   return {
-    regularSlots: core.regular.slotCount,
-    recoverySlots: core.recovery.slotCount,
-    oversizePackets: core.regular.oversizeCount + core.recovery.oversizeCount,
-    recoveryQueue: core.retransQueue.length,
+    regularSlots: messages.regular.slotCount,
+    recoverySlots: messages.recovery.slotCount,
+    oversizePackets: messages.regular.oversizeCount + messages.recovery.oversizeCount,
+    recoveryQueue: core.state === "recovery" ? core.recovery.queue.length : 0,
     nodes: Math.max(
       processors.length,
       failed.length,

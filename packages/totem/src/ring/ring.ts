@@ -73,7 +73,7 @@ export class Ring {
 
   /** Candidates for the next ring; equals `members` in a stable ring. */
   get processors(): readonly number[] {
-    return this.core.processors;
+    return this.core.gather.processors;
   }
 
   get counters(): Readonly<RingCounters> {
@@ -87,7 +87,7 @@ export class Ring {
 
   /** Whether every member has all packets that this node has multicast. */
   get multicastsSafe(): boolean {
-    return this.core.unsafeSeq === null;
+    return this.core.messages.unsafeSeq === null;
   }
 
   /** Whether messages go to the queue of the synchronization (spec totem 10.5). */
@@ -105,7 +105,7 @@ export class Ring {
     core.started = true;
     core.ringId = { representative: core.nodeId, sequence: storedSequence + 1 };
     core.tokenRingSequence = core.ringId.sequence;
-    core.lastPauseCheckMs = core.nowMs;
+    core.pause.checkedMs = core.nowMs;
     core.deadlines.arm(Timer.pause, core.nowMs + core.config.tokenTimeoutMs / 5);
     core.deadlines.arm(Timer.statistics, core.nowMs + STATISTICS_INTERVAL_MS);
     core.logIgnoredAcceleration();
@@ -125,7 +125,7 @@ export class Ring {
     const { core } = this;
     if (!core.started) return;
     core.nowMs = core.environment.now();
-    core.cause ??= FORCED;
+    core.gather.cause ??= FORCED;
     tokenLost(core);
   }
 
@@ -260,24 +260,24 @@ export class Ring {
   private receiveHoldCancel(ringId: RingId): void {
     const { core } = this;
     if (!sameRing(ringId, core.ringId)) return;
-    core.seqUnchanged = 0;
+    core.rotation.seqUnchanged = 0;
     expectReleasedToken(core);
     // If the token is already circulating, there is no need to resend it.
-    if (core.holdsEarly && !core.tokenRests) return;
-    if (core.isRepresentative && core.state !== "gather" && core.savedTokenLength > 0) releaseToken(core);
+    if (core.hold.early && !core.hold.isHolding) return;
+    if (core.isRepresentative && core.state !== "gather" && core.savedToken.length > 0) releaseToken(core);
   }
 
   /** Whether the ring is idle and the representative holds its token. */
   get tokenHeld(): boolean {
-    return this.core.tokenHeld;
+    return this.core.hold.tokenHeld;
   }
 
   /** Requests the token if it is held, because this node has something to send (spec totem 10.2). */
   wakeHeldToken(): void {
     const { core } = this;
-    if (!core.tokenHeld || !core.started) return;
+    if (!core.hold.tokenHeld || !core.started) return;
     core.nowMs = core.environment.now();
-    core.tokenHeld = false;
+    core.hold.tokenHeld = false;
     sendHoldCancel(core);
     expectReleasedToken(core);
   }

@@ -20,7 +20,7 @@ export function timerExpired(core: RingCore, timer: TimerId): void {
     case Timer.tokenWarning:
       core.log(
         "notice",
-        `Token has not been received in ${Math.round(core.nowMs - core.lastTokenReceivedMs)} ms`,
+        `Token has not been received in ${Math.round(core.nowMs - core.rotation.lastReceivedMs)} ms`,
       );
       if (core.config.tokenWarningPercent > 0)
         core.deadlines.arm(Timer.tokenWarning, core.nowMs + core.tokenWarningMs);
@@ -30,7 +30,7 @@ export function timerExpired(core: RingCore, timer: TimerId): void {
       break;
     case Timer.hold:
       // A token that was released early has a retransmit timer of its own.
-      if (core.behaviour.measureRotation && !core.tokenRests) break;
+      if (core.behaviour.measureRotation && !core.hold.isHolding) break;
       if (core.state === "operational" || core.state === "recovery") sendTokenAgain(core);
       break;
     case Timer.probe:
@@ -54,7 +54,7 @@ export function timerExpired(core: RingCore, timer: TimerId): void {
     case Timer.pause:
       // The process was paused beyond the token timeout, so the queued joins list this node as failed. If it handled
       // them now, it would count their senders as failed in turn and continue alone.
-      if (core.nowMs - core.lastPauseCheckMs > core.config.tokenTimeoutMs) core.environment.discardPending();
+      if (core.nowMs - core.pause.checkedMs > core.config.tokenTimeoutMs) core.environment.discardPending();
       notePause(core);
       core.deadlines.arm(Timer.pause, core.nowMs + core.config.tokenTimeoutMs / 5);
       break;

@@ -15,13 +15,13 @@ const IDLE_COUNT_SKEW = 2;
 
 /** How long the representative holds the token. @param isComplete whether all members have all messages */
 export function holdMs(core: RingCore, isComplete: boolean): number {
-  const { config, seqUnchanged, detector } = core;
-  const idleRotations = seqUnchanged - config.seqnoUnchangedConst;
+  const { config, rotation, detector } = core;
+  const idleRotations = rotation.seqUnchanged - config.seqnoUnchangedConst;
   if (idleRotations <= 0) return Math.min(EARLY_HOLD_MS, config.holdMs);
   // A missing message is requested once in each rotation, so the hold grows slowly while one is missing.
   const repairMs = isComplete || !core.behaviour.measureRotation ? config.holdMs : idleRotations;
   const aliveMs = detector.timeoutMs / ROTATIONS_PER_FAILURE_TIMEOUT || config.holdMs;
-  return Math.min(config.holdMs, repairMs, aliveMs, core.holdLimitMs);
+  return Math.min(config.holdMs, repairMs, aliveMs, core.hold.limitMs);
 }
 
 /** How long a member waits for the token of an idle ring before it sends its copy again. */
@@ -32,23 +32,25 @@ function idleWaitMs({ config, detector }: RingCore): number {
 
 /** Records that the token has come back, which ends a rotation. */
 export function tokenReturned(core: RingCore): void {
-  const { nowMs, tokenPassedMs, newMembers } = core;
+  const { nowMs, newMembers } = core;
+  const { passedMs } = core.savedToken;
   if (newMembers.length > 1)
-    core.rtt.returned(core.tokenMayBeHeld ? null : nowMs - tokenPassedMs, newMembers.length);
-  core.detector.tokenReturned(tokenPassedMs, nowMs);
+    core.rtt.returned(core.hold.mayBeHeld ? null : nowMs - passedMs, newMembers.length);
+  core.detector.tokenReturned(passedMs, nowMs);
 }
 
 /** Starts to wait for the saved token, which was just sent for the first time or is held by this node. */
 export function awaitToken(core: RingCore): void {
-  const { nowMs, seqUnchanged, config } = core;
+  const { nowMs, config, hold, savedToken } = core;
+  const { seqUnchanged } = core.rotation;
   const isRunning = core.state === "operational";
-  const mayBeHeld = isRunning && (core.isRepresentative ? core.tokenRests : core.tokenHeld);
+  const mayBeHeld = isRunning && (core.isRepresentative ? hold.isHolding : hold.tokenHeld);
   const isIdle = seqUnchanged >= config.seqnoUnchangedConst;
   const heldMs = !mayBeHeld ? 0 : isIdle ? idleWaitMs(core) : EARLY_HOLD_MS;
   const seemsIdle = isRunning && seqUnchanged >= config.seqnoUnchangedConst - IDLE_COUNT_SKEW;
-  core.tokenPassedMs = core.tokenSentMs = nowMs;
-  core.tokenMayBeHeld = mayBeHeld;
-  core.tokenRequested = false;
+  savedToken.passedMs = savedToken.sentMs = nowMs;
+  hold.mayBeHeld = mayBeHeld;
+  hold.isRequested = false;
   // The longer a ring has had nothing to send, the less a quick repair is worth the wake-ups of its timer.
   armRetransmit(core, isIdle ? heldMs : heldMs * Math.max(1, seqUnchanged / 2));
   const ptoMs = Math.min(core.rtt.timeoutMs(core.newMembers.length), config.tokenRetransmitMs);
@@ -58,9 +60,9 @@ export function awaitToken(core: RingCore): void {
 
 /** Sends the saved token. If this node was holding it, a rotation begins. */
 export function sendTokenAgain(core: RingCore): void {
-  const wasHeld = core.tokenRests;
+  const wasHeld = core.hold.isHolding;
   core.sendSavedToken();
-  core.tokenSentMs = core.nowMs;
+  core.savedToken.sentMs = core.nowMs;
   if (wasHeld && core.behaviour.measureRotation) awaitToken(core);
 }
 
@@ -79,12 +81,12 @@ export function armRetransmit(core: RingCore, heldMs = 0): void {
 
 export function retransmitTimerExpired(core: RingCore): void {
   if (core.state === "gather") return;
-  if (!core.tokenRests) core.counters.token_retx++;
-  if (!core.tokenRests && core.behaviour.measureRotation) {
+  if (!core.hold.isHolding) core.counters.token_retx++;
+  if (!core.hold.isHolding && core.behaviour.measureRotation) {
     core.rtt.timedOut();
-    core.environment.checkLinks?.(core.tokenTarget);
+    core.environment.checkLinks?.(core.savedToken.target);
     // The token may still be held, because the hold cancel was lost.
-    if (core.tokenRequested) sendHoldCancel(core);
+    if (core.hold.isRequested) sendHoldCancel(core);
   }
   sendTokenAgain(core);
   armRetransmit(core);
@@ -92,14 +94,14 @@ export function retransmitTimerExpired(core: RingCore): void {
 
 /** Sends the saved token again if another member misses the token, and this node's copy had time to arrive. */
 export function tokenMissed(core: RingCore): void {
-  if (core.nowMs - core.tokenSentMs < core.rtt.timeoutMs(core.newMembers.length)) return;
+  if (core.nowMs - core.savedToken.sentMs < core.rtt.timeoutMs(core.newMembers.length)) return;
   core.counters.token_retx++;
   sendTokenAgain(core);
 }
 
 /** Sends the saved token again at once if the path to the successor has changed. */
 export function pathChanged(core: RingCore, nodeId: number): void {
-  if (core.state === "gather" || core.tokenRests || nodeId !== core.tokenTarget) return;
+  if (core.state === "gather" || core.hold.isHolding || nodeId !== core.savedToken.target) return;
   if (!core.behaviour.measureRotation) return;
   core.counters.token_retx++;
   sendTokenAgain(core);
@@ -109,15 +111,15 @@ export function pathChanged(core: RingCore, nodeId: number): void {
 export function sendHoldCancel(core: RingCore): void {
   core.counters.token_hold_cancel_tx++;
   const cancel = encodeHoldCancel(core.nodeId, core.ringId);
-  if (core.holdsEarly) core.environment.sendToken(core.ringId.representative, cancel, cancel.length);
+  if (core.hold.early) core.environment.sendToken(core.ringId.representative, cancel, cancel.length);
   else core.environment.multicastControl(cancel);
 }
 
 /** Expects the token within a rotation from now, because a member has asked the representative for it. */
 export function expectReleasedToken(core: RingCore): void {
   if (core.state !== "operational" || core.isRepresentative || !core.behaviour.measureRotation) return;
-  if (!core.tokenMayBeHeld || core.tokenRequested) return;
-  core.tokenRequested = true;
+  if (!core.hold.mayBeHeld || core.hold.isRequested) return;
+  core.hold.isRequested = true;
   armRetransmit(core);
   core.detector.tokenNeeded(core.nowMs);
   core.armProbe();
@@ -128,13 +130,14 @@ export function expectReleasedToken(core: RingCore): void {
  * Its token timeout is then shorter than this node's hold. Our nodes ask for the token before they give up.
  */
 export function noteJoinDuringHold(core: RingCore, { systemFrom, processors, failed, unlisted }: Join): void {
+  const { hold } = core;
   const isTokenLoss = unlisted === null && failed.length === 0 && sameNodes(processors, core.members);
-  if (!core.tokenRests || !isTokenLoss || !core.behaviour.measureRotation) return;
-  const heldMs = core.nowMs - core.lastTokenReceivedMs;
-  const isRepeat = Math.abs(heldMs - core.abandonedHoldMs) < heldMs / 10;
-  core.abandonedHoldMs = heldMs;
+  if (!hold.isHolding || !isTokenLoss || !core.behaviour.measureRotation) return;
+  const heldMs = core.nowMs - core.rotation.lastReceivedMs;
+  const isRepeat = Math.abs(heldMs - hold.abandonedMs) < heldMs / 10;
+  hold.abandonedMs = heldMs;
   if (!isRepeat || heldMs <= 2 * EARLY_HOLD_MS) return;
-  core.holdLimitMs = Math.max(EARLY_HOLD_MS, heldMs / 5);
+  hold.limitMs = Math.max(EARLY_HOLD_MS, heldMs / 5);
   core.log(
     "warning",
     `Node ${systemFrom} gives up on the token after about ${Math.round(heldMs)} ms, but the token timeout of this node is ${core.config.tokenTimeoutMs} ms. Set the same totem.token on all nodes.`,

@@ -1,4 +1,4 @@
-import type { ByteSpan } from "@corosync/codec";
+import { type ByteSpan, invariantViolated } from "@corosync/codec";
 import { PacketType, writeHeader } from "../wire/header.ts";
 import { OrfToken, orfTokenFault, orfTokenLength } from "../wire/orf-token.ts";
 import { isRingIdAt } from "../wire/ring-id-field.ts";
@@ -25,22 +25,23 @@ const EARLY_HOLD_ROTATIONS = 1;
 export function receiveOrfToken(core: RingCore, packet: ByteSpan): string | null {
   const fault = orfTokenFault(packet.view, packet.offset, packet.length);
   if (fault !== null) return fault;
-  if (core.orfTokenDiscard || core.state === "commit" || core.state === "gather") return null;
+  if (core.state === "commit" || core.state === "gather") return null;
+  const { messages, rotation } = core;
   const { judgeAcceptedTokensOnly } = core.behaviour;
   if (!judgeAcceptedTokensOnly) judgeToken(core, packet);
   if (!isRingIdAt(packet.view, packet.offset + OrfToken.ringIdAt, core.ringId)) {
-    if (!judgeAcceptedTokensOnly) armHeartbeat(core, !(core.isRepresentative && core.tokenHeld));
+    if (!judgeAcceptedTokensOnly) armHeartbeat(core, !(core.isRepresentative && core.hold.tokenHeld));
     return null;
   }
-  if (sequenceAtMost(packet.u32(OrfToken.tokenSeqAt), core.tokenSeq)) return null;
+  if (sequenceAtMost(packet.u32(OrfToken.tokenSeqAt), rotation.tokenSeq)) return null;
   const seq = packet.u32(OrfToken.seqAt);
-  if (sequenceLessThan(seq, core.lastSentTokenSeq)) {
+  if (sequenceLessThan(seq, rotation.lastSentSeq)) {
     // New packets would reuse sequence numbers and never be delivered.
-    return `orf_token.seq: ${seq} is below ${core.lastSentTokenSeq}, which this node has already forwarded`;
+    return `orf_token.seq: ${seq} is below ${rotation.lastSentSeq}, which this node has already forwarded`;
   }
-  if (sequenceLessThan((core.aru + SORT_QUEUE_SLOTS) >>> 0, seq)) {
+  if (sequenceLessThan((messages.aru + SORT_QUEUE_SLOTS) >>> 0, seq)) {
     // Members never send more than all can store. Accepting this token would stop all sending and delivery.
-    return `orf_token.seq: ${seq} is more than ${SORT_QUEUE_SLOTS} ahead of this node's aru ${core.aru}`;
+    return `orf_token.seq: ${seq} is more than ${SORT_QUEUE_SLOTS} ahead of this node's aru ${messages.aru}`;
   }
   if (judgeAcceptedTokensOnly) judgeToken(core, packet);
 
@@ -54,12 +55,13 @@ export function receiveOrfToken(core: RingCore, packet: ByteSpan): string | null
  * resumes its visit and sends them first. In C they wait until the token comes back.
  */
 export function releaseToken(core: RingCore): void {
+  const { hold, savedToken } = core;
   // Once a copy of the token has been sent, it must not change.
-  const isUnsent = core.state === "operational" && core.tokenRests && core.transmitCount === 0;
+  const isUnsent = core.state === "operational" && hold.isHolding && core.flow.transmitCount === 0;
   if (core.behaviour.sendFromHeldToken && isUnsent && core.upper.backlogPackets() > 0) {
-    core.tokenHeld = false;
-    core.savedTokenView.setUint32(OrfToken.tokenSeqAt, core.tokenSeq, true);
-    visit(core, core.savedTokenView);
+    hold.tokenHeld = false;
+    savedToken.view.setUint32(OrfToken.tokenSeqAt, core.rotation.tokenSeq, true);
+    visit(core, savedToken.view);
   } else {
     sendTokenAgain(core);
     armRetransmit(core);
@@ -67,8 +69,9 @@ export function releaseToken(core: RingCore): void {
 }
 
 function visit(core: RingCore, token: DataView): void {
-  const lastAru = core.lastAru;
-  core.lastAru = token.getUint32(OrfToken.aruAt, true);
+  const { rotation, hold } = core;
+  const lastAru = rotation.lastAru;
+  rotation.lastAru = token.getUint32(OrfToken.aruAt, true);
   if (isHeldByNobody(core, token)) {
     reformRing(core);
     return;
@@ -80,18 +83,18 @@ function visit(core: RingCore, token: DataView): void {
     core.config.cancelTokenHoldOnRetransmit &&
     (sentEarly.retransmitted > 0 || token.getInt32(OrfToken.rtrEntriesAt, true) > 0)
   ) {
-    core.tokenHeld = false;
+    hold.tokenHeld = false;
   }
   updateFlowControl(core, token, sentEarly.retransmitted + sentEarly.fresh);
   updateAru(core, token, lastAru);
   if (hasFailedToReceive(core, token)) return;
-  if (core.aruCount >= LOSS_ROTATIONS) noteLoss(core, token.getUint32(OrfToken.aruAddrAt, true));
+  if (rotation.aruCount >= LOSS_ROTATIONS) noteLoss(core, token.getUint32(OrfToken.aruAddrAt, true));
 
-  core.tokenSeq = token.getUint32(OrfToken.tokenSeqAt, true);
-  token.setUint32(OrfToken.tokenSeqAt, (core.tokenSeq + 1) >>> 0, true);
+  rotation.tokenSeq = token.getUint32(OrfToken.tokenSeqAt, true);
+  token.setUint32(OrfToken.tokenSeqAt, (rotation.tokenSeq + 1) >>> 0, true);
   const installs = core.state === "recovery" && recoveryTokenVisit(core, token);
-  if (core.isRepresentative && mayHoldEarly(core, token)) core.tokenHeld = true;
-  const forward = !(core.isRepresentative && core.tokenHeld);
+  if (core.isRepresentative && mayHoldEarly(core, token)) hold.tokenHeld = true;
+  const forward = !(core.isRepresentative && hold.tokenHeld);
   passToken(core, token, forward);
   // Install after sending the token, so that members install in parallel. C installs first, one member at a time.
   if (installs) core.transitions.operational();
@@ -103,37 +106,37 @@ function visit(core: RingCore, token: DataView): void {
 
 /** Copies the token to the buffer in which it is updated, sent and kept for retransmission. */
 function adoptToken(core: RingCore, packet: ByteSpan): DataView {
-  packet.copyTo(core.savedTokenView, orfTokenLength(packet.view, packet.offset));
-  return core.savedTokenView;
+  packet.copyTo(core.savedToken.view, orfTokenLength(packet.view, packet.offset));
+  return core.savedToken.view;
 }
 
 /** Steps 2, 4 and 5. */
 function judgeToken(core: RingCore, packet: ByteSpan): void {
-  core.tokenHeld = judgeIdle(core, packet.u32(OrfToken.seqAt));
+  core.hold.tokenHeld = judgeIdle(core, packet.u32(OrfToken.seqAt));
   if (core.state === "operational") freeMessages(core, packet.u32(OrfToken.aruAt));
 }
 
 /** Counts rotations without a message; true when the ring is idle enough to hold the token (steps 2 and 4). */
 function judgeIdle(core: RingCore, tokenSeq: number): boolean {
-  const { deadlines, config } = core;
-  if (tokenSeq === core.lastSeq) {
+  const { deadlines, config, rotation } = core;
+  if (tokenSeq === rotation.lastSeq) {
     if (!deadlines.isArmed(Timer.merge)) deadlines.arm(Timer.merge, core.nowMs + config.mergeMs);
-    core.seqUnchanged++;
+    rotation.seqUnchanged++;
   } else {
     deadlines.cancel(Timer.merge);
     deadlines.cancel(Timer.hold);
-    core.seqUnchanged = 0;
+    rotation.seqUnchanged = 0;
   }
-  core.lastSeq = tokenSeq;
-  if (core.isRepresentative) return core.seqUnchanged > config.seqnoUnchangedConst;
-  return core.seqUnchanged >= (core.holdsEarly ? EARLY_HOLD_ROTATIONS : config.seqnoUnchangedConst);
+  rotation.lastSeq = tokenSeq;
+  if (core.isRepresentative) return rotation.seqUnchanged > config.seqnoUnchangedConst;
+  return rotation.seqUnchanged >= (core.hold.early ? EARLY_HOLD_ROTATIONS : config.seqnoUnchangedConst);
 }
 
 /** Whether the representative has seen that everybody has everything, and nobody has anything to send. */
 function mayHoldEarly(core: RingCore, token: DataView): boolean {
   return (
-    core.holdsEarly &&
-    core.seqUnchanged > EARLY_HOLD_ROTATIONS &&
+    core.hold.early &&
+    core.rotation.seqUnchanged > EARLY_HOLD_ROTATIONS &&
     token.getUint32(OrfToken.aruAt, true) === token.getUint32(OrfToken.seqAt, true) &&
     token.getUint32(OrfToken.fccAt, true) === 0 &&
     token.getUint32(OrfToken.backlogAt, true) === 0 &&
@@ -146,34 +149,36 @@ const sent = { retransmitted: 0, fresh: 0 };
 
 /** Steps 9 to 12: retransmissions first, then new packets, both within the flow control's allowance. */
 function sendPackets(core: RingCore, token: DataView): typeof sent {
+  const { messages } = core;
   const recovering = core.state === "recovery";
   if (recovering) dropRecovered(core);
-  const store = recovering ? core.recovery : core.regular;
-  const backlog = recovering ? core.retransQueueLength : core.upper.backlogPackets();
-  let allowed = allowedPackets(core, token, backlog);
+  const store = recovering ? messages.recovery : messages.regular;
+  const backlog = recovering ? core.recovery.queueLength : core.upper.backlogPackets();
+  const limit = allowedPackets(core, token, backlog);
   core.tokenTimes.received(core.nowMs, backlog);
   const tokenSeq = token.getUint32(OrfToken.seqAt, true);
-  sent.retransmitted = answerRequests(core, token, store, allowed);
-  allowed -= sent.retransmitted;
+  sent.retransmitted = answerRequests(core, token, store, limit);
   requestMissing(core, token, store, requestLimit(core, tokenSeq));
-  allowed = guardWindow(core, tokenSeq, allowed);
+  const allowed = guardWindow(core, tokenSeq, limit - sent.retransmitted);
   if (recovering) {
     sent.fresh = multicastRecovered(core, tokenSeq, allowed);
   } else {
     sent.fresh = multicastNew(core, store, tokenSeq, allowed);
   }
+  if (sent.retransmitted + sent.fresh > limit)
+    invariantViolated(`${sent.retransmitted} old and ${sent.fresh} new packets sent, but ${limit} allowed`);
   token.setUint32(OrfToken.seqAt, (tokenSeq + sent.fresh) >>> 0, true);
   if (sent.fresh > 0) {
-    core.highSeqReceived = (tokenSeq + sent.fresh) >>> 0;
-    core.advanceAru(store);
+    messages.highSeqReceived = (tokenSeq + sent.fresh) >>> 0;
+    messages.advanceAru(store);
   }
   return sent;
 }
 
 /** The highest seq to request: with acceleration, the token runs ahead of packets (spec totem 20, rules 3 and 5). */
 function requestLimit(core: RingCore, tokenSeq: number): number {
-  if (core.acceleratedWindowPackets === 0 || core.state === "recovery") return tokenSeq;
-  return sequenceLessThan(core.lastSentTokenSeq, tokenSeq) ? core.lastSentTokenSeq : tokenSeq;
+  if (core.flow.acceleratedWindowPackets === 0 || core.state === "recovery") return tokenSeq;
+  return sequenceLessThan(core.rotation.lastSentSeq, tokenSeq) ? core.rotation.lastSentSeq : tokenSeq;
 }
 
 /**
@@ -181,31 +186,33 @@ function requestLimit(core: RingCore, tokenSeq: number): number {
  * raise it. If that node is not in the ring, any member may, or the aru would never move again.
  */
 function updateAru(core: RingCore, token: DataView, lastAru: number): void {
+  const { messages, rotation } = core;
   const aruAddr = token.getUint32(OrfToken.aruAddrAt, true);
   if (
-    sequenceLessThan(core.aru, token.getUint32(OrfToken.aruAt, true)) ||
+    sequenceLessThan(messages.aru, token.getUint32(OrfToken.aruAt, true)) ||
     aruAddr === core.nodeId ||
     aruAddr === 0 ||
     !core.newMembers.includes(aruAddr)
   ) {
-    const complete = core.aru === token.getUint32(OrfToken.seqAt, true);
+    const complete = messages.aru === token.getUint32(OrfToken.seqAt, true);
     const lowest = complete ? 0 : core.nodeId;
-    token.setUint32(OrfToken.aruAt, core.aru, true);
+    token.setUint32(OrfToken.aruAt, messages.aru, true);
     token.setUint32(OrfToken.aruAddrAt, lowest, true);
   }
   const stuck =
     token.getUint32(OrfToken.aruAt, true) === lastAru && token.getUint32(OrfToken.aruAddrAt, true) !== 0;
-  core.aruCount = stuck ? core.aruCount + 1 : 0;
+  rotation.aruCount = stuck ? rotation.aruCount + 1 : 0;
 }
 
 /** Makes this node leave the ring if its own aru has not moved for too long (spec totem 13.2). */
 function hasFailedToReceive(core: RingCore, token: DataView): boolean {
-  if (core.aruCount <= core.config.failRecvConst) return false;
+  const { gather } = core;
+  if (core.rotation.aruCount <= core.config.failRecvConst) return false;
   if (token.getUint32(OrfToken.aruAddrAt, true) !== core.nodeId) return false;
   core.log("error", "FAILED TO RECEIVE");
-  core.failedToReceive = true;
-  if (!core.failed.includes(core.nodeId)) core.failed.push(core.nodeId);
-  core.latePackets = 0;
+  gather.failedToReceive = true;
+  if (!gather.failed.includes(core.nodeId)) gather.failed.push(core.nodeId);
+  core.flow.latePackets = 0;
   core.transitions.gather(GatherReason.failedToReceive);
   return true;
 }
@@ -214,7 +221,7 @@ function hasFailedToReceive(core: RingCore, token: DataView): boolean {
 function reformRing(core: RingCore): void {
   core.log(
     "error",
-    `No member has message ${((core.aru + 1) >>> 0).toString(16)}, forming new configuration.`,
+    `No member has message ${((core.messages.aru + 1) >>> 0).toString(16)}, forming new configuration.`,
   );
   if (core.state === "recovery") abandonRecovery(core);
   else core.transitions.gather(GatherReason.failedToReceive);
@@ -222,11 +229,15 @@ function reformRing(core: RingCore): void {
 
 /** Step 17: forwards the token, or holds it while the ring is idle. */
 function passToken(core: RingCore, token: DataView, forward: boolean): void {
+  // The others free packets up to the token's aru, after which nobody could retransmit them to this node.
+  const aru = token.getUint32(OrfToken.aruAt, true);
+  if (sequenceLessThan(core.messages.aru, aru))
+    invariantViolated(`the token is passed on with aru ${aru}, but this node's is ${core.messages.aru}`);
   // Rewrite the whole header, so that other nodes' uninitialized bytes are not forwarded (spec totem Q2).
   writeHeader(token, 0, PacketType.orfToken, 0, core.nodeId);
-  core.savedTokenLength = orfTokenLength(token, 0);
-  core.lastSentTokenSeq = token.getUint32(OrfToken.seqAt, true);
-  core.tokenRests = !forward;
+  core.savedToken.length = orfTokenLength(token, 0);
+  core.rotation.lastSentSeq = token.getUint32(OrfToken.seqAt, true);
+  core.hold.isHolding = !forward;
   if (!forward) return;
   core.sendSavedToken();
   core.tokenTimes.sent(core.environment.now());
@@ -235,7 +246,7 @@ function passToken(core: RingCore, token: DataView, forward: boolean): void {
 /** Steps 19 and 21. */
 function armAfterVisit(core: RingCore, token: DataView, forward: boolean): void {
   const { deadlines, nowMs } = core;
-  core.lastTokenReceivedMs = nowMs;
+  core.rotation.lastReceivedMs = nowMs;
   core.armTokenTimers();
   awaitToken(core);
   if (!forward) {

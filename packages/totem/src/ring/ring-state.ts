@@ -1,0 +1,239 @@
+import { invariantViolated } from "@corosync/codec";
+import type { CauseKind, Reason, RingId } from "@corosync/virtual-synchrony";
+import { ORF_TOKEN_BYTES_MAX } from "../wire/orf-token.ts";
+import { NO_RING } from "../wire/ring-id-field.ts";
+import { PacketStore } from "./packet-store.ts";
+
+/**
+ * The variables of a ring member (spec totem section 4, without their `my_`), grouped by their owner. The first three
+ * groups belong to the membership states and are created anew for each membership change. The others last as long as
+ * the member.
+ */
+
+/** The search for the next ring. It starts from the installed ring and lasts, across failed attempts, until the next. */
+export class GatherState {
+  /** The candidates, and those among them that are to be excluded. */
+  processors: number[];
+  failed: number[] = [];
+  /** The nodes whose latest join has the same two lists. */
+  readonly consensus = new Set<number>();
+  /** Whether this node has put itself on the failed list (spec totem 13.2). */
+  failedToReceive = false;
+  /** The highest ring sequence heard from each node of another ring. */
+  readonly heardSequences = new Map<number, number>();
+  /** Nodes that count as failed because their joins listed this node as failed, with those joins' ring sequence. */
+  readonly excluders = new Map<number, number>();
+  /** The excluders that were taken back since the consensus timer last expired. */
+  readonly takenBack = new Set<number>();
+  /** Nodes whose leave message was heard, for the log of the next membership. */
+  readonly leavers = new Set<number>();
+  /** Why this node left its ring; null while it has one. */
+  cause: Reason<CauseKind> | null = null;
+  /** When this node left its ring, and when it last had that ring's token. */
+  startedMs = 0;
+  lastTokenMs = 0;
+  /** When this node last entered GATHER from another state. */
+  enteredMs = 0;
+
+  constructor(members: readonly number[]) {
+    this.processors = [...members];
+  }
+}
+
+/** The ring that this node comes from. It is saved at the first COMMIT and kept until OPERATIONAL (spec totem 7.2). */
+export interface OldRing {
+  readonly id: RingId;
+  readonly aru: number;
+  highSeqReceived: number;
+}
+
+/** One attempt at RECOVERY (spec totem section 8). */
+export class RecoveryState {
+  /** Whether this node, as the representative, has sent the ring's first token. */
+  originatedOrfToken = false;
+  retransFlgCount = 0;
+  rotationCounter = 0;
+  setRetransFlg = false;
+  /** Old-ring sequences that this node still has to multicast, in order, from `queueHead` on. */
+  queue: number[] = [];
+  queueHead = 0;
+  /** Old-ring sequences that arrived encapsulated since the last visit (spec totem Q7). */
+  readonly recoveredSeqs = new Set<number>();
+
+  /**
+   * @param memberRings the old ring of each new member, in the same order
+   * @param transitionalMembers the new members that come from this node's old ring
+   */
+  constructor(
+    readonly memberRings: readonly RingId[],
+    readonly transitionalMembers: readonly number[],
+    public installSeq: number,
+  ) {}
+
+  get queueLength(): number {
+    return this.queue.length - this.queueHead;
+  }
+}
+
+/** The two sort queues, and how far messages have been received, delivered and freed (spec totem section 11). */
+export class MessageState {
+  regular: PacketStore;
+  recovery: PacketStore;
+  /** The ring whose normal mcasts `regular` holds (spec totem Q9). */
+  regularRingId: RingId = NO_RING;
+  aru: number;
+  highSeqReceived: number;
+  highDelivered: number;
+  lastReleased: number;
+  /** The last packet that this node has multicast, until every member has it. */
+  unsafeSeq: number | null = null;
+  thisSeqno: number;
+
+  /** @param origin the sequence before a ring's first message, which is also the sequence of its first token */
+  constructor(
+    strideBytes: number,
+    readonly origin: number,
+  ) {
+    this.regular = new PacketStore(strideBytes, origin);
+    this.recovery = new PacketStore(strideBytes, origin);
+    this.aru = this.highSeqReceived = this.highDelivered = this.lastReleased = origin;
+    this.thisSeqno = origin | 0;
+  }
+
+  /** Advances aru up to the next hole. */
+  advanceAru(store: PacketStore): void {
+    while (this.aru !== this.highSeqReceived) {
+      const next = (this.aru + 1) >>> 0;
+      if (!store.has(next)) return;
+      this.aru = next;
+    }
+  }
+
+  /** Frees the packets of the regular queue up to and including `seq`. */
+  release(seq: number): void {
+    if (((this.highDelivered - seq) | 0) < 0)
+      invariantViolated(
+        `freeing packets up to ${seq}, but only those up to ${this.highDelivered} are delivered`,
+      );
+    this.regular.release(seq);
+    this.lastReleased = seq;
+  }
+}
+
+/** What earlier visits of the ORF token have shown (spec totem section 10). */
+export class RotationState {
+  /** token.token_seq, token.aru and token.seq as they last arrived. */
+  tokenSeq: number;
+  lastAru: number;
+  lastSeq = 0;
+  /** token.seq as this node last sent it; bounds requests when accelerated (spec totem 20). */
+  lastSentSeq: number;
+  lastReceivedMs = 0;
+  /** Consecutive visits at which token.aru was stuck, and at which token.seq was unchanged. */
+  aruCount = 0;
+  seqUnchanged = 0;
+  /** The first message that this node lacked at the last visit, and since when the token has asked for it. */
+  unansweredSeq = 0;
+  unansweredSinceMs = 0;
+  /** Consecutive visits at which the token requested that message and no other node had sent anything. */
+  silentRotations = 0;
+
+  constructor(origin: number) {
+    this.tokenSeq = (origin - 1) >>> 0;
+    this.lastAru = this.lastSentSeq = origin;
+  }
+}
+
+/** The last ORF or commit token that this node sent or holds (spec totem section 5, "saved token"). */
+export class SavedToken {
+  bytes = new Uint8Array(ORF_TOKEN_BYTES_MAX);
+  view = new DataView(this.bytes.buffer);
+  length = 0;
+  /** The successor in the ring that is being formed or is installed. */
+  target = 0;
+  /** When it was first sent, and when it was last sent. */
+  passedMs = 0;
+  sentMs = 0;
+
+  /** Replaces it by a packet that was just encoded. */
+  set(packet: Uint8Array): void {
+    if (packet.length > this.bytes.length) {
+      this.bytes = new Uint8Array(packet.length);
+      this.view = new DataView(this.bytes.buffer);
+    }
+    this.bytes.set(packet);
+    this.length = packet.length;
+  }
+}
+
+/** The hold of an idle ring's token (spec totem 10.2). */
+export class HoldState {
+  /** Whether the ring is so idle that the representative holds the token (my_token_held). */
+  tokenHeld = false;
+  /** Whether an idle token is held early, which requires that no member is a C node. */
+  early = false;
+  /** Whether this node holds the saved token and has not sent a copy of it yet. */
+  isHolding = false;
+  /** Whether the representative may hold the token before it comes back, and whether a member has asked for it. */
+  mayBeHeld = false;
+  isRequested = false;
+  /** How long the token had been held when a C member last gave up on it, and the longest hold that follows. */
+  abandonedMs = 0;
+  limitMs = Number.POSITIVE_INFINITY;
+}
+
+/** How much this node sends in a visit (spec totem 10.1, 10.8 and section 20). */
+export class FlowState {
+  /** Packets sent in the last visit (my_trc), previous and current backlog (my_pbl, my_cbl). */
+  transmitCount = 0;
+  previousBacklog = 0;
+  currentBacklog = 0;
+  /** Consecutive visits at which `fcc` was not 0, although nothing was new, missing or requested. */
+  wrongCounts = 0;
+  /** Packets of this visit that are sent after the token. */
+  latePackets = 0;
+  /** The visits without loss that filled a packet since `packetLimitBytes` changed. */
+  losslessVisits = 0;
+
+  /**
+   * @param packetLimitBytes the length up to which new packets are filled
+   * @param acceleratedWindowPackets how many packets of a visit may follow the token
+   */
+  constructor(
+    public packetLimitBytes: number,
+    public acceleratedWindowPackets: number,
+  ) {}
+}
+
+/** Which nodes can share a ring with this one (spec totem 6.7). */
+export class Reachability {
+  readonly peers = new Map<number, Peer>();
+  readonly unreachable = new Map<number, Unreachable>();
+  /** The nodes that this node's latest join named as unreachable. The other nodes still act on that list. */
+  reported: readonly number[] = [];
+  /** The nodes whose one-way link has been logged. */
+  readonly loggedOneWay = new Set<number>();
+}
+
+/** The state of another node, as learnt from its joins and from its packets in other rings. */
+export interface Peer {
+  heardMs: number;
+  ringSequence: number;
+  /** When a join last showed that the peer hears this node; 0 if its latest join does not show that. */
+  answeredMs: number;
+  /** Whether the peer's latest join lists itself as failed, because it could not get a message. */
+  gaveUp: boolean;
+  /** The nodes that the peer's latest join names as unreachable. `unlisted` is null for a C node, which names none. */
+  unlisted: readonly number[] | null;
+  unheard: readonly number[];
+  /** When this node began to wait for a C member to propose the peer; 0 if it has not, infinite once logged. */
+  leftToOthersMs: number;
+}
+
+/** Why this node cannot share a ring with another. */
+export interface Unreachable {
+  /** The other node is not in this node's member list, is not heard, or is heard but does not answer. */
+  readonly cause: "unlisted" | "unheard" | "oneWay";
+  /** The sequence of the ring in which the other node was heard. */
+  readonly ringSequence: number;
+}
