@@ -3,12 +3,7 @@
  * creating node:crypto objects for every packet. Run it with `npm run bench` in this package.
  */
 import { createCipheriv, createDecipheriv, createHmac, createSecretKey, timingSafeEqual } from "node:crypto";
-import {
-  createOpensslEnvelope,
-  createPortableEnvelope,
-  fillSystemRandom,
-  generateAuthkey,
-} from "@corosync/crypto";
+import { createEnvelope, createPortableEnvelope, fillSystemRandom, generateAuthkey } from "@corosync/crypto";
 
 const SUITES = [
   ["none", "sha1"],
@@ -33,7 +28,7 @@ for (const [cipher, hash] of SUITES) {
   for (const size of SIZES) {
     const options = { cipher, hash, key, fillRandom: fillSystemRandom };
     const candidates = [
-      operationsOf(createOpensslEnvelope(options), size),
+      operationsOf(createEnvelope(options), size),
       cipher === "3des" ? null : operationsOf(createPortableEnvelope(options), size),
       objectPerPacket(cipher, hash, size),
     ];

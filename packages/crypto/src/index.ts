@@ -19,11 +19,10 @@ export {
   HASH_NAMES,
   type HashName,
 } from "./envelope/cipher-suite.ts";
-export { createEnvelope } from "./envelope/create-envelope.ts";
 export type { EnvelopeOptions, PacketFormat } from "./envelope/envelope-options.ts";
 export { openFailureReason } from "./envelope/open-failure-reason.ts";
 export type { OpensslCalls, OpensslCipher, OpensslHmac } from "./envelope/openssl-calls.ts";
-export { createOpensslEnvelope } from "./envelope/openssl-envelope.ts";
+export { createEnvelope } from "./envelope/openssl-envelope.ts";
 export { OpenFailure, type OpenFailureCode, type PacketEnvelope } from "./envelope/packet-envelope.ts";
 export { createPortableEnvelope } from "./envelope/portable-envelope.ts";
 export { suiteFingerprint } from "./envelope/suite-fingerprint.ts";

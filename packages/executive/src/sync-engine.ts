@@ -1,4 +1,4 @@
-import { ByteSpan, CodecError } from "@corosync/codec";
+import { ByteSpan, CodecError, invariantViolated } from "@corosync/codec";
 import type { SyncCallbacks } from "@corosync/service";
 import type { RingId } from "@corosync/virtual-synchrony";
 import { decodeSyncMessage, encodeBarrier, encodeServiceBuild } from "./sync-messages.ts";
@@ -84,16 +84,18 @@ export class SyncEngine {
 
   /** Handles a message of the group `sync`. */
   deliver(nodeId: number, message: ByteSpan): void {
+    let decoded: ReturnType<typeof decodeSyncMessage>;
     try {
-      const decoded = decodeSyncMessage(message);
-      if (decoded === null) this.environment.malformed(nodeId, "unknown synchronization message");
-      else if (!sameRing(decoded.ringId, this.#ringId)) return;
-      else if (decoded.kind === "barrier") this.#barrierDelivered(nodeId);
-      else this.#buildDelivered(nodeId, decoded.services);
+      decoded = decodeSyncMessage(message);
     } catch (error) {
       if (!(error instanceof CodecError)) throw error;
       this.environment.malformed(nodeId, error.message);
+      return;
     }
+    if (decoded === null) this.environment.malformed(nodeId, "unknown synchronization message");
+    else if (!sameRing(decoded.ringId, this.#ringId)) return;
+    else if (decoded.kind === "barrier") this.#barrierDelivered(nodeId);
+    else this.#buildDelivered(nodeId, decoded.services);
   }
 
   /** The callbacks of the service whose round it is, if this node has it. */
@@ -104,16 +106,14 @@ export class SyncEngine {
 
   #buildDelivered(nodeId: number, services: readonly number[]): void {
     if (this.#phase !== "build") return;
-    if (!services.every((service) => this.#services.includes(service))) this.#addServices(services);
-    if (this.#heardFromAll(nodeId)) this.#enterRound();
-  }
-
-  /** Adds services that only other nodes have. */
-  #addServices(services: readonly number[]): void {
     const union = new Set([...this.#services, ...services]);
-    if (union.size > MAX_SERVICES)
-      throw new CodecError("sync service build", "services", `${union.size} services, limit ${MAX_SERVICES}`);
+    if (union.size > MAX_SERVICES) {
+      const reason = `sync service build.services: ${union.size} services, limit ${MAX_SERVICES}`;
+      this.environment.malformed(nodeId, reason);
+      return;
+    }
     this.#services = [...union].sort((a, b) => a - b);
+    if (this.#heardFromAll(nodeId)) this.#enterRound();
   }
 
   #barrierDelivered(nodeId: number): void {
@@ -134,12 +134,19 @@ export class SyncEngine {
   #enterRound(): void {
     this.#heard.clear();
     if (this.#round >= this.#services.length) {
+      const skipped = this.#services.find((service) => this.#transitional.has(service));
+      if (skipped !== undefined)
+        invariantViolated(`the synchronization ends, but service ${skipped} was not activated`);
+      // Work is still pending if a peer has sent a barrier in this node's name.
+      this.#workTurn++;
       this.#phase = "idle";
       this.environment.completed();
       return;
     }
     this.#phase = "process";
     this.#work(() => {
+      if (this.#phase !== "process" && this.#phase !== "barrier")
+        invariantViolated(`round ${this.#round} of the synchronization continues in phase ${this.#phase}`);
       if (this.#phase === "process" && this.#current?.process() === false) return false;
       this.#phase = "barrier";
       return this.environment.multicast(new ByteSpan(encodeBarrier(this.#ringId!)));

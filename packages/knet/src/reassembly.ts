@@ -1,3 +1,4 @@
+import { invariantViolated } from "@corosync/codec";
 import { FRAGMENTS_MAX, MESSAGE_BYTES_MAX } from "./frame.ts";
 
 /** The maximum number of messages from one sender that are reassembled at the same time. */
@@ -19,10 +20,11 @@ export class Reassembly {
 
   /**
    * Takes a fragment. Returns the whole message if this was the last missing piece, else null. The message is
-   * lent until the next call. A fragment that does not fit the others or exceeds the limit is dropped.
+   * valid until the next call. A fragment that does not fit the others or exceeds the limit is dropped.
    */
   add(sequence: number, fragments: number, fragment: number, payload: Uint8Array): Uint8Array | null {
-    if (fragment < 1 || fragment > fragments || fragments > FRAGMENTS_MAX) return null;
+    if (fragments < 2 || fragments > FRAGMENTS_MAX || payload.length === 0) return null;
+    if (fragment < 1 || fragment > fragments) return null;
     const message =
       this.#messages.find((candidate) => candidate.sequence === sequence) ?? this.#begin(sequence);
     message.lastAddition = ++this.#additions;
@@ -45,14 +47,14 @@ export class Reassembly {
 
   /** Takes a free slot, or else the slot of the message that has waited longest for its next fragment. */
   #begin(sequence: number): PartialMessage {
-    let place = this.#messages.find((message) => message.sequence === FREE);
-    if (place === undefined && this.#messages.length < MESSAGES_MAX) {
-      place = new PartialMessage();
-      this.#messages.push(place);
+    let slot = this.#messages.find((message) => message.sequence === FREE);
+    if (slot === undefined && this.#messages.length < MESSAGES_MAX) {
+      slot = new PartialMessage();
+      this.#messages.push(slot);
     }
-    place ??= this.#messages.reduce((a, b) => (a.lastAddition <= b.lastAddition ? a : b));
-    place.begin(sequence);
-    return place;
+    slot ??= this.#messages.reduce((a, b) => (a.lastAddition <= b.lastAddition ? a : b));
+    slot.begin(sequence);
+    return slot;
   }
 }
 
@@ -68,6 +70,7 @@ class PartialMessage {
   readonly #has = new Uint8Array(FRAGMENTS_MAX + 1);
   #fragments = 0;
   #missing = 0;
+  #receivedBytes = 0;
   /** The length of every fragment but the last, or 0 until one of them has arrived. */
   #fragmentBytes = 0;
   /** Holds the last fragment if it arrived first, because its offset is not known yet. */
@@ -77,6 +80,7 @@ class PartialMessage {
     this.sequence = sequence;
     this.#has.fill(0);
     this.#fragments = 0;
+    this.#receivedBytes = 0;
     this.#fragmentBytes = 0;
     this.#early = null;
   }
@@ -90,13 +94,20 @@ class PartialMessage {
     if (fragments !== this.#fragments || this.#has[fragment] === 1) return false;
     const isLast = fragment === fragments;
     if (isLast && this.#fragmentBytes === 0) this.#early = payload.slice();
-    else if (!this.#place(fragment, payload, isLast)) return false;
+    else if (!this.#store(fragment, payload, isLast)) return false;
     this.#has[fragment] = 1;
     this.#missing--;
-    return this.#missing === 0;
+    this.#receivedBytes += payload.length;
+    if (this.#missing > 0) return false;
+    // The buffer is reused, so a gap would deliver bytes of an earlier message.
+    if (this.#receivedBytes !== this.length)
+      invariantViolated(
+        `message ${this.sequence} has ${this.length} bytes, but ${this.#receivedBytes} arrived`,
+      );
+    return true;
   }
 
-  #place(fragment: number, payload: Uint8Array, isLast: boolean): boolean {
+  #store(fragment: number, payload: Uint8Array, isLast: boolean): boolean {
     const before = this.#fragmentBytes;
     if (before === 0 && !this.#measure(payload.length)) return false;
     if (isLast ? payload.length > before : payload.length !== this.#fragmentBytes) return false;

@@ -1,3 +1,4 @@
+import { invariantViolated } from "@corosync/codec";
 import { Reassembly } from "./reassembly.ts";
 
 /** The number of messages remembered for each sender. */
@@ -23,13 +24,13 @@ export class ReceiveWindow {
    */
   takeMessage(sequence: number): boolean {
     if (!this.#isNew(sequence, this.#passed)) return false;
-    this.#passed[sequence % WINDOW] = 1;
+    this.#pass(sequence);
     return true;
   }
 
   /**
    * Takes one of several fragments. Returns the whole message if this was the last missing piece, else null.
-   * The message is lent until the next call.
+   * The message is valid until the next call.
    * @param fragment counted from 1
    */
   takeFragment(
@@ -45,7 +46,7 @@ export class ReceiveWindow {
       this.#begun[sequence % WINDOW] = 1;
     }
     const message = this.#reassembly.add(sequence, fragments, fragment, payload);
-    if (message !== null) this.#passed[sequence % WINDOW] = 1;
+    if (message !== null) this.#pass(sequence);
     return message;
   }
 
@@ -64,6 +65,12 @@ export class ReceiveWindow {
     this.#forgetMessages();
     this.#reassembly.clear();
     this.#newest = 0;
+  }
+
+  #pass(sequence: number): void {
+    if (this.#passed[sequence % WINDOW] !== 0)
+      invariantViolated(`message ${sequence} is passed on twice; the newest is ${this.#newest}`);
+    this.#passed[sequence % WINDOW] = 1;
   }
 
   #isNew(sequence: number, messages: Uint8Array): boolean {

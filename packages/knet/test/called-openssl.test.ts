@@ -1,7 +1,7 @@
 import {
   Authkey,
   CIPHER_NAMES,
-  createOpensslEnvelope,
+  createEnvelope,
   createPortableEnvelope,
   type EnvelopeOptions,
   fillSystemRandom,
@@ -34,7 +34,7 @@ function passed(plain: Uint8Array, seals: PacketEnvelope, opens: PacketEnvelope)
 
 describe.runIf(openssl !== null)("an envelope that calls OpenSSL itself", () => {
   it.each(suites)("$format, $cipher/$hash: understands the portable one, and it this", (suite) => {
-    const ours = createOpensslEnvelope(optionsOf(suite))!;
+    const ours = createEnvelope(optionsOf(suite))!;
     const portable = createPortableEnvelope(optionsOf(suite))!;
     for (const length of [1, 15, 16, 17, 500, 1400, 9000]) {
       const plain = Uint8Array.from({ length }, (_, i) => i * 7);

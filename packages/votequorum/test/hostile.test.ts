@@ -32,7 +32,7 @@ describe("hostile messages on the ring", () => {
     const votes = 1 + Math.floor(Math.random() * 9);
     node.deliver(9, info(0, votes));
     expect(node.client().info()).toMatchObject({ deviceVotes: 0, expectedVotes: 3 });
-    expect(node.log.at(-1)).toContain("from node 9, which has said nothing of itself: ignored");
+    expect(node.log.at(-1)).toContain("from node 9, which has not sent its nodeinfo: ignored");
     node.deliver(9, info(9));
     node.deliver(9, info(0, votes));
     expect(node.client().info()).toMatchObject({ deviceVotes: votes });
@@ -45,7 +45,7 @@ describe("hostile messages on the ring", () => {
     node.deliver(2, info(1, 100));
     expect(node.client().info(1)).toMatchObject({ votes: 1 });
     expect(node.engine.view).toMatchObject({ knownNodes: 2 });
-    expect(node.log.at(-1)).toContain("node 2 speaks for node 1");
+    expect(node.log.at(-1)).toContain("node 2 sent the nodeinfo of node 1");
   });
 
   it.each([

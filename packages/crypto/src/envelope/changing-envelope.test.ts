@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import { Authkey, AuthkeyError } from "../authkey.ts";
 import { ChangingEnvelope } from "./changing-envelope.ts";
 import type { CipherName, HashName } from "./cipher-suite.ts";
-import { createEnvelope } from "./create-envelope.ts";
+import { createEnvelope } from "./openssl-envelope.ts";
 import { OpenFailure, type PacketEnvelope } from "./packet-envelope.ts";
 import { suiteFingerprint } from "./suite-fingerprint.ts";
 

@@ -4,9 +4,8 @@ import { describe, expect, it } from "vitest";
 import { Authkey, AuthkeyError } from "../authkey.ts";
 import { fillSystemRandom } from "../system-random.ts";
 import { CIPHER_NAMES, CipherSuiteError, envelopeOverheadBytes, HASH_NAMES } from "./cipher-suite.ts";
-import { createEnvelope } from "./create-envelope.ts";
 import { openFailureReason } from "./open-failure-reason.ts";
-import { createOpensslEnvelope } from "./openssl-envelope.ts";
+import { createEnvelope } from "./openssl-envelope.ts";
 import { OpenFailure, type PacketEnvelope } from "./packet-envelope.ts";
 import { createPortableEnvelope } from "./portable-envelope.ts";
 
@@ -62,7 +61,7 @@ describe("choice of cipher and hash", () => {
   });
 
   it.each([
-    ["OpenSSL's", createOpensslEnvelope],
+    ["OpenSSL's", createEnvelope],
     ["the portable", createPortableEnvelope],
   ])("opens and seals nothing once it is wiped: %s", (_whose, create) => {
     for (const cipher of ["none", "aes128", "aes256"] as const) {

@@ -5,7 +5,7 @@ import { fillSystemRandom } from "../system-random.ts";
 import { CIPHER_NAMES, HASH_NAMES } from "./cipher-suite.ts";
 import type { EnvelopeOptions } from "./envelope-options.ts";
 import { openFailureReason } from "./open-failure-reason.ts";
-import { createOpensslEnvelope } from "./openssl-envelope.ts";
+import { createEnvelope } from "./openssl-envelope.ts";
 import { OpenFailure, type PacketEnvelope } from "./packet-envelope.ts";
 import { createPortableEnvelope } from "./portable-envelope.ts";
 
@@ -19,7 +19,7 @@ interface Implementation {
 
 /** Each implementation with itself, and each opening what the other sealed. */
 function combinationsOf(options: EnvelopeOptions): Implementation[] {
-  const openssl = createOpensslEnvelope(options)!;
+  const openssl = createEnvelope(options)!;
   const name = `${options.cipher}/${options.hash}`;
   if (options.cipher === "3des") return [{ name: `${name} openssl`, seals: openssl, opens: openssl }];
   const portable = createPortableEnvelope(options)!;

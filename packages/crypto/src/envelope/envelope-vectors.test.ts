@@ -9,7 +9,7 @@ import {
   envelopeOverheadBytes,
   type HashName,
 } from "./cipher-suite.ts";
-import { createOpensslEnvelope } from "./openssl-envelope.ts";
+import { createEnvelope } from "./openssl-envelope.ts";
 import { createPortableEnvelope } from "./portable-envelope.ts";
 
 interface Vector {
@@ -38,7 +38,7 @@ function startingWith(salt: Uint8Array): FillRandom {
 }
 
 const implementations = [
-  { name: "openssl", create: createOpensslEnvelope },
+  { name: "openssl", create: createEnvelope },
   { name: "portable", create: createPortableEnvelope },
 ];
 
@@ -69,11 +69,7 @@ describe.each(implementations)("packets of corosync 2.3.5, $name", ({ name, crea
 });
 
 describe("sealing the same bytes", () => {
-  const sealed = (
-    create: typeof createOpensslEnvelope,
-    { cipher, hash, plaintext }: Vector,
-    random: FillRandom,
-  ) => {
+  const sealed = (create: typeof createEnvelope, { cipher, hash, plaintext }: Vector, random: FillRandom) => {
     const plain = Buffer.from(plaintext, "hex");
     const envelope = create({ cipher, hash, key, fillRandom: random })!;
     const out = new Uint8Array(envelope.sealedLength(plain.length));
@@ -89,7 +85,7 @@ describe("sealing the same bytes", () => {
   it.each(vectors)("openssl, $cipher/$hash $packet", (vector) => {
     const { cipher, packet } = vector;
     if (cipher === "none") {
-      expect(sealed(createOpensslEnvelope, vector, nothingRandom)).toBe(packet);
+      expect(sealed(createEnvelope, vector, nothingRandom)).toBe(packet);
       return;
     }
     // This one sends the encrypted random block as IV: the random bytes that give the vector's IV
@@ -100,12 +96,12 @@ describe("sealing the same bytes", () => {
     const decipher = createDecipheriv(algorithm, keyBytes.subarray(0, CIPHER_KEY_BYTES[cipher]), null);
     const random = decipher.setAutoPadding(false).update(salt.subarray(0, block));
     const pool = block === 16 ? random : Buffer.concat([salt.subarray(8, 16), random]);
-    expect(sealed(createOpensslEnvelope, vector, startingWith(pool))).toBe(packet);
+    expect(sealed(createEnvelope, vector, startingWith(pool))).toBe(packet);
   });
 });
 
 it("sends IVs that a separate cipher object agrees with, packet after packet", () => {
-  const envelope = createOpensslEnvelope({
+  const envelope = createEnvelope({
     cipher: "3des",
     hash: "md5",
     key,

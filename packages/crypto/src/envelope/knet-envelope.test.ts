@@ -5,8 +5,7 @@ import { fillSystemRandom } from "../system-random.ts";
 import { BARE_ENVELOPE } from "./bare-envelope.ts";
 import { ChangingEnvelope } from "./changing-envelope.ts";
 import type { CipherName, HashName } from "./cipher-suite.ts";
-import { createEnvelope } from "./create-envelope.ts";
-import { createOpensslEnvelope } from "./openssl-envelope.ts";
+import { createEnvelope } from "./openssl-envelope.ts";
 import { OpenFailure, type PacketEnvelope } from "./packet-envelope.ts";
 import { createPortableEnvelope } from "./portable-envelope.ts";
 
@@ -42,7 +41,7 @@ function sealed(by: PacketEnvelope, plain: Uint8Array): Uint8Array {
 describe.each(file.vectors)("a frame of libknet, $cipher/$hash $name (spec knet 3)", (vector) => {
   const packet = Buffer.from(vector.packet, "hex");
 
-  it.each([createOpensslEnvelope, createPortableEnvelope])("opens with %o", (create) => {
+  it.each([createEnvelope, createPortableEnvelope])("opens with %o", (create) => {
     const { cipher, hash, plain } = vector;
     expect(opened(create({ cipher, hash, key, fillRandom: () => {}, format: "knet" })!, packet)).toBe(plain);
   });

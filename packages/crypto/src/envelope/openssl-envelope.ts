@@ -32,11 +32,13 @@ const OPENSSL_CIPHERS: Readonly<Record<RealCipherName, string>> = {
 };
 
 /**
- * Creates an envelope that uses the OpenSSL inside Node. Returns null for none/none.
+ * Creates the packet envelope of corosync 2.x (spec totem 16) or, with the format "knet", of knet (spec knet 3), using
+ * the OpenSSL inside Node. Returns null for none/none, whose packets are sent unprotected. Nothing replaces an algorithm
+ * that OpenSSL refuses, because that may be the system's policy, as in FIPS mode; see `createPortableEnvelope`.
  * @throws CipherSuiteError when a cipher comes without a hash, or this OpenSSL lacks one of the two
  * @throws AuthkeyError when the key has been wiped
  */
-export function createOpensslEnvelope(options: EnvelopeOptions): PacketEnvelope | null {
+export function createEnvelope(options: EnvelopeOptions): PacketEnvelope | null {
   const suite = suiteOf(options);
   if (suite === null) return null;
   const { openssl = null } = options;
@@ -68,7 +70,7 @@ function offered<T>(what: string, create: () => T): T {
     return create();
   } catch (error) {
     throw new CipherSuiteError(
-      `${what} is not offered by the OpenSSL in use (${process.versions.openssl ?? "unknown version"})`,
+      `${what} is not offered by the OpenSSL in use (${process.versions.openssl ?? "unknown version"}), which may be in FIPS mode; configure another one, such as aes256 with sha256`,
       { cause: error },
     );
   }

@@ -17,8 +17,8 @@ vi.doMock("node:crypto", async (importOriginal) => {
     },
   };
 });
-const { createEnvelope } = await import("./create-envelope.ts");
-const { createOpensslEnvelope } = await import("./openssl-envelope.ts");
+const { createPortableEnvelope } = await import("./portable-envelope.ts");
+const { createEnvelope } = await import("./openssl-envelope.ts");
 afterAll(() => {
   vi.doUnmock("node:crypto");
   vi.resetModules();
@@ -30,18 +30,21 @@ const fillRandom = (bytes: Uint8Array) => {
 };
 
 describe("an OpenSSL that lacks algorithms", () => {
-  it.each(["md5", "sha512"] as const)("is named for %s, and replaced", (hash) => {
-    const options = { cipher: "aes256", hash, key, fillRandom } as const;
-    expect(() => createOpensslEnvelope(options)).toThrow(
-      `hash ${hash} is not offered by the OpenSSL in use (${process.versions.openssl})`,
-    );
-    const envelope = createEnvelope(options)!;
-    const packet = new Uint8Array(200);
-    const sealedLength = envelope.seal(Uint8Array.of(1, 2, 3), 0, 3, packet, 0);
-    expect(envelope.open(packet, 0, sealedLength, packet, 0)).toBe(3);
-  });
+  it.each(["md5", "sha512"] as const)(
+    "refuses %s, which only the portable implementation then offers",
+    (hash) => {
+      const options = { cipher: "aes256", hash, key, fillRandom } as const;
+      expect(() => createEnvelope(options)).toThrow(
+        `hash ${hash} is not offered by the OpenSSL in use (${process.versions.openssl})`,
+      );
+      const envelope = createPortableEnvelope(options)!;
+      const packet = new Uint8Array(200);
+      const sealedLength = envelope.seal(Uint8Array.of(1, 2, 3), 0, 3, packet, 0);
+      expect(envelope.open(packet, 0, sealedLength, packet, 0)).toBe(3);
+    },
+  );
 
-  it("is named for 3des, which nothing replaces", () => {
+  it("refuses 3des", () => {
     expect(() => createEnvelope({ cipher: "3des", hash: "sha1", key, fillRandom })).toThrow(
       "cipher 3des is not offered by the OpenSSL in use",
     );

@@ -27,8 +27,8 @@ import {
 const HASHES = { md5, sha1, sha256, sha384, sha512 } as const;
 
 /**
- * Creates an envelope in pure JavaScript, as a fallback for OpenSSL and as a reference in tests. Returns null for
- * none/none.
+ * Creates an envelope in pure JavaScript, with @noble. It is slower than `createEnvelope` and ignores the policy of the
+ * system's OpenSSL, so it is used only where a program asks for it. Returns null for none/none.
  * @throws CipherSuiteError when a cipher is given without a hash, and for 3des, which is not supported
  * @throws AuthkeyError when the key has been wiped
  */

@@ -1,4 +1,4 @@
-import { ByteSpan } from "@corosync/codec";
+import { ByteSpan, InvariantError } from "@corosync/codec";
 import type { ByteChannel, ByteSink, EventLoop } from "../protocol/byte-channel.ts";
 import type { ConnectionHandler, PeerCredentials, ServerConnection } from "../protocol/connection.ts";
 import { newConnectionCounters } from "../protocol/connection.ts";
@@ -255,6 +255,7 @@ export class AcceptedConnection implements ServerConnection, ByteSink, Reader {
     try {
       left = this.#handleRequests();
     } catch (error) {
+      if (error instanceof InvariantError) throw error;
       this.#drop(error instanceof Error ? error.message : String(error));
     }
     if (this.#state === "closing" || this.#state === "closed") return;

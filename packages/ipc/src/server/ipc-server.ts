@@ -1,3 +1,4 @@
+import { InvariantError } from "@corosync/codec";
 import type {
   ByteChannel,
   ByteSink,
@@ -113,6 +114,7 @@ export class IpcServer implements TransportServer {
     try {
       this.handler.connectionOpened(connection);
     } catch (error) {
+      if (error instanceof InvariantError) throw error;
       connection.close(`its service failed: ${String(error)}`);
     }
     if (this.flowControl !== 0) connection.setFlowControl(this.flowControl);
@@ -131,6 +133,7 @@ export class IpcServer implements TransportServer {
       const error = this.handler.accept(credentials);
       return error > 0 ? -error : error;
     } catch (error) {
+      if (error instanceof InvariantError) throw error;
       this.#log("error", `ipc: the service failed while accepting a client: ${String(error)}`);
       return -Errno.ENOSYS;
     }
@@ -140,6 +143,7 @@ export class IpcServer implements TransportServer {
     try {
       this.handler.connectionClosed(connection);
     } catch (error) {
+      if (error instanceof InvariantError) throw error;
       this.#log("error", `ipc: the service failed while closing client ${connection.id}: ${String(error)}`);
     }
   }

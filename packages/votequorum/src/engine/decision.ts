@@ -1,3 +1,4 @@
+import { invariantViolated } from "@corosync/codec";
 import { NODE_FLAG } from "../protocol/message-ids.ts";
 import { signedId } from "./cluster-node.ts";
 import type { Notifications } from "./notifications.ts";
@@ -27,7 +28,7 @@ export class Decision {
     const voters = byCurrentNodes ? possible.voters : 0;
     if (possible.votes > state.us.expectedVotes) {
       state.us.expectedVotes = possible.votes;
-      this.notifications.tellExpectedVotes();
+      this.notifications.notifyExpectedVotes();
     }
     if (state.options.trackExpectedVotes && state.us.expectedVotes > state.trackedExpectedVotes)
       state.setTrackedExpectedVotes(state.us.expectedVotes);
@@ -56,9 +57,13 @@ export class Decision {
 
   /** Reports the decision to the quorum service, then to votequorum's clients. */
   report(): void {
-    const { host, members, quorate, ringId } = this.state;
+    const { host, members, quorate, ringId, forming } = this.state;
+    if (forming.waits)
+      invariantViolated(
+        `quorum of ring ${ringId.sequence} is reported before its members' votes are counted`,
+      );
     host.quorum.report(members, quorate, ringId);
-    this.notifications.tellQuorum();
+    this.notifications.notifyQuorum();
   }
 
   /** Decides whether this node is quorate by its own count. */

@@ -99,7 +99,7 @@ export class Deliveries {
       host.logRarely(
         "warning",
         `foreign ${sender}`,
-        `node ${sender} speaks for node ${info.nodeId}: ignored`,
+        `node ${sender} sent the nodeinfo of node ${info.nodeId}: ignored`,
       );
       return;
     }
@@ -167,7 +167,7 @@ export class Deliveries {
     const { state, decision } = this.#parts;
     const node = state.find(sender);
     if (node === null || sender === DEVICE_NODE_ID) {
-      const text = `votes of a quorum device from node ${sender}, which has said nothing of itself: ignored`;
+      const text = `votes of a quorum device from node ${sender}, which has not sent its nodeinfo: ignored`;
       state.host.logRarely("warning", `device ${sender}`, text);
       return;
     }
@@ -183,7 +183,7 @@ export class Deliveries {
     if (parameter === RECONFIGURE.expectedVotes) {
       state.setExpectedOfMembers(value);
       state.shared.expectedVotesChanged(value);
-      notifications.tellExpectedVotes();
+      notifications.notifyExpectedVotes();
       state.setExpectedVotesBarrier(value);
       if (state.options.trackExpectedVotes)
         state.us.expectedVotes = Math.max(state.us.expectedVotes, state.trackedExpectedVotes);

@@ -44,15 +44,15 @@ export class Notifications {
     return this.#trackers.length < before;
   }
 
-  tellQuorum(): void {
+  notifyQuorum(): void {
     for (const tracker of this.#trackers) this.sendQuorum(tracker);
   }
 
-  tellNodeList(): void {
+  notifyNodeList(): void {
     for (const tracker of this.#trackers) this.sendNodeList(tracker);
   }
 
-  tellExpectedVotes(): void {
+  notifyExpectedVotes(): void {
     for (const { server, context } of this.#trackers) {
       const event = reserve(server, EVENT_ID.expectedVotes, EXPECTED_VOTES_EVENT_BYTES);
       writeExpectedVotesEvent(event, context, this.state.us.expectedVotes);

@@ -1,3 +1,4 @@
+import { invariantViolated } from "@corosync/codec";
 import type { NodeInfo, QuorumHistory, RememberedRing } from "../protocol/ring-messages.ts";
 import { signedId } from "./cluster-node.ts";
 import { TIE_BREAKER, type TieBreaker } from "./tie-breaker.ts";
@@ -27,7 +28,7 @@ interface Statement {
  */
 export class SharedVerdict {
   #members: readonly number[] = [];
-  readonly #said = new Map<number, Statement>();
+  readonly #statements = new Map<number, Statement>();
   /** Whether an administrator has cancelled `wait_for_all`. */
   #released = false;
   #quorate = false;
@@ -37,17 +38,17 @@ export class SharedVerdict {
   /** Starts over for a new ring, in which no member has sent its state yet. */
   begin(members: readonly number[]): void {
     this.#members = members;
-    this.#said.clear();
+    this.#statements.clear();
     this.#released = false;
     this.#quorate = false;
   }
 
   /** @param history null when the node adds none */
   heard(nodeId: number, { votes, expectedVotes }: NodeInfo, history: QuorumHistory | null): void {
-    if (history === null) this.#said.delete(nodeId);
+    if (history === null) this.#statements.delete(nodeId);
     else {
       const expected = Math.max(expectedVotes, history.leastExpectedVotes);
-      this.#said.set(nodeId, { votes, expectedVotes: expected, history });
+      this.#statements.set(nodeId, { votes, expectedVotes: expected, history });
     }
   }
 
@@ -57,12 +58,12 @@ export class SharedVerdict {
   }
 
   votesChanged(nodeId: number, votes: number): void {
-    const statement = this.#said.get(nodeId);
+    const statement = this.#statements.get(nodeId);
     if (statement !== undefined) statement.votes = votes;
   }
 
   expectedVotesChanged(expectedVotes: number): void {
-    for (const statement of this.#said.values()) statement.expectedVotes = expectedVotes;
+    for (const statement of this.#statements.values()) statement.expectedVotes = expectedVotes;
   }
 
   /** Cancels `wait_for_all` in this ring, so that a majority is enough from now on. */
@@ -74,13 +75,17 @@ export class SharedVerdict {
   decide(): boolean | null {
     const { goesByDescent, nodeIds } = this.options;
     const members = this.#members;
-    if (members.length === 0 || !members.every((id) => this.#said.has(id))) return null;
+    if (members.length === 0 || !members.every((id) => this.#statements.has(id))) return null;
     const complete = nodeIds.every((id) => members.includes(id));
     const votes = this.#votesOf(members);
-    const expected = Math.max(...members.map((id) => this.#said.get(id)!.expectedVotes));
+    const expected = Math.max(...members.map((id) => this.#statements.get(id)!.expectedVotes));
     if (this.#waits && votes < expected) this.#quorate = false;
     else if (!goesByDescent || complete || this.#released) this.#quorate = this.#isMajority(votes, expected);
     else this.#quorate = this.#isEnough(votes, expected) && this.#descends();
+    if (this.#quorate && votes * 2 < expected && !goesByDescent && !this.options.twoNode)
+      invariantViolated(
+        `nodes ${members.join(", ")} are quorate with ${votes} of ${expected} expected votes`,
+      );
     return this.#quorate;
   }
 
@@ -124,7 +129,7 @@ export class SharedVerdict {
   /** Whether this ring has so many votes of the remembered ring that the absent members cannot be quorate. */
   #outweighs({ members, expectedVotes }: RememberedRing): boolean {
     const along = this.#members.filter(
-      (id) => members.includes(id) && this.#said.get(id)!.history.last !== null,
+      (id) => members.includes(id) && this.#statements.get(id)!.history.last !== null,
     );
     const votes = this.#votesOf(along);
     if (votes * 2 !== expectedVotes) return votes * 2 > expectedVotes;
@@ -135,16 +140,16 @@ export class SharedVerdict {
   #witnesses(nodeIds: readonly number[]): QuorumHistory[] {
     return this.#members
       .filter((id) => nodeIds.includes(id))
-      .map((id) => this.#said.get(id)!.history)
+      .map((id) => this.#statements.get(id)!.history)
       .filter(({ last }) => last !== null);
   }
 
   get #histories(): QuorumHistory[] {
-    return this.#members.map((id) => this.#said.get(id)!.history);
+    return this.#members.map((id) => this.#statements.get(id)!.history);
   }
 
   #votesOf(nodeIds: readonly number[]): number {
-    return nodeIds.reduce((sum, id) => sum + this.#said.get(id)!.votes, 0);
+    return nodeIds.reduce((sum, id) => sum + this.#statements.get(id)!.votes, 0);
   }
 }
 

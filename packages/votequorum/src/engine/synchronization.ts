@@ -1,3 +1,4 @@
+import { invariantViolated } from "@corosync/codec";
 import type { SyncCallbacks, SyncStart } from "@corosync/service";
 import { DEVICE_OPERATION, NODE_FLAG, NODE_STATE } from "../protocol/message-ids.ts";
 import type { Decision } from "./decision.ts";
@@ -53,7 +54,7 @@ export class Synchronization implements SyncCallbacks {
       this.#stateSent = true;
       sender.introduce();
       if (state.deviceName !== "") sender.deviceRegistration(DEVICE_OPERATION.register, state.deviceName);
-      notifications.tellNodeList();
+      notifications.notifyNodeList();
     }
     if (!sender.isEmpty) return false;
     return !(device.registered && device.awaitsPoll);
@@ -61,6 +62,7 @@ export class Synchronization implements SyncCallbacks {
 
   activate(): void {
     const { state, decision } = this.#parts;
+    if (!state.synchronizing) invariantViolated(`ring ${state.ringId.sequence} is activated without an init`);
     state.forming.complete(state.members);
     decision.recalculate();
     decision.report();

@@ -1,7 +1,7 @@
 import {
   authkeyFromBytes,
   CIPHER_NAMES,
-  createOpensslEnvelope,
+  createEnvelope,
   createPortableEnvelope,
   HASH_NAMES,
   openFailureReason,
@@ -28,7 +28,7 @@ const pairs: readonly Pair[] = HASH_NAMES.filter((hash) => hash !== "none").flat
   CIPHER_NAMES.map((cipher) => {
     const options = { cipher, hash, key, fillRandom: (bytes: Uint8Array) => bytes.fill(7) };
     return {
-      openssl: createOpensslEnvelope(options)!,
+      openssl: createEnvelope(options)!,
       portable: cipher === "3des" ? null : createPortableEnvelope(options),
     };
   }),

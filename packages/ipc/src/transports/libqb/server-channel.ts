@@ -1,3 +1,4 @@
+import { InvariantError } from "@corosync/codec";
 import { type ByteChannel, type ByteSink, type EventLoop, NO_SINK } from "../../protocol/byte-channel.ts";
 import { FRAME_HEADER_BYTES, FrameType, ProtocolError } from "../../protocol/frame.ts";
 import {
@@ -145,6 +146,7 @@ export class LibqbServerChannel implements ByteChannel, ByteSink {
     try {
       action();
     } catch (error) {
+      if (error instanceof InvariantError) throw error;
       const reason = error instanceof Error ? error.message : String(error);
       this.#reportEnd(error instanceof ProtocolError ? error : new ProtocolError(reason));
     }
