@@ -271,7 +271,7 @@ export class Knet implements AsyncDisposable {
         this.#log("notice", `link: ${number} has ${link.address} now`);
         this.#apply();
       } catch (error) {
-        this.#log("error", `link: ${number} can not be opened: ${(error as Error).message}`);
+        this.#log("error", `link: ${number} cannot be opened: ${(error as Error).message}`);
       }
     }, ADDRESS_RETRY_MS);
   }
@@ -343,6 +343,8 @@ function asSystemWrites(address: string, hostId: number): string {
   try {
     return new SocketAddress({ address, family: address.includes(":") ? "ipv6" : "ipv4" }).address;
   } catch (error) {
-    throw new RangeError(`host ${hostId} has "${address}", which is no numeric address`, { cause: error });
+    throw new RangeError(`host ${hostId} has "${address}", which is not a numeric IP address`, {
+      cause: error,
+    });
   }
 }

@@ -26,7 +26,7 @@ describe("the receive window (spec knet 6)", () => {
     expect(steps.length).toBeGreaterThan(1000);
   });
 
-  it("passes on messages again after the sender has started anew", () => {
+  it("passes on messages again after the sender has restarted", () => {
     const window = new ReceiveWindow();
     expect([window.takeMessage(500), window.takeMessage(500)]).toEqual([true, false]);
     window.moveTo(0, true);

@@ -98,7 +98,7 @@ describe("messages", () => {
     expect(received.filter((message) => !known.has(message))).toEqual([]);
   });
 
-  it("pass again at once when a host has started anew", () => {
+  it("pass again at once when a host has restarted", () => {
     const network = connected(2, 1);
     for (let i = 0; i < 30; i++) network.host(1).core.multicast(pattern(10));
     network.run(1000);
@@ -110,7 +110,7 @@ describe("messages", () => {
     expect(network.host(2).received).toHaveLength(30);
   });
 
-  it("pass again when a host has started anew twice, so soon that its first messages came between two pings", () => {
+  it("pass again when a host has restarted twice, so soon that its first messages came between two pings", () => {
     const network = connected(2, 1);
     for (let start = 0; start < 2; start++) {
       network.start(1);

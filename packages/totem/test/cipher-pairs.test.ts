@@ -43,39 +43,42 @@ it("knows twenty pairs of cipher and hash", () => {
   expect(pairs).toHaveLength(20);
 });
 
-it.each(pairs)("$cipher with $hash: forms a ring, and refuses a packet with one bit turned", async (pair) => {
-  const { nodes, port, network } = await openNodes(2, () => sealedBy(pair), {
-    configured: 3,
-    settings: () => ({ tokenTimeoutMs: TOKEN_MS }),
-  });
-  const [one, two] = nodes as [Node, Node];
-  await until(() => nodes.every(({ totem }) => totem.members.length === 2), "a ring of two");
-  one.send("before");
-  await until(() => nodes.every(({ messages }) => messages.length === 1), "delivery");
+it.each(pairs)(
+  "$cipher with $hash: forms a ring, and refuses a packet with one bit flipped",
+  async (pair) => {
+    const { nodes, port, network } = await openNodes(2, () => sealedBy(pair), {
+      configured: 3,
+      settings: () => ({ tokenTimeoutMs: TOKEN_MS }),
+    });
+    const [one, two] = nodes as [Node, Node];
+    await until(() => nodes.every(({ totem }) => totem.members.length === 2), "a ring of two");
+    one.send("before");
+    await until(() => nodes.every(({ messages }) => messages.length === 1), "delivery");
 
-  const socket = await listener(`${network}.3`, port);
-  const [packet] = (await once(socket, "message")) as [Buffer];
-  const refusedBefore = two.totem.counters.malformed_rx;
-  // The unaltered packet is accepted, whichever member it comes from.
-  socket.send(packet, port, `${network}.2`);
-  for (let n = 0; n < TURNED; n++) {
-    const bit = Math.floor((n * (packet.length * 8 - 1)) / (TURNED - 1));
-    socket.send(altered(packet, bit), port, `${network}.2`);
-  }
-  await until(() => two.totem.counters.malformed_rx >= refusedBefore + TURNED, "refusals");
-  // This message arrives on the same socket, so once it is delivered all altered packets have been counted.
-  one.send("after");
-  await until(() => nodes.every(({ messages }) => messages.length === 2), "delivery");
-  expect(two.totem.counters.malformed_rx).toBe(refusedBefore + TURNED);
-  expect(two.logs.find((line) => line.includes(`${network}.3`))).toBeDefined();
-  expect(nodes.map(({ totem, messages }) => [totem.members, messages])).toEqual([
-    [
-      [1, 2],
-      ["before", "after"],
-    ],
-    [
-      [1, 2],
-      ["before", "after"],
-    ],
-  ]);
-});
+    const socket = await listener(`${network}.3`, port);
+    const [packet] = (await once(socket, "message")) as [Buffer];
+    const refusedBefore = two.totem.counters.malformed_rx;
+    // The unaltered packet is accepted, whichever member it comes from.
+    socket.send(packet, port, `${network}.2`);
+    for (let n = 0; n < TURNED; n++) {
+      const bit = Math.floor((n * (packet.length * 8 - 1)) / (TURNED - 1));
+      socket.send(altered(packet, bit), port, `${network}.2`);
+    }
+    await until(() => two.totem.counters.malformed_rx >= refusedBefore + TURNED, "refusals");
+    // This message arrives on the same socket, so once it is delivered all altered packets have been counted.
+    one.send("after");
+    await until(() => nodes.every(({ messages }) => messages.length === 2), "delivery");
+    expect(two.totem.counters.malformed_rx).toBe(refusedBefore + TURNED);
+    expect(two.logs.find((line) => line.includes(`${network}.3`))).toBeDefined();
+    expect(nodes.map(({ totem, messages }) => [totem.members, messages])).toEqual([
+      [
+        [1, 2],
+        ["before", "after"],
+      ],
+      [
+        [1, 2],
+        ["before", "after"],
+      ],
+    ]);
+  },
+);

@@ -75,7 +75,7 @@ describe("a ring on links of knet", () => {
     expect(nodes[2]!.messages).toEqual(nodes[0]!.messages);
   });
 
-  it("stays together when a link dies, and tells of it", { timeout: 20_000 }, async () => {
+  it("stays together when a link dies, and reports it", { timeout: 20_000 }, async () => {
     const nodes = await openNodes(2, 2);
     await until(() => nodes.every(({ rings }) => rings.at(-1) === "1,2"), "the ring");
     const rings = nodes.map((node) => node.rings.length);

@@ -126,7 +126,7 @@ function filteredNetwork(count: number, hears: Hears, likeC: readonly number[] =
   return network;
 }
 
-describe("a node that is heard and hears nobody (spec totem 6.7)", () => {
+describe("a node behind one-way links (spec totem 6.7)", () => {
   it("costs the others a formation or two, is warning of once, and comes back when it hears", () => {
     for (const oneWay of [1, 4]) {
       const network = filteredNetwork(4, (id) => id !== oneWay);

@@ -133,7 +133,7 @@ describe("hold and cancel (spec totem 10.2)", () => {
   });
 });
 
-describe("rest in a ring of our nodes alone (spec totem 10.2)", () => {
+describe("early hold in a ring without C nodes (spec totem 10.2)", () => {
   const ours = (nodeId: number) => ringIn("operational", { nodeId, behaviour: TOTEM_BEHAVIOUR });
 
   it("begins after the second idle rotation, for 10 ms at a time until there were 31", () => {
