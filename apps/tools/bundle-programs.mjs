@@ -1,8 +1,7 @@
 // Bundles the programs and their imports into the few files that `bin` starts, because loading the client's 200 modules
 // takes Node several times as long as running a tool. The bundles are CommonJS, which starts faster than ES modules, so
 // no program may use top-level await. `npm run compile` runs this after the compiler.
-import { execFileSync } from "node:child_process";
-import { copyFileSync, readdirSync, rmSync } from "node:fs";
+import { readdirSync, rmSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { build } from "rolldown";
 
@@ -35,10 +34,3 @@ for (const name of names) {
     },
   });
 }
-
-const codeCache = `${programs}/code-cache.cjs`;
-copyFileSync(new URL("code-cache.cjs", import.meta.url), codeCache);
-// The fixed seed makes the caches reproducible. With the builder's own Node options, V8 might reject them for all others.
-execFileSync(process.execPath, ["--random-seed=1", codeCache, ...names], {
-  env: { ...process.env, NODE_OPTIONS: "" },
-});

@@ -1,2 +1,2 @@
 #!/usr/bin/env node
-require("../programs/code-cache.cjs").run("corosync-cmapctl");
+require("../programs/corosync-cmapctl.cjs");

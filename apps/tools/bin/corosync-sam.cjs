@@ -1,2 +1,2 @@
 #!/usr/bin/env node
-require("../programs/code-cache.cjs").run("corosync-sam");
+require("../programs/corosync-sam.cjs");

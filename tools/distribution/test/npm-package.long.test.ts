@@ -86,13 +86,6 @@ describe("the npm tarball, installed offline into a bare prefix", () => {
     expect(statSync(key).mode & 0o777).toBe(0o400);
   });
 
-  it("starts a tool from the code cache of the build", () => {
-    const loader = join(prefix, "lib/node_modules/corosync/programs/code-cache.cjs");
-    const script = 'console.log("cached:", require(process.argv[1]).run("corosync-quorumtool"))';
-    const output = execFileSync(process.execPath, ["-e", script, loader, "-V"], { env: environment() });
-    expect(String(output)).toContain("cached: true");
-  });
-
   it("serves the page of a cluster", async () => {
     const words = ["--ui", "--listen", "127.0.0.1:0"];
     const exporter = spawn(join(prefix, "bin", "corosync-exporter"), words, { env: environment() });

@@ -1,5 +1,5 @@
 import { execFileSync, spawnSync } from "node:child_process";
-import { cpSync, mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { makeDistribution } from "@corosync/distribution";
@@ -32,9 +32,7 @@ export const startCommand = benchCommand(
     const host = lab.host(1);
     await host.start("ts").waitForMembers([1]);
     const installed = await installedPackage(folder);
-    const uncached = join(folder, "uncached");
-    cpSync(installed, uncached, { recursive: true, filter: (path) => !path.endsWith(".cache") });
-    const folders = [installed, join(ROOT, "apps/tools"), uncached];
+    const folders = [installed, join(ROOT, "apps/tools")];
     const lines = COMMANDS.flatMap((command) => {
       const [name, ...args] = command.split(" ");
       return folders.map((root) => [join(root, "bin", `${name}.cjs`), ...args]);
@@ -47,7 +45,6 @@ export const startCommand = benchCommand(
       `ms more than \`node -e 0\`, which takes ${bareMs!.toFixed(0)}`,
       "installed package",
       "checkout",
-      "without the code cache",
     ];
     console.log(formatTable([titles, ...rows], markdown));
   } finally {
