@@ -1,6 +1,6 @@
 // Bundles the programs and their imports into the few files that `bin` starts, because loading the client's 200 modules
 // takes Node several times as long as running a tool. The bundles are CommonJS, which starts faster than ES modules, so
-// no program may use top-level await. `npm run compile` runs this after the compiler.
+// no program may use top-level await. The build runs this after the compiler.
 import { readdirSync, rmSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { build } from "rolldown";

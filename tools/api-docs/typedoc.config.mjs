@@ -9,6 +9,8 @@ export default {
   tsconfig: "tsconfig.docs.json",
   out: "dist",
   readme: "../../README.md",
+  // The build has checked the types, with a much faster compiler.
+  skipErrorChecking: true,
   excludePrivate: true,
   disableSources: true,
   treatWarningsAsErrors: true,

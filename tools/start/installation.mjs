@@ -31,7 +31,7 @@ export function runSilently(root, command, args) {
     encoding: "utf8",
     stdio: ["ignore", "pipe", "pipe"],
     maxBuffer: 64 << 20,
-    env: { ...process.env, TURBO_TELEMETRY_DISABLED: "1", TURBO_NO_UPDATE_NOTIFIER: "1" },
+    env: { ...process.env, TURBO_TELEMETRY_DISABLED: "1" },
   });
   if (step.status === 0) return;
   process.stderr.write(`${step.stdout ?? ""}${step.stderr ?? ""}`);

@@ -14,7 +14,7 @@ if (!existsSync(main)) console.error("building …");
 // turbo compares the sources' content with its last build, so a second run has nothing to do.
 runSilently(root, process.execPath, [
   join(root, "node_modules", "turbo", "bin", "turbo"),
-  ...["run", "compile", "--output-logs=errors-only"],
+  ...["run", "build", "--filter=!./tools/*"],
 ]);
 run(main, process.argv.slice(2));
 

@@ -31,28 +31,20 @@ const environment = {
   ...process.env,
   PATH: `${join(root, "node_modules", ".bin")}${delimiter}${process.env["PATH"]}`,
   TURBO_TELEMETRY_DISABLED: "1",
-  TURBO_NO_UPDATE_NOTIFIER: "1",
 };
 
-const turboQuiet = ["--output-logs=errors-only"];
-
-/** The checks that run between the build and the tests, one command each. */
-const checks = /** @type {Array<[what: string, command: string, ...args: string[]]>} */ ([
-  ["lint", "biome", "check"],
-  ["types of the tests", "turbo", "run", "typecheck:tests"],
-  ["layers", "node", "tools/layer-check/dist/main.js"],
-  ["boundaries", "turbo", "boundaries"],
-  ["unused exports and undeclared dependencies", "knip", "--no-config-hints"],
-  ["documentation of all that is public", "npm", "run", "docs", "--silent", "-w", "@corosync/api-docs"],
-  ["tarballs", "node", "tools/pack-check/dist/main.js"],
-]);
+/** The checks that turbo runs side by side, between the build and the tests. */
+const CHECKS = ["docs", "check:unused", "lint", "typecheck", "typecheck:scripts"];
 
 /** @type {Totals[]} */
 const runs = [];
 const part = partOrUsage();
 installPackages(root);
-if (step("build", "turbo", "run", "compile")) {
-  if (part === "all") for (const check of checks) step(...check);
+if (step("build", "turbo", "run", "build")) {
+  if (part === "all") {
+    step("checks", "turbo", "run", ...CHECKS, "--continue");
+    step("layers", "turbo", "boundaries");
+  }
   if (part !== "--interop") unit();
   if (part === "all") runs.push(fuzz());
   if (part === "--interop" || (part === "all" && mustRunAll)) await interop();
@@ -82,8 +74,7 @@ function partOrUsage() {
  */
 function step(what, command, ...args) {
   console.log(`--- ${what}`);
-  const quiet = command === "turbo" && args[0] === "run" ? turboQuiet : [];
-  if (run(command, [...args, ...quiet]) === 0) return true;
+  if (run(command, args) === 0) return true;
   fail(`${what} failed`);
   return false;
 }

@@ -1,4 +1,4 @@
-// Bundles the page into the three files that browsers load. `npm run compile` runs this after the compiler.
+// Bundles the page into the three files that browsers load. The build runs this after the compiler.
 import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { fileURLToPath } from "node:url";

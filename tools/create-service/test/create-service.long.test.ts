@@ -13,7 +13,6 @@ import {
 import { tmpdir } from "node:os";
 import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
-import { checkLayers } from "@corosync/layer-check";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { createService } from "../src/index.ts";
 
@@ -72,17 +71,15 @@ describe("a service as it is made", { timeout: 120_000 }, () => {
   });
 
   it("passes the types of its tests", () => {
-    const config = JSON.parse(readFileSync(join(copy, "tsconfig.tests.json"), "utf8")) as object;
-    const include = [`packages/${NAME}/test/**/*.ts`];
-    writeFileSync(join(copy, "tsconfig.one.json"), JSON.stringify({ ...config, include }));
-    expectSuccess("tsc", "-p", "tsconfig.one.json");
+    expectSuccess("tsc", "-p", `packages/${NAME}/tsconfig.tests.json`);
   });
 
   it("passes the linter", () => {
     expectSuccess("biome", "check", `packages/${NAME}`, "tsconfig.json");
   });
 
-  it("passes the check of layers", () => expect(checkLayers(copy)).toEqual([]));
+  it("passes the check of layers", () =>
+    void expectSuccess("turbo", "boundaries", `--filter=./packages/${NAME}`));
 
   it("passes its tests", () => {
     const output = expectSuccess("vitest", "run", "--config", "vitest.workspace.ts", "--project", NAME);

@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { basename, resolve } from "node:path";
 import { describe, expect, it } from "vitest";
 
-const ROOT = resolve(import.meta.dirname, "../../..");
+const ROOT = resolve(import.meta.dirname, "../..");
 const PROTOCOL = "docs/protocol/";
 
 const files = execFileSync("git", ["ls-files", "--cached", "--others", "--exclude-standard"], {
@@ -54,7 +54,7 @@ describe("the protocol's documents", () => {
   it("have every section that something cites", () => {
     expect(documents.size).toBeGreaterThan(5);
     const wrong = files.flatMap((file) => unresolved(read(file)).map((citation) => `${file}: ${citation}`));
-    expect(wrong.filter((line) => !line.startsWith("tools/layer-check/test/citations.test.ts"))).toEqual([]);
+    expect(wrong.filter((line) => !line.startsWith("tools/test-run/citations.test.ts"))).toEqual([]);
   });
 
   it("are read as they are cited", () => {

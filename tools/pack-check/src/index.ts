@@ -1,1 +1,0 @@
-export { checkTarball } from "./tarball-rules.ts";

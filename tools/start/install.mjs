@@ -1,0 +1,6 @@
+// @ts-check
+// Runs before `npm run build`, so that every command works in a fresh clone.
+import { fileURLToPath } from "node:url";
+import { installPackages } from "./installation.mjs";
+
+installPackages(fileURLToPath(new URL("../..", import.meta.url)));

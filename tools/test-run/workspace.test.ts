@@ -1,0 +1,92 @@
+import { spawnSync } from "node:child_process";
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { describe, expect, it, onTestFinished } from "vitest";
+
+const root = fileURLToPath(new URL("../../", import.meta.url));
+
+function readJson(...path: string[]) {
+  return JSON.parse(readFileSync(join(root, ...path), "utf8"));
+}
+
+/** The folders that a folder's tsconfig.json refers to, relative to the root. */
+function referencesOf(folder: string): string[] {
+  const { references = [] } = readJson(folder, "tsconfig.json");
+  return references.map(({ path }: { path: string }) => join(folder, path));
+}
+
+const folders = ["packages", "apps", "tools"]
+  .flatMap((parent) => readdirSync(join(root, parent)).map((name) => `${parent}/${name}`))
+  .filter((folder) => existsSync(join(root, folder, "package.json")));
+const folderOf = new Map(folders.map((folder) => [readJson(folder, "package.json").name, folder]));
+
+describe("every package", () => {
+  it.each(folders)("%s has the tag of one layer", (folder) => {
+    const layers = Object.keys(readJson("turbo.json").boundaries.tags);
+    expect(readJson(folder, "turbo.json").tags).toEqual([expect.toBeOneOf(layers)]);
+  });
+
+  it.each(folders.filter((folder) => existsSync(join(root, folder, "tsconfig.json"))))(
+    "%s is built and checked by turbo, and by `tsc -b` after its dependencies",
+    (folder) => {
+      const { dependencies = {}, scripts = {} } = readJson(folder, "package.json");
+      expect(scripts).toHaveProperty("build");
+      if (existsSync(join(root, folder, "test"))) expect(scripts).toHaveProperty("typecheck");
+      expect(referencesOf(".")).toContain(folder);
+      const needed = Object.keys(dependencies).flatMap((name) => folderOf.get(name) ?? []);
+      expect(referencesOf(folder).sort()).toEqual(needed.sort());
+    },
+  );
+});
+
+describe("turbo boundaries, with the rules of this repository", () => {
+  /** Checks a workspace in which a package of one layer depends on a package of another. */
+  function check(userLayer: number, usedLayer: number): { status: number | null; output: string } {
+    const workspace = mkdtempSync(join(tmpdir(), "layers-"));
+    onTestFinished(() => rmSync(workspace, { recursive: true }));
+    const { packageManager } = readJson("package.json");
+    const files = {
+      "package.json": { name: "root", packageManager, workspaces: ["packages/*"] },
+      "package-lock.json": { lockfileVersion: 3, packages: {} },
+      "packages/user/package.json": { name: "user", dependencies: { used: "0.1.0" } },
+      "packages/user/turbo.json": { extends: ["//"], tags: [`layer-${userLayer}`] },
+      "packages/used/package.json": { name: "used", version: "0.1.0" },
+      "packages/used/turbo.json": { extends: ["//"], tags: [`layer-${usedLayer}`] },
+    };
+    for (const [file, content] of Object.entries(files)) {
+      mkdirSync(dirname(join(workspace, file)), { recursive: true });
+      writeFileSync(join(workspace, file), JSON.stringify(content));
+    }
+    cpSync(join(root, "turbo.json"), join(workspace, "turbo.json"));
+    const { status, stdout, stderr } = spawnSync(join(root, "node_modules/.bin/turbo"), ["boundaries"], {
+      cwd: workspace,
+      encoding: "utf8",
+      env: { ...process.env, TURBO_TELEMETRY_DISABLED: "1" },
+    });
+    return { status, output: stdout + stderr };
+  }
+
+  it("accepts a dependency on a lower layer", () => {
+    const { status, output } = check(5, 4);
+    expect(status, output).toBe(0);
+  });
+
+  it.each([
+    ["a higher layer", 1, 2],
+    ["the same layer", 5, 5],
+    ["a developer tool", 9, 10],
+  ])("refuses a dependency on %s", (_what, userLayer, usedLayer) => {
+    expect(check(userLayer, usedLayer)).toEqual({ status: 1, output: expect.stringContaining("allowlist") });
+  });
+});
