@@ -9,6 +9,7 @@ export type {
 } from "./client/cpg-event.ts";
 export { CpgGroup } from "./client/cpg-group.ts";
 export type { CpgGroupOptions, CpgReceiver, JoinOptions } from "./client/group-options.ts";
+export { joinGroup } from "./client/join-group.ts";
 export {
   type GroupEntry,
   type GroupIterationOptions,

@@ -1,3 +1,5 @@
+export { ByteSpan } from "@corosync/codec";
+export type { ServiceEngine, ServiceHost } from "@corosync/service";
 export { type AccessPolicy, type AccessRules, accessPolicy, type IdSet } from "./access-policy.ts";
 export {
   createExecutive,
