@@ -6,7 +6,5 @@ export type { CmapChange, CmapTracking, CmapTrackOptions } from "./client/tracki
 export { type CmapEngineOptions, createCmapEngine } from "./engine/cmap-engine.ts";
 export * as protocol from "./protocol/index.ts";
 export { ClientStatistics } from "./statistics/client-statistics.ts";
-export { KnetStatistics } from "./statistics/knet-statistics.ts";
-export { addRingStatistics, type RingStatisticsSource } from "./statistics/ring-statistics.ts";
 export { ScheduleMisses } from "./statistics/schedule-misses.ts";
-export { type ClearSubject, type Statistic, StatisticsMap } from "./statistics/statistics-map.ts";
+export { type ClearSubject, count, type Statistic, StatisticsMap } from "./statistics/statistics-map.ts";

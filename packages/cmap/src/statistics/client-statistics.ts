@@ -1,7 +1,7 @@
 import { stringValue } from "@corosync/icmap";
 import { type ConnectionCounters, newConnectionCounters, type ServerConnection } from "@corosync/ipc";
-import { count } from "./ring-statistics.ts";
 import type { Statistic, StatisticsMap } from "./statistics-map.ts";
+import { count } from "./statistics-map.ts";
 
 interface Client {
   readonly counters: ConnectionCounters;

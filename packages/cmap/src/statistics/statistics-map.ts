@@ -1,4 +1,11 @@
-import { type IcmapChange, type IcmapType, type IcmapValue, SortedMap } from "@corosync/icmap";
+import {
+  bigValue,
+  type IcmapChange,
+  type IcmapType,
+  type IcmapValue,
+  numberValue,
+  SortedMap,
+} from "@corosync/icmap";
 import type { CsErrorName } from "@corosync/service";
 import type { ClientMap, KeyShape } from "../engine/client-map.ts";
 import { TRACK } from "../protocol/message-ids.ts";
@@ -171,4 +178,10 @@ function isPolled(tracker: Tracker): tracker is Tracker & { readonly key: string
 
 function sameBytes(a: Uint8Array, b: Uint8Array | null): boolean {
   return b !== null && a.length === b.length && a.every((byte, i) => byte === b[i]);
+}
+
+/** Makes a statistic from a JavaScript number. Fractions, which averages may have, are truncated. */
+export function count(type: "u64" | "u32" | "u8" | "i32", read: () => number): Statistic {
+  if (type === "u64") return { type, read: () => bigValue(type, BigInt(Math.trunc(read()))) };
+  return { type, read: () => numberValue(type, Math.trunc(read())) };
 }

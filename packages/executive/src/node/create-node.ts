@@ -1,12 +1,5 @@
 import { type CfgEnvironment, createCfgEngine } from "@corosync/cfg";
-import {
-  addRingStatistics,
-  ClientStatistics,
-  createCmapEngine,
-  KnetStatistics,
-  ScheduleMisses,
-  StatisticsMap,
-} from "@corosync/cmap";
+import { ClientStatistics, createCmapEngine, ScheduleMisses, StatisticsMap } from "@corosync/cmap";
 import type { Configuration } from "@corosync/config";
 import { type CpgServiceEngine, createCpgEngine } from "@corosync/cpg";
 import type { Icmap } from "@corosync/icmap";
@@ -17,11 +10,13 @@ import type { ServiceEngine } from "@corosync/service";
 import type { TotemConfig, TotemDriver } from "@corosync/totem";
 import { createVotequorumEngine, type VotequorumServiceEngine } from "@corosync/votequorum";
 import { createExecutive, type Executive, ServiceLoadError } from "../executive.ts";
+import { KnetStatistics } from "./knet-statistics.ts";
 import { interfacesText, isKnet, nodeAddresses, nodeStatus, ringStatus } from "./link-status.ts";
 import type { NodeConfiguration } from "./node-configuration.ts";
 import type { NodePlatform } from "./platform.ts";
 import { Reloader } from "./reload.ts";
 import { RingCrypto } from "./ring-crypto.ts";
+import { addRingStatistics } from "./ring-statistics.ts";
 import { followTotemKeys, watchTriggers } from "./runtime-keys.ts";
 
 /** The longest wait for the last messages of a leaving node to reach the others. */

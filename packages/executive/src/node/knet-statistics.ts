@@ -1,7 +1,7 @@
+import type { Statistic, StatisticsMap } from "@corosync/cmap";
+import { count } from "@corosync/cmap";
 import { bigValue } from "@corosync/icmap";
 import type { KnetCore, KnetCounters, Link, LinkCounters, Traffic, WorkTimes } from "@corosync/knet";
-import { count } from "./ring-statistics.ts";
-import type { Statistic, StatisticsMap } from "./statistics-map.ts";
 
 /** The value of a minimum before the first sample, as in C. */
 const NEVER_U32 = 0xffff_ffff;

@@ -1,8 +1,8 @@
+import { StatisticsMap } from "@corosync/cmap";
 import { BARE_ENVELOPE } from "@corosync/crypto";
 import { createCompression, KnetCore, type KnetTopology } from "@corosync/knet";
 import { describe, expect, it } from "vitest";
 import { KnetStatistics } from "./knet-statistics.ts";
-import { StatisticsMap } from "./statistics-map.ts";
 
 /** The keys of a link, as `corosync-cmapctl -m stats stats.knet.` of corosync 3.1.7 shows them, and our `ping_loss`. */
 const LINK_KEYS =

@@ -1,6 +1,5 @@
-import { bigValue, numberValue } from "@corosync/icmap";
+import { count, type StatisticsMap } from "@corosync/cmap";
 import type { GroupCounters, RingCounters } from "@corosync/totem";
-import type { Statistic, StatisticsMap } from "./statistics-map.ts";
 
 /** Gives access to the current counters of the ring. */
 export interface RingStatisticsSource {
@@ -60,10 +59,4 @@ export function addRingStatistics(statistics: StatisticsMap, source: RingStatist
       count("u32", () => source.groupCounters()[name]),
     );
   statistics.onClear("totem", () => source.clear());
-}
-
-/** Makes a statistic from a JavaScript number. Fractions, which averages may have, are truncated. */
-export function count(type: "u64" | "u32" | "u8" | "i32", read: () => number): Statistic {
-  if (type === "u64") return { type, read: () => bigValue(type, BigInt(Math.trunc(read()))) };
-  return { type, read: () => numberValue(type, Math.trunc(read())) };
 }

@@ -1,14 +1,11 @@
 import { readFileSync } from "node:fs";
+import { ClientStatistics, protocol, ScheduleMisses, StatisticsMap } from "@corosync/cmap";
 import { ByteSpan } from "@corosync/codec";
 import { numberOf, numberValue, textOf } from "@corosync/icmap";
 import { newConnectionCounters, type ServerConnection } from "@corosync/ipc";
 import type { RingCounters } from "@corosync/totem";
 import { describe, expect, it } from "vitest";
-import { TRACK } from "../protocol/message-ids.ts";
-import { ClientStatistics } from "./client-statistics.ts";
 import { addRingStatistics } from "./ring-statistics.ts";
-import { ScheduleMisses } from "./schedule-misses.ts";
-import { StatisticsMap } from "./statistics-map.ts";
 
 const vector = readFileSync(new URL("../../test/vectors/cmap-stats-udpu.txt", import.meta.url), "utf8");
 
@@ -116,7 +113,7 @@ describe("the map of statistics", () => {
 
   it("notifies each tracker only of its own added and deleted keys", () => {
     const statistics = new StatisticsMap();
-    const { add, delete: remove, prefix } = TRACK;
+    const { add, delete: remove, prefix } = protocol.TRACK;
     const reported: string[] = [];
     const track = (key: string, type: number) =>
       statistics.track(key, type, (change) => reported.push(`${key}: ${change.event} ${change.key}`));
