@@ -5,11 +5,6 @@
 export class CodecError extends Error {
   override readonly name = "CodecError";
 
-  /** Accepts errors of any copy of this package: a service may have one beside that of `@corosync/service`. */
-  static override [Symbol.hasInstance](value: unknown): value is CodecError {
-    return value instanceof Error && value.name === "CodecError";
-  }
-
   /**
    * @param struct name of the structure being read or written
    * @param field name of the field at fault

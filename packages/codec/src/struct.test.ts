@@ -108,11 +108,3 @@ describe("ByteSpan", () => {
     expect(() => new ByteSpan(new Uint8Array(4), 2, 3)).toThrow(RangeError);
   });
 });
-
-it("knows the errors of another copy of this package", () => {
-  class CodecErrorOfAnotherCopy extends Error {
-    override readonly name = "CodecError";
-  }
-  expect(new CodecErrorOfAnotherCopy() instanceof CodecError).toBe(true);
-  expect(new Error("another") instanceof CodecError).toBe(false);
-});

@@ -3,12 +3,10 @@ import { mkdirSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { LIBRARIES, makeDistribution, packLibraries } from "./index.ts";
+import { makeDistribution } from "./index.ts";
 
 const root = fileURLToPath(new URL("../../..", import.meta.url));
-/** Positional arguments name service packages to pack in addition to the usual libraries. */
-const { values, positionals } = parseArgs({
-  allowPositionals: true,
+const { values } = parseArgs({
   options: {
     out: { type: "string", default: join(root, "tools/distribution/dist/packages") },
     "npm-only": { type: "boolean", default: false },
@@ -32,4 +30,3 @@ const { tarball, debianPackage } = await makeDistribution({
 });
 console.log(tarball);
 if (debianPackage !== null) console.log(debianPackage);
-for (const library of packLibraries(root, [...LIBRARIES, ...positionals], out)) console.log(library);

@@ -7,7 +7,7 @@ await using cluster = await connect();
 const locks = cluster.service(lockService);
 await using lock = await locks.acquire("billing", { waitMs: 30_000 });
 const token: bigint = lock.token;
-// Each library brings its own copy of the class.
+// The error comes from the lock package and the class from the client, so both must share one @corosync/ipc.
 const refusal = await locks.acquire("billing", { waitMs: 10 }).catch((error: unknown) => error);
 const code = refusal instanceof CsError ? refusal.code : refusal;
 

@@ -1,20 +1,13 @@
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
-import {
-  cpSync,
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from "node:fs";
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
+import { connect } from "@corosync/client";
+import { service as lockService } from "@corosync/lock";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { packLibraries } from "../src/index.ts";
-import { buildDistribution, root } from "./build-distribution.ts";
+import { buildDistribution } from "./build-distribution.ts";
+import { startDaemon } from "./start-daemon.ts";
 
 let folder: string;
 let prefix: string;
@@ -114,35 +107,17 @@ describe("a daemon of the npm tarball", () => {
   let daemon: ChildProcess;
 
   beforeAll(async () => {
-    daemon = await startDaemon();
+    daemon = await startDaemon(join(prefix, "bin/corosync"), folder, 45405, environment());
   }, 60_000);
 
   afterAll(() => daemon?.kill("SIGKILL"));
 
-  it("gives locks to a program in an empty project, where the libraries install offline", {
-    timeout: 120_000,
-  }, () => {
-    const project = join(folder, "project");
-    mkdirSync(project);
-    writeFileSync(join(project, "package.json"), '{ "type": "module" }');
-    const libraries = packLibraries(root, ["@corosync/client", "@corosync/lock", "@corosync/totem"], folder);
-    execFileSync("npm", ["install", ...offline(), ...libraries], { cwd: project });
-    cpSync(new URL("installed-program.ts", import.meta.url), join(project, "program.ts"));
-    const compiler = ["--module", "nodenext", "--target", "es2022", "--strict", "--types", "node"];
-    const types = ["--typeRoots", join(root, "node_modules/@types")];
-    const tsc = join(root, "node_modules/typescript/bin/tsc");
-    execFileSync(process.execPath, [tsc, ...compiler, ...types, "program.ts"], { cwd: project });
-    const output = execFileSync(process.execPath, ["program.js"], {
-      cwd: project,
-      encoding: "utf8",
-      env: { ...environment(), COROSYNC_SOCKET_DIR: folder },
-    });
-    expect(JSON.parse(output)).toEqual({
-      lock: "billing",
-      hasToken: true,
-      code: "CS_ERR_TIMEOUT",
-      ring: [7],
-    });
+  it("gives locks to a program, from the bundled service", async () => {
+    await using cluster = await connect({ socketDirectory: folder });
+    const locks = cluster.service(lockService);
+    await using lock = await locks.acquire("billing", { waitMs: 30_000 });
+    expect(lock.token).toBeGreaterThan(0n);
+    await expect(locks.acquire("billing", { waitMs: 10 })).rejects.toMatchObject({ code: "CS_ERR_TIMEOUT" });
   });
 
   it("ends at a signal", async () => {
@@ -151,30 +126,3 @@ describe("a daemon of the npm tarball", () => {
     expect(await ended).toEqual([0, null]);
   });
 });
-
-/** Starts a daemon that loads a service named only in its configuration, and waits for its ring to form. */
-async function startDaemon(): Promise<ChildProcess> {
-  const configuration = join(folder, "corosync.conf");
-  writeFileSync(
-    configuration,
-    `totem {\n version: 2\n cluster_name: installed\n transport: udpu\n interface {\n  mcastport: 45405\n }\n}
-nodelist {\n node {\n  nodeid: 1\n  ring0_addr: 127.0.0.1\n }\n}
-logging {\n to_stderr: yes\n to_syslog: no\n}
-service {\n name: @corosync/lock\n}
-system {\n state_dir: ${folder}\n ipc_socket_dir: ${folder}\n}\n`,
-  );
-  const daemon = spawn(
-    join(prefix, "bin/corosync"),
-    ["-f", "-c", configuration, "-l", join(folder, "corosync.pid")],
-    { cwd: "/", env: environment(), stdio: ["ignore", "ignore", "pipe"] },
-  );
-  let log = "";
-  await new Promise<void>((resolve, reject) => {
-    daemon.once("exit", (code) => reject(new Error(`exited with ${code}:\n${log}`)));
-    daemon.stderr.setEncoding("utf8").on("data", (text: string) => {
-      log += text;
-      if (log.includes("Completed service synchronization, ready to provide service.")) resolve();
-    });
-  });
-  return daemon;
-}

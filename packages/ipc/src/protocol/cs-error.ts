@@ -57,11 +57,6 @@ export class CsError extends Error {
   readonly code: CsErrorName;
   readonly number: number;
 
-  /** Also matches errors from other copies of this package, since a program's libraries may each bring one. */
-  static override [Symbol.hasInstance](value: unknown): value is CsError {
-    return value instanceof Error && value.name === "CsError";
-  }
-
   /**
    * @param operation the operation that failed, for the message, such as `"cpg join"`
    * @param options may include `advice` on fixing the problem, which is appended to the message

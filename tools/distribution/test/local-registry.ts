@@ -1,0 +1,84 @@
+import { execFile, spawn } from "node:child_process";
+import { createHash } from "node:crypto";
+import { once } from "node:events";
+import { cpSync, writeFileSync } from "node:fs";
+import { type AddressInfo, createServer } from "node:net";
+import { basename, dirname, join } from "node:path";
+import { promisify } from "node:util";
+import { vi } from "vitest";
+import type { ClosurePackage } from "../src/package-closure.ts";
+
+const run = promisify(execFile);
+
+/** A verdaccio on loopback that knows no other registry. */
+export interface LocalRegistry {
+  readonly url: string;
+  /** The folder with the programs verdaccio, publint and attw. */
+  readonly bin: string;
+  /** An environment in which npm knows only this registry, with a cache of its own. */
+  readonly env: NodeJS.ProcessEnv;
+  close(): void;
+}
+
+/** Installs the locked tools of `registry-tools` in `folder`, and starts the registry there. */
+export async function startRegistry(folder: string): Promise<LocalRegistry> {
+  cpSync(new URL("registry-tools", import.meta.url), folder, { recursive: true });
+  await run("npm", ["ci", "--prefix", folder, "--prefer-offline", "--ignore-scripts", "--no-audit"], {
+    cwd: folder,
+  });
+  const probe = createServer().listen(0, "127.0.0.1");
+  await once(probe, "listening");
+  const host = `127.0.0.1:${(probe.address() as AddressInfo).port}`;
+  await once(probe.close(), "close");
+  const url = `http://${host}/`;
+  const config = {
+    storage: "storage",
+    max_body_size: "100mb",
+    web: { enable: false },
+    packages: { "**": { access: "$all", publish: "$all" } },
+  };
+  writeFileSync(join(folder, "config.yaml"), JSON.stringify(config));
+  writeFileSync(
+    join(folder, "npmrc"),
+    `registry=${url}\n//${host}/:_authToken=none\naudit=false\nupdate-notifier=false\n`,
+  );
+  const env = {
+    PATH: process.env["PATH"],
+    HOME: folder,
+    npm_config_userconfig: join(folder, "npmrc"),
+    npm_config_registry: url,
+  };
+  const bin = join(folder, "node_modules/.bin");
+  const server = spawn(join(bin, "verdaccio"), ["-c", "config.yaml", "-l", host], {
+    cwd: folder,
+    env,
+    stdio: "ignore",
+  });
+  try {
+    await vi.waitFor(() => fetch(`${url}-/ping`), { timeout: 60_000, interval: 100 });
+  } catch (error) {
+    server.kill();
+    throw error;
+  }
+  return { url, bin, env, close: () => void server.kill() };
+}
+
+/** Copies an installed third-party package to the registry, without running its scripts as `npm publish` would. */
+export async function mirror({ url }: LocalRegistry, { folder, manifest }: ClosurePackage): Promise<void> {
+  const { name, version } = manifest;
+  const tar = ["-cz", "--exclude=node_modules", "-C", dirname(folder), basename(folder)];
+  const { stdout: bytes } = await run("tar", tar, { encoding: "buffer", maxBuffer: 100 << 20 });
+  const file = `${basename(name)}-${version}.tgz`;
+  const dist = { tarball: `${url}${name}/-/${file}`, shasum: createHash("sha1").update(bytes).digest("hex") };
+  const response = await fetch(url + name.replace("/", "%2f"), {
+    method: "PUT",
+    headers: { "content-type": "application/json" },
+    body: JSON.stringify({
+      name,
+      "dist-tags": { latest: version },
+      versions: { [version]: { ...manifest, dist } },
+      _attachments: { [file]: { data: bytes.toString("base64"), length: bytes.length } },
+    }),
+  });
+  if (!response.ok) throw new Error(`cannot publish ${name}: ${await response.text()}`);
+}

@@ -1,0 +1,182 @@
+import { type ChildProcess, execFile, spawn } from "node:child_process";
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { packageClosure, readManifest } from "../src/package-closure.ts";
+import { root } from "./build-distribution.ts";
+import { type LocalRegistry, mirror, startRegistry } from "./local-registry.ts";
+import { startDaemon } from "./start-daemon.ts";
+
+const LIBRARIES = readdirSync(join(root, "packages")).filter((name) =>
+  existsSync(join(root, "packages", name, "package.json")),
+);
+const PUBLISHED = [...LIBRARIES, "daemon", "tools"];
+
+/** What the first example of a package's README prints. These examples import no other package. */
+const EXAMPLE_OUTPUT: Readonly<Record<string, string>> = {
+  client: "Uint8Array(16)",
+  config: "orders [ 1 ] 5000",
+  cpg: "order 42 is paid",
+  crypto: "hello",
+  executive: "node 1 says hello",
+  icmap: "add quorum.expected_votes",
+  ipc: "HELLO",
+  sam: "instance 2 goes on after 2 jobs",
+  totem: "hello",
+};
+
+let folder: string;
+let registry: LocalRegistry;
+let daemon: ChildProcess;
+
+/** Runs a program with only the local registry in reach. @returns its output @throws with its output */
+async function run(cwd: string, program: string, ...args: string[]): Promise<string> {
+  const env = { ...registry.env, COROSYNC_SOCKET_DIR: folder };
+  const running = promisify(execFile)(program, args, { cwd, env, maxBuffer: 64 << 20 });
+  const { stdout } = await running.catch((error) =>
+    Promise.reject(new Error(`${error.message}\n${error.stdout}`)),
+  );
+  return stdout;
+}
+
+function emptyProject(name: string): string {
+  const project = join(folder, name);
+  mkdirSync(project);
+  writeFileSync(join(project, "package.json"), '{ "type": "module" }');
+  return project;
+}
+
+/** The names of the project's @corosync packages, once for each copy. */
+function installedIn(project: string): string[] {
+  const { packages } = JSON.parse(readFileSync(join(project, "package-lock.json"), "utf8"));
+  return Object.keys(packages).flatMap((path) => /@corosync\/([^/]+)$/.exec(path)?.[1] ?? []);
+}
+
+/** Compiles a user's program to `program.js`, against the installed types. */
+async function compile(project: string, source: string): Promise<void> {
+  writeFileSync(join(project, "program.ts"), source);
+  const options = ["--module", "nodenext", "--target", "es2022", "--strict", "--types", "node"];
+  const types = ["--typeRoots", join(root, "node_modules/@types")];
+  await run(project, join(root, "node_modules/.bin/tsc"), ...options, ...types, "program.ts");
+}
+
+/** Runs `program.js` until it prints `text` or ends, because some examples wait for events forever. */
+async function outputUntil(project: string, text: string): Promise<string> {
+  const env = { ...registry.env, COROSYNC_SOCKET_DIR: folder };
+  const child = spawn(process.execPath, ["program.js"], {
+    cwd: project,
+    env,
+    stdio: ["ignore", "pipe", "inherit"],
+  });
+  let output = "";
+  try {
+    for await (const chunk of child.stdout.iterator({ destroyOnReturn: false })) {
+      output += chunk;
+      if (output.includes(text)) break;
+    }
+    return output;
+  } finally {
+    child.kill();
+  }
+}
+
+beforeAll(async () => {
+  folder = mkdtempSync(join(tmpdir(), "published-"));
+  registry = await startRegistry(join(folder, "registry"));
+  const names = PUBLISHED.map((name) => `@corosync/${name}`);
+  const thirdParty = packageClosure(root, names, true).filter(({ own }) => !own);
+  // Without its scripts, `release` does not rebuild the files that other tests are running.
+  const release = run(root, "npm", "run", "release", "--ignore-scripts", "--", "--registry", registry.url);
+  for (const dependency of thirdParty) await mirror(registry, dependency);
+  await release;
+  const host = emptyProject("host");
+  await run(host, "npm", "install", "@corosync/daemon", "@corosync/lock");
+  daemon = await startDaemon(join(host, "node_modules/.bin/corosync"), folder, 45415, registry.env);
+}, 240_000);
+
+afterAll(() => {
+  daemon?.kill("SIGKILL");
+  registry?.close();
+  rmSync(folder, { recursive: true, force: true });
+});
+
+describe("a published package, installed alone into an empty project", { timeout: 120_000 }, () => {
+  it.concurrent.for(PUBLISHED)(
+    "@corosync/%s is complete, loads, and passes publint and attw",
+    async (name, { expect }) => {
+      const project = emptyProject(`alone-${name}`);
+      await run(project, "npm", "install", `@corosync/${name}`);
+      const installed = installedIn(project);
+      expect(installed).toEqual([...new Set(installed)]);
+
+      const own = join(project, "node_modules/@corosync", name);
+      expect(readFileSync(join(own, "LICENSE"), "utf8")).toBe(readFileSync(join(root, "LICENSE"), "utf8"));
+      const files = readdirSync(own, { recursive: true, encoding: "utf8" });
+      expect(
+        files.filter((file) =>
+          /\.test\.|tsbuildinfo|tsconfig|turbo|^test\/|node_modules\/@corosync/.test(file),
+        ),
+      ).toEqual([]);
+      await run(project, process.execPath, "--input-type=module", "-e", `import "@corosync/${name}";`);
+
+      const tarball = `${name}-${readManifest(own).version}.tgz`;
+      const published = join(folder, "registry/storage/@corosync", name, tarball);
+      await run(project, join(registry.bin, "publint"), "--strict", published);
+      await run(
+        project,
+        join(registry.bin, "attw"),
+        "--profile",
+        "esm-only",
+        "--no-definitely-typed",
+        published,
+      );
+    },
+  );
+
+  it("@corosync/client brings neither totem, knet nor crypto", () => {
+    const installed = installedIn(join(folder, "alone-client"));
+    expect(installed).toContain("cpg");
+    expect(installed.filter((name) => ["totem", "knet", "crypto"].includes(name))).toEqual([]);
+  });
+
+  it.each(Object.entries(EXAMPLE_OUTPUT))(
+    "@corosync/%s runs the first example of its README",
+    async (name, text) => {
+      const project = join(folder, `alone-${name}`);
+      const readme = readFileSync(join(project, "node_modules/@corosync", name, "README.md"), "utf8");
+      const example = /```[jt]s\b[^\n]*\n(.*?)```/s.exec(readme)?.[1] ?? "";
+      expect(example.match(/@corosync\/[\w-]+/g)).toEqual([`@corosync/${name}`]);
+      // Another program on this machine may be using Corosync's port.
+      await compile(project, example.replace("5405", "45425"));
+      expect(await outputUntil(project, text)).toContain(text);
+    },
+  );
+});
+
+it("npm run install-into installs from the checkout, with one copy of each package", {
+  timeout: 120_000,
+}, async () => {
+  const project = emptyProject("from-checkout");
+  const main = join(root, "tools/distribution/dist/install-into-main.js");
+  await run(root, process.execPath, main, project, "@corosync/client", "@corosync/lock", "@corosync/totem");
+  const installed = installedIn(project);
+  expect(installed).toEqual([...new Set(installed)]);
+  expect(readFileSync(join(project, "package-lock.json"), "utf8")).not.toContain(`${registry.url}@corosync`);
+  await compile(project, readFileSync(new URL("installed-program.ts", import.meta.url), "utf8"));
+  expect(JSON.parse(await run(project, process.execPath, "program.js"))).toEqual({
+    lock: "billing",
+    hasToken: true,
+    code: "CS_ERR_TIMEOUT",
+    ring: [7],
+  });
+});

@@ -1,0 +1,35 @@
+import { type ChildProcess, spawn } from "node:child_process";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+
+/** Starts a daemon that loads a service named only in its configuration, and waits for its ring to form. */
+export async function startDaemon(
+  program: string,
+  folder: string,
+  port: number,
+  env: NodeJS.ProcessEnv,
+): Promise<ChildProcess> {
+  const configuration = join(folder, "corosync.conf");
+  writeFileSync(
+    configuration,
+    `totem {\n version: 2\n cluster_name: installed\n transport: udpu\n interface {\n  mcastport: ${port}\n }\n}
+nodelist {\n node {\n  nodeid: 1\n  ring0_addr: 127.0.0.1\n }\n}
+logging {\n to_stderr: yes\n to_syslog: no\n}
+service {\n name: @corosync/lock\n}
+system {\n state_dir: ${folder}\n ipc_socket_dir: ${folder}\n}\n`,
+  );
+  const daemon = spawn(program, ["-f", "-c", configuration, "-l", join(folder, "corosync.pid")], {
+    cwd: "/",
+    env,
+    stdio: ["ignore", "ignore", "pipe"],
+  });
+  let log = "";
+  await new Promise<void>((resolve, reject) => {
+    daemon.once("exit", (code) => reject(new Error(`exited with ${code}:\n${log}`)));
+    daemon.stderr.setEncoding("utf8").on("data", (text: string) => {
+      log += text;
+      if (log.includes("Completed service synchronization, ready to provide service.")) resolve();
+    });
+  });
+  return daemon;
+}
