@@ -211,7 +211,7 @@ ${path}:3:12: error: Invalid transport type. Should be udpu, udp or knet
     });
   });
 
-  it("tells of a file that is not there, and sends nothing to the terminal that it would obey", () => {
+  it("reports a missing file, and prints no terminal control sequences", () => {
     const missing = join(folder, "missing");
     expect(JSON.parse(test(missing, { args: ["--json"] }).stdout)).toMatchObject({
       valid: false,

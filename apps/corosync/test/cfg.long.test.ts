@@ -64,7 +64,7 @@ function writeKey(node: Sandbox, key: Uint8Array): void {
 }
 
 describe("cfg in the daemon", { timeout: 2 * START_MS }, () => {
-  it("tells links, nodes and addresses", async () => {
+  it("reports links, nodes and addresses", async () => {
     const { nodes } = await pair();
     const { cfg } = await clientOf(nodes[0]);
     const network = nodes[0].address.replace(/\d+$/, "");
@@ -148,7 +148,7 @@ describe("cfg in the daemon", { timeout: 2 * START_MS }, () => {
     expect(await cmap.find("config.reload_error_message")).toBeUndefined();
   });
 
-  it("keeps everything when the file of this node is wrong, and tells the program that asked", async () => {
+  it("keeps everything when the file of this node is wrong, and reports the error to the requesting client", async () => {
     const { nodes, daemons } = await pair();
     edit(nodes[0], "token: 1000", "token: 20");
     const { cfg, cmap } = await clientOf(nodes[0]);
@@ -200,7 +200,7 @@ describe("cfg in the daemon", { timeout: 2 * START_MS }, () => {
     await expect(cfg.kill(9, "nobody")).rejects.toMatchObject({ code: "CS_ERR_NOT_EXIST" });
   });
 
-  it("shuts a node down with status 0, and the others are told", async () => {
+  it("shuts a node down with status 0, and notifies the others", async () => {
     const { nodes, daemons } = await pair();
     const { cfg } = await clientOf(nodes[1]);
     const tracking = await (await clientOf(nodes[1])).cfg.trackShutdown();

@@ -32,13 +32,13 @@ async function until(group: CpgGroup, type: CpgEvent["type"]): Promise<string[]>
 describe("a client of a daemon that is restarted", () => {
   for (const signal of ["SIGTERM", "SIGKILL"] as const)
     it(
-      `is told, and is in its group again after ${signal}`,
+      `is notified, and rejoins its group after ${signal}`,
       async () => {
         const first = await start();
         await using cluster = await connect({ socketDirectory: sandbox.path, reconnect: { initialMs: 20 } });
-        const told: string[] = [];
-        cluster.on("disconnected", () => told.push("disconnected"));
-        cluster.on("reconnected", () => told.push("reconnected"));
+        const reported: string[] = [];
+        cluster.on("disconnected", () => reported.push("disconnected"));
+        cluster.on("reconnected", () => reported.push("reconnected"));
         const group = await cluster.cpg.join("g");
         expect(await until(group, "configuration")).toEqual(["membership", "configuration"]);
         first.kill(signal);
@@ -53,7 +53,7 @@ describe("a client of a daemon that is restarted", () => {
         await group.multicast(new TextEncoder().encode("after"));
         expect(await until(group, "message")).toEqual(["message"]);
         expect(await cluster.cpg.membership("g")).toEqual([{ nodeId: 1, pid: process.pid }]);
-        expect(told).toEqual(["disconnected", "reconnected"]);
+        expect(reported).toEqual(["disconnected", "reconnected"]);
       },
       2 * START_MS,
     );

@@ -127,8 +127,8 @@ describe("a program that sends before it reads on", { timeout: 120_000 }, () => 
     await answering.close();
   });
 
-  it("and never reads is told that it was disconnected", async () => {
-    const publisher = await cluster.cpg.join("deaf", { pid: 7 });
+  it("and never reads is notified that it was disconnected", async () => {
+    const publisher = await cluster.cpg.join("stalled", { pid: 7 });
     const publishing = (async () => {
       for (;;) await publisher.multicast(new Uint8Array(MEBIBYTE / 2));
     })();
@@ -136,7 +136,7 @@ describe("a program that sends before it reads on", { timeout: 120_000 }, () => 
     expect(await publisher.closed).toMatchObject({ code: "CS_ERR_LIBRARY" });
   });
 
-  it("is told within seconds when others have made too much wait", async () => {
+  it("is notified within seconds when its backlog is too large", async () => {
     const [sender, sleeper] = await Promise.all([
       cluster.cpg.join("asleep", { pid: 8, receiver: { message: () => undefined } }),
       cluster.cpg.join("asleep", { pid: 9 }),
@@ -148,7 +148,7 @@ describe("a program that sends before it reads on", { timeout: 120_000 }, () => 
 });
 
 describe("a client that claims to read and does not", () => {
-  it("is disconnected, and its group is told", { timeout: 60_000 }, async () => {
+  it("is disconnected, and its group is notified", { timeout: 60_000 }, async () => {
     const witness = await cluster.cpg.join("g", { pid: 3 });
     const gone = new Promise<string>((resolve) => {
       witness.on("membership", ({ left }) => {

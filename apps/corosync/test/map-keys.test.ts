@@ -72,7 +72,7 @@ describe("the maps of a fresh cluster of three, transport udpu", () => {
     expect(value).toBeGreaterThanOrEqual(2n);
   });
 
-  it("tell why the ring has its members", async () => {
+  it("record why the membership changed", async () => {
     const history = await cluster.membershipHistory();
     expect(history?.[0]).toMatchObject({
       reason: { cause: { kind: "started" }, joined: [{ kind: "started" }] },
@@ -104,7 +104,7 @@ describe("the maps of a fresh cluster of three, transport udpu", () => {
     expect(value).toBeGreaterThanOrEqual(3n);
   });
 
-  it("let the ring go by what is written to totem, and tell what it can not go by", async () => {
+  it("apply writes to totem.* to the ring, and report invalid values", async () => {
     const token = async () => (await cluster.cmap.get("runtime.config.totem.token")).value;
     await cluster.cmap.set("totem.token", "u32", 2000);
     expect(await token()).toBe(2650);

@@ -52,7 +52,7 @@ function changeTo(members: readonly number[], quorate: boolean): object[] {
 }
 
 describe("a client that reads its membership", () => {
-  it("is told in one order that a node was killed, and that it is back", {
+  it("is notified in a fixed order when a node is killed and when it rejoins", {
     timeout: 2 * START_MS,
   }, async () => {
     nodes = twoNodes(() => "transport: udpu\ntoken: 1000", "to_stderr: yes");

@@ -48,7 +48,7 @@ describe("the pid file's lock", () => {
   it.each([
     ["ours", "C's"],
     ["C's", "ours"],
-  ])("while %s runs, %s is told that another instance is running: 18", async (first) => {
+  ])("while %s runs, %s reports that another instance is running: 18", async (first) => {
     const [ours, theirs] = commands();
     const [running, refused] = first === "ours" ? [ours, theirs] : [theirs, ours];
     const output = await run(`

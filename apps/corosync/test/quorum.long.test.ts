@@ -103,7 +103,7 @@ describe("a quorum section that makes no sense", { timeout: START_MS }, () => {
 });
 
 describe("quorum on a daemon", { timeout: START_MS }, () => {
-  it("is told in one order with groups, changes with votes, and outlives the daemon when it is tracked", async () => {
+  it("is reported in order with group events, follows the votes, and outlives the daemon when it is tracked", async () => {
     await start(`${VOTES}\nexpected_votes_tracking: 1`).logged(READY);
     const cluster = await connect({ socketDirectory: sandbox.path });
     const group = await cluster.cpg.join("order");

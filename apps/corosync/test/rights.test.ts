@@ -173,7 +173,7 @@ describe("an unprivileged user", { timeout: START_MS }, () => {
       () => sandbox.pidPath,
       "couldn't create lock file 'PATH'. Error was Permission denied\n",
     ],
-  ] as const)("is told which %s it has no rights to: %i", async (_what, expected, pathOf, words) => {
+  ] as const)("reports which %s it may not access: %i", async (_what, expected, pathOf, words) => {
     sandbox.configure({ totem: `transport: udpu\nsecauth: on\nkeyfile: ${sandbox.keyPath}` });
     sandbox.makeKey();
     const path = pathOf();

@@ -39,7 +39,7 @@ async function until<E>(events: AsyncIterable<E>, wanted: (event: E) => boolean)
 }
 
 describe("what a client tracks at a daemon that is killed and started again", () => {
-  it("is told on: keys, quorum, votes and shutdowns", { timeout: 2 * START_MS }, async () => {
+  it("keeps receiving events: keys, quorum, votes and shutdowns", { timeout: 2 * START_MS }, async () => {
     nodes = twoNodes(() => "transport: udpu\ntoken: 1000", "to_stderr: yes");
     for (const { configPath } of nodes)
       appendFileSync(configPath, "quorum {\nprovider: corosync_votequorum\n}\n");

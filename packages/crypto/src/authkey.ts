@@ -2,7 +2,7 @@
 export const MIN_AUTHKEY_BYTES = 128;
 /** The length of the longest key. Any further bytes in a key file are ignored. */
 export const MAX_AUTHKEY_BYTES = 4096;
-/** Size of the keys that corosync-keygen writes when not told otherwise. */
+/** Size of the keys that corosync-keygen writes by default. */
 export const DEFAULT_AUTHKEY_BYTES = 256;
 
 /** Fills the whole array with unpredictable bytes. */

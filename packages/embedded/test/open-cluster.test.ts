@@ -69,7 +69,7 @@ it("goes on without a silent node after the default failure timeout", async () =
   clusters.push(one);
   await open(2);
   await vi.waitFor(async () => expect(await one.quorum.isQuorate()).toBe(true));
-  // The nodes tell each other their timeouts within a poll of the detector.
+  // The nodes exchange their timeouts within a poll of the detector.
   await pause(100);
   silence();
   await vi.waitFor(async () => expect(await one.quorum.isQuorate()).toBe(false), { timeout: 4000 });

@@ -259,7 +259,7 @@ class RunningExecutive implements Executive {
   }
 
   /**
-   * Tells clients whether to send (spec ipc 8.3), and how much they may send at once. Requests that need no ring are
+   * Signals to clients whether to send (spec ipc 8.3), and how much they may send at once. Requests that need no ring are
    * answered even while services synchronize, which may take long in an unstable ring.
    */
   #updateFlowControl(): void {

@@ -74,8 +74,8 @@ export class LocalRing extends MemoryGroups {
     this.#formed = true;
     const members = [this.nodeId];
     const ringId = { representative: this.nodeId, sequence: 4 };
-    this.tell({ kind: "transitional", members, left: [], joined: [], ringId });
-    this.tell({ kind: "regular", members, left: [], joined: members, ringId });
+    this.notify({ kind: "transitional", members, left: [], joined: [], ringId });
+    this.notify({ kind: "regular", members, left: [], joined: members, ringId });
   }
 
   #account(bytes: number): void {

@@ -16,7 +16,7 @@ export interface ClientObserver {
   closed(service: ServiceEngine, connection: ServerConnection): void;
 }
 
-/** The word that tells clients whether to send (spec ipc 5.6). */
+/** The flag that signals to clients whether to send (spec ipc 5.6). */
 type FlowControlWord = 0 | 1 | 2;
 
 export interface EndpointEnvironment {

@@ -127,7 +127,7 @@ export class Knet implements AsyncDisposable {
               this.#links[link]?.socket?.sendConnected?.(hostId, datagram);
           },
       deliver: options.received ?? (() => {}),
-      reachable: (hostId, reachable) => this.#tellReachable(hostId, reachable),
+      reachable: (hostId, reachable) => this.#notifyReachable(hostId, reachable),
       oneWay: options.oneWay ?? (() => {}),
       suspect: (hostId, evidence) => options.suspect?.(hostId, evidence),
       heard: (hostId) => options.heard?.(hostId),
@@ -196,7 +196,7 @@ export class Knet implements AsyncDisposable {
       await new Promise<void>((resolve) => this.#waiting.push({ hostId, resolve }));
   }
 
-  #tellReachable(hostId: number, reachable: boolean): void {
+  #notifyReachable(hostId: number, reachable: boolean): void {
     if (reachable) this.#reached.add(hostId);
     else this.#reached.delete(hostId);
     for (const { resolve } of this.#waiting.filter((one) => reachable && one.hostId === hostId)) resolve();

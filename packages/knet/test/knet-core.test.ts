@@ -210,7 +210,7 @@ describe("links", () => {
     expect(network.host(2).received).toHaveLength(5);
   });
 
-  it("tell of a host that is heard and hears nothing, until it answers or is silent", () => {
+  it("report a host behind a one-way link, until it answers or is silent", () => {
     const network = new VirtualLinks(3, 1);
     const { core, log } = network.host(1);
     const reported = () => log.filter((line) => /(one|two)-way/.test(line));

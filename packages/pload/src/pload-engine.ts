@@ -17,7 +17,7 @@ const MCAST_MIN_BYTES = 16;
 /** Longest message of a load, in bytes. */
 const MCAST_MAX_BYTES = 1024 * 1024;
 
-/** Tells every node to send `count` messages of length `bytes`. C leaves the size in the header undefined. */
+/** Instructs every node to send `count` messages of length `bytes`. C leaves the size in the header undefined. */
 export const startMessage = struct("pload start", 24, {
   id: [0, i32],
   size: [8, i32],

@@ -21,4 +21,4 @@ export {
 } from "./engine/quorum-engine.ts";
 export * as protocol from "./protocol/index.ts";
 export { areIds, readMembershipReason } from "./protocol/membership-reason.ts";
-export { startYkd, type YkdSurroundings } from "./ykd/ykd-provider.ts";
+export { startYkd, type YkdContext } from "./ykd/ykd-provider.ts";

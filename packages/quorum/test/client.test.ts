@@ -12,7 +12,7 @@ describe("the client of the quorum service", () => {
     expect([await client.isQuorate(), await client.hasProvider()]).toEqual([true, false]);
   });
 
-  it("tracks members and quorum in the order in which they are told", async () => {
+  it("tracks members and quorum in the order in which they are reported", async () => {
     const node = new QuorumNode(null).begin();
     node.form([1, 2], [], false);
     const events = await clientOf(node).track();
@@ -30,7 +30,7 @@ describe("the client of the quorum service", () => {
     await events.close();
   });
 
-  it("is told why the members changed, for all that a synchronization has to tell", async () => {
+  it("receives the reasons for all membership changes that a synchronization covers", async () => {
     const node = new QuorumNode(null).begin();
     node.form([1, 2, 3], [], false);
     const events = await clientOf(node).track();
@@ -44,12 +44,12 @@ describe("the client of the quorum service", () => {
     // The first of these rings ends before its services have synchronized.
     node.changed(reason("first", [2, 3], [4]));
     node.form([1, 2], [1], true, reason("second", [4], [2]));
-    const told = [];
+    const reported = [];
     for await (const event of events) {
-      if (event.type === "members") told.push(event);
-      if (told.length === 2) break;
+      if (event.type === "members") reported.push(event);
+      if (reported.length === 2) break;
     }
-    expect(told.map(({ reason }) => reason)).toEqual([
+    expect(reported.map(({ reason }) => reason)).toEqual([
       null,
       {
         cause: expect.objectContaining({ kind: "second" }),

@@ -9,7 +9,7 @@ const CHANGES_ONLY = 4;
 const INVALID_PARAM = 7;
 const EXIST = 14;
 
-/** A provider that does as it is told. */
+/** A provider that is controlled by the test. */
 function provider(start: ServiceEngine["start"] = ({ quorum }) => quorum.provide()): QuorumEngineOptions {
   const engine: ServiceEngine = {
     id: 5,
@@ -91,7 +91,7 @@ describe("quorum provider (spec services-quorum-cmap-cfg 2.1)", () => {
 });
 
 describe("log of the quorum service", () => {
-  it("tells of every synchronization and of every report", () => {
+  it("notifies clients of every synchronization and every report", () => {
     const node = withVotes();
     node.log.length = 0;
     node.form([1], [], false);

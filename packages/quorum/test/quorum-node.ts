@@ -97,7 +97,7 @@ export class QuorumNode extends TestNode {
     this.quorum.report(members, quorate, ringId);
   }
 
-  /** Tells the engine that the ring has changed. Only the reason matters to it. */
+  /** Notifies the engine that the ring has changed. Only the reason matters to it. */
   changed(reason?: MembershipReason): void {
     const ring = { members: [], joined: [], left: [], ringId: { representative: 0, sequence: 0 } };
     for (const kind of ["transitional", "regular"] as const)

@@ -167,7 +167,7 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
     await this.close();
   }
 
-  /** Stops without telling the others, as if the process had died, and closes the transport. */
+  /** Stops without notifying the others, as if the process had died, and closes the transport. */
   async close(): Promise<void> {
     this.totem.stop();
     this.cancelWake();

@@ -200,7 +200,7 @@ export const transportCases: readonly TransportCase[] = [
     },
   },
   {
-    name: "shows each link to a member as connected, if it tells of its links",
+    name: "shows each link to a member as connected, if it reports its links",
     run: async (network) => {
       const ends = await connected(network, 2);
       const { transport } = ends[0]!;

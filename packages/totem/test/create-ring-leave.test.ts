@@ -104,7 +104,7 @@ describe("a node that leaves a ring", () => {
     expect(seen).not.toContain("late");
   });
 
-  it("waits no longer than it is told to, or until it is closed", async () => {
+  it("waits no longer than its timeout, or until it is closed", async () => {
     for (const end of [
       (ring: JoinedRing) => ring.leave({ timeoutMs: 0 }),
       (ring: JoinedRing) => ring.leave({ timeoutMs: 20 }),

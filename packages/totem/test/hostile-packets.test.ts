@@ -8,7 +8,7 @@ import { Encapsulated, Mcast, writeMcastHeader } from "../src/wire/mcast.ts";
 import { capturedPackets } from "./capture/captures.ts";
 import { STATES, stopAt } from "./node-states.ts";
 
-const STRANGER = "10.0.0.9";
+const FOREIGN_ADDRESS = "10.0.0.9";
 const ALL_ONES = new Uint8Array(2000).fill(0xff);
 const ORF_TOKEN = 0;
 const MCAST = 1;
@@ -63,7 +63,7 @@ describe("the receive path", () => {
           mutant[Math.floor(random() * mutant.length)] = Math.floor(random() * 256);
         }
         const length = random() < 0.3 ? Math.floor(random() * mutant.length) : mutant.length;
-        node.totem.receive(new ByteSpan(mutant, 0, length), STRANGER);
+        node.totem.receive(new ByteSpan(mutant, 0, length), FOREIGN_ADDRESS);
         if (i % 50 === 0) network.run(random() * 20);
         if (i % 400 !== 399) continue;
         expect(node.refused.length).toBe(node.totem.counters.malformed_rx);
@@ -84,7 +84,7 @@ describe("the receive path", () => {
       [header({ magic: [0xc0, 0x70], type: below(6) }), /other byte order/],
     ];
     for (const [bytes, reason] of bad) {
-      node.totem.receive(new ByteSpan(bytes), STRANGER);
+      node.totem.receive(new ByteSpan(bytes), FOREIGN_ADDRESS);
       expect(node.refused.at(-1)).toMatch(reason);
       expect(node.refused.at(-1)).toMatch(/^10\.0\.0\.9: /);
     }
@@ -100,7 +100,7 @@ describe("the receive path", () => {
     for (const [type, bytes] of byType) {
       const fixed = FIXED_BYTES[type!]!;
       for (let length = 0; length < fixed; length++) {
-        node.totem.receive(new ByteSpan(bytes, 0, length), STRANGER);
+        node.totem.receive(new ByteSpan(bytes, 0, length), FOREIGN_ADDRESS);
         expect(node.totem.counters.malformed_rx, `type ${type}, ${length} bytes`).toBe(++refused);
       }
     }
@@ -111,15 +111,15 @@ describe("the receive path", () => {
     "refuses a %s whose %s exceeds the packet or the limit",
     (_kind, _field, type, at, bytes) => {
       const { network, node } = STATES.operational();
-      for (let trial = 1; trial <= 200; trial++) {
+      for (let run = 1; run <= 200; run++) {
         const packet = new Uint8Array(bytes + below(400));
         packet.set(header({ type }));
         const view = new DataView(packet.buffer);
         const least = packet.length - bytes + 1;
         view.setUint32(at, least + below(2 ** (10 + below(23)) - least), true);
-        node.totem.receive(new ByteSpan(packet), STRANGER);
+        node.totem.receive(new ByteSpan(packet), FOREIGN_ADDRESS);
         expect(node.refused.at(-1)).toMatch(/_entries: | entries do not fit /);
-        expect(node.totem.counters.malformed_rx).toBe(trial);
+        expect(node.totem.counters.malformed_rx).toBe(run);
       }
       expectAlive(network, node);
     },
@@ -128,9 +128,9 @@ describe("the receive path", () => {
   it("does not let a mcast out of the window move anything", () => {
     const { network, node } = STATES.operational();
     const { ringId } = node.totem;
-    for (let trial = 0; trial < 100; trial++) {
+    for (let run = 0; run < 100; run++) {
       const seq = SORT_QUEUE_SLOTS + below(2 ** 31 - SORT_QUEUE_SLOTS);
-      node.totem.receive(mcast(seq, ringId, Encapsulated.normal, below(100)), STRANGER);
+      node.totem.receive(mcast(seq, ringId, Encapsulated.normal, below(100)), FOREIGN_ADDRESS);
     }
     expect(node.totem.counters.mcast_rx).toBe(100);
     expectAlive(network, node);
@@ -138,7 +138,7 @@ describe("the receive path", () => {
   });
 
   it("learns nothing from joins in this node's own name", () => {
-    for (let trial = 0; trial < 50; trial++) {
+    for (let run = 0; run < 50; run++) {
       const { network, node } = STATES.operational();
       const ids = (): number[] => Array.from({ length: below(4) }, () => 1 + below(9));
       const join = {
@@ -150,18 +150,18 @@ describe("the receive path", () => {
         unlisted: null,
         unheard: [],
       };
-      node.totem.receive(new ByteSpan(encodeJoin(join)), STRANGER);
+      node.totem.receive(new ByteSpan(encodeJoin(join)), FOREIGN_ADDRESS);
       network.runUntil(() => network.isRing([1]), 20_000, "a ring of one again");
     }
   });
 
   it("delivers what a ring sends whatever else was numbered in RECOVERY", () => {
-    for (let trial = 0; trial < 50; trial++) {
+    for (let run = 0; run < 50; run++) {
       const { network, node } = stopAt("recovery");
       const kind = 1 + below(2);
-      node.totem.receive(mcast(1 + below(20), node.totem.ringId, kind, 45), STRANGER);
+      node.totem.receive(mcast(1 + below(20), node.totem.ringId, kind, 45), FOREIGN_ADDRESS);
       network.runUntil(() => network.isRing([1, 2]), 20_000, "a ring of two");
-      const texts = Array.from({ length: 5 }, (_, i) => `${trial}.${i}`);
+      const texts = Array.from({ length: 5 }, (_, i) => `${run}.${i}`);
       for (const text of texts) {
         node.send(text);
         network.run(1000);
@@ -205,7 +205,7 @@ describe("the receive path", () => {
   }
 
   it("refuses a recovered message that is shorter than its header", () => {
-    for (let trial = 0; trial < 10; trial++) {
+    for (let run = 0; run < 10; run++) {
       const length = below(Mcast.payloadAt);
       expect(recoverWith((inner) => inner.subarray(0, length)).refused).toEqual([
         `10.0.0.2: mcast.encapsulated: ${length} bytes inside, at least 45 needed`,
@@ -233,7 +233,7 @@ describe("the receive path", () => {
     view.setUint16(45 + 8, bytes, true);
     view.setUint16(45 + 10, 1, true);
     view.setUint16(45 + 12, bytes + below(1000), true);
-    node.totem.receive(packet, STRANGER);
+    node.totem.receive(packet, FOREIGN_ADDRESS);
     expect(node.refused).toEqual([`node 2: totempg: group list does not fit the message of ${bytes} bytes`]);
     expect(node.totem.counters.malformed_rx).toBe(1);
     network.runUntil(() => network.isRing([1]), 20_000);
@@ -244,7 +244,7 @@ describe("the receive path", () => {
     for (let i = 0; i < 2000; i++) {
       const mcast = new Uint8Array(80);
       writeMcastHeader(new DataView(mcast.buffer), 0, 2, 1000 + i, 1, 0, { representative: 9, sequence: 99 });
-      node.totem.receive(new ByteSpan(mcast), STRANGER);
+      node.totem.receive(new ByteSpan(mcast), FOREIGN_ADDRESS);
     }
     expect(node.totem.processors.length).toBeLessThanOrEqual(384);
     network.runUntil(() => network.isRing([1]), 20_000, "a ring of one again");

@@ -5,8 +5,8 @@ import { OrfToken, RTR_ENTRY_BYTES, writeInitialOrfToken } from "../src/wire/orf
 import { writeRingId } from "../src/wire/ring-id-field.ts";
 import { stopAt } from "./node-states.ts";
 
-const TRIALS = 100;
-const STRANGER = "10.0.0.9";
+const RUNS = 100;
+const FOREIGN_ADDRESS = "10.0.0.9";
 const FIELDS = [
   OrfToken.seqAt,
   OrfToken.aruAt,
@@ -65,26 +65,26 @@ describe("a token that nobody of the ring has sent", () => {
   it.each([[[1]], [[1, 2]], [[1, 2, 3]]])("does not hold up a ring of %j for long", (members) => {
     const random = seededRandom(members.length);
     let refused = 0;
-    for (let trial = 0; trial < TRIALS; trial++) {
-      const network = new VirtualNetwork(trial);
+    for (let run = 0; run < RUNS; run++) {
+      const network = new VirtualNetwork(run);
       for (const id of members) network.add(id, members);
       for (const node of network.nodes.values()) node.start();
       network.runUntil(() => network.isRing(members), 20_000);
       const node = network.nodes.get(members[Math.floor(random() * members.length)]!)!;
-      node.totem.receive(drawToken(node, random, 1_000_000), STRANGER);
+      node.totem.receive(drawToken(node, random, 1_000_000), FOREIGN_ADDRESS);
       expectSound(network, members);
       refused += node.totem.counters.malformed_rx;
     }
     expect(refused).toBeGreaterThan(0);
-    expect(refused).toBeLessThan(TRIALS / 2);
+    expect(refused).toBeLessThan(RUNS / 2);
   });
 
   it("does not keep a node in RECOVERY", () => {
     const random = seededRandom(4);
-    for (let trial = 0; trial < TRIALS; trial++) {
+    for (let run = 0; run < RUNS; run++) {
       const { network, node } = stopAt("recovery");
       // The token_seq must be below 0x10000, or it would compare as older than the initial value.
-      node.totem.receive(drawToken(node, random, 1000), STRANGER);
+      node.totem.receive(drawToken(node, random, 1000), FOREIGN_ADDRESS);
       expectSound(network, [1, 2]);
     }
   });

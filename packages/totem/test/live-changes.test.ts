@@ -130,7 +130,7 @@ describe("other changes of a live ring on sockets", () => {
     expect(nodes[0]!.totem.counters.gather_entered).toBeLessThan(6);
   });
 
-  it("forms its ring anew when told to, and loses nothing (spec totem 13.5)", async () => {
+  it("forms a new ring on request, and loses nothing (spec totem 13.5)", async () => {
     const { nodes } = await openNodes(3, BARE, { settings });
     await until(() => isRing(nodes), "a ring of three");
     const { sequence } = nodes[0]!.totem.ringId;

@@ -53,7 +53,7 @@ describe("openTotem", () => {
     });
   }
 
-  it("keeps nodes with different keys apart, and both say why", async () => {
+  it("keeps nodes with different keys in separate rings, and both log why", async () => {
     const { nodes, network } = await openNodes(2, (i) => envelope(i));
     await until(() => nodes.every(({ totem }) => totem.state === "operational"), "two rings");
     await until(
@@ -157,9 +157,9 @@ describe("openTotem", () => {
 
   it("counts multicasts that the system refuses, and says what that means (spec totem 15.2)", async () => {
     // A socket may not send to this address unless broadcasting is enabled on it.
-    const strangers = [{ nodeId: 9, addresses: ["255.255.255.255"] }];
+    const extraMembers = [{ nodeId: 9, addresses: ["255.255.255.255"] }];
     const settings = () => ({ tokenTimeoutMs: 300 });
-    const { nodes, members, network } = await openNodes(1, () => null, { strangers, settings });
+    const { nodes, members, network } = await openNodes(1, () => null, { extraMembers, settings });
     const { driver, totem, logs } = nodes[0]!;
     await until(() => totem.counters.continuous_sendmsg_failures > 30, "30 failures");
     await until(() => totem.counters.firewall_enabled_or_nic_failure === 1, "the judgement");
@@ -173,7 +173,7 @@ describe("openTotem", () => {
 
   it("starts although there is no way to a member", async () => {
     const { nodes } = await openNodes(1, () => null, {
-      strangers: [{ nodeId: 9, addresses: ["192.0.2.9"] }],
+      extraMembers: [{ nodeId: 9, addresses: ["192.0.2.9"] }],
     });
     await until(() => nodes[0]!.totem.state === "operational", "a ring of one");
     expect(nodes[0]!.logs.filter((line) => line.includes("interface is down")).length).toBe(1);

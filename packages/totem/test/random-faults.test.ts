@@ -7,7 +7,7 @@ import { type Seen, VirtualNetwork, type VirtualNode } from "../src/testing/virt
  * at what applications saw; names in brackets are the properties of spec totem section 19.
  */
 
-interface Life {
+interface Incarnation {
   readonly nodeId: number;
   readonly node: VirtualNode;
 }
@@ -71,7 +71,7 @@ function stretches(seen: readonly Seen[]): Stretch[] {
 }
 
 /** C1, C4: configurations alternate and ring ids grow. M1: no message is delivered twice. */
-function checkLife({ node, nodeId }: Life): void {
+function checkIncarnation({ node, nodeId }: Incarnation): void {
   let previous = -1;
   for (const change of node.changes) {
     if (change.kind === "transitional") {
@@ -84,9 +84,9 @@ function checkLife({ node, nodeId }: Life): void {
 }
 
 /** M5: nodes that move from one ring to the next together deliver the same messages, in the same two parts. */
-function checkVirtualSynchrony(lives: readonly Life[]): void {
+function checkVirtualSynchrony(incarnations: readonly Incarnation[]): void {
   const bySteps = new Map<string, { nodeId: number; stretch: Stretch }>();
-  for (const { nodeId, node } of lives) {
+  for (const { nodeId, node } of incarnations) {
     for (const stretch of stretches(node.seen)) {
       if (stretch.next === null) continue;
       const step = `${stretch.ring} -> ${stretch.next}: ${stretch.together.join()}`;
@@ -106,10 +106,10 @@ function checkVirtualSynchrony(lives: readonly Life[]): void {
 }
 
 /** M2: any two nodes deliver their common messages in the same order. */
-function checkOrder(lives: readonly Life[]): void {
-  for (const a of lives) {
+function checkOrder(incarnations: readonly Incarnation[]): void {
+  for (const a of incarnations) {
     const position = new Map(a.node.messages.map((text, i) => [nameOf(text), i]));
-    for (const b of lives) {
+    for (const b of incarnations) {
       let last = -1;
       for (const text of b.node.messages) {
         const at = position.get(nameOf(text));
@@ -129,11 +129,11 @@ function runFaults(seed: number): void {
   const ids = Array.from({ length: 2 + Math.floor(random() * 4) }, (_, i) => i + 1);
   const settings = { tokenTimeoutMs: 300, tokenWarningPercent: 0 };
   network.jitterMs = random() < 0.5 ? 0 : 2;
-  const lives: Life[] = [];
+  const incarnations: Incarnation[] = [];
   let born = 0;
   const start = (nodeId: number, stored: number): void => {
     const node = network.add(nodeId, ids, settings, stored);
-    lives.push({ nodeId, node });
+    incarnations.push({ nodeId, node });
     node.start();
     born++;
   };
@@ -180,9 +180,9 @@ function runFaults(seed: number): void {
     });
     for (const names of last) expectSame(names, last[0]!, `seed ${seed}`);
   }
-  for (const life of lives) checkLife(life);
-  checkVirtualSynchrony(lives);
-  checkOrder(lives);
+  for (const incarnation of incarnations) checkIncarnation(incarnation);
+  checkVirtualSynchrony(incarnations);
+  checkOrder(incarnations);
 }
 
 /** Seeds that once failed: storms of joins between nodes of different rings, a small message cut in two. */

@@ -43,7 +43,7 @@ describe("a live change of values (spec totem section 5)", () => {
   });
 
   /** Whether the crash of node 3 is detected by the heartbeat rather than the token timeout. */
-  const heartbeatTells = (network: VirtualNetwork): boolean => {
+  const heartbeatDetects = (network: VirtualNetwork): boolean => {
     failover(network);
     return network.nodes.get(2)!.logs.some((line) => line.includes("HeartBeat Timer expired"));
   };
@@ -56,7 +56,7 @@ describe("a live change of values (spec totem section 5)", () => {
     reconfigure(network, { ...heartbeat, tokenTimeoutMs: 10_000 });
     network.run(30_000);
     expect(ringSequence()).toBe(before);
-    expect(heartbeatTells(network)).toBe(true);
+    expect(heartbeatDetects(network)).toBe(true);
   });
 
   it.each([
@@ -66,7 +66,7 @@ describe("a live change of values (spec totem section 5)", () => {
     const network = ring([1, 2, 3], { heartbeatFailuresAllowed: before });
     reconfigure(network, { heartbeatFailuresAllowed: after });
     network.run(5000);
-    expect(heartbeatTells(network)).toBe(after > 0);
+    expect(heartbeatDetects(network)).toBe(after > 0);
   });
 
   it("sends the packets of a raised window and max_messages", () => {

@@ -74,7 +74,7 @@ interface NodesOptions {
   /** The number of configured nodes. Default: as many as are opened. */
   readonly configured?: number;
   /** Members that no test opens. */
-  readonly strangers?: readonly Member[];
+  readonly extraMembers?: readonly Member[];
   readonly transport?: TransportName;
   readonly settings?: (i: number) => TotemSettings;
 }
@@ -85,7 +85,7 @@ export async function openNodes(
   envelopes: (i: number) => PacketEnvelope | null,
   {
     configured = count,
-    strangers = [],
+    extraMembers = [],
     transport = "udpu",
     sockets = "both",
     settings = () => ({}),
@@ -101,7 +101,10 @@ export async function openNodes(
   cleanups.push(() => rmSync(directory, { recursive: true }));
   const batches = (i: number) => sockets === "native" || (sockets === "both" && i % 2 === 0);
   /** Opens node `i + 1`, optionally with a member list of its own. */
-  const openNode = async (i: number, list: readonly Member[] = [...members, ...strangers]): Promise<Node> => {
+  const openNode = async (
+    i: number,
+    list: readonly Member[] = [...members, ...extraMembers],
+  ): Promise<Node> => {
     const messages: string[] = [];
     const logs: string[] = [];
     const socketSettings = {

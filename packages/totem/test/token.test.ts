@@ -280,7 +280,7 @@ describe("the two queues", () => {
     );
   });
 
-  it("tell how full they are, and refuse what does not fit", () => {
+  it("report how full they are, and refuse what does not fit", () => {
     const network = ring([1, 2]);
     const { groups } = network.nodes.get(1)!.totem;
     const levels: string[] = [];

@@ -72,7 +72,7 @@ export abstract class MemoryGroups implements ProcessGroups {
   }
 
   /** Reports a configuration change to the local receivers of all groups. */
-  protected tell(change: ConfigurationChange): void {
+  protected notify(change: ConfigurationChange): void {
     for (const receivers of this.#receivers.values())
       for (const receiver of receivers) receiver.configurationChanged?.(change);
   }

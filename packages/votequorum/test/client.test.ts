@@ -51,7 +51,7 @@ describe("the client of votequorum", () => {
     await expect(client.information(77)).rejects.toMatchObject({ code: "CS_ERR_NOT_EXIST" });
   });
 
-  it("changes votes and expected votes, or is told why not", async () => {
+  it("changes votes and expected votes, or reports why not", async () => {
     const { client } = pair();
     await client.setVotes(2, 3);
     expect(await client.information(2)).toMatchObject({ votes: 3, totalVotes: 4 });
@@ -86,7 +86,7 @@ describe("the client of votequorum", () => {
 });
 
 describe("the client of a quorum device", () => {
-  it("registers, polls with the ring it was told of, is renamed and taken out", async () => {
+  it("registers, polls with the ring that it was notified of, is renamed and unregistered", async () => {
     const { client, cluster } = pair();
     const device = await client.registerDevice("Gerät");
     await expect(device.poll(true)).resolves.toBeUndefined();

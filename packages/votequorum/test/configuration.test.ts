@@ -198,7 +198,7 @@ describe("changes at run time (spec services-quorum-cmap-cfg 3.10)", () => {
     });
   });
 
-  it("that are refused are told, and what was stays", () => {
+  it("that are refused are logged, and the old values stay", () => {
     const { cluster, one } = pair({ wait_for_all: 1, last_man_standing: 1 });
     one.map.setString("quorum.device.model", "net");
     cluster.settle();

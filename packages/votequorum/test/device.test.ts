@@ -181,7 +181,7 @@ describe("a quorum device (spec services-quorum-cmap-cfg 3.11)", () => {
     expect(one.quorum.quorate).toBe(false);
   });
 
-  it("is told to who tracks, behind the nodes and as node 0 (recorded with a synchronization held)", () => {
+  it("is reported to trackers, after the nodes and as node 0 (recorded with a synchronization held)", () => {
     const { cluster, one } = pair();
     const client = one.client();
     register(client, "QD");
@@ -196,12 +196,12 @@ describe("a quorum device (spec services-quorum-cmap-cfg 3.11)", () => {
     one.expireTimers();
     cluster.settle();
     cluster.activate();
-    const told = client.takeEvents();
-    expect(told.map((event) => responseHeader.decode(event).id)).toEqual([
+    const reported = client.takeEvents();
+    expect(reported.map((event) => responseHeader.decode(event).id)).toEqual([
       protocol.EVENT_ID.nodeList,
       protocol.EVENT_ID.quorum,
     ]);
-    const { quorate, nodes } = protocol.decodeQuorumEvent(told[1]!);
+    const { quorate, nodes } = protocol.decodeQuorumEvent(reported[1]!);
     expect(quorate).toBe(false);
     expect(nodes.map(({ nodeId, state }) => [nodeId, state])).toEqual([
       [2, 2],

@@ -75,7 +75,7 @@ describe("hostile messages on the ring", () => {
     expect(node.log.at(-1)).toContain("is not terminated");
   });
 
-  it("an operation or parameter that means nothing changes nothing and is told", () => {
+  it("an unknown operation or parameter is logged and ignored", () => {
     const node = startNode();
     const before = node.client().info();
     const name = "QD";
@@ -94,7 +94,7 @@ describe("hostile messages on the ring", () => {
     ]);
   });
 
-  it("an own registration that nobody asked for is told and ignored", () => {
+  it("an own registration that nobody asked for is logged and ignored", () => {
     const node = startNode();
     const bytes = deviceRegistration.encode({ operation: 1, name: "QD" });
     node.deliver(1, { fn: RING_FN.deviceRegistration, bytes });
@@ -102,7 +102,7 @@ describe("hostile messages on the ring", () => {
     expect(node.log.at(-1)).toBe("warning Unable to determine origin of the qdevice register call!");
   });
 
-  it("votes of an unknown node are told and ignored, and sums beyond 32 bits wrap as in C", () => {
+  it("votes of an unknown node are logged and ignored, and sums beyond 32 bits wrap as in C", () => {
     const node = startNode();
     node.deliver(2, info(2, 0xffff_ffff));
     const votes = (nodeId: number, value: number): RingMessage => ({
@@ -126,14 +126,14 @@ describe("hostile messages on the ring", () => {
     const votes = fc.integer({ min: 0, max: 3 });
     const nodeId = fc.integer({ min: 1, max: 3 });
     const expectedVotes = fc.integer({ min: 1, max: 9 });
-    const told = fc
+    const reported = fc
       .record({ nodeId, votes, expectedVotes, flags: fc.integer({ min: 0, max: 255 }) })
       .map((fields) => ({ sender: fields.nodeId, fn: RING_FN.nodeInfo, bytes: nodeInfo.encode(fields) }));
     const changed = fc
       .record({ nodeId, value: expectedVotes, parameter: fc.integer({ min: 1, max: 3 }) })
       .map((fields) => ({ sender: 2, fn: RING_FN.reconfigure, bytes: reconfigure.encode(fields) }));
     fc.assert(
-      fc.property(fc.oneof(told, changed), ({ sender, ...message }) => {
+      fc.property(fc.oneof(reported, changed), ({ sender, ...message }) => {
         node.deliver(sender, message);
         node.sent.splice(0);
         const { quorate, waitForAllStatus } = node.engine.view!;
@@ -197,7 +197,7 @@ describe("hostile requests of clients", () => {
     expect(node.sent).toEqual([]);
   });
 
-  it("getinfo of an unknown node tells nothing but the error", () => {
+  it("getinfo of an unknown node returns only the error", () => {
     const request = protocol.getInfoRequest.encode({ nodeId: 77 });
     request.set(header(0, 24).subarray(0, 16));
     const response = startNode().client().ask(request);

@@ -32,7 +32,7 @@ const track = (client: VoteClient, flags: number, context = 7) => {
 };
 
 /** Events as text, each with the first byte of its context. */
-function told(client: VoteClient): string[] {
+function reported(client: VoteClient): string[] {
   return client.takeEvents().map((bytes) => {
     const { id, size } = responseHeader.decode(bytes);
     expect(size).toBe(bytes.length);
@@ -92,24 +92,24 @@ describe("setvotes", () => {
 });
 
 describe("trackers of votequorum", () => {
-  it("are told what is the case, each change with their own context, and the latest comes first", () => {
+  it("receive the current state and each change with their own context, the latest tracker first", () => {
     const cluster = ring(2);
     const node = cluster.nodes.get(1)!;
     const client = node.client();
     expect(track(client, TRACK.changes)).toBe(1);
-    expect(told(client)).toEqual(["7 nodes 1.8 1,2", "7 quorate 2:1,1:1"]);
+    expect(reported(client)).toEqual(["7 nodes 1.8 1,2", "7 quorate 2:1,1:1"]);
     expect(track(client, TRACK.current, 9)).toBe(EXIST);
-    expect(told(client)).toEqual(["9 nodes 1.8 1,2", "9 quorate 2:1,1:1"]);
+    expect(reported(client)).toEqual(["9 nodes 1.8 1,2", "9 quorate 2:1,1:1"]);
     setVotes(client, 2, 2);
     cluster.settle();
-    expect(told(client)).toEqual(["7 expected 3"]);
+    expect(reported(client)).toEqual(["7 expected 3"]);
     cluster.kill(2);
     cluster.form([1]);
-    expect(told(client)).toEqual(["7 nodes 1.12 1", "7 inquorate 2:2,1:1"]);
+    expect(reported(client)).toEqual(["7 nodes 1.12 1", "7 inquorate 2:2,1:1"]);
     expect(client.request(encodeBareRequest(REQUEST_ID.trackStop))).toBe(1);
     expect(client.request(encodeBareRequest(REQUEST_ID.trackStop))).toBe(NOT_EXIST);
     cluster.form([1]);
-    expect(told(client)).toEqual([]);
+    expect(reported(client)).toEqual([]);
   });
 
   it("are forgotten with their connection", () => {
@@ -117,15 +117,15 @@ describe("trackers of votequorum", () => {
     const node = cluster.nodes.get(1)!;
     const client = node.client();
     track(client, TRACK.changesOnly);
-    expect(told(client)).toEqual([]);
+    expect(reported(client)).toEqual([]);
     client.close();
     cluster.form([1]);
-    expect([told(client), node.engine.view!.trackers]).toEqual([[], 0]);
+    expect([reported(client), node.engine.view!.trackers]).toEqual([[], 0]);
   });
 });
 
 describe("a node that leaves (spec services-quorum-cmap-cfg 3.6)", () => {
-  it("and is quorate tells those that are not how many votes it expects", () => {
+  it("and is quorate sends its expected votes to those that are not", () => {
     const node = new VoteNode(1, (map) => {
       for (const position of [0, 1, 2])
         map.setNumber(`nodelist.node.${position}.nodeid`, "u32", position + 1);

@@ -24,7 +24,7 @@ let copy = "";
 /** A copy of the workspace whose third-party packages are those of the original. */
 function copyWorkspace(): string {
   const target = mkdtempSync(join(tmpdir(), "create-service-"));
-  const left = /(^|\/)(node_modules|vectors|corpus|planted)(\/|$)/;
+  const left = /(^|\/)(node_modules|vectors|corpus|mutants)(\/|$)/;
   for (const entry of readdirSync(ROOT)) {
     if (entry === "node_modules" || entry === ".git" || entry === ".turbo") continue;
     const filter = (path: string) => !left.test(relative(ROOT, path));

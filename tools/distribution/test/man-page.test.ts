@@ -39,7 +39,7 @@ describe("manual pages", () => {
     expect(render()).toMatch(/^\.TH "\w+" "\d" "January 2026" "1\.2\.3" "Corosync Cluster Engine"/m);
   });
 
-  it.each(programs)("%s tells of every option that the program has", (program) => {
+  it.each(programs)("%s documents every option of the program", (program) => {
     // The daemon has no -h; it answers an option that it does not have with its usage.
     const usage = program === "corosync" ? "-?" : "-h";
     // Run the program through npm's link, as a developer in the checkout would.

@@ -69,7 +69,7 @@ describe("the npm tarball, installed offline into a bare prefix", () => {
     expect(JSON.parse(manifest).optionalDependencies).toHaveProperty("koffi");
   });
 
-  it("tells its version and makes a key", () => {
+  it("prints its version and generates a key", () => {
     expect(run("corosync", "-v")).toMatch(
       /^Corosync Cluster Engine, version '3\.1\.7' \(TypeScript \d+\.\d+\.\d+\)\n/,
     );

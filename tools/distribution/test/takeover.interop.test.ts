@@ -93,8 +93,8 @@ describe("the Debian package, installed by apt on a node that runs Pacemaker", (
     // By default, a new cluster waits 20 s for other nodes.
     const information = "/var/lib/pacemaker/cib/cib.xml";
     machine.run(["sh", "-c", `cibadmin --empty >${information}`]);
-    const patience = ["crm_attribute", "--name", "dc-deadtime", "--update", "2s"];
-    machine.run(["env", `CIB_file=${information}`, ...patience]);
+    const setDeadtime = ["crm_attribute", "--name", "dc-deadtime", "--update", "2s"];
+    machine.run(["env", `CIB_file=${information}`, ...setDeadtime]);
     machine.run(["chown", "-R", "hacluster:haclient", "/var/lib/pacemaker/cib"]);
     machine.start(["pacemakerd", "--foreground"]);
     const ask = (...command: string[]) => {

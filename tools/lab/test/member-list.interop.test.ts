@@ -72,7 +72,7 @@ describe("a member list that changes on C nodes and on ours", () => {
       const all = [first, second, ours];
       await Promise.all(all.map((node) => node.waitForMembers([1, 2, 3])));
 
-      // Remove the C node 2 without telling it. Here and below, C's node is updated first: if only ours had the new
+      // Remove the C node 2 without notifying it. Here and below, C's node is updated first: if only ours had the new
       // list, the ring would re-form, and C does not reload until it has formed.
       await reload(lab, config, [1, 3], [1]);
       await setMemberList(lab, ours, [1, 3]);
@@ -82,7 +82,7 @@ describe("a member list that changes on C nodes and on ours", () => {
       await setMemberList(lab, ours, [1, 2, 3]);
       await Promise.all(all.map((node) => node.waitForMembers([1, 2, 3])));
 
-      // Remove our node without telling it.
+      // Remove our node without notifying it.
       await reload(lab, config, [1, 2], [1, 2]);
       await Promise.all([first, second].map((node) => node.waitForMembers([1, 2])));
       await ours.waitForMembers([3]);

@@ -1,7 +1,7 @@
 import { spawn } from "node:child_process";
 
 /**
- * Returns a function that tells systemd that a synchronization is complete (spec config 10.6), or null if systemd is
+ * Returns a function that notifies systemd that a synchronization is complete (spec config 10.6), or null if systemd is
  * not waiting. It runs `systemd-notify`, because Node has no Unix datagram sockets.
  *
  * @param failed called with the reason for a failure, and not again until a notification has succeeded

@@ -2,7 +2,7 @@
 const CONTROL_VARIABLE = "COROSYNC_TEST_CONTROL";
 
 export interface TestControl {
-  /** Tells the parent that the daemon is ready. */
+  /** Notifies the parent that the daemon is ready. */
   ready(): void;
   /** Calls `block` for each `{ block, links }` message from the parent, starting with the latest one received. */
   control(block: (blocked: Blocked) => void): void;

@@ -5,7 +5,7 @@ import type { ConfigEnvironment } from "../evaluation/environment.ts";
 import { nearest } from "./nearest.ts";
 import type { Mark } from "./source-lines.ts";
 
-/** An error with what is known about its surroundings. */
+/** An error with what is known about its context. */
 export interface ErrorContext extends ConfigErrorDetails {
   readonly code: ConfigErrorCode;
   readonly summary: string;

@@ -192,7 +192,7 @@ describe("refusals", () => {
     expect(Buffer.compare(opened.subarray(0, plain.length), plain)).toBe(0);
   });
 
-  it("tells a caller that seals past a buffer", () => {
+  it("throws when sealing would overrun a buffer", () => {
     const plain = new Uint8Array(100);
     expect(() => envelope.seal(plain, 50, 51, out, 0)).toThrow(RangeError);
     expect(() => envelope.seal(plain, -1, 5, out, 0)).toThrow(RangeError);

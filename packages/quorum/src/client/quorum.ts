@@ -57,7 +57,7 @@ export interface MembersChange {
 /** An event of the quorum service. */
 export type QuorumEvent = QuorumChange | MembersChange;
 
-/** Tells whether this node is quorate, and who the members are. */
+/** Reports whether this node is quorate, and who the members are. */
 export class Quorum {
   readonly #connector: ServiceConnector;
 

@@ -59,11 +59,11 @@ export class QuorumClients {
     this.#trackers = this.#trackers.filter((tracker) => tracker !== client);
   }
 
-  tellQuorum(quorum: QuorumNotification): void {
+  notifyQuorum(quorum: QuorumNotification): void {
     for (const tracker of this.#trackers) sendQuorum(tracker, quorum);
   }
 
-  tellNodeList(change: NodeListNotification): void {
+  notifyNodeList(change: NodeListNotification): void {
     for (const tracker of this.#trackers) sendNodeList(tracker, change);
   }
 }

@@ -25,7 +25,7 @@ export interface QuorumServiceEngine extends ServiceEngine {
   readonly trackerCount: number;
 }
 
-/** The quorum service: tells clients whether this node is quorate, and who the members are. */
+/** The quorum service: reports to clients whether this node is quorate, and who the members are. */
 export function createQuorumEngine(options: QuorumEngineOptions = {}): QuorumServiceEngine {
   return new QuorumEngine(options.providers ?? {});
 }
@@ -64,7 +64,7 @@ class QuorumEngine implements QuorumServiceEngine {
         if (joined.length > 0) log("Sync joined", joined);
         if (left.length > 0) log("Sync left", left);
       },
-      (change) => this.#clients.tellNodeList(change),
+      (change) => this.#clients.notifyNodeList(change),
     );
     this.sync = view;
     const knowledge = {
@@ -84,7 +84,7 @@ class QuorumEngine implements QuorumServiceEngine {
     this.#unsubscribe = host.quorum.subscribe(() => {
       this.#logChange(host);
       log("Members", host.quorum.view);
-      this.#clients.tellQuorum(notification(host));
+      this.#clients.notifyQuorum(notification(host));
     });
     this.#loadProvider(host);
   }

@@ -47,7 +47,7 @@ export class SyncView implements SyncCallbacks {
     this.started(this.change);
   }
 
-  /** There is nothing to tell the others. */
+  /** There is nothing to send to the others. */
   process(): boolean {
     return true;
   }

@@ -11,7 +11,7 @@ import {
 } from "./ring-messages.ts";
 
 /** The dependencies of the provider, besides the host of the quorum service. */
-export interface YkdSurroundings {
+export interface YkdContext {
   /** The ring, on which the provider joins its own group because it is not a service. */
   readonly ring: ProcessGroups;
   /** Writes under the subsystem `YKD`. */
@@ -26,9 +26,9 @@ type QuorumHost = Pick<ServiceHost, "quorum" | "logRarely">;
  * part in synchronizations.
  * @throws Error when there is a provider already
  */
-export function startYkd(host: QuorumHost, surroundings: YkdSurroundings): void {
+export function startYkd(host: QuorumHost, context: YkdContext): void {
   host.quorum.provide();
-  new YkdProvider(host, surroundings);
+  new YkdProvider(host, context);
 }
 
 /** The messages that the provider waits for: all states, then all attempts, then nothing until the next ring. */
@@ -44,7 +44,7 @@ const NO_STATE: State = {
 
 class YkdProvider {
   readonly #host: QuorumHost;
-  readonly #surroundings: YkdSurroundings;
+  readonly #context: YkdContext;
   readonly #group: TotemGroup;
   #own: State;
   #phase: Phase = "nothing";
@@ -55,10 +55,10 @@ class YkdProvider {
   readonly #states = new Map<number, State>();
   #cancelSending: () => void = () => undefined;
 
-  constructor(host: QuorumHost, surroundings: YkdSurroundings) {
-    const { ring } = surroundings;
+  constructor(host: QuorumHost, context: YkdContext) {
+    const { ring } = context;
     this.#host = host;
-    this.#surroundings = surroundings;
+    this.#context = context;
     this.#own = { ...NO_STATE, lastPrimary: { members: [ring.nodeId], sessionId: 0 } };
     this.#group = ring.join("ykd", {
       deliver: (nodeId, message) => this.#deliver(nodeId, message),
@@ -81,7 +81,7 @@ class YkdProvider {
     } else {
       this.#phase = "nothing";
       const text = `No primary component: the ring has ${members.length} members, ykd takes ${MEMBERS_MAX} at most`;
-      this.#surroundings.log("error", text);
+      this.#context.log("error", text);
     }
   }
 
@@ -127,7 +127,7 @@ class YkdProvider {
   #becomePrimary(): void {
     const members = this.#members;
     this.#phase = "nothing";
-    this.#surroundings.log("notice", "This processor is within the primary component.");
+    this.#context.log("notice", "This processor is within the primary component.");
     this.#host.quorum.report(members, true, this.#ringId);
     const { sessionId } = this.#own;
     this.#own = { ...this.#own, lastPrimary: { members, sessionId }, ambiguousCount: 0 };
@@ -136,7 +136,7 @@ class YkdProvider {
   /** Multicasts the message after the next token that leaves room for it. A change of ring cancels this. */
   #send(message: Uint8Array): void {
     const span = new ByteSpan(message);
-    this.#cancelSending = this.#surroundings.ring.afterToken(() => this.#group.multicast(span));
+    this.#cancelSending = this.#context.ring.afterToken(() => this.#group.multicast(span));
   }
 }
 

@@ -5,7 +5,7 @@ const ATTEMPT = Uint8Array.of(1, 0, 0, 0);
 const upTo = (count: number) => Array.from({ length: count }, (_, i) => i + 1);
 
 describe("the primary component (spec services-quorum-cmap-cfg 2.6)", () => {
-  it("is told after the ring, when all members are ready for it", () => {
+  it("is reported after the ring, when all members are ready for it", () => {
     const cluster = new YkdCluster(2);
     const { quorum, log } = cluster.node(1);
     const reports: string[] = [];
@@ -25,7 +25,7 @@ describe("the primary component (spec services-quorum-cmap-cfg 2.6)", () => {
       "12345 123|45 12|345",
       "12345 123 12",
     ],
-    ["the latest counts, whoever tells of it", "12345 12|345 123|45", "12345 345 45"],
+    ["the latest counts, whoever reports it", "12345 12|345 123|45", "12345 345 45"],
   ])("%s", (_title, rings, quorate) => {
     const cluster = new YkdCluster(5);
     const settled = rings

@@ -56,7 +56,7 @@ export class BusNode extends MemoryGroups implements OrderedNode<GroupMessage> {
       this.#waitingForAcknowledge = true;
       this.#account(0);
     }
-    this.tell(change);
+    this.notify(change);
   }
 
   /** Gives up to `window` queued messages their positions in the order. */

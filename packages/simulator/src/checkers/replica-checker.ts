@@ -12,7 +12,7 @@ export interface ReplicaWrite {
 /** A member's state as the checker sees it. */
 export interface ReplicaView {
   readonly pid: number;
-  /** Changes when a state is created, or goes on without its majority. Members are told of both. */
+  /** Changes when a state is created, or goes on without its majority. Members are notified of both. */
   readonly epoch: number;
   /** The ids of the applied writes. */
   readonly order: readonly number[];
@@ -38,7 +38,7 @@ interface Operation {
 export class ReplicaChecker {
   acknowledged = 0;
   reads = 0;
-  /** The number of acknowledged writes that were lost after the members had been told of a lost majority or state. */
+  /** The number of acknowledged writes that were lost after the members had been notified of a lost majority or state. */
   excused = 0;
   readonly #operations = new Map<number, Operation>();
   /** For each epoch, the longest sequence of writes that any member has applied. */

@@ -14,7 +14,7 @@ it("gives a signal one listener, however many wait for it, and takes it away aga
   expect(called).toEqual([]);
 });
 
-it("tells all that still wait", async () => {
+it("rejects all pending waits", async () => {
   const abort = new AbortController();
   const never = new Promise(() => undefined);
   const waiting = [1, 2, 3].map(() => abortable(never, abort.signal));

@@ -155,7 +155,7 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
   }
 
   /**
-   * Leaves the ring, and tells the others so that they need not wait for a timeout. First waits until every member has
+   * Leaves the ring, and notifies the others so that they need not wait for a timeout. First waits until every member has
    * the messages whose `multicast` has resolved, or until `timeoutMs` have passed; with 0 it leaves at once and drops
    * what is still queued. Calls of `multicast` fail from now on. Events go on until the node has left.
    * @param options.timeoutMs default 5000, because nothing is delivered while a new ring forms
@@ -169,7 +169,7 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
     await this.#end(null, true);
   }
 
-  /** Stops at once without telling the others, as if the process had died. Also works while `leave` waits. */
+  /** Stops at once without notifying the others, as if the process had died. Also works while `leave` waits. */
   close(): Promise<void> {
     return this.#end(null, false);
   }

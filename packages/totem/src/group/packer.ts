@@ -24,7 +24,7 @@ const always: MayBegin = () => true;
 /**
  * Packs the messages of a FIFO into packets (spec totem section 14). Each packet is filled to the last byte,
  * and a message that does not fit goes on in the next one. There are two packers, one for the normal queue
- * and one for the synchronization; receivers keep their messages apart.
+ * and one for the synchronization; receivers keep their messages separate.
  */
 export class Packer {
   readonly fifo = new MessageFifo();

@@ -147,7 +147,7 @@ export class FailureDetector {
     this.#chooseTimeout();
   }
 
-  /** Forgets the nodes that are not in the ring that was just installed, and tells the others the failure timeout. */
+  /** Forgets the nodes that are not in the ring that was just installed, and announces the failure timeout. */
   installed(nowMs: number): void {
     this.#records.clear();
     for (const record of this.#watched) this.#records.set(record.nodeId, record);

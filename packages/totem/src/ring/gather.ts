@@ -291,7 +291,7 @@ export function foreignTraffic(
   }
 }
 
-/** Tells the others that this node is leaving, so that they need not wait for a timeout (spec totem 13.1). */
+/** Notifies the others that this node is leaving, so that they need not wait for a timeout (spec totem 13.1). */
 export function sendLeave(core: RingCore): void {
   addAll(core.gather.failed, [core.nodeId]);
   core.counters.memb_join_tx++;

@@ -14,7 +14,7 @@ import { sendHoldCancel, sendTokenAgain, tokenMissed } from "./token-timing.ts";
 /** Token timeouts that differ by more than this factor are logged. Adding a node changes them by less. */
 const TOKEN_MISMATCH_FACTOR = 1.25;
 
-/** Tells the detector which nodes this one is in a ring with, or wants to be. */
+/** Updates the detector with the nodes that this one is in a ring with, or wants to be. */
 export function watchNodes(core: RingCore, nodeIds: readonly number[]): void {
   if (!core.behaviour.detectFailures) return;
   const nodes = without(nodeIds, [core.nodeId]).map((nodeId) => ({

@@ -181,7 +181,7 @@ export class Ring {
     clearCounters(this.core);
   }
 
-  /** Ignores all further input, without telling the other nodes. */
+  /** Ignores all further input, without notifying the other nodes. */
   stop(): void {
     this.core.started = false;
     this.core.deadlines.cancelAll();

@@ -40,7 +40,7 @@ export const OWN = "this node";
 const EVENTS_A_SECOND_MAX = 400_000;
 
 /**
- * A cluster of `Totem`s in virtual time, over a network that delays and loses packets as told. The same seed gives
+ * A cluster of `Totem`s in virtual time, over a network that delays and loses packets as configured. The same seed gives
  * the same run.
  */
 export class VirtualNetwork {
@@ -213,7 +213,7 @@ export class VirtualNode implements RingEnvironment {
     this.totem.wake();
   }
 
-  /** Stops without telling the other nodes. */
+  /** Stops without notifying the other nodes. */
   crash(): void {
     this.alive = false;
     this.totem.stop();

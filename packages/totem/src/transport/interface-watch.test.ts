@@ -51,7 +51,7 @@ it("looks after the sockets as long as the interface is down, and when it is bac
   expect(refreshed()).toBe(3);
 });
 
-it("tells what the system refuses, but not while the interface is down (spec totem 15.2)", () => {
+it("reports send errors, but not while the interface is down (spec totem 15.2)", () => {
   const { lines, sent, round } = watched();
   round("EPERM", "EPERM");
   round("EPERM", null);

@@ -12,7 +12,7 @@ afterAll(() => {
   sender.close();
 });
 
-it("tells why there is no way, keeps its socket, and sends within the call once connected", async () => {
+it("reports a missing route, keeps its socket, and sends within the call once connected", async () => {
   const { port } = receiver.address();
   // A socket bound to loopback has no route out of the machine.
   const outside = await ConnectedSocket.open(sender, "192.0.2.1", port);

@@ -308,7 +308,7 @@ describe("every counter of stats.srp (spec totem 18)", () => {
 });
 
 describe("the counters of stats.pg (spec totem 18)", () => {
-  it("tell in packets how full the queue in use is", () => {
+  it("report the length of the active queue in packets", () => {
     const end = new GroupEnd(1);
     expect(end.groups.counters).toEqual({ msg_reserved: 0, msg_queue_avail: 2995 });
     end.send("x".repeat(14_000));

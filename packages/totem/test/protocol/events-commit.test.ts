@@ -67,7 +67,7 @@ eventTable("12.3", "commit", [
     when: (ring) => ring.receive(join(2, [1, 2, 3, 4], [], ring.ring.ringId.sequence - 1)),
   },
   {
-    event: "join from a stranger",
+    event: "join from a foreign node",
     action: "ignored",
     next: "same",
     when: (ring) => ring.receive(join(9, [9], [], 1000)),

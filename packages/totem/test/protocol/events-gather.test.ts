@@ -119,7 +119,7 @@ eventTable("12.2", "gather", [
     },
   },
   {
-    event: "join of a stranger with failed nodes",
+    event: "join of a foreign node with failed nodes",
     action: "its failed list is not adopted",
     next: "GATHER(11)",
     when: (ring) => ring.receive(join(2, [1, 2, 9], [9], 1)),

@@ -87,7 +87,7 @@ describe("entering OPERATIONAL (spec totem 9)", () => {
     expect(Buffer.from(ring.sent[0]!.bytes)).toEqual(Buffer.from(join(2, [2, 3], [], 9)));
   });
 
-  it("tells the log which nodes left, and of which no leave message was heard", () => {
+  it("logs which nodes left, and which of them sent no leave message", () => {
     const crashed = installedAfter(() => {});
     expect(crashed.logs).toContain("notice A new membership (2.9) was formed. Members left: 1");
     expect(crashed.logs).toContain("notice Failed to receive the leave message. failed: 1");

@@ -93,7 +93,7 @@ describe("work that waits for a token (spec totem 14.4)", () => {
 });
 
 describe("assembly (spec totem 14.5)", () => {
-  it("keeps senders apart", () => {
+  it("keeps senders separate", () => {
     const [one, three, receiver] = [new GroupEnd(1), new GroupEnd(3), new GroupEnd(2)];
     one.send("1".repeat(2000));
     three.send("3".repeat(2000));
@@ -143,7 +143,7 @@ describe("limits (spec totem 3.3 and 14.6)", () => {
     expect(end.send("x".repeat(1_048_576))).toBe(true);
   });
 
-  it("of the two queues are apart", () => {
+  it("of the two queues are separate", () => {
     const end = new GroupEnd(1);
     for (let i = 0; i < 3; i++) end.send("x".repeat(1_048_576));
     expect(end.send("x".repeat(1_048_576))).toBe(false);

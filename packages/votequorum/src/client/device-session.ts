@@ -53,7 +53,7 @@ export class QuorumDevice implements AsyncDisposable {
   ): Promise<QuorumDevice> {
     const device = new QuorumDevice(deviceNameToWire(name, "votequorum qdevice_register"));
     device.#events = await subscribe<VotequorumEvent>(connector, {
-      start: (connection, life) => device.#start(connection, life),
+      start: (connection, signal) => device.#start(connection, signal),
       decode: (event) => device.#decode(event),
       ...(signal === undefined ? {} : { signal }),
     });
@@ -147,17 +147,17 @@ export class QuorumDevice implements AsyncDisposable {
     const event = decodeEvent(bytes);
     if (event?.type === "members") {
       this.#ringId = event.ringId;
-      for (const tell of this.#awaitingRing.splice(0)) tell(event.ringId);
+      for (const resolve of this.#awaitingRing.splice(0)) resolve(event.ringId);
     }
     return event;
   }
 
   /** @throws CsError when the device is closed before a ring id arrives */
   async #nextRing(operation: string): Promise<VoteRingId> {
-    const told = new Promise<VoteRingId>((resolve) => {
+    const reported = new Promise<VoteRingId>((resolve) => {
       this.#awaitingRing.push(resolve);
     });
-    const ringId = await Promise.race([told, this.#events.closed.then(() => null)]);
+    const ringId = await Promise.race([reported, this.#events.closed.then(() => null)]);
     if (ringId === null) throw new CsError("CS_ERR_BAD_HANDLE", operation);
     return ringId;
   }

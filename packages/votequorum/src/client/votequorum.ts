@@ -47,7 +47,7 @@ export class Votequorum {
    */
   setExpectedVotes(expectedVotes: number, signal?: AbortSignal): Promise<void> {
     const fields = { expectedVotes };
-    return this.#tell(REQUEST_ID.setExpected, setExpectedRequest, fields, "votequorum setexpected", signal);
+    return this.#send(REQUEST_ID.setExpected, setExpectedRequest, fields, "votequorum setexpected", signal);
   }
 
   /**
@@ -57,7 +57,7 @@ export class Votequorum {
    */
   setVotes(nodeId: number, votes: number, signal?: AbortSignal): Promise<void> {
     const fields = { nodeId, votes };
-    return this.#tell(REQUEST_ID.setVotes, setVotesRequest, fields, "votequorum setvotes", signal);
+    return this.#send(REQUEST_ID.setVotes, setVotesRequest, fields, "votequorum setvotes", signal);
   }
 
   /**
@@ -87,10 +87,10 @@ export class Votequorum {
   async unregisterDevice(name: string, signal?: AbortSignal): Promise<void> {
     const operation = "votequorum qdevice_unregister";
     const fields = { name: deviceNameToWire(name, operation) };
-    await this.#tell(REQUEST_ID.deviceUnregister, deviceNameRequest, fields, operation, signal);
+    await this.#send(REQUEST_ID.deviceUnregister, deviceNameRequest, fields, operation, signal);
   }
 
-  async #tell<T>(
+  async #send<T>(
     id: number,
     layout: Struct<T>,
     fields: T,

@@ -31,7 +31,7 @@ export class VoteState {
   quorum = 0;
   /** Whether this node's own count makes it quorate, as in C. */
   counted = false;
-  /** The decision that clients are told: that of the ring, or else this node's own count. */
+  /** The decision that clients see: that of the ring, or else this node's own count. */
   quorate = false;
   waitForAllStatus = false;
   members: readonly number[] = [];
