@@ -1,4 +1,5 @@
-import { appendFileSync } from "node:fs";
+import { appendFileSync, readFileSync, rmSync } from "node:fs";
+import { join } from "node:path";
 import { connect } from "@corosync/client";
 import { leader, service as lockService } from "@corosync/lock";
 import { afterEach, describe, expect, it } from "vitest";
@@ -16,7 +17,8 @@ afterEach(async () => {
 
 async function start(sandbox: Sandbox): Promise<DaemonProcess> {
   // A package of the workspace, by the name that an administrator would write.
-  appendFileSync(sandbox.configPath, "service {\nname: @corosync/lock\nlease_timeout: 1500\n}\n");
+  if (!readFileSync(sandbox.configPath, "utf8").includes("@corosync/lock"))
+    appendFileSync(sandbox.configPath, "service {\nname: @corosync/lock\nlease_timeout: 1500\n}\n");
   const daemon = new DaemonProcess(["-f", ...sandbox.args]);
   daemons.push(daemon);
   await daemon.logged(READY);
@@ -44,4 +46,34 @@ describe("the lock service, loaded by its name", { timeout: START_MS }, () => {
       for (const cluster of clusters) await cluster.close();
     },
   );
+
+  it("lets the lease of a holder run out when its daemon is shut down, since the holder may be busy", async () => {
+    sandboxes = twoNodes(() => "transport: udpu\ntoken: 1000", "to_stderr: yes");
+    const daemons = await Promise.all(sandboxes.map((sandbox) => start(sandbox)));
+    await Promise.all(daemons.map((daemon) => daemon.logged("Sync members[2]: 1 2")));
+    const clusters = await Promise.all(sandboxes.map(({ path }) => connect({ socketDirectory: path })));
+    // The lease begins when it is requested.
+    const requestedMs = performance.now();
+    await leader(clusters[0]!, "a");
+    const next = leader(clusters[1]!, "a");
+    daemons[0]!.kill("SIGTERM");
+    await next;
+    expect(performance.now() - requestedMs).toBeGreaterThan(1500);
+    for (const cluster of clusters) await cluster.close();
+  });
+
+  it("grants a higher token after a power cut in which the node lost its ring id file", async () => {
+    sandboxes = twoNodes(() => "transport: udpu\ntoken: 1000", "to_stderr: yes");
+    const { path, stateDirectory } = sandboxes[0]!;
+    const tokens: bigint[] = [];
+    for (let run = 0; run < 2; run++) {
+      const daemon = await start(sandboxes[0]!);
+      await using cluster = await connect({ socketDirectory: path });
+      tokens.push((await leader(cluster, "a")).token);
+      daemon.kill("SIGKILL");
+      await daemon.outcome;
+      rmSync(join(stateDirectory, "ringid_1"));
+    }
+    expect(tokens[1]).toBeGreaterThan(tokens[0]!);
+  });
 });

@@ -80,12 +80,9 @@ export class Lease {
   /** Ends the lease. Resolves with `released`, but does not wait for an engine that hangs. */
   async end(released: Promise<void>): Promise<void> {
     if (!this.#stop()) return;
-    let stopTimer!: () => void;
-    const over = new Promise<void>((resolve) => {
-      stopTimer = this.clock.setTimer(this.#durationMs, resolve);
+    await new Promise<void>((resolve, reject) => {
+      released.finally(this.clock.setTimer(this.#durationMs, resolve)).then(resolve, reject);
     });
-    await Promise.race([released, over]);
-    stopTimer();
   }
 
   /** @returns false if the lease was over already */
@@ -104,9 +101,8 @@ export class Lease {
 
   #renewAfter(ms: number): void {
     this.#stopRenewal?.();
-    this.#stopRenewal = this.clock.setTimer(Math.min(ms, this.#durationMs / RENEWALS_IN_LEASE), () =>
-      this.#renew(),
-    );
+    const delayMs = Math.min(ms, this.#durationMs / RENEWALS_IN_LEASE);
+    this.#stopRenewal = this.clock.setTimer(delayMs, () => this.#renew());
   }
 
   #expire(): void {

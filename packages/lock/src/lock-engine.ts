@@ -6,10 +6,10 @@ import { CLAIMS_MAX, type Claim, LockTable } from "./lock-table.ts";
 import { decode, EVENT, encode, type LockMessage, MESSAGE } from "./protocol.ts";
 
 /** The maximum number of locks that the clients of one node may hold or wait for. */
-const WISHES_MAX = 16_384;
+const REQUESTS_MAX = 16_384;
 
 /** A lock that a client of this node has requested and not released. */
-interface Wish {
+interface LocalRequest {
   readonly connection: ServerConnection;
   readonly number: number;
   /** Set by the grant. `stopTimer` cancels the release of a lock that is not renewed. */
@@ -28,7 +28,7 @@ export class LockEngine implements ServiceEngine {
   readonly ipcName = "lock";
   readonly unloadPriority = 0;
   readonly needsGrowingRingSequence = true;
-  readonly #table = new LockTable(this, (claim, event) => this.#tell(claim, event));
+  readonly #table = new LockTable(this, (claim, event) => this.#notify(claim, event));
   readonly sync = this.#table;
   readonly requests = [
     requestHandler(true, (connection, bytes) => this.#acquire(connection, decode(bytes))),
@@ -47,7 +47,7 @@ export class LockEngine implements ServiceEngine {
   host!: ServiceHost;
   #outbox!: Outbox;
   #leases!: LeaseTable;
-  readonly #wishes = new Map<string, Wish>();
+  readonly #requests = new Map<string, LocalRequest>();
 
   /** @param leaseMs by default, it follows from the ring's timeouts */
   constructor(readonly leaseMs?: number) {}
@@ -56,35 +56,37 @@ export class LockEngine implements ServiceEngine {
     this.host = host;
     this.#outbox = new Outbox(host);
     this.#leases = new LeaseTable(host);
-    host.quorum.subscribe(() => this.#sayQuorum());
+    host.quorum.subscribe(() => this.#announceQuorum());
   }
 
   synchronized(): void {
     this.#table.decide();
-    this.#sayQuorum();
+    this.#announceQuorum();
     this.#outbox.flush();
-    for (const wish of this.#wishes.values()) if (wish.renewal) this.#askMembers(wish, wish.renewal.request);
+    for (const local of this.#requests.values())
+      if (local.renewal) this.#requestConfirmations(local, local.renewal.request);
   }
 
   connectionClosed(gone: ServerConnection): void {
-    for (const { connection, number } of this.#wishes.values())
-      if (connection === gone) this.#release(connection, number);
+    // A connection that is still open is being closed by a shutdown. Its holder may be busy, so the lease has to run out.
+    for (const { connection, number, grant } of this.#requests.values())
+      if (connection === gone && !(gone.open && grant !== undefined)) this.#release(connection, number);
   }
 
   #acquire(connection: ServerConnection, { number, flag, name }: LockMessage): RequestResult {
-    const wish = `${connection.id}/${number}`;
+    const key = `${connection.id}/${number}`;
     if (name === "") return "CS_ERR_INVALID_PARAM";
-    if (this.#wishes.has(wish)) return "CS_ERR_EXIST";
-    if (this.#wishes.size >= WISHES_MAX) return "CS_ERR_NO_RESOURCES";
+    if (this.#requests.has(key)) return "CS_ERR_EXIST";
+    if (this.#requests.size >= REQUESTS_MAX) return "CS_ERR_NO_RESOURCES";
     const message = encode({ client: connection.id, number, flag, name });
     if (!this.host.multicast(MESSAGE.acquire, new ByteSpan(message))) return "later";
-    this.#wishes.set(wish, { connection, number });
+    this.#requests.set(key, { connection, number });
     return "CS_OK";
   }
 
   #release({ id: client }: ServerConnection, number: number): RequestResult {
-    this.#wishes.get(`${client}/${number}`)?.stopTimer?.();
-    const isKnown = this.#wishes.delete(`${client}/${number}`);
+    this.#requests.get(`${client}/${number}`)?.stopTimer?.();
+    const isKnown = this.#requests.delete(`${client}/${number}`);
     // A client that has lost its lock releases it, too. That ends the lease, which the next holder waits for.
     if (isKnown || this.#outbox.length < CLAIMS_MAX)
       this.#outbox.post(MESSAGE.release, () => encode({ client, number }));
@@ -97,27 +99,28 @@ export class LockEngine implements ServiceEngine {
   }
 
   #renew(connection: ServerConnection, request: LockMessage): RequestResult {
-    const wish = this.#wishes.get(`${connection.id}/${request.number}`);
-    if (wish?.grant === undefined) return "CS_ERR_NOT_EXIST";
-    this.#watchHolder(wish);
-    this.#askMembers(wish, request);
+    const local = this.#requests.get(`${connection.id}/${request.number}`);
+    if (local?.grant === undefined) return "CS_ERR_NOT_EXIST";
+    this.#watchHolder(local);
+    this.#requestConfirmations(local, request);
     return "CS_OK";
   }
 
   /** Takes the lock from a client that hangs. By its own clock, its lease has ended before. */
-  #watchHolder(wish: Wish): void {
-    wish.stopTimer?.();
-    wish.stopTimer = this.host.setTimer(wish.grant!.durationMs, () => {
-      this.#release(wish.connection, wish.number);
-      sendEvent(wish.connection, EVENT.lost, encode({ number: wish.number, token: wish.grant!.token }));
+  #watchHolder(local: LocalRequest): void {
+    local.stopTimer?.();
+    local.stopTimer = this.host.setTimer(local.grant!.durationMs, () => {
+      this.#release(local.connection, local.number);
+      sendEvent(local.connection, EVENT.lost, encode({ number: local.number, token: local.grant!.token }));
     });
   }
 
   /** A renewal counts only if all members of a quorate ring confirm it. A new ring is asked when it is synchronized. */
-  #askMembers(wish: Wish, request: LockMessage): void {
+  #requestConfirmations(local: LocalRequest, request: LockMessage): void {
     const { synchronizing } = this.host;
-    wish.renewal = { request, missing: new Set(synchronizing ? [] : this.#table.members), waitMs: 0 };
-    if (!synchronizing) this.#post(MESSAGE.renew, { ...request, ...wish.grant, client: wish.connection.id });
+    local.renewal = { request, missing: new Set(synchronizing ? [] : this.#table.members), waitMs: 0 };
+    if (!synchronizing)
+      this.#post(MESSAGE.renew, { ...request, ...local.grant, client: local.connection.id });
   }
 
   #confirm(nodeId: number, renewal: LockMessage): void {
@@ -126,13 +129,13 @@ export class LockEngine implements ServiceEngine {
   }
 
   #confirmed(nodeId: number, { client, number, token, ticket, durationMs }: LockMessage): void {
-    const wish = this.#wishes.get(`${client}/${number}`);
-    const renewal = wish?.renewal;
-    if (wish?.grant?.token !== token || renewal?.request.ticket !== ticket) return;
+    const local = this.#requests.get(`${client}/${number}`);
+    const renewal = local?.renewal;
+    if (local?.grant?.token !== token || renewal?.request.ticket !== ticket) return;
     renewal.waitMs = Math.max(renewal.waitMs, durationMs);
     if (!renewal.missing.delete(nodeId) || renewal.missing.size > 0) return;
-    delete wish.renewal;
-    sendEvent(wish.connection, EVENT.renewed, encode({ number, ticket, durationMs: renewal.waitMs }));
+    delete local.renewal;
+    sendEvent(local.connection, EVENT.renewed, encode({ number, ticket, durationMs: renewal.waitMs }));
   }
 
   /** Dropping one of these messages is safe, since it can only make a lease end. */
@@ -151,24 +154,24 @@ export class LockEngine implements ServiceEngine {
     return encode({ flag: 1, number: first.nodeId, token: first.token, ticket: BigInt(queue.size - 1) });
   }
 
-  /** Tells a client of this node that its request was granted or is lost. */
-  #tell({ nodeId, client, number, name, token }: Claim, event: "granted" | "lost"): void {
-    const wish = nodeId === this.host.nodeId ? this.#wishes.get(`${client}/${number}`) : undefined;
-    if (wish === undefined) return;
+  /** Notifies a client of this node that its request was granted or is lost. */
+  #notify({ nodeId, client, number, name, token }: Claim, event: "granted" | "lost"): void {
+    const local = nodeId === this.host.nodeId ? this.#requests.get(`${client}/${number}`) : undefined;
+    if (local === undefined) return;
     const durationMs = this.#leaseMs;
     if (event === "lost") {
-      wish.stopTimer?.();
-      this.#wishes.delete(`${client}/${number}`);
+      local.stopTimer?.();
+      this.#requests.delete(`${client}/${number}`);
     } else {
-      wish.grant = { name, token, durationMs };
-      this.#watchHolder(wish);
+      local.grant = { name, token, durationMs };
+      this.#watchHolder(local);
     }
-    sendEvent(wish.connection, EVENT[event], encode({ number, token, durationMs }));
+    sendEvent(local.connection, EVENT[event], encode({ number, token, durationMs }));
   }
 
   /** Announces a change of this node's quorum. Locks are granted only when all members have announced quorum. */
-  #sayQuorum(): void {
-    if (this.host.synchronizing || this.#table.saidQuorate === this.host.quorum.quorate) return;
+  #announceQuorum(): void {
+    if (this.host.synchronizing || this.#table.announcedQuorate === this.host.quorum.quorate) return;
     this.#outbox.post(MESSAGE.state, () => this.#table.state());
   }
 }

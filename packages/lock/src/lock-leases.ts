@@ -2,7 +2,7 @@ import type { ServiceHost } from "@corosync/service";
 import { CLAIMS_MAX, keyOf } from "./lock-table.ts";
 import type { LockMessage } from "./protocol.ts";
 
-/** The time to exclude a silent node if the map does not tell: a little more than the defaults for three nodes. */
+/** The time to exclude a silent node if the map has no timeouts: a little more than the defaults for three nodes. */
 const EXCLUSION_MS = 8500;
 
 /** A lease must outlast the time for which the ring stands still when another node falls silent. */
@@ -46,7 +46,7 @@ export class LeaseTable {
     if (known === undefined && this.#leases.size >= CLAIMS_MAX) return ownLeaseMs;
     // This node has forgotten what it confirmed before it started, and a holder may be on a node that is away.
     const forgottenMs = this.#startMs + ownLeaseMs - nowMs;
-    if (flag === 1 && forgottenMs > 0 && !this.#isWhole(members)) return Math.ceil(forgottenMs);
+    if (flag === 1 && forgottenMs > 0 && !this.#hasAllNodes(members)) return Math.ceil(forgottenMs);
     const holder = keyOf(nodeId, renewal);
     this.#delete(name);
     this.#leases.set(name, { holder, token, endMs: nowMs + durationMs });
@@ -67,11 +67,11 @@ export class LeaseTable {
     this.#leases.delete(name);
   }
 
-  #isWhole(members: readonly number[]): boolean {
+  #hasAllNodes(members: readonly number[]): boolean {
     for (let at = 0; ; at++) {
       const nodeId = this.host.map.number(`nodelist.node.${at}.nodeid`, "u32");
-      // A listed node without an id may be away.
-      if (nodeId === undefined) return !this.host.map.has(`nodelist.node.${at}.ring0_addr`);
+      // Without a nodelist, or with a listed node that has no id, any node may be away.
+      if (nodeId === undefined) return at > 0 && !this.host.map.has(`nodelist.node.${at}.ring0_addr`);
       if (!members.includes(nodeId)) return false;
     }
   }

@@ -1,4 +1,4 @@
-import { CodecError } from "@corosync/codec";
+import { CodecError, invariantViolated } from "@corosync/codec";
 import type { ServiceHost, SyncCallbacks, SyncStart } from "@corosync/service";
 import { multicastAll, type OutgoingMessage } from "@corosync/service";
 import { encode, type LockMessage, MESSAGE } from "./protocol.ts";
@@ -32,8 +32,8 @@ function sideOf(members: readonly number[], { map }: ServiceHost): number {
  * changes, the table is rebuilt from each member's report of its own clients.
  */
 export class LockTable implements SyncCallbacks {
-  /** Whether this node last told the others that it is quorate. */
-  saidQuorate = false;
+  /** Whether this node last announced that it is quorate. */
+  announcedQuorate = false;
   /** The members of the ring. */
   members: readonly number[] = [];
   readonly #claims = new Map<string, Claim>();
@@ -41,14 +41,15 @@ export class LockTable implements SyncCallbacks {
   readonly #queues = new Map<string, Set<Claim>>();
   /** The last ticket or token. */
   #counter = 0n;
+  #lastToken = 0n;
   #granting = false;
   #ring = 0n;
   #side = 0n;
   /** The last ring in which this node could see locks granted. */
-  #lineage = 0n;
+  #lastGrantingRing = 0n;
   /** The latest state that each member has sent in this ring. */
   readonly #states = new Map<number, LockMessage>();
-  readonly #heard = new Map<string, Claim>();
+  readonly #reported = new Map<string, Claim>();
   #unsent: OutgoingMessage[] = [];
 
   /** @param changed called when a claim gets its lock, or is lost and removed from the table */
@@ -65,7 +66,11 @@ export class LockTable implements SyncCallbacks {
   acquired(nodeId: number, message: LockMessage): void {
     const key = keyOf(nodeId, message);
     if (message.name === "" || this.#claims.has(key))
-      throw new CodecError("lock acquire", "number", `${key} for "${message.name}" is no new claim`);
+      throw new CodecError(
+        "lock acquire",
+        "number",
+        `claim ${key} for "${message.name}" already exists or has no name`,
+      );
     const claim = { ...message, nodeId, ticket: ++this.#counter, token: 0n };
     this.#insert(claim);
     this.#grant(claim.name);
@@ -80,15 +85,16 @@ export class LockTable implements SyncCallbacks {
     const claim = this.#claims.get(key);
     if (claim === undefined) return;
     this.#claims.delete(key);
-    this.queue(claim.name).delete(claim);
+    if (!this.queue(claim.name).delete(claim))
+      invariantViolated(`claim ${key} is not in the queue of its lock`);
     if (this.queue(claim.name).size === 0) this.#queues.delete(claim.name);
     this.#grant(claim.name);
   }
 
   claimed(nodeId: number, claim: LockMessage): void {
-    if (claim.name === "") throw new CodecError("lock claim", "name", "none");
-    if (claim.ring !== this.#ring || this.#heard.size >= CLAIMS_MAX) return;
-    this.#heard.set(keyOf(nodeId, claim), { ...claim, nodeId });
+    if (claim.name === "") throw new CodecError("lock claim", "name", "is empty");
+    if (claim.ring !== this.#ring || this.#reported.size >= CLAIMS_MAX) return;
+    this.#reported.set(keyOf(nodeId, claim), { ...claim, nodeId });
   }
 
   stated(nodeId: number, state: LockMessage): void {
@@ -98,17 +104,17 @@ export class LockTable implements SyncCallbacks {
     if (!this.engine.host.synchronizing) this.decide();
   }
 
-  /** The message in which this node tells the others its state. */
+  /** The message in which this node reports its state. */
   state(): Uint8Array {
-    this.saidQuorate = this.engine.host.quorum.quorate;
-    const flag = this.saidQuorate ? 1 : 0;
-    return encode({ ring: this.#ring, flag, ticket: this.#lineage, token: this.#counter * SIDES });
+    this.announcedQuorate = this.engine.host.quorum.quorate;
+    const flag = this.announcedQuorate ? 1 : 0;
+    return encode({ ring: this.#ring, flag, ticket: this.#lastGrantingRing, token: this.#counter * SIDES });
   }
 
   /** Locks are held and granted while all members say that they are quorate. */
   decide(): void {
     this.#granting = this.members.every((nodeId) => this.#states.get(nodeId)?.flag === 1);
-    if (this.#granting) this.#lineage = this.#ring;
+    if (this.#granting) this.#lastGrantingRing = this.#ring;
     else this.#rebuild([...this.#claims.values()], () => false);
     for (const name of this.#queues.keys()) this.#grant(name);
   }
@@ -119,7 +125,7 @@ export class LockTable implements SyncCallbacks {
     this.members = members;
     this.#side = BigInt(sideOf(members, this.engine.host));
     this.#states.clear();
-    this.#heard.clear();
+    this.#reported.clear();
     // Ring sequences grow in steps of four, and every member writes them to disk before the ring forms.
     this.#counter = max(this.#counter, (ring / 4n) << 24n);
     const own = [...this.#claims.values()].filter(({ nodeId }) => nodeId === this.engine.host.nodeId);
@@ -134,7 +140,7 @@ export class LockTable implements SyncCallbacks {
   /** Holders whose nodes missed the last ring that granted locks lose them, since others may hold them now. */
   activate(): void {
     const last = [...this.#states.values()].map(({ ticket }) => ticket).reduce(max, 0n);
-    this.#rebuild([...this.#heard.values()], ({ nodeId }) => this.#states.get(nodeId)?.ticket === last);
+    this.#rebuild([...this.#reported.values()], ({ nodeId }) => this.#states.get(nodeId)?.ticket === last);
   }
 
   abort(): void {}
@@ -151,7 +157,11 @@ export class LockTable implements SyncCallbacks {
   }
 
   #insert(claim: Claim): void {
-    this.#claims.set(keyOf(claim.nodeId, claim), claim);
+    const key = keyOf(claim.nodeId, claim);
+    if (this.#claims.has(key)) invariantViolated(`claim ${key} is inserted twice`);
+    if (claim.token !== 0n && this.#queues.has(claim.name))
+      invariantViolated(`claim ${key} has token ${claim.token}, but is not the first in its queue`);
+    this.#claims.set(key, claim);
     this.#queues.set(claim.name, this.queue(claim.name).add(claim));
   }
 
@@ -161,6 +171,9 @@ export class LockTable implements SyncCallbacks {
     const [first] = this.queue(name);
     if (first === undefined || first.token !== 0n) return;
     first.token = ++this.#counter * SIDES + this.#side;
+    if (first.token <= this.#lastToken)
+      invariantViolated(`token ${first.token} is granted after ${this.#lastToken}`);
+    this.#lastToken = first.token;
     this.changed(first, "granted");
   }
 }

@@ -51,7 +51,7 @@ export class Locks {
     this.#clock = clock;
     this.#connection = new SharedConnection(connector, {
       resume: async (connection) => {
-        connection.onEvent = (event) => this.#told(event.copy());
+        connection.onEvent = (event) => this.#handleEvent(event.copy());
       },
       lost: (reason) => {
         for (const number of [...this.#leases.keys()]) this.#lose(number, reason);
@@ -97,22 +97,18 @@ export class Locks {
       const number = this.#lastNumber;
       const send = (fields: Partial<LockMessage>) =>
         connection.request(encode({ ...fields, number })).then(ignore, ignore);
-      const giveBack = async () => {
+      const sendRelease = async () => {
         if (this.#leases.delete(number)) await send({ id: REQUEST.release });
       };
       this.#leases.set(number, lease);
       // The program's own listeners run first.
-      whenAborted(lease.signal, () => queueMicrotask(giveBack));
+      whenAborted(lease.signal, () => queueMicrotask(sendRelease));
       lease.sendRenewal = (fields) => void send({ ...fields, id: REQUEST.renew });
-      await ask(
-        connection,
-        encode({ id: REQUEST.acquire, number, flag, name }),
-        `lock ${name}`,
-        lease.signal,
-      );
+      const request = encode({ id: REQUEST.acquire, number, flag, name });
+      await ask(connection, request, `lock ${name}`, lease.signal);
       const token = await abortable(lease.begun, lease.signal);
       lease.signal.throwIfAborted();
-      const release = () => lease.end(giveBack());
+      const release = () => lease.end(sendRelease());
       return {
         name,
         token,
@@ -132,7 +128,7 @@ export class Locks {
     }
   }
 
-  #told(event: Uint8Array): void {
+  #handleEvent(event: Uint8Array): void {
     const { id, number, token, ticket, durationMs } = decode(event);
     if (id === EVENT.granted) this.#leases.get(number)?.granted(token, durationMs);
     else if (id === EVENT.renewed) this.#leases.get(number)?.renewed(Number(ticket), durationMs);

@@ -86,21 +86,25 @@ it("ends the lease of a holder whose engine hangs before its successor begins, h
   expect(candidate.lock!.token).toBeGreaterThan(holder.lock!.token);
 });
 
-it("waits for the old lease even if the only node that knew of it has restarted", async () => {
-  cluster.form([1, 2], [3]);
-  const holder = new Program(1);
-  await pass(2 * LEASE_MS);
-  expect(holder.lock?.held).toBe(true);
-  hanging.add(cluster.node(1));
-  cluster.restart(2);
-  for (const nodeId of [1, 2, 3])
-    cluster.node(2).map.setNumber(`nodelist.node.${nodeId - 1}.nodeid`, "u32", nodeId);
-  cluster.form([2, 3]);
-  await pass(STEP_MS);
-  const candidate = new Program(3);
-  await pass(LEASE_MS + 1000);
-  expect(candidate.lock?.held).toBe(true);
-});
+it.each([[[1, 2, 3]], [[]]])(
+  "waits for the old lease after the only node that knew of it has restarted with the nodelist %j",
+  async (nodelist) => {
+    cluster.form([1, 2], [3]);
+    const holder = new Program(1);
+    await pass(2 * LEASE_MS);
+    expect(holder.lock?.held).toBe(true);
+    hanging.add(cluster.node(1));
+    cluster.restart(2);
+    const { map } = cluster.node(2);
+    for (const at of [0, 1, 2]) map.delete(`nodelist.node.${at}.nodeid`);
+    for (const nodeId of nodelist) map.setNumber(`nodelist.node.${nodeId - 1}.nodeid`, "u32", nodeId);
+    cluster.form([2, 3]);
+    await pass(STEP_MS);
+    const candidate = new Program(3);
+    await pass(LEASE_MS + 1000);
+    expect(candidate.lock?.held).toBe(true);
+  },
+);
 
 it("replaces a holder that hangs, which can tell at once when it runs again", async () => {
   const [holder, candidate] = await holderAndCandidate();

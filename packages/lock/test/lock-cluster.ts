@@ -6,7 +6,7 @@ import { decode, EVENT, encode, REQUEST } from "../src/protocol.ts";
 const BARRIER: RingMessage = { fn: -1, bytes: new Uint8Array(0) };
 
 /** A client's request and its outcome so far. */
-export interface Wanted {
+export interface LockRequest {
   readonly name: string;
   readonly number: number;
   answer: number | "later";
@@ -23,14 +23,14 @@ let asked = 0;
 
 /** A process with a connection to its node's engine. */
 export class LockClient extends TestClient {
-  readonly wanted: Wanted[] = [];
+  readonly wanted: LockRequest[] = [];
 
   constructor(readonly node: LockNode) {
     super(node.engine);
   }
 
-  acquire(name: string, wait = true, number = this.wanted.length): Wanted {
-    const wanted: Wanted = {
+  acquire(name: string, wait = true, number = this.wanted.length): LockRequest {
+    const wanted: LockRequest = {
       name,
       number,
       order: asked++,
@@ -45,7 +45,7 @@ export class LockClient extends TestClient {
     return wanted;
   }
 
-  release(wanted: Wanted): number | "later" {
+  release(wanted: LockRequest): number | "later" {
     if (wanted.state !== "lost") wanted.state = "released";
     return this.request(encode({ id: REQUEST.release, number: wanted.number }))!;
   }
@@ -79,7 +79,7 @@ export class LockClient extends TestClient {
   }
 }
 
-/** One life of a node. */
+/** One incarnation of a node. */
 export class LockNode extends TestNode {
   readonly clients: LockClient[] = [];
   /** The synchronization messages that are not on the ring yet, each with the ring that it is meant for. */
@@ -97,6 +97,7 @@ export class LockNode extends TestNode {
   ) {
     super(nodeId);
     this.quorum.provide();
+    for (let at = 0; at < clusterSize; at++) this.map.setNumber(`nodelist.node.${at}.nodeid`, "u32", at + 1);
     this.engine = this.start(service.createEngine(new Map()));
   }
 

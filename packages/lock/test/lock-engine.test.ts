@@ -34,7 +34,7 @@ describe("the lock engine", () => {
     expect(tokens[0]! < tokens[1]! && tokens[1]! < tokens[2]!).toBe(true);
   });
 
-  it("keeps locks apart", () => {
+  it("keeps different locks independent", () => {
     const client = cluster.node(1).connect();
     const wanted = ["a", "b", "grün"].map((name) => client.acquire(name));
     cluster.settle();
@@ -52,7 +52,7 @@ describe("the lock engine", () => {
     expect(status(1, "b")).toMatchObject({ held: 0, waiting: 0 });
   });
 
-  it("tells those whose claims found no room in a new ring", () => {
+  it("notifies clients whose claims exceed the limit in a new ring", () => {
     const pair = new LockCluster(2);
     pair.form([1, 2]);
     pair.settle();
@@ -70,7 +70,7 @@ describe("the lock engine", () => {
     expect([held.state, waiting.state]).toEqual(["lost", "lost"]);
   });
 
-  it("tells who holds a lock and how many wait", () => {
+  it("reports who holds a lock and how many wait", () => {
     const one = cluster.node(2).connect();
     const held = one.acquire("a");
     cluster.settle();
@@ -81,7 +81,7 @@ describe("the lock engine", () => {
     expect(status(1, "b")).toEqual({ held: 0, nodeId: 0, token: 0n, waiting: 0 });
   });
 
-  it("lets nobody wait who does not want to", () => {
+  it("does not queue a request that does not wait", () => {
     const one = cluster.node(1).connect();
     const held = one.acquire("a", false);
     cluster.settle();
@@ -111,7 +111,7 @@ describe("the lock engine", () => {
     expect([next.state, next.token > held.token]).toEqual(["held", true]);
   });
 
-  it("takes the locks of the minority away, and leaves its requests in line", () => {
+  it("takes the locks of the minority away, and leaves its requests in the queue", () => {
     const lone = cluster.node(3).connect();
     const held = lone.acquire("a");
     const kept = cluster.node(1).connect().acquire("b");
@@ -263,7 +263,7 @@ describe("the lock engine", () => {
     expect(waiting.state).toBe("held");
   });
 
-  it("does not let an old word on quorum override that of a synchronization", () => {
+  it("does not let an old quorum announcement override that of a synchronization", () => {
     const node = cluster.node(3);
     node.reportQuorum(false);
     node.reportQuorum(true);

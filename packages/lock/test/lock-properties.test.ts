@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { LockCluster, type LockNode, type Wanted } from "./lock-cluster.ts";
+import { LockCluster, type LockNode, type LockRequest } from "./lock-cluster.ts";
 
 const SIZE = 5;
 const NAMES = ["a", "b"];
@@ -45,7 +45,7 @@ class Watch {
   readonly cluster = new LockCluster(SIZE);
   readonly #grants = new Map<string, Grant[]>();
   readonly #tokens = new Set<bigint>();
-  readonly #seen = new WeakSet<Wanted>();
+  readonly #seen = new WeakSet<LockRequest>();
 
   run(actions: readonly Action[]): void {
     this.cluster.form([1, 2, 3, 4, 5]);
@@ -129,7 +129,7 @@ class Watch {
     for (const [place, count] of holders) expect(count, `holders of ${place}`).toBe(1);
   }
 
-  #granted(one: Wanted, of: LockNode): void {
+  #granted(one: LockRequest, of: LockNode): void {
     const { ring } = one;
     this.#seen.add(one);
     const overtaken = of.clients.flatMap(({ wanted }) =>

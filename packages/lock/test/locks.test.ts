@@ -19,7 +19,7 @@ const newConnector = () => new TestConnector(cluster.node(1).engine, settle);
 const connect = async () => service.createClient(newConnector());
 
 describe("Locks", () => {
-  it("acquires, tells its token, and releases", async () => {
+  it("acquires, returns its token, and releases", async () => {
     const locks = await connect();
     const lock = await locks.acquire("a");
     expect([lock.name, lock.token > 0n, lock.signal.aborted]).toEqual(["a", true, false]);
@@ -30,7 +30,7 @@ describe("Locks", () => {
     expect(lock.signal.aborted).toBe(false);
   });
 
-  it("waits for others, of this program and of others, and goes with its scope", async () => {
+  it("waits for others, of this program and of others, and is released with its scope", async () => {
     const [locks, others] = [await connect(), await connect()];
     const order: string[] = [];
     const first = await locks.acquire("a");
@@ -49,7 +49,7 @@ describe("Locks", () => {
     expect(order).toEqual(["2 in", "2 out", "3 in", "3 out"]);
   });
 
-  it("gives up when the signal aborts, and leaves nothing in line", async () => {
+  it("gives up when the signal aborts, and leaves nothing in the queue", async () => {
     const locks = await connect();
     const held = await locks.acquire("a");
     const abort = new AbortController();
@@ -64,7 +64,7 @@ describe("Locks", () => {
     expect((await locks.status("b")).holder).toBeNull();
   });
 
-  it("gives up after its time, and takes a grant that crosses back", async () => {
+  it("gives up after its time, and releases a grant that arrives too late", async () => {
     const locks = await connect();
     await locks.acquire("a");
     await expect(locks.acquire("a", { waitMs: 20 })).rejects.toMatchObject({ code: "CS_ERR_TIMEOUT" });
@@ -78,7 +78,7 @@ describe("Locks", () => {
     expect(await locks.status("b")).toEqual({ holder: null, waiting: 0 });
   });
 
-  it("tries", async () => {
+  it("returns null from tryAcquire while the lock is held", async () => {
     const [locks, others] = [await connect(), await connect()];
     const lock = await locks.tryAcquire("a");
     expect(lock?.token).toBeGreaterThan(0n);
@@ -96,7 +96,7 @@ describe("Locks", () => {
     expect((await locks.acquire("é".repeat(127))).token).toBeGreaterThan(0n);
   });
 
-  it("tells when a lock is lost, and a release is then nothing", async () => {
+  it("reports when a lock is lost, and ignores a later release", async () => {
     const locks = await connect();
     const lock = await locks.acquire("a");
     const lost = new Promise((resolve) => lock.signal.addEventListener("abort", resolve));

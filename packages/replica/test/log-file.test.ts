@@ -47,6 +47,25 @@ it("reads what was written, and tells a copy from a directory that was moved", a
   expect(await read(join(folder, "copy"))).toEqual({ texts: ALL, isCopy: true });
 });
 
+it.each([[["log", "stamp"]], [["log"]]])(
+  "recognizes a backup of %j that is written over the files",
+  async (names) => {
+    const backup = names.map((name) => readFileSync(join(directory, name)));
+    const disk = await LogFile.open(directory, OWNER);
+    await disk.append("record 4");
+    await disk.close();
+    expect((await read()).isCopy).toBe(false);
+    for (const [i, name] of names.entries()) writeFileSync(join(directory, name), backup[i]!);
+    expect(await read()).toEqual({ texts: ALL, isCopy: true });
+    // It stays a copy until the member has written a snapshot under its new id.
+    const restored = await LogFile.open(directory, OWNER);
+    expect(restored.saved!.isCopy).toBe(true);
+    await restored.replace(["chunk"], () => "record");
+    await restored.close();
+    expect((await read()).isCopy).toBe(false);
+  },
+);
+
 it("refuses a file in which any byte is changed or any end is missing, and leaves it as it is", async () => {
   const whole = readFileSync(file);
   for (let at = 0; at < whole.length; at = at === 9 ? HEADER_BYTES : at + 1) {

@@ -1,12 +1,12 @@
 import { expect, it } from "vitest";
 import type { Mode } from "../src/testing/index.ts";
-import { type Node, ShakenGroup } from "./shaken-group.ts";
+import { type Node, SimulatedGroup } from "./simulated-group.ts";
 
 /** `REPLICA_SEEDS=1000` searches further. */
 const SEEDS = Number(process.env["REPLICA_SEEDS"] ?? 20);
 
 /** Splits or merges the ring. Some engines die before they can report that they left out messages. */
-function changeRing(group: ShakenGroup): void {
+function changeRing(group: SimulatedGroup): void {
   const count = 1 + group.below(3);
   const places = group.nodes.map(() => group.below(count));
   const sides = [0, 1, 2]
@@ -18,7 +18,7 @@ function changeRing(group: ShakenGroup): void {
 }
 
 /** Whether all nodes are in one ring and vote, so that any one of them may lose its copy. */
-function isHealthy({ nodes, programs, listed }: ShakenGroup): boolean {
+function isHealthy({ nodes, programs, listed }: SimulatedGroup): boolean {
   const isWhole = nodes.every(
     ({ ring, programs }) => ring !== null && ring === nodes[0]!.ring && programs.length > 0,
   );
@@ -30,7 +30,7 @@ function isHealthy({ nodes, programs, listed }: ShakenGroup): boolean {
   return isWhole && listed.length > 2 && programs.every(isReady);
 }
 
-function disturb(group: ShakenGroup, node: Node, chance: number): void {
+function disturb(group: SimulatedGroup, node: Node, chance: number): void {
   const [program] = node.programs;
   const { mode } = group;
   if (chance < 5) changeRing(group);
@@ -53,8 +53,8 @@ function disturb(group: ShakenGroup, node: Node, chance: number): void {
   }
 }
 
-async function shake(seed: number, mode: Mode): Promise<ShakenGroup> {
-  const group = new ShakenGroup(2 + (seed % 4), seed, mode);
+async function shake(seed: number, mode: Mode): Promise<SimulatedGroup> {
+  const group = new SimulatedGroup(2 + (seed % 4), seed, mode);
   for (const node of group.nodes) group.start(node);
   await group.run(5000, () => group.programs.every(({ replica }) => replica.isReady));
   // Some groups have time to work between two faults, others hardly ever.
@@ -118,7 +118,7 @@ it("does not go on with a log that has a hole, though its member cannot know of 
   timeout: 3000 * SEEDS,
 }, async () => {
   for (let seed = 1; seed <= SEEDS; seed++) {
-    const group = new ShakenGroup(2 + (seed % 4), seed);
+    const group = new SimulatedGroup(2 + (seed % 4), seed);
     const isReady = () => group.programs.every(({ replica }) => replica.isReady);
     for (const node of group.nodes) group.start(node);
     for (let split = 0; split < 10; split++) {

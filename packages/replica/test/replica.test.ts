@@ -1,10 +1,10 @@
 import { describe, expect, it } from "vitest";
 import type { StateMachine } from "../src/index.ts";
 import { MemoryDisk, type Mode } from "../src/testing/index.ts";
-import { LIST, type Node, type Program, ShakenGroup } from "./shaken-group.ts";
+import { LIST, type Node, type Program, SimulatedGroup } from "./simulated-group.ts";
 
 const HOUR_MS = 3_600_000;
-let group: ShakenGroup;
+let group: SimulatedGroup;
 const node = (nodeId: number): Node => group.nodes[nodeId - 1]!;
 const on = (nodeId: number): Program => node(nodeId).programs[0]!;
 const form = (...sides: number[][]) => group.form(sides.map((side) => side.map(node)));
@@ -12,7 +12,7 @@ const eventsOf = ({ events }: Program) => events.map(({ type }) => type);
 
 /** Starts a program on each of `nodeIds`, and lets them come to rest. */
 async function begin(nodeCount: number, nodeIds: number[], mode: Mode = "memory"): Promise<void> {
-  group = new ShakenGroup(nodeCount, 1, mode);
+  group = new SimulatedGroup(nodeCount, 1, mode);
   for (const nodeId of nodeIds) group.start(node(nodeId));
   await group.run(1000);
 }
@@ -97,7 +97,7 @@ describe("an acknowledged write is on a majority of the nodes", () => {
   it.each(["memory", "disk"] as const)(
     "begins with any majority, and survives clean restarts in %s",
     async (mode) => {
-      group = new ShakenGroup(3, 1, mode);
+      group = new SimulatedGroup(3, 1, mode);
       form([1, 2], [3]);
       for (const nodeId of [1, 2]) group.start(node(nodeId));
       for (const nodeId of [1, 2, 1]) {
@@ -118,7 +118,7 @@ describe("an acknowledged write is on a majority of the nodes", () => {
   });
 
   it("follows the list of nodes while writes go on", async () => {
-    group = new ShakenGroup(5, 1);
+    group = new SimulatedGroup(5, 1);
     group.reload([1, 2, 3]);
     for (const each of group.nodes) group.start(each);
     expect(await writes(on(5))).toBe(true);
@@ -295,7 +295,7 @@ describe("the shared time", () => {
   it.each([1, 2, 3].flatMap((nodeId) => [HOUR_MS, -HOUR_MS].map((skewMs) => [nodeId, skewMs])))(
     "ignores the clock of node %i, which is wrong by %i ms, also after a power cut",
     async (nodeId, skewMs) => {
-      group = new ShakenGroup(3, 1, "disk");
+      group = new SimulatedGroup(3, 1, "disk");
       node(nodeId).skewMs = skewMs;
       for (let run = 0; run < 2; run++) {
         for (const each of group.nodes) group.start(each);
@@ -307,6 +307,22 @@ describe("the shared time", () => {
       }
     },
   );
+
+  it("does not jump at a restart when the state was created by two nodes, one with a clock that is behind", async () => {
+    group = new SimulatedGroup(3, 1, "disk");
+    node(1).skewMs = -HOUR_MS;
+    for (const nodeId of [1, 2]) group.start(node(nodeId));
+    await writes(on(1));
+    group.start(node(3));
+    await writes(on(3));
+    const offsetMs = on(1).replica.timeMs - group.nowMs;
+    for (const each of group.nodes) group.cutPower(each);
+    await group.run(5000);
+    form([1, 2, 3]);
+    for (const each of group.nodes) group.start(each);
+    expect(await writes(on(1))).toBe(true);
+    expect(Math.abs(on(1).replica.timeMs - group.nowMs - offsetMs)).toBeLessThan(1000);
+  });
 
   it("does not move when all wall clocks are set", async () => {
     await begin(3, [1, 2, 3]);
@@ -405,4 +421,21 @@ it("merges a side though one of its members dies as the sides meet", async () =>
   group.kill(on(3));
   await group.run(3000);
   expectAllWrites(...group.programs);
+});
+
+it("goes on with a state that cannot be serialized, reports it, and lets a member join once it is corrected", async () => {
+  let isSerializable = true;
+  const snapshot = (list: number[]) => (isSerializable ? LIST.snapshot!(list) : [1n]);
+  group = new SimulatedGroup(3, 1);
+  for (const nodeId of [1, 2]) group.start(node(nodeId), {}, { ...LIST, snapshot });
+  await writes(on(1));
+  group.start(node(3));
+  isSerializable = false;
+  await group.run(12_000);
+  expect(await writes(on(1))).toBe(true);
+  expect(eventsOf(on(1))).toContain("unserializable");
+  expect(on(3).replica.isReady).toBe(false);
+  isSerializable = true;
+  await group.run(8000);
+  expectAllWrites(on(1), on(2), on(3));
 });

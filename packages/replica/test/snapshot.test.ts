@@ -11,7 +11,7 @@ function roundTrip(items: readonly unknown[]): unknown[] {
 }
 
 it("gives back any value as it was put, through UTF-8", () => {
-  const key = fc.string().filter((text) => text !== "__proto__");
+  const key = fc.oneof(fc.string(), fc.constant("__proto__"));
   const value = fc.anything({
     key,
     withBigInt: true,
@@ -47,7 +47,24 @@ it("keeps buffers, special numbers and cycles, and writes no more of a buffer th
   expect(VALUES.stringify(view).length).toBeLessThan(100);
 });
 
+it("writes equal contents as equal text, whatever buffer is behind them", () => {
+  const whole = VALUES.stringify(Uint16Array.of(2, 3));
+  expect(VALUES.stringify(Uint16Array.of(1, 2, 3).subarray(1))).toBe(whole);
+});
+
+it("keeps a key named __proto__ as a key", () => {
+  const [copy] = roundTrip([JSON.parse('{"__proto__":{"a":1}}')]);
+  expect(JSON.stringify(copy)).toBe('{"__proto__":{"a":1}}');
+  expect(Object.getPrototypeOf(copy)).toBe(Object.prototype);
+});
+
+const selfContaining = JSON.parse('{"__proto__":0}');
+selfContaining.self = new Map([[1, selfContaining]]);
+
 it.each([
+  ["an array with a named property", Object.assign([1], { total: 1 })],
+  ["a date with a property", Object.assign(new Date(0), { zone: "UTC" })],
+  ["a cycle through an object with the key __proto__", selfContaining],
   ["a function", () => 1],
   ["a symbol", Symbol("s")],
   ["an instance of a class", new (class Order {})()],

@@ -1,10 +1,11 @@
 import { execFile } from "node:child_process";
-import { cpSync, mkdtempSync, rmSync } from "node:fs";
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { afterEach, beforeEach, expect, it } from "vitest";
-import { replicatedMap } from "../src/index.ts";
+import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { replicate, replicatedMap, type StateMachine } from "../src/index.ts";
+import { LogFile } from "../src/storage/log-file.ts";
 import { MemoryCluster, type MemoryNode } from "./memory-cluster.ts";
 
 let ring: MemoryCluster;
@@ -48,6 +49,85 @@ it("takes the writes of a member whose directory was restored from a backup", as
   expect(await (await open(3)).increment("count")).toBe(3);
 });
 
+it("makes no majority of a member that lags and one whose files were overwritten by a backup", async () => {
+  const maps = await Promise.all([open(1), open(2), open(3)]);
+  await maps[0].set("key", 1);
+  await Promise.all([maps[1].close(), maps[2].close()]);
+  const backup = readdirSync(storageOf(3), { withFileTypes: true })
+    .filter((entry) => entry.isFile())
+    .map(({ name }) => join(storageOf(3), name))
+    .map((path) => [path, readFileSync(path)] as const);
+  const three = await open(3);
+  await three.set("key", 2);
+  await Promise.all([maps[0].close(), three.close()]);
+  for (const [path, bytes] of backup) writeFileSync(path, bytes);
+  const reopened = [open(2), open(3)];
+  await expect(replicatedMap(nodes[1]!.cluster, "orders", { learner: true, waitMs: 500 })).rejects.toThrow(
+    "there is no majority",
+  );
+  for (const map of await Promise.all([open(1), ...reopened])) expect(await map.read("key")).toBe(2);
+});
+
+it("ends the wait of close while the disk hangs", async () => {
+  const [one] = await Promise.all([open(1), open(2), open(3)]);
+  const append = LogFile.prototype.append;
+  let resume!: () => void;
+  const resumed = new Promise<void>((resolve) => {
+    resume = resolve;
+  });
+  const hanging = vi.spyOn(LogFile.prototype, "append").mockImplementation(function (this: LogFile, record) {
+    return resumed.then(() => append.call(this, record));
+  });
+  await expect(one.set("key", 1, { waitMs: 100 })).rejects.toMatchObject({ code: "CS_ERR_LIBRARY" });
+  const unlimited = one.close();
+  await one.close({ waitMs: 1 });
+  await expect(open(1)).rejects.toMatchObject({ code: "CS_ERR_BUSY" });
+  hanging.mockRestore();
+  resume();
+  await unlimited;
+  await open(1);
+});
+
+describe("a rolling upgrade", () => {
+  const list = { initial: (): number[] => [], apply: (items: number[], item: number) => items.push(item) };
+  const counted = {
+    version: 2,
+    previous: list,
+    migrate: (items: number[]) => ({ items }),
+    initial: () => ({ items: [] as number[] }),
+    apply: ({ items }: { items: number[] }, item: number) => items.push(item),
+  };
+
+  it.each(["memory", "disk"])("keeps every acknowledged write in %s", async (mode) => {
+    const start = <State>(nodeId: number, machine: StateMachine<State, number, number>) =>
+      replicate(
+        nodes[nodeId - 1]!.cluster,
+        "list",
+        machine,
+        mode === "disk" ? { storage: storageOf(nodeId) } : {},
+      );
+    const old = await Promise.all([1, 2, 3].map((nodeId) => start(nodeId, list)));
+    const acknowledged: number[] = [];
+    let isUpgrading = true;
+    const writing = (async () => {
+      while (isUpgrading) acknowledged.push((await old[2]!.propose(acknowledged.length)) - 1);
+    })();
+    const upgraded = [];
+    for (const [i, member] of old.entries()) {
+      isUpgrading = i < 2;
+      if (!isUpgrading) await writing;
+      await member.close();
+      upgraded.push(await start(i + 1, counted));
+    }
+    expect(acknowledged.length).toBeGreaterThan(2);
+    expect(await upgraded[0]!.propose(-1)).toBe(acknowledged.length + 1);
+    for (const member of upgraded) {
+      await member.sync();
+      expect(member.state).toEqual({ items: [...acknowledged, -1] });
+    }
+  });
+});
+
 /** A program that writes until a write fails, and prints the reason. */
 const WRITES_ON = `
   import { connect } from "@corosync/client";
@@ -61,8 +141,8 @@ const WRITES_ON = `
 `;
 
 it("stops a member whose disk takes no more, and the others go on", async () => {
-  const words = [WRITES_ON, nodes[2]!.socketDirectory, storageOf(3)];
-  const node = [process.execPath, "--input-type=module", "-e", ...words];
+  const args = [WRITES_ON, nodes[2]!.socketDirectory, storageOf(3)];
+  const node = [process.execPath, "--input-type=module", "-e", ...args];
   const [one] = await Promise.all([open(1), open(2)]);
   const limited = ["-c", 'ulimit -f 40; exec "$@"', "sh", ...node];
   const { stdout } = await promisify(execFile)("/bin/sh", limited, { cwd: import.meta.dirname });

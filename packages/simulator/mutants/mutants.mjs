@@ -344,6 +344,24 @@ export const mutants = [
     "    if (proposal.text === null) proposal.settle({ value: 0 });\n    else this.#proposals.add(proposal);",
   ),
   mutant(
+    "replica: stays writable without a majority",
+    `${replica}/protocol/availability.ts`,
+    "wasWritable && isBrief && ownReason === null && nowMs - this.#writableMs < GRACE_MS",
+    "wasWritable && ownReason === null",
+  ),
+  mutant(
+    "replica: an upgrade begins with the initial state",
+    `${replica}/protocol/application.ts`,
+    "this.#state = this.#migrate(this.#state, machine);",
+    "this.#state = machine.initial();",
+  ),
+  mutant(
+    "replica: a Buffer comes back as a Uint8Array",
+    `${replica}/protocol/serializer.ts`,
+    'name === "Buffer" ? bytes :',
+    'name === "Buffer" ? new Uint8Array(bytes) :',
+  ),
+  mutant(
     "replica: the fastest clock sets the time",
     `${replica}/protocol/election.ts`,
     "times[(times.length - 1) >> 1]!",

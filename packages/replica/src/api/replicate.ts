@@ -93,7 +93,6 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
   #holdsBack = false;
   /** The error of new calls. */
   #refusal: CsError | null = null;
-  #closing: Promise<void> | null = null;
   #released: Promise<void> | null = null;
   /** Resolves with the reason when this member stops for good. After `close` that is CS_ERR_BAD_HANDLE. */
   readonly ended = new Promise<CsError>((resolve) => {
@@ -264,17 +263,23 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
 
   /**
    * Leaves the group. A member without `storage` first hands its node's vote to another one, and waits for that one to
-   * have the state. When `waitMs` is over, 30 seconds by default, or the signal aborts, it leaves regardless.
+   * have the state; a member with `storage` waits for its last writes. When `waitMs` is over, 30 seconds by default, or
+   * the signal aborts, it leaves regardless. A directory on a disk that hangs stays in use until the disk answers.
    */
-  close({ signal, waitMs = this.#options.waitMs ?? LEAVE_MS }: WaitOptions = {}): Promise<void> {
-    this.#closing ??= (async () => {
-      this.#refusal ??= new CsError("CS_ERR_BAD_HANDLE", `${this.#name} was closed`);
-      if (!this.#stopped.signal.aborted) this.#replica.leave();
-      await this.#until(() => this.#replica.hasLeft, signal, waitMs).catch(() => undefined);
-      this.#stop(this.#refusal);
-      await this.#released;
-    })();
-    return this.#closing;
+  async close({ signal, waitMs = this.#options.waitMs ?? LEAVE_MS }: WaitOptions = {}): Promise<void> {
+    const limit = new AbortController();
+    const forget = onLimit(signal, waitMs, Error, () => limit.abort());
+    if (this.#refusal === null) {
+      this.#refusal = new CsError("CS_ERR_BAD_HANDLE", `${this.#name} was closed`);
+      this.#replica.leave();
+    }
+    await this.#until(() => this.#replica.hasLeft, limit.signal, undefined).catch(() => undefined);
+    this.#stop(this.#refusal);
+    // A directory should be free when this returns, so a healthy disk gets a moment even after the limit.
+    const overdue = new Promise((resolve) =>
+      whenAborted(limit.signal, () => resolve(delay(SHUTDOWN_MS, undefined, { ref: false }))),
+    );
+    await Promise.race([this.#released, overdue]).finally(forget);
   }
 
   /** Leaves the group at the end of an `await using` block. */
@@ -347,6 +352,8 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
     if (event.type === "recovered")
       this.#warn("goes on without its majority, and may lack acknowledged writes");
     if (event.type === "conflict") this.#warn(`lacks writes that a program on node ${event.nodeId} has`);
+    if (event.type === "unserializable")
+      this.#warn(`cannot be copied to other members until a command corrects its state: ${event.error}`);
     this.#listeners.emit(event);
   }
 

@@ -25,6 +25,8 @@ export interface Member extends Process {
  * What happens to a replica. `majorityLost`: the copies of a majority seem gone, and only `recover` may help.
  * `recovered`: the state goes on without them. `replaced`: this copy differed from the others, and takes theirs.
  * `conflict`: a member of another node has writes that this state lacks, and has stopped.
+ * `unserializable`: `apply` has put something into the state that the serializer refuses. Until a command removes it,
+ * no member can get a snapshot.
  */
 export type ReplicaEvent =
   | { readonly type: "writable" }
@@ -32,6 +34,7 @@ export type ReplicaEvent =
   | { readonly type: "majorityLost"; readonly reason: string }
   | { readonly type: "recovered" }
   | { readonly type: "replaced" }
+  | { readonly type: "unserializable"; readonly error: unknown }
   | { readonly type: "conflict"; readonly nodeId: number };
 
 /** The environment of a replica. Its methods must not call back into the replica before they return. */

@@ -1,4 +1,4 @@
-import { invariant } from "./invariant.ts";
+import { invariantViolated } from "@corosync/codec";
 import type { Voters } from "./voters.ts";
 
 /** Where a state is kept, and whether every side of a partition may write it. All voters must agree on this. */
@@ -161,7 +161,8 @@ export class Log {
   }
 
   certainTo(index: number): void {
-    invariant(index <= this.lastIndex, () => `certain index ${index} is beyond the last, ${this.lastIndex}`);
+    if (index > this.lastIndex)
+      invariantViolated(`certain index ${index} is beyond the last, ${this.lastIndex}`);
     if (index > this.#certainIndex) this.#certainIndex = index;
   }
 
@@ -182,10 +183,8 @@ export class Log {
 
   /** Discards all entries after an index. */
   truncate(index: number): void {
-    invariant(
-      index >= this.#commitIndex,
-      () => `truncation at ${index} of a log committed to ${this.#commitIndex}`,
-    );
+    if (index < this.#commitIndex)
+      invariantViolated(`truncation at ${index} of a log committed to ${this.#commitIndex}`);
     for (const entry of this.#entries.splice(index - this.#startIndex)) this.characters -= lengthOf(entry);
     this.#digests.length = this.#entries.length + 1;
     while ((this.lastTerm?.index ?? 0) > index) this.#terms.pop();
@@ -200,10 +199,8 @@ export class Log {
     const factor = isAwaited ? CATCH_UP_FACTOR : 1;
     if (this.characters <= factor * KEPT_CHARACTERS && this.#entries.length <= factor * this.#keptEntries)
       return;
-    invariant(
-      index <= this.#commitIndex,
-      () => `compaction to ${index} of a log committed to ${this.#commitIndex}`,
-    );
+    if (index > this.#commitIndex)
+      invariantViolated(`compaction to ${index} of a log committed to ${this.#commitIndex}`);
     let count = 0;
     while (
       this.#startIndex + count < index &&

@@ -23,6 +23,8 @@ export interface HardState {
   id: string;
   /** The highest term that the member has voted for. */
   promised: number;
+  /** The shared time minus this member's wall clock. After a restart, the clock only has to say how much time passed. */
+  clockOffsetMs: number;
 }
 
 /** Tracks which part of a replica is on its disk. One write is in progress at a time. */
@@ -103,7 +105,7 @@ export class Persistence {
       copy.log.certainTo(head.certainIndex);
       hardState.promised = head.promised;
       // A backup has forgotten what its member promised later, so it comes back as a new member, which has no vote.
-      if (!isCopy) hardState.id = head.id;
+      if (!isCopy) Object.assign(hardState, { id: head.id, clockOffsetMs: head.clockOffsetMs ?? 0 });
     }
     copy.log.pin();
     copy.log.writtenIndex = copy.log.lastIndex;

@@ -1,5 +1,5 @@
+import { invariantViolated } from "@corosync/codec";
 import type { Outcome } from "./application.ts";
-import { invariant } from "./invariant.ts";
 
 /** The most messages that wait for the ring. Commands proposed while a member is at the limit share a later message. */
 const MESSAGES_IN_FLIGHT = 4;
@@ -85,10 +85,8 @@ export class Proposals {
     const batch = this.#sent[0];
     // The outcome of a message from before a snapshot was restored has already been reported as unknown.
     if (batch === undefined || sequence < batch.sequence) return;
-    invariant(
-      sequence === batch.sequence,
-      () => `own message ${sequence} is applied before ${batch.sequence}`,
-    );
+    if (sequence !== batch.sequence)
+      invariantViolated(`own message ${sequence} is applied before ${batch.sequence}`);
     this.#sent.shift();
     for (const [i, proposal] of batch.commands.entries()) this.#settle(proposal, outcomes[i]!);
     for (const barrier of batch.barriers) this.#settle(barrier, { value: undefined });

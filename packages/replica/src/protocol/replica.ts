@@ -1,10 +1,10 @@
+import { invariantViolated } from "@corosync/codec";
 import { CsError } from "@corosync/service";
 import { Availability } from "./availability.ts";
 import { Progress } from "./commit.ts";
 import { Copy } from "./copy.ts";
 import { elect, isSameLog, type Plan } from "./election.ts";
 import type { Member, Process, ReplicaHost } from "./host.ts";
-import { invariant } from "./invariant.ts";
 import { KEPT_ENTRIES, type Mode, type TermStart } from "./log.ts";
 import { HEARTBEAT_MS, Membership } from "./membership.ts";
 import {
@@ -93,7 +93,11 @@ export class Replica<State> {
     this.#options = options;
     this.#nodes = sorted(options.nodes);
     this.#tickMs = monotonicMs();
-    this.#hardState = { id: `${process.nodeId}.${host.random().toString(36)}`, promised: 0 };
+    this.#hardState = {
+      id: `${process.nodeId}.${host.random().toString(36)}`,
+      promised: 0,
+      clockOffsetMs: 0,
+    };
     this.#group = new Membership(process, monotonicMs);
     this.#availability = new Availability(host);
     this.#clock = new SharedClock(monotonicMs);
@@ -255,7 +259,10 @@ export class Replica<State> {
     const phase = this.#phase;
     if (phase.name === "election") this.#vote(phase);
     if (phase.name !== "normal") return false;
-    if (this.persistence !== null) this.#guard(() => this.#commit(phase));
+    if (this.persistence !== null) {
+      this.#hardState.clockOffsetMs = Math.round(this.timeMs - this.#host.wallClockMs());
+      this.#guard(() => this.#commit(phase));
+    }
     if (phase !== this.#phase) return false;
     if (phase.isOpen) this.#sendProposals(phase);
     const { pendingAck } = phase.progress;
@@ -338,10 +345,12 @@ export class Replica<State> {
   #status(): Status {
     const { log, application, session, hasWrites } = this.#copy;
     const { lastTerm, lastIndex, lastDigests: digests } = log;
+    const { id, promised, clockOffsetMs } = this.#hardState;
     return {
       kind: "status",
       view: this.#view,
-      ...this.#hardState,
+      id,
+      promised,
       session,
       nonce: this.#host.random(),
       version: application.ownVersion,
@@ -349,7 +358,9 @@ export class Replica<State> {
       isLeaving: this.#isLeaving,
       nodes: this.#nodes,
       knowsOfState: this.#knowsOfState,
-      timeMs: this.#clock.isSet ? this.timeMs : Math.max(0, Math.floor(this.#host.wallClockMs())),
+      timeMs: this.#clock.isSet
+        ? this.timeMs
+        : Math.max(0, Math.floor(this.#host.wallClockMs() + clockOffsetMs)),
       hasSharedTime: this.#clock.isSet,
       lastTerm,
       isEstablished:
@@ -435,7 +446,8 @@ export class Replica<State> {
 
   #beginTerm({ base, entry }: Plan, isForced: boolean): void {
     const { log } = this.#copy;
-    invariant(this.#hardState.promised === entry.term, () => `term ${entry.term} after a promise of another`);
+    if (this.#hardState.promised !== entry.term)
+      invariantViolated(`term ${entry.term} after a promise of another`);
     const term = { ...entry, index: base.lastIndex + 1 };
     if (log.lastTerm?.epoch !== base.lastTerm?.epoch) this.#clock.reset();
     this.#clock.observe(entry.timeMs);
@@ -459,7 +471,8 @@ export class Replica<State> {
 
   #becomeNormal(term: TermStart): Normal {
     const { log, session } = this.#copy;
-    invariant(log.lastTerm?.id === term.id, () => `in sync with term ${term.term} without its first entry`);
+    if (log.lastTerm?.id !== term.id)
+      invariantViolated(`in sync with term ${term.term} without its first entry`);
     log.certainTo(log.lastIndex);
     const progress = new Progress(term, log, this.#group.self, session, this.persistence !== null);
     this.#phase = { name: "normal", term, progress, isOpen: false };
@@ -596,8 +609,13 @@ export class Replica<State> {
   #sendChecksum(item: number, index: number): void {
     const phase = this.#phase;
     if (phase.name !== "normal" || index < phase.term.index || this.#differs) return;
-    const sum = this.#comparison.compute(item, this.#copy.application);
-    this.#send({ kind: "checksum", termId: phase.term.id, index, sum });
+    try {
+      const sum = this.#comparison.compute(item, this.#copy.application);
+      this.#send({ kind: "checksum", termId: phase.term.id, index, sum });
+    } catch (error) {
+      // All members have the same state, so stopping would end them all, and lose it.
+      this.#host.notify({ type: "unserializable", error });
+    }
   }
 
   // ---- Recovery: state transfer to members that are behind ----
@@ -717,11 +735,12 @@ export class Replica<State> {
     }
   }
 
+  /** Ends a transfer whose snapshot fails. Its receiver asks again. */
   *#guarded<T>(items: Iterable<T>): Generator<T, void, undefined> {
     try {
       yield* items;
-    } catch (cause) {
-      this.#stop(cause);
+    } catch (error) {
+      this.#host.notify({ type: "unserializable", error });
     }
   }
 

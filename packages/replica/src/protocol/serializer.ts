@@ -19,23 +19,57 @@ const PROTOTYPES = new Set<unknown>([
   ),
 ]);
 
-const REDUCERS = {
-  // devalue would write a subclass of Map, Date or Array as its base class.
-  Unsupported: (value: unknown): false => {
-    if (typeof value !== "object" || value === null || PROTOTYPES.has(Object.getPrototypeOf(value)))
-      return false;
+const VIEWS = new Map([Buffer, ...TYPED_ARRAYS].map((type) => [type.name, type]));
+
+/** Refuses what devalue would change: it writes a subclass as its base class, and drops extra properties. */
+function assertSupported(value: unknown): false {
+  if (typeof value !== "object" || value === null) return false;
+  const prototype = Object.getPrototypeOf(value);
+  if (!PROTOTYPES.has(prototype))
     throw new TypeError(`an instance of ${value.constructor?.name ?? "a class"} would lose its class`);
-  },
-  Buffer: (value: unknown) => Buffer.isBuffer(value) && [value.toString("base64")],
-  // devalue would write the whole buffer behind a view, with whatever else is in it.
+  if (prototype === null || prototype === Object.prototype || ArrayBuffer.isView(value)) return false;
+  const lastKey = Object.keys(value).at(-1);
+  if (lastKey === undefined || (Array.isArray(value) && /^(0|[1-9]\d*)$/.test(lastKey))) return false;
+  throw new TypeError(`the property "${lastKey}" of an instance of ${value.constructor.name} would be lost`);
+}
+
+const REDUCERS = {
+  Unsupported: assertSupported,
+  // devalue would write the whole buffer behind a view. Equal contents must give equal text, for compareAndSet.
   View: (value: unknown) =>
-    ArrayBuffer.isView(value) &&
-    value.byteLength < value.buffer.byteLength && [(value as Uint8Array).slice()],
+    ArrayBuffer.isView(value) && [
+      value.constructor.name,
+      Buffer.from(value.buffer, value.byteOffset, value.byteLength).toString("base64"),
+    ],
+  // devalue refuses this key, but JSON.parse makes such objects out of a user's input.
+  Entries: (value: unknown) =>
+    typeof value === "object" &&
+    value !== null &&
+    Object.hasOwn(value, "__proto__") &&
+    assertAcyclic(value) && [Object.getPrototypeOf(value) === null, ...Object.entries(value)],
 };
+
 const REVIVERS = {
-  Buffer: ([base64]: [string]) => Buffer.from(base64, "base64"),
-  View: ([copy]: [unknown]) => copy,
+  View: ([name, base64]: [string, string]) => {
+    const bytes = Buffer.from(base64, "base64");
+    return name === "Buffer" ? bytes : Reflect.construct(VIEWS.get(name)!, [new Uint8Array(bytes).buffer]);
+  },
+  // Object.fromEntries defines own properties, so no key can change a prototype.
+  Entries: ([isBare, ...entries]: [boolean, ...[string, unknown][]]) =>
+    Object.setPrototypeOf(Object.fromEntries(entries), isBare ? null : Object.prototype),
 };
+
+/** An object that is rebuilt from its entries cannot be among them. */
+function assertAcyclic(root: object): true {
+  const reached = new Set<unknown>(Object.values(root));
+  for (const value of reached) {
+    if (value === root) throw new TypeError('an object with the key "__proto__" contains itself');
+    if (typeof value !== "object" || value === null || ArrayBuffer.isView(value)) continue;
+    for (const child of value instanceof Map || value instanceof Set ? value : Object.values(value))
+      reached.add(child);
+  }
+  return true;
+}
 
 /** Keeps what JSON keeps, and also undefined, all numbers, bigint, bytes, dates, maps, sets, and cycles. */
 export const VALUES: Serializer = {

@@ -5,9 +5,23 @@
  * A frame that fails its checksum is either a write that a power cut interrupted, which nobody was told of, or damage
  * to one that was acknowledged. The header tells them apart, as in "Protocol-Aware Recovery for Consensus-Based
  * Storage": it holds the length of the file that is known to have been synced.
+ *
+ * A member must notice a restored backup, which has forgotten later promises. Both `log` and the small file `stamp`
+ * hold their own inode and birth time, which no copy can keep. `stamp` is replaced by a new file as the log grows, so
+ * it also reveals a backup that was written over the existing files.
  */
-import { writeSync } from "node:fs";
-import { type FileHandle, mkdir, open, readdir, realpath, rename, rm } from "node:fs/promises";
+import { type BigIntStats, writeSync } from "node:fs";
+import {
+  type FileHandle,
+  mkdir,
+  open,
+  readdir,
+  readFile,
+  realpath,
+  rename,
+  rm,
+  stat,
+} from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { crc32 } from "node:zlib";
 import { CsError } from "@corosync/service";
@@ -31,6 +45,11 @@ interface FileHead extends Owner {
 const FORMAT = 1;
 const LOG = "log";
 const NEW_LOG = "log.new";
+const STAMP = "stamp";
+const NEW_STAMP = "stamp.new";
+const OWN_FILES = [NEW_LOG, STAMP, NEW_STAMP, "lost+found"];
+/** The stamp is at most this much older than the last write. Replacing it costs a sync. */
+const STAMP_MS = 1000;
 /** The header has a block to itself, so that rewriting it cannot tear a frame. */
 const HEADER_BYTES = 4096;
 const LENGTH_BYTES = 6;
@@ -48,6 +67,7 @@ export class LogFile implements Disk {
   readonly #unlock: () => Promise<void>;
   #file: FileHandle | null = null;
   #length = 0;
+  #stampedMs = Number.NEGATIVE_INFINITY;
 
   private constructor(directory: string, owner: Owner, unlock: () => Promise<void>) {
     this.#directory = directory;
@@ -83,6 +103,7 @@ export class LogFile implements Disk {
       this.#length = length;
       // The next sync makes this durable. Until then the header merely claims less than is true.
       writeHeader(file, length);
+      if (performance.now() - this.#stampedMs >= STAMP_MS) await this.#stamp();
     } catch (error) {
       throw failure(this.#directory, error);
     }
@@ -108,6 +129,7 @@ export class LogFile implements Disk {
       await rename(path, join(this.#directory, LOG));
       await syncDirectory(this.#directory);
       [file, this.#file, this.#length] = [this.#file, file, length];
+      await this.#stamp();
     } catch (error) {
       throw failure(this.#directory, error);
     } finally {
@@ -120,10 +142,33 @@ export class LogFile implements Disk {
     await this.#unlock();
   }
 
+  async #stamp(): Promise<void> {
+    this.#stampedMs = performance.now();
+    const path = join(this.#directory, NEW_STAMP);
+    await rm(path, { force: true });
+    const file = await open(path, "wx", 0o600);
+    try {
+      await file.writeFile([await identityOf(file), await identityOf(this.#file!), this.#length].join("\n"));
+      await file.sync();
+    } finally {
+      await file.close();
+    }
+    await rename(path, join(this.#directory, STAMP));
+    await syncDirectory(this.#directory);
+  }
+
+  /** Whether the stamp is a copy, or has seen this log longer than it is. */
+  async #isRolledBack(logIdentity: string, length: number): Promise<boolean> {
+    const path = join(this.#directory, STAMP);
+    const [own, stampedLog, stampedLength] = (await readFile(path, "utf8")).split("\n");
+    const isCopy = own !== (await identityOf({ stat: (options) => stat(path, options) }));
+    return isCopy || (stampedLog === logIdentity && Number(stampedLength) > length);
+  }
+
   async #load(): Promise<void> {
     const names = await readdir(this.#directory);
     if (!names.includes(LOG)) {
-      const other = names.find((name) => name !== NEW_LOG && name !== "lost+found" && !name.startsWith("."));
+      const other = names.find((name) => !OWN_FILES.includes(name) && !name.startsWith("."));
       if (other === undefined) return;
       throw refusal(
         this.#directory,
@@ -142,7 +187,9 @@ export class LogFile implements Disk {
       const own = `${this.#owner.name} of node ${this.#owner.nodeId}`;
       throw refusal(this.#directory, `it belongs to ${name} of node ${nodeId}, and this is ${own}`);
     }
-    const isCopy = identity !== (await identityOf(file));
+    const isCopy =
+      identity !== (await identityOf(file)) ||
+      (names.includes(STAMP) && (await this.#isRolledBack(identity, length)));
     this.saved = { chunks: payloadsOf(KIND.chunk), records: payloadsOf(KIND.record), isCopy };
     this.#length = length;
     // The last frames may have been only in the kernel's cache when their program ended.
@@ -200,7 +247,7 @@ function writeChecked({ fd }: FileHandle, position: number, bytes: Buffer): void
     done += writeSync(fd, bytes, done, bytes.length - done, position + done);
 }
 
-async function identityOf(file: FileHandle): Promise<string> {
+async function identityOf(file: { stat(options: { bigint: true }): Promise<BigIntStats> }): Promise<string> {
   const { ino, birthtimeNs } = await file.stat({ bigint: true });
   return `${ino} ${birthtimeNs}`;
 }

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util";
 import { Violation } from "./violation.ts";
 
 /** A write to one key, as the workload proposes it. */
@@ -18,6 +19,19 @@ export interface ReplicaView {
   readonly order: readonly number[];
 }
 
+/** A member may call itself writable for this long without a majority: the heartbeat timeout, and one election. */
+const WRITABLE_MS = 3500;
+
+/** The value that the write with this id sets. It holds what JSON or UTF-8 would change. */
+export function valueOfWrite(id: number) {
+  return {
+    id,
+    bytes: Buffer.of(id, 0xff),
+    when: new Date(id),
+    other: new Map([[BigInt(id), [-0, Infinity, "\n\ud800"]]]),
+  };
+}
+
 interface Operation {
   readonly write: ReplicaWrite;
   readonly beganMs: number;
@@ -33,7 +47,8 @@ interface Operation {
 /**
  * Checks the promises of a replicated map. All members apply writes in the same order, and each write at most once. An
  * acknowledged write needs a majority of the nodes, and is never lost without notice. Writes and reads are
- * linearizable. The shared time ignores a wrong clock.
+ * linearizable. The shared time ignores a wrong clock, `writable` is truthful, an upgrade migrates the state once, and
+ * values come back as they were written.
  */
 export class ReplicaChecker {
   acknowledged = 0;
@@ -100,6 +115,32 @@ export class ReplicaChecker {
   time(pid: number, aheadMs: number, limitMs: number): void {
     if (this.mode !== "merge" && aheadMs > limitMs)
       throw new Violation("replica", `the shared time at member ${pid} is ${Math.round(aheadMs)} ms ahead`);
+  }
+
+  /** @param withoutMajorityMs for how long a member that calls itself writable has had no majority in its ring */
+  writable(pid: number, withoutMajorityMs: number): void {
+    if (this.mode !== "merge" && withoutMajorityMs > WRITABLE_MS)
+      throw new Violation(
+        "replica",
+        `member ${pid} is writable after ${Math.round(withoutMajorityMs)} ms without a majority`,
+      );
+  }
+
+  /** @param stateVersion 1, plus the number of times that the member's state was migrated */
+  version(pid: number, programVersion: number, stateVersion: number): void {
+    if (stateVersion !== programVersion)
+      throw new Violation(
+        "replica",
+        `member ${pid} of version ${programVersion} sees a state of version ${stateVersion}`,
+      );
+  }
+
+  /** @returns the id of the write that set the value */
+  value(value: unknown): number {
+    const { id } = value as { id: number };
+    if (!isDeepStrictEqual(value, valueOfWrite(id)))
+      throw new Violation("replica", `the value of write ${id} has changed`);
+    return id;
   }
 
   /**

@@ -28,6 +28,7 @@ const RETURN_MS = 300;
 interface Shared {
   readonly map: MapState;
   readonly order: number[];
+  readonly version: number;
 }
 
 type SharedWrite = readonly [id: number, command: MapCommand];
@@ -49,6 +50,9 @@ export class ReplicaProcess implements ReplicaHost, ReplicaView {
   /** The number of writes already compared, and the order and epoch that they belong to. */
   compared = { count: 0, order: [] as readonly number[], epoch: 0 };
   isClosing = false;
+  /** The nodes of its ring, and the last time on its node's clock at which a majority of the nodes ran a process there. */
+  ringNodes: readonly number[] = [];
+  majorityMs: number;
   #killed = false;
   /** If set, the process's clock moves only with its ticks. */
   #steppedMs: number | null = null;
@@ -63,9 +67,11 @@ export class ReplicaProcess implements ReplicaHost, ReplicaView {
     readonly context: ReplicaContext,
     readonly chance: SeededRandom,
     disk: MemoryDisk | null,
+    readonly version: number,
   ) {
     const { mode, nodeIds } = context;
-    this.replica = new Replica(sharedMachine(mode), { nodeId: node.nodeId, pid }, this, {
+    this.majorityMs = node.nowMs();
+    this.replica = new Replica(sharedMachine(mode, version), { nodeId: node.nodeId, pid }, this, {
       mode,
       nodes: nodeIds,
       saved: disk?.saved ?? null,
@@ -101,8 +107,10 @@ export class ReplicaProcess implements ReplicaHost, ReplicaView {
       receiver: {
         message: (nodeId, pid, data) => this.#take(() => replica.message(nodeId, pid, data.subarray())),
         membership: ({ members }) => this.#take(() => replica.membership(members)),
-        configuration: ({ ringId, members }) =>
-          this.#take(() => replica.configuration(`${ringId.representative}.${ringId.sequence}`, members)),
+        configuration: ({ ringId, members }) => {
+          this.ringNodes = members;
+          this.#take(() => replica.configuration(`${ringId.representative}.${ringId.sequence}`, members));
+        },
       },
     });
     this.#group = group;
@@ -161,9 +169,13 @@ export class ReplicaProcess implements ReplicaHost, ReplicaView {
       this.context.failed(new Violation("replica", `member ${this.pid} reports "${type}"`));
   }
 
-  /** After a state in memory has lost its majority, a member may find that it has writes which the others lack. */
+  /**
+   * After a state in memory has lost its majority, a member may find that it has writes which the others lack. A member
+   * of the old version that was away may find the state migrated.
+   */
   failed(error: CsError): void {
-    if (error.code === "CS_ERR_EXIST" && this.context.mode === "memory") this.kill();
+    const isOutdated = error.code === "CS_ERR_VERSION" && this.version === 1;
+    if (isOutdated || (error.code === "CS_ERR_EXIST" && this.context.mode === "memory")) this.kill();
     else this.context.failed(new Violation("replica", `member ${this.pid}: ${error.message}`));
   }
 
@@ -191,21 +203,28 @@ export class ReplicaProcess implements ReplicaHost, ReplicaView {
   }
 }
 
-function sharedMachine(mode: Mode): StateMachine<Shared, SharedWrite, number | boolean> {
+function sharedMachine(mode: Mode, version: number): StateMachine<Shared, SharedWrite, number | boolean> {
   const map = mapMachine(() => undefined);
+  const migrate = (older: Shared) => ({ ...older, version: older.version + 1 });
   const merge = (ours: Shared, theirs: Shared) => ({
     ...ours,
     order: [...new Set([...ours.order, ...theirs.order])],
   });
   return {
-    initial: () => ({ map: map.initial(), order: [] }),
+    initial: () => ({ map: map.initial(), order: [], version }),
     apply: (state, [id, command], context) => {
       state.order.push(id);
       return map.apply(state.map, command, context);
     },
-    snapshot: (state) => [state.order, ...map.snapshot!(state.map)],
-    restore: ([order, ...items]: Iterable<never>) => ({ map: map.restore!(items), order: order! }),
+    snapshot: (state) => [state.version, state.order, ...map.snapshot!(state.map)],
+    restore: ([version, order, ...items]: Iterable<never>) => ({
+      map: map.restore!(items),
+      order: order!,
+      version: version!,
+    }),
     serializer: JSON,
+    version,
+    ...(version > 1 ? { previous: sharedMachine(mode, version - 1), migrate } : {}),
     ...(mode === "merge" ? { merge } : {}),
   };
 }

@@ -1,5 +1,5 @@
-import { MemoryDisk, type Mode, TICK_MS } from "@corosync/replica/testing";
-import { ReplicaChecker, type ReplicaWrite } from "../checkers/replica-checker.ts";
+import { MemoryDisk, type Mode, TICK_MS, VALUES } from "@corosync/replica/testing";
+import { ReplicaChecker, type ReplicaWrite, valueOfWrite } from "../checkers/replica-checker.ts";
 import { Violation } from "../checkers/violation.ts";
 import type { Cluster } from "../cluster.ts";
 import type { SimulatedNode } from "../node/simulated-node.ts";
@@ -14,10 +14,12 @@ const DRAIN_MS = 8000;
 /** The wall clocks show this when the run begins, except that of node 1, which is an hour ahead. */
 const WALL_CLOCK_MS = 1e12;
 const WRONG_CLOCK_MS = 3_600_000;
+/** A rolling upgrade to version 2 begins after this many writes. */
+const WRITES_BEFORE_UPGRADE = 150;
 
 /**
- * Starts, closes and kills processes that write and read a shared map, restores an old backup of node 1's disk now and
- * then, and checks it all with `ReplicaChecker`.
+ * Starts, closes and kills processes that write and read a shared map, upgrades them one by one, restores an old
+ * backup of node 1's disk now and then, and checks it all with `ReplicaChecker`.
  */
 export class ReplicaWorkload implements Workload, ReplicaContext {
   readonly checker: ReplicaChecker;
@@ -92,11 +94,14 @@ export class ReplicaWorkload implements Workload, ReplicaContext {
           "replica",
           `member ${pid} is read-only when all is quiet: ${replica.readOnlyReason}`,
         );
+      if (replica.unsettled.length > 0)
+        throw new Violation("replica", `a call at member ${pid} still waits when all is quiet`);
+      for (const { value } of replica.state.map.entries.values()) this.checker.value(VALUES.parse(value));
       if (`${order}` !== `${first.order}`)
         throw new Violation("replica", `member ${pid} differs when all is quiet`);
     }
     const values = [...first.replica.state.map.entries].map(
-      ([key, { value }]) => [key, Number(value)] as const,
+      ([key, { value }]) => [key, this.checker.value(VALUES.parse(value))] as const,
     );
     this.checker.finish(
       first,
@@ -143,6 +148,11 @@ export class ReplicaWorkload implements Workload, ReplicaContext {
     return this.#processes;
   }
 
+  /** The version of the processes that start now. */
+  get #version(): number {
+    return this.#deaths > 0 && this.#writes > WRITES_BEFORE_UPGRADE ? 2 : 1;
+  }
+
   #next(): void {
     const { scheduler } = this.#cluster.context;
     scheduler.queue.after(this.#random.exponential(1000 / this.rate), () => {
@@ -178,7 +188,14 @@ export class ReplicaWorkload implements Workload, ReplicaContext {
 
   #come(node: SimulatedNode): void {
     const chance = new SeededRandom(this.#random.below(0x1_0000_0000));
-    const process = new ReplicaProcess(node, this.#nextPid++, this, chance, this.#diskOf(node));
+    const process = new ReplicaProcess(
+      node,
+      this.#nextPid++,
+      this,
+      chance,
+      this.#diskOf(node),
+      this.#version,
+    );
     this.#processes.push(process);
     this.checker.runs(node.nodeId, true, this.#nowMs);
     node.visitors = [...node.visitors.filter(({ gone }) => !gone), process];
@@ -202,12 +219,14 @@ export class ReplicaWorkload implements Workload, ReplicaContext {
   #write(process: ReplicaProcess, random: SeededRandom): void {
     const id = ++this.#writes;
     const key = random.pick(KEYS);
-    const known = JSON.parse(process.replica.state.map.entries.get(key)?.value ?? "null");
+    const entry = process.replica.state.map.entries.get(key);
+    const known = entry === undefined ? null : this.checker.value(VALUES.parse(entry.value));
     const write: ReplicaWrite = { id, key, expected: random.chance(0.5) ? known : undefined, value: id };
     this.checker.began(write, this.#nowMs);
     const { expected } = write;
-    const expect = expected === undefined ? [] : [[key, expected === null ? null : `${expected}`] as const];
-    process.propose([id, ["update", expect, [], [[key, `${id}`]], null]], (result) =>
+    const expect =
+      expected === undefined ? [] : [[key, expected === null ? null : textOf(expected)] as const];
+    process.propose([id, ["update", expect, [], [[key, textOf(id)]], null]], (result) =>
       this.checker.ended(id, result, this.#nowMs, process, this.nodeIds.length),
     );
   }
@@ -221,8 +240,14 @@ export class ReplicaWorkload implements Workload, ReplicaContext {
       const running = this.#cluster.nodes.filter(({ alive, paused }) => alive && !paused);
       if (this.#ended) for (const node of running.filter(isMissing)) this.#come(node);
       const living = this.#living();
+      const isReady = ({ replica, isClosing }: ReplicaProcess) => replica.isReady && !isClosing;
+      if (living.every(isReady) && !running.some(isMissing))
+        living.find(({ version, node }) => version < this.#version && !node.paused)?.close();
       const isSettled = living.every(
-        ({ replica, isClosing }) => replica.isReady && replica.readOnlyReason === null && !isClosing,
+        (process) =>
+          isReady(process) &&
+          process.replica.readOnlyReason === null &&
+          process.replica.unsettled.length === 0,
       );
       // Once all nodes vote, the others are a majority without node 1, so its disk can be lost.
       if (isSettled && this.mode === "disk" && living.length === this.nodeIds.length && living.length > 2)
@@ -230,6 +255,11 @@ export class ReplicaWorkload implements Workload, ReplicaContext {
           this.#backup ??= this.#disks.get(1)!.backUp();
       for (const process of living) {
         if (this.#ended) process.stepClock();
+        const answering = living.filter(
+          ({ node }) => !node.paused && process.ringNodes.includes(node.nodeId),
+        );
+        if (process.node.paused || new Set(answering.map(({ node }) => node)).size * 2 > this.nodeIds.length)
+          process.majorityMs = process.monotonicMs();
         if (process.node.paused) continue;
         // Ticks make heartbeats, but at the end an idle ring has to stay quiet.
         if (this.#ended && isSettled) process.replica.flush(true);
@@ -244,7 +274,14 @@ export class ReplicaWorkload implements Workload, ReplicaContext {
     const { order, epoch, compared, pid, replica } = process;
     this.checker.compare(process, order === compared.order && epoch === compared.epoch ? compared.count : 0);
     process.compared = { count: order.length, order, epoch };
+    this.checker.version(pid, process.version, replica.state.version);
+    if (replica.readOnlyReason === null)
+      this.checker.writable(pid, process.monotonicMs() - process.majorityMs);
     // No simulated clock runs twice as fast as it should.
     this.checker.time(pid, replica.timeMs - WALL_CLOCK_MS - this.#nowMs, this.#nowMs + TICK_MS);
   }
+}
+
+function textOf(writeId: number): string {
+  return VALUES.stringify(valueOfWrite(writeId));
 }

@@ -66,7 +66,7 @@ export class Node implements OrderedNode<Message> {
 
   constructor(
     readonly nodeId: number,
-    readonly group: ShakenGroup,
+    readonly group: SimulatedGroup,
   ) {}
 
   get members(): Program[] {
@@ -113,7 +113,7 @@ export class Node implements OrderedNode<Message> {
  * had. While `isStrict`, it throws as soon as two replicas differ, a command is applied twice, a read misses an
  * acknowledged write, or a replica stops.
  */
-export class ShakenGroup {
+export class SimulatedGroup {
   readonly nodes: readonly Node[];
   /** Commands whose proposers were told that they are applied. */
   readonly acknowledged = new Set<number>();
