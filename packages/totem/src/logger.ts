@@ -3,12 +3,19 @@
  * syslog. A logger that has one of them as a custom level, such as `notice`, gets it; any other gets pino's nearest.
  */
 export interface Logger {
+  /** Returns a logger that adds the subsystem to each line. */
   child(bindings: { readonly subsys: string }): Logger;
+  /** Logs at level `fatal`. */
   fatal(message: string): void;
+  /** Logs at level `error`. */
   error(message: string): void;
+  /** Logs at level `warn`. */
   warn(message: string): void;
+  /** Logs at level `info`. */
   info(message: string): void;
+  /** Logs at level `debug`. */
   debug(message: string): void;
+  /** Logs at level `trace`. */
   trace(message: string): void;
 }
 

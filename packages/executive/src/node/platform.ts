@@ -50,7 +50,10 @@ export interface NodePlatform {
   openRing(options: TotemDriverOptions, envelope: PacketEnvelope | null): TotemDriver | Promise<TotemDriver>;
   /** The local address of a udp or udpu ring, for the ring status. Default: this node's address in the member list. */
   readonly bindAddress?: string;
-  /** @param durable whether a stored sequence must survive a power cut, because a service depends on it */
+  /**
+   * Opens the store of ring sequences.
+   * @param durable whether a stored sequence must survive a power cut, because a service depends on it
+   */
   ringIds(durable: boolean): RingIdStore;
   readonly expectedVotes: ExpectedVotesStore;
   /** Opens the server that the clients of a service connect to. */
