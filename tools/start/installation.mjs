@@ -46,7 +46,7 @@ export function runSilently(root, command, args) {
 function requireNode(major, minor) {
   const [haveMajor = 0, haveMinor = 0] = process.versions.node.split(".").map(Number);
   if (haveMajor > major || (haveMajor === major && haveMinor >= minor)) return;
-  console.error(`Node ${major}.${minor} or newer is needed; this is ${process.versions.node}`);
+  console.error(`Node ${major}.${minor} or newer is required, but this is ${process.versions.node}`);
   process.exit(1);
 }
 
@@ -55,10 +55,10 @@ function requireNode(major, minor) {
  *
  * npm keeps a second lock file inside node_modules that lists its contents. Comparing the two
  * needs no time stamps, which a fresh clone or a copied folder does not keep. An installation that was
- * interrupted may leave that file and not the packages, so each package is looked for, too.
+ * interrupted may leave that file and not the packages, so each package is checked too.
  *
  * @param {string} root folder of the workspace's package.json
- * @returns {string | undefined} the first difference in words; undefined when nothing is to be done
+ * @returns {string | undefined} a description of the first difference; undefined if there is none
  */
 export function whyInstall(root) {
   const wanted = readPackages(join(root, "package-lock.json"));
@@ -72,7 +72,7 @@ export function whyInstall(root) {
     if (found === undefined && entry.optional) continue;
     if (found === undefined) return `${path} is missing`;
     if (found.version !== entry.version || found.integrity !== entry.integrity) return `${path} has changed`;
-    if (!existsSync(join(root, path, "package.json"))) return `${path} is not whole`;
+    if (!existsSync(join(root, path, "package.json"))) return `${path} is incomplete`;
   }
   return undefined;
 }

@@ -30,13 +30,13 @@ describe("whyInstall", () => {
     expect(whyInstall(root)).toBe("nothing is installed yet");
   });
 
-  it("asks for nothing when all that is locked is there, whatever the time stamps say", () => {
+  it("requires no installation when all locked packages are present, whatever their timestamps", () => {
     installed({ "node_modules/turbo": turbo });
     lock({ "": {}, "packages/codec": {}, "node_modules/turbo": turbo });
     expect(whyInstall(root)).toBeUndefined();
   });
 
-  it("does not miss an optional package of another machine", () => {
+  it("ignores an optional package for another platform", () => {
     installed({ "node_modules/turbo": turbo });
     lock({ "node_modules/turbo": turbo, "node_modules/@turbo/windows-64": { ...turbo, optional: true } });
     expect(whyInstall(root)).toBeUndefined();
@@ -54,14 +54,14 @@ describe("whyInstall", () => {
     expect(whyInstall(root)).toBe("node_modules/turbo has changed");
   });
 
-  it("asks again when an installation that was broken off left the lock file and not the packages", () => {
+  it("requires an installation when an interrupted one left the lock file but not the packages", () => {
     lock({ "node_modules/turbo": turbo });
     installed({ "node_modules/turbo": turbo });
     rmSync(join(root, "node_modules/turbo/package.json"));
-    expect(whyInstall(root)).toBe("node_modules/turbo is not whole");
+    expect(whyInstall(root)).toBe("node_modules/turbo is incomplete");
   });
 
-  it("asks again after an installation that was broken off", () => {
+  it("requires an installation after an interrupted one", () => {
     lock({ "node_modules/turbo": turbo });
     mkdirSync(join(root, "node_modules"));
     writeFileSync(join(root, "node_modules/.package-lock.json"), '{"packages": {"node');

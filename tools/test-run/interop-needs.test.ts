@@ -4,7 +4,7 @@ import { whyNoInterop } from "./interop-needs.mjs";
 describe("whyNoInterop", () => {
   const works = (): undefined => undefined;
 
-  it("finds nothing missing on a fit machine", () => {
+  it("finds nothing missing on a fully equipped machine", () => {
     expect(whyNoInterop([], works)).toBeUndefined();
   });
 
@@ -17,7 +17,7 @@ describe("whyNoInterop", () => {
     expect(whyNoInterop(lacks, works)).toBe("apt-get install corosync util-linux");
   });
 
-  it("keeps what no package mends", () => {
+  it("also reports problems that no package can fix", () => {
     const lacks = ["the lab needs root", "gcc is missing: apt-get install gcc"];
     expect(whyNoInterop(lacks, works)).toBe("the lab needs root; and: apt-get install gcc");
   });

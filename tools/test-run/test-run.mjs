@@ -49,7 +49,7 @@ if (step("build", "turbo", "run", "build")) {
   if (part === "all") runs.push(fuzz());
   if (part === "--interop" || (part === "all" && mustRunAll)) await interop();
   if (!mustRunAll && part === "all")
-    console.log("left out: long tests, and those with C Corosync; CI=true npm test runs them, too");
+    console.log("skipping the long tests and the interop tests; run CI=true npm test to include them");
 }
 console.log(summary(runs));
 process.exitCode = runs.some((run) => run.failures.length > 0) ? 1 : 0;
@@ -110,8 +110,8 @@ async function interop() {
   const lacks = [...labLacks(root), ...(await distributionLacks(root)), ...(await singleTestLacks(root))];
   const reason = whyNoInterop(lacks, namespaceFault);
   if (reason === undefined) runs.push(vitest(["vitest"], "vitest.interop.ts"));
-  else if (mustRunAll) fail(`interop must not be left out when CI is set: ${reason}`);
-  else console.log(`interop left out: ${reason}`);
+  else if (mustRunAll) fail(`the interop tests are required when CI is set, but cannot run: ${reason}`);
+  else console.log(`skipping the interop tests: ${reason}`);
 }
 
 /**

@@ -33,7 +33,7 @@ export function countRun(report, exitCode) {
     if (unexplained) totals.failures.push(failure(name, message));
   }
   if (exitCode !== 0 && totals.failures.length === 0) {
-    totals.failures.push(`vitest ended with ${exitCode}, though no test failed: see its errors above`);
+    totals.failures.push(`vitest exited with ${exitCode}, though no test failed: see its errors above`);
   }
   return totals;
 }

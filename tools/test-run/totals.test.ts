@@ -45,7 +45,7 @@ describe("countRun", () => {
   });
 
   it("never turns a failing vitest into a passing run", () => {
-    const failures = [expect.stringMatching(/^vitest ended with \d+, though no test failed/)];
+    const failures = [expect.stringMatching(/^vitest exited with \d+, though no test failed/)];
     expect(countRun(report({ status: "passed", tests: ["passed"] }), 1)).toMatchObject({ failures });
     expect(countRun("", 1)).toMatchObject({ failures });
     expect(countRun("{", 137)).toMatchObject({ failures });

@@ -25,7 +25,7 @@ function wrongText(args: string[]): string {
 }
 
 describe("the command line", () => {
-  it("starts in the background with the default file when nothing is said", () => {
+  it("starts in the background with the default file when there are no arguments", () => {
     expect(parseCommandLine([])).toEqual(DEFAULTS);
   });
 
@@ -40,7 +40,7 @@ describe("the command line", () => {
     expect(parseCommandLine(["-c", "-f"])).toEqual({ ...DEFAULTS, configPath: "-f" });
   });
 
-  it("takes a wish for a report as one for a test", () => {
+  it("treats a report option as implying -t", () => {
     expect(parseCommandLine(["--explain"])).toEqual({ ...DEFAULTS, testOnly: true, report: "explain" });
     expect(parseCommandLine(["-t", "--json"])).toEqual({ ...DEFAULTS, testOnly: true, report: "json" });
     expect(wrongText(["--jsn"])).toBe(`corosync: invalid option -- '-'\n${C_USAGE}`);
@@ -51,7 +51,7 @@ describe("the command line", () => {
     expect(parseCommandLine(["--", "-v"])).toEqual(DEFAULTS);
   });
 
-  it("answers -v as soon as it is met, and a bad option as soon as that is", () => {
+  it("stops parsing at -v or at the first invalid option", () => {
     expect(parseCommandLine(["-v", "-x"])).toEqual({ kind: "version" });
     expect(parseCommandLine(["-x", "-v"]).kind).toBe("wrong");
   });

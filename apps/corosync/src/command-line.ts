@@ -19,7 +19,7 @@ const USAGE = `usage:
         -f     : Start application in foreground.
         -l     : Pid lock file path.
         -t     : Test configuration and exit.
-        --explain : With -t: show each finding with its line, the reason and what may be meant.
+        --explain : With -t: show each finding with its line, the reason and a suggested fix.
         --json : With -t: print all findings as JSON on stdout.
         -v     : Display version, git revision and some useful information about Corosync and exit.
 `;

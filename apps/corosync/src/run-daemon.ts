@@ -104,7 +104,7 @@ class Daemon {
     const { configuration, error, logging, warnings } = await this.#load(path, paths);
     // Without log settings there is no log: the error goes to stderr as it is.
     if (logging === null) throw configurationExit(error);
-    // A configuration test should not complain that the machine has no syslog.
+    // A configuration test should not warn that the machine has no syslog.
     const toSyslog = logging.toSyslog && (!testOnly || SyslogTarget.available());
     this.#targets.configure({ ...logging, toSyslog });
     if (!testOnly) {

@@ -64,7 +64,7 @@ describe("a configuration that cannot be read", { timeout: LIMIT_MS }, () => {
     expect(test(join(path, "x"))).toEqual(refusal(`Can't read file ${path}/x: Not a directory\n`));
   });
 
-  it("is refused when links lead nowhere or in a circle", () => {
+  it("is refused when it is a dangling or circular symlink", () => {
     symlinkSync(join(folder, "missing"), path);
     expect(test(path)).toEqual(refusal(`Can't read file ${path}: No such file or directory\n`));
     const circle = join(folder, "circle");
@@ -72,12 +72,12 @@ describe("a configuration that cannot be read", { timeout: LIMIT_MS }, () => {
     expect(test(circle)).toEqual(refusal(`Can't read file ${circle}: Too many levels of symbolic links\n`));
   });
 
-  it("is refused when it has no end", () => {
+  it("is refused when it is endless", () => {
     expect(test("/dev/zero")).toEqual(refusal("Can't read file /dev/zero: File too large\n"));
   });
 });
 
-describe("a configuration with strange content", { timeout: LIMIT_MS }, () => {
+describe("a configuration with unusual content", { timeout: LIMIT_MS }, () => {
   it.each([
     ["a NUL byte", "totem {\nversion: 2\0\n", ":2: Line contains a NUL byte"],
     ["a line of a megabyte", `# comment\na: ${"x".repeat(1 << 20)}\n`, ":2: Line too long"],
@@ -93,7 +93,7 @@ describe("a configuration with strange content", { timeout: LIMIT_MS }, () => {
     expect(test(path)).toEqual(refusal(`parser error: ${path}${reason}\n`));
   });
 
-  it("invalid UTF-8 in values and comments is taken as it is, in names it is refused", () => {
+  it("invalid UTF-8 is accepted in values and comments, and rejected in names", () => {
     const bytes = (text: string) => Buffer.from(text, "latin1");
     writeFileSync(
       path,
@@ -108,13 +108,13 @@ describe("a configuration with strange content", { timeout: LIMIT_MS }, () => {
     );
   });
 
-  it("a hundred thousand keys are taken", () => {
+  it("a hundred thousand keys are accepted", () => {
     const keys = Array.from({ length: 100_000 }, (_, number) => `key${number}: v\n`).join("");
     writeFileSync(path, `${GOOD}own {\n${keys}}\n`);
     expect(test(path)).toEqual({ exit: 0, stdout: "", stderr: ACCEPTED });
   });
 
-  it("files of uidgid.d that cannot be read are passed over, faults in others are not", () => {
+  it("unreadable files in uidgid.d are skipped, but errors in readable ones are reported", () => {
     writeFileSync(path, GOOD);
     mkdirSync(join(folder, "uidgid.d/folder"), { recursive: true });
     symlinkSync("missing", join(folder, "uidgid.d/dangling"));
@@ -149,18 +149,18 @@ ${path}:18:11: error: unknown value for fileline.
    18 | fileline: onn
       |           ^^^
   fileline must be one of on, off, but is "onn".
-  Perhaps: on
+  Did you mean: on
 
 ${path}:3:12: error: Invalid transport type. Should be udpu, udp or knet
     3 | transport: updu
       |            ^^^^
   transport must be one of knet, udpu, udp, but is "updu".
-  Perhaps: udpu
+  Did you mean: udpu
 `,
     });
   });
 
-  it("prints all findings for programs, and tests without -t too", () => {
+  it("prints all findings as JSON, and implies -t", () => {
     writeFileSync(path, FAULTY);
     const { exit, stdout, stderr } = test(path, { args: ["--json"] });
     expect([exit, stderr]).toEqual([7, "parse error in config: unknown value for fileline.\n"]);
@@ -181,7 +181,7 @@ ${path}:3:12: error: Invalid transport type. Should be udpu, udp or knet
     });
   });
 
-  it("finds what a start would refuse, where -t alone is content as C is", () => {
+  it("finds errors that fail at startup although -t accepts them, as in C", () => {
     const provider = "quorum {\nprovider: corosync_votequroum\n}\n";
     const service = "service {\nname: @corosync/lokc\n}\n";
     writeFileSync(path, GOOD.replace("transport", "transprot") + provider + service);
@@ -196,7 +196,7 @@ ${path}:3:12: error: Invalid transport type. Should be udpu, udp or knet
     ]);
   });
 
-  it("says when there is nothing to say", () => {
+  it("reports that there are no problems", () => {
     writeFileSync(path, GOOD);
     expect(test(path, { args: ["--explain"] })).toEqual({
       exit: 0,

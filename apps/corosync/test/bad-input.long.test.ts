@@ -48,7 +48,7 @@ function syslogInto(folder: string) {
 
 const error = (text: string) => expect.stringContaining(`error   [MAIN  ] ${text}\n`);
 
-describe("a start that cannot be", { timeout: START_MS }, () => {
+describe("a failing start", { timeout: START_MS }, () => {
   it("names a configuration that is a folder: 8", async () => {
     const text = `Can't read file ${sandbox.path}: Is a directory\n`;
     expect(await startFails(["-c", sandbox.path, "-l", sandbox.pidPath])).toEqual([8, text]);
@@ -60,15 +60,15 @@ describe("a start that cannot be", { timeout: START_MS }, () => {
     expect(await startFails()).toEqual([7, text]);
   });
 
-  it("leaves its error in syslog when there is no log yet, not for a test", async () => {
+  it("logs its error to syslog before logging is set up, except with -t", async () => {
     writeFileSync(sandbox.configPath, "totem {\nnonsense\n");
     const log = syslogInto(sandbox.path);
     const text = `parser error: ${sandbox.configPath}:2: Line is not opening or closing section or key value\n`;
     const tested = await runDaemon(["-t", ...sandbox.args], log.environment);
     expect([tested.code, tested.stderr]).toEqual([8, text]);
     expect(existsSync(log.path)).toBe(false);
-    for (const words of [["-f", ...sandbox.args], sandbox.args]) {
-      const { code, stderr } = await runDaemon(words, log.environment);
+    for (const args of [["-f", ...sandbox.args], sandbox.args]) {
+      const { code, stderr } = await runDaemon(args, log.environment);
       expect([code, stderr]).toEqual([8, text]);
       expect(readFileSync(log.path, "utf8")).toMatch(/^--prio-prefix --tag corosync --id=\d+\n<27>parser /);
       expect(readFileSync(log.path, "utf8").endsWith(`<27>${text}`)).toBe(true);
@@ -76,7 +76,7 @@ describe("a start that cannot be", { timeout: START_MS }, () => {
     }
   });
 
-  it("leaves in syslog that a log file cannot be opened", async () => {
+  it("logs to syslog that a log file cannot be opened", async () => {
     sandbox.configure({ logging: `to_logfile: yes\nlogfile: ${sandbox.path}` });
     const log = syslogInto(sandbox.path);
     const { code, stderr } = await runDaemon(["-f", ...sandbox.args], log.environment);
@@ -95,7 +95,7 @@ describe("a start that cannot be", { timeout: START_MS }, () => {
     }
   });
 
-  it("names a pid file that is a folder, or in none: 17", async () => {
+  it("names a pid file that is a folder or in a missing folder: 17", async () => {
     for (const [path, reason] of [
       [sandbox.path, "Is a directory"],
       [join(sandbox.path, "none", "pid"), "No such file or directory"],
@@ -107,7 +107,7 @@ describe("a start that cannot be", { timeout: START_MS }, () => {
     }
   });
 
-  it("names the folder of sockets that is not there: 20", async () => {
+  it("names the missing socket folder: 20", async () => {
     const none = join(sandbox.path, "none");
     sandbox.configure({
       system: `state_dir: ${sandbox.stateDirectory}\nipc_socket_dir: ${none}\nsched_rr: no`,
@@ -125,7 +125,7 @@ describe("a start that cannot be", { timeout: START_MS }, () => {
     expect(stderr).toMatch(/exiting with status 21 at \S+:\d+\.\n$/);
   });
 
-  it("names the address that is taken: 1", async () => {
+  it("names the address that is in use: 1", async () => {
     const holder = createSocket("udp4");
     await new Promise<void>((resolve) => holder.bind(5405, sandbox.address, resolve));
     try {
@@ -140,7 +140,7 @@ describe("a start that cannot be", { timeout: START_MS }, () => {
     }
   });
 
-  it("in the background: the command ends with the code and shows the words", async () => {
+  it("in the background: the command exits with the code and prints the message", async () => {
     mkdirSync(join(sandbox.stateDirectory, "ringid_1"));
     const { code, stderr } = await runDaemon(sandbox.args);
     expect([code, stderr]).toEqual([21, expect.stringContaining("exiting with status 21 at ")]);

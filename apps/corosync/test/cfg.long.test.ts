@@ -85,7 +85,7 @@ describe("cfg in the daemon", { timeout: 2 * START_MS }, () => {
     await expect(cfg.nodeAddresses(9)).rejects.toMatchObject({ code: "CS_ERR_NOT_EXIST" });
   });
 
-  it("reloads on every node, logging among the rest, and says what has to wait for a restart", async () => {
+  it("reloads on every node, including logging, and reports what needs a restart", async () => {
     const { nodes, daemons } = await pair();
     for (const node of nodes) {
       edit(node, "token: 1000", "token: 1500\nnetmtu: 1400");
@@ -116,7 +116,7 @@ describe("cfg in the daemon", { timeout: 2 * START_MS }, () => {
     await again.logged(new RegExp(`CFG.*${warning}`));
   });
 
-  it("names what votequorum and the loading of services read at their start only", async () => {
+  it("reports votequorum and service keys that are read only at startup", async () => {
     const { nodes, daemons } = await pair();
     const QUORUM = "quorum {\nprovider: corosync_votequorum\nwait_for_all: 1\n}\n";
     for (const node of nodes) edit(node, "nodelist {", `${QUORUM}nodelist {`);

@@ -48,7 +48,7 @@ async function usedBytes(report: number): Promise<number> {
   return Number(line.exec(daemon.log)![1]);
 }
 
-it("a daemon keeps nothing of clients that have joined and died", { timeout: 240_000 }, async () => {
+it("a daemon leaks no memory for clients that joined and died", { timeout: 240_000 }, async () => {
   const used: number[] = [];
   for (let report = 1; report <= REPORTS; report++) {
     for (let death = 0; death < DEATHS; death++) {

@@ -46,7 +46,7 @@ async function writesFlightData(): Promise<void> {
 }
 
 describe(`a daemon that may open ${OPEN_FILES} files`, { timeout: START_MS }, () => {
-  it("serves who introduces itself while others take every place in silence", async () => {
+  it("serves a client that completes the handshake while idle connections fill the limit", async () => {
     for (let i = 0; i < OPEN_FILES; i++) await Promise.all(SERVICES.map(connectInSilence));
     await daemon.logged("handshake not finished and the connection limit is reached");
     const cluster = await client();
@@ -55,7 +55,7 @@ describe(`a daemon that may open ${OPEN_FILES} files`, { timeout: START_MS }, ()
     await writesFlightData();
   });
 
-  it("refuses clients that it has no place for, and goes on with the others", async () => {
+  it("refuses clients beyond the connection limit, and keeps serving the others", async () => {
     const cluster = await client();
     // This request uses a separate connection, which stays open.
     const version = async () => (await cluster.cmap.get("totem.version")).value;

@@ -20,14 +20,14 @@ function alive(pid: number): boolean {
   return existsSync(`/proc/${pid}`);
 }
 
-function start(words: readonly string[], environment?: Record<string, string>): DaemonProcess {
-  const daemon = new DaemonProcess(words, environment);
+function start(args: readonly string[], environment?: Record<string, string>): DaemonProcess {
+  const daemon = new DaemonProcess(args, environment);
   daemons.push(daemon);
   return daemon;
 }
 
 describe("the daemon's command line", () => {
-  it("prints version and abilities for -v", async () => {
+  it("prints the version and features for -v", async () => {
     const { code, stdout, stderr } = await runDaemon(["-v"]);
     expect(stdout).toMatch(/^Corosync Cluster Engine, version '3\.1\.7' \(TypeScript \d+\.\d+\.\d+\)\n\n/);
     expect(stdout).toMatch(/^Available crypto ciphers: .*aes256/m);
@@ -42,7 +42,7 @@ describe("the daemon's command line", () => {
 });
 
 describe("the configuration test, -t", () => {
-  it("says that all is well and exits 0", async () => {
+  it("reports success and exits 0", async () => {
     const { code, stderr } = await runDaemon(["-t", ...sandbox.args]);
     expect([code, stderr]).toEqual([0, "notice  [MAIN  ] Corosync Cluster Engine exiting normally\n"]);
     expect(existsSync(sandbox.pidPath)).toBe(false);
@@ -67,7 +67,7 @@ describe("the configuration test, -t", () => {
     expect(stderr).toMatch(/\b\d+\b/);
   });
 
-  it("finds nothing wrong with links over SCTP, which only a start refuses, in plain words: 8", async () => {
+  it("accepts SCTP links, which fail only at startup, with a clear message: 8", async () => {
     sandbox.configure({ totem: "transport: knet\ninterface {\nlinknumber: 0\nknet_transport: sctp\n}" });
     expect((await runDaemon(["-t", ...sandbox.args])).code).toBe(0);
     const { code, stderr } = await runDaemon(["-f", ...sandbox.args]);
@@ -93,7 +93,7 @@ describe("the configuration test, -t", () => {
     );
   });
 
-  it("refuses a state directory that is none: 16", async () => {
+  it("refuses an invalid state directory: 16", async () => {
     sandbox.configure({ system: "state_dir: /etc/hostname" });
     const { code, stderr } = await runDaemon(["-t", ...sandbox.args]);
     expect(code).toBe(16);
@@ -130,7 +130,7 @@ describe("the running daemon", { timeout: START_MS }, () => {
     expect(existsSync(sandbox.pidPath)).toBe(false);
   });
 
-  it("lets no second one run on the same pid file: 18", async () => {
+  it("refuses a second instance with the same pid file: 18", async () => {
     const daemon = start(["-f", ...sandbox.args]);
     await daemon.logged(READY);
     const { code, stderr } = await runDaemon(["-f", ...sandbox.args]);
@@ -139,7 +139,7 @@ describe("the running daemon", { timeout: START_MS }, () => {
     expect(readFileSync(sandbox.pidPath, "latin1")).toBe(`${daemon.child.pid}\n`);
   });
 
-  it("lets no second one run on the same service names, whatever its pid file: 18", async () => {
+  it("refuses a second instance with the same service names, whatever its pid file: 18", async () => {
     const daemon = start(["-f", ...sandbox.args]);
     await daemon.logged(READY);
     const other = new Sandbox();
@@ -154,7 +154,7 @@ describe("the running daemon", { timeout: START_MS }, () => {
     }
   });
 
-  it("finds a second one on the same file with another pid file before it tries the ring's port: 18", async () => {
+  it("detects a second instance with the same configuration and another pid file before binding the port: 18", async () => {
     const daemon = start(["-f", ...sandbox.args]);
     await daemon.logged(READY);
     const other = `${sandbox.pidPath}2`;
@@ -165,7 +165,7 @@ describe("the running daemon", { timeout: START_MS }, () => {
     expect(existsSync(other)).toBe(false);
   });
 
-  it("takes a relative pid file from its state directory", async () => {
+  it("resolves a relative pid file against its state directory", async () => {
     mkdirSync(join(sandbox.stateDirectory, "run"));
     const daemon = start(["-f", "-c", sandbox.configPath, "-l", "run/pid"]);
     await daemon.logged(READY);
@@ -176,7 +176,7 @@ describe("the running daemon", { timeout: START_MS }, () => {
     expect(existsSync(path)).toBe(false);
   });
 
-  it("takes over what a killed one left behind", async () => {
+  it("takes over the files of a killed instance", async () => {
     const killed = start(["-f", ...sandbox.args]);
     await killed.logged(READY);
     killed.kill("SIGKILL");
@@ -199,7 +199,7 @@ describe("the running daemon", { timeout: START_MS }, () => {
     expect(existsSync(sandbox.pidPath)).toBe(false);
   });
 
-  it("opens its log file anew at SIGHUP", async () => {
+  it("reopens its log file on SIGHUP", async () => {
     const daemon = start(["-f", ...sandbox.args]);
     await daemon.logged(READY);
     renameSync(sandbox.logPath, `${sandbox.logPath}.1`);
@@ -211,7 +211,7 @@ describe("the running daemon", { timeout: START_MS }, () => {
     expect(readFileSync(`${sandbox.logPath}.1`, "utf8")).toContain(READY);
   });
 
-  it("logs an error nobody expected with its stack, and ends with 134", async () => {
+  it("logs an unexpected error with its stack, and exits with 134", async () => {
     const fault = "process.once('SIGWINCH', () => { throw new Error('boom'); });";
     const daemon = start(["-f", ...sandbox.args], {
       NODE_OPTIONS: `--import "data:text/javascript,${fault}"`,
@@ -261,7 +261,7 @@ describe("a start in the background", { timeout: START_MS }, () => {
     expect(readFileSync(sandbox.logPath, "utf8")).toContain("Node was shut down by a signal");
   });
 
-  it("exits with the daemon's code and shows its words when it cannot start", async () => {
+  it("exits with the daemon's code and prints its message when it cannot start", async () => {
     sandbox.configure({ system: "state_dir: /etc/hostname" });
     const { code, stderr } = await runDaemon(sandbox.args);
     expect(code).toBe(16);

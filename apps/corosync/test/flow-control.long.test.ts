@@ -61,7 +61,7 @@ function allMessages(groups: readonly CpgGroup[], count: number): Promise<void> 
 
 // The ring's speed is measured with real-time priority, in ring-pace.interop.test.ts of
 // @corosync/bench. Memory left behind by dead clients is tested in client-memory.long.test.ts.
-describe("a ring of two daemons goes on, and their memory stays bounded", () => {
+describe("a ring of two daemons keeps running with bounded memory", () => {
   it("while 150 MB each are sent to clients that never read", { timeout: 120_000 }, async () => {
     const sender = await cluster.cpg.join("flood", { pid: 2 });
     const sleepers = await Promise.all(
@@ -108,8 +108,8 @@ describe("a ring of two daemons goes on, and their memory stays bounded", () => 
   });
 });
 
-describe("a program that sends before it reads on", { timeout: 120_000 }, () => {
-  it("answers message after message, however many wait meanwhile", async () => {
+describe("a program that sends before it continues reading", { timeout: 120_000 }, () => {
+  it("replies to every message, however many are queued meanwhile", async () => {
     const asking = await cluster.cpg.join("questions", { pid: 5, receiver: { message: () => undefined } });
     const answering = await cluster.cpg.join("questions", { pid: 6 });
     const count = 160;

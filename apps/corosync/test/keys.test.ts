@@ -53,8 +53,8 @@ it("nodes with different keys never form one ring; both say why, at most once a 
     daemon.kill("SIGTERM");
     const { code, stderr } = await daemon.outcome;
     expect(code).toBe(0);
-    const complaints = stderr.match(/^warning \[TOTEM \] Received message has invalid digest.*$/gm) ?? [];
-    expect(complaints.length).toBeLessThanOrEqual(Math.ceil(seconds) + 1);
+    const warnings = stderr.match(/^warning \[TOTEM \] Received message has invalid digest.*$/gm) ?? [];
+    expect(warnings.length).toBeLessThanOrEqual(Math.ceil(seconds) + 1);
     const memberships = stderr.match(/A new membership .*$/gm) ?? [];
     expect(memberships.map((line) => line.replace(/^.*formed\. /, ""))).toEqual([
       `Members joined: ${index + 1}`,

@@ -44,9 +44,7 @@ describe("the log of a running daemon", () => {
     await set("debug", "on");
     expect(await logOfNewRing()).toContain(GATHERED);
     await set("debug", "loud");
-    await daemon.logged(
-      "The log settings stay as they were: parse error in config: unknown value for debug.",
-    );
+    await daemon.logged("The log settings were not changed: parse error in config: unknown value for debug.");
     expect(await logOfNewRing()).toContain(GATHERED);
     await set("debug", "off");
     expect(await logOfNewRing()).not.toContain(GATHERED);
@@ -60,7 +58,7 @@ describe("the log of a running daemon", () => {
     edit("debug: on", "debug: on\nfileline: loud");
     await cluster.cfg.reload();
     await daemon.logged(
-      "The log settings stay as they were: parse error in config: unknown value for fileline.",
+      "The log settings were not changed: parse error in config: unknown value for fileline.",
     );
     expect(await logOfNewRing()).not.toContain(GATHERED);
   });

@@ -93,7 +93,7 @@ describe("the maps of a fresh cluster of three, transport udpu", () => {
     expect([...new Set(clients.values())]).toEqual([name]);
   });
 
-  it("count, name and place the members", async () => {
+  it("hold the join count, name and address of each member", async () => {
     for (const id of [1, 2, 3]) {
       const member = async (name: string) => (await cluster.cmap.get(`runtime.members.${id}.${name}`)).value;
       expect(await member("ip")).toMatch(new RegExp(`^r\\(0\\) ip\\(127\\.\\d+\\.\\d+\\.${id}\\) $`));
@@ -122,7 +122,7 @@ describe("the maps of a fresh cluster of three, transport udpu", () => {
     expect(await token()).toBe(3650);
   });
 
-  it("let the ring form anew when runtime.force_gather is written", async () => {
+  it("form a new ring when runtime.force_gather is written", async () => {
     await cluster.cmap.set("runtime.force_gather", "str", "yes");
     await daemons[0]!.logged("Forcing into GATHER state");
     expect(await cluster.cmap.get("runtime.force_gather")).toMatchObject({ value: "no" });

@@ -22,8 +22,8 @@ function run(script: string): Promise<string> {
     mount -t tmpfs none /run && mount -t tmpfs none /dev/shm && ip link set lo up
     awaitLine() { until grep -q "$1" "$2"; do kill -0 "$first" || exit 9; sleep 0.05; done; }
     leave() { kill -TERM "$first"; wait "$first"; }`;
-  const words = ["-n", "-m", "--propagation", "private", "bash", "-c", `${prelude}\n${script}`];
-  const child = spawn("unshare", words, { cwd: sandbox.path, stdio: ["ignore", "pipe", "inherit"] });
+  const args = ["-n", "-m", "--propagation", "private", "bash", "-c", `${prelude}\n${script}`];
+  const child = spawn("unshare", args, { cwd: sandbox.path, stdio: ["ignore", "pipe", "inherit"] });
   let output = "";
   child.stdout.on("data", (chunk: Buffer) => {
     output += chunk.toString();
@@ -62,7 +62,7 @@ describe("the pid file's lock", () => {
     expect(output).toBe("refused with 18\n1\nstill locked\nleft with 0\nremoved\n");
   });
 
-  it("goes with its holder, however that ends", async () => {
+  it("is released however its holder exits", async () => {
     const [ours, theirs] = commands();
     const output = await run(`
       ${theirs} 2>first.log & first=$!

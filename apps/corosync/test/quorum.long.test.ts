@@ -38,7 +38,7 @@ function start(quorum: string, nodes: readonly string[] = [""]): DaemonProcess {
 const VOTES = "provider: corosync_votequorum";
 const DEVICE = "device {\nmodel: net\n}";
 
-describe("a quorum section that makes no sense", { timeout: START_MS }, () => {
+describe("an invalid quorum section", { timeout: START_MS }, () => {
   it.each<[string, string[], string, string]>([
     ["provider: nosuch", [""], "nosuch", "Invalid quorum provider"],
     [
@@ -147,7 +147,7 @@ describe("quorum on a daemon", { timeout: START_MS }, () => {
     ]);
   });
 
-  it("is there for ever without a provider, and votequorum is not", async () => {
+  it("is always granted without a provider, and votequorum is not loaded", async () => {
     await start("").logged(READY);
     await using cluster = await connect({ socketDirectory: sandbox.path });
     expect([await cluster.quorum.isQuorate(), await cluster.quorum.hasProvider()]).toEqual([true, false]);

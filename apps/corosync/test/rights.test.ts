@@ -27,8 +27,8 @@ afterEach(async () => {
 });
 
 /** Starts a daemon with the given JavaScript preloaded. */
-function start(words: readonly string[], javascript = ""): DaemonProcess {
-  const daemon = new DaemonProcess(words, preload(javascript));
+function start(args: readonly string[], javascript = ""): DaemonProcess {
+  const daemon = new DaemonProcess(args, preload(javascript));
   daemons.push(daemon);
   return daemon;
 }
@@ -57,13 +57,13 @@ const realtimeAllowed = spawnSync("chrt", ["--rr", "99", "true"]).status === 0;
 /** An account that owns nothing. */
 const NOBODY = 65_534;
 
-describe("a daemon with rights of others", { timeout: START_MS }, () => {
+describe("a setuid or setgid daemon", { timeout: START_MS }, () => {
   it.each([
     ["setuid", "process.geteuid = () => process.getuid() + 1"],
     ["setgid", "process.getegid = () => process.getgid() + 1"],
   ])("is refused when it is %s: 1", async (what, javascript) => {
-    for (const words of [["-v"], ["-t", ...sandbox.args], ["-f", ...sandbox.args], sandbox.args]) {
-      const { code, stdout, stderr } = await runDaemon(words, preload(javascript));
+    for (const args of [["-v"], ["-t", ...sandbox.args], ["-f", ...sandbox.args], sandbox.args]) {
+      const { code, stdout, stderr } = await runDaemon(args, preload(javascript));
       expect([code, stdout]).toEqual([1, ""]);
       expect(stderr).toMatch(new RegExp(`^corosync refuses to run ${what}: .*\\n$`));
     }
@@ -76,8 +76,8 @@ describe("a daemon with rights of others", { timeout: START_MS }, () => {
     ["setgid", ["--rgid", `${NOBODY}`, "--keep-groups"]],
     ["setgid", ["--egid", `${NOBODY}`, "--keep-groups"]],
   ])("is refused when it really is %s, by %j: 1", (what, ids) => {
-    const words = [...ids, process.execPath, daemonEntryPath, "-f", ...sandbox.args];
-    const { status, stdout, stderr } = spawnSync("setpriv", words, { encoding: "utf8" });
+    const args = [...ids, process.execPath, daemonEntryPath, "-f", ...sandbox.args];
+    const { status, stdout, stderr } = spawnSync("setpriv", args, { encoding: "utf8" });
     // Nobody but root can start a program whose ids differ.
     if (process.getuid?.() !== 0) {
       expect(stderr).toMatch(/^setpriv: .*Operation not permitted$/m);
@@ -134,7 +134,7 @@ describe("priority and memory", { timeout: START_MS }, () => {
     daemon.kill("SIGTERM");
     const { code, stderr } = await daemon.outcome;
     expect(code).toBe(0);
-    // As in C, the watchdog service complains at every start if it is not configured.
+    // As in C, the watchdog service warns at every start if it is not configured.
     expect(stderr.match(/^(warning|error) +\[(?!WD ).*$/gm)).toEqual([
       "warning [MAIN  ] No locked memory, no lock on the pid file and no C programs as clients: the optional package koffi is not usable (no such package)",
     ]);
@@ -173,7 +173,7 @@ describe("an unprivileged user", { timeout: START_MS }, () => {
       () => sandbox.pidPath,
       "couldn't create lock file 'PATH'. Error was Permission denied\n",
     ],
-  ] as const)("reports which %s it may not access: %i", async (_what, expected, pathOf, words) => {
+  ] as const)("reports which %s it may not access: %i", async (_what, expected, pathOf, message) => {
     sandbox.configure({ totem: `transport: udpu\nsecauth: on\nkeyfile: ${sandbox.keyPath}` });
     sandbox.makeKey();
     const path = pathOf();
@@ -182,7 +182,7 @@ describe("an unprivileged user", { timeout: START_MS }, () => {
     chmodSync(path, 0);
     const { code, stderr } = await runDaemon(["-f", ...sandbox.args], preload(drop));
     chmodSync(path, 0o700);
-    expect([code, stderr]).toEqual([expected, expect.stringContaining(words.replace("PATH", path))]);
+    expect([code, stderr]).toEqual([expected, expect.stringContaining(message.replace("PATH", path))]);
   });
 
   it("runs the daemon when all paths are given", async () => {

@@ -48,7 +48,7 @@ export const service = {
 `;
 
 describe("a service section", { timeout: START_MS }, () => {
-  it("loads a service, which speaks on the ring, and unloads it at the end", async () => {
+  it("loads a service that multicasts on the ring, and unloads it at shutdown", async () => {
     const file = join(sandbox.path, "echo.mjs");
     writeFileSync(file, ECHO);
     sandbox.configure({ logging: "to_stderr: yes", more: `service {\nname: ${file}\nword: hello\n}` });
@@ -62,7 +62,7 @@ describe("a service section", { timeout: START_MS }, () => {
     expect(stderr).toContain("notice  [SERV  ] Service engine unloaded: echo service\n");
   });
 
-  it("does not keep a daemon from its end while it loads", async () => {
+  it("does not block shutdown while it loads", async () => {
     const file = join(sandbox.path, "waits.mjs");
     writeFileSync(
       file,
@@ -77,7 +77,7 @@ describe("a service section", { timeout: START_MS }, () => {
     expect(stderr).toContain("Corosync Cluster Engine exiting normally");
   });
 
-  it("of a package that is not there ends the start with 20, and names its line", async () => {
+  it("for a missing package fails the start with 20, and names its line", async () => {
     sandbox.configure({ logging: "to_stderr: yes", more: "service {\nname: @nobody/nothing\n}" });
     const { code, stderr } = await start().outcome;
     expect(code).toBe(20);
@@ -86,7 +86,7 @@ describe("a service section", { timeout: START_MS }, () => {
     );
   });
 
-  it("of corosync 1.x is passed over with a warning", async () => {
+  it("of corosync 1.x is skipped with a warning", async () => {
     sandbox.configure({ logging: "to_stderr: yes", more: "service {\nname: pacemaker\nver: 1\n}" });
     const daemon = start();
     await daemon.logged(READY);
@@ -97,7 +97,7 @@ describe("a service section", { timeout: START_MS }, () => {
 });
 
 describe("resources", { timeout: START_MS }, () => {
-  it("keep the watchdog quiet as long as they are well", async () => {
+  it("do not trigger the watchdog while they are healthy", async () => {
     const device = join(sandbox.path, "watchdog");
     const configure = (max: number) => {
       writeFileSync(device, "");
@@ -118,7 +118,7 @@ describe("resources", { timeout: START_MS }, () => {
     await overfull.logged("NOT tickling the watchdog!");
   });
 
-  it("are watched, with the words and in the order of C", async () => {
+  it("are watched, with the same log messages in the same order as in C", async () => {
     const more = `resources {
 watchdog_timeout: 7
 system {

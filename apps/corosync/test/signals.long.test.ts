@@ -27,7 +27,7 @@ const flightPath = () => join(sandbox.stateDirectory, "fdata");
 const flightLines = () => [...flightDataText(readFileSync(flightPath()))];
 const logFile = () => readFileSync(sandbox.logPath, "utf8");
 
-it("TERM ends a daemon in order while it still starts", { timeout: START_MS }, async () => {
+it("TERM stops a daemon cleanly during startup", { timeout: START_MS }, async () => {
   daemon = new DaemonProcess(["-f", ...sandbox.args]);
   await daemon.logged("starting up");
   daemon.kill("SIGTERM");
@@ -46,7 +46,7 @@ describe("signals that do not end the daemon", { timeout: START_MS }, () => {
     expect(daemon.child.exitCode).toBeNull();
   });
 
-  it("USR1 opens the log file anew", async () => {
+  it("USR1 reopens the log file", async () => {
     await start();
     rmSync(sandbox.logPath);
     daemon.kill("SIGUSR1");
@@ -63,9 +63,7 @@ describe("signals that do not end the daemon", { timeout: START_MS }, () => {
       logging: `to_logfile: yes\nlogfile: ${other}\nlogfile_priority: debug\nto_stderr: no`,
     });
     daemon.kill("SIGHUP");
-    await vi.waitFor(() =>
-      expect(readFileSync(other, "utf8")).toContain("The log settings were read again."),
-    );
+    await vi.waitFor(() => expect(readFileSync(other, "utf8")).toContain("The log settings were reloaded."));
     daemon.kill("SIGTERM");
     const { stderr } = await daemon.outcome;
     expect(logFile()).not.toContain("Node was shut down by a signal");
@@ -73,7 +71,7 @@ describe("signals that do not end the daemon", { timeout: START_MS }, () => {
     expect(readFileSync(other, "utf8")).toContain("Node was shut down by a signal");
   });
 
-  it("HUP with settings that are wrong changes nothing and says what is wrong", async () => {
+  it("HUP with invalid settings changes nothing and logs the error", async () => {
     await start();
     for (const [logging, reason] of [
       ["debug: loud", "unknown value for debug"],
@@ -81,15 +79,15 @@ describe("signals that do not end the daemon", { timeout: START_MS }, () => {
     ] as const) {
       sandbox.configure({ logging });
       daemon.kill("SIGHUP");
-      await daemon.logged(`The log settings stay as they were: parse error in config: `);
+      await daemon.logged(`The log settings were not changed: parse error in config: `);
       await daemon.logged(reason);
     }
-    await vi.waitFor(() => expect(logFile().match(/stay as they were/g)).toHaveLength(2));
+    await vi.waitFor(() => expect(logFile().match(/log settings were not changed/g)).toHaveLength(2));
   });
 });
 
 describe("a daemon that is stopped for a while", { timeout: START_MS }, () => {
-  it("says so when it was long for the token timeout of that time, and counts it", async () => {
+  it("logs and counts a pause that is long relative to the current token timeout", async () => {
     await start();
     await using cluster = await connect({ socketDirectory: sandbox.path });
     // The initial timeout of 3000 ms would tolerate 2400 ms. The watch reads the new value within 1000 ms.
@@ -139,7 +137,7 @@ describe("the flight recorder", { timeout: START_MS }, () => {
     expect(flightLines().at(-1)).toContain(READY);
   });
 
-  it("is written when an error that nobody expected ends it", async () => {
+  it("is written when an unexpected error ends the daemon", async () => {
     const fault = "process.once('SIGWINCH', () => { throw new Error('boom'); });";
     await start({ NODE_OPTIONS: `--import data:text/javascript,${encodeURIComponent(fault)}` });
     daemon.kill("SIGWINCH");
@@ -149,7 +147,7 @@ describe("the flight recorder", { timeout: START_MS }, () => {
     ).toBe(true);
   });
 
-  it("cannot be written: the daemon says so and goes on", async () => {
+  it("cannot be written: the daemon logs the error and continues", async () => {
     await start();
     mkdirSync(flightPath());
     daemon.kill("SIGUSR2");
@@ -168,14 +166,14 @@ describe("the flight recorder", { timeout: START_MS }, () => {
   });
 });
 
-describe("a disk that takes no more of the log", { timeout: START_MS }, () => {
+describe("a full log disk", { timeout: START_MS }, () => {
   /** A file size limit simulates a full disk, and needs no privileges. */
   function limitFileSize(limit: string): void {
     const { status } = spawnSync("prlimit", ["--pid", String(daemon.child.pid), `--fsize=${limit}`]);
     expect(status).toBe(0);
   }
 
-  it("is said once; the daemon goes on, and so does the log when there is room", async () => {
+  it("is reported once; the daemon continues, and logging resumes when there is space", async () => {
     writeFileSync(sandbox.logPath, "x".repeat(100));
     await start();
     await vi.waitFor(() => expect(logFile()).toContain(READY));
@@ -185,13 +183,13 @@ describe("a disk that takes no more of the log", { timeout: START_MS }, () => {
     daemon.kill("SIGHUP");
     expect(daemon.child.exitCode).toBeNull();
     limitFileSize("unlimited:unlimited");
-    await daemon.logged(`notice  [MAIN  ] The log is written to ${sandbox.logPath} again`);
+    await daemon.logged(`notice  [MAIN  ] Logging to ${sandbox.logPath} has resumed`);
     daemon.kill("SIGTERM");
     const { code, stderr } = await daemon.outcome;
     expect(code).toBe(0);
     expect(stderr.match(/Can't write the log/g)).toHaveLength(1);
     // Nothing that fitted into the queue is lost.
-    expect(logFile().match(/The log settings were read again/g)).toHaveLength(2);
+    expect(logFile().match(/The log settings were reloaded/g)).toHaveLength(2);
     expect(logFile()).toContain("exiting normally");
   });
 });

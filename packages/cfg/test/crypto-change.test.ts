@@ -125,7 +125,7 @@ describe("a change of key", () => {
     expect(node.log).toContain("warning from node 2: crypto_reconfig of the unknown phase 3");
   });
 
-  it("ends when a reload takes it back", () => {
+  it("ends when a reload reverts it", () => {
     const node = loaded(1, 2);
     node.flush();
     node.reloadOutcome = { error: null, pendingSuite: null };
@@ -135,7 +135,7 @@ describe("a change of key", () => {
     expect(node.timers).toEqual([]);
   });
 
-  it("goes on after a second reload of the same key, which the last member needed", () => {
+  it("continues after a second reload of the same key, which the last member needed", () => {
     const node = loaded(1, 2);
     node.flush();
     reload(node);

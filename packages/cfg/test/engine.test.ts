@@ -114,7 +114,7 @@ describe("a kill", () => {
     expect(client.kill(2, "because")).toBe("later");
   });
 
-  it("ends its target alone, and says why on one line", () => {
+  it("stops only its target, and logs the reason on one line", () => {
     const node = new CfgNode({}, 2);
     const message = (nodeId: number) =>
       protocol.killNodeMessage.encode({ nodeId, reason: new TextEncoder().encode("a\nb") });
@@ -202,7 +202,7 @@ describe("a reload", () => {
     expect(client.bare(reloadConfig)).toBeNull();
   });
 
-  it("waits for room on the ring", () => {
+  it("waits for space in the send queue", () => {
     const node = new CfgNode();
     node.room = 0;
     expect(node.client().bare(REQUEST_ID.reloadConfig)).toBe("later");
@@ -285,7 +285,7 @@ describe("bad input", () => {
     expect(node.log).toEqual([]);
   });
 
-  it("responses that lie about their lists are refused by the client's decoders", () => {
+  it("responses with wrong list lengths are rejected by the client's decoders", () => {
     const status = new Uint8Array(10272);
     new DataView(status.buffer).setUint32(24, 17, true);
     expect(() => protocol.decodeRingStatus(status)).toThrow("17 exceeds 16");

@@ -74,7 +74,7 @@ describe("a shutdown (spec services-quorum-cmap-cfg 6.4)", () => {
     expect(requester.untrack()).toBe(OK);
   });
 
-  it("takes its time from cfg.shutdown_timeout", () => {
+  it("takes its timeout from cfg.shutdown_timeout", () => {
     const node = new CfgNode();
     node.map.setNumber("cfg.shutdown_timeout", "u32", 777);
     node.client().track();
@@ -89,7 +89,7 @@ describe("a shutdown (spec services-quorum-cmap-cfg 6.4)", () => {
     expect(tracker.reply(true)).toBe(ACCESS);
   });
 
-  it("does not happen when one says no", () => {
+  it("is cancelled by one veto", () => {
     const node = new CfgNode();
     const [a, b, requester] = [node.client(), node.client(), node.client()];
     a.track();
@@ -102,7 +102,7 @@ describe("a shutdown (spec services-quorum-cmap-cfg 6.4)", () => {
     expect(node.client().reply(true)).toBe(ACCESS);
   });
 
-  it("happens regardless of a no when it was asked for so", () => {
+  it("ignores a veto in regardless mode", () => {
     const node = new CfgNode();
     const [tracker, requester] = [node.client(), node.client()];
     tracker.track();
@@ -152,7 +152,7 @@ describe("a shutdown (spec services-quorum-cmap-cfg 6.4)", () => {
     },
   );
 
-  it("is dropped when its requester goes, and its timer with it", () => {
+  it("is cancelled, with its timer, when its requester disconnects", () => {
     const node = new CfgNode();
     const [tracker, requester] = [node.client(), node.client()];
     tracker.track();
@@ -178,7 +178,7 @@ describe("a shutdown (spec services-quorum-cmap-cfg 6.4)", () => {
     expect(requester.error()).toBe(OK);
   });
 
-  it("asks a tracker that comes back anew", () => {
+  it("asks a tracker again when it resubscribes", () => {
     const node = new CfgNode();
     const [a, b, requester] = [node.client(), node.client(), node.client()];
     a.track();
@@ -192,7 +192,7 @@ describe("a shutdown (spec services-quorum-cmap-cfg 6.4)", () => {
     expect(requester.error()).toBe(BUSY);
   });
 
-  it("does not happen when the time is up", () => {
+  it("is cancelled at the timeout", () => {
     const node = new CfgNode();
     const [tracker, requester] = [node.client(), node.client()];
     tracker.track();
@@ -203,7 +203,7 @@ describe("a shutdown (spec services-quorum-cmap-cfg 6.4)", () => {
     expect(tracker.asked()).toEqual([request]);
   });
 
-  it("happens when the time is up and it was asked for regardless", () => {
+  it("happens at the timeout in regardless mode", () => {
     const node = new CfgNode();
     const [tracker, requester] = [node.client(), node.client()];
     tracker.track();
@@ -230,7 +230,7 @@ describe("a shutdown (spec services-quorum-cmap-cfg 6.4)", () => {
     expect(requester.error()).toBe(OK);
   });
 
-  it("waits for room on the ring", () => {
+  it("waits for space in the send queue", () => {
     const node = new CfgNode();
     const [tracker, requester] = [node.client(), node.client()];
     node.room = 0;

@@ -125,7 +125,7 @@ describe("counting through the client", () => {
 });
 
 describe("listing through the client", () => {
-  it("gives keys and values in order, however many, and lets go of its iteration", async () => {
+  it("yields any number of keys and values in order, and releases its iterator", async () => {
     const { cmap, node } = client();
     for (let i = 0; i < 1000; i++) node.map.setNumber(`k.${i}`, "u32", i);
     node.map.setString("z.z", "end");
@@ -199,7 +199,7 @@ describe("tracking through the client", () => {
     expect((await take(every, 10_000)).at(-1)).toEqual(["add", "k.9999", 1, undefined]);
   });
 
-  it("goes on after a reconnect, and says so", async () => {
+  it("resumes after a reconnect, and reports it", async () => {
     const { cmap, node, connector } = client();
     const tracking = await cmap.track("k.", { prefix: true });
     node.map.setNumber("k.a", "u8", 1);

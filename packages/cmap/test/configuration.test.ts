@@ -105,7 +105,7 @@ describe("the version of the configuration (spec quorum 4.8)", () => {
     expect(sent()).toEqual(["1 9"]);
   });
 
-  it("waits for room on the ring", () => {
+  it("waits for space in the send queue", () => {
     const node = nodeWith(1n);
     node.room = 0;
     const ringId = { representative: 1, sequence: 8 };

@@ -39,7 +39,7 @@ function cpuMs(work: () => void): number {
 const MAX_CLOSE_MS = 1250;
 
 describe("iterations (spec quorum 4.2)", () => {
-  it("go by the bytes of keys, as recorded from C", () => {
+  it("are ordered by the bytes of the keys, as recorded from C", () => {
     const { keys }: { keys: string[] } = JSON.parse(
       readFileSync(new URL("./vectors/cmap-key-order.json", import.meta.url), "utf8"),
     );
@@ -107,7 +107,7 @@ describe("malformed requests (spec quorum 11, row 5)", () => {
     expect(node.map.has("a.b")).toBe(false);
   });
 
-  it("with names without an end, short messages and huge buffers", () => {
+  it("with unterminated names, short messages and huge buffers", () => {
     const client = new CmapNode().client();
     const request = setRequest("a.b");
     request.fill(0x61, 24, 280);

@@ -237,7 +237,7 @@ sytem {
     ["totem", "window_size: abc", null],
     ["logging", "syslog_priority: wanr", "warning"],
     ["logging", "syslog_priority: ifno", "info"],
-  ])("suggests for %s.%s what the daemon takes: %s", (section, line, wanted) => {
+  ])("suggests an accepted value for %s.%s: %s", (section, line, wanted) => {
     const text = section === "totem" ? `totem {\nversion: 2\n${line}\n}\n` : `logging {\n\n${line}\n}\n`;
     const found = findingsIn(`${text}${NODELIST}`).find((one) => one.line === 3);
     expect(found).toMatchObject({ severity: "error", suggestion: wanted });
@@ -301,7 +301,7 @@ sytem {
     }
   });
 
-  it("leaves alone what other programs may have in the file", () => {
+  it("does not report keys that other programs may use", () => {
     const own = "pacemaker {\nuse_mgmtd: yes\n}\nresources {\nprocess {\nx {\nrecovery: quit\n}\n}\n}\n";
     const node = NODELIST.replace("nodeid: 1", "nodeid: 1\ndatacenterid: 7");
     const found = findingsIn(`totem {\nversion: 2\n}\n${node}${own}`);

@@ -12,7 +12,7 @@ const THREAD = new URL("../dist/thread-main.js", import.meta.url);
  * @param module a module whose default export is the node's options
  */
 export async function connectThread(module: URL): Promise<Cluster> {
-  // The module may look at the program's arguments.
+  // The module may read the program's arguments.
   const worker = new Worker(THREAD, { workerData: module.href, argv: process.argv.slice(2) });
   let runs = true;
   const exited = new Promise<void>((resolve) => {

@@ -51,7 +51,7 @@ it("makes programs nodes of one cluster, with groups and quorum", async () => {
   await lost;
 });
 
-it("goes on without a silent node after the default failure timeout", async () => {
+it("excludes an unresponsive node after the default failure timeout", async () => {
   const log: string[] = [];
   let silence = (): void => undefined;
   const transport: OpenTransport = async (input) => {

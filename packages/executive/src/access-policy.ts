@@ -13,7 +13,7 @@ export interface AccessRules {
   /** Users and groups that the configuration lets in (`uidgid`). Only a client's primary group counts. */
   readonly uids?: IdSet;
   readonly gids?: IdSet;
-  /** How clients are treated when their transport cannot tell who they are. */
+  /** How clients are treated when their transport cannot identify them. */
   readonly unidentified: "accept" | "refuse";
 }
 

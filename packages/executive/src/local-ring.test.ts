@@ -46,7 +46,7 @@ describe("a ring of one node", () => {
     expect(levels).toEqual(["critical", "low"]);
   });
 
-  it("is silent after it was left", () => {
+  it("emits nothing after leaving", () => {
     const { ring, group, seen, turn } = ringOf();
     ring.leave();
     expect(group.multicast(span("a"))).toBe(false);

@@ -42,7 +42,7 @@ describe("the keys of a service (spec quorum 5.1)", () => {
     ]);
   });
 
-  it("have a name that is a key, whatever the service is called", () => {
+  it("have a valid key name, whatever the service is called", () => {
     const map = new Icmap();
     new ServiceKeys(map, engine("@corosync/lock v1", 1));
     expect([...map.keys("runtime.")]).toContain("runtime.services.-corosync/lock-v1.0.rx");
@@ -58,7 +58,7 @@ describe("the keys of the members (spec quorum 5.1)", () => {
     ringId: { representative: 1, sequence: 8 },
   });
 
-  it("say who is there, how often it came and where it is", () => {
+  it("hold each member's status, join count and address", () => {
     const map = new Icmap();
     const members = new MemberKeys(map, (nodeId) => `r(0) ip(192.0.2.${nodeId}) `);
     const reported: string[] = [];
@@ -79,7 +79,7 @@ describe("the keys of the members (spec quorum 5.1)", () => {
     ]);
   });
 
-  it("come again when a client has spoilt them", () => {
+  it("are restored after a client has overwritten them", () => {
     const map = new Icmap();
     const members = new MemberKeys(map, () => "");
     members.configurationChanged(change([], [1]));

@@ -35,7 +35,7 @@ export class MessageRouter {
 
   add(engine: ServiceEngine): void {
     if (!Number.isInteger(engine.id) || engine.id < 0 || engine.id >= MAX_SERVICES)
-      throw new RangeError(`service ${engine.name} has id ${engine.id}, which is not in 0..63`);
+      throw new RangeError(`service ${engine.name} must have an id between 0 and 63, but has ${engine.id}`);
     if (this.#engines[engine.id] !== null)
       throw new Error(
         `services ${this.#engines[engine.id]!.name} and ${engine.name} both have id ${engine.id}`,

@@ -27,7 +27,7 @@ export class RareLog {
     if (entry === undefined && this.#subjects.size >= MAX_SUBJECTS) this.#forget(now);
     if (entry === undefined && this.#subjects.size >= MAX_SUBJECTS) return;
     this.#subjects.set(key, { until: now + WINDOW_MS, leftOut: 0 });
-    const more = entry !== undefined && entry.leftOut > 0 ? ` (and ${entry.leftOut} more like it)` : "";
+    const more = entry !== undefined && entry.leftOut > 0 ? ` (and ${entry.leftOut} similar messages)` : "";
     this.log(subsystem, level, text + more);
   }
 

@@ -28,7 +28,7 @@ describe("the timers of a service", () => {
     expect(waiting.map(({ cancelled }) => cancelled)).toEqual([false, true]);
   });
 
-  it("do not expire at once when they are set to more than Node's timers know", () => {
+  it("do not expire at once when the delay exceeds Node's timer limit", () => {
     const { timers, waiting } = handTimers();
     timers.set(0xffff_ffff, () => undefined);
     expect(waiting.map(({ ms }) => ms)).toEqual([0x7fff_ffff]);

@@ -45,7 +45,7 @@ const ring = (sequence: number): RingId => ({ representative: 1, sequence });
 class Harness {
   readonly sent: Uint8Array[] = [];
   readonly calls: string[] = [];
-  readonly complaints: string[] = [];
+  readonly warnings: string[] = [];
   works: (() => boolean)[] = [];
   room = true;
   readonly engine: SyncEngine;
@@ -68,7 +68,7 @@ class Harness {
         },
         afterToken: (work) => this.works.push(work),
         completed: () => this.calls.push("completed"),
-        malformed: (nodeId, reason) => this.complaints.push(`${nodeId}: ${reason}`),
+        malformed: (nodeId, reason) => this.warnings.push(`${nodeId}: ${reason}`),
       },
       new Map(services.map((id) => [id, callbacks(id)])),
     );
@@ -143,7 +143,7 @@ describe("messages recorded from C nodes", () => {
 });
 
 describe("the synchronization", () => {
-  it("repeats a service that is not done, and whatever finds no room", () => {
+  it("retries an unfinished service, and messages that did not fit the send queue", () => {
     let left = 3;
     const harness = new Harness([2], () => --left <= 0);
     harness.room = false;
@@ -205,7 +205,7 @@ describe("the synchronization", () => {
     expect(harness.calls).not.toContain("activate 2");
   });
 
-  it("names as transitional only who came along through every change since the last activation", () => {
+  it("reports as transitional only nodes that stayed through every change since the last activation", () => {
     const harness = new Harness([2]);
     harness.install([1, 2], ring(4));
     harness.install([1, 2, 3], ring(8), [1, 2]);
@@ -227,7 +227,7 @@ describe("the synchronization", () => {
     expect(harness.calls.at(-1)).toBe("init 2 trans 1,2 of 1,2");
   });
 
-  it("names a node that starts as coming along from its first ring, although that was given up", () => {
+  it("reports a starting node as transitional from its first ring, even if that synchronization was aborted", () => {
     const harness = new Harness([2]);
     // The node has no previous ring, and meets others before it finishes its first synchronization.
     harness.install([2], ring(4), []);
@@ -240,7 +240,7 @@ describe("the synchronization", () => {
     ]);
   });
 
-  it("asks a service that was activated only who came along since, although those after it were given up", () => {
+  it("reports transitional members since a service's own activation, even if later services were aborted", () => {
     const harness = new Harness([2, 3]);
     harness.install([1, 2], ring(4), [1]);
     harness.deliverAll([1, 2], encodeServiceBuild(ring(4), [2, 3]));
@@ -259,7 +259,7 @@ describe("the synchronization", () => {
     expect(harness.calls).toEqual(["completed"]);
   });
 
-  it("survives messages that make no sense", () => {
+  it("survives malformed messages", () => {
     const harness = new Harness([2]);
     harness.install([1, 2], ring(4));
     const build = encodeServiceBuild(ring(4), [2]);
@@ -279,7 +279,7 @@ describe("the synchronization", () => {
     const other = build.slice();
     other[0] = 9;
     harness.deliver(2, other);
-    expect(harness.complaints.length).toBeGreaterThan(4);
+    expect(harness.warnings.length).toBeGreaterThan(4);
     harness.deliver(7, build); // not a member
     harness.deliver(1, build);
     harness.token();

@@ -14,7 +14,7 @@ async function running(options?: ConstructorParameters<typeof TestCluster>[0], .
 }
 
 describe("executive", () => {
-  it("says with C's wording what it loads, synchronizes and unloads, by priority and id", async () => {
+  it("logs loading, synchronization and unloading with C's wording, by priority and id", async () => {
     const services = () => [
       { ...silentService(5, "votequorum"), unloadPriority: 2 },
       silentService(0, "cmap"),
@@ -35,7 +35,7 @@ describe("executive", () => {
     ]);
   });
 
-  it("lets nobody in before the first synchronization, and then who may", async () => {
+  it("accepts no client before the first synchronization, and only authorized ones after it", async () => {
     const bus = new TotalOrderBus();
     const uids = new Set([1000]);
     const log: string[] = [];
@@ -116,7 +116,7 @@ describe("executive", () => {
     expect(cluster.nodes.get(1)!.executive.synchronizing).toBe(true);
   });
 
-  it("puts requests off when the ring has no room, and delivers them all", async () => {
+  it("defers requests while the send queue is full, and delivers them all", async () => {
     const cluster = new TestCluster({ queueBytes: 60_000 });
     await cluster.start(1);
     cluster.bus.install([1]);
@@ -133,7 +133,7 @@ describe("executive", () => {
     expect(numbers).toEqual(Array.from({ length: 100 }, (_, i) => i));
   });
 
-  it("reads the less from clients the fuller the queue is, and nothing at 75 %", async () => {
+  it("throttles clients as the queue fills, and stops reading at 75 %", async () => {
     const cluster = await running({}, 1);
     const { totem, server } = cluster.nodes.get(1)!;
     const group = totem.join("other", { deliver: () => {} });
@@ -149,7 +149,7 @@ describe("executive", () => {
     expect([server.word, server.share]).toEqual([0, 1]);
   });
 
-  it("answers requests it does not have with id 0 and CS_ERR_INVALID_PARAM", async () => {
+  it("answers unknown requests with id 0 and CS_ERR_INVALID_PARAM", async () => {
     const cluster = await running({}, 1);
     const a = cluster.connect("A", 1);
     a.request(requestHeader.encode({ id: 13, size: 16 }));
@@ -158,7 +158,7 @@ describe("executive", () => {
     expect(a.results).toEqual([7, 7]);
   });
 
-  it("lets a client of a going node leave on every other node, newest connection first", async () => {
+  it("reports the clients of a stopping node as left on every other node, newest connection first", async () => {
     const cluster = await running({}, 1, 2);
     for (const [name, node] of Object.entries({ A: 1, C0: 2, C1: 2, C2: 2 })) {
       cluster.connect(name, node).join("g");
@@ -206,10 +206,10 @@ describe("executive", () => {
           setTimer: () => () => {},
         });
     expect(create(4, 4)).toThrow(/both have id 4/);
-    expect(create(64)).toThrow(/not in 0..63/);
+    expect(create(64)).toThrow(/between 0 and 63, but has 64/);
   });
 
-  it("starts a service that another one stands on before that one, with its own sync and log lines", async () => {
+  it("starts a dependency before the service that needs it, with its own sync and log lines", async () => {
     const below = silentService(5, "below");
     const above: ServiceEngine = { ...silentService(3, "above"), start: (host) => host.load(below) };
     const cluster = await running({ services: () => [above] }, 1);

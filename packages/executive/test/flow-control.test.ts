@@ -71,7 +71,7 @@ async function send(messages: number, others: (cluster: StackCluster) => Promise
 }
 
 describe("clients that never read", () => {
-  it("hold nobody up, are disconnected at their bound, and the group is notified", async () => {
+  it("block nobody, are disconnected at their limit, and the group is notified", async () => {
     const alone = await send(MESSAGES);
     const crowded = await send(MESSAGES, async (ring) => {
       for (let i = 0; i < 10; i++) await sleeper(ring, 100 + i);
@@ -164,7 +164,7 @@ describe("a thousand clients", () => {
       });
   }, 120_000);
 
-  it("do not slow down the ring when each of them has something to say", async () => {
+  it("do not slow down the ring when all of them send", async () => {
     const alone = await send(5 * MESSAGES);
     const crowd: Member[] = [];
     const { cluster, rounds } = await send(5 * MESSAGES, async (ring) => {
@@ -207,7 +207,7 @@ describe("while a synchronization runs", () => {
 });
 
 describe("while the ring's queue is nearly full", () => {
-  it("requests wait in order, and go on when it has drained", async () => {
+  it("requests wait in order, and resume when it has drained", async () => {
     const cluster = await pair();
     const member = new Member(await cluster.join(1, "g", { pid: 1 }));
     // This is more than the ring's queue and the connection can hold while the token is stopped.

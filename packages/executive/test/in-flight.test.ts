@@ -34,7 +34,7 @@ function segments(events: readonly string[]): (Segment | string)[] {
 }
 
 /** Converts `confchg[g] m[A,B] l[C/NODEDOWN] j[]` to the notation of the recording, without ring ids. */
-function inRecordedWords(event: string): string {
+function inRecordedFormat(event: string): string {
   const parts = /^confchg\[g\] m\[(.*)\] l\[(.*)\] j\[(.*)\]$/.exec(event);
   if (parts === null) return event.replace(/^totem /, "totem ").replaceAll(",", ", ");
   return `confchg[g] members=${parts[1]} left=${parts[2]} joined=${parts[3]}`;
@@ -76,7 +76,7 @@ async function run(): Promise<Map<string, string[]>> {
   return new Map(Object.entries(cluster.take()));
 }
 
-describe("messages in flight while a ring of four parts and heals (8.4)", () => {
+describe("messages in flight while a ring of four is partitioned and heals (8.4)", () => {
   it("have the properties that were recorded", async () => {
     const logs = await run();
     const seen = new Map([...logs].map(([name, events]) => [name, segments(events)]));
@@ -98,7 +98,7 @@ describe("messages in flight while a ring of four parts and heals (8.4)", () => 
     for (const name of NAMES) {
       const events = (list: (Segment | string)[]) => list.filter((item) => typeof item === "string");
       const merges = (line: string) => line.replace(/joined=(\w)\/NODEUP,(\w)\/NODEUP$/, "joined=two");
-      expect(events(seen.get(name)!).map(inRecordedWords).map(merges)).toEqual(
+      expect(events(seen.get(name)!).map(inRecordedFormat).map(merges)).toEqual(
         events(recorded.segments[name]!).map(withoutRingIds).map(merges),
       );
       const own = seen.get(name)!.flatMap((item) => (typeof item === "string" ? [] : [item[name]!]));

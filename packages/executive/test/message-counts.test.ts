@@ -10,7 +10,7 @@ const HEADER_BYTES = 16;
 /** A queue size that holds two messages, since each counts as a full packet. */
 const ROOM_FOR_TWO = 3000;
 
-it("messages of a service are counted by function when they are sent, and when they come", () => {
+it("messages of a service are counted by function when sent and when received", () => {
   const map = new Icmap();
   const bus = new TotalOrderBus();
   let host: ServiceHost | null = null;

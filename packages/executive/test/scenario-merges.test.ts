@@ -27,7 +27,7 @@ function recorded(): { early: Record<string, string[]>; late: Record<string, str
 }
 
 describe("a process dies while two partitions merge (8.5)", () => {
-  it("in C, before its node's joinlist: the other side hears of the end of one it never knew", async () => {
+  it("in C, before its node's joinlist: the other side sees an unknown process leave", async () => {
     const cluster = await merge(C_CPG_BEHAVIOUR);
     cluster.client("X").close();
     cluster.settle(1);

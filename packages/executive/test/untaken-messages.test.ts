@@ -18,7 +18,7 @@ function inject(cluster: TestCluster, bytes: Uint8Array): void {
   cluster.settle();
 }
 
-describe("messages on the ring that no service takes", () => {
+describe("messages on the ring that no service handles", () => {
   it("are logged once for each absent service, and never for those of C", async () => {
     const cluster = await alone();
     const { log } = cluster.nodes.get(1)!;
@@ -50,7 +50,7 @@ describe("messages on the ring that no service takes", () => {
     expect(node.log.slice(before)).toEqual([]);
   });
 
-  it("are complained of when the function is unknown or the header missing", async () => {
+  it("are logged when the function is unknown or the header is missing", async () => {
     const cluster = await alone();
     const { log } = cluster.nodes.get(1)!;
     const before = log.length;
@@ -62,6 +62,6 @@ describe("messages on the ring that no service takes", () => {
     ]);
     cluster.nowMs = 1000;
     inject(cluster, requestHeader.encode({ id: (2 << 16) | 99, size: 16 }));
-    expect(log.at(-1)).toContain("(and 4 more like it)");
+    expect(log.at(-1)).toContain("(and 4 similar messages)");
   });
 });

@@ -77,7 +77,7 @@ describe("the load test (spec services-cpg-sam 9)", () => {
     ]);
   });
 
-  it("ends only the node whose own map says so", async () => {
+  it("stops only a node whose own map requests it", async () => {
     await two.begin(3);
     ring.settle();
     expect([one, two].map(({ ends }) => ends)).toEqual([0, 1]);
@@ -136,7 +136,7 @@ describe("the load test (spec services-cpg-sam 9)", () => {
     expect(one.log).toEqual([]);
   });
 
-  it("limits the size to what the ring takes", async () => {
+  it("limits the size to the ring's maximum", async () => {
     await one.begin(1, 2 * 1024 * 1024);
     ring.settle();
     expect(one.log).toContain("warning pload size limited to 1048576");

@@ -78,7 +78,7 @@ describe("resource monitoring (spec services-quorum-cmap-cfg 7.1)", () => {
     ]);
   });
 
-  it("takes a limit that is modified, and stops for one that is no number", () => {
+  it("applies a modified limit, and stops if it is not a number", () => {
     node.map.setString(`${MEMORY}max`, "99");
     start();
     node.log.splice(0);
@@ -92,7 +92,7 @@ describe("resource monitoring (spec services-quorum-cmap-cfg 7.1)", () => {
     expect(state(MEMORY)).toBe("failed");
   });
 
-  it.each(["1.5", "0x10", "", "2147483648", "1 2"])("does not take %j for a limit of memory", (max) => {
+  it.each(["1.5", "0x10", "", "2147483648", "1 2"])("rejects %j as a memory limit", (max) => {
     node.map.setString(`${MEMORY}max`, max);
     start();
     expect(state(MEMORY)).toBe("stopped");
@@ -110,7 +110,7 @@ describe("resource monitoring (spec services-quorum-cmap-cfg 7.1)", () => {
     expect(state(LOAD)).toBe(expected);
   });
 
-  it("takes a limit that is added, as a reload does it", () => {
+  it("applies a limit that is added, as by a reload", () => {
     start();
     node.map.setString(`${LOAD}max`, "0.4");
     expect(node.log.splice(0)).toEqual([
@@ -120,7 +120,7 @@ describe("resource monitoring (spec services-quorum-cmap-cfg 7.1)", () => {
     expect(node.timers.length).toBe(1);
   });
 
-  it("has the usual period again when that of the configuration is deleted", () => {
+  it("returns to the default period when the configured one is deleted", () => {
     node.map.setString(`${LOAD}max`, "3");
     node.map.setU64(`${LOAD}poll_period`, 700n);
     start();
@@ -131,7 +131,7 @@ describe("resource monitoring (spec services-quorum-cmap-cfg 7.1)", () => {
     expect(node.map.u64(`${LOAD}last_updated`)).toBe(3_000_000_000n);
   });
 
-  it("is as if it had never measured when its limit is deleted", () => {
+  it("resets its state when its limit is deleted", () => {
     start();
     const before = contents();
     node.map.setString(`${LOAD}max`, "3");
@@ -146,7 +146,7 @@ describe("resource monitoring (spec services-quorum-cmap-cfg 7.1)", () => {
     expect([node.timers.length, contents()]).toEqual([0, before]);
   });
 
-  it("shows the usual period again when a reload has removed its own", () => {
+  it("shows the default period after a reload has removed its own", () => {
     node.map.setU64(`${LOAD}poll_period`, 700n);
     start();
     node.map.setNumber("config.reload_in_progress", "u8", 1);
@@ -160,7 +160,7 @@ describe("resource monitoring (spec services-quorum-cmap-cfg 7.1)", () => {
     expect(node.map.has(`${LOAD}poll_period`)).toBe(false);
   });
 
-  it("has the usual period instead of one that is refused, whatever it was before", () => {
+  it("uses the default period instead of an invalid one, whatever it was before", () => {
     node.map.setString(`${LOAD}max`, "3");
     node.map.setU64(`${LOAD}poll_period`, 700n);
     start();

@@ -97,7 +97,7 @@ describe("the watchdog (spec services-quorum-cmap-cfg 7.2)", () => {
     ]);
   });
 
-  it("is tickled in its own time when it does not follow", () => {
+  it("is tickled according to its own timeout when that cannot be changed", () => {
     device = "untrained";
     node.map.setString("resources.watchdog_device", "/dev/w");
     start();
@@ -107,7 +107,7 @@ describe("the watchdog (spec services-quorum-cmap-cfg 7.2)", () => {
     expect(done()).toEqual(["tickle 30000", "tickle 60000"]);
   });
 
-  it("takes another timeout from the map, and puts back one that is out of range", () => {
+  it("applies a new timeout from the map, and reverts one that is out of range", () => {
     node.map.setString("resources.watchdog_device", "/dev/w");
     start();
     done();
@@ -129,7 +129,7 @@ describe("the watchdog (spec services-quorum-cmap-cfg 7.2)", () => {
   it.each<[change: string, make: () => void]>([
     ["removes it", () => node.map.delete("resources.watchdog_timeout")],
     ["has one out of range", () => node.map.setNumber("resources.watchdog_timeout", "u32", 500)],
-  ])("has the usual timeout after a reload that %s, as after a restart", (_change, make) => {
+  ])("has the default timeout after a reload that %s, as after a restart", (_change, make) => {
     node.map.setString("resources.watchdog_device", "/dev/w");
     node.map.setNumber("resources.watchdog_timeout", "u32", 20);
     start();
@@ -150,7 +150,7 @@ describe("the watchdog (spec services-quorum-cmap-cfg 7.2)", () => {
 });
 
 describe("watched resources (spec services-quorum-cmap-cfg 7.2)", () => {
-  it("are found at the start and when they come, and get a period", () => {
+  it("are discovered at startup and when added, and get a period", () => {
     resource("resources.system.load_15min.", "none");
     start();
     expect(node.log.splice(0)).toContain(
@@ -164,7 +164,7 @@ describe("watched resources (spec services-quorum-cmap-cfg 7.2)", () => {
     expect(node.log.splice(0)).toEqual([]);
   });
 
-  it("without a recovery are watched when it comes", () => {
+  it("without a recovery key are watched once it is set", () => {
     node.map.setString(`${MY}state`, "running");
     start();
     expect(node.log.splice(0)).toEqual([
@@ -243,7 +243,7 @@ describe("watched resources (spec services-quorum-cmap-cfg 7.2)", () => {
   it.each<[change: string, make: () => void]>([
     ["deleted", () => node.map.delete(`${MY}poll_period`)],
     ["refused", () => node.map.setU64(`${MY}poll_period`, 100n)],
-  ])("have the usual period when theirs is %s", (_change, make) => {
+  ])("have the default period when theirs is %s", (_change, make) => {
     node.map.setU64(`${MY}poll_period`, 1000n);
     resource(MY, "reboot");
     start();
@@ -257,7 +257,7 @@ describe("watched resources (spec services-quorum-cmap-cfg 7.2)", () => {
     expect(done()).toEqual(["reboot"]);
   });
 
-  it("rest while they are stopped, and go on", () => {
+  it("are not checked while stopped, and resume afterwards", () => {
     resource(MY, "other");
     start();
     node.map.setString(`${MY}state`, "stopped");

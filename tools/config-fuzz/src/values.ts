@@ -35,7 +35,7 @@ export function valueFor(key: CatalogueKey, random: SeededRandom): string {
   if (random.chance(0.01)) return random.pick(NUMBERS);
   if (random.chance(0.005)) return "v".repeat(random.below(600));
   const name = key.path.slice(key.path.lastIndexOf(".") + 1);
-  if (key.words !== undefined && random.chance(0.98)) return random.pick(key.words);
+  if (key.choices !== undefined && random.chance(0.98)) return random.pick(key.choices);
   if (key.type !== "str") return numberFor(key, name, random);
   if (/addr$/.test(name)) return random.pick(ADDRESSES);
   if (/^(keyfile|logfile|state_dir|watchdog_device)$/.test(name)) return random.pick(PATHS);

@@ -38,14 +38,17 @@ export interface ServiceOptions {
  */
 export function createService(root: string, { name, id = freeId(root) }: ServiceOptions): string {
   if (name.length > MAX_NAME_LENGTH)
-    throw new Error(`"${name}" is too long: a service's name has up to ${MAX_NAME_LENGTH} letters`);
-  if (!NAME.test(name)) throw new Error(`"${name}" is no name: small letters, digits and "-" between words`);
+    throw new Error(`"${name}" is too long: a service name must be at most ${MAX_NAME_LENGTH} characters`);
+  if (!NAME.test(name))
+    throw new Error(
+      `"${name}" is not a valid name: use lowercase letters and digits, with "-" between words`,
+    );
   const owner = usedNames(root).get(name);
-  if (owner !== undefined) throw new Error(`"${name}" is the name of ${owner}`);
+  if (owner !== undefined) throw new Error(`"${name}" is already used by ${owner}`);
   if (!Number.isInteger(id) || id < FIRST_ID || id > LAST_ID)
-    throw new Error(`id ${id} is not in ${FIRST_ID}..${LAST_ID}`);
+    throw new Error(`id must be an integer between ${FIRST_ID} and ${LAST_ID}, but is ${id}`);
   const taken = usedIds(root).get(id);
-  if (taken !== undefined) throw new Error(`id ${id} is that of ${taken}`);
+  if (taken !== undefined) throw new Error(`id ${id} is already used by ${taken}`);
   const folder = `packages/${name}`;
   const references = join(root, "tsconfig.json");
   const before = readFileSync(references);
@@ -64,7 +67,7 @@ export function createService(root: string, { name, id = freeId(root) }: Service
 }
 
 function writePackage(root: string, folder: string, name: string, id: number): void {
-  const words: Readonly<Record<string, string>> = {
+  const replacements: Readonly<Record<string, string>> = {
     "@PACKAGE@": `${SCOPE}${name}`,
     "@NAME@": name,
     "@CLASS@": name.replace(/(^|-)(.)/g, (_, _dash, letter: string) => letter.toUpperCase()),
@@ -77,7 +80,7 @@ function writePackage(root: string, folder: string, name: string, id: number): v
     mkdirSync(dirname(target), { recursive: true });
     writeFileSync(
       target,
-      text.replace(/@[A-Z]+@/g, (word) => words[word] ?? word),
+      text.replace(/@[A-Z]+@/g, (marker) => replacements[marker] ?? marker),
     );
   }
   copyFileSync(join(root, "LICENSE"), join(root, folder, "LICENSE"));
@@ -119,7 +122,7 @@ function readManifest(folder: string): object {
 function freeId(root: string): number {
   const used = usedIds(root);
   for (let id = FIRST_ID; id <= LAST_ID; id++) if (!used.has(id)) return id;
-  throw new Error("every id is taken");
+  throw new Error("all service ids are in use");
 }
 
 /** Maps each engine id in use to the file that declares it. */

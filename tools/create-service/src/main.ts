@@ -11,7 +11,7 @@ try {
   if (name === undefined || more !== undefined) throw new Error(USAGE);
   const folder = createService(root, { name, ...(values.id !== undefined && { id: Number(values.id) }) });
   console.log(
-    `${folder} is there. Next: npm install && npm run build && npx vitest run --config vitest.workspace.ts --project ${name}`,
+    `Created ${folder}. Next: npm install && npm run build && npx vitest run --config vitest.workspace.ts --project ${name}`,
   );
 } catch (error) {
   console.error(error instanceof Error ? error.message : error);

@@ -64,13 +64,13 @@ beforeAll(() => {
 }, 120_000);
 afterAll(() => rmSync(copy, { recursive: true, force: true }), 120_000);
 
-describe("a service as it is made", { timeout: 120_000 }, () => {
+describe("a generated service", { timeout: 120_000 }, () => {
   it("builds", () => {
     expectSuccess("tsc", "-b", `packages/${NAME}`);
     expect(readdirSync(join(copy, `packages/${NAME}/dist`))).toContain("index.js");
   });
 
-  it("passes the types of its tests", () => {
+  it("type-checks its tests", () => {
     expectSuccess("tsc", "-p", `packages/${NAME}/tsconfig.tests.json`);
   });
 
@@ -78,7 +78,7 @@ describe("a service as it is made", { timeout: 120_000 }, () => {
     expectSuccess("biome", "check", `packages/${NAME}`, "tsconfig.json");
   });
 
-  it("passes the check of layers", () =>
+  it("passes the layer check", () =>
     void expectSuccess("turbo", "boundaries", `--filter=./packages/${NAME}`));
 
   it("passes its tests", () => {
@@ -86,7 +86,7 @@ describe("a service as it is made", { timeout: 120_000 }, () => {
     expect(output).toMatch(/3 passed/);
   });
 
-  it("is a service of its own: another id than all others", () => {
+  it("has a unique id", () => {
     const engine = readFileSync(join(copy, `packages/${NAME}/src/engine.ts`), "utf8");
     const id = Number(/readonly id = (\d+);/.exec(engine)?.[1]);
     expect(id).toBe(8);
@@ -96,7 +96,7 @@ describe("a service as it is made", { timeout: 120_000 }, () => {
   });
 
   it.each(["map", "error", "service-connector", "service-host"])(
-    "can be called %s, as something that its sources use",
+    "can be named %s, like an identifier in its sources",
     (name) => {
       createService(copy, { name });
       link(copy, name);
@@ -106,23 +106,23 @@ describe("a service as it is made", { timeout: 120_000 }, () => {
   );
 
   it.each([
-    [{ name: NAME }, `"${NAME}" is the name of packages/${NAME}`],
+    [{ name: NAME }, `"${NAME}" is already used by packages/${NAME}`],
     // Its package is @corosync/daemon.
-    [{ name: "daemon" }, '"daemon" is the name of apps/corosync'],
-    [{ name: "corosync" }, '"corosync" is the name of apps/corosync'],
-    [{ name: "start" }, '"start" is the name of tools/start'],
-    [{ name: "Upper" }, '"Upper" is no name'],
-    [{ name: "a".repeat(65) }, "is too long: a service's name has up to 64 letters"],
-    [{ name: "../up" }, '"../up" is no name'],
-    [{ name: "x", id: 7 }, "id 7 is not in 8..63"],
-    [{ name: "x", id: 64 }, "id 64 is not in 8..63"],
-    [{ name: "x", id: 16 }, "id 16 is that of packages/lock/src/lock-engine.ts"],
-  ])("is not made for %j", (options, reason) => {
+    [{ name: "daemon" }, '"daemon" is already used by apps/corosync'],
+    [{ name: "corosync" }, '"corosync" is already used by apps/corosync'],
+    [{ name: "start" }, '"start" is already used by tools/start'],
+    [{ name: "Upper" }, '"Upper" is not a valid name'],
+    [{ name: "a".repeat(65) }, "is too long: a service name must be at most 64 characters"],
+    [{ name: "../up" }, '"../up" is not a valid name'],
+    [{ name: "x", id: 7 }, "id must be an integer between 8 and 63, but is 7"],
+    [{ name: "x", id: 64 }, "id must be an integer between 8 and 63, but is 64"],
+    [{ name: "x", id: 16 }, "id 16 is already used by packages/lock/src/lock-engine.ts"],
+  ])("is not generated for %j", (options, reason) => {
     expect(() => createService(copy, options)).toThrow(reason);
   });
 });
 
-describe("a service whose making fails", () => {
+describe("a failed generation", () => {
   /** Creates a minimal workspace with the given script as its linter. */
   function workspace(root: string, linter: string): void {
     const files = {
@@ -163,11 +163,11 @@ describe("npm run create-service", { timeout: 120_000 }, () => {
     return { status, stdout, stderr };
   }
 
-  it("makes a package with the id that was asked for, and says what is next", () => {
+  it("creates a package with the requested id, and prints the next steps", () => {
     expect(command("by-hand", "--id", "40")).toEqual({
       status: 0,
       stdout:
-        "packages/by-hand is there. Next: npm install && npm run build && " +
+        "Created packages/by-hand. Next: npm install && npm run build && " +
         "npx vitest run --config vitest.workspace.ts --project by-hand\n",
       stderr: "",
     });
@@ -179,10 +179,14 @@ describe("npm run create-service", { timeout: 120_000 }, () => {
   it.each([
     ["no name", [], usage],
     ["two names", ["one", "two"], usage],
-    ["a name that cannot be", ["Upper"], '"Upper" is no name: small letters, digits and "-" between words\n'],
-    ["a name that a package has", ["daemon"], '"daemon" is the name of apps/corosync\n'],
-    ["an id that is none", ["fine", "--id", "x"], "id NaN is not in 8..63\n"],
-  ])("refuses %s in one line, and makes nothing", (_what, args, stderr) => {
+    [
+      "an invalid name",
+      ["Upper"],
+      '"Upper" is not a valid name: use lowercase letters and digits, with "-" between words\n',
+    ],
+    ["a name that is in use", ["daemon"], '"daemon" is already used by apps/corosync\n'],
+    ["an invalid id", ["fine", "--id", "x"], "id must be an integer between 8 and 63, but is NaN\n"],
+  ])("rejects %s in one line, and creates nothing", (_what, args, stderr) => {
     const before = readdirSync(join(copy, "packages"));
     expect(command(...args)).toEqual({ status: 1, stdout: "", stderr });
     expect(readdirSync(join(copy, "packages"))).toEqual(before);

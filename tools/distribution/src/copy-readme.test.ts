@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { withoutLocalLinks } from "./copy-readme.ts";
 
-it("keeps the words of links to files that a package does not have", () => {
+it("keeps the text of links to files that are not in the package", () => {
   expect(withoutLocalLinks("See [one order](../../docs/order.md#ring) and [`sam`](docs/sam.md).")).toBe(
     "See one order and `sam`.",
   );

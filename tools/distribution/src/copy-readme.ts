@@ -12,5 +12,5 @@ export function copyReadme(from: string | URL, folder: string): void {
 
 /** Replaces Markdown links to other files with their text. */
 export function withoutLocalLinks(markdown: string): string {
-  return markdown.replace(CODE_OR_LOCAL_LINK, (_all, code?: string, words?: string) => code ?? words ?? "");
+  return markdown.replace(CODE_OR_LOCAL_LINK, (_all, code?: string, text?: string) => code ?? text ?? "");
 }

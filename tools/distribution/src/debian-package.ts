@@ -57,7 +57,7 @@ export function buildDebianPackage(options: DebianPackageOptions): string {
   layOutPrograms(npmPackage, stage);
   const koffi = packageClosure(join(root, "packages/native"), ["koffi"], true);
   layOutKoffi(koffi, stage);
-  for (const [from, to] of DEPLOYED) place(stage, to, readFileSync(new URL(from, DEPLOYMENT)));
+  for (const [from, to] of DEPLOYED) stageFile(stage, to, readFileSync(new URL(from, DEPLOYMENT)));
   for (const folder of ["etc/corosync/uidgid.d", "var/lib/corosync", "var/log/corosync"])
     mkdirSync(join(stage, folder), { recursive: true });
   layOutManPages(options.manPages, stage);
@@ -107,7 +107,7 @@ function isNeededOfKoffi(path: string): boolean {
 function layOutManPages(pages: readonly string[], stage: string): void {
   for (const page of pages) {
     const name = page.slice(page.lastIndexOf("/") + 1);
-    place(stage, `usr/share/man/man${name.at(-1)}/${name}.gz`, gzip(readFileSync(page)));
+    stageFile(stage, `usr/share/man/man${name.at(-1)}/${name}.gz`, gzip(readFileSync(page)));
   }
 }
 
@@ -118,15 +118,15 @@ function layOutDocuments(
   epoch: number,
 ): void {
   const documents = `usr/share/doc/${DEBIAN_NAME}`;
-  place(stage, `${documents}/copyright`, copyright);
-  place(stage, `${documents}/changelog.gz`, gzip(readFileSync(join(folder, "CHANGELOG.md"))));
+  stageFile(stage, `${documents}/copyright`, copyright);
+  stageFile(stage, `${documents}/changelog.gz`, gzip(readFileSync(join(folder, "CHANGELOG.md"))));
   const dashboard = readFileSync(join(folder, "deployment", "grafana.json"));
-  place(stage, `${documents}/examples/grafana.json`, dashboard);
+  stageFile(stage, `${documents}/examples/grafana.json`, dashboard);
   const schema = "tool-output.schema.json";
-  place(stage, `${documents}/${schema}`, readFileSync(join(folder, "deployment", schema)));
+  stageFile(stage, `${documents}/${schema}`, readFileSync(join(folder, "deployment", schema)));
   const date = new Date(epoch * 1000).toUTCString().replace("GMT", "+0000");
   const entry = `${DEBIAN_NAME} (${version}) unstable; urgency=medium\n\n  * See changelog.gz.\n\n -- ${MAINTAINER}  ${date}\n`;
-  place(stage, `${documents}/changelog.Debian.gz`, gzip(Buffer.from(entry)));
+  stageFile(stage, `${documents}/changelog.Debian.gz`, gzip(Buffer.from(entry)));
 }
 
 const MAINTAINER = "Corosync in TypeScript <corosync-js@users.noreply.github.com>";
@@ -139,20 +139,20 @@ function layOutControl({ version }: NpmPackage, architecture: string, stage: str
     .replace("@ARCHITECTURE@", architecture)
     .replace("@MAINTAINER@", MAINTAINER)
     .replace("@SIZE@", String(sizeKiB));
-  place(stage, "DEBIAN/control", control);
+  stageFile(stage, "DEBIAN/control", control);
   for (const script of MAINTAINER_SCRIPTS) {
-    place(stage, `DEBIAN/${script}`, readTemplate(script));
+    stageFile(stage, `DEBIAN/${script}`, readTemplate(script));
     chmodSync(join(stage, "DEBIAN", script), 0o755);
   }
   const configurationFiles = DEPLOYED.map(([, to]) => to).filter((to) => to.startsWith("etc/"));
-  place(stage, "DEBIAN/conffiles", `${configurationFiles.map((to) => `/${to}`).join("\n")}\n`);
+  stageFile(stage, "DEBIAN/conffiles", `${configurationFiles.map((to) => `/${to}`).join("\n")}\n`);
 }
 
 function readTemplate(name: string): string {
   return readFileSync(new URL(`../files/debian/${name}`, import.meta.url), "utf8");
 }
 
-function place(stage: string, path: string, content: string | Uint8Array): void {
+function stageFile(stage: string, path: string, content: string | Uint8Array): void {
   const full = join(stage, path);
   mkdirSync(dirname(full), { recursive: true });
   writeFileSync(full, content);

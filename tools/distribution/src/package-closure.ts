@@ -25,7 +25,7 @@ export interface ClosurePackage {
  *
  * @param root folder of the workspace's package.json, or of a package in it
  * @param withOptional whether optional dependencies that are installed here belong to it; otherwise they are
- * left to whoever installs
+ * left to the package manager
  * @throws when a dependency is not installed, or two versions of one package would be needed
  */
 export function packageClosure(
@@ -40,7 +40,9 @@ export function packageClosure(
     const known = found.get(name);
     if (known !== undefined) {
       if (known.folder !== folder) {
-        throw new Error(`${name} is needed in two versions: ${known.folder} and ${folder} (for ${from})`);
+        throw new Error(
+          `${name} is required in two different versions: ${known.folder} and ${folder} (for ${from})`,
+        );
       }
       return;
     }

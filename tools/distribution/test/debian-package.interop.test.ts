@@ -22,11 +22,11 @@ let file: string;
 /** The root folder to install the package into. At first it holds only dpkg's database. */
 let system: string;
 
-function dpkg(...words: string[]): void {
+function dpkg(...args: string[]): void {
   // That root has neither Node nor a shell, so the scripts run outside it, with DPKG_ROOT set.
   const force = "--force-depends,script-chrootless";
-  const result = spawnSync("dpkg", [`--root=${system}`, force, ...words], { encoding: "utf8" });
-  if (result.status !== 0) throw new Error(`dpkg ${words.join(" ")}: ${result.stdout}${result.stderr}`);
+  const result = spawnSync("dpkg", [`--root=${system}`, force, ...args], { encoding: "utf8" });
+  if (result.status !== 0) throw new Error(`dpkg ${args.join(" ")}: ${result.stdout}${result.stderr}`);
 }
 
 /** Every file and folder of the package, as tar lists them. */
@@ -49,7 +49,7 @@ beforeAll(async () => {
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 describe("the Debian package", () => {
-  it("is built the same from the same sources", { timeout: 120_000 }, async () => {
+  it("is built reproducibly", { timeout: 120_000 }, async () => {
     const again = await buildDistribution(true);
     try {
       expect(readFileSync(again.debianPackage!).equals(readFileSync(file))).toBe(true);
@@ -86,7 +86,7 @@ describe("the Debian package", () => {
     expect(statSync(key).size).toBe(256);
   });
 
-  it("takes another package by npm, as a service, without asking for its own", () => {
+  it("installs another package with npm as a service, without fetching its own", () => {
     const unpacked = join(folder, "unpacked");
     execFileSync("dpkg-deb", ["-x", file, unpacked]);
     const programs = join(unpacked, "usr/lib", DEBIAN_NAME);
@@ -94,14 +94,14 @@ describe("the Debian package", () => {
     mkdirSync(other);
     writeFileSync(join(other, "package.json"), '{ "name": "other", "version": "1.0.0" }');
     const offline = ["--offline", "--no-audit", "--cache", join(folder, "npm-cache")];
-    const words = ["install", "--prefix", programs, "--no-save", ...offline, other];
-    const { status, stderr } = spawnSync("npm", words, { encoding: "utf8" });
+    const args = ["install", "--prefix", programs, "--no-save", ...offline, other];
+    const { status, stderr } = spawnSync("npm", args, { encoding: "utf8" });
     expect([stderr, status]).toEqual(["", 0]);
     expect(existsSync(join(programs, "node_modules/other/package.json"))).toBe(true);
     expect(existsSync(join(programs, "node_modules/koffi/package.json"))).toBe(true);
   });
 
-  it("has manual pages that man formats without a complaint", () => {
+  it("has manual pages that man formats without warnings", () => {
     for (const section of [5, 8]) {
       const pages = join(system, `usr/share/man/man${section}`);
       for (const page of readdirSync(pages)) {
@@ -131,7 +131,7 @@ describe("the Debian package", () => {
     expect(security.status, security.stdout.slice(-200)).toBe(0);
   });
 
-  it("has a logrotate rule that logrotate takes", () => {
+  it("has a logrotate rule that logrotate accepts", () => {
     const work = mkdtempSync(join(tmpdir(), "logrotate-"));
     try {
       const rule = join(work, "rule");

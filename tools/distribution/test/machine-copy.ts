@@ -40,8 +40,8 @@ export class MachineCopy {
 
   /** @throws Error when the system refuses namespaces or the overlay */
   static async start(hostName: string): Promise<MachineCopy> {
-    const words = [...NAMESPACES, "--fork", "--kill-child", "sh", "-c", FIRST_PROCESS, "first", hostName];
-    const child = spawn("unshare", words, { stdio: ["ignore", "pipe", "inherit"] });
+    const args = [...NAMESPACES, "--fork", "--kill-child", "sh", "-c", FIRST_PROCESS, "first", hostName];
+    const child = spawn("unshare", args, { stdio: ["ignore", "pipe", "inherit"] });
     const ended = once(child, "exit").then(([code]) => {
       throw new Error(`the copy of this machine ended with ${code}`);
     });
@@ -52,14 +52,14 @@ export class MachineCopy {
 
   /** Runs a program to its end. @returns its standard output @throws Error when it fails, with what it printed */
   run(command: readonly string[], input: string | Uint8Array = ""): string {
-    const [file, ...words] = this.#enter(command);
-    return execFileSync(file!, words, { input, encoding: "utf8", stdio: "pipe" });
+    const [file, ...args] = this.#enter(command);
+    return execFileSync(file!, args, { input, encoding: "utf8", stdio: "pipe" });
   }
 
   /** Starts a program that ends with the copy. */
   start(command: readonly string[]): void {
-    const [file, ...words] = this.#enter(command);
-    spawn(file!, words, { stdio: "ignore" });
+    const [file, ...args] = this.#enter(command);
+    spawn(file!, args, { stdio: "ignore" });
   }
 
   end(): void {

@@ -13,8 +13,8 @@ let folder: string;
 let prefix: string;
 
 /** Runs an installed program; a nonzero exit throws. */
-function run(program: string, ...words: string[]): string {
-  return execFileSync(join(prefix, "bin", program), words, {
+function run(program: string, ...args: string[]): string {
+  return execFileSync(join(prefix, "bin", program), args, {
     cwd: "/",
     encoding: "utf8",
     env: environment(),
@@ -46,7 +46,7 @@ beforeAll(async () => {
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 describe("the npm tarball, installed offline into a bare prefix", () => {
-  it("brings every program and its manual page", () => {
+  it("includes every program and its manual page", () => {
     const programs = readdirSync(join(prefix, "bin")).sort();
     expect(programs).toEqual(
       expect.arrayContaining([
@@ -80,8 +80,8 @@ describe("the npm tarball, installed offline into a bare prefix", () => {
   });
 
   it("serves the page of a cluster", async () => {
-    const words = ["--ui", "--listen", "127.0.0.1:0"];
-    const exporter = spawn(join(prefix, "bin", "corosync-exporter"), words, { env: environment() });
+    const args = ["--ui", "--listen", "127.0.0.1:0"];
+    const exporter = spawn(join(prefix, "bin", "corosync-exporter"), args, { env: environment() });
     try {
       let address: string | undefined;
       for await (const line of createInterface({ input: exporter.stderr })) {
@@ -94,7 +94,7 @@ describe("the npm tarball, installed offline into a bare prefix", () => {
     }
   });
 
-  it("accepts the example configuration that it brings", () => {
+  it("accepts the bundled example configuration", () => {
     const example = join(prefix, "lib/node_modules/corosync/deployment/corosync.conf");
     const own = join(folder, "example.conf");
     const text = readFileSync(example, "utf8").replaceAll("/var/log/corosync", folder);
@@ -120,7 +120,7 @@ describe("a daemon of the npm tarball", () => {
     await expect(locks.acquire("billing", { waitMs: 10 })).rejects.toMatchObject({ code: "CS_ERR_TIMEOUT" });
   });
 
-  it("ends at a signal", async () => {
+  it("exits on a signal", async () => {
     const ended = once(daemon, "exit");
     daemon.kill("SIGTERM");
     expect(await ended).toEqual([0, null]);

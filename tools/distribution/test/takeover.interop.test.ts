@@ -72,7 +72,7 @@ afterAll(() => {
 });
 
 describe("the Debian package, installed by apt on a node that runs Pacemaker", () => {
-  it("takes the place of Debian's corosync and leaves all that stands on it", () => {
+  it("replaces Debian's corosync and keeps the packages that depend on it", () => {
     expect(before).toEqual(expect.arrayContaining(["corosync", "pacemaker"]));
     const others = before.filter((name) => name !== "corosync");
     expect(new Set(installed())).toEqual(new Set([...others, DEBIAN_NAME]));
@@ -89,7 +89,7 @@ describe("the Debian package, installed by apt on a node that runs Pacemaker", (
     );
   });
 
-  it("carries Pacemaker", async () => {
+  it("runs Pacemaker", async () => {
     // By default, a new cluster waits 20 s for other nodes.
     const information = "/var/lib/pacemaker/cib/cib.xml";
     machine.run(["sh", "-c", `cibadmin --empty >${information}`]);

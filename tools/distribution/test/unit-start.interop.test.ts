@@ -19,8 +19,8 @@ let folder: string;
 let unit: string;
 const children: ChildProcess[] = [];
 
-function start(program: string, words: readonly string[], env: NodeJS.ProcessEnv = {}): ChildProcess {
-  const child = spawn(program, words, {
+function start(program: string, args: readonly string[], env: NodeJS.ProcessEnv = {}): ChildProcess {
+  const child = spawn(program, args, {
     cwd: "/",
     env: { PATH: process.env["PATH"], ...env },
     stdio: ["ignore", "pipe", "ignore"],
@@ -42,7 +42,7 @@ afterAll(() => {
 });
 
 describe("the unit's command, started as systemd does", () => {
-  it("says that it is ready when its ring is formed and the lock service loaded, and ends with 0 at SIGTERM", {
+  it("reports readiness once its ring is formed and the lock service is loaded, and exits with 0 on SIGTERM", {
     timeout: 60_000,
   }, async () => {
     const [, command] = /^ExecStart=(.*)$/m.exec(unit)!;
@@ -65,8 +65,8 @@ service {\n name: @corosync/lock\n}\n`,
     expect((await lines.next()).value).toBe("bound");
 
     const options = `-c ${configuration} -l ${join(folder, "corosync.pid")}`;
-    const words = command!.replace("$COROSYNC_OPTIONS", options).split(" ");
-    const daemon = start(join(folder, "system", words[0]!), words.slice(1), {
+    const args = command!.replace("$COROSYNC_OPTIONS", options).split(" ");
+    const daemon = start(join(folder, "system", args[0]!), args.slice(1), {
       NOTIFY_SOCKET: socket,
       STATE_DIRECTORY: state,
     });

@@ -23,7 +23,7 @@ it.each([
   expect(isPrivateFolder(folder, uid)).toBe(expected);
 });
 
-it("takes no folder of somebody else, no file and nothing that is missing, and follows links", () => {
+it("rejects another user's folder, a file and a missing path, and follows symlinks", () => {
   expect(isPrivateFolder(folder, uid + 1)).toBe(false);
   expect(isPrivateFolder(join(folder, "missing"), uid)).toBe(false);
   const file = join(folder, "file");

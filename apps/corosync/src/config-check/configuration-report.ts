@@ -55,7 +55,7 @@ function explained(finding: Finding): string {
   const position = line === null ? file : `${file}:${line}:${column}`;
   const rows = [`${position}: ${severity}: ${text}`, ...sourceRows(finding)];
   if (reason !== "") rows.push(`  ${reason}`);
-  if (suggestion !== null) rows.push(`  Perhaps: ${suggestion}`);
+  if (suggestion !== null) rows.push(`  Did you mean: ${suggestion}`);
   return `${rows.map(printable).join("\n")}\n`;
 }
 

@@ -50,7 +50,7 @@ describe("startFaults", () => {
     expect(await findingsOf(quorum, "", nodes)).toEqual([`error ${line}: configuration error: ${reason}`]);
   });
 
-  it("reports what votequorum starts with and turns off", async () => {
+  it("reports settings that votequorum accepts but disables", async () => {
     const found = await findingsOf("auto_tie_breaker: 1");
     expect(found).toEqual([
       expect.stringMatching(/^warning 3: auto_tie_breaker is set and .* has been disabled/),
@@ -59,11 +59,11 @@ describe("startFaults", () => {
 
   it("says that C nodes cannot join an encrypted ring", async () => {
     expect(await findingsOf("", `crypto_hash: sha256\nkey: ${"k".repeat(128)}\n`)).toEqual([
-      "note 4: no node of C Corosync can join a ring that is encrypted with transport udpu",
+      "note 4: C Corosync nodes cannot join a ring that is encrypted with transport udpu",
     ]);
   });
 
-  it("has nothing to say of a usual file", async () => {
+  it("reports nothing for a typical file", async () => {
     expect(await findingsOf("two_node: 1", "", 2)).toEqual([]);
   });
 });

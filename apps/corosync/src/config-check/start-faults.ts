@@ -42,7 +42,7 @@ function ofEncryption(map: ReadonlyConfigMap, { crypto, transport }: Configurati
       severity: "note",
       key,
       position: key === null ? undefined : map.position(key),
-      text: `no node of C Corosync can join a ring that is encrypted with transport ${transport}`,
+      text: `C Corosync nodes cannot join a ring that is encrypted with transport ${transport}`,
       reason: "Corosync 3 in C encrypts with knet only. Nodes that run this daemon can join.",
       suggestion: null,
     },
@@ -93,9 +93,9 @@ function ofLinks(map: ReadonlyConfigMap): readonly StartFault[] {
 function ofQuorumProvider(map: ReadonlyConfigMap): readonly StartFault[] {
   const key = "quorum.provider";
   const provider = map.string(key);
-  const words = KEY_CATALOGUE.find(({ path }) => path === key)?.words ?? [];
-  if (provider === undefined || words.includes(provider)) return [];
-  const reason = `The providers are ${words.join(", ")}.`;
+  const choices = KEY_CATALOGUE.find(({ path }) => path === key)?.choices ?? [];
+  if (provider === undefined || choices.includes(provider)) return [];
+  const reason = `The providers are ${choices.join(", ")}.`;
   return [
     {
       severity: "error",

@@ -14,7 +14,7 @@ describe("callSite", () => {
     expect(site.line).toBe(12);
   });
 
-  it("skips the functions that hand a text on", () => {
+  it("skips functions that only forward the message", () => {
     const error = stack(
       "Object.log (file:///a/b/logger.js:10:3)",
       "CpgEngine.#log (file:///a/b/engine.js:5:3)",
@@ -42,7 +42,7 @@ describe("callSite", () => {
     });
   });
 
-  it("answers something for a stack without frames", () => {
+  it("returns a fallback for a stack without frames", () => {
     const error = new Error("x");
     error.stack = "no frames";
     expect(callSite(error)).toEqual({ file: "unknown", line: 0, function: "unknown" });

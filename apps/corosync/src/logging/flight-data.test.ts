@@ -50,7 +50,7 @@ describe("FlightDataDump", () => {
     expect(readlinkSync(join(folder, "fdata"))).toMatch(/-77$/);
   });
 
-  it("writes once for requests that come together", async () => {
+  it("coalesces concurrent requests into one write", async () => {
     const dump = new FlightDataDump(folder, 77, () => TIME);
     const [one, two] = [dump.write(recorder), dump.write(recorder)];
     expect(one).toBe(two);

@@ -98,7 +98,7 @@ describe("a line", () => {
     expect(format.stderr({ ...entry, subsystem: "WD" })).toBe("info    [WD    ] x");
   });
 
-  it("drops one trailing line end and shows others", () => {
+  it("drops one trailing newline and shows the others", () => {
     expect(format.stderr({ ...entry, text: "a\n" })).toBe("info    [MAIN  ] a");
     expect(format.stderr({ ...entry, text: "a\nb\r\n" })).toBe("info    [MAIN  ] a\\nb\\r");
   });

@@ -51,7 +51,7 @@ describe("FileTarget", () => {
     expect(() => new FileTarget(join(folder, "no", "such"), report)).toThrow(/ENOENT/);
   });
 
-  it("writes to the old name's successor after a rotation", async () => {
+  it("writes to the new file after a rotation", async () => {
     const path = join(folder, "b.log");
     const target = new FileTarget(path, report);
     target.write("before");
@@ -64,7 +64,7 @@ describe("FileTarget", () => {
     expect(readFileSync(path, "utf8")).toBe("after\n");
   });
 
-  it("writes all that was said before its end, reopened while a slow disk still had a line to take", async () => {
+  it("flushes all lines on close, even if reopened during a slow write", async () => {
     const path = join(folder, "e.log");
     const target = new FileTarget(path, report);
     target.write("one");
@@ -81,7 +81,7 @@ describe("FileTarget", () => {
     expect(readFileSync(path, "utf8")).toBe("three\n");
   });
 
-  it("takes a line after it was closed without a word: another target may fail while all are closed", async () => {
+  it("ignores a line after close, because another target may fail during shutdown", async () => {
     const path = join(folder, "c.log");
     const target = new FileTarget(path, report);
     target.write("before");
@@ -103,7 +103,7 @@ describe("FileTarget", () => {
     expect(events).toEqual([FULL]);
   });
 
-  it("writes what waited when the cause is gone, logs how much was lost, and reports the recovery once", async () => {
+  it("writes buffered lines after recovery, logs how many were lost, and reports the recovery once", async () => {
     const path = join(folder, "log");
     symlinkSync("/dev/full", path);
     const target = new FileTarget(path, report, { retryMs: 5, queueLimitBytes: 1_000 });
@@ -119,7 +119,7 @@ describe("FileTarget", () => {
     expect(readFileSync(path, "utf8")).toMatch(/dropped\nafter\n$/);
   });
 
-  it("goes on with the old file while the new one cannot be opened, and changes over when it can", async () => {
+  it("keeps using the old file until the new one can be opened", async () => {
     const path = join(folder, "d.log");
     const target = new FileTarget(path, report, { retryMs: 5 });
     target.write("one");
@@ -144,7 +144,7 @@ describe("FileTarget", () => {
     expect(() => new FileTarget(fifo, report)).toThrow(/ENXIO/);
   });
 
-  it("never blocks on a stalled reader: drops, counts, and says so when the reader is back", async () => {
+  it("never blocks on a stalled reader: drops lines, and reports the count when the reader resumes", async () => {
     const fifo = join(folder, "fifo");
     expect(spawnSync("mkfifo", [fifo]).status).toBe(0);
     const reader = openSync(fifo, "r+");

@@ -23,10 +23,10 @@ function start() {
   return { map, applied, log, keys, refuse, last: () => applied.at(-1)! };
 }
 
-const STAYS = "error The log settings stay as they were: ";
+const UNCHANGED = "error The log settings were not changed: ";
 
 describe("keys of logging that are written while the daemon runs (spec config 7.2)", () => {
-  it("are in force at once, and so is their end", () => {
+  it("take effect at once, as does their removal", () => {
     const { map, log, last } = start();
     map.setString("logging.debug", "on");
     expect(last().topLevel.fileLevel).toBe("debug");
@@ -37,7 +37,7 @@ describe("keys of logging that are written while the daemon runs (spec config 7.
     expect(log).toEqual([]);
   });
 
-  it("govern a subsystem that has its name among them, as in C", () => {
+  it("apply to a subsystem that they name, as in C", () => {
     const { map, last } = start();
     map.setString("logging.logger_subsys.CPG.debug", "trace");
     expect(last().subsystems.size).toBe(0);
@@ -51,13 +51,13 @@ describe("keys of logging that are written while the daemon runs (spec config 7.
     map.setString("logging.debug", "loud");
     map.setString("logging.fileline", "on");
     expect(applied).toEqual([]);
-    expect(log).toEqual(Array(2).fill(`${STAYS}parse error in config: unknown value for debug.`));
+    expect(log).toEqual(Array(2).fill(`${UNCHANGED}parse error in config: unknown value for debug.`));
     refuse(new DaemonExit(7, "no such folder"));
     map.setString("logging.debug", "on");
-    expect(log.at(-1)).toBe(`${STAYS}no such folder`);
+    expect(log.at(-1)).toBe(`${UNCHANGED}no such folder`);
   });
 
-  it("wait for a reload that is under way, which gives the log its settings itself", () => {
+  it("are deferred during a reload, which applies the log settings itself", () => {
     const { map, applied } = start();
     map.setNumber("config.reload_in_progress", "u8", 1);
     map.setString("logging.debug", "on");
@@ -69,7 +69,7 @@ describe("keys of logging that are written while the daemon runs (spec config 7.
 });
 
 describe("the log settings of the file, read again", () => {
-  it("are in force and in the map, for what is written later", () => {
+  it("take effect and are stored in the map for later writes", () => {
     const { map, applied, log, keys, last } = start();
     map.setString("logging.fileline", "on");
     const file = new ConfigMap();
@@ -79,7 +79,7 @@ describe("the log settings of the file, read again", () => {
     expect(applied).toHaveLength(2);
     expect(last()).toMatchObject({ fileLine: false, topLevel: { fileLevel: "debug" } });
     expect([...map.keys()]).toEqual(["logging.debug"]);
-    expect(log).toEqual(["notice The log settings were read again."]);
+    expect(log).toEqual(["notice The log settings were reloaded."]);
     map.setString("logging.timestamp", "off");
     expect(last()).toMatchObject({ timestamp: "off", topLevel: { fileLevel: "debug" } });
   });
@@ -95,8 +95,8 @@ describe("the log settings of the file, read again", () => {
     expect(applied).toEqual([]);
     expect(map.string("logging.debug")).toBe("off");
     expect(log).toEqual([
-      `${STAYS}parser error: no brace`,
-      `${STAYS}parse error in config: unknown value for debug.`,
+      `${UNCHANGED}parser error: no brace`,
+      `${UNCHANGED}parse error in config: unknown value for debug.`,
     ]);
   });
 });

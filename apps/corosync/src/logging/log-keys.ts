@@ -46,7 +46,7 @@ export class LogKeys {
       const file = readFile();
       this.#governed.reconfigure(readLogSettings(file));
       this.#store(file);
-      this.#governed.log("notice", "The log settings were read again.");
+      this.#governed.log("notice", "The log settings were reloaded.");
     });
   }
 
@@ -55,7 +55,7 @@ export class LogKeys {
       change();
     } catch (error) {
       if (!(error instanceof ConfigError || error instanceof DaemonExit)) throw error;
-      this.#governed.log("error", `The log settings stay as they were: ${error.message}`);
+      this.#governed.log("error", `The log settings were not changed: ${error.message}`);
     }
   }
 

@@ -121,7 +121,7 @@ describe("LogSystem", () => {
     expect(stderr).toEqual(["error   [MAIN  ] start.ts:9 no"]);
   });
 
-  it("takes new settings at run time, for loggers handed out before too", () => {
+  it("applies new settings at run time, also to existing loggers", () => {
     const { system, targets, stderr } = logTo({});
     const log = system.subsystem("MAIN");
     log("debug", "unseen");

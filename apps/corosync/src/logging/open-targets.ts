@@ -95,11 +95,11 @@ export class TargetOpener {
     });
     return new SyslogTarget(process.pid, {
       failed: (reason) => {
-        const line = `Messages do not reach syslog: ${reason}`;
+        const line = `Can't write the log to syslog: ${reason}`;
         if (level === "info") queueMicrotask(() => log("info", line));
         else log(level, line);
       },
-      recovered: () => log("notice", "Messages reach syslog again"),
+      recovered: () => log("notice", "Logging to syslog has resumed"),
     });
   }
 
@@ -109,7 +109,7 @@ export class TargetOpener {
       dropped: (count) =>
         this.#system.lineFor(kind, "warning", `${count} log lines were dropped: ${name} was too slow`),
       failed: (reason) => log("warning", `Can't write the log to ${name}: ${reason}`),
-      recovered: () => log("notice", `The log is written to ${name} again`),
+      recovered: () => log("notice", `Logging to ${name} has resumed`),
     };
   }
 }

@@ -51,7 +51,7 @@ describe("SyslogTarget", () => {
     expect(events).toEqual([expect.stringMatching(/ENOENT/)]);
   });
 
-  it("waits for a syslog daemon, starts the program when there is one, and says how much was lost", async () => {
+  it("waits for a syslog daemon, then starts the program and reports how many lines were lost", async () => {
     rmSync(socketPath);
     const output = join(folder, "out");
     const target = new SyslogTarget(1, reports, {
@@ -61,7 +61,7 @@ describe("SyslogTarget", () => {
     });
     target.write("one");
     target.write("two");
-    expect(events).toEqual([`nothing listens at ${socketPath}`]);
+    expect(events).toEqual([`nothing is listening on ${socketPath}`]);
     writeFileSync(socketPath, "");
     await vi.waitFor(() => expect(events.at(-1)).toBe("recovered"));
     target.write("three");
@@ -72,19 +72,19 @@ describe("SyslogTarget", () => {
     expect(events).toHaveLength(2);
   });
 
-  it("starts the program anew when it has ended", async () => {
+  it("restarts the program when it exits", async () => {
     const once = join(folder, "once");
     const output = join(folder, "out");
     const ends = `if [ ! -e ${once} ]; then touch ${once}; exit 3; fi; cat > ${output}`;
     const target = new SyslogTarget(1, reports, { socketPath, program: program(ends), retryMs: 50 });
-    await vi.waitFor(() => expect(events).toEqual([expect.stringMatching(/ended with 3$/), "recovered"]));
+    await vi.waitFor(() => expect(events).toEqual([expect.stringMatching(/exited with 3$/), "recovered"]));
     target.write("again");
     await target.close(5_000);
     expect(existsSync(once)).toBe(true);
     expect(readFileSync(output, "utf8")).toBe("again\n");
   });
 
-  it("takes lines after it was closed without harm", async () => {
+  it("ignores lines after close", async () => {
     const target = new SyslogTarget(1, reports, { socketPath, program: program("cat > /dev/null") });
     await target.close(5_000);
     target.write("late");

@@ -92,7 +92,7 @@ export class SyslogTarget implements LineTarget {
 
   #start(): void {
     if (!existsSync(this.#socketPath)) {
-      this.#failed(`nothing listens at ${this.#socketPath}`);
+      this.#failed(`nothing is listening on ${this.#socketPath}`);
       return;
     }
     const child = spawn(this.#program, this.#args, { stdio: ["pipe", "ignore", "ignore"] });
@@ -105,7 +105,7 @@ export class SyslogTarget implements LineTarget {
       this.#failed(reason);
     };
     child.once("error", (error) => gone(error.message));
-    child.once("exit", (code, signal) => gone(`${this.#program} ended with ${signal ?? code}`));
+    child.once("exit", (code, signal) => gone(`${this.#program} exited with ${signal ?? code}`));
     child.stdin?.on("error", (error) => gone(error.message));
     if (this.#failing) this.#later(() => this.#succeeded());
   }

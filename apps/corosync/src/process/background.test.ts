@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { boundedWriter } from "./background.ts";
 
-it("drops what a parent that does not read leaves waiting, and says how much when it reads again", () => {
+it("drops messages while the parent is not reading, and reports the count afterwards", () => {
   const texts: string[] = [];
   const waiting: (() => void)[] = [];
   const write = boundedWriter((text, sent) => {

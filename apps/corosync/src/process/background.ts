@@ -42,7 +42,7 @@ export function startInBackground(entryPath: string, args: readonly string[]): P
   });
 }
 
-/** The channel to whoever started the daemon: stderr, or the parent process of a background start. */
+/** The channel to the process that started the daemon: stderr, or the parent process of a background start. */
 export interface Starter {
   /** Writes a text immediately and unchanged. */
   write(text: string): void;

@@ -26,7 +26,7 @@ const free = { lockRecord: () => true };
 const taken = { lockRecord: () => false };
 
 describe("the locked pid file", () => {
-  it("holds the pid and a line end, mode 0640, until it is released", () => {
+  it("contains the pid and a newline, with mode 0640, until it is released", () => {
     const file = lockPidFile(path, 4711, free);
     expect(readFileSync(path, "latin1")).toBe("4711\n");
     expect(statSync(path).mode & 0o777).toBe(0o640);
@@ -34,7 +34,7 @@ describe("the locked pid file", () => {
     expect(existsSync(path)).toBe(false);
   });
 
-  it("takes over what a dead daemon left, longer as it may be", () => {
+  it("overwrites a dead daemon's file, even a longer one", () => {
     writeFileSync(path, "1234567890\n");
     lockPidFile(path, 5, free).release();
     writeFileSync(path, "1234567890\n");
@@ -43,7 +43,7 @@ describe("the locked pid file", () => {
     file.release();
   });
 
-  it("leaves the file of whom has the lock as it is: 18", () => {
+  it("exits with 18 and leaves the lock holder's file unchanged", () => {
     writeFileSync(path, "1\n");
     expect(() => lockPidFile(path, 5, taken)).toThrow(
       expect.objectContaining({ exitCode: 18, message: "Another Corosync instance is already running." }),
@@ -51,7 +51,7 @@ describe("the locked pid file", () => {
     expect(readFileSync(path, "latin1")).toBe("1\n");
   });
 
-  it("locks the successor of a file that its holder removes in between", () => {
+  it("locks the new file if the holder removes the old one meanwhile", () => {
     writeFileSync(path, "1\n");
     let locks = 0;
     const file = lockPidFile(path, 5, {
@@ -65,7 +65,7 @@ describe("the locked pid file", () => {
     file.release();
   });
 
-  it("leaves a file of another that has taken its place", () => {
+  it("does not remove a file that another process has replaced", () => {
     const file = lockPidFile(path, 5, free);
     renameSync(path, `${path}.old`);
     writeFileSync(path, "6\n");
@@ -73,7 +73,7 @@ describe("the locked pid file", () => {
     expect(readFileSync(path, "latin1")).toBe("6\n");
   });
 
-  it("names what is wrong: 17", () => {
+  it("fails with 17 and the reason", () => {
     mkdirSync(path);
     const text = `Corosync Executive couldn't create lock file '${path}'. Error was Is a directory`;
     expect(() => lockPidFile(path, 5, free)).toThrow(

@@ -17,7 +17,7 @@ function lock(lifts: boolean, locks: boolean): string[] {
 }
 
 describe("lockMemory", () => {
-  it("says what is locked", () => {
+  it("logs how much is locked", () => {
     const line =
       "info Locked 50 MiB of program memory. The heap cannot be locked; set MemorySwapMax=0 to keep it out of swap.";
     expect(lock(true, true)).toEqual([line]);
@@ -25,7 +25,7 @@ describe("lockMemory", () => {
     expect(lock(false, true)).toEqual([line]);
   });
 
-  it("says what was refused, with the C daemon's wording", () => {
+  it("logs a failure with the C daemon's wording", () => {
     expect(lock(false, false)).toEqual([
       "warning Could not increase RLIMIT_MEMLOCK, not locking memory: Operation not permitted (1)",
     ]);

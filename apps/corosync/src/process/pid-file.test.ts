@@ -27,7 +27,7 @@ function refusal(action: () => unknown): [number, string] {
 }
 
 describe("the pid file", () => {
-  it("holds the pid and a line end, mode 0640, until it is released", () => {
+  it("contains the pid and a newline, with mode 0640, until it is released", () => {
     const file = PidFile.acquire(path, 4711, nobody);
     expect(readFileSync(path, "latin1")).toBe("4711\n");
     expect(statSync(path).mode & 0o777).toBe(0o640);
@@ -65,7 +65,7 @@ describe("the pid file", () => {
     expect(text).toContain("No such file or directory");
   });
 
-  it("leaves the file alone when it has become another's", () => {
+  it("does not remove a file that now belongs to another process", () => {
     const file = PidFile.acquire(path, 4711, nobody);
     writeFileSync(path, "4712\n");
     file.release();
@@ -74,7 +74,7 @@ describe("the pid file", () => {
 });
 
 describe("isCorosyncProcess", () => {
-  it("does not take a process of another name, or none, for a Corosync", () => {
+  it("is false for a process with another name and for a missing process", () => {
     expect(isCorosyncProcess(process.ppid)).toBe(false);
     expect(isCorosyncProcess(2 ** 31)).toBe(false);
   });

@@ -22,14 +22,14 @@ function move(): string[] {
 }
 
 describe("moveToRootCgroup", () => {
-  it("writes the pid to the tasks of version 1, where that rations real-time", () => {
+  it("writes the pid to tasks with cgroup v1, if that limits real-time scheduling", () => {
     for (const path of ["cpu/cpu.rt_runtime_us", "cpu/tasks", "cgroup.procs"]) create(path);
     expect(move()).toEqual(["debug Moving main pid to cgroup v1 root cgroup"]);
     expect(readFileSync(join(mountPoint, "cpu/tasks"), "latin1")).toBe("77\n");
     expect(readFileSync(join(mountPoint, "cgroup.procs"), "latin1")).toBe("");
   });
 
-  it("writes the pid to the processes of version 2", () => {
+  it("writes the pid to cgroup.procs with cgroup v2", () => {
     create("cgroup.procs");
     expect(move()).toEqual(["debug Moving main pid to cgroup v2 root cgroup"]);
     expect(readFileSync(join(mountPoint, "cgroup.procs"), "latin1")).toBe("77\n");
@@ -41,7 +41,7 @@ describe("moveToRootCgroup", () => {
     ]);
   });
 
-  it("says why it cannot", () => {
+  it("logs the reason when it fails", () => {
     create("cpu/cpu.rt_runtime_us");
     mkdirSync(join(mountPoint, "cpu/tasks"));
     const path = join(mountPoint, "cpu/tasks");

@@ -2,14 +2,14 @@ import { describe, expect, it } from "vitest";
 import { pauseWarning, watchSchedule } from "./schedule-watch.ts";
 
 describe("the schedule watch", () => {
-  it("says with the C daemon's wording how long the process did not run", () => {
+  it("logs how long the process was not scheduled, with the C daemon's wording", () => {
     expect(pauseWarning(800, 800, 1)).toBeNull();
     expect(pauseWarning(1234.5678, 800, 1700000000123)).toBe(
       "Corosync main process was not scheduled (@1700000000123) for 1234.5678 ms (threshold is 800.0000 ms). Consider token timeout increase.",
     );
   });
 
-  it("notices a blocked event loop, by the token timeout of that time", async () => {
+  it("detects a blocked event loop, using the current token timeout", async () => {
     const timeoutsMs = [30, 30];
     const reported: string[] = [];
     const watch = watchSchedule(

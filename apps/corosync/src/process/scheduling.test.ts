@@ -48,7 +48,7 @@ function apply(
   return events;
 }
 
-it("knows whether it runs in real-time", () => {
+it("detects whether real-time scheduling is active", () => {
   const policy = spawnSync("chrt", ["-p", String(process.pid)], { encoding: "utf8" }).stdout;
   expect(runsInRealtime()).toBe(/SCHED_(RR|FIFO)/.test(policy));
 });
@@ -59,7 +59,7 @@ describe("applyScheduling", () => {
     expect(apply({ rr: true, cgroup: "no" })).toEqual([REALTIME]);
   });
 
-  it("gives V8's threads the same where the one that runs JavaScript may turn in a loop for them", () => {
+  it("gives V8's threads the same priority where the main thread may spin waiting for them", () => {
     expect(apply({ rr: true }, { othersMayWait: false })).toEqual(["realtime 99, others 99"]);
   });
 
@@ -68,17 +68,17 @@ describe("applyScheduling", () => {
     expect(apply({ rr: false, cgroup: "yes" })).toEqual(["root cgroup"]);
   });
 
-  it("moves there and tries again when it was refused, if left to decide", () => {
+  it("moves to the root cgroup and retries after a refusal, in auto mode", () => {
     expect(apply({ rr: true }, { realtimeRefusals: 1 })).toEqual(["root cgroup", REALTIME]);
     expect(apply({ rr: true }, { realtimeRefusals: 2 })).toEqual(["root cgroup", REFUSED, "nice -20"]);
   });
 
-  it("takes the highest nice priority when it is refused", () => {
+  it("falls back to the highest nice priority when real-time is refused", () => {
     expect(apply({ rr: true, cgroup: "no" }, { realtimeRefusals: 1 })).toEqual([REFUSED, "nice -20"]);
     expect(apply({ rr: true }, { realtimeRefusals: null })).toEqual(["nice -20"]);
   });
 
-  it("leaves a real-time priority from outside as it is where it cannot set one", () => {
+  it("keeps an inherited real-time priority if it cannot set one", () => {
     expect(apply({ rr: true }, { realtimeRefusals: null, isRealtime: true })).toEqual([]);
     expect(apply({ rr: false, priority: 5 }, { realtimeRefusals: null, isRealtime: true })).toEqual([
       "nice 5",
@@ -95,7 +95,7 @@ describe("applyScheduling", () => {
     expect(apply(priority === undefined ? { rr: false } : { rr: false, priority })).toEqual(events);
   });
 
-  it("goes on when the system refuses everything", () => {
+  it("continues when every system call is refused", () => {
     expect(apply({ rr: true, cgroup: "no" }, { realtimeRefusals: 1, niceAllowed: false })).toEqual([
       REFUSED,
       "warning Could not set priority -20: Permission denied (13)",

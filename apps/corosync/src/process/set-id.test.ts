@@ -3,7 +3,7 @@ import { processIds, setIdRefusal } from "./set-id.ts";
 
 const ids = { uid: 1000, effectiveUid: 1000, gid: 100, effectiveGid: 100 };
 
-it("refuses rights that whoever started the process does not have", () => {
+it("refuses to run setuid or setgid", () => {
   expect(setIdRefusal(ids)).toBeNull();
   expect(setIdRefusal(processIds())).toBeNull();
   expect(setIdRefusal({ ...ids, effectiveUid: 0 })).toBe(

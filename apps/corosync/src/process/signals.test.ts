@@ -6,7 +6,7 @@ const SIGNAL = { kind: "requested", text: "Node was shut down by a signal" } as 
 const SERVICE = { kind: "requested", text: null } as const;
 
 describe("requests to stop", () => {
-  it("hurry the daemon when a second signal comes", async () => {
+  it("force the shutdown on a second signal", async () => {
     const stop = new StopRequest();
     expect(stop.requested.aborted).toBe(false);
     stop.request(SIGNAL);
@@ -16,7 +16,7 @@ describe("requests to stop", () => {
     expect(await stop.reason).toBe(SIGNAL);
   });
 
-  it("leave time to a shutdown that a service was asked for, when one signal follows it", async () => {
+  it("do not force a shutdown requested by a service when one signal follows", async () => {
     const stop = new StopRequest();
     stop.request(SERVICE);
     stop.request(SIGNAL);

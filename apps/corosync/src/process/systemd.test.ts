@@ -43,11 +43,11 @@ describe("systemdReady", () => {
     expect(failures).toEqual([]);
   });
 
-  it("says once that the program fails, or is not there", async () => {
+  it("reports once that the program failed or is missing", async () => {
     script(1);
     const notify = ready()!;
     notify();
-    await vi.waitFor(() => expect(failures).toEqual([`Can't notify systemd: ${program} ended with 1`]));
+    await vi.waitFor(() => expect(failures).toEqual([`Can't notify systemd: ${program} exited with 1`]));
     rmSync(program);
     notify();
     await new Promise((resolve) => setTimeout(resolve, 50));

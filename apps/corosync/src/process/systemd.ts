@@ -24,7 +24,7 @@ export function systemdReady(
     child.once("error", (error) => fail(error.message));
     child.once("exit", (code, signal) => {
       if (code === 0) failing = false;
-      else fail(`${program} ended with ${signal ?? code}`);
+      else fail(`${program} exited with ${signal ?? code}`);
     });
   };
 }

@@ -44,7 +44,7 @@ function moduleFile(name: string, text = source()): string {
 }
 
 describe("loadServices", () => {
-  it("has the services of the daemon when none is named", async () => {
+  it("returns the built-in services when none is configured", async () => {
     expect((await load()).map(({ name }) => name)).toEqual(["corosync_cpg"]);
   });
 
@@ -82,30 +82,33 @@ describe("loadServices", () => {
     ["export const other = 1;", 'exports no "service" with a function "createEngine"'],
     ["export const service = { createEngine: 1 };", 'exports no "service" with a function "createEngine"'],
     ["export const service = { createEngine: () => 5 };", "is not an object"],
-    [source("id: 7"), "has id 7, which is not in 8..63"],
-    [source("id: 64"), "has id 64, which is not in 8..63"],
-    [source("id: 8.5"), "has id 8.5, which is not in 8..63"],
+    [source("id: 7"), "must have an integer id between 8 and 63, but has 7"],
+    [source("id: 64"), "must have an integer id between 8 and 63, but has 64"],
+    [source("id: 8.5"), "must have an integer id between 8 and 63, but has 8.5"],
     [source('name: ""'), "has no name"],
     [source("description: null"), "has no description"],
     [source("subsystem: 1"), "has no subsystem"],
-    [source('ipcName: "../cpg"'), 'has ipcName "../cpg", which is neither null'],
+    [source('ipcName: "../cpg"'), 'has ipcName "../cpg", but it must be null or'],
     [source("ipcName: undefined"), "has ipcName undefined"],
     [source("unloadPriority: null"), "has no unloadPriority"],
-    [source("start: 0"), "has no function start"],
-    [source("messages: [1]"), "has no list of handlers messages"],
-    [source("requests: [() => 1]"), "has no list of handlers requests"],
-    [source("sync: { init() {} }"), "has a sync that is neither null nor has init, process, activate, abort"],
+    [source("start: 0"), "has no start function"],
+    [source("messages: [1]"), "must have an array of handlers in messages"],
+    [source("requests: [() => 1]"), "must have an array of handlers in requests"],
+    [
+      source("sync: { init() {} }"),
+      "must set sync to null or to an object with the functions init, process, activate, abort",
+    ],
     [source('ipcName: "cpg"'), "its ipcName cpg is already used by corosync_cpg"],
     [source('name: "corosync_cpg"'), "a service named corosync_cpg is already loaded"],
     ["export const service = { createEngine() { throw new Error('no room') } };", "no room"],
     ["throw new Error('broken');", "bad.mjs: broken"],
     ["no module", "bad.mjs: "],
-  ])("refuses what is no proper service, case %#", async (text, reason) => {
+  ])("rejects an invalid service, case %#", async (text, reason) => {
     await expect(load(moduleFile("bad.mjs", text))).rejects.toThrow(reason);
     expect(lines[0]).toContain("corosync.conf:3: ");
   });
 
-  it("does not wait for good, nor when the daemon is to end, for a module that waits", async () => {
+  it("stops waiting for a hanging module at the timeout or at shutdown", async () => {
     const file = moduleFile("waits.mjs", `await new Promise(() => {});\n${source()}`);
     vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
     try {
@@ -131,7 +134,7 @@ describe("loadServices", () => {
     await expect(load(name)).rejects.toThrow(/the path must be absolute|ENOENT/);
   });
 
-  it("loads nothing that others can write", async () => {
+  it("refuses a module that other users can write", async () => {
     const file = moduleFile("one.mjs");
     chmodSync(file, 0o664);
     await expect(load(file)).rejects.toThrow(

@@ -98,23 +98,24 @@ function engineFault(engine: unknown): string | null {
   if (!isRecord(engine)) return "is not an object";
   const { id, ipcName } = engine;
   if (!Number.isInteger(id) || Number(id) < FIRST_ID || Number(id) > LAST_ID)
-    return `has id ${String(id)}, which is not in ${FIRST_ID}..${LAST_ID}`;
+    return `must have an integer id between ${FIRST_ID} and ${LAST_ID}, but has ${String(id)}`;
   for (const name of ["name", "description", "subsystem"])
     if (typeof engine[name] !== "string" || engine[name] === "") return `has no ${name}`;
   if (ipcName !== null && (typeof ipcName !== "string" || !/^[a-z0-9_-]{1,64}$/.test(ipcName)))
-    return `has ipcName ${JSON.stringify(ipcName)}, which is neither null nor 1 to 64 of a-z, 0-9, _ and -`;
+    return `has ipcName ${JSON.stringify(ipcName)}, but it must be null or 1 to 64 characters from a-z 0-9 _ -`;
   if (typeof engine["unloadPriority"] !== "number") return "has no unloadPriority";
-  if (typeof engine["start"] !== "function") return "has no function start";
+  if (typeof engine["start"] !== "function") return "has no start function";
   for (const [list, method] of [["requests", "handle"] as const, ["messages", null] as const]) {
     const handlers = engine[list];
     const isHandler = (entry: unknown) =>
       typeof (method === null ? entry : isRecord(entry) && entry[method]) === "function";
-    if (!Array.isArray(handlers) || !handlers.every(isHandler)) return `has no list of handlers ${list}`;
+    if (!Array.isArray(handlers) || !handlers.every(isHandler))
+      return `must have an array of handlers in ${list}`;
   }
   const { sync } = engine;
   const callbacks = ["init", "process", "activate", "abort"];
   if (sync !== null && !(isRecord(sync) && callbacks.every((name) => typeof sync[name] === "function")))
-    return `has a sync that is neither null nor has ${callbacks.join(", ")}`;
+    return `must set sync to null or to an object with the functions ${callbacks.join(", ")}`;
   return null;
 }
 

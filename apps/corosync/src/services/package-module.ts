@@ -47,7 +47,7 @@ const STICKY = 0o1000;
  * files of others.
  *
  * @returns the file or folder that is at fault, or null
- * @throws when the file cannot be looked at
+ * @throws if the file cannot be inspected
  */
 export function untrustedPath(file: string, uid: number): string | null {
   let path = realpathSync(file);

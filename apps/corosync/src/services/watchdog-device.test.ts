@@ -15,19 +15,19 @@ const pathOf = (name: string) => join(folder, name);
 const environment = () =>
   watchdogEnvironment({ watchdogs: pathOf("class"), sysrqTrigger: pathOf("sysrq-trigger") });
 
-/** Opens a file in the place of a device. */
+/** Opens a regular file instead of a device. */
 function open(name: string): Watchdog {
   writeFileSync(pathOf(name), "");
   return environment().openWatchdog(pathOf(name)) as Watchdog;
 }
 
 describe("the watchdog device", () => {
-  it("is missing where nothing can be written, and refused where it does not open", () => {
+  it("is reported as missing if it is not writable, and as refused if it does not open", () => {
     expect(environment().openWatchdog(pathOf("watchdog"))).toBe("missing");
     expect(environment().openWatchdog(folder)).toBe("refused");
   });
 
-  it("gets a byte to be tickled, and V to rest", () => {
+  it("is tickled with one byte and disarmed with V", () => {
     const watchdog = open("watchdog");
     watchdog.tickle();
     watchdog.tickle();

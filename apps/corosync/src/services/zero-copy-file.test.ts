@@ -25,7 +25,7 @@ it("the file of a client's zero-copy buffer is removed", () => {
   removeZeroCopyFile(file, client);
 });
 
-it("what is not such a file of this client stays", () => {
+it("any other file is kept", () => {
   const ours = path(newName());
   writeFileSync(ours, "data");
   removeZeroCopyFile(ours, { ...client, uid: client.uid + 1 });

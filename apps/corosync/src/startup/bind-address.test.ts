@@ -14,7 +14,7 @@ function search(answers: (string | null)[], signal = new AbortController().signa
 }
 
 describe("awaitBindAddress", () => {
-  it("answers at once when an interface is up", async () => {
+  it("resolves at once when an interface is up", async () => {
     const { result, lines } = search(["10.0.0.1"]);
     expect(await result).toBe("10.0.0.1");
     expect(lines).toEqual([

@@ -22,7 +22,7 @@ function retried(outcomes: readonly (Error | string)[]) {
   return { result, waits, warnings, attempts: () => attempt };
 }
 
-it("tries again with growing pauses until the address can be had (spec totem 15.2)", async () => {
+it("retries with backoff until the address can be bound (spec totem 15.2)", async () => {
   const { result, waits, warnings } = retried([
     fault("EADDRNOTAVAIL", -99),
     fault("EADDRINUSE", -98),
@@ -43,7 +43,7 @@ it("gives up after ten more attempts, as C does", async () => {
   expect(waits.reduce((sum, ms) => sum + ms, 0)).toBe(5500);
 });
 
-it("does not repeat what would fail again", async () => {
+it("does not retry a permanent error", async () => {
   const { result, attempts } = retried([fault("EACCES", -13)]);
   await expect(result).rejects.toThrow("EACCES");
   expect(attempts()).toBe(1);

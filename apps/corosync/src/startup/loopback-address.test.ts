@@ -14,7 +14,7 @@ function faultOf(nodes: readonly (readonly [text: string, address: string])[]) {
 }
 
 describe("loopbackFault", () => {
-  it("names the name that stands for a loopback address while others have real ones", () => {
+  it("reports a name that resolves to loopback while other nodes have routable addresses", () => {
     expect(
       faultOf([
         ["alpha", "127.0.1.1"],
@@ -30,7 +30,7 @@ describe("loopbackFault", () => {
   it.each([
     [["alpha", "192.0.2.1"] as const, ["beta", "192.0.2.2"] as const],
     [["127.0.0.1", "127.0.0.1"] as const, ["127.0.0.2", "127.0.0.2"] as const],
-  ])("says nothing of %j and %j", (...nodes) => {
+  ])("accepts %j and %j", (...nodes) => {
     expect(faultOf(nodes)).toBeNull();
   });
 });

@@ -92,7 +92,7 @@ describe("the key's settings", () => {
     expect(byBoth.settings!.key!.lend(lentByte)).toBe(2);
   });
 
-  it("names what is wrong with it", async () => {
+  it("reports why the key is invalid", async () => {
     writeFileSync(join(folder, "short"), new Uint8Array(100));
     for (const [totem, message] of [
       [`keyfile: ${folder}/none`, `Could not open ${folder}/none: No such file or directory`],

@@ -144,7 +144,7 @@ describe("startNode", { timeout: 20_000 }, () => {
     expect(await answerTo(HELLO_WITHOUT_PROOF, join(of.file.system.stateDirectory, "cpg"))).toBe(error);
   });
 
-  it("wipes the key when the ring has its envelope", async () => {
+  it("wipes the key once the ring's encryption is set up", async () => {
     const of = settings(1, 1);
     await start(of);
     expect(() => of.crypto!.key!.lend((bytes) => bytes)).toThrow("the authkey has been wiped");

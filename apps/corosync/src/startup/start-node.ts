@@ -114,7 +114,7 @@ function daemonPlatform({ nodeId, map, file }: NodeSettings, daemon: DaemonConte
 function exitOf(reason: StopReason): DaemonExit | null {
   if (reason === "shutdown") return null;
   if (reason === "killed") return new DaemonExit(EXIT.killed, "");
-  if (reason === "loadTest") return new DaemonExit(EXIT.loadTest, "The load test is over");
+  if (reason === "loadTest") return new DaemonExit(EXIT.loadTest, "The load test has finished");
   return new DaemonExit(EXIT.storeRingId, reason.message);
 }
 

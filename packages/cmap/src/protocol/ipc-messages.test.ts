@@ -194,7 +194,7 @@ describe("messages between C's libcmap and the C daemon (spec quorum 4.7)", () =
   });
 });
 
-describe("cmap messages from anywhere", () => {
+describe("untrusted cmap messages", () => {
   it("have no key without a NUL, so that nothing behind it is read", () => {
     const bytes = encodeRequest(REQUEST_ID.delete, deleteRequest, { key: "a.b" });
     bytes.fill(0x61, 24);

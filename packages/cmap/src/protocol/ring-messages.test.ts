@@ -42,7 +42,7 @@ describe("versions recorded from C nodes (spec quorum 4.8)", () => {
   });
 });
 
-describe("map messages from anywhere", () => {
+describe("untrusted map messages", () => {
   const seed = encodeMapMessage({
     reason: 0,
     items: [

@@ -22,7 +22,7 @@ export interface CatalogueKey {
   readonly fallback: string | null;
   readonly meaning: string;
   /** The allowed values, if the key accepts only a fixed set of values. */
-  readonly words?: readonly string[];
+  readonly choices?: readonly string[];
   /** The maximum value, if it is lower than the maximum of the type. */
   readonly maximum?: number;
   readonly use: KeyUse;

@@ -8,12 +8,12 @@ const manual = readFileSync(
 );
 
 describe("the catalogue of keys", () => {
-  it("has each key once, with words and defaults that fit its type", () => {
+  it("has each key once, with choices and defaults that fit its type", () => {
     expect(new Set(KEY_CATALOGUE.map(({ path }) => path)).size).toBe(KEY_CATALOGUE.length);
-    for (const { path, type, words, fallback } of KEY_CATALOGUE) {
-      if (words !== undefined) expect(type, path).toBe("str");
+    for (const { path, type, choices, fallback } of KEY_CATALOGUE) {
+      if (choices !== undefined) expect(type, path).toBe("str");
       const first = fallback?.split(";")[0];
-      if (words !== undefined && first !== undefined) expect(words, path).toContain(first);
+      if (choices !== undefined && first !== undefined) expect(choices, path).toContain(first);
     }
   });
 

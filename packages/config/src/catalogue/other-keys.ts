@@ -19,26 +19,26 @@ const NODE = section("nodelist.node", [
 /** The keys that the top level and each subsystem may have. */
 function loggingKeys(path: string): CatalogueKey[] {
   return section(path, [
-    ["to_stderr", "str", "yes", "log to stderr", { words: SWITCH }],
-    ["to_syslog", "str", "yes", "log to syslog", { words: SWITCH }],
-    ["to_logfile", "str", "no", "log to logfile", { words: SWITCH }],
+    ["to_stderr", "str", "yes", "log to stderr", { choices: SWITCH }],
+    ["to_syslog", "str", "yes", "log to syslog", { choices: SWITCH }],
+    ["to_logfile", "str", "no", "log to logfile", { choices: SWITCH }],
     ["logfile", "str", null, "path of the log file"],
-    ["logfile_priority", "str", "info", "least severe level for file and stderr", { words: PRIORITIES }],
-    ["syslog_facility", "str", "daemon", "facility for syslog", { words: SYSLOG_FACILITIES }],
-    ["syslog_priority", "str", "info", "least severe level for syslog", { words: PRIORITIES }],
-    ["debug", "str", "off", "log at level debug, or trace", { words: ["on", "off", "trace"] }],
-    ["to_file", "str", null, "replaced by to_logfile", { words: SWITCH, use: "legacy" }],
-    ["syslog_level", "str", null, "replaced by syslog_priority", { words: PRIORITIES, use: "legacy" }],
+    ["logfile_priority", "str", "info", "least severe level for file and stderr", { choices: PRIORITIES }],
+    ["syslog_facility", "str", "daemon", "facility for syslog", { choices: SYSLOG_FACILITIES }],
+    ["syslog_priority", "str", "info", "least severe level for syslog", { choices: PRIORITIES }],
+    ["debug", "str", "off", "log at level debug, or trace", { choices: ["on", "off", "trace"] }],
+    ["to_file", "str", null, "replaced by to_logfile", { choices: SWITCH, use: "legacy" }],
+    ["syslog_level", "str", null, "replaced by syslog_priority", { choices: PRIORITIES, use: "legacy" }],
   ]);
 }
 
 const LOGGING: readonly CatalogueKey[] = [
   ...section("logging", [
-    ["timestamp", "str", "hires", "time in front of a line", { words: ["on", "off", "hires"] }],
-    ["fileline", "str", "off", "log the source file and line", { words: ON_OFF }],
-    ["function_name", "str", "off", "name of the function", { words: ON_OFF }],
-    ["blackbox", "str", "on", "flight recorder", { words: ON_OFF }],
-    ["json", "str", "no", "one JSON object per line", { words: SWITCH, use: "own" }],
+    ["timestamp", "str", "hires", "prefix each line with a timestamp", { choices: ["on", "off", "hires"] }],
+    ["fileline", "str", "off", "log the source file and line", { choices: ON_OFF }],
+    ["function_name", "str", "off", "log the function name", { choices: ON_OFF }],
+    ["blackbox", "str", "on", "flight recorder", { choices: ON_OFF }],
+    ["json", "str", "no", "one JSON object per line", { choices: SWITCH, use: "own" }],
   ]),
   ...loggingKeys("logging"),
   ...section("logging.logger_subsys", [
@@ -59,30 +59,41 @@ const SYSTEM = section("system", [
     "str",
     "native",
     "transport between clients and daemon",
-    { words: ["native", "shm", "socket"] },
+    { choices: ["native", "shm", "socket"] },
   ],
-  ["sched_rr", "str", "yes", "real-time scheduling", { words: YES_NO }],
+  ["sched_rr", "str", "yes", "real-time scheduling", { choices: YES_NO }],
   ["priority", "str", null, "nice value without sched_rr: a number, max or min"],
-  ["move_to_root_cgroup", "str", "auto", "leave the control group", { words: ["yes", "no", "auto"] }],
+  [
+    "move_to_root_cgroup",
+    "str",
+    "auto",
+    "move the daemon to the root cgroup",
+    { choices: ["yes", "no", "auto"] },
+  ],
   [
     "allow_knet_handle_fallback",
     "str",
     "no",
     "knet without privileges, which is always allowed here",
-    { words: YES_NO, use: "stored" },
+    { choices: YES_NO, use: "stored" },
   ],
   ["state_dir", "str", "/var/lib/corosync", "working directory"],
   ["ipc_socket_dir", "str", null, "folder of the service sockets", { use: "own" }],
 ]);
 
 const QUORUM = section("quorum", [
-  ["provider", "str", null, "quorum algorithm", { words: ["corosync_votequorum", "corosync_ykd"] }],
+  ["provider", "str", null, "quorum algorithm", { choices: ["corosync_votequorum", "corosync_ykd"] }],
   ["expected_votes", "u32", "sum of the nodes' votes", "votes of the whole cluster"],
   ["votes", "u32", "1", "votes of this node without nodelist"],
   ["two_node", "u8", "0", "one of two nodes is enough"],
   ["wait_for_all", "u8", "two_node", "first quorum only with all nodes"],
   ["last_man_standing", "u8", "0", "expected votes follow the members"],
-  ["last_man_standing_window", "u32", "10000", "milliseconds until they do"],
+  [
+    "last_man_standing_window",
+    "u32",
+    "10000",
+    "milliseconds until last_man_standing lowers the expected votes",
+  ],
   ["auto_tie_breaker", "u8", "0", "half of the votes can be enough"],
   ["auto_tie_breaker_node", "str", "lowest", "lowest, highest, or node ids"],
   ["allow_downscale", "u8", "0", "nodes that leave lower the expected votes"],
@@ -91,7 +102,7 @@ const QUORUM = section("quorum", [
   ["device.model", "str", null, "kind of the quorum device, such as net"],
   ["device.votes", "u32", "sum of the nodes' votes - 1", "votes of the device"],
   ["device.timeout", "u32", "10000", "milliseconds without a heartbeat from the device"],
-  ["device.sync_timeout", "u32", "30000", "the same during a synchronization"],
+  ["device.sync_timeout", "u32", "30000", "the device's timeout during a synchronization, in milliseconds"],
   ["device.master_wins", "u8", "0", "the device's partition wins"],
 ]);
 
@@ -100,7 +111,12 @@ const RESOURCES = section("resources", [
   ["watchdog_timeout", "u32", "6", "seconds until the watchdog acts, 2 to 120"],
   ...["system.load_15min", "system.memory_used"].flatMap((name) => [
     [`${name}.max`, "str", null, "limit"] as const,
-    [`${name}.recovery`, "str", null, "what happens above it: watchdog, quit, reboot or shutdown"] as const,
+    [
+      `${name}.recovery`,
+      "str",
+      null,
+      "action when the limit is exceeded: watchdog, quit, reboot or shutdown",
+    ] as const,
   ]),
   ["system.load_15min.poll_period", "u64", "3000", "milliseconds between checks, 500 to 120000"],
   ["system.memory_used.poll_period", "u64", "3000", "milliseconds between checks, 500 to 120000"],

@@ -90,16 +90,16 @@ function unknownKey(key: string, path: string): KeyLint | null {
 function ignoredChoice(
   map: ReadonlyConfigMap,
   key: string,
-  { words, fallback, path }: CatalogueKey,
+  { choices, fallback, path }: CatalogueKey,
 ): KeyLint | null {
   const value = map.string(key);
-  if (!UNCHECKED_CHOICES.test(path) || value === undefined || words?.includes(value) !== false) return null;
+  if (!UNCHECKED_CHOICES.test(path) || value === undefined || choices?.includes(value) !== false) return null;
   return {
     severity: "warning",
     key,
     mark: "value",
-    text: `${key} must be one of ${words.join(", ")}, but is "${value}"`,
+    text: `${key} must be one of ${choices.join(", ")}, but is "${value}"`,
     reason: `The default is used instead: ${fallback ?? "none"}.`,
-    suggestion: nearest(value, words),
+    suggestion: nearest(value, choices),
   };
 }

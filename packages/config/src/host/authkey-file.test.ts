@@ -44,7 +44,7 @@ describe("reading a key file", () => {
     expect(group.warning).toContain("mode 0440 and can be read by its group");
   });
 
-  it("finds that the key belongs to somebody else", () => {
+  it("warns if the key belongs to another user", () => {
     const path = keyFile("foreign", new Uint8Array(128), 0o444);
     const owner = statSync(path).uid;
     const mine = vi.spyOn(process, "geteuid").mockReturnValue(owner + 1);

@@ -15,9 +15,9 @@ async function check(text: string) {
   const path = join(folder, "corosync");
   writeFileSync(path, text);
   const asked: (readonly string[])[] = [];
-  const fault = (words: readonly string[]) => {
-    asked.push(words);
-    return words.includes("-x") ? "invalid option -- 'x'" : null;
+  const fault = (args: readonly string[]) => {
+    asked.push(args);
+    return args.includes("-x") ? "invalid option -- 'x'" : null;
   };
   const findings = await checkDefaultsFiles(fault, [path]);
   const reported = findings.map(({ line, column, length, text, suggestion }) => [

@@ -25,7 +25,7 @@ const RUNTIME_VARIABLE = /^(NODE|UV|OPENSSL|SSL|LC|TZ|LANG)(_|$)/;
  * @param optionFault returns the problem with a command line for the service, or null
  */
 export async function checkDefaultsFiles(
-  optionFault: (words: readonly string[]) => string | null,
+  optionFault: (args: readonly string[]) => string | null,
   paths: readonly string[] = DEFAULTS_FILES,
 ): Promise<readonly Finding[]> {
   const findings: Finding[] = [];
@@ -45,7 +45,7 @@ export async function checkDefaultsFiles(
 function checkDefaults(
   path: string,
   text: string,
-  optionFault: (words: readonly string[]) => string | null,
+  optionFault: (args: readonly string[]) => string | null,
 ): readonly Finding[] {
   const findings: Finding[] = [];
   for (const [name, value] of Object.entries(parse(text))) {
@@ -65,7 +65,7 @@ interface Fault {
 function variableFault(
   name: string,
   value: string,
-  optionFault: (words: readonly string[]) => string | null,
+  optionFault: (args: readonly string[]) => string | null,
 ): Fault | null {
   if (name === "COROSYNC_OPTIONS") {
     const text = optionFault(value.split(/\s+/).filter((word) => word !== ""));

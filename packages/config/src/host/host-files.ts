@@ -3,7 +3,7 @@ import { resolve } from "node:path";
 import { errorNumber, strerror } from "@corosync/codec";
 import type { ConfigEnvironment, KeyFileResult, LogFileFailure } from "../evaluation/environment.ts";
 
-/** The length of the longest key; the rest of a longer file is not looked at. */
+/** The length of the longest key; the rest of a longer file is ignored. */
 const MAX_KEY_BYTES = 4096;
 
 /** The part of the environment that accesses files. */

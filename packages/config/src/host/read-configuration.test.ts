@@ -18,14 +18,14 @@ afterEach(() => rmSync(folder, { recursive: true }));
 const withNode = (lines: string) => `totem {\nversion: 2\n}\nnodelist {\nnode {\n${lines}\n}\n}\n`;
 
 describe("reading the configuration of a daemon that runs", () => {
-  it("is done within the call when all addresses are numbers", () => {
+  it("completes synchronously when all addresses are numeric", () => {
     writeFileSync(path, withNode(`name: ${hostname()}\nring0_addr: 127.0.0.1`));
     const { files, environment } = readConfiguration(path);
     expect(files.string("nodelist.node.0.ring0_addr")).toBe("127.0.0.1");
     expect(environment).not.toBeInstanceOf(Promise);
   });
 
-  it("waits for names, with the files as they were at the call", async () => {
+  it("resolves names asynchronously, using the files as they were at the call", async () => {
     writeFileSync(path, withNode(`name: ${hostname()}\nring0_addr: some.example`));
     const asked: string[] = [];
     const nameService: NameService = {

@@ -22,7 +22,7 @@ describe("parseInteger", () => {
     },
   );
 
-  it("says what it expected", () => {
+  it("states the expected value in its error", () => {
     expect(() => parseInteger("totem.token", "x", "u32")).toThrow(
       'Value of key "totem.token" is expected to be integer in range (0..4294967295), but "x" was given',
     );

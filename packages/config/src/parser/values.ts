@@ -98,7 +98,7 @@ export function parseUnsigned64(key: string, text: string): bigint {
 
 interface Choices {
   readonly allowed: readonly string[];
-  /** The error message. With `listed`, the allowed words are appended to it. */
+  /** The error message. With `listed`, the allowed values are appended to it. */
   readonly error: string;
   readonly listed?: true;
 }
@@ -147,17 +147,17 @@ const KEY_CHOICES: ReadonlyMap<string, Choices> = new Map<string, Choices>([
  * @throws LineError with the C daemon's message
  */
 export function checkChoice(key: string, value: string, legacyCiphers: boolean): void {
-  const words = KEY_CHOICES.get(key);
-  if (words === undefined || words.allowed.includes(value)) return;
+  const choices = KEY_CHOICES.get(key);
+  if (choices === undefined || choices.allowed.includes(value)) return;
   // 3des is valid in the packet format of 2.x, which udp and udpu use when they encrypt (spec totem 16).
   if (legacyCiphers && key === "totem.crypto_cipher" && value === "3des") return;
   // C refuses the word that its manual gives as the default (spec config 17).
   if (key === "totem.knet_compression_model" && value === "none") return;
-  const { allowed, error } = words;
-  const message = words.listed ? `${error} Should be ${listed(allowed)}` : error;
+  const { allowed, error } = choices;
+  const message = choices.listed ? `${error} Should be ${listed(allowed)}` : error;
   throw new LineError("invalid-choice", message, { key, value, allowed });
 }
 
-function listed(words: readonly string[]): string {
-  return `${words.slice(0, -1).join(", ")} or ${words.at(-1)}`;
+function listed(choices: readonly string[]): string {
+  return `${choices.slice(0, -1).join(", ")} or ${choices.at(-1)}`;
 }

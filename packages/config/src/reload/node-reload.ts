@@ -173,7 +173,7 @@ export class NodeReload {
     const unapplied = fixed.length === 0 ? [] : [`cannot be changed at run-time: ${fixed.join(", ")}`];
     if (outcome.configuration !== null) {
       if (outcome.loggingError !== null) {
-        const text = `The log settings stay as they were: ${outcome.loggingError}`;
+        const text = `The log settings were not changed: ${outcome.loggingError}`;
         this.#target.log("CFG", "error", text);
         unapplied.push(text);
       }

@@ -44,7 +44,7 @@ export interface ClusterNode {
 /**
  * Assembles and starts a node: ring, executive, all of Corosync's services, statistics, reload and key change (steps 15
  * and 16 of spec config 3.1). The daemon, embedded nodes and the simulator differ only in their platform. Resolves when
- * the node has begun to look for others; `executive.ready` resolves when it is in a ring.
+ * the node has started to discover other nodes; `executive.ready` resolves when it is in a ring.
  *
  * @throws CipherSuiteError, ServiceLoadError, or the error of one of the platform's functions. Whatever had been opened
  *   is closed again.

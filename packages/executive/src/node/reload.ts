@@ -149,7 +149,7 @@ export class Reloader implements ReloadTarget {
   #applyLogging({ logging }: Configuration): readonly string[] {
     const failure = this.#platform.applyLogging(logging);
     if (failure === null) return [];
-    const text = `The log settings stay as they were: ${failure}`;
+    const text = `The log settings were not changed: ${failure}`;
     this.log("CFG", "error", text);
     return [text];
   }

@@ -64,7 +64,7 @@ export class RingCrypto {
     if (suite.key === null && this.options.format !== "knet") return () => undefined;
     if (this.pending === id.fingerprint) return () => undefined;
     if (this.#activated && this.#other !== null) {
-      throw new ReloadRefusal("crypto", "the last change of key, cipher or hash is not finished");
+      throw new ReloadRefusal("crypto", "the previous change of key, cipher or hash is still in progress");
     }
     if (id.fingerprint === this.#sending.fingerprint) return () => this.cleanUp();
     const next = this.#createEnvelope(suite);

@@ -58,7 +58,7 @@ describe("keys of totem that are written while the ring runs (spec config 7.2)",
     expect(records.length).toBeGreaterThanOrEqual(5);
   });
 
-  it("reach the ring, with the number of nodes counted in", () => {
+  it("are applied to the ring, taking the number of nodes into account", () => {
     const { map, applied } = start(1);
     for (const node of [0, 1, 2]) map.setString(`nodelist.node.${node}.ring0_addr`, "192.0.2.1");
     map.setNumber("totem.token", "u32", 4000);
@@ -83,7 +83,7 @@ describe("keys of totem that are written while the ring runs (spec config 7.2)",
   });
 });
 
-describe("keys that set something off (spec config 7.2)", () => {
+describe("trigger keys (spec config 7.2)", () => {
   const start = () => {
     const map = new Icmap();
     const done: string[] = [];
@@ -95,7 +95,7 @@ describe("keys that set something off (spec config 7.2)", () => {
     return { map, done };
   };
 
-  it("are there from the start and say no", () => {
+  it("exist from the start with the value no", () => {
     const { map, done } = start();
     expect([...map.keys()].map((key) => `${key} ${map.string(key)}`)).toEqual([
       "runtime.blackbox.dump_flight_data no",
@@ -105,7 +105,7 @@ describe("keys that set something off (spec config 7.2)", () => {
     expect(done).toEqual([]);
   });
 
-  it("let the ring form anew for any value but no, which comes back", () => {
+  it("form a new ring for any value except no, and are reset to no", () => {
     const { map, done } = start();
     map.setString("runtime.force_gather", "yes");
     expect(done).toEqual(["error Forcing into GATHER state", "gather while no"]);

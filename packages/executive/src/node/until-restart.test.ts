@@ -99,7 +99,7 @@ describe("UntilRestart", () => {
     expect(keys(next, next)).toEqual([]);
   });
 
-  it("takes no watchdog for what it is, whichever way it is written", () => {
+  it("treats all spellings of a disabled watchdog as equal", () => {
     expect(keys({}, { more: watchdog("off") })).toEqual([]);
   });
 
@@ -110,7 +110,7 @@ describe("UntilRestart", () => {
     expect(until.keys(configuration({ quorum }))).toEqual(["quorum.last_man_standing"]);
   });
 
-  it("looks at the node's own votes where no list names nodes", () => {
+  it("uses the node's own votes when there is no nodelist", () => {
     const totem =
       "transport: udp\nsecauth: off\ninterface {\nbindnetaddr: 10.0.0.1\nmcastaddr: 239.0.0.1\nmcastport: 5405\n}";
     const file = (votes: number): File => ({
@@ -196,7 +196,7 @@ const atStart = fc.constantFrom(...AT_START.flatMap((name) => [[], [name]]), ["w
 const AT_ANY_TIME = ["two_node: 1", "expected_votes: 3", "expected_votes: 7", "device {\nmodel: net\n}"];
 const atAnyTime = fc.constantFrom("", "", ...AT_ANY_TIME);
 
-it("votequorum is after a reload what it is after a start, unless a key is named", async () => {
+it("votequorum has the same state after a reload as after a start, unless a key is reported", async () => {
   let compared = 0;
   const file = fc.record({ votes: fc.constantFrom(1, 1, 3), named: atStart, free: atAnyTime });
   const pairs = fc.record({

@@ -37,7 +37,7 @@ describe("the file of tracked expected votes (spec services-quorum-cmap-cfg 3.12
     expect(warnings).toEqual([]);
   });
 
-  it.each([[""], ["01"], ["010203"]])("starts anew when it is too short: '%s'", (hex) => {
+  it.each([[""], ["01"], ["010203"]])("is reinitialized when it is too short: '%s'", (hex) => {
     writeFileSync(join(folder, "ev_tracking"), Buffer.from(hex, "hex"));
     expect(file().load()).toBe(0);
     expect(content()).toBe("00000000");
@@ -49,7 +49,7 @@ describe("the file of tracked expected votes (spec services-quorum-cmap-cfg 3.12
     expect(warnings).toEqual([`Unable to create ${join(folder, "ev_tracking")} file`]);
   });
 
-  it("warns when it cannot be written, and goes on", async () => {
+  it("warns when it cannot be written, and continues", async () => {
     const store = file();
     store.load();
     rmSync(folder, { recursive: true });

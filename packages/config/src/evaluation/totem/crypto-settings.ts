@@ -42,9 +42,9 @@ export function readCrypto(
   if (withoutNodelist && secauth === undefined) warnings.add("secauthUnset");
   // 2.x encrypts by default (spec config 6.1).
   const secure = withoutNodelist ? secauth !== "off" : secauth === "on";
-  const cipher = word(CIPHERS, map.string("totem.crypto_cipher")) ?? (secure ? "aes256" : "none");
+  const cipher = choice(CIPHERS, map.string("totem.crypto_cipher")) ?? (secure ? "aes256" : "none");
   const secureHash = withoutNodelist ? "sha1" : "sha256";
-  const hash = word(HASHES, map.string("totem.crypto_hash")) ?? (secure ? secureHash : "none");
+  const hash = choice(HASHES, map.string("totem.crypto_hash")) ?? (secure ? secureHash : "none");
   if (cipher !== "none" && hash === "none") {
     throw totemError("cipher-without-hash", "crypto_cipher requires crypto_hash with value other than none", {
       key: "totem.crypto_cipher",
@@ -89,8 +89,8 @@ function findKey(map: ConfigMap, environment: ConfigEnvironment, stateDirectory:
   return { from: "file", path };
 }
 
-function word<W extends string>(words: readonly W[], value: string | undefined): W | undefined {
-  return words.find((known) => known === value);
+function choice<W extends string>(choices: readonly W[], value: string | undefined): W | undefined {
+  return choices.find((known) => known === value);
 }
 
 /**

@@ -36,7 +36,7 @@ const ring = (bind: string, more = "") => `interface {\nringnumber: 0\nbindnetad
 const MULTICAST = "mcastaddr: 239.255.1.1\nmcastport: 5405\n";
 
 describe("a file of 2.x without nodelist", () => {
-  it("is a cluster by multicast whose id comes from the address, encrypted unless it says otherwise", () => {
+  it("is a multicast cluster with ids derived from addresses, encrypted by default", () => {
     const { configuration } = read(ring("10.66.0.0", MULTICAST));
     expect(configuration).toMatchObject({
       transport: "udp",
