@@ -1,11 +1,5 @@
-import {
-  abortable,
-  ask,
-  CsError,
-  type ServiceConnector,
-  SharedConnection,
-  whenAborted,
-} from "@corosync/service";
+import type { ServiceConnector } from "@corosync/service";
+import { abortable, ask, CsError, SharedConnection, whenAborted } from "@corosync/service";
 import { type Clock, Lease, SYSTEM_CLOCK } from "./lease.ts";
 import { decode, EVENT, encode, type LockMessage, REQUEST } from "./protocol.ts";
 
@@ -93,8 +87,7 @@ export class Locks {
     const forget = whenAborted(signal, () => lease.lose(signal?.reason));
     try {
       const connection = await this.#connection.get(lease.signal);
-      this.#lastNumber = (this.#lastNumber + 1) >>> 0;
-      const number = this.#lastNumber;
+      const number = ++this.#lastNumber >>> 0;
       const send = (fields: Partial<LockMessage>) =>
         connection.request(encode({ ...fields, number })).then(ignore, ignore);
       const sendRelease = async () => {
