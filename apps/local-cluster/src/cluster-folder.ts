@@ -43,7 +43,7 @@ export async function createClusterFolder(nodeCount: number, keep: boolean): Pro
   const release = keep ? () => undefined : removeWhenOrphaned(path);
   const keyPath = join(path, "authkey");
   const key = generateAuthkey(DEFAULT_AUTHKEY_BYTES, fillSystemRandom);
-  key.lend((bytes) => writeFileSync(keyPath, bytes, { mode: KEY_MODE }));
+  key.withBytes((bytes) => writeFileSync(keyPath, bytes, { mode: KEY_MODE }));
   key.wipe();
 
   const settings: ClusterSettings = {

@@ -75,7 +75,7 @@ export type {
   VoteRingId,
   VoterState,
 } from "@corosync/votequorum";
-export { deviceStateText, voteFlagWords } from "@corosync/votequorum";
+export { deviceStateText, voteFlagNames } from "@corosync/votequorum";
 export type { ReconnectOptions } from "./back-off.ts";
 export type { Cmap, Pload } from "./cmap.ts";
 export { type Cluster, type ConnectOptions, connect } from "./connect.ts";

@@ -76,7 +76,7 @@ export class ByteSpan {
   /** Copies `source` into the span at `at`. */
   write(at: number, source: Uint8Array): void {
     if (at + source.length > this.length)
-      throw new RangeError(`write of ${source.length} at ${at} exceeds span of ${this.length}`);
+      throw new RangeError(`cannot write ${source.length} bytes at offset ${at} of ${this.length} bytes`);
     this.bytes.set(source, this.offset + at);
   }
 }

@@ -23,7 +23,11 @@ function integer(
     read,
     write(view, at, value) {
       if (!Number.isInteger(value) || value < minimum || value > maximum) {
-        throw new CodecError(name, "value", `${value} is not in ${minimum}..${maximum}`);
+        throw new CodecError(
+          name,
+          "value",
+          `must be an integer between ${minimum} and ${maximum}, but is ${value}`,
+        );
       }
       write(view, at, value);
     },
@@ -90,12 +94,12 @@ export const u64: Field<number> = {
   size: 8,
   read(view, at) {
     const high = view.getUint32(at + 4, true);
-    if (high > 0x1fffff) throw new CodecError("u64", "value", "exceeds 2^53");
+    if (high > 0x1fffff) throw new CodecError("u64", "value", "exceeds 2^53 - 1, the largest safe integer");
     return high * 0x1_0000_0000 + view.getUint32(at, true);
   },
   write(view, at, value) {
     if (!Number.isSafeInteger(value) || value < 0)
-      throw new CodecError("u64", "value", `${value} is not in 0..2^53-1`);
+      throw new CodecError("u64", "value", `must be an integer between 0 and 2^53 - 1, but is ${value}`);
     view.setUint32(at, value >>> 0, true);
     view.setUint32(at + 4, Math.floor(value / 0x1_0000_0000), true);
   },
@@ -115,7 +119,11 @@ export function bytes(length: number): Field<Uint8Array> {
     read: (view, at) => new Uint8Array(view.buffer, view.byteOffset + at, length).slice(),
     write(view, at, value) {
       if (value.length > length)
-        throw new CodecError("bytes", "value", `${value.length} bytes do not fit ${length}`);
+        throw new CodecError(
+          "bytes",
+          "value",
+          `must be at most ${length} bytes long, but is ${value.length}`,
+        );
       const target = new Uint8Array(view.buffer, view.byteOffset + at, length);
       target.fill(0);
       target.set(value);
@@ -130,7 +138,11 @@ export function array<T>(field: Field<T>, count: number): Field<T[]> {
     read: (view, at) => readList(field, view, at, count),
     write(view, at, values) {
       if (values.length > count)
-        throw new CodecError("array", "value", `${values.length} entries do not fit ${count}`);
+        throw new CodecError(
+          "array",
+          "value",
+          `must have at most ${count} entries, but has ${values.length}`,
+        );
       new Uint8Array(view.buffer, view.byteOffset + at, field.size * count).fill(0);
       for (let i = 0; i < values.length; i++) field.write(view, at + i * field.size, values[i]!);
     },
@@ -144,7 +156,11 @@ export function array<T>(field: Field<T>, count: number): Field<T[]> {
 export function list<T>(field: Field<T>, bytes: Uint8Array, offset: number, count: number): T[] {
   const room = Math.floor((bytes.length - offset) / field.size);
   if (!(count >= 0 && count <= room))
-    throw new CodecError("list", "count", `${count} entries at ${offset} of ${bytes.length} bytes`);
+    throw new CodecError(
+      "list",
+      "count",
+      `cannot read ${count} entries at offset ${offset} of ${bytes.length} bytes`,
+    );
   return readList(field, new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength), offset, count);
 }
 

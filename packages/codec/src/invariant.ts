@@ -1,6 +1,6 @@
 /**
  * A node's own state is inconsistent, which is a bug in this software. It never reports bad input, so code that handles
- * bad input must let it pass: a node that stops is safer than one that goes on with a corrupt state.
+ * bad input must let it pass: a node that stops is safer than one that continues with a corrupt state.
  */
 export class InvariantError extends Error {
   override readonly name = "InvariantError";

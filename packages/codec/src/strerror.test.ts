@@ -5,7 +5,7 @@ import { constants, setPriority } from "node:os";
 import { describe, expect, it } from "vitest";
 import { errorNumber, strerror, strerrorWithNumber } from "./strerror.ts";
 
-const failure = (code: string) => Object.assign(new Error(`${code}: as node words it`), { code });
+const failure = (code: string) => Object.assign(new Error(`${code}: message from Node`), { code });
 
 function thrownBy(action: () => unknown): unknown {
   try {
@@ -17,13 +17,13 @@ function thrownBy(action: () => unknown): unknown {
 }
 
 describe("strerror", () => {
-  it("returns C's message for an error of Node", () => {
+  it("returns C's message for a Node error", () => {
     expect(strerror(thrownBy(() => readFileSync("/nonexistent")))).toBe("No such file or directory");
     expect(strerror(thrownBy(() => readFileSync("/")))).toBe("Is a directory");
     expect(strerror(failure("ENOSPC"))).toBe("No space left on device");
   });
 
-  it("calls a path that Node refuses by itself an invalid argument", () => {
+  it("reports a path that Node itself rejects as an invalid argument", () => {
     expect(strerror(thrownBy(() => readFileSync("a\0b")))).toBe("Invalid argument");
   });
 
@@ -34,7 +34,7 @@ describe("strerror", () => {
   });
 
   it("falls back to the message", () => {
-    expect(strerror(failure("EUNHEARDOF"))).toBe("EUNHEARDOF: as node words it");
+    expect(strerror(failure("EUNHEARDOF"))).toBe("EUNHEARDOF: message from Node");
     expect(strerror(new Error("plain"))).toBe("plain");
     expect(strerror("thrown text")).toBe("thrown text");
   });

@@ -1,5 +1,5 @@
 /** The messages of C's strerror on Linux, for the errors of files, processes and sockets. */
-const WORDS: Readonly<Record<string, string>> = {
+const MESSAGES: Readonly<Record<string, string>> = {
   E2BIG: "Argument list too long",
   EACCES: "Permission denied",
   EADDRINUSE: "Address already in use",
@@ -54,11 +54,11 @@ const WORDS: Readonly<Record<string, string>> = {
 
 /**
  * Describes a failed system call as a C program does ("No such file or directory"). Node's own messages differ: lower
- * case, and other words for some. Other errors keep their own text.
+ * case, and different wording for some. Other errors keep their own text.
  */
 export function strerror(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
-  return WORDS[errorCode(error)] ?? error.message;
+  return MESSAGES[errorCode(error)] ?? error.message;
 }
 
 /** Returns the message and the number, as C Corosync often prints them: `Address already in use (98)`. */

@@ -26,7 +26,7 @@ const sample = struct("sample", 40, {
 });
 
 describe("struct", () => {
-  it("reads back what it wrote, whatever the values", () => {
+  it("round-trips arbitrary values", () => {
     const value = fc.record({
       ring: fc.record({
         representative: fc.integer({ min: 0, max: 0xffffffff }),
@@ -67,10 +67,12 @@ describe("struct", () => {
   });
 
   it("names structure and field when bytes are missing or a value does not fit", () => {
-    expect(() => ringId.decode(new Uint8Array(11))).toThrow(/ring id.size: needs 12 bytes at 0/);
+    expect(() => ringId.decode(new Uint8Array(11))).toThrow(/ring id.size: needs 12 bytes at offset 0/);
     expect(() => ringId.encode({ representative: -1, sequence: 0 })).toThrow(/ring id.representative/);
     expect(() => ringId.encode({ representative: 0, sequence: 2 ** 53 })).toThrow(CodecError);
-    expect(() => struct("bad", 4, { x: [2, u32] })).toThrow(/bad.x: reaches beyond 4 bytes/);
+    expect(() => struct("bad", 4, { x: [2, u32] })).toThrow(
+      /bad.x: extends past the end of the structure \(4 bytes\)/,
+    );
   });
 
   it("refuses a 64-bit number that JavaScript cannot hold exactly", () => {
@@ -80,12 +82,14 @@ describe("struct", () => {
 });
 
 describe("list", () => {
-  it("reads as many values as are counted, and no more than there are", () => {
+  it("reads the given number of values and rejects a count that exceeds the buffer", () => {
     const numbers = Uint8Array.of(9, 1, 0, 2, 0, 3, 0, 4);
     expect(list(u16, numbers, 1, 3)).toEqual([1, 2, 3]);
     expect(list(u16, numbers, 8, 0)).toEqual([]);
     for (const count of [4, -1, Number.NaN, 0xffffffff])
-      expect(() => list(u16, numbers, 1, count)).toThrow(/list.count: .* entries at 1 of 8 bytes/);
+      expect(() => list(u16, numbers, 1, count)).toThrow(
+        /list.count: cannot read .* entries at offset 1 of 8 bytes/,
+      );
   });
 });
 
@@ -97,7 +101,7 @@ describe("ByteSpan", () => {
     expect([...copy]).toEqual([3]);
   });
 
-  it("reads and writes relative to its offset and refuses to leave its bytes", () => {
+  it("reads and writes relative to its offset and rejects out-of-bounds access", () => {
     const span = new ByteSpan(new Uint8Array(16), 4, 8);
     span.setU32(0, 0xdeadbeef);
     span.write(4, Uint8Array.of(1, 2, 3, 4));

@@ -23,13 +23,13 @@ export interface Struct<T> extends Field<T> {
 
 /**
  * Declares a structure: `struct("cpg_name", 136, { length: [0, u32], name: [8, bytes(128)] })`.
- * @throws CodecError when a field reaches beyond `size`
+ * @throws CodecError when a field extends past `size`
  */
 export function struct<const L extends Layout>(name: string, size: number, layout: L): Struct<Values<L>> {
   const fields = Object.entries(layout).map(([field, [offset, type]]) => ({ field, offset, type }));
   for (const { field, offset, type } of fields) {
     if (offset < 0 || offset + type.size > size)
-      throw new CodecError(name, field, `reaches beyond ${size} bytes`);
+      throw new CodecError(name, field, `extends past the end of the structure (${size} bytes)`);
   }
   const read = (view: DataView, at: number): Values<L> => {
     const value: Record<string, unknown> = {};
@@ -52,7 +52,11 @@ export function struct<const L extends Layout>(name: string, size: number, layou
   };
   const need = ({ length }: Uint8Array | ByteSpan, offset: number): void => {
     if (offset < 0 || offset + size > length)
-      throw new CodecError(name, "size", `needs ${size} bytes at ${offset}, but there are ${length}`);
+      throw new CodecError(
+        name,
+        "size",
+        `needs ${size} bytes at offset ${offset}, but the buffer has only ${length}`,
+      );
   };
   return {
     name,

@@ -55,10 +55,10 @@ function operationsOf(envelope, size) {
 
 /** The obvious way: a new Cipher and a new Hmac for each packet. */
 function objectPerPacket(cipher, hash, size) {
-  const secret = key.lend((bytes) => createSecretKey(bytes));
+  const secret = key.withBytes((bytes) => createSecretKey(bytes));
   const name = { aes256: "aes-256-cbc", aes128: "aes-128-cbc", "3des": "des-ede3-cbc" }[cipher];
   const keyBytes = { aes256: 32, aes128: 16, "3des": 24 }[cipher];
-  const cipherKey = key.lend((bytes) => createSecretKey(bytes.slice(0, keyBytes)));
+  const cipherKey = key.withBytes((bytes) => createSecretKey(bytes.slice(0, keyBytes)));
   const iv = new Uint8Array(cipher === "3des" ? 8 : 16);
   const plain = new Uint8Array(size).fill(7);
   const out = new Uint8Array(2048);

@@ -2,14 +2,14 @@ import { inspect } from "node:util";
 import { describe, expect, it } from "vitest";
 import { Authkey, AuthkeyError, authkeyFromBytes, authkeyFromConfig, generateAuthkey } from "./authkey.ts";
 
-const bytesOf = (key: Authkey) => key.lend((bytes) => Uint8Array.from(bytes));
+const bytesOf = (key: Authkey) => key.withBytes((bytes) => Uint8Array.from(bytes));
 
 function counting(length: number): Uint8Array {
   return Uint8Array.from({ length }, (_, i) => i);
 }
 
 describe("key from a file's bytes", () => {
-  it("takes 128 bytes, and says how many bits were missing", () => {
+  it("requires 128 bytes and reports how many bits it read", () => {
     expect(authkeyFromBytes(counting(128), "/etc/corosync/authkey").lengthBytes).toBe(128);
     expect(() => authkeyFromBytes(counting(127), "/etc/corosync/authkey")).toThrow(
       new AuthkeyError("Could only read 1016 bits of minimum 1024 bits from /etc/corosync/authkey."),
@@ -17,7 +17,7 @@ describe("key from a file's bytes", () => {
     expect(() => authkeyFromBytes(new Uint8Array(0), "F")).toThrow("Could only read 0 bits of minimum");
   });
 
-  it("looks at the first 4096 bytes of a longer file", () => {
+  it("uses only the first 4096 bytes of a longer file", () => {
     const file = counting(5000);
     expect(bytesOf(authkeyFromBytes(file, "F"))).toEqual(file.slice(0, 4096));
   });
@@ -55,7 +55,7 @@ describe("generating", () => {
     expect(bytesOf(key)).toEqual(new Uint8Array(256).fill(0x5a));
   });
 
-  it("wipes what it worked on", () => {
+  it("wipes its temporary buffer", () => {
     let worked: Uint8Array | undefined;
     generateAuthkey(128, (bytes) => {
       worked = bytes.fill(1);
@@ -88,15 +88,15 @@ describe("secrecy", () => {
     expect(shown).not.toContain("71, 69");
   });
 
-  it("is gone after wiping", () => {
+  it("is unusable after wiping", () => {
     let kept: Uint8Array | undefined;
     const other = new Authkey(counting(128));
-    other.lend((bytes) => {
+    other.withBytes((bytes) => {
       kept = bytes;
     });
     other.wipe();
     expect(kept).toEqual(new Uint8Array(128));
-    expect(() => other.lend(() => {})).toThrow(new AuthkeyError("the authkey has been wiped"));
+    expect(() => other.withBytes(() => {})).toThrow(new AuthkeyError("the authkey has been wiped"));
     expect(String(other)).toBe("[Authkey 128 bytes, wiped]");
   });
 });

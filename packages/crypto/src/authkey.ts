@@ -14,8 +14,8 @@ export class AuthkeyError extends Error {
 }
 
 /**
- * The shared secret of a cluster. Its bytes are accessible only through `lend`. Printing, inspecting or serialising the
- * object shows only its length.
+ * The shared secret of a cluster. Its bytes are accessible only through `withBytes`. Printing, inspecting or
+ * serialising the object shows only its length.
  */
 export class Authkey {
   readonly #bytes: Uint8Array;
@@ -28,7 +28,7 @@ export class Authkey {
   constructor(bytes: Uint8Array) {
     if (bytes.length < MIN_AUTHKEY_BYTES || bytes.length > MAX_AUTHKEY_BYTES) {
       throw new RangeError(
-        `an authkey has ${MIN_AUTHKEY_BYTES} to ${MAX_AUTHKEY_BYTES} bytes, not ${bytes.length}`,
+        `the authkey must be between ${MIN_AUTHKEY_BYTES} and ${MAX_AUTHKEY_BYTES} bytes long, but is ${bytes.length}`,
       );
     }
     this.#bytes = Uint8Array.from(bytes);
@@ -39,15 +39,15 @@ export class Authkey {
   }
 
   /**
-   * Lends the key bytes for the length of one call; to keep them, copy them.
+   * Calls `use` with the key bytes, which are valid only during the call.
    * @throws AuthkeyError when the key has been wiped
    */
-  lend<T>(use: (bytes: Uint8Array) => T): T {
+  withBytes<T>(use: (bytes: Uint8Array) => T): T {
     if (this.#wiped) throw new AuthkeyError("the authkey has been wiped");
     return use(this.#bytes);
   }
 
-  /** Overwrites the key bytes. Envelopes made from the key before go on working. */
+  /** Overwrites the key bytes. Envelopes made from the key earlier keep working. */
   wipe(): void {
     this.#bytes.fill(0);
     this.#wiped = true;

@@ -4,7 +4,7 @@ import { PeerComplaints } from "./peer-complaints.ts";
 const DIGEST = "Received message has invalid digest... ignoring.";
 
 describe("complaints about peers", () => {
-  it("gives one line a second for each peer, and says what was left out", () => {
+  it("logs one line per second per peer and reports how many were suppressed", () => {
     const complaints = new PeerComplaints();
     expect(complaints.complain("10.0.0.1", DIGEST, 5000)).toBe(`${DIGEST} (from 10.0.0.1)`);
     expect(complaints.complain("10.0.0.1", DIGEST, 5000)).toBeNull();
@@ -26,7 +26,7 @@ describe("complaints about peers", () => {
     ]);
   });
 
-  it("counts what was left out by its kind", () => {
+  it("counts suppressed lines by kind", () => {
     const complaints = new PeerComplaints();
     complaints.complain("p", "long", 0);
     for (let i = 0; i < 3; i++) complaints.complain("p", DIGEST, 1);
@@ -37,14 +37,14 @@ describe("complaints about peers", () => {
     expect(line).toMatch(/, 12 × "other reasons"\)$/);
   });
 
-  it("counts invented reasons together, so that the table stays small", () => {
+  it("groups excess reasons under one counter to bound the table", () => {
     const complaints = new PeerComplaints();
     for (let i = 0; i < 1000; i++) complaints.complain("p", `reason ${i}`, 0);
     expect(complaints.totals.size).toBe(65);
     expect([...complaints.totals.values()].reduce((sum, n) => sum + n, 0)).toBe(1000);
   });
 
-  it("forgets the peer longest without a line when there are too many", () => {
+  it("evicts the least recently logged peer when there are too many", () => {
     const complaints = new PeerComplaints({ maxPeers: 3, intervalMs: 1000 });
     complaints.complain("a", DIGEST, 0);
     complaints.complain("b", DIGEST, 100);
@@ -56,7 +56,7 @@ describe("complaints about peers", () => {
     expect(complaints.complain("b", DIGEST, 1003)).not.toBeNull();
   });
 
-  it("bounds the lines about invented peers, and still reports them later", () => {
+  it("rate-limits lines about spoofed peers and still reports them later", () => {
     const complaints = new PeerComplaints({ maxLinesPerInterval: 10 });
     let lines = 0;
     for (let i = 0; i < 5000; i++)

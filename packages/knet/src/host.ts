@@ -29,7 +29,7 @@ export class Host {
   compression = 0;
   /** The counter with which the policy "rr" picks the next link. */
   turn = 0;
-  /** Whether a new process has pinged in the place of the one that sent messages, and has sent none itself yet. */
+  /** Whether a new process has pinged, replacing the one that sent messages, and has sent none itself yet. */
   hasRestarted = false;
   #checkedMs = Number.NEGATIVE_INFINITY;
   #checkIntervalMs = CHECK_MS;

@@ -73,7 +73,7 @@ export type LogLevel = "error" | "warning" | "notice" | "info" | "debug";
 export interface HostEvents {
   /**
    * Called when there is evidence that a host's process has ended: every link that is up says "port unreachable"
-   * ("refused"), or a new process pings in its place ("restarted"). A firewall can cause the former.
+   * ("refused"), or a new process has replaced it ("restarted"). A firewall can cause the former.
    */
   suspect?(hostId: number, evidence: "refused" | "restarted"): void;
   /** Called for each ping, probe or answer from a host, unless it has restarted and has not sent a message since. */
@@ -92,7 +92,7 @@ export interface KnetEnvironment extends HostEvents {
    */
   send(link: number, hostIds: readonly number[], datagrams: Datagrams): boolean;
   /**
-   * Sends one datagram from another socket, which is connected to the host. Provide it if only such a socket can tell
+   * Sends one datagram from another socket, which is connected to the host. Provide it if only such a socket can detect
    * `portUnreachable`, as with Node's own.
    */
   readonly sendConnected?: ((link: number, hostId: number, datagram: Uint8Array) => void) | undefined;
@@ -688,7 +688,7 @@ export class KnetCore {
 
 function checkLength(length: number): void {
   if (length >= 1 && length <= MESSAGE_BYTES_MAX) return;
-  throw new RangeError(`a message has 1 to ${MESSAGE_BYTES_MAX} bytes, not ${length}`);
+  throw new RangeError(`a message must be between 1 and ${MESSAGE_BYTES_MAX} bytes long, but is ${length}`);
 }
 
 function countCompression(

@@ -250,8 +250,8 @@ class BatchLinkSocket implements LinkSocket {
 
   send(hostIds: readonly number[], datagrams: Datagrams): boolean {
     if (hostIds.length === 1) {
-      const place = this.#order.indexOf(hostIds[0]!);
-      if (place >= 0) this.#socket.multicast(datagrams, place, 1);
+      const index = this.#order.indexOf(hostIds[0]!);
+      if (index >= 0) this.#socket.multicast(datagrams, index, 1);
       return false;
     }
     if (hostIds !== this.#group) this.#arrange(hostIds);

@@ -73,7 +73,7 @@ export function createCompression(
   const codec = codecOf(model);
   if (model !== "none" && codec === null)
     throw new CompressionError(
-      `compression ${model} is not available here: neither Node nor a library has it`,
+      `compression ${model} is not available: Node does not include it, and no system library for it was found`,
     );
   return {
     kind: COMPRESSION_NAMES.indexOf(model),

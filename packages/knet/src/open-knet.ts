@@ -232,7 +232,10 @@ export class Knet implements AsyncDisposable {
   async #open(number: number, link: LocalLink): Promise<void> {
     this.#links[number] = link;
     if (!(await this.#bind(number, link))) {
-      this.#log("warning", `link: ${number} waits for ${link.address}, which this machine does not have`);
+      this.#log(
+        "warning",
+        `link: ${number} is waiting for ${link.address}, which this machine does not have`,
+      );
       this.#retry(number, link);
     }
   }
@@ -326,12 +329,13 @@ async function closeLink(link: LocalLink | undefined): Promise<void> {
 
 /** Validates the hosts, and returns them with their addresses in canonical form. */
 function checkedHosts({ hosts, links }: KnetNetwork, hostId: number): readonly KnetHost[] {
-  if (links.length > 8) throw new RangeError(`knet has at most 8 links, not ${links.length}`);
+  if (links.length > 8)
+    throw new RangeError(`knet supports at most 8 links, but ${links.length} are configured`);
   if (!hosts.some((host) => host.hostId === hostId))
-    throw new RangeError(`host ${hostId} is not among the hosts`);
+    throw new RangeError(`host ${hostId} is not in the host list`);
   return hosts.map((host) => {
     if (!Number.isInteger(host.hostId) || host.hostId < 1 || host.hostId > 0xffff)
-      throw new RangeError(`host id ${host.hostId} is not a whole number from 1 to 65535`);
+      throw new RangeError(`host id must be an integer between 1 and 65535, but is ${host.hostId}`);
     return {
       ...host,
       addresses: host.addresses.map((address) => address && asSystemWrites(address, host.hostId)),
@@ -343,7 +347,7 @@ function asSystemWrites(address: string, hostId: number): string {
   try {
     return new SocketAddress({ address, family: address.includes(":") ? "ipv6" : "ipv4" }).address;
   } catch (error) {
-    throw new RangeError(`host ${hostId} has "${address}", which is not a numeric IP address`, {
+    throw new RangeError(`address "${address}" of host ${hostId} is not a numeric IP address`, {
       cause: error,
     });
   }

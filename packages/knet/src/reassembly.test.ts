@@ -11,7 +11,7 @@ function fragmentsOf(message: Uint8Array, bytes: number): Uint8Array[] {
 }
 
 describe("reassembly (spec knet 6.5)", () => {
-  it("gives the message back whatever the order of its fragments, some of them twice", () => {
+  it("reassembles fragments in any order, with duplicates", () => {
     const cut = fc.record({
       length: fc.integer({ min: 2, max: 5000 }),
       pieces: fc.integer({ min: 2, max: 40 }),
@@ -33,7 +33,7 @@ describe("reassembly (spec knet 6.5)", () => {
     );
   });
 
-  it("drops fragments that fit neither the limits nor the others", () => {
+  it("drops fragments that exceed the limits or are inconsistent with the others", () => {
     const reassembly = new Reassembly();
     const add = (fragments: number, fragment: number, length: number) =>
       reassembly.add(1, fragments, fragment, pattern(length));
@@ -51,7 +51,7 @@ describe("reassembly (spec knet 6.5)", () => {
       expect(reassembly.add(2, 254, fragment, pattern(1000))).toBeNull();
   });
 
-  it("never fails, whatever comes", () => {
+  it("never throws on arbitrary fragments", () => {
     const frame = fc.tuple(fc.nat(3), fc.nat(255), fc.nat(255), fc.constantFrom(1, 5, 300, 65_000));
     fc.assert(
       fc.property(fc.array(frame, { maxLength: 60 }), (frames) => {
@@ -64,7 +64,7 @@ describe("reassembly (spec knet 6.5)", () => {
     );
   });
 
-  it("keeps the 32 messages that were added to last", () => {
+  it("keeps the 32 most recently updated messages", () => {
     const reassembly = new Reassembly();
     for (let sequence = 1; sequence <= 40; sequence++) reassembly.add(sequence, 2, 1, pattern(10));
     const whole = Array.from({ length: 40 }, (_, i) => i + 1).filter((sequence) => reassembly.has(sequence));

@@ -1,5 +1,6 @@
 import { readFileSync } from "node:fs";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { Reassembly } from "./reassembly.ts";
 import { ReceiveWindow } from "./receive-window.ts";
 
 interface Run {
@@ -13,7 +14,7 @@ const { runs }: { runs: Run[] } = JSON.parse(
 );
 
 describe("the receive window (spec knet 6)", () => {
-  it.each(runs)("passes on what libknet passes on: $name", ({ steps }) => {
+  it.each(runs)("delivers the same messages as libknet: $name", ({ steps }) => {
     const window = new ReceiveWindow();
     const differences = steps.flatMap(([sequence, delivered, fragments = 1, fragment = 0], step) => {
       const passed =
@@ -26,10 +27,25 @@ describe("the receive window (spec knet 6)", () => {
     expect(steps.length).toBeGreaterThan(1000);
   });
 
-  it("passes on messages again after the sender has restarted", () => {
+  it("delivers messages again after the sender has restarted", () => {
     const window = new ReceiveWindow();
     expect([window.takeMessage(500), window.takeMessage(500)]).toEqual([true, false]);
     window.moveTo(0, true);
     expect([window.takeMessage(500), window.takeMessage(500)]).toEqual([true, false]);
+  });
+
+  it("throws an invariant violation instead of delivering a message twice", () => {
+    const window = new ReceiveWindow();
+    // No input can cause this, so inject a bug: the message is delivered during its own reassembly.
+    const add = vi
+      .spyOn(Reassembly.prototype, "add")
+      .mockImplementation((sequence, _count, _index, payload) => {
+        window.takeMessage(sequence);
+        return payload;
+      });
+    onTestFinished(() => add.mockRestore());
+    expect(() => window.takeFragment(7, 2, 1, Uint8Array.of(1))).toThrow(
+      "invariant violated: message 7 is delivered twice",
+    );
   });
 });

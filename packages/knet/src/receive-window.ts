@@ -69,7 +69,7 @@ export class ReceiveWindow {
 
   #pass(sequence: number): void {
     if (this.#passed[sequence % WINDOW] !== 0)
-      invariantViolated(`message ${sequence} is passed on twice; the newest is ${this.#newest}`);
+      invariantViolated(`message ${sequence} is delivered twice; the newest is ${this.#newest}`);
     this.#passed[sequence % WINDOW] = 1;
   }
 

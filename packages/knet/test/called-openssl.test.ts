@@ -32,21 +32,24 @@ function passed(plain: Uint8Array, seals: PacketEnvelope, opens: PacketEnvelope)
   return length < 0 ? length : out.slice(0, length);
 }
 
-describe.runIf(openssl !== null)("an envelope that calls OpenSSL itself", () => {
-  it.each(suites)("$format, $cipher/$hash: understands the portable one, and it this", (suite) => {
-    const ours = createEnvelope(optionsOf(suite))!;
-    const portable = createPortableEnvelope(optionsOf(suite))!;
-    for (const length of [1, 15, 16, 17, 500, 1400, 9000]) {
-      const plain = Uint8Array.from({ length }, (_, i) => i * 7);
-      expect(passed(plain, ours, portable)).toEqual(plain);
-      expect(passed(plain, portable, ours)).toEqual(plain);
-    }
-    ours.wipe();
-    ours.wipe();
-    expect(() => ours.seal(keyBytes, 0, 3, new Uint8Array(200), 0)).toThrow("the authkey has been wiped");
-  });
+describe.runIf(openssl !== null)("an envelope that calls OpenSSL directly", () => {
+  it.each(suites)(
+    "$format, $cipher/$hash: interoperates with the portable implementation in both directions",
+    (suite) => {
+      const ours = createEnvelope(optionsOf(suite))!;
+      const portable = createPortableEnvelope(optionsOf(suite))!;
+      for (const length of [1, 15, 16, 17, 500, 1400, 9000]) {
+        const plain = Uint8Array.from({ length }, (_, i) => i * 7);
+        expect(passed(plain, ours, portable)).toEqual(plain);
+        expect(passed(plain, portable, ours)).toEqual(plain);
+      }
+      ours.wipe();
+      ours.wipe();
+      expect(() => ours.seal(keyBytes, 0, 3, new Uint8Array(200), 0)).toThrow("the authkey has been wiped");
+    },
+  );
 
-  it("names what is not offered, and touches no other memory", () => {
+  it("reports unsupported algorithms and does not access memory out of bounds", () => {
     const memory = new Uint8Array(new ArrayBuffer(256));
     expect(() => openssl!.cbc("aes-7-cbc", keyBytes, true, memory)).toThrow(
       "OpenSSL has no cipher aes-7-cbc",

@@ -60,7 +60,7 @@ describe("messages", () => {
     expect(network.host(1).core.dataMtuBytes).toBe(1397);
   });
 
-  it("reach one host alone when they are for it", () => {
+  it("reach only the host they are addressed to", () => {
     const network = connected(3, 1);
     expect(network.host(1).core.send(3, pattern(5000))).toBe(true);
     expect(network.host(1).core.send(9, pattern(5000))).toBe(false);
@@ -69,11 +69,11 @@ describe("messages", () => {
     expect(network.host(2).received).toEqual([]);
   });
 
-  it.each([0, 65_537])("can not have %d bytes", (length) => {
+  it.each([0, 65_537])("cannot be %d bytes long", (length) => {
     expect(() => connected(2, 1).host(1).core.multicast(new Uint8Array(length))).toThrow(RangeError);
   });
 
-  it("arrive at most once and unchanged, however the network loses, repeats and mixes", () => {
+  it("arrive at most once and unchanged despite loss, duplication and reordering", () => {
     const network = connected(2, 2, { policy: "active" });
     let random = 7;
     const next = () => {
@@ -98,7 +98,7 @@ describe("messages", () => {
     expect(received.filter((message) => !known.has(message))).toEqual([]);
   });
 
-  it("pass again at once when a host has restarted", () => {
+  it("are delivered again immediately after a host restarts", () => {
     const network = connected(2, 1);
     for (let i = 0; i < 30; i++) network.host(1).core.multicast(pattern(10));
     network.run(1000);
@@ -110,7 +110,7 @@ describe("messages", () => {
     expect(network.host(2).received).toHaveLength(30);
   });
 
-  it("pass again when a host has restarted twice, so soon that its first messages came between two pings", () => {
+  it("are delivered again after a host restarts twice between two pings", () => {
     const network = connected(2, 1);
     for (let start = 0; start < 2; start++) {
       network.start(1);
@@ -123,7 +123,7 @@ describe("messages", () => {
     }
   });
 
-  it("are counted from 1 to 65535 and round, with a ping to all at each 8191st (spec knet 5.1, 6.1)", () => {
+  it("are numbered from 1 to 65535 and wrap around, with a ping to all hosts every 8191 messages (spec knet 5.1, 6.1)", () => {
     const network = connected(3, 1);
     const { core } = network.host(1);
     const pings = () => [2, 3].map((id) => core.hosts.get(id)!.links[0]!.counters.tx.ping.packets);
@@ -140,7 +140,7 @@ describe("messages", () => {
 });
 
 describe("links", () => {
-  it("say in libknet's words that they are up and down", () => {
+  it("log libknet's messages when they go up and down", () => {
     const network = connected(2, 1, {}, () => envelope());
     expect(network.host(1).log).toEqual([
       "pmtud: PMTUD link change for host: 2 link: 0 from 469 to 1397",
@@ -165,7 +165,7 @@ describe("links", () => {
     expect(network.host(1).core.hosts.get(2)!.links[0]!.counters.downs).toBe(0);
   });
 
-  it("stay up when they are to answer sooner than they are looked at", () => {
+  it("stay up when the pong timeout is shorter than the polling interval", () => {
     const network = new VirtualLinks(2, 1);
     const links = network.topology.links.map((link) => ({
       ...link!,
@@ -188,7 +188,7 @@ describe("links", () => {
     network.until(() => core.hosts.get(2)!.active[0]!.number === 0, 4000);
   });
 
-  it("are chosen by priority, and all hosts need not have the same", () => {
+  it("are chosen by priority and may differ between hosts", () => {
     const network = new VirtualLinks(3, 2);
     const links = network.topology.links.map((link, i) => ({ ...link!, priority: [1, 5][i]! }));
     for (const [hostId, { core }] of network.hosts) core.setTopology({ ...network.topology, hostId, links });
@@ -201,7 +201,7 @@ describe("links", () => {
     ["passive", [5, 0]],
     ["active", [5, 5]],
     ["rr", [3, 2]],
-  ] as const)("share the messages as the policy %s says", (policy, shares) => {
+  ] as const)("share messages according to the %s policy", (policy, shares) => {
     const network = connected(2, 2, { policy });
     for (let i = 0; i < 5; i++) network.host(1).core.multicast(pattern(10, i));
     network.run(10);
@@ -260,7 +260,7 @@ describe("links", () => {
     expect(network.host(1).log.filter((line) => line.includes("one-way"))).toEqual([]);
   });
 
-  it("stay up when this process stands still for seconds", () => {
+  it("stay up when this process is paused for seconds", () => {
     const network = connected(2, 1);
     network.host(1).log.length = 0;
     network.host(1).paused = true;
@@ -285,7 +285,7 @@ describe("links", () => {
     expect(network.host(1).log).toEqual([]);
   });
 
-  it("are up when messages come on them, if the host has answered once", () => {
+  it("come up on receiving data if the host has answered once", () => {
     const network = new VirtualLinks(2, 1);
     network.until(() => network.host(1).reachable.has(2));
     network.start(2);
@@ -298,7 +298,7 @@ describe("links", () => {
     expect(network.host(2).reachable.size).toBe(1);
   });
 
-  it("come and go while the others carry on", () => {
+  it("can be added and removed while the others carry traffic", () => {
     const network = connected(3, 2);
     const { hosts, links } = network.topology;
     const only = (numbers: number[], ids: number[]) => ({
@@ -315,7 +315,7 @@ describe("links", () => {
   });
 });
 
-describe("the path's MTU", () => {
+describe("the path MTU", () => {
   it.each(vectors("mtu").rows as [string, 4 | 6, number, number][])(
     "%s on IPv%d of %d carries %d bytes of a message (spec knet 7.1)",
     (suite, family, mtuBytes, dataMtuBytes) => {
@@ -333,7 +333,7 @@ describe("the path's MTU", () => {
     },
   );
 
-  it("is found below what the interface says", () => {
+  it("is discovered when it is below the interface MTU", () => {
     const network = new VirtualLinks(2, 1);
     network.links[0]!.passesBytes = 1272;
     network.run(8000);
@@ -370,8 +370,8 @@ describe("the path's MTU", () => {
   });
 });
 
-describe("what others send", () => {
-  it("opens and puts together as a C node sealed and cut it", () => {
+describe("incoming packets", () => {
+  it("are decrypted and reassembled when a C node sealed and fragmented them", () => {
     const { key, sets } = vectors("fragments");
     const create = () => {
       const authkey = authkeyFromBytes(Buffer.from(key, "hex"), "vectors");
@@ -394,7 +394,7 @@ describe("what others send", () => {
     }
   });
 
-  it("is dropped and named when it is sealed with another key", () => {
+  it("are dropped and logged when sealed with another key", () => {
     const network = new VirtualLinks(3, 1, {}, (hostId) => envelope(hostId === 3 ? 9 : 1));
     network.run(5000);
     expect([...network.host(1).reachable]).toEqual([2]);
@@ -405,7 +405,7 @@ describe("what others send", () => {
     expect(lines.length).toBeLessThan(7);
   });
 
-  it("is dropped and named when it comes from an unknown address", () => {
+  it("are dropped and logged when they come from an unknown address", () => {
     const network = connected(2, 1);
     const { core, log, received } = network.host(1);
     core.receive(pattern(100), 0, 100, "10.9.9.9");
@@ -433,14 +433,14 @@ describe("what others send", () => {
     ["one of type 1", "dropped", data((frame) => frame.fill(1, 1, 2))],
     ["one of an unknown compression", "dropped", data((frame) => frame.fill(9, 8, 9))],
     ["one without content", "dropped", data(() => {}, 0)],
-  ])("takes %s as C does: %s (spec knet 4.4)", (_what, outcome, frame) => {
+  ])("handle %s as C does: %s (spec knet 4.4)", (_what, outcome, frame) => {
     const network = connected(2, 1);
     const { core, received } = network.host(1);
     core.receive(frame, 0, frame.length, "10.0.0.2");
     expect(received).toHaveLength(outcome === "delivered" ? 1 : 0);
   });
 
-  it("answers a ping in 26 bytes, and none of a link that is not there", () => {
+  it("get a 26-byte pong if they are pings, unless their link does not exist", () => {
     const network = connected(2, 1);
     const { core } = network.host(1);
     const pongs = () => core.hosts.get(2)!.links[0]!.counters.tx.pong;
@@ -457,7 +457,7 @@ describe("what others send", () => {
     expect(pongs()).toEqual({ packets: before.packets + 1, bytes: before.bytes + 26 });
   });
 
-  it("does no harm, whatever it is", () => {
+  it("do no harm, whatever they contain", () => {
     const network = connected(2, 2);
     const { core } = network.host(1);
     let random = 99;
@@ -510,21 +510,24 @@ describe("compression", () => {
     [1, [1, 1]],
     [7, [7, 7]],
     [7, [7, 0]],
-  ])("%d with hosts that use %j shortens what is longer than the threshold (spec knet 9)", (kind, used) => {
-    const network = new VirtualLinks(3, 1);
-    network.start(1, BARE_ENVELOPE, compressionOf(kind));
-    network.start(2, BARE_ENVELOPE, compressionOf(used[0]!));
-    network.start(3, BARE_ENVELOPE, compressionOf(used[1]!));
-    network.until(() => network.host(1).reachable.size === 2);
-    network.run(1000);
-    for (const length of [100, 101, 10_000]) network.host(1).core.multicast(pattern(length));
-    network.run(10);
-    expect(network.host(2).received.map(({ message }) => message.length)).toEqual([100, 101, 10_000]);
-    const { txCompressed, txUncompressedPackets } = network.host(1).core.counters;
-    const areShort = used.every((other) => other === kind);
-    expect([txCompressed.packets, txUncompressedPackets]).toEqual(areShort ? [2, 1] : [0, 3]);
-    expect(network.host(2).core.counters.rxCompressed.packets).toBe(areShort ? 2 : 0);
-  });
+  ])(
+    "%d with hosts that use %j compresses messages longer than the threshold (spec knet 9)",
+    (kind, used) => {
+      const network = new VirtualLinks(3, 1);
+      network.start(1, BARE_ENVELOPE, compressionOf(kind));
+      network.start(2, BARE_ENVELOPE, compressionOf(used[0]!));
+      network.start(3, BARE_ENVELOPE, compressionOf(used[1]!));
+      network.until(() => network.host(1).reachable.size === 2);
+      network.run(1000);
+      for (const length of [100, 101, 10_000]) network.host(1).core.multicast(pattern(length));
+      network.run(10);
+      expect(network.host(2).received.map(({ message }) => message.length)).toEqual([100, 101, 10_000]);
+      const { txCompressed, txUncompressedPackets } = network.host(1).core.counters;
+      const areShort = used.every((other) => other === kind);
+      expect([txCompressed.packets, txUncompressedPackets]).toEqual(areShort ? [2, 1] : [0, 3]);
+      expect(network.host(2).core.counters.rxCompressed.packets).toBe(areShort ? 2 : 0);
+    },
+  );
 });
 
 describe("a change of key", () => {
@@ -573,7 +576,7 @@ describe("faults of links and hosts (spec knet 5.7)", () => {
   const suspicions = (network: VirtualLinks) =>
     network.host(1).log.filter((line) => line.includes("suspected"));
 
-  it("leave a lossy link once, show its loss, and return a minute after it is clean", () => {
+  it("switch away from a lossy link once, report its loss, and switch back a minute after it recovers", () => {
     const network = connected(2, 2);
     const { core, log } = network.host(1);
     log.length = 0;
@@ -602,7 +605,7 @@ describe("faults of links and hosts (spec knet 5.7)", () => {
     expect(network.host(1).log).toEqual([]);
   });
 
-  it("do not take 20 % of loss for a smaller path", () => {
+  it("do not mistake 20 % loss for a smaller path MTU", () => {
     const network = connected(2, 1);
     network.run(1000);
     network.host(1).log.length = 0;
@@ -611,7 +614,7 @@ describe("faults of links and hosts (spec knet 5.7)", () => {
     expect(network.host(1).log.filter((line) => line.includes("from 1446"))).toEqual([]);
   });
 
-  it("suspect a host only when every link that is up says that the port is closed", () => {
+  it("suspect a host only when every link that is up reports a closed port", () => {
     const network = connected(2, 2);
     const { core } = network.host(1);
     core.portUnreachable(0, "10.0.0.2");

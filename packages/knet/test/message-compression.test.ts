@@ -32,15 +32,17 @@ const available = COMPRESSION_NAMES.filter((name) => {
   }
 });
 
-it("knows zlib without any library", () => {
+it("supports zlib without a system library", () => {
   expect(available).toContain("zlib");
   expect(() => createCompression({ model: "lz4", level: 0, thresholdBytes: 0 })).toThrow(
-    new CompressionError("compression lz4 is not available here: neither Node nor a library has it"),
+    new CompressionError(
+      "compression lz4 is not available: Node does not include it, and no system library for it was found",
+    ),
   );
 });
 
 describe.each(available)("%s", (model) => {
-  it("is read as libknet writes it (spec knet 9)", () => {
+  it("decompresses libknet's output (spec knet 9)", () => {
     const compression = compressionOf("none");
     const own = frames.filter((frame) => frame.model === model);
     expect(own.length).toBeGreaterThan(1);
@@ -50,7 +52,7 @@ describe.each(available)("%s", (model) => {
     }
   });
 
-  it.each([0, 1, 9])("gives back what level %d made shorter", (level) => {
+  it.each([0, 1, 9])("round-trips at level %d", (level) => {
     const compression = compressionOf(model, level);
     const message = new Uint8Array(65_536).fill(5, 100);
     const shorter = compression.compress(message)!.slice();
@@ -58,7 +60,7 @@ describe.each(available)("%s", (model) => {
     expect(Buffer.compare(compression.decompress(compression.kind, shorter)!, message)).toBe(0);
   });
 
-  it("refuses what is too long or is no such thing, and goes on", () => {
+  it("rejects oversized or corrupt input and remains usable", () => {
     const compression = compressionOf(model);
     const long = compression.compress(new Uint8Array(70_000))!.slice();
     expect(compression.decompress(compression.kind, long)).toBeNull();

@@ -80,7 +80,7 @@ describe.each(Object.entries(SOCKETS))("hosts on loopback, with %s", (_name, ope
     },
   );
 
-  it("hear messages of every length, to all and to one", async () => {
+  it("receive broadcast and unicast messages of every length", async () => {
     const network = await networkOf(3, 2);
     const ends = await Promise.all([1, 2, 3].map((hostId) => open(hostId, network, { openBatchSocket })));
     const [one, two, three] = ends as [End, End, End];
@@ -96,7 +96,7 @@ describe.each(Object.entries(SOCKETS))("hosts on loopback, with %s", (_name, ope
       expect(Buffer.compare(message, pattern(message.length))).toBe(0);
   });
 
-  it("hear hundreds of messages in a row, cut into fragments", async () => {
+  it("receive hundreds of consecutive fragmented messages", async () => {
     const network = { ...(await networkOf(2, 1)), mtuBytes: 1500 };
     const [one, two] = [
       await open(1, network, { openBatchSocket }),
@@ -124,7 +124,7 @@ describe.each(Object.entries(SOCKETS))("hosts on loopback, with %s", (_name, ope
 });
 
 describe("a link", () => {
-  it("may come and go while the other carries messages", async () => {
+  it("can be added and removed while the other carries messages", async () => {
     const network = await networkOf(2, 2);
     const first = { ...network, links: [network.links[0]!, null] };
     const [one, two] = [await open(1, first), await open(2, first)];
@@ -138,7 +138,7 @@ describe("a link", () => {
     expect(one.log.join("\n")).not.toContain("no active links");
   });
 
-  it("waits for an address that this machine does not have, and says so once", async () => {
+  it("waits for an address that this machine does not have, and logs that once", async () => {
     const network = await networkOf(2, 1);
     const hosts = [
       { hostId: 1, addresses: [network.hosts[0]!.addresses[0]!, "192.0.2.77"] },
@@ -149,11 +149,11 @@ describe("a link", () => {
     await Promise.all([one.knet.reached(2), two.knet.reached(1)]);
     await new Promise((resolve) => setTimeout(resolve, 1200));
     expect(one.log.filter((line) => line.includes("192.0.2.77"))).toEqual([
-      "link: 1 waits for 192.0.2.77, which this machine does not have",
+      "link: 1 is waiting for 192.0.2.77, which this machine does not have",
     ]);
   });
 
-  it("is refused on a port that is taken", async () => {
+  it("fails on a port that is in use", async () => {
     const network = await networkOf(2, 1);
     const other = createSocket("udp4");
     other.bind(network.links[0]!.port, network.hosts[0]!.addresses[0]!);
@@ -177,12 +177,14 @@ describe("a link", () => {
   );
 });
 
-it("names what is wrong with hosts and links", async () => {
+it("reports invalid hosts and links", async () => {
   const host = (hostId: number, address = "127.0.0.1") => ({ hostId, addresses: [address] });
   const links = [{ port: 5405 }];
-  await expect(open(1, { hosts: [host(2)], links })).rejects.toThrow("host 1 is not among the hosts");
-  await expect(open(1, { hosts: [host(1), host(70_000)], links })).rejects.toThrow("host id 70000");
-  await expect(open(1, { hosts: [host(1, "alpha")], links })).rejects.toThrow('host 1 has "alpha"');
+  await expect(open(1, { hosts: [host(2)], links })).rejects.toThrow("host 1 is not in the host list");
+  await expect(open(1, { hosts: [host(1), host(70_000)], links })).rejects.toThrow(
+    "between 1 and 65535, but is 70000",
+  );
+  await expect(open(1, { hosts: [host(1, "alpha")], links })).rejects.toThrow('address "alpha" of host 1');
   const nine = Array.from({ length: 9 }, () => links[0]!);
   await expect(open(1, { hosts: [host(1)], links: nine })).rejects.toThrow("at most 8 links");
 });

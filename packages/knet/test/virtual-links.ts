@@ -130,9 +130,9 @@ export class VirtualLinks {
   }
 
   #at(atMs: number, happen: () => void): void {
-    let place = this.#events.length;
-    while (place > 0 && this.#events[place - 1]!.atMs > atMs) place--;
-    this.#events.splice(place, 0, { atMs, happen });
+    let index = this.#events.length;
+    while (index > 0 && this.#events[index - 1]!.atMs > atMs) index--;
+    this.#events.splice(index, 0, { atMs, happen });
   }
 
   /** Lets time pass. */

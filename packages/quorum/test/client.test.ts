@@ -7,7 +7,7 @@ import { QuorumNode } from "./quorum-node.ts";
 const clientOf = (node: QuorumNode) => new Quorum(new TestConnector(node.engine));
 
 describe("the client of the quorum service", () => {
-  it("asks whether the node is quorate, and whether somebody decides", async () => {
+  it("queries whether the node is quorate and whether a provider is configured", async () => {
     const client = clientOf(new QuorumNode(null).begin());
     expect([await client.isQuorate(), await client.hasProvider()]).toEqual([true, false]);
   });

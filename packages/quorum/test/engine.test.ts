@@ -29,7 +29,7 @@ function provider(start: ServiceEngine["start"] = ({ quorum }) => quorum.provide
 const withVotes = () => new QuorumNode("corosync_votequorum", provider()).begin();
 
 describe("quorum provider (spec services-quorum-cmap-cfg 2.1)", () => {
-  it("absent: quorate for ever, with an empty view and no type", () => {
+  it("absent: always quorate, with an empty view and no type", () => {
     const node = new QuorumNode(null).begin();
     const client = node.client("c");
     expect(client.answer(bare(0))).toEqual({ id: 0, error: 1, value: 1 });
@@ -39,7 +39,7 @@ describe("quorum provider (spec services-quorum-cmap-cfg 2.1)", () => {
     expect(node.log).toEqual([]);
   });
 
-  it("known: it is loaded, and nobody is quorate before it says so", () => {
+  it("known: it is loaded, and the node is not quorate until it reports so", () => {
     const node = withVotes();
     expect(node.loaded).toEqual(["corosync_votequorum"]);
     expect(node.log).toEqual(["notice Using quorum provider corosync_votequorum"]);
@@ -48,7 +48,7 @@ describe("quorum provider (spec services-quorum-cmap-cfg 2.1)", () => {
     expect(client.answer(bare(3))).toEqual({ id: 4, error: 1, value: 1 });
   });
 
-  it.each(["corosync_nosuch", "toString"])("unknown: %s is refused in C's words", (name) => {
+  it.each(["corosync_nosuch", "toString"])("unknown: %s is rejected with C's message", (name) => {
     const node = new QuorumNode(name, provider());
     expect(() => node.begin()).toThrow("Invalid quorum provider");
     expect(node.log).toEqual([
@@ -66,7 +66,7 @@ describe("quorum provider (spec services-quorum-cmap-cfg 2.1)", () => {
     expect([node.loaded, node.quorum.hasProvider]).toEqual([[], true]);
   });
 
-  it("refusing: its own reason is the reason", () => {
+  it("failing: its error is reported as the reason", () => {
     const refusing = provider(() => {
       throw new Error("configuration error: no votes");
     });
@@ -75,7 +75,7 @@ describe("quorum provider (spec services-quorum-cmap-cfg 2.1)", () => {
     expect(node.log.at(-1)).toBe("crit Quorum provider: corosync_votequorum failed to initialize.");
   });
 
-  it("reporting while it is loaded is heard", () => {
+  it("a report made during loading is not lost", () => {
     const node = new QuorumNode(
       "corosync_votequorum",
       provider(({ quorum }) => {
@@ -117,7 +117,7 @@ describe("log of the quorum service", () => {
     ]);
   });
 
-  it("goes on in a further line where 63 bytes do not hold the ids", () => {
+  it("continues on a new line when the ids exceed 63 bytes", () => {
     const node = withVotes();
     node.log.length = 0;
     const members = Array.from({ length: 7 }, (_, i) => 4_000_000_000 + i);
@@ -149,7 +149,7 @@ describe("trackers of the quorum service (spec services-quorum-cmap-cfg 2.3, 2.4
     ]);
   });
 
-  it("get what is the case once more when they track twice, and an error", () => {
+  it("get the current state again, and an error, when they track twice", () => {
     const node = withVotes();
     node.form([1, 2], [], true);
     const client = node.client("c");
@@ -161,7 +161,7 @@ describe("trackers of the quorum service (spec services-quorum-cmap-cfg 2.3, 2.4
     expect(node.engine.trackerCount).toBe(1);
   });
 
-  it("hear no more when they stop or are gone; stopping always succeeds", () => {
+  it("get no more events after they stop or disconnect; stopping always succeeds", () => {
     const node = withVotes();
     const [a, b] = [node.client("a"), node.client("b")];
     a.track(CHANGES_ONLY);
@@ -174,7 +174,7 @@ describe("trackers of the quorum service (spec services-quorum-cmap-cfg 2.3, 2.4
     expect(node.engine.trackerCount).toBe(0);
   });
 
-  it("who only asks for the present is not registered", () => {
+  it("are not registered when they ask only for the current state", () => {
     const node = withVotes();
     const client = node.client("c");
     client.track(CURRENT);
@@ -183,7 +183,7 @@ describe("trackers of the quorum service (spec services-quorum-cmap-cfg 2.3, 2.4
     expect(node.taken()).toEqual([]);
   });
 
-  it("a synchronization that was given up leaves no trace in the lists of the next", () => {
+  it("an aborted synchronization does not affect the lists of the next one", () => {
     const node = withVotes();
     const client = node.client("c");
     client.chooseModel(1);
@@ -218,13 +218,13 @@ describe("hostile requests to the quorum service", () => {
     expect(node.log.at(-1)).toBe("error quorum_model_type request for unsupported model 2");
   });
 
-  it("a request without a model is named in the log as such", () => {
+  it("a request without a model is logged", () => {
     const node = withVotes();
     node.client("c").answer(bare(4));
     expect(node.log.at(-1)).toBe("error quorum_model_type request without a model");
   });
 
-  it("flags that mean nothing are taken and do nothing", () => {
+  it("unknown flags are accepted and ignored", () => {
     const node = withVotes();
     expect(node.client("c").track(0xffff_fff8).error).toBe(1);
     expect(node.taken()).toEqual([]);

@@ -40,7 +40,7 @@ function packet(type: number, mark: number): ByteSpan {
   return new ByteSpan(Uint8Array.of(0x70, 0xc0, 3, type, mark));
 }
 
-it("names the address of another node that has this node's id, and hears nothing of it", async () => {
+it("logs the address of another node with this node's id, and ignores its packets", async () => {
   const { driver, passed } = await watched();
   const malformed = vi.spyOn(driver.totem, "malformed");
   const ringId = { representative: 1, sequence: 4 };
@@ -52,7 +52,7 @@ it("names the address of another node that has this node's id, and hears nothing
   ]);
 });
 
-it("lets one token a turn through, and other packets at once", async () => {
+it("passes one token per event loop turn, and other packets immediately", async () => {
   const { driver, passed } = await watched();
   driver.receive(packet(PacketType.mcast, 1), "a");
   driver.receive(packet(PacketType.orfToken, 2), "a");
@@ -77,7 +77,7 @@ it("keeps a bounded number of tokens waiting", async () => {
   expect(passed).toHaveLength(9);
 });
 
-it("holds tokens, in their order, while the system has not taken what was sent", async () => {
+it("queues tokens in order while earlier sends are pending", async () => {
   const { driver, passed } = await watched();
   let congested = false;
   vi.spyOn(driver.transport, "congested", "get").mockImplementation(() => congested);

@@ -149,7 +149,7 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
 
   /**
    * Replaces the member list of the live ring. A node that is no longer listed is neither sent to nor heard: if it is
-   * in the ring, the ring loses its token and forms anew without it, as in C. New nodes can join. Over udp a removed
+   * in the ring, the ring loses its token and re-forms without it, as in C. New nodes can join. Over udp a removed
    * node still receives what this node sends; it should stop, or remove this node too. Timeouts that depend on the
    * number of members change by `totem.reconfigure`.
    *

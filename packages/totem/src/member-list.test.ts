@@ -12,24 +12,24 @@ function packet(nodeId: number, type: number = PacketType.join): ByteSpan {
   return span;
 }
 
-describe("the members with the sender of a packet", () => {
+describe("member discovery from a packet's sender", () => {
   const heard = (members: readonly Member[], sender: ByteSpan, from: string) =>
     withSender(members, 1, sender, from);
 
-  it("are more when somebody unknown sends a join", () => {
+  it("adds an unknown node that sends a join", () => {
     const two = { nodeId: 2, addresses: ["192.0.2.2"] };
     expect(heard([SELF], packet(2), "192.0.2.2")).toEqual([SELF, two]);
     expect(heard([SELF, two], packet(2), "192.0.2.2")).toBeNull();
   });
 
-  it("have the real id of a node, and where it has moved to", () => {
+  it("updates the id and the address of a known node", () => {
     const unnamed = { nodeId: 0xffff0000, addresses: ["192.0.2.2"] };
     const named = heard([SELF, unnamed], packet(20), "192.0.2.2");
     expect(named).toEqual([SELF, { nodeId: 20, addresses: ["192.0.2.2"] }]);
     expect(heard(named!, packet(20), "192.0.2.9")).toEqual([SELF, { nodeId: 20, addresses: ["192.0.2.9"] }]);
   });
 
-  it("stay for other packets, for this node's own, and for who speaks from its address", () => {
+  it("ignores other packets, this node's own, and those from its address", () => {
     // A retransmitted message carries the id of its original sender.
     expect(heard([SELF], packet(2, PacketType.mcast), "192.0.2.2")).toBeNull();
     expect(heard([SELF], packet(1), "192.0.2.2")).toBeNull();
@@ -38,7 +38,7 @@ describe("the members with the sender of a packet", () => {
     expect(heard([SELF], new ByteSpan(new Uint8Array(3)), "192.0.2.2")).toBeNull();
   });
 
-  it("are no more than a ring can have", () => {
+  it("never exceeds the maximum ring size", () => {
     let members: readonly Member[] = [SELF];
     for (let nodeId = 2; nodeId < 500; nodeId++)
       members = heard(members, packet(nodeId), `10.0.${nodeId >> 8}.${nodeId & 255}`) ?? members;

@@ -11,16 +11,18 @@ import { PROCESSOR_COUNT_MAX } from "./wire/join.ts";
  */
 export function memberList(nodeId: number, members: readonly Member[]): readonly Member[] {
   if (members.length > PROCESSOR_COUNT_MAX) {
-    throw new RangeError(`members: ${members.length} nodes, a ring has at most ${PROCESSOR_COUNT_MAX}`);
+    throw new RangeError(
+      `members: a ring supports at most ${PROCESSOR_COUNT_MAX} nodes, but ${members.length} are listed`,
+    );
   }
   const ids = new Set(members.map((member) => member.nodeId));
-  if (ids.size !== members.length) throw new RangeError("members: a node id occurs twice");
+  if (ids.size !== members.length) throw new RangeError("members: node ids must be unique");
   for (const id of ids) {
     if (!Number.isInteger(id) || id < 1 || id > 0xffffffff) {
-      throw new RangeError(`members: node id ${id} is not a whole number from 1 to 4294967295`);
+      throw new RangeError(`members: node id must be an integer between 1 and 4294967295, but is ${id}`);
     }
   }
-  if (!ids.has(nodeId)) throw new RangeError(`nodeId: ${nodeId} is not among the members`);
+  if (!ids.has(nodeId)) throw new RangeError(`nodeId: ${nodeId} is not in the member list`);
   return members.map((member) => ({
     ...member,
     addresses: member.addresses.map((address) => address && canonical(address)),

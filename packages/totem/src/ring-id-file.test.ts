@@ -11,7 +11,7 @@ beforeEach(() => {
 afterEach(() => rmSync(directory, { recursive: true }));
 
 describe("RingIdFile", () => {
-  it("starts from 0 and writes that down, readable by its owner alone", () => {
+  it("starts from 0 and creates a file that only its owner can read", () => {
     expect(new RingIdFile(directory, 7).load()).toBe(0);
     const path = join(directory, "ringid_7");
     expect([...readFileSync(path)]).toEqual([0, 0, 0, 0, 0, 0, 0, 0]);
@@ -25,7 +25,7 @@ describe("RingIdFile", () => {
     expect(file.load()).toBe(0x1_0000_0005);
   });
 
-  it("follows the clock if asked to, so that a lost file does not take the sequence back", () => {
+  it("can follow the clock, so that a lost file does not lower the sequence", () => {
     const first = new RingIdFile(directory, 1, true).load();
     vi.useFakeTimers({ now: Date.now() + 60_000 });
     try {
@@ -39,7 +39,7 @@ describe("RingIdFile", () => {
     }
   });
 
-  it("starts over when the file is short or holds more than can be", () => {
+  it("starts over when the file is truncated or its value is out of range", () => {
     const path = join(directory, "ringid_1");
     const beyondBelief = Buffer.alloc(8);
     beyondBelief.writeBigUInt64LE(5_000_000_000_000_000n);
@@ -49,14 +49,14 @@ describe("RingIdFile", () => {
     }
   });
 
-  it("says that the disk is full", () => {
+  it("reports a full disk", () => {
     symlinkSync("/dev/full", join(directory, "ringid_1"));
     expect(() => new RingIdFile(directory, 1).store(0x2a)).toThrow(
       /^Couldn't store new ring id 2a to stable storage: ENOSPC/,
     );
   });
 
-  it("does not cut the file before it writes: an old sequence is better than none", () => {
+  it("does not truncate the file before writing: an old sequence is better than none", () => {
     const path = join(directory, "ringid_1");
     writeFileSync(path, Buffer.alloc(12, 1));
     const file = new RingIdFile(directory, 1);
@@ -65,7 +65,7 @@ describe("RingIdFile", () => {
     expect(file.load()).toBe(9);
   });
 
-  it("says which file it can not write", () => {
+  it("names the file that it cannot write", () => {
     const file = new RingIdFile(join(directory, "missing"), 1);
     expect(() => file.load()).toThrow(RingIdFileError);
     expect(() => file.load()).toThrow(/Couldn't create ringid file .*ringid_1'.*ENOENT/);

@@ -109,7 +109,7 @@ async function close(ends: readonly End[]): Promise<void> {
 /** The cases that every transport must pass. Run each on a network of its own. */
 export const transportCases: readonly TransportCase[] = [
   {
-    name: "brings a batch to every other member whole and in order, and not to its sender",
+    name: "delivers a batch intact and in order to every member except the sender",
     run: async (network) => {
       const ends = await connected(network, 3);
       const [sender, ...others] = ends;
@@ -117,8 +117,7 @@ export const transportCases: readonly TransportCase[] = [
       const lengths = [20, 21, 500, packetBytes, 20, packetBytes - 1, 1000];
       sender!.transport.multicast(batch(lengths.map((length, i) => packet(MCAST, `m${i}`, length))));
       const expected = lengths.map((length, i) => `m${i}/${length}`);
-      for (const { heard } of others)
-        deepEqual(heard, [], "nothing is handed over within the call that sends it");
+      for (const { heard } of others) deepEqual(heard, [], "packets must not be delivered synchronously");
       await network.until(() => others.every(({ heard }) => heard.length >= expected.length));
       for (const { heard } of others) deepEqual(heard, expected);
       deepEqual(sender!.heard, []);
@@ -126,7 +125,7 @@ export const transportCases: readonly TransportCase[] = [
     },
   },
   {
-    name: "brings a token to its receiver alone, behind the packets before it, and as it was",
+    name: "delivers a token unchanged, only to its recipient, and after earlier packets",
     run: async (network) => {
       const ends = await connected(network, 3);
       const [sender, receiver, other] = ends;
@@ -142,7 +141,7 @@ export const transportCases: readonly TransportCase[] = [
     },
   },
   {
-    name: "knows who is configured, there or not",
+    name: "reports which nodes are configured, whether or not they are running",
     run: async (network) => {
       const members = network.members(2);
       const { transport } = await openEnd(network, 1, members);
@@ -152,7 +151,7 @@ export const transportCases: readonly TransportCase[] = [
     },
   },
   {
-    name: "does not hear who was taken off the list, until it is there again",
+    name: "drops packets from a removed member until it is added again",
     run: async (network) => {
       const ends = await connected(network, 3);
       const [one, two, three] = ends;
@@ -166,7 +165,7 @@ export const transportCases: readonly TransportCase[] = [
     },
   },
   {
-    name: "does not hear who is blocked, until nobody is",
+    name: "drops packets from a blocked node until it is unblocked",
     run: async (network) => {
       const ends = await connected(network, 3);
       const [one, two, three] = ends;
@@ -178,7 +177,7 @@ export const transportCases: readonly TransportCase[] = [
     },
   },
   {
-    name: "goes on after it has thrown away what waited",
+    name: "keeps working after it has discarded pending packets",
     run: async (network) => {
       const ends = await connected(network, 2);
       for (const { transport } of ends) transport.discardPending();
@@ -187,7 +186,7 @@ export const transportCases: readonly TransportCase[] = [
     },
   },
   {
-    name: "neither hears nor fails when it is closed",
+    name: "neither receives nor throws after it is closed",
     run: async (network) => {
       const ends = await connected(network, 3);
       const [closed, ...others] = ends;
@@ -216,5 +215,8 @@ async function notHeard(network: TransportNetwork, sender: End, blocker: End, wi
   await network.until(() => witness.heard.some((text) => text.startsWith("unheard")));
   witness.transport.multicastControl(packet(CONTROL, "then"));
   await network.until(() => blocker.heard.some((text) => text.startsWith("then")));
-  ok(!blocker.heard.some((text) => text.startsWith("unheard")), "it is heard all the same");
+  ok(
+    !blocker.heard.some((text) => text.startsWith("unheard")),
+    "a packet was received that should have been dropped",
+  );
 }

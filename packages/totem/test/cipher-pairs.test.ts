@@ -39,7 +39,7 @@ async function listener(address: string, port: number): Promise<Socket> {
   return socket;
 }
 
-it("knows twenty pairs of cipher and hash", () => {
+it("supports twenty pairs of cipher and hash", () => {
   expect(pairs).toHaveLength(20);
 });
 

@@ -50,7 +50,7 @@ describe("counters (spec totem section 18)", () => {
     expect(countersOf(network, 1).mcast_retx + countersOf(network, 2).mcast_retx).toBe(1);
   });
 
-  it("count on a node alone what it sends to all as received, as a C node alone does", () => {
+  it("count a single node's multicasts as received, as C does", () => {
     const network = ring([1]);
     for (let i = 0; i < 200; i++) network.nodes.get(1)!.send("p".repeat(1000));
     network.run(5000);
@@ -109,7 +109,7 @@ describe("counters (spec totem section 18)", () => {
     expect(suspicion()).toBe(0);
   });
 
-  it("begin anew when cleared", () => {
+  it("restart from zero when cleared", () => {
     const network = ring([1, 2]);
     network.run(3000);
     network.nodes.get(1)!.totem.clearCounters();

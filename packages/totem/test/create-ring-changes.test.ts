@@ -35,8 +35,8 @@ function texts(ring: JoinedRing): string[] {
 
 const text = (value: string): Uint8Array => Buffer.from(value);
 
-describe("a ring of createRing changes while it runs", () => {
-  it("takes nodes in and lets them go", async () => {
+describe("live changes to a ring from createRing", () => {
+  it("adds and removes nodes", async () => {
     const { transport } = createMemoryNetwork();
     const two = await Promise.all([1, 2].map((id) => open(id, [1, 2], transport)));
     await until(() => two.every((ring) => ring.members.length === 2), "a ring of two");
@@ -54,7 +54,7 @@ describe("a ring of createRing changes while it runs", () => {
     await until(() => third.members.length === 1, "a ring of one");
   });
 
-  it("takes new settings from within a listener", async () => {
+  it("accepts new settings from within a listener", async () => {
     const { transport } = createMemoryNetwork();
     const ring = await open(1, [1], transport);
     const seen = texts(ring);
@@ -63,7 +63,7 @@ describe("a ring of createRing changes while it runs", () => {
     await until(() => seen.length === 50, "delivery");
   });
 
-  it("does not mind when the wall clock is set", async () => {
+  it("is unaffected by changes to the wall clock", async () => {
     const { transport } = createMemoryNetwork();
     const rings = await Promise.all([1, 2].map((id) => open(id, [1, 2], transport)));
     await until(() => rings.every((ring) => ring.members.length === 2), "a ring of two");
@@ -82,23 +82,23 @@ describe("a ring of createRing changes while it runs", () => {
     expect(rings[0]!.ringId.sequence).toBe(sequence);
   });
 
-  it("refuses wrong changes and stays as it is", async () => {
+  it("rejects invalid changes and stays unchanged", async () => {
     const { transport } = createMemoryNetwork();
     const ring = await open(1, [1], transport);
     expect(() => ring.reconfigure({ tokenTimeoutMs: 29 })).toThrow(
-      "settings: tokenTimeoutMs is 29, which is no whole number from 30 to 4294967295",
+      "settings: tokenTimeoutMs must be an integer between 30 and 4294967295, but is 29",
     );
-    expect(() => ring.reconfigure({ tokn: 1 } as TotemSettings)).toThrow(
-      'settings: a ring has no setting "tokn"',
-    );
-    await expect(ring.setMemberList([member(2)])).rejects.toThrow("nodeId: 1 is not among the members");
+    expect(() => ring.reconfigure({ tokn: 1 } as TotemSettings)).toThrow('settings: unknown setting "tokn"');
+    await expect(ring.setMemberList([member(2)])).rejects.toThrow("nodeId: 1 is not in the member list");
     const twice = [member(1), { nodeId: 2, addresses: ["10.0.0.1"] }];
     await expect(ring.setMemberList(twice)).rejects.toThrow("nodes 1 and 2 both have the address 10.0.0.1");
     const many = Array.from({ length: 385 }, (_, i) => ({
       nodeId: i + 1,
       addresses: [`10.1.${i >> 8}.${i & 255}`],
     }));
-    await expect(ring.setMemberList(many)).rejects.toThrow("385 nodes, a ring has at most 384");
+    await expect(ring.setMemberList(many)).rejects.toThrow(
+      "a ring supports at most 384 nodes, but 385 are listed",
+    );
     const seen = texts(ring);
     await ring.multicast(text("still here"));
     await until(() => seen.length === 1, "delivery");
@@ -135,7 +135,12 @@ describe("the transports of createRing", () => {
   });
 
   it.each([
-    ["a name", () => udpu({ port: 5405 }), ["localhost"], 'this node has no numeric address: "localhost"'],
+    [
+      "a name",
+      () => udpu({ port: 5405 }),
+      ["localhost"],
+      'address "localhost" of this node is not a numeric IP address',
+    ],
     [
       "one address for two nodes",
       () => udpu({ port: 5405 }),
@@ -148,14 +153,24 @@ describe("the transports of createRing", () => {
       ["::1", "0:0:0:0:0:0:0:1"],
       "nodes 1 and 2 both have the address ::1",
     ],
-    ["two families", () => udpu({ port: 5405 }), ["127.0.0.1", "::1"], 'node 2 has "::1", which is no IPv4'],
+    [
+      "two families",
+      () => udpu({ port: 5405 }),
+      ["127.0.0.1", "::1"],
+      'address "::1" of node 2 is not an IPv4',
+    ],
     [
       "a group of another family",
       () => udp({ port: 5405, group: "ff15::1" }),
       ["127.0.0.1"],
-      "not of the family",
+      "different address families",
     ],
-    ["broadcast with IPv6", () => udp({ port: 5405, group: "broadcast" }), ["::1"], "not of the family"],
+    [
+      "broadcast with IPv6",
+      () => udp({ port: 5405, group: "broadcast" }),
+      ["::1"],
+      "different address families",
+    ],
   ] as const)("refuse %s", async (_, transport, addresses, complaint) => {
     const members = addresses.map((address, i) => ({ nodeId: i + 1, addresses: [address] }));
     const opening = createRing({ nodeId: 1, members, transport: transport() });
@@ -164,19 +179,19 @@ describe("the transports of createRing", () => {
   });
 
   it.each([
-    ["port 0", () => udpu({ port: 0 }), "port 0 is not a whole number from 1 to 65535"],
+    ["port 0", () => udpu({ port: 0 }), "port must be an integer between 1 and 65535, but is 0"],
     [
-      "no room for the port below",
+      "port 1, which has no port below it",
       () => udp({ port: 1, group }),
-      "port 1 is not a whole number from 2 to 65535",
+      "port must be an integer between 2 and 65535, but is 1",
     ],
     [
       "a ttl of 256",
       () => udp({ port: 5405, group, ttl: 256 }),
-      "ttl 256 is not a whole number from 0 to 255",
+      "ttl must be an integer between 0 and 255, but is 256",
     ],
     [
-      "an address that is no group",
+      "an address that is not a multicast group",
       () => udp({ port: 5405, group: "192.0.2.1" }),
       "neither a multicast address",
     ],
@@ -188,22 +203,37 @@ describe("the transports of createRing", () => {
 
 describe("the settings of createRing", () => {
   it.each<[TotemSettings, string]>([
-    [{ tokenTimeoutMs: 100 }, "settings: tokenRetransmitMs is 23"],
-    [{ tokenTimeoutMs: Number.NaN }, "settings: tokenTimeoutMs is NaN"],
-    [{ netMtuBytes: 575 }, "settings: netMtuBytes is 575, which is no whole number from 576 to 65500"],
-    [{ sequenceOrigin: -1 }, "settings: sequenceOrigin is -1"],
-    [{ windowSizePackets: 0 }, "settings: windowSizePackets is 0"],
-    [{ acceleratedWindowPackets: -1 }, "settings: acceleratedWindowPackets is -1"],
-    [{ joinMs: 400, consensusMs: 300 }, "settings: consensusMs 300 is less than joinMs 400"],
+    [
+      { tokenTimeoutMs: 100 },
+      "settings: tokenRetransmitMs must be an integer between 30 and 4294967295, but is 23",
+    ],
+    [
+      { tokenTimeoutMs: Number.NaN },
+      "settings: tokenTimeoutMs must be an integer between 30 and 4294967295, but is NaN",
+    ],
+    [{ netMtuBytes: 575 }, "settings: netMtuBytes must be an integer between 576 and 65500, but is 575"],
+    [
+      { sequenceOrigin: -1 },
+      "settings: sequenceOrigin must be an integer between 0 and 4294967295, but is -1",
+    ],
+    [
+      { windowSizePackets: 0 },
+      "settings: windowSizePackets must be an integer between 1 and 16384, but is 0",
+    ],
+    [
+      { acceleratedWindowPackets: -1 },
+      "settings: acceleratedWindowPackets must be an integer between 0 and 16384, but is -1",
+    ],
+    [{ joinMs: 400, consensusMs: 300 }, "settings: consensusMs must be at least joinMs (400), but is 300"],
     [
       { tokenTimeoutMs: 300, tokenRetransmitMs: 300 },
-      "settings: tokenRetransmitMs 300 is not less than tokenTimeoutMs 300",
+      "settings: tokenRetransmitMs must be less than tokenTimeoutMs (300), but is 300",
     ],
-    [{ tokenTimeout: 5 } as TotemSettings, 'settings: a ring has no setting "tokenTimeout"'],
-    [{ toString: 5 } as unknown as TotemSettings, 'settings: a ring has no setting "toString"'],
+    [{ tokenTimeout: 5 } as TotemSettings, 'settings: unknown setting "tokenTimeout"'],
+    [{ toString: 5 } as unknown as TotemSettings, 'settings: unknown setting "toString"'],
     [
       { blockUnlistedIps: 1 } as unknown as TotemSettings,
-      "settings: blockUnlistedIps is 1, not true or false",
+      "settings: blockUnlistedIps must be true or false, but is 1",
     ],
   ])("refuse %o", async (settings, complaint) => {
     const { transport } = createMemoryNetwork();

@@ -57,7 +57,7 @@ function lossyNetwork(): OpenTransport {
 }
 
 describe("a node that leaves a ring", () => {
-  it.each([1, 600])("has what it multicast delivered first, %i messages", async (count) => {
+  it.each([1, 600])("first delivers its pending multicasts, %i messages", async (count) => {
     const [one, two] = await openTwo();
     const seen = record(two);
     for (const number of numbers(count)) await one.multicast(text(number, 2000));
@@ -67,7 +67,7 @@ describe("a node that leaves a ring", () => {
     expect(seen.slice(seen.indexOf("[1,2]") + 1)).toEqual([...numbers(count), "[2]"]);
   });
 
-  it("waits until lost packets have been sent again, at the end of a block, too", async () => {
+  it("waits until lost packets are retransmitted, also when disposed", async () => {
     const [one, two] = await openTwo(lossyNetwork());
     const seen = record(two);
     {
@@ -88,7 +88,7 @@ describe("a node that leaves a ring", () => {
     expect(seen.slice(-2).sort()).toEqual(["[1]", "to whoever is left"]);
   });
 
-  it("takes no more messages from the call on, and refuses those that wait", async () => {
+  it("rejects new and waiting multicasts once leave is called", async () => {
     const [one, two] = await openTwo();
     const seen = record(two);
     await one.multicast(text("queued"));
@@ -121,16 +121,18 @@ describe("a node that leaves a ring", () => {
   });
 
   it.each([-1, Number.NaN, Number.POSITIVE_INFINITY])(
-    "refuses to wait for %d ms, and stays",
+    "rejects a timeout of %d ms and stays in the ring",
     async (timeoutMs) => {
       const [one] = await openTwo();
-      await expect(one.leave({ timeoutMs })).rejects.toThrow(`timeoutMs is ${timeoutMs}, which is no number`);
+      await expect(one.leave({ timeoutMs })).rejects.toThrow(
+        `timeoutMs must be between 0 and 2147483647, but is ${timeoutMs}`,
+      );
       expect(one.tryMulticast(text("still here"))).toBe(true);
     },
   );
 });
 
-it("multicasts that wait share one listener of their signal", async () => {
+it("waiting multicasts share one listener on their signal", async () => {
   const [one] = await openTwo();
   while (one.tryMulticast(new Uint8Array(100_000)));
   const abort = new AbortController();

@@ -23,7 +23,7 @@ async function openRings(count: number, options: { maxQueuedBytes?: number } = {
 async function until(condition: () => boolean, what: string): Promise<void> {
   const end = performance.now() + 10_000;
   while (!condition()) {
-    if (performance.now() > end) throw new Error(`${what} did not come true`);
+    if (performance.now() > end) throw new Error(`timed out waiting for ${what}`);
     await sleep(2);
   }
 }
@@ -41,7 +41,7 @@ function record(ring: JoinedRing): string[] {
 const text = (value: string, length = value.length): Uint8Array => Buffer.from(value.padEnd(length, "."));
 
 describe("createRing", () => {
-  it("gives all members one order of messages of all lengths", async () => {
+  it("delivers messages of all lengths to all members in the same order", async () => {
     const opened = await openRings(3);
     const seen = opened.map(record);
     const messages = (i: number): string[] => seen[i]!.filter((line) => !line.startsWith("["));
@@ -53,7 +53,7 @@ describe("createRing", () => {
     expect(messages(2)).toEqual(messages(0));
   });
 
-  it("sends a half-sent message anew, so that who joins gets it too (spec totem 19, M8)", async () => {
+  it("resends a partly sent message, so that a joining node gets it too (spec totem 19, M8)", async () => {
     const opened = await openRings(3);
     for (const id of [0, 1]) opened[id]!.block([3]);
     opened[2]!.block([1, 2]);
@@ -110,7 +110,7 @@ describe("createRing", () => {
     await expect(ring!.multicast(new Uint8Array(1_048_577))).rejects.toThrow("CS_ERR_TOO_BIG");
   });
 
-  it("leaves the ring when too much waits, after which the rest can still be taken", async () => {
+  it("leaves the ring when the event queue overflows; queued events can still be read", async () => {
     const [slow, fast] = await openRings(2, { maxQueuedBytes: 50_000 });
     const seen = record(fast!);
     for (let i = 0; i < 10; i++) await fast!.multicast(new Uint8Array(10_000));
@@ -128,14 +128,16 @@ describe("createRing", () => {
     expect(taken).toBe(5);
   });
 
-  it("aborts waits, and refuses what makes no sense", async () => {
+  it("aborts waits and rejects invalid arguments", async () => {
     const { transport } = createMemoryNetwork();
     const members = [{ nodeId: 1, addresses: [""] }];
     const abort = new AbortController();
     const opening = createRing({ nodeId: 1, members, transport, signal: abort.signal });
     abort.abort(new Error("too late"));
     await expect(opening).rejects.toThrow("too late");
-    await expect(createRing({ nodeId: 2, members, transport })).rejects.toThrow("2 is not among the members");
+    await expect(createRing({ nodeId: 2, members, transport })).rejects.toThrow(
+      "2 is not in the member list",
+    );
     const [ring] = await openRings(1);
     const waiting = async (): Promise<void> => {
       for await (const event of ring!.events({ signal: AbortSignal.timeout(20) }))
@@ -148,8 +150,8 @@ describe("createRing", () => {
       multicast(data: string): Promise<void>;
     };
     const [other] = (await openRings(1)) as unknown as (typeof untyped)[];
-    expect(() => other!.on("messages", () => undefined)).toThrow('a ring has no events "messages"');
-    await expect(untyped.multicast("text")).rejects.toThrow("a message is a Uint8Array");
+    expect(() => other!.on("messages", () => undefined)).toThrow('unknown ring event "messages"');
+    await expect(untyped.multicast("text")).rejects.toThrow("the message must be a Uint8Array");
   });
 
   it.each([Number.NaN, -1, 0, 127, 0.5, Number.POSITIVE_INFINITY, "x"])(
@@ -159,7 +161,9 @@ describe("createRing", () => {
       const members = [{ nodeId: 1, addresses: [""] }];
       const opening = createRing({ nodeId: 1, members, transport, maxQueuedBytes: value as number });
       await expect(opening).rejects.toThrow(RangeError);
-      await expect(opening).rejects.toThrow(`maxQueuedBytes is ${value}, which is no whole number`);
+      await expect(opening).rejects.toThrow(
+        new RegExp(`^maxQueuedBytes must be an integer of at least \\d+, but is ${value}$`),
+      );
     },
   );
 
@@ -169,7 +173,7 @@ describe("createRing", () => {
     expect((await first.next()).value).toMatchObject({ type: "membership" });
     const waiting = first.next();
     await expect(ring!.events().next()).rejects.toThrow(
-      "a second iteration while another one waits for the next event: CS_ERR_BUSY",
+      "another iterator is already waiting for the next event: CS_ERR_BUSY",
     );
     await ring!.multicast(text("x"));
     expect((await waiting).value).toMatchObject({ type: "message" });
@@ -184,7 +188,7 @@ describe("createRing", () => {
     expect((await last).value).toMatchObject({ type: "message" });
   });
 
-  it("leaves at the end of a block", async () => {
+  it("leaves when disposed", async () => {
     let ended: JoinedRing;
     {
       await using ring = (await openRings(1))[0]!;

@@ -56,12 +56,12 @@ describe("a liveness probe (spec totem 2.10)", () => {
   };
   const bytes = encodeLivenessProbe(probe);
 
-  it("is read as it was written, and by C as a hold cancel for no ring", () => {
+  it("round-trips, and C reads it as a hold cancel for no ring", () => {
     expect(decodeLivenessProbe(new ByteSpan(bytes))).toEqual(probe);
     expect(decodeHoldCancel(new ByteSpan(bytes))).toEqual(NO_RING);
   });
 
-  it("is refused when it is cut short", () => {
+  it("is rejected when truncated", () => {
     const [node] = ringOf().nodes;
     for (let length = 26; length < bytes.length; length++) node!.receive(bytes.slice(0, length), "node 7");
     expect(node!.refused).toHaveLength(bytes.length - 26);
@@ -115,7 +115,7 @@ describe("lost packets (spec totem 10.7)", () => {
 });
 
 describe("the length of packets (spec totem 10.8)", () => {
-  it("falls to one datagram under loss, and grows again without", () => {
+  it("drops to one datagram under loss and grows again afterwards", () => {
     const settings = { netMtuBytes: 65_000 };
     const { network, delayOf } = ringOf([settings, settings, settings]);
     const longestOf = (messages: number): number => {
@@ -136,7 +136,7 @@ describe("the length of packets (spec totem 10.8)", () => {
   });
 });
 
-describe("evidence that a daemon has ended (spec totem 13.6)", () => {
+describe("evidence that a daemon has died (spec totem 13.6)", () => {
   /** Kills node 3 of a busy ring, and gives node 1 the evidence. */
   function killed(evidence: "refused" | "restarted", settings: TotemSettings = {}) {
     const ring = ringOf([settings, settings, settings]);
@@ -202,7 +202,7 @@ describe("timeouts that differ among the members (spec totem 13.6)", () => {
     },
   );
 
-  it("shorten the hold for a C member that gives up on the token, and name it", () => {
+  it("shorten the hold for a C member that times out on the token, and log that member", () => {
     const { network, nodes } = ringOf([LONG, LONG, SHORT], [3]);
     network.run(5000);
     const { ringId } = nodes[2]!.totem;

@@ -74,7 +74,7 @@ describe("the receive path", () => {
     });
   }
 
-  it("counts and names what is wrong with a packet, and goes on", () => {
+  it("counts and reports a malformed packet, and continues", () => {
     const { network, node } = STATES.operational();
     const bad: [Uint8Array, RegExp][] = [
       [ALL_ONES.slice(0, 1 + below(12)), /too short \(\d+ bytes\)/],
@@ -125,7 +125,7 @@ describe("the receive path", () => {
     },
   );
 
-  it("does not let a mcast out of the window move anything", () => {
+  it("ignores a mcast outside the window", () => {
     const { network, node } = STATES.operational();
     const { ringId } = node.totem;
     for (let run = 0; run < 100; run++) {
@@ -137,7 +137,7 @@ describe("the receive path", () => {
     expect([node.totem.ringId, node.totem.observe().aru]).toEqual([ringId, 1]);
   });
 
-  it("learns nothing from joins in this node's own name", () => {
+  it("ignores joins that carry this node's own id", () => {
     for (let run = 0; run < 50; run++) {
       const { network, node } = STATES.operational();
       const ids = (): number[] => Array.from({ length: below(4) }, () => 1 + below(9));
@@ -208,23 +208,25 @@ describe("the receive path", () => {
     for (let run = 0; run < 10; run++) {
       const length = below(Mcast.payloadAt);
       expect(recoverWith((inner) => inner.subarray(0, length)).refused).toEqual([
-        `10.0.0.2: mcast.encapsulated: ${length} bytes inside, at least 45 needed`,
+        `10.0.0.2: mcast.encapsulated: inner packet of ${length} bytes is too short; expected at least 45`,
       ]);
     }
   });
 
-  it("refuses a recovered message whose lengths say more than is there", () => {
+  it("rejects a recovered message whose lengths exceed its size", () => {
     const node = recoverWith((inner) => {
       new DataView(inner.buffer).setUint16(Mcast.payloadAt + 8, inner.length + below(60_000), true);
       return inner;
     });
     // The fault is found at delivery, possibly long after the packet arrived, so the report names its original sender.
     expect(node.refused).toEqual([
-      expect.stringMatching(/^node 2: totempg\.msg_len: lengths add up to \d+, the packet has \d+ bytes$/),
+      expect.stringMatching(
+        /^node 2: totempg\.msg_len: lengths add up to \d+, but the packet has \d+ bytes$/,
+      ),
     ]);
   });
 
-  it("counts a message whose list of groups exceeds it", () => {
+  it("counts a message whose group list overruns it", () => {
     const { network, node } = STATES.operational();
     const bytes = 6 + below(40);
     const packet = mcast(1, node.totem.ringId, Encapsulated.normal, 8 + 2 + bytes);
@@ -234,12 +236,14 @@ describe("the receive path", () => {
     view.setUint16(45 + 10, 1, true);
     view.setUint16(45 + 12, bytes + below(1000), true);
     node.totem.receive(packet, FOREIGN_ADDRESS);
-    expect(node.refused).toEqual([`node 2: totempg: group list does not fit the message of ${bytes} bytes`]);
+    expect(node.refused).toEqual([
+      `node 2: totempg: group list does not fit in the message of ${bytes} bytes`,
+    ]);
     expect(node.totem.counters.malformed_rx).toBe(1);
     network.runUntil(() => network.isRing([1]), 20_000);
   });
 
-  it("forgets the flood of invented nodes when it is over", () => {
+  it("forgets a flood of spoofed nodes after it ends", () => {
     const { network, node } = STATES.operational();
     for (let i = 0; i < 2000; i++) {
       const mcast = new Uint8Array(80);

@@ -61,8 +61,8 @@ function expectSound(network: VirtualNetwork, members: readonly number[]): void 
   network.runUntil(() => nodes.every(isFreed), 20_000, "room for what was sent");
 }
 
-describe("a token that nobody of the ring has sent", () => {
-  it.each([[[1]], [[1, 2]], [[1, 2, 3]]])("does not hold up a ring of %j for long", (members) => {
+describe("a forged token", () => {
+  it.each([[[1]], [[1, 2]], [[1, 2, 3]]])("does not stall a ring of %j for long", (members) => {
     const random = seededRandom(members.length);
     let refused = 0;
     for (let run = 0; run < RUNS; run++) {

@@ -65,7 +65,7 @@ async function openNodes(count: number, links: number): Promise<Node[]> {
   return nodes;
 }
 
-describe("a ring on links of knet", () => {
+describe("a ring over knet", () => {
   it("delivers short and long messages in one order", { timeout: 20_000 }, async () => {
     const nodes = await openNodes(3, 2);
     await until(() => nodes.every(({ rings }) => rings.at(-1) === "1,2,3"), "the ring");

@@ -10,7 +10,7 @@ function isRing(nodes: readonly Node[]): boolean {
 }
 
 describe.each(TRANSPORTS)("the member list of a live ring on sockets, %s", (transport) => {
-  it("removes a node, which is neither sent to nor heard, and takes it in again", {
+  it("removes a node, stops exchanging packets with it, and adds it again", {
     timeout: 20_000,
   }, async () => {
     const { nodes, members, network } = await openNodes(3, BARE, { transport, settings });
@@ -38,7 +38,7 @@ describe.each(TRANSPORTS)("the member list of a live ring on sockets, %s", (tran
     await until(() => nodes.every(({ messages }) => messages.at(-1) === "back"), "delivery");
   });
 
-  it("adds a node that was not configured before, with messages on the way", async () => {
+  it("adds a previously unconfigured node while messages are in flight", async () => {
     const { nodes, members, network, openNode } = await openNodes(2, BARE, { transport, settings });
     await until(() => isRing(nodes), "a ring of two");
     const list = [...members, { nodeId: 3, addresses: [`${network}.3`] }];
@@ -65,7 +65,7 @@ describe.each(TRANSPORTS)("the member list of a live ring on sockets, %s", (tran
     await until(() => isRing(nodes), "a ring of two again");
   });
 
-  it("takes many changes at once, and the last one holds", async () => {
+  it("accepts concurrent changes, and the last one wins", async () => {
     const { nodes, members } = await openNodes(3, BARE, { transport, settings });
     await until(() => isRing(nodes), "a ring of three");
     const lists = [members.slice(0, 2), members, members.slice(0, 1), members.slice(0, 2), members];
@@ -78,14 +78,18 @@ describe.each(TRANSPORTS)("the member list of a live ring on sockets, %s", (tran
 });
 
 describe("other changes of a live ring on sockets", () => {
-  it("refuses a list without this node, one that moves it, and one of two families", async () => {
+  it("rejects a list that omits this node, changes its address, or mixes address families", async () => {
     const { nodes, members, network } = await openNodes(1, BARE);
     const { driver } = nodes[0]!;
-    await expect(driver.setMemberList([])).rejects.toThrow("1 is not among the members");
+    await expect(driver.setMemberList([])).rejects.toThrow("1 is not in the member list");
     const elsewhere = [{ nodeId: 1, addresses: [`${network}.8`] }];
-    await expect(driver.setMemberList(elsewhere)).rejects.toThrow(`can not move from ${network}.1`);
+    await expect(driver.setMemberList(elsewhere)).rejects.toThrow(
+      `cannot change this node's address from ${network}.1`,
+    );
     const mixed = [...members, { nodeId: 2, addresses: ["::1"] }];
-    await expect(driver.setMemberList(mixed)).rejects.toThrow('node 2 has "::1", which is no IPv4 address');
+    await expect(driver.setMemberList(mixed)).rejects.toThrow(
+      'address "::1" of node 2 is not an IPv4 address',
+    );
     await until(() => isRing(nodes), "a ring of one");
   });
 
@@ -143,7 +147,7 @@ describe("other changes of a live ring on sockets", () => {
     expect(nodes[1]!.totem.counters.operational_token_lost).toBe(1);
   });
 
-  it("begins its counters anew", async () => {
+  it("resets its counters", async () => {
     const { nodes } = await openNodes(1, BARE);
     await until(() => isRing(nodes), "a ring of one");
     const { totem } = nodes[0]!;

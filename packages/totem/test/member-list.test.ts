@@ -13,7 +13,7 @@ function setMemberList(network: VirtualNetwork, ids: readonly number[], at: read
 }
 
 describe("a member list that changes under a live ring (spec totem 15.5)", () => {
-  it("leaves a removed node to itself and goes on in one order without it", () => {
+  it("continues in total order without a removed node", () => {
     const network = cluster([1, 2, 3], [1, 2, 3]);
     network.runUntil(() => network.isRing([1, 2, 3]));
     for (let i = 0; i < 100; i++) for (const node of network.nodes.values()) node.send(`${node.nodeId}:${i}`);
@@ -41,7 +41,7 @@ describe("a member list that changes under a live ring (spec totem 15.5)", () =>
     expect(network.nowMs - since).toBeLessThan(tokenTimeoutMs + consensusMs + 1000);
   });
 
-  it("settles when the nodes hear of the removal one after another", () => {
+  it("converges when the nodes learn of the removal one after another", () => {
     const network = cluster([1, 2, 3, 4], [1, 2, 3, 4]);
     network.runUntil(() => network.isRing([1, 2, 3, 4]));
     for (const id of [3, 1, 2]) {
@@ -51,7 +51,7 @@ describe("a member list that changes under a live ring (spec totem 15.5)", () =>
     network.runUntil(() => network.isRing([1, 2, 3]), 60_000, "a ring of three");
   });
 
-  it("takes a new node in, and the same node again after it was removed", () => {
+  it("adds a new node, and adds it again after its removal", () => {
     const network = cluster([1, 2, 3], [1, 2]);
     network.nodes.get(3)!.memberIds = [1, 2, 3];
     network.runUntil(() => network.isRing([1, 2]));
@@ -67,7 +67,7 @@ describe("a member list that changes under a live ring (spec totem 15.5)", () =>
     network.runUntil(() => [1, 2, 3].every((id) => network.nodes.get(id)!.messages.includes("back")));
   });
 
-  it("holds with messages on the way all the time", () => {
+  it("stays consistent with messages constantly in flight", () => {
     const network = cluster([1, 2, 3], [1, 2, 3]);
     network.runUntil(() => network.isRing([1, 2, 3]));
     let sent = 0;
@@ -96,7 +96,7 @@ describe("member lists", () => {
     { nodeId: 3, addresses: ["192.0.2.3"] },
   ];
 
-  it("have addresses as the kernel writes them", () => {
+  it("normalize addresses to the kernel's format", () => {
     expect(memberList(1, members).map(({ addresses }) => addresses[0])).toEqual([
       "fd00::1",
       "fe80::2%eth0",
@@ -105,11 +105,19 @@ describe("member lists", () => {
   });
 
   it.each([
-    [4, [], "nodeId: 4 is not among the members"],
-    [1, [{ nodeId: 1, addresses: ["::2"] }], "members: a node id occurs twice"],
-    [1, [{ nodeId: 0, addresses: ["::2"] }], "members: node id 0 is not a whole number from 1 to 4294967295"],
-    [1, [{ nodeId: 1.5, addresses: ["::2"] }], "members: node id 1.5 is not a whole number"],
-  ])("are refused when wrong: %#", (nodeId, more, text) => {
+    [4, [], "nodeId: 4 is not in the member list"],
+    [1, [{ nodeId: 1, addresses: ["::2"] }], "members: node ids must be unique"],
+    [
+      1,
+      [{ nodeId: 0, addresses: ["::2"] }],
+      "members: node id must be an integer between 1 and 4294967295, but is 0",
+    ],
+    [
+      1,
+      [{ nodeId: 1.5, addresses: ["::2"] }],
+      "members: node id must be an integer between 1 and 4294967295, but is 1.5",
+    ],
+  ])("are rejected when invalid: %#", (nodeId, more, text) => {
     expect(() => memberList(nodeId, [...members, ...more])).toThrow(text);
   });
 
@@ -117,14 +125,16 @@ describe("member lists", () => {
     const list = (count: number) =>
       Array.from({ length: count }, (_, i) => ({ nodeId: i + 1, addresses: [""] }));
     expect(memberList(1, list(384))).toHaveLength(384);
-    expect(() => memberList(1, list(385))).toThrow("members: 385 nodes, a ring has at most 384");
+    expect(() => memberList(1, list(385))).toThrow(
+      "members: a ring supports at most 384 nodes, but 385 are listed",
+    );
   });
 
   it.each([
     ["192.0.2.1", "192.0.2.1", "192.0.2.1"],
     ["::1", "0:0:0:0:0:0:0:1", "::1"],
     ["fe80::1%eth0", "FE80:0::1%eth0", "fe80::1%eth0"],
-  ])("have each address once: %s and %s", (one, other, address) => {
+  ])("reject duplicate addresses: %s and %s", (one, other, address) => {
     const list = [one, "192.0.2.9", other].map((text, i) => ({ nodeId: i + 1, addresses: [text] }));
     expect(() => requireDistinctAddresses(list)).toThrow(
       `members: nodes 1 and 3 both have the address ${address}`,

@@ -28,8 +28,8 @@ function reasons(network: VirtualNetwork, ids: readonly number[]): MembershipRea
   return ids.map((id) => reasonOf(network, id));
 }
 
-describe("the reason of a membership", () => {
-  it("is the start for a node that has just started, and a node that was heard when others come", () => {
+describe("the reason for a membership change", () => {
+  it("is startup on a new node, and a detected node when others join", () => {
     const network = new VirtualNetwork();
     const node = network.add(1, IDS);
     node.start();
@@ -45,7 +45,7 @@ describe("the reason of a membership", () => {
     });
   });
 
-  it("is there when a join of its own, which was late, has a ring of one form anew at once", () => {
+  it("is present when a node's own late join makes a ring of one re-form immediately", () => {
     const alone = ringIn("gather").agree([1, 2, 3], [2, 3]);
     alone.pass(60_000).loopBack().agree([1]).recover().install();
     expect(alone.ring.members).toEqual([1]);
@@ -55,7 +55,7 @@ describe("the reason of a membership", () => {
     expect(alone.reason).toMatchObject({ cause: { kind: "joinReceived", by: [1] }, left: [], joined: [] });
   });
 
-  it("is a lost token when a node dies, with who passed on the last one and since when the node is silent", () => {
+  it("is a lost token when a node dies, with the token's last sender and the duration of the silence", () => {
     const network = ring();
     network.nodes.get(3)!.crash();
     const diedMs = network.nowMs;
@@ -86,7 +86,7 @@ describe("the reason of a membership", () => {
     );
   });
 
-  it("is silence on both sides of a cut, and another ring when it is over", () => {
+  it("is silence on both sides of a partition, and another ring after it heals", () => {
     const network = ring();
     network.split([1, 2], [3]);
     network.runUntil(() => network.isRing([1, 2]) && network.isRing([3]));
@@ -105,7 +105,7 @@ describe("the reason of a membership", () => {
     ]);
   });
 
-  it("is the firewall of a node that is heard and does not hear, and the other node where only another member is", () => {
+  it("is a one-way link for a node that cannot receive, or a partial partition from another member", () => {
     const network = ring();
     network.filter = ({ to }) => to !== 3;
     for (const { left } of reasons(network, [1, 2]))
@@ -120,7 +120,7 @@ describe("the reason of a membership", () => {
     ]);
   });
 
-  it("is the nodelist when a node is taken out of it", () => {
+  it("is the nodelist when a node is removed from it", () => {
     const network = ring();
     for (const id of [1, 2]) network.nodes.get(id)!.memberIds = [1, 2];
     for (const { left } of reasons(network, [1, 2]))
@@ -136,7 +136,7 @@ describe("the reason of a membership", () => {
     expect(first!.left).toMatchObject([{ kind: "silent", nodeIds: [2] }]);
   });
 
-  it("is the wish of whoever forced a new ring", () => {
+  it("is a request when a new ring is forced", () => {
     const network = ring();
     network.nodes.get(1)!.totem.forceGather();
     const [first, second] = reasons(network, IDS);
@@ -144,7 +144,7 @@ describe("the reason of a membership", () => {
     expect(second!.cause).toMatchObject({ kind: "joinReceived", by: [1] });
   });
 
-  it("stands in the log", () => {
+  it("is logged", () => {
     const network = ring();
     network.nodes.get(3)!.totem.leave();
     reasons(network, [1, 2]);
@@ -154,12 +154,12 @@ describe("the reason of a membership", () => {
   });
 });
 
-describe("a process that stood still (spec totem 13.3)", () => {
+describe("a paused process (spec totem 13.3)", () => {
   it.each([
     ["its timers", (ring: ScriptedRing) => ring.wakeNext()],
     ["a join", (ring: ScriptedRing) => ring.receive(join(2, [1, 2, 3], [], 5))],
     ["a message of another ring", (ring: ScriptedRing) => ring.receive(mcast(7, FOREIGN, 1, "x"))],
-  ])("says so, whether it first sees %s", (_, notice) => {
+  ])("reports the pause when it first sees %s", (_, notice) => {
     const scripted = ringIn("operational").token().pass(700).forget();
     scripted.nowMs += 10_000;
     notice(scripted);

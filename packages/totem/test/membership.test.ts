@@ -40,7 +40,7 @@ describe("membership", () => {
     });
   });
 
-  it("notices a crash by the token timeout and forms the ring of the rest", () => {
+  it("detects a crash by the token timeout and forms a ring of the remaining nodes", () => {
     const ids = [1, 2, 3];
     const network = cluster(ids);
     network.runUntil(() => network.isRing(ids), 1000);
@@ -57,7 +57,7 @@ describe("membership", () => {
     expect(network.nodes.get(1)!.logs).toContain("notice Failed to receive the leave message. failed: 2");
   });
 
-  it("forms the ring of the rest at once when a node leaves", () => {
+  it("forms a ring of the remaining nodes immediately when a node leaves", () => {
     const ids = [1, 2, 3];
     const network = cluster(ids);
     network.runUntil(() => network.isRing(ids), 1000);

@@ -36,7 +36,7 @@ function expectOneOrder(a: readonly string[], b: readonly string[]): void {
   expect(a.filter((text) => ofB.has(text))).toEqual(b.filter((text) => ofA.has(text)));
 }
 
-describe("the behaviour of C, in rings of its own and with ours", () => {
+describe("C's behaviour, alone and mixed with ours", () => {
   for (const [name, likeC] of MIXES) {
     it(`survives loss, a partition, a merge and a crash with one order: ${name}`, () => {
       for (let seed = 1; seed <= 5; seed++) {

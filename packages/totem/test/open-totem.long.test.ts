@@ -65,7 +65,7 @@ describe("openTotem", () => {
     for (const { totem } of nodes) expect(totem.counters.malformed_rx).toBeGreaterThan(0);
   });
 
-  it("drops garbage, complains at most once a second, and goes on", async () => {
+  it("drops garbage, logs it at most once a second, and continues", async () => {
     const { nodes, port, network } = await openNodes(1, () => null, { configured: 2 });
     await until(() => nodes[0]!.totem.state === "operational", "a ring of one");
     const socket = createSocket("udp4");
@@ -81,7 +81,7 @@ describe("openTotem", () => {
     await until(() => nodes[0]!.messages.length === 1, "delivery");
   });
 
-  it("does not listen to addresses that are no members", async () => {
+  it("ignores packets from addresses that are not members", async () => {
     const { nodes, port, network } = await openNodes(1, () => null);
     const socket = createSocket("udp4");
     cleanups.push(() => void socket.close());
@@ -106,7 +106,7 @@ describe("openTotem", () => {
     },
   );
 
-  it("hears any host of a multicast group, as C does (spec totem 15.1)", async () => {
+  it("accepts packets from any host in a multicast group, as C does (spec totem 15.1)", async () => {
     const { nodes, port, network } = await openNodes(1, () => null, { transport: "udp" });
     await until(() => nodes[0]!.totem.state === "operational", "a ring of one");
     const socket = createSocket("udp4");
@@ -119,7 +119,7 @@ describe("openTotem", () => {
     expect(nodes[0]!.logs.filter((line) => line.includes(`${network}.77`)).length).toBe(1);
   });
 
-  it("is a ring of one on an address of IPv6, encrypted", async () => {
+  it("forms an encrypted ring of one on an IPv6 address", async () => {
     const directory = mkdtempSync(join(tmpdir(), "totem-"));
     cleanups.push(() => rmSync(directory, { recursive: true }));
     const driver = await openTotem({
@@ -138,7 +138,7 @@ describe("openTotem", () => {
     expect(totem.members).toEqual([7]);
   });
 
-  it("says that the port is in use, and leaves nothing open", async () => {
+  it("reports that the port is in use, and leaves nothing open", async () => {
     const { nodes, members, port, directory } = await openNodes(1, () => null);
     const second = {
       transport: udpu({ port }),
@@ -155,7 +155,7 @@ describe("openTotem", () => {
     await again.close();
   });
 
-  it("counts multicasts that the system refuses, and says what that means (spec totem 15.2)", async () => {
+  it("counts multicasts that the system refuses, and logs the likely cause (spec totem 15.2)", async () => {
     // A socket may not send to this address unless broadcasting is enabled on it.
     const extraMembers = [{ nodeId: 9, addresses: ["255.255.255.255"] }];
     const settings = () => ({ tokenTimeoutMs: 300 });
@@ -171,7 +171,7 @@ describe("openTotem", () => {
     await until(() => totem.counters.firewall_enabled_or_nic_failure === 0, "another judgement");
   }, 20_000);
 
-  it("starts although there is no way to a member", async () => {
+  it("starts although there is no route to a member", async () => {
     const { nodes } = await openNodes(1, () => null, {
       extraMembers: [{ nodeId: 9, addresses: ["192.0.2.9"] }],
     });
@@ -179,7 +179,7 @@ describe("openTotem", () => {
     expect(nodes[0]!.logs.filter((line) => line.includes("interface is down")).length).toBe(1);
   });
 
-  it.each(TRANSPORTS)("says which address it can not have, %s", async (transport) => {
+  it.each(TRANSPORTS)("reports which address it cannot bind, %s", async (transport) => {
     await expect(
       openTotem({
         transport: openTransport(transport, { port: 5405 }),

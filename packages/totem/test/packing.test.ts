@@ -38,7 +38,7 @@ function assemble(packets: readonly ByteSpan[], assembly = new Assembly(true)): 
 }
 
 describe("packing", () => {
-  it("cuts single messages as C does, in all recorded cases", () => {
+  it("fragments single messages as C does, in all recorded cases", () => {
     const { cases } = readVector("packing.json") as {
       cases: { iovec_lengths: number[]; packets: [number, number, number[]][] }[];
     };
@@ -53,7 +53,7 @@ describe("packing", () => {
     }
   });
 
-  it("fills packets and gives back the same messages, whatever their lengths", () => {
+  it("round-trips packed messages of any length", () => {
     const lengths = fc.array(fc.oneof(fc.integer({ min: 1, max: 40 }), fc.integer({ min: 1, max: 6000 })), {
       minLength: 1,
       maxLength: 60,
@@ -93,7 +93,7 @@ describe("packing", () => {
     expect(numbers.at(-1)).toBe(0);
   });
 
-  it("ends a packet behind a message that a configuration change cut, so that joiners lose nothing else", () => {
+  it("ends a packet after a message that a configuration change interrupted, so that joiners lose nothing else", () => {
     const packer = new Packer();
     packer.fifo.push(NO_PREFIX, new ByteSpan(text(2000, 1)), undefined);
     nextPacket(packer);
@@ -109,7 +109,7 @@ describe("packing", () => {
 });
 
 describe("assembly", () => {
-  it("ignores a sender that it hears in mid-message up to a packet that ends with a whole message", () => {
+  it("ignores a sender first heard in mid-message until a packet ends with a complete message", () => {
     const packer = new Packer();
     for (const [i, size] of [2000, 30, 2500, 40].entries()) {
       packer.fifo.push(NO_PREFIX, new ByteSpan(text(size, i)), undefined);
@@ -134,7 +134,7 @@ describe("assembly", () => {
     expect(totempgFault(packet.view, packet.offset, packet.length)).toMatch(/msg_count: 60000/);
   });
 
-  it("gives up a message that grows beyond what may exist, and recovers with the next whole packet", () => {
+  it("drops a message that exceeds the maximum size, and recovers with the next complete packet", () => {
     const assembly = new Assembly(true);
     const piece = (fragmented: number, continuation: number, length: number): ByteSpan => {
       const bytes = new Uint8Array(10 + length);
@@ -154,7 +154,7 @@ describe("assembly", () => {
 });
 
 describe("MessageFifo", () => {
-  it("moves messages in and out at any place", () => {
+  it("pushes and takes messages at any offset", () => {
     const fifo = new MessageFifo();
     for (let i = 0; i < 5; i++) fifo.push(NO_PREFIX, new ByteSpan(text(3 + i, i)), undefined);
     const removed = fifo.removeFrom(2);

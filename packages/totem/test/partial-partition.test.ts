@@ -16,7 +16,7 @@ function rings(node: VirtualNode): number {
 const warnings = (node: VirtualNode) => node.logs.filter((line) => line.startsWith("warning"));
 
 describe("a node that one member does not list (spec totem 6.7)", () => {
-  it("is kept out, the ring goes on, and the logs name the node whose list differs", () => {
+  it("is excluded, the ring continues, and the logs name the node whose list differs", () => {
     for (const newcomer of [3, 0.5]) {
       const id = newcomer === 3 ? 3 : 1;
       const [knows, lacks] = id === 3 ? [1, 2] : [2, 3];
@@ -41,7 +41,7 @@ describe("a node that one member does not list (spec totem 6.7)", () => {
     }
   });
 
-  it("is kept out also when the others have a ring with it, and comes in when its own list is mended", () => {
+  it("is excluded even if the others have a ring with it, and joins when its own list is fixed", () => {
     const network = cluster({ 1: [1, 2, 3], 3: [1, 2, 3] });
     network.runUntil(() => network.isRing([1, 3]));
     const first = network.nodes.get(1)!;
@@ -55,7 +55,7 @@ describe("a node that one member does not list (spec totem 6.7)", () => {
     network.runUntil(() => network.isRing([1, 2, 3]), 5_000, "a ring of three");
   });
 
-  it("comes in whichever list is changed first, and whenever it starts", () => {
+  it("joins whichever list is changed first, and whenever it starts", () => {
     for (let seed = 1; seed <= 40; seed++) {
       const network = cluster({ 1: [1, 2, 4], 2: [1, 2, 4], 4: [1, 2, 4] }, seed);
       network.runUntil(() => network.isRing([1, 2, 4]));
@@ -74,7 +74,7 @@ describe("a node that one member does not list (spec totem 6.7)", () => {
     }
   });
 
-  it("is called by a C member alone, which knows whom it can not hear", () => {
+  it("is proposed only by a C member, which names only the nodes that it hears", () => {
     const network = new VirtualNetwork(1);
     network.behaviourOf = (id) => (id === 2 ? C_TOTEM_BEHAVIOUR : TOTEM_BEHAVIOUR);
     for (const id of [1, 2]) network.add(id, id === 1 ? [1, 2, 3] : [1, 2]).start();
@@ -91,7 +91,7 @@ describe("a node that one member does not list (spec totem 6.7)", () => {
     network.runUntil(() => network.isRing([1, 2, 3]), 5000, "a ring of three");
   });
 
-  it("disturbs a ring less when a member is of C's kind, which tries again and again", () => {
+  it("disrupts a ring less when a member behaves like C and keeps retrying", () => {
     const network = new VirtualNetwork(1);
     network.behaviourOf = (id) => (id === 1 ? C_TOTEM_BEHAVIOUR : TOTEM_BEHAVIOUR);
     for (const id of [1, 2]) network.add(id, id === 1 ? [1, 2, 3] : [1, 2]).start();
@@ -127,7 +127,7 @@ function filteredNetwork(count: number, hears: Hears, likeC: readonly number[] =
 }
 
 describe("a node behind one-way links (spec totem 6.7)", () => {
-  it("costs the others a formation or two, is warning of once, and comes back when it hears", () => {
+  it("causes one or two ring formations, is logged once, and rejoins when it receives again", () => {
     for (const oneWay of [1, 4]) {
       const network = filteredNetwork(4, (id) => id !== oneWay);
       const others = [1, 2, 3, 4].filter((id) => id !== oneWay);
@@ -143,7 +143,7 @@ describe("a node behind one-way links (spec totem 6.7)", () => {
     }
   });
 
-  it("does not hold up others that leave and come", () => {
+  it("does not delay other nodes that leave and join", () => {
     const network = filteredNetwork(5, (id) => id !== 5);
     network.run(30_000);
     const third = network.nodes.get(3)!;
@@ -154,7 +154,7 @@ describe("a node behind one-way links (spec totem 6.7)", () => {
     network.runUntil(() => network.isRing([1, 2, 3, 4]), 1000, "a ring of four");
   });
 
-  it("is given up at once where a C member calls it again and again", () => {
+  it("is marked failed immediately when a C member keeps proposing it", () => {
     const network = filteredNetwork(4, (id) => id !== 4, [1]);
     network.run(60_000);
     expect(shareOfRing(network, [1, 2, 3], 60_000)).toBeGreaterThan(0.8);
@@ -172,7 +172,7 @@ describe("nodes that do not all hear each other (spec totem 6.7)", () => {
     ["one that hears a single other", (id, sender) => id !== 1 || sender === 3, 4],
     ["two pairs", pairs([1, 2], [3, 4]), 3],
   ] as readonly (readonly [string, Hears, number])[])(
-    "agree on a ring of most of them, which stays, and are one again: %s",
+    "agree on a stable ring of most of them, and merge again afterwards: %s",
     (_, hears, size) => {
       const network = filteredNetwork(5, hears);
       network.run(60_000);

@@ -42,7 +42,7 @@ it("runs the example of the README, which has at most 15 lines", async () => {
   }
 }, 20_000);
 
-it("shows examples that are right under the strictness of this repository", async () => {
+it("has examples that type-check with this repository's strict settings", async () => {
   const examples = [...readFileSync(README, "utf8").matchAll(/```ts[^\n]*\n(.*?)```/gs)];
   expect(examples).toHaveLength(2);
   const directory = mkdtempSync(join(import.meta.dirname, "readme-"));

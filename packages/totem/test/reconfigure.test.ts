@@ -23,7 +23,7 @@ function failover(network: VirtualNetwork): number {
 }
 
 describe("a live change of values (spec totem section 5)", () => {
-  it("uses a new token timeout from the next arming on", () => {
+  it("uses a new token timeout when the timer is next armed", () => {
     const network = ring([1, 2, 3], { tokenTimeoutMs: 10_000 });
     reconfigure(network, { tokenTimeoutMs: 1000 });
     network.run(5000);
@@ -32,7 +32,7 @@ describe("a live change of values (spec totem section 5)", () => {
     expect(elapsed).toBeLessThan(1001);
   });
 
-  it("leaves the timer that runs alone", () => {
+  it("does not change a running timer", () => {
     const network = ring([1, 2, 3], { tokenTimeoutMs: 3000 });
     network.nodes.get(3)!.crash();
     network.run(100);

@@ -146,7 +146,7 @@ export async function openNodes(
 export async function until(condition: () => boolean, what: string, limitMs = 10_000): Promise<void> {
   const end = performance.now() + limitMs;
   while (!condition()) {
-    if (performance.now() > end) throw new Error(`${what} did not come true in ${limitMs} ms`);
+    if (performance.now() > end) throw new Error(`timed out after ${limitMs} ms waiting for ${what}`);
     await sleep(2);
   }
 }

@@ -25,7 +25,7 @@ function watch(network: VirtualNetwork, type: number): SentPacket[] {
 const u32 = ({ bytes }: SentPacket, at: number): number => new DataView(bytes.buffer).getUint32(at, true);
 
 describe("an idle ring", () => {
-  it("holds the token after 31 rotations and shows itself once a hold interval (spec totem 10.2)", () => {
+  it("holds the token after 31 rotations and announces itself once per hold interval (spec totem 10.2)", () => {
     const network = ring([1, 2, 3]);
     network.run(5000);
     const tokens = watch(network, PacketType.orfToken);
@@ -37,7 +37,7 @@ describe("an idle ring", () => {
     expect(new Set(merges.map(({ from }) => from))).toEqual(new Set([1]));
   });
 
-  it("wakes at once when somebody has something to say", () => {
+  it("wakes immediately when a node has a message to send", () => {
     const network = ring([1, 2, 3]);
     network.run(5000);
     const cancels = watch(network, PacketType.holdCancel);
@@ -73,7 +73,7 @@ describe("a token visit", () => {
     expect(highestFcc).toBe(50);
   });
 
-  it("asks for what it misses after miss_count_const visits, and anybody answers", () => {
+  it("requests missing messages after miss_count_const visits, and any node answers", () => {
     const network = ring([1, 2, 3]);
     let dropped = 0;
     network.filter = ({ to, bytes }) => {
@@ -96,7 +96,7 @@ describe("a token visit", () => {
     expect(retransmitted[2]).toBe(1);
   });
 
-  it("repeats a lost token before anybody gives up", () => {
+  it("retransmits a lost token before any node times out", () => {
     const network = ring([1, 2, 3]);
     let dropped = 0;
     network.filter = ({ bytes }) => bytes[TYPE_AT] !== PacketType.orfToken || ++dropped > 1;
@@ -107,7 +107,7 @@ describe("a token visit", () => {
     expect(network.nodes.get(1)!.totem.counters.gather_entered).toBe(gathers);
   });
 
-  it("sends an accelerated window behind the token, each packet once", () => {
+  it("sends an accelerated window after the token, each packet once", () => {
     const ids = [1, 2, 3];
     const network = ring(ids, { acceleratedWindowPackets: 17 });
     const mcasts = watch(network, PacketType.mcast);
@@ -172,7 +172,7 @@ describe("timers", () => {
     network.runUntil(() => network.isRing(ids), 5000);
   });
 
-  it("lose the token in recovery and start over with what they had", () => {
+  it("lose the token in recovery and restart from the old ring", () => {
     const ids = [1, 2, 3];
     const network = ring(ids, { tokenTimeoutMs: 500 });
     network.nodes.get(1)!.send("before");
@@ -195,7 +195,7 @@ describe("timers", () => {
 });
 
 describe("recovery", () => {
-  it("gives members what the crashed sender had sent to one of them only, encapsulated", () => {
+  it("retransmits, encapsulated, messages of a crashed sender that only one member received", () => {
     const ids = [1, 2, 3];
     const network = ring(ids, { tokenTimeoutMs: 500 });
     network.filter = ({ from, to, bytes }) =>
@@ -217,7 +217,7 @@ describe("recovery", () => {
     expect(order).toEqual(["heard by 2 alone", "transitional", "regular"]);
   });
 
-  it("delivers behind a hole nobody can fill only what those who stay have sent", () => {
+  it("after an unrecoverable hole, delivers only messages from the remaining members", () => {
     const ids = [1, 2, 3];
     const network = ring(ids, { tokenTimeoutMs: 500 });
     // Node 3's first mcast reaches nobody, but the later mcasts of nodes 1 and 2 arrive.
@@ -238,8 +238,8 @@ describe("recovery", () => {
   });
 });
 
-describe("a node that receives nothing for long", () => {
-  it("gives itself up, and the others go on without it", () => {
+describe("a node that receives no messages for a long time", () => {
+  it("marks itself failed, and the others continue without it", () => {
     const ids = [1, 2, 3];
     const network = ring(ids, { failRecvConst: 20 });
     network.filter = ({ to, bytes }) => !(to === 3 && bytes[TYPE_AT] === PacketType.mcast);

@@ -28,7 +28,7 @@ it("derives the defaults that C derives (spec totem 5)", () => {
   }
 });
 
-it("lets settings win and derives the rest from them", () => {
+it("prefers explicit settings and derives the other values from them", () => {
   expect(totemConfig(3, { tokenTimeoutMs: 1000, windowSizePackets: 300 })).toMatchObject({
     tokenTimeoutMs: 1000,
     tokenRetransmitMs: 238,

@@ -18,7 +18,7 @@ async function silentMember(address: string, port: number) {
 const count = (types: readonly number[], type: number): number =>
   types.filter((each) => each === type).length;
 
-describe.each(SOCKET_KINDS)("packets on udpu with sockets of %s", (sockets) => {
+describe.each(SOCKET_KINDS)("udpu packets with %s sockets", (sockets) => {
   it("go to every configured member, in the ring or not (spec totem 15.4)", async () => {
     const { nodes, port, network } = await openNodes(1, () => null, { configured: 2, sockets });
     const { types } = await silentMember(`${network}.2`, port);
@@ -28,7 +28,7 @@ describe.each(SOCKET_KINDS)("packets on udpu with sockets of %s", (sockets) => {
     expect(nodes[0]!.totem.members).toEqual([1]);
   });
 
-  it("go to each member once, also after its address came, went and came again (spec totem Q1)", async () => {
+  it("go to each member once, even after its address was added, removed and added again (spec totem Q1)", async () => {
     const { nodes, members, port, network } = await openNodes(1, () => null, { configured: 2, sockets });
     const { types } = await silentMember(`${network}.2`, port);
     const { driver, totem } = nodes[0]!;
@@ -47,7 +47,7 @@ describe.each(SOCKET_KINDS)("packets on udpu with sockets of %s", (sockets) => {
     expect(count(types, PacketType.mcast) - before).toBe(1);
   });
 
-  it("of the greatest length that UDP has come whole, and are judged by what is in them (spec totem 15.6)", async () => {
+  it("of the maximum UDP length arrive intact and are validated by their content (spec totem 15.6)", async () => {
     const { nodes, port, network } = await openNodes(1, () => null, { configured: 2, sockets });
     const { socket } = await silentMember(`${network}.2`, port);
     const { totem, logs } = nodes[0]!;
@@ -58,15 +58,15 @@ describe.each(SOCKET_KINDS)("packets on udpu with sockets of %s", (sockets) => {
 });
 
 describe("packets on udp", () => {
-  it("may come from anybody unless they are encrypted, which the log says (spec totem Q17)", async () => {
+  it("are accepted from any host unless encrypted, and the log warns of that (spec totem Q17)", async () => {
     const { nodes } = await openNodes(1, () => null, { transport: "udp" });
     const warnings = nodes[0]!.logs.filter((line) => line.startsWith("warning"));
     expect(warnings).toEqual([
-      "warning Without encryption any host that sends to 239.255.7.1 can disturb the ring: keep the group and its port to this cluster.",
+      "warning Without encryption any host that sends to 239.255.7.1 can disrupt the ring. Use this group and port only for this cluster.",
     ]);
   });
 
-  it("are not warned of when they are encrypted, nor on udpu (spec totem Q17)", async () => {
+  it("cause no warning when encrypted or on udpu (spec totem Q17)", async () => {
     for (const { transport, sealed } of [
       { transport: "udp", sealed: true },
       { transport: "udpu", sealed: false },

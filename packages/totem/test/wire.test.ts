@@ -168,7 +168,7 @@ describe("captures of the C daemon", () => {
 });
 
 describe("malformed packets", () => {
-  it("are named by type and field", () => {
+  it("are reported with their type and field", () => {
     const join = encodeJoin({
       systemFrom: 1,
       leave: false,
@@ -182,9 +182,11 @@ describe("malformed packets", () => {
     lists.set(join.subarray(0, 33));
     new DataView(lists.buffer).setUint32(17, 385, true);
     expect(() => decodeJoin(new ByteSpan(join.subarray(0, 40).slice()))).toThrow(/memb_join.lists/);
-    expect(() => decodeJoin(new ByteSpan(lists))).toThrow(/memb_join.proc_list_entries: 385/);
+    expect(() => decodeJoin(new ByteSpan(lists))).toThrow(
+      /memb_join.proc_list_entries: must be at most 384, but is 385/,
+    );
     expect(() => decodeCommitToken(new ByteSpan(new Uint8Array(41)))).toThrow(
-      /memb_commit_token.addr_entries: 0/,
+      /memb_commit_token.addr_entries: must be between 1 and 384, but is 0/,
     );
     for (const members of [
       [1, 3, 2],
@@ -192,7 +194,7 @@ describe("malformed packets", () => {
     ]) {
       const disordered = encodeCommitToken(newCommitToken({ representative: 1, sequence: 8 }, members), 1);
       expect(() => decodeCommitToken(new ByteSpan(disordered))).toThrow(
-        /memb_commit_token.addr: [12] follows/,
+        /memb_commit_token.addr: node ids must be in ascending order, but [12] follows/,
       );
     }
     expect(() => decodeHoldCancel(new ByteSpan(new Uint8Array(24)))).toThrow(/token_hold_cancel.length/);
@@ -201,7 +203,9 @@ describe("malformed packets", () => {
     new DataView(token.buffer).setInt32(OrfToken.rtrEntriesAt, 1, true);
     expect(orfTokenFault(new DataView(token.buffer), 0, 57)).toMatch(/rtr_list: 1 entries do not fit/);
     new DataView(token.buffer).setInt32(OrfToken.rtrEntriesAt, -1, true);
-    expect(orfTokenFault(new DataView(token.buffer), 0, 57)).toMatch(/rtr_list_entries: -1/);
+    expect(orfTokenFault(new DataView(token.buffer), 0, 57)).toMatch(
+      /rtr_list_entries: must be between 0 and 30, but is -1/,
+    );
   });
 
   it("never make a decoder throw anything but a CodecError, or read past the end", () => {

@@ -16,7 +16,7 @@ export interface NodesReason<Kind extends string> extends Reason<Kind> {
 }
 
 /**
- * Why a node began to look for a new ring.
+ * Why a node started to form a new ring.
  *
  * | kind | what happened | `by` | `ms` |
  * |---|---|---|---|

@@ -18,7 +18,7 @@ export abstract class MemoryGroups implements ProcessGroups {
   queueLevel: QueueLevel = "low";
   readonly #receivers = new Map<string, GroupReceiver[]>();
   readonly #listeners: ((level: QueueLevel) => void)[] = [];
-  readonly #lent = new ByteSpan(new Uint8Array(0));
+  readonly #span = new ByteSpan(new Uint8Array(0));
   #works: (() => boolean)[] = [];
 
   constructor(readonly nodeId: number) {}
@@ -68,7 +68,7 @@ export abstract class MemoryGroups implements ProcessGroups {
   protected hand(group: string, sender: number, bytes: Uint8Array): void {
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     for (const receiver of this.#receivers.get(group) ?? [])
-      receiver.deliver(sender, this.#lent.pointAt(bytes, view, 0, bytes.length));
+      receiver.deliver(sender, this.#span.pointAt(bytes, view, 0, bytes.length));
   }
 
   /** Reports a configuration change to the local receivers of all groups. */

@@ -1,6 +1,6 @@
 export { type DeviceEvents, QuorumDevice } from "./client/device-session.ts";
+export { deviceStateText, voteFlagNames } from "./client/vote-flag-names.ts";
 export type { DeviceInformation, VoteInformation } from "./client/vote-information.ts";
-export { deviceStateText, voteFlagWords } from "./client/vote-words.ts";
 export { Votequorum } from "./client/votequorum.ts";
 export type {
   ExpectedVotesChange,

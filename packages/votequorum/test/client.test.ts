@@ -29,7 +29,7 @@ async function take(events: AsyncIterable<{ readonly type: string }>, count: num
 }
 
 describe("the client of votequorum", () => {
-  it("asks about nodes", async () => {
+  it("queries node information", async () => {
     const { client } = pair();
     expect(await client.information()).toEqual({
       nodeId: 1,
@@ -62,7 +62,7 @@ describe("the client of votequorum", () => {
     await expect(client.setVotes(1, -1)).rejects.toThrow(/votes/);
   });
 
-  it("tracks what is the case and what changes, by type", async () => {
+  it("tracks the current state and changes, by type", async () => {
     const { client, cluster } = pair();
     const events = await client.track();
     expect(await take(events, 2)).toEqual([
@@ -130,7 +130,7 @@ describe("the client of a quorum device", () => {
   });
 });
 
-describe("events that make no sense", () => {
+describe("malformed events", () => {
   it("are counted and dropped", async () => {
     const { engine, client } = pair();
     let connection: ServerConnection | null = null;

@@ -69,7 +69,7 @@ describe("a configuration that votequorum refuses to start with (spec services-q
     expect(() => start(quorum, votes)).toThrow(`configuration error: ${reason}`);
   });
 
-  it("and a file of tracked expected votes that cannot be read nor made", () => {
+  it("an expected votes tracking file that can be neither read nor created", () => {
     const expectedVotesStore = {
       load: () => {
         throw new Error("EACCES");
@@ -82,7 +82,7 @@ describe("a configuration that votequorum refuses to start with (spec services-q
   });
 });
 
-describe("what the start makes of a configuration", () => {
+describe("the configuration at startup", () => {
   const atbType = (node: VoteNode) => node.map.number("runtime.votequorum.atb_type", "u32");
 
   it.each<[string, string | null, number]>([
@@ -104,7 +104,7 @@ describe("what the start makes of a configuration", () => {
     );
   });
 
-  it("warns of a tie breaker that nobody asked for", () => {
+  it("warns of auto_tie_breaker_node without auto_tie_breaker", () => {
     const node = start({ auto_tie_breaker_node: "4" }, [1, 1]);
     expect(node.log).toContain(
       "warning auto_tie_breaker_node: is meaningless if auto_tie_breaker is set to 0",
@@ -118,17 +118,17 @@ describe("what the start makes of a configuration", () => {
     expect(atbType(start({ auto_tie_breaker: 1, wait_for_all: 1 }, [2, 1]))).toBe(1);
   });
 
-  it("gives a device without votes one less than the nodes have", () => {
+  it("defaults a device's votes to one less than the nodes' total", () => {
     const node = start(device, [1, 1, 1, 1]);
     expect(node.client().info()).toMatchObject({ expectedVotes: 7, deviceVotes: 3 });
   });
 
-  it("goes by quorum.votes where there is no list of nodes", () => {
+  it("uses quorum.votes when there is no nodelist", () => {
     const info = start({ expected_votes: 5, votes: 3 }, []).client().info();
     expect(info).toMatchObject({ votes: 3, expectedVotes: 5, quorum: 3 });
   });
 
-  it("marks what clients may not change", () => {
+  it("marks keys that clients may not change as read-only", () => {
     const { map } = start({}, [1]);
     const marked = [
       "allow_downscale",
@@ -187,7 +187,7 @@ describe("changes at run time (spec services-quorum-cmap-cfg 3.10)", () => {
     expect(two.client().info(1)).toMatchObject({ votes: 2, totalVotes: 3 });
   });
 
-  it("of two_node carry wait_for_all with them when that was left open", () => {
+  it("of two_node also change wait_for_all if that is not set explicitly", () => {
     const { cluster, one } = pair();
     one.map.setNumber("quorum.two_node", "u8", 1);
     cluster.settle();
@@ -238,7 +238,7 @@ describe("changes at run time (spec services-quorum-cmap-cfg 3.10)", () => {
     expect(one.client().info()).toMatchObject({ expectedVotes: 2, votes: 1 });
   });
 
-  it("cancel wait_for_all on all nodes, and set the key back", () => {
+  it("cancel wait_for_all on all nodes, and reset the key", () => {
     const cluster = new VoteCluster();
     for (const nodeId of [1, 2])
       cluster.start(nodeId, (map) => {

@@ -61,7 +61,7 @@ function halvesAndRestart(optionsOf?: (nodeId: number) => VotequorumEngineOption
 }
 
 describe("members of one ring", () => {
-  it("agree with a tie breaker after a restart in the half that goes on", () => {
+  it("agree with a tie breaker after a restart in the surviving half", () => {
     expect(halvesAndRestart().says(...FOUR)).toEqual([true, true, false, false]);
   });
 
@@ -77,7 +77,7 @@ describe("members of one ring", () => {
     expect(cluster.says(1, 2, 3)).toEqual([true, true, true]);
   });
 
-  it("each go by their own count when one is a C node, or has a quorum device", () => {
+  it("each use their own count when one is a C node or has a quorum device", () => {
     const behaviour = C_VOTEQUORUM_BEHAVIOUR;
     for (const strange of [1, 2]) {
       const cluster = halvesAndRestart((nodeId) => (nodeId === strange ? { behaviour } : {}));
@@ -86,7 +86,7 @@ describe("members of one ring", () => {
   });
 
   it.each([[[1, 2, 3]], [[2, 3, 1]], [[3, 1, 2]], [[3, 2, 1]]])(
-    "have the expected votes of C after two restarts, whoever speaks first: %s",
+    "have the expected votes of C after two restarts, whichever node sends first: %s",
     (order) => {
       const cluster = new Cluster([1, 2, 3]);
       cluster.boot(...order);
@@ -142,13 +142,13 @@ describe("last_man_standing among nodes that decide together", () => {
     return cluster;
   }
 
-  it("lets no majority of all stand against the ring that goes on", () => {
+  it("does not let a majority of all nodes become quorate beside the surviving ring", () => {
     const cluster = shrunk();
     cluster.form([3, 4, 5]);
     expect(cluster.says(...five)).toEqual([true, true, false, false, false]);
   });
 
-  it("does not count a node that has forgotten by a restart", () => {
+  it("does not count a node that lost its history in a restart", () => {
     const cluster = shrunk();
     cluster.kill(3);
     cluster.boot(3);
@@ -158,7 +158,7 @@ describe("last_man_standing among nodes that decide together", () => {
     expect(cluster.says(...five)).toEqual(five.map(() => true));
   });
 
-  it("lets a majority go on that was cut off for a moment", () => {
+  it("lets a briefly partitioned majority continue", () => {
     const cluster = new Cluster(five, { last_man_standing: 1 });
     cluster.boot(...five);
     cluster.form(five);
@@ -168,7 +168,7 @@ describe("last_man_standing among nodes that decide together", () => {
     expect(cluster.says(...five)).toEqual([false, false, true, true, true]);
   });
 
-  it("goes on without all when an administrator ends the wait", () => {
+  it("continues without all nodes when an administrator cancels the wait", () => {
     const cluster = new Cluster(five, { last_man_standing: 1 });
     cluster.boot(2, 3, 4);
     cluster.form([2, 3, 4]);
@@ -178,7 +178,7 @@ describe("last_man_standing among nodes that decide together", () => {
     expect(cluster.says(2, 3, 4)).toEqual([true, true, true]);
   });
 
-  it("lets each of two nodes go on with two_node, also with last_man_standing", () => {
+  it("lets each of two nodes continue with two_node, also with last_man_standing", () => {
     const cluster = new Cluster([1, 2], { two_node: 1, last_man_standing: 1 });
     cluster.boot(1, 2);
     cluster.form([1, 2]);

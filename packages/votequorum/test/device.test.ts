@@ -41,7 +41,7 @@ const deviceFlags = (node: VoteNode, nodeId = 0) => node.client().info(nodeId).f
 const lastStatus = (client: VoteClient) => responseHeader.decode(client.responses.at(-1)!.copy()).error;
 
 describe("a quorum device (spec services-quorum-cmap-cfg 3.11)", () => {
-  it("is registered when its registration has come round, and casts its vote when it polls", () => {
+  it("is registered when its registration is delivered, and casts its vote when it polls", () => {
     const { cluster, one, two } = pair();
     const client = one.client();
     expect(register(client, "QD")).toBeNull();
@@ -80,7 +80,7 @@ describe("a quorum device (spec services-quorum-cmap-cfg 3.11)", () => {
     );
   });
 
-  it("stays registered when an older word of its node comes back", () => {
+  it("stays registered when an older message from its node is delivered", () => {
     const { cluster, one, two } = pair();
     const client = one.client();
     register(client, "QD");
@@ -93,7 +93,7 @@ describe("a quorum device (spec services-quorum-cmap-cfg 3.11)", () => {
     expect(poll(client, "QD", 1, RING)).toBe(1);
   });
 
-  it("does not stay registered when its client is gone before the registration has come round", () => {
+  it("is unregistered when its client disconnects before the registration is delivered", () => {
     const { cluster, one } = pair();
     const client = one.client();
     register(client, "QD");
@@ -106,7 +106,7 @@ describe("a quorum device (spec services-quorum-cmap-cfg 3.11)", () => {
     expect(lastStatus(next)).toBe(1);
   });
 
-  it("is registered by its own name, not by that of a client that is gone", () => {
+  it("is registered under its own name, not that of a disconnected client", () => {
     const { cluster, one, two } = pair();
     const gone = one.client();
     register(gone, "OLD");
@@ -119,7 +119,7 @@ describe("a quorum device (spec services-quorum-cmap-cfg 3.11)", () => {
     expect([one, two].map((node) => node.client().info().deviceName)).toEqual(["QD", "QD"]);
   });
 
-  it("polls only by its name, in the present ring, and while it may operate", () => {
+  it("may poll only with its name, in the current ring, and while it is enabled", () => {
     const { cluster, one } = pair();
     const client = one.client();
     expect(poll(client, "QD", 1, RING)).toBe(NOT_EXIST);
@@ -136,7 +136,7 @@ describe("a quorum device (spec services-quorum-cmap-cfg 3.11)", () => {
     expect([register(client, "QD"), poll(client, "QD", 1, RING)]).toEqual([ACCESS, ACCESS]);
   });
 
-  it("cannot have the master win where no device can operate", () => {
+  it("cannot set master_wins when device operations are disabled", () => {
     const { one } = pair();
     one.map.setNumber("quorum.two_node", "u8", 1);
     const fields = { name: "QD", allow: 1 };
@@ -144,7 +144,7 @@ describe("a quorum device (spec services-quorum-cmap-cfg 3.11)", () => {
     expect(one.client().request(request)).toBe(ACCESS);
   });
 
-  it("that does not poll in time is lost: its vote is gone", () => {
+  it("loses its vote when it does not poll in time", () => {
     const { cluster, one, two } = pair();
     const client = one.client();
     register(client, "QD");
@@ -159,7 +159,7 @@ describe("a quorum device (spec services-quorum-cmap-cfg 3.11)", () => {
     expect(one.client().info()).toMatchObject({ totalVotes: 2 });
   });
 
-  it("holds the synchronization until it polls with the new ring, or its time is up", () => {
+  it("blocks the synchronization until it polls with the new ring or times out", () => {
     const { cluster, one } = pair();
     const client = one.client();
     register(client, "QD");
@@ -210,7 +210,7 @@ describe("a quorum device (spec services-quorum-cmap-cfg 3.11)", () => {
     ]);
   });
 
-  it("is waited for as long as the configuration says, in a synchronization, too", () => {
+  it("uses the configured timeouts, also during a synchronization", () => {
     const { cluster, one } = pair({ timeout: 700, sync_timeout: 900 });
     const client = one.client();
     register(client, "QD");
@@ -221,7 +221,7 @@ describe("a quorum device (spec services-quorum-cmap-cfg 3.11)", () => {
     expect(one.timers.map(({ ms }) => ms)).toEqual([900]);
   });
 
-  it("is renamed on all nodes, and its name is free when the last one has gone", () => {
+  it("is renamed on all nodes, and its name is released when the last one unregisters", () => {
     const { cluster, one, two } = pair();
     const client = one.client();
     register(client, "QD");
@@ -259,13 +259,13 @@ describe("a node that is new to others (spec services-quorum-cmap-cfg 3.4)", () 
     return { one, client, deliver: () => one.deliver(1, registration) };
   }
 
-  it("speaks of its device first when all know it, as recorded from C", () => {
+  it("sends its device's nodeinfo first when all nodes know it, as recorded from C", () => {
     const { one, deliver } = registering();
     deliver();
     expect(spokenOf(one)).toEqual([0, 1]);
   });
 
-  it("speaks of itself first, whatever its clients and its configuration do meanwhile: C nodes would end", () => {
+  it("sends its own nodeinfo first despite client and configuration changes, as C nodes require", () => {
     const { one, deliver } = registering();
     one.engine.sync!.init(ring);
     deliver();
@@ -275,14 +275,14 @@ describe("a node that is new to others (spec services-quorum-cmap-cfg 3.4)", () 
     expect(spokenOf(one)).toEqual([1, 0]);
   });
 
-  it("so, too, when the last messages of the old ring come just before", () => {
+  it("also does so when the last messages of the old ring arrive just before", () => {
     const { one, deliver } = registering();
     one.engine.configurationChanged!({ ...ring, kind: "transitional", joined: [], left: [] });
     deliver();
     expect(spokenOf(one)).toEqual([1]);
   });
 
-  it("so, too, in the next ring, when the synchronization is interrupted before the token takes all along", () => {
+  it("also does so in the next ring when the synchronization is interrupted before all is sent", () => {
     const { one, deliver } = registering();
     one.synchronizing = true;
     one.engine.sync!.init(ring);
@@ -292,7 +292,7 @@ describe("a node that is new to others (spec services-quorum-cmap-cfg 3.4)", () 
     expect(spokenOf(one)).toEqual([1]);
   });
 
-  it("so, too, when there was no room before", () => {
+  it("also does so when the send queue was full", () => {
     const { one, client, deliver } = registering();
     one.room = 0;
     deliver();

@@ -27,25 +27,25 @@ const info = (nodeId: number, votes = 1, flags = 0): RingMessage => ({
 });
 
 describe("hostile messages on the ring", () => {
-  it("votes of a device count from nodes that have said something of themselves", () => {
+  it("device votes count only from nodes that have sent their own nodeinfo", () => {
     const node = startNode();
     const votes = 1 + Math.floor(Math.random() * 9);
     node.deliver(9, info(0, votes));
     expect(node.client().info()).toMatchObject({ deviceVotes: 0, expectedVotes: 3 });
-    expect(node.log.at(-1)).toContain("from node 9, which has not sent its nodeinfo: ignored");
+    expect(node.log.at(-1)).toContain("from node 9, which has not sent its nodeinfo");
     node.deliver(9, info(9));
     node.deliver(9, info(0, votes));
     expect(node.client().info()).toMatchObject({ deviceVotes: votes });
   });
 
-  it("a node cannot speak for another one", () => {
+  it("a node cannot send nodeinfo for another node", () => {
     const node = startNode();
     node.deliver(2, info(2));
     node.deliver(2, info(3, 100, NODE_FLAG.quorate));
     node.deliver(2, info(1, 100));
     expect(node.client().info(1)).toMatchObject({ votes: 1 });
     expect(node.engine.view).toMatchObject({ knownNodes: 2 });
-    expect(node.log.at(-1)).toContain("node 2 sent the nodeinfo of node 1");
+    expect(node.log.at(-1)).toContain("Ignoring nodeinfo about node 1 that was sent by node 2");
   });
 
   it.each([
@@ -65,14 +65,14 @@ describe("hostile messages on the ring", () => {
     ["qdevice_reg", RING_FN.deviceRegistration, deviceRegistration.size, 20],
     ["qdevice_reconfigure, old name", RING_FN.deviceReconfigure, deviceReconfigure.size, 16],
     ["qdevice_reconfigure, new name", RING_FN.deviceReconfigure, deviceReconfigure.size, 271],
-  ])("%s with a name that does not end is dropped", (_, fn, size, at) => {
+  ])("%s with an unterminated name is dropped", (_, fn, size, at) => {
     const node = startNode();
     const bytes = new Uint8Array(size);
     new DataView(bytes.buffer).setUint32(16, fn === RING_FN.deviceRegistration ? 1 : 0, true);
     bytes.fill(0x41, at, at + 255);
     node.deliver(2, { fn, bytes });
     expect(node.client().info().deviceName).toBe("");
-    expect(node.log.at(-1)).toContain("is not terminated");
+    expect(node.log.at(-1)).toContain("is not NUL-terminated");
   });
 
   it("an unknown operation or parameter is logged and ignored", () => {
@@ -89,12 +89,12 @@ describe("hostile messages on the ring", () => {
     });
     expect(node.client().info()).toEqual(before);
     expect(node.log.slice(-2)).toEqual([
-      "warning from node 2: quorum device operation 7, which does not exist: ignored",
-      "warning from node 2: reconfiguration of parameter 200, which does not exist: ignored",
+      "warning Ignoring message from node 2: unknown quorum device operation 7",
+      "warning Ignoring message from node 2: reconfiguration of unknown parameter 200",
     ]);
   });
 
-  it("an own registration that nobody asked for is logged and ignored", () => {
+  it("an unrequested registration from this node is logged and ignored", () => {
     const node = startNode();
     const bytes = deviceRegistration.encode({ operation: 1, name: "QD" });
     node.deliver(1, { fn: RING_FN.deviceRegistration, bytes });
@@ -110,7 +110,7 @@ describe("hostile messages on the ring", () => {
       bytes: reconfigure.encode({ nodeId, value, parameter: RECONFIGURE.nodeVotes }),
     });
     node.deliver(2, votes(77, 5));
-    expect(node.log.at(-1)).toBe("warning from node 2: votes of node 77, which is not known: ignored");
+    expect(node.log.at(-1)).toBe("warning Ignoring message from node 2: votes for unknown node 77");
     node.deliver(2, votes(1, 5));
     expect(node.client().info()).toMatchObject({ votes: 5, totalVotes: 4 });
   });
@@ -144,7 +144,7 @@ describe("hostile messages on the ring", () => {
     expect([...seen].sort()).toEqual(["not quorate", "not quorate, waits", "quorate"]);
   });
 
-  it("no bytes whatever throw, and nothing grows without bound", () => {
+  it("arbitrary bytes never throw, and nothing grows without bound", () => {
     const node = startNode();
     fc.assert(
       fc.property(
@@ -189,7 +189,7 @@ describe("hostile requests of clients", () => {
     ["qdevice_update", 7, 528, 271],
     ["qdevice_poll", 8, 296, 16],
     ["qdevice_master_wins", 9, 280, 16],
-  ])("%s with a name that does not end is invalid", (_, id, size, at) => {
+  ])("%s with an unterminated name is invalid", (_, id, size, at) => {
     const node = startNode();
     const request = header(id, size);
     request.fill(0x41, at, at + 255);
@@ -207,7 +207,7 @@ describe("hostile requests of clients", () => {
     expect(bytes.subarray(24).every((byte) => byte === 0)).toBe(true);
   });
 
-  it("any bytes are answered or put off, and never throw", () => {
+  it("arbitrary bytes are answered or deferred, and never throw", () => {
     const node = startNode();
     const client = node.client();
     fc.assert(

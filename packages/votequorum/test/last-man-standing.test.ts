@@ -31,7 +31,7 @@ describe("last_man_standing (spec services-quorum-cmap-cfg 3.7)", () => {
     expect(expectedAfterWindow(cluster)).toBe(3);
   });
 
-  it("lowers nothing in a ring that nobody has left", () => {
+  it("lowers nothing in a ring that no node has left", () => {
     const cluster = four();
     cluster.form([1, 2, 3]);
     expect(expectedAfterWindow(cluster)).toBe(4);

@@ -64,7 +64,7 @@ describe("setexpected (spec services-quorum-cmap-cfg 3.11)", () => {
       expect(node.client().info()).toMatchObject({ expectedVotes: 5, quorum: 3 });
   });
 
-  it("may ask for what is out of reach when quorum is lost already", () => {
+  it("accepts a value that puts quorum out of reach when quorum is already lost", () => {
     const cluster = ring(3);
     cluster.kill(2);
     cluster.kill(3);
@@ -112,7 +112,7 @@ describe("trackers of votequorum", () => {
     expect(reported(client)).toEqual([]);
   });
 
-  it("are forgotten with their connection", () => {
+  it("are removed when their connection closes", () => {
     const cluster = ring(1);
     const node = cluster.nodes.get(1)!;
     const client = node.client();
@@ -139,8 +139,8 @@ describe("a node that leaves (spec services-quorum-cmap-cfg 3.6)", () => {
   });
 });
 
-describe("a ring without room", () => {
-  it("loses nothing: what waits goes after a token, the latest state of each kind, and holds the synchronization", () => {
+describe("a ring with a full send queue", () => {
+  it("loses nothing: the latest state of each kind is sent after a token, and the synchronization waits", () => {
     const cluster = ring(2);
     const node = cluster.nodes.get(1)!;
     node.room = 0;

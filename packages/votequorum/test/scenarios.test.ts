@@ -11,7 +11,7 @@ const DEVICE = "QD";
 const { INFO_FLAG, REQUEST_ID } = protocol;
 
 /** The flags, with the names and order of corosync-quorumtool. */
-const FLAG_WORDS = [
+const FLAG_NAMES = [
   ["2Node", INFO_FLAG.twoNode],
   ["Quorate", INFO_FLAG.quorate],
   ["WaitForAll", INFO_FLAG.waitForAll],
@@ -159,7 +159,7 @@ function shown(node: VoteNode): RecordedNode {
     highest_expected: info.highestExpected,
     total_votes: info.totalVotes,
     quorum: info.quorum,
-    flags: FLAG_WORDS.filter(([, flag]) => (info.flags & flag) !== 0).map(([word]) => word),
+    flags: FLAG_NAMES.filter(([, flag]) => (info.flags & flag) !== 0).map(([name]) => name),
     members_votes: votes,
     "runtime.votequorum": keys,
   };
@@ -169,7 +169,7 @@ function shown(node: VoteNode): RecordedNode {
 const COUNTED = ["quorate", "expected_votes", "highest_expected", "total_votes", "quorum"] as const;
 
 describe("recorded scenarios of C (spec services-quorum-cmap-cfg 8)", () => {
-  it("are 27 with 1413 values in all, and 24 with 1274 of them say how they are played", () => {
+  it("are 27 with 1413 values in total, of which 24 with 1274 values can be replayed", () => {
     const valuesOf = (steps: (typeof playable)[number]["steps"]) => {
       const nodes = steps.flatMap((step) => Object.values(step.nodes));
       const waiting = nodes.filter((node) => "wait_for_all_status" in node["runtime.votequorum"]);
@@ -192,7 +192,7 @@ describe("recorded scenarios of C (spec services-quorum-cmap-cfg 8)", () => {
     }
   });
 
-  it("are the same where nodes decide together, but for a ring that disagrees and halves that both boot", () => {
+  it("give the same results when nodes decide together, except for a ring that disagrees and halves that both boot", () => {
     const different = playable.flatMap(({ scenario, steps }) => {
       const player = new Player(scenario, true);
       return steps.flatMap(({ step, actions, nodes }) => {

@@ -1,4 +1,4 @@
-import { type Cluster, deviceStateText, type VoteInformation, voteFlagWords } from "@corosync/client";
+import { type Cluster, deviceStateText, type VoteInformation, voteFlagNames } from "@corosync/client";
 
 /** The votes and the quorum of a node, named and written as in the recorded scenarios. */
 export interface VoteView {
@@ -29,7 +29,7 @@ export async function voteView(cluster: Cluster): Promise<VoteView> {
     highest_expected: own.highestExpected,
     total_votes: own.totalVotes,
     quorum: own.quorum,
-    flags: voteFlagWords(own),
+    flags: voteFlagNames(own),
     members_votes: await memberVotes(cluster, own),
     "runtime.votequorum": keys,
   };

@@ -109,11 +109,11 @@ describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("a running ring
     for (const number of cluster.numbers) if (number !== ours) await addAddress(number);
     const { log } = cluster.node(ours);
     await reloadUnderLoad(TWO_LINKS, ours, async () => {
-      await log.waitFor(/KNET.*link: 1 waits for/);
+      await log.waitFor(/KNET.*link: 1 is waiting for/);
       await addAddress(ours);
       await untilAllLinked(2);
     });
-    const said = log.lines.filter((line) => line.includes("link: 1 waits for"));
+    const said = log.lines.filter((line) => line.includes("link: 1 is waiting for"));
     expect(said).toEqual([expect.stringContaining(`${address(ours)}, which this machine does not have`)]);
   });
 

@@ -72,7 +72,7 @@ describe("the key's settings", () => {
   });
 
   const TEXT = "k".repeat(127);
-  const lentByte = (bytes: Uint8Array) => bytes[0];
+  const firstByte = (bytes: Uint8Array) => bytes[0];
 
   it("is the default file, or that of keyfile, or the text of key", async () => {
     const secure = "secauth: on\n";
@@ -82,14 +82,14 @@ describe("the key's settings", () => {
       await load(`${secure}key: ${TEXT}`),
       await load(`${secure}key: ${TEXT}\nkeyfile: other`),
     ];
-    expect(byDefault.settings!.key!.lend(lentByte)).toBe(1);
-    expect(byFile.settings!.key!.lend(lentByte)).toBe(2);
+    expect(byDefault.settings!.key!.withBytes(firstByte)).toBe(1);
+    expect(byFile.settings!.key!.withBytes(firstByte)).toBe(2);
     expect(byFile.warnings).toEqual([expect.stringContaining("has mode 0440 and can be read by its group")]);
-    expect(byText.settings!.key!.lend(lentByte)).toBe("k".charCodeAt(0));
+    expect(byText.settings!.key!.withBytes(firstByte)).toBe("k".charCodeAt(0));
     // The terminating NUL is part of the key, as in C.
     expect(byText.settings!.key!.lengthBytes).toBe(128);
     // A relative path is resolved against the state directory.
-    expect(byBoth.settings!.key!.lend(lentByte)).toBe(2);
+    expect(byBoth.settings!.key!.withBytes(firstByte)).toBe(2);
   });
 
   it("reports why the key is invalid", async () => {

@@ -147,7 +147,7 @@ describe("startNode", { timeout: 20_000 }, () => {
   it("wipes the key once the ring's encryption is set up", async () => {
     const of = settings(1, 1);
     await start(of);
-    expect(() => of.crypto!.key!.lend((bytes) => bytes)).toThrow("the authkey has been wiped");
+    expect(() => of.crypto!.key!.withBytes((bytes) => bytes)).toThrow("the authkey has been wiped");
   });
 
   it.each([

@@ -125,7 +125,7 @@ function writeNewKey({ keyFile, randomFile, sizeBytes }: KeygenOptions, io: Keyg
     const file = attempt(2, `Could not create ${keyFile}`, () => io.open(keyFile, "w", 0o600));
     attempt(3, "Failed to set key file permissions to 0400", () => fchmodSync(file, 0o400));
     io.stdout(`Writing corosync key to ${keyFile}.\n`);
-    attempt(4, `Could not write ${keyFile}`, () => key.lend((bytes) => writeAll(file, bytes)));
+    attempt(4, `Could not write ${keyFile}`, () => key.withBytes((bytes) => writeAll(file, bytes)));
     attempt(5, `Could not close ${keyFile}`, () => closeSync(file));
   } finally {
     key.wipe();

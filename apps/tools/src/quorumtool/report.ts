@@ -1,4 +1,4 @@
-import { deviceStateText, type VoteInformation, voteFlagWords } from "@corosync/client";
+import { deviceStateText, type VoteInformation, voteFlagNames } from "@corosync/client";
 import type { QuorumtoolOptions } from "./options.ts";
 
 /** A member as the tool lists it. */
@@ -50,7 +50,7 @@ export function statusText(report: QuorumReport, options: QuorumtoolOptions): st
     `Highest expected: ${own.highestExpected}`,
     `Total votes:      ${own.totalVotes}`,
     `Quorum:           ${own.quorum} ${own.quorate ? " " : "Activity blocked"}`,
-    `Flags:            ${voteFlagWords(own)
+    `Flags:            ${voteFlagNames(own)
       .map((flag) => `${flag} `)
       .join("")}`,
   );
@@ -99,7 +99,7 @@ export function statusJson(report: QuorumReport, options: QuorumtoolOptions): st
             highestExpected: own.highestExpected,
             totalVotes: own.totalVotes,
             quorum: own.quorum,
-            flags: voteFlagWords(own),
+            flags: voteFlagNames(own),
             device: !own.device.registered
               ? null
               : { name: own.device.name, votes: own.device.votes, castsVote: own.device.castsVote },

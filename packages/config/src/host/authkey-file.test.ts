@@ -26,7 +26,7 @@ describe("reading a key file", () => {
   it("returns the key of a file that only its owner can read, without a finding", () => {
     const content = Uint8Array.from({ length: 256 }, (_, i) => i);
     const { key, warning } = readAuthkey(keyFile("good", content, 0o400));
-    expect(key.lend((bytes) => Uint8Array.from(bytes))).toEqual(content);
+    expect(key.withBytes((bytes) => Uint8Array.from(bytes))).toEqual(content);
     expect(warning).toBeNull();
   });
 

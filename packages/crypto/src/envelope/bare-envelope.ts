@@ -9,7 +9,8 @@ export const BARE_ENVELOPE: PacketEnvelope = {
   seal(plain, offset, length, out, outOffset) {
     if (offset < 0 || length < 0 || offset + length > plain.length)
       throw new RangeError(`packet ${offset}+${length} exceeds ${plain.length} bytes`);
-    if (length > MAX_PACKET_BYTES) throw new RangeError(`packet of ${length} bytes exceeds a datagram`);
+    if (length > MAX_PACKET_BYTES)
+      throw new RangeError(`packet of ${length} bytes exceeds the maximum datagram size`);
     out.set(plain.subarray(offset, offset + length), outOffset);
     return length;
   },

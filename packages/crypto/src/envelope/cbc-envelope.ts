@@ -75,9 +75,11 @@ export class CbcEnvelope implements PacketEnvelope {
     if (offset < 0 || length < 0 || offset + length > plain.length)
       throw new RangeError(`plaintext ${offset}+${length} exceeds ${plain.length} bytes`);
     if (sealedLength > MAX_PACKET_BYTES)
-      throw new RangeError(`sealed packet of ${sealedLength} bytes exceeds a datagram`);
+      throw new RangeError(`sealed packet of ${sealedLength} bytes exceeds the maximum datagram size`);
     if (outOffset < 0 || outOffset + sealedLength > out.length)
-      throw new RangeError(`sealed packet ${outOffset}+${sealedLength} exceeds ${out.length} bytes`);
+      throw new RangeError(
+        `sealed packet of ${sealedLength} bytes at offset ${outOffset} exceeds the output buffer of ${out.length} bytes`,
+      );
 
     const scratch = this.#scratch;
     const packetAt = this.#packetAt;

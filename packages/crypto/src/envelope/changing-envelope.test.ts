@@ -30,8 +30,8 @@ function opens(by: PacketEnvelope, packet: Uint8Array): boolean {
   return length >= 0;
 }
 
-describe("an envelope that changes", () => {
-  it("opens both kinds from the acceptance on, and seals the new one from the activation on", () => {
+describe("an envelope during a key change", () => {
+  it("opens both suites once the new one is accepted, and seals with it once it is activated", () => {
     const [before, after] = [envelope(1), envelope(2, "aes128", "sha1")];
     const node = new ChangingEnvelope(envelope(1));
     expect([opens(node, sealed(before)), opens(node, sealed(after))]).toEqual([true, false]);
@@ -47,7 +47,7 @@ describe("an envelope that changes", () => {
     expect([opens(node, sealed(before)), opens(node, sealed(after))]).toEqual([false, true]);
   });
 
-  it("wipes the old key when it forgets it", () => {
+  it("wipes the old key when it is discarded", () => {
     const old = envelope(1);
     const node = new ChangingEnvelope(old);
     node.accept(envelope(2));
@@ -58,7 +58,7 @@ describe("an envelope that changes", () => {
     expect(() => sealed(old)).toThrow(AuthkeyError);
   });
 
-  it("wipes a key that was accepted and is replaced or taken back before it was used", () => {
+  it("wipes an accepted key that is replaced or withdrawn before use", () => {
     const [replaced, takenBack] = [envelope(2), envelope(3)];
     const node = new ChangingEnvelope(envelope(1));
     node.accept(replaced);
@@ -69,7 +69,7 @@ describe("an envelope that changes", () => {
     expect(opens(envelope(1), sealed(node))).toBe(true);
   });
 
-  it("wipes everything at its end", () => {
+  it("wipes all keys when it is wiped", () => {
     const [one, two] = [envelope(1), envelope(2)];
     const node = new ChangingEnvelope(one);
     node.accept(two);
@@ -77,13 +77,13 @@ describe("an envelope that changes", () => {
     for (const part of [one, two]) expect(() => sealed(part)).toThrow(AuthkeyError);
   });
 
-  it("is not activated without something to activate", () => {
+  it("ignores an activation without an accepted suite", () => {
     const node = new ChangingEnvelope(envelope(1));
     node.activate();
     expect(opens(envelope(1), sealed(node))).toBe(true);
   });
 
-  it("says of a packet that nothing opens what the kind in use says, and leaves the room as it was", () => {
+  it("reports the active suite's failure for a packet that no suite opens, and leaves the output unchanged", () => {
     const node = new ChangingEnvelope(envelope(1));
     node.accept(envelope(2, "none", "sha1"));
     const packet = sealed(envelope(9));
@@ -97,7 +97,7 @@ describe("the fingerprint of a suite", () => {
   const of = (byte: number, cipher: CipherName, hash: HashName) =>
     suiteFingerprint({ cipher, hash, key: keyOf(byte) });
 
-  it("is the same for the same, and another for another key, cipher or hash", () => {
+  it("is equal for equal suites and differs for another key, cipher or hash", () => {
     expect(of(1, "aes256", "sha256")).toBe(of(1, "aes256", "sha256"));
     const all = [
       of(1, "aes256", "sha256"),

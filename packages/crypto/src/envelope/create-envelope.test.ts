@@ -27,7 +27,7 @@ describe("choice of cipher and hash", () => {
     }
   });
 
-  it("makes every pair", () => {
+  it("supports every pair", () => {
     for (const cipher of CIPHER_NAMES)
       for (const hash of HASH_NAMES.slice(1))
         expect(createEnvelope({ cipher, hash, key, fillRandom })!.overheadBytes).toBe(
@@ -35,20 +35,20 @@ describe("choice of cipher and hash", () => {
         );
   });
 
-  it("says that the portable implementation has no 3des", () => {
+  it("reports that the portable implementation does not support 3des", () => {
     expect(() => createPortableEnvelope({ cipher: "3des", hash: "sha1", key, fillRandom })).toThrow(
-      new CipherSuiteError("cipher 3des is not offered by the portable implementation"),
+      new CipherSuiteError("cipher 3des is not supported by the portable implementation"),
     );
   });
 
-  it("refuses names it does not know", () => {
+  it("rejects unknown names", () => {
     const options = { key, fillRandom, ...JSON.parse('{"cipher":"rot13","hash":"sha1"}') };
     expect(() => createEnvelope(options)).toThrow(new CipherSuiteError('unknown cipher "rot13"'));
     const other = { key, fillRandom, ...JSON.parse('{"cipher":"none","hash":"crc"}') };
     expect(() => createEnvelope(other)).toThrow(new CipherSuiteError('unknown hash "crc"'));
   });
 
-  it("works on after the key is wiped, but makes no new envelope from it", () => {
+  it("keeps working after the key is wiped, but cannot be created from a wiped key", () => {
     const shortLived = new Authkey(new Uint8Array(128).fill(9));
     const options = { cipher: "aes256", hash: "sha1", key: shortLived, fillRandom } as const;
     const before = [createEnvelope(options)!, createPortableEnvelope(options)!];
@@ -90,7 +90,7 @@ describe("choice of cipher and hash", () => {
   });
 });
 
-describe("refusals", () => {
+describe("rejected packets", () => {
   const options = { cipher: "aes128", hash: "sha256", key, fillRandom } as const;
   const envelope = createEnvelope(options)!;
   const out = new Uint8Array(4096);
@@ -105,7 +105,7 @@ describe("refusals", () => {
     return packet;
   }
 
-  it("names a packet that is too short", () => {
+  it("reports a packet that is too short", () => {
     for (const length of [0, 1, 4]) expect(open(sealed("x").subarray(0, length))).toBe(OpenFailure.TooShort);
     expect(open(sealed("x").subarray(0, 4 + 16 + 15 + 32))).toBe(OpenFailure.TooShort);
     expect(reason(new Uint8Array(3))).toBe("Received message is too short...  ignoring");
@@ -114,14 +114,14 @@ describe("refusals", () => {
   it("names the probable sender of another format", () => {
     const bare = Uint8Array.of(0xc0, 0x70, 2, 0, 0, 0, 0, 0);
     expect(open(bare)).toBe(OpenFailure.CipherType);
-    const words = (who: string) => `Unsupported incoming packet (probably sent by ${who}). Rejecting`;
-    expect(reason(bare)).toBe(words("Corosync 3.x"));
-    expect(reason(Uint8Array.of(0x70, 0xc0, 2, 0, 0))).toBe(words("Corosync 3.x"));
-    expect(reason(Uint8Array.of(0xff, 0xff, 0, 0, 0))).toBe(words("Corosync 2.2"));
-    expect(reason(Uint8Array.of(1, 0, 0, 0, 0))).toBe(words("unencrypted Kronosnet"));
-    expect(reason(Uint8Array.of(0, 0, 0, 0, 0))).toBe(words("unencrypted Corosync 2.0/2.1/1.x/OpenAIS"));
+    const rejection = (who: string) => `Unsupported incoming packet (probably sent by ${who}). Rejecting`;
+    expect(reason(bare)).toBe(rejection("Corosync 3.x"));
+    expect(reason(Uint8Array.of(0x70, 0xc0, 2, 0, 0))).toBe(rejection("Corosync 3.x"));
+    expect(reason(Uint8Array.of(0xff, 0xff, 0, 0, 0))).toBe(rejection("Corosync 2.2"));
+    expect(reason(Uint8Array.of(1, 0, 0, 0, 0))).toBe(rejection("unencrypted Kronosnet"));
+    expect(reason(Uint8Array.of(0, 0, 0, 0, 0))).toBe(rejection("unencrypted Corosync 2.0/2.1/1.x/OpenAIS"));
     expect(reason(Uint8Array.of(0x88, 0, 0, 0, 0))).toBe(
-      words("encrypted Kronosnet/Corosync 2.0/2.1/1.x/OpenAIS or unknown"),
+      rejection("encrypted Kronosnet/Corosync 2.0/2.1/1.x/OpenAIS or unknown"),
     );
     expect(open(Uint8Array.of(0xfe, 0xff, 0, 0, 0))).toBe(OpenFailure.HashType);
     expect(reason(Uint8Array.of(0xfe, 0xff, 0, 0, 0))).toBe(
@@ -138,7 +138,7 @@ describe("refusals", () => {
     expect(open(sealed("hello", createEnvelope({ ...options, cipher: "none" })!))).toBeLessThan(0);
   });
 
-  it("refuses reserved bytes, but only of an authentic packet", () => {
+  it("rejects nonzero reserved bytes, but only after authentication", () => {
     const packet = resealed(sealed("hello"), (bytes) => {
       bytes[3] = 1;
     });
@@ -161,13 +161,13 @@ describe("refusals", () => {
     expect(open(inconsistent)).toBe(OpenFailure.Padding);
   });
 
-  it("refuses ciphertext that is no whole number of blocks before any crypto", () => {
+  it("rejects ciphertext that is not a whole number of blocks before decrypting", () => {
     const packet = new Uint8Array(4 + 16 + 20 + 32);
     packet.set([0xfe, 0xfe]);
     expect(open(packet)).toBe(OpenFailure.Padding);
   });
 
-  it("refuses what does not fit, and leaves the output as it was", () => {
+  it("rejects a packet that does not fit and leaves the output unchanged", () => {
     const packet = sealed("x".repeat(100));
     const small = new Uint8Array(99).fill(0xaa);
     expect(envelope.open(packet, 0, packet.length, small, 0)).toBe(OpenFailure.TooLong);
@@ -182,7 +182,7 @@ describe("refusals", () => {
     expect(envelope.open(huge, 0, huge.length, huge, 0)).toBe(OpenFailure.TooLong);
   });
 
-  it("carries the longest packet that a datagram can", () => {
+  it("handles the longest packet that fits in a datagram", () => {
     const plain = Uint8Array.from({ length: 65_471 }, (_, i) => i);
     expect(envelope.sealedLength(plain.length)).toBe(65_524);
     const packet = new Uint8Array(65_535);
@@ -198,7 +198,7 @@ describe("refusals", () => {
     expect(() => envelope.seal(plain, -1, 5, out, 0)).toThrow(RangeError);
     expect(() => envelope.seal(plain, 0, 100, new Uint8Array(150), 0)).toThrow(RangeError);
     expect(() => envelope.seal(new Uint8Array(65_530), 0, 65_530, new Uint8Array(70_000), 0)).toThrow(
-      "exceeds a datagram",
+      "exceeds the maximum datagram size",
     );
   });
 
@@ -206,7 +206,9 @@ describe("refusals", () => {
   function resealed(packet: Uint8Array, change: (bytes: Uint8Array) => void): Uint8Array {
     const bytes = packet.slice(0, packet.length - 32);
     change(bytes);
-    const digest = key.lend((secret) => createHmac("sha256", secret.subarray(0, 128)).update(bytes).digest());
+    const digest = key.withBytes((secret) =>
+      createHmac("sha256", secret.subarray(0, 128)).update(bytes).digest(),
+    );
     return Uint8Array.from([...bytes, ...digest]);
   }
 });

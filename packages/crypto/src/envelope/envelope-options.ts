@@ -47,7 +47,7 @@ export function suiteOf({ cipher, hash, format = "corosync2" }: EnvelopeOptions)
     if (cipher === "none") return null;
     throw new CipherSuiteError("crypto_cipher requires crypto_hash with value other than none");
   }
-  if (cipher === "3des" && format === "knet") throw new CipherSuiteError("knet has no cipher 3des");
+  if (cipher === "3des" && format === "knet") throw new CipherSuiteError("knet does not support cipher 3des");
   return { format, cipher: cipher === "none" ? null : cipher, hash };
 }
 

@@ -52,7 +52,7 @@ function untouched(buffer: Uint8Array, offset: number, length: number): boolean 
 }
 
 describe.each(combinations)("$name", ({ seals, opens }) => {
-  it("opens what was sealed, at any place of any buffer", () => {
+  it("round-trips at any offset of any buffer", () => {
     fc.assert(
       fc.property(plaintext, fc.nat(40), fc.nat(40), (plain, before, after) => {
         const from = new Uint8Array(before + plain.length + after);
@@ -99,7 +99,7 @@ describe.each(combinations)("$name", ({ seals, opens }) => {
     expect(opens.open(packet, 0, packet.length, out, 0)).toBe(57);
   });
 
-  it("refuses every truncation and every lengthening", () => {
+  it("rejects every truncated or extended packet", () => {
     const out = new Uint8Array(300);
     const longer = new Uint8Array(300);
     const packet = sealedPacket(
@@ -114,7 +114,7 @@ describe.each(combinations)("$name", ({ seals, opens }) => {
     expect(opens.open(packet, 1, packet.length, out, 0)).toBe(OpenFailure.TooShort);
   });
 
-  it("survives random bytes, and goes on opening good packets", () => {
+  it("survives random bytes and still opens valid packets", () => {
     const out = new Uint8Array(2000);
     const marked = fc
       .uint8Array({ maxLength: 300 })

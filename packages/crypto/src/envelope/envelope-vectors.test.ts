@@ -58,7 +58,7 @@ describe.each(implementations)("packets of corosync 2.3.5, $name", ({ name, crea
   });
 
   it.each(offered)(
-    "counts as much overhead: $cipher/$hash",
+    "has the same overhead as C: $cipher/$hash",
     ({ cipher, hash, sec_header_size, packet, plaintext }) => {
       const envelope = create({ cipher, hash, key, fillRandom: nothingRandom })!;
       expect(envelope.overheadBytes).toBe(sec_header_size);
@@ -100,7 +100,7 @@ describe("sealing the same bytes", () => {
   });
 });
 
-it("sends IVs that a separate cipher object agrees with, packet after packet", () => {
+it("produces packets that an independent cipher decrypts with the sent IV", () => {
   const envelope = createEnvelope({
     cipher: "3des",
     hash: "md5",

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { IvPool } from "./iv-pool.ts";
 
-it("draws many salts at once and hands out each once, in order", () => {
+it("generates salts in bulk and returns each once, in order", () => {
   let draws = 0;
   const pool = new IvPool((bytes) => {
     draws++;

@@ -46,7 +46,7 @@ describe.each(file.vectors)("a frame of libknet, $cipher/$hash $name (spec knet 
     expect(opened(create({ cipher, hash, key, fillRandom: () => {}, format: "knet" })!, packet)).toBe(plain);
   });
 
-  it("is what sealing the same bytes with the same salt gives", () => {
+  it("is reproduced by sealing the same bytes with the same salt", () => {
     const { cipher, hash, plain } = vector;
     const salted = (bytes: Uint8Array) => bytes.set(packet.subarray(0, 16));
     const envelope = createPortableEnvelope({ cipher, hash, key, fillRandom: salted, format: "knet" })!;
@@ -54,7 +54,7 @@ describe.each(file.vectors)("a frame of libknet, $cipher/$hash $name (spec knet 
   });
 });
 
-describe("the envelope of knet", () => {
+describe("the knet envelope", () => {
   const SUITES: [CipherName, HashName][] = [
     ["none", "md5"],
     ["aes128", "sha1"],
@@ -63,7 +63,7 @@ describe("the envelope of knet", () => {
     ["aes256", "sha512"],
   ];
 
-  it.each(SUITES)("%s/%s: knows the longest frame for a datagram", (cipher, hash) => {
+  it.each(SUITES)("%s/%s: computes the longest frame that fits in a datagram", (cipher, hash) => {
     const envelope = envelopeOf(cipher, hash);
     for (let bytes = 130; bytes < 200; bytes++) {
       const limit = envelope.plainLimit(bytes);
@@ -83,12 +83,12 @@ describe("the envelope of knet", () => {
     expect(opened(envelope, packet)).toBe("07".repeat(40));
   });
 
-  it("refuses what knet has not", () => {
-    expect(() => envelopeOf("3des", "sha1")).toThrow("knet has no cipher 3des");
+  it("rejects suites that knet does not support", () => {
+    expect(() => envelopeOf("3des", "sha1")).toThrow("knet does not support cipher 3des");
     expect(() => envelopeOf("aes256", "none")).toThrow("crypto_cipher requires crypto_hash");
   });
 
-  it("comes and goes on a live connection, without a packet lost (spec knet 12)", () => {
+  it("can be enabled and disabled on a live connection without packet loss (spec knet 12)", () => {
     const plain = new Uint8Array(30).fill(1);
     const [ours, theirs] = [new ChangingEnvelope(BARE_ENVELOPE), new ChangingEnvelope(BARE_ENVELOPE)];
     const bothHear = () => {

@@ -42,7 +42,7 @@ export function createEnvelope(options: EnvelopeOptions): PacketEnvelope | null 
   const suite = suiteOf(options);
   if (suite === null) return null;
   const { openssl = null } = options;
-  return options.key.lend((key) => {
+  return options.key.withBytes((key) => {
     const scratch = createPacketScratch();
     const authenticator = offered(`hash ${suite.hash}`, () => {
       const parts = [suite.hash, hmacKeyOf(key, suite.format), scratch, packetStart(suite.format)] as const;
@@ -70,7 +70,7 @@ function offered<T>(what: string, create: () => T): T {
     return create();
   } catch (error) {
     throw new CipherSuiteError(
-      `${what} is not offered by the OpenSSL in use (${process.versions.openssl ?? "unknown version"}), which may be in FIPS mode; configure another one, such as aes256 with sha256`,
+      `${what} is not supported by the OpenSSL in use (${process.versions.openssl ?? "unknown version"}), which may be in FIPS mode; configure another algorithm, such as aes256 with sha256`,
       { cause: error },
     );
   }

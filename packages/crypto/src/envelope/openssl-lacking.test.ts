@@ -35,7 +35,7 @@ describe("an OpenSSL that lacks algorithms", () => {
     (hash) => {
       const options = { cipher: "aes256", hash, key, fillRandom } as const;
       expect(() => createEnvelope(options)).toThrow(
-        `hash ${hash} is not offered by the OpenSSL in use (${process.versions.openssl})`,
+        `hash ${hash} is not supported by the OpenSSL in use (${process.versions.openssl})`,
       );
       const envelope = createPortableEnvelope(options)!;
       const packet = new Uint8Array(200);
@@ -46,7 +46,7 @@ describe("an OpenSSL that lacks algorithms", () => {
 
   it("refuses 3des", () => {
     expect(() => createEnvelope({ cipher: "3des", hash: "sha1", key, fillRandom })).toThrow(
-      "cipher 3des is not offered by the OpenSSL in use",
+      "cipher 3des is not supported by the OpenSSL in use",
     );
   });
 });

@@ -35,7 +35,7 @@ const HASHES = { md5, sha1, sha256, sha384, sha512 } as const;
 export function createPortableEnvelope(options: EnvelopeOptions): PacketEnvelope | null {
   const suite = suiteOf(options);
   if (suite === null) return null;
-  return options.key.lend((key) => {
+  return options.key.withBytes((key) => {
     const scratch = createPacketScratch();
     const authenticator = new PortableHmac(
       suite.hash,
@@ -86,7 +86,7 @@ class PortableCbc implements PacketCipher {
 
   constructor(name: RealCipherName, key: Uint8Array, scratch: PacketScratch) {
     if (name === "3des")
-      throw new CipherSuiteError("cipher 3des is not offered by the portable implementation");
+      throw new CipherSuiteError("cipher 3des is not supported by the portable implementation");
     this.blockBytes = CIPHER_BLOCK_BYTES[name];
     this.#scratch = scratch;
     this.#key = key.slice(0, CIPHER_KEY_BYTES[name]);

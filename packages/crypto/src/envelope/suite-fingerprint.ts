@@ -9,7 +9,7 @@ const PURPOSE = "corosync suite fingerprint 1\0";
  * @throws AuthkeyError when the key has been wiped
  */
 export function suiteFingerprint({ cipher, hash, key }: Omit<EnvelopeOptions, "fillRandom">): number {
-  return key.lend((bytes) => {
+  return key.withBytes((bytes) => {
     const digest = createHash("sha256").update(PURPOSE).update(`${cipher}/${hash}\0`).update(bytes).digest();
     return digest.readUInt32LE(0);
   });

@@ -143,12 +143,12 @@ function viewLogLines(title: string, nodeIds: readonly number[]): string[] {
   const lines: string[] = [];
   let text = "";
   for (const nodeId of nodeIds) {
-    const word = ` ${nodeId}`;
-    if (text.length + word.length >= BUFFER_BYTES) {
+    const item = ` ${nodeId}`;
+    if (text.length + item.length >= BUFFER_BYTES) {
       lines.push(`${title}[${nodeIds.length}]:${text}\\`);
       text = "";
     }
-    text += word;
+    text += item;
   }
   lines.push(`${title}[${nodeIds.length}]:${text}`);
   return lines;

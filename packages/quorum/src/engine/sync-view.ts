@@ -28,8 +28,8 @@ export class SyncView implements SyncCallbacks {
     const before = this.#reason;
     this.#reason = {
       cause,
-      left: [...restOf(before?.left ?? [], (id) => !isNamed(left, id)), ...left],
-      joined: [...restOf(before?.joined ?? [], (id) => !isNamed(joined, id)), ...joined],
+      left: [...filterReasons(before?.left ?? [], (id) => !isNamed(left, id)), ...left],
+      joined: [...filterReasons(before?.joined ?? [], (id) => !isNamed(joined, id)), ...joined],
     };
   }
 
@@ -40,8 +40,8 @@ export class SyncView implements SyncCallbacks {
     const joined = members.filter((nodeId) => !old.includes(nodeId) || left.includes(nodeId));
     const reason = this.#reason && {
       cause: this.#reason.cause,
-      left: restOf(this.#reason.left, (id) => left.includes(id)),
-      joined: restOf(this.#reason.joined, (id) => joined.includes(id)),
+      left: filterReasons(this.#reason.left, (id) => left.includes(id)),
+      joined: filterReasons(this.#reason.joined, (id) => joined.includes(id)),
     };
     this.change = { ringId, members, joined, left, reason };
     this.started(this.change);
@@ -68,12 +68,12 @@ function isNamed(reasons: readonly NodesReason<string>[], nodeId: number): boole
   return reasons.some(({ nodeIds }) => nodeIds.includes(nodeId));
 }
 
-/** Returns the reasons, restricted to the nodes that `isMeant` accepts. */
-function restOf<Kind extends string>(
+/** Returns the reasons, restricted to the nodes that `includes` accepts. */
+function filterReasons<Kind extends string>(
   reasons: readonly NodesReason<Kind>[],
-  isMeant: (nodeId: number) => boolean,
+  includes: (nodeId: number) => boolean,
 ): NodesReason<Kind>[] {
   return reasons
-    .map((reason) => ({ ...reason, nodeIds: reason.nodeIds.filter(isMeant) }))
+    .map((reason) => ({ ...reason, nodeIds: reason.nodeIds.filter(includes) }))
     .filter(({ nodeIds }) => nodeIds.length > 0);
 }

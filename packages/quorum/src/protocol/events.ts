@@ -168,7 +168,7 @@ function writeIds(event: Uint8Array, at: number, ids: readonly number[]): void {
 
 function readIds(event: Uint8Array, name: string, at: number, count: number): number[] {
   if (at + 4 * count > event.length)
-    throw new CodecError(name, "count", `${count} nodes in ${event.length} bytes`);
+    throw new CodecError(name, "count", `${count} nodes do not fit in an event of ${event.length} bytes`);
   const view = new DataView(event.buffer, event.byteOffset, event.byteLength);
   return Array.from({ length: count }, (_, i) => view.getUint32(at + 4 * i, true));
 }

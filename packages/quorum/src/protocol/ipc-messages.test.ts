@@ -138,7 +138,7 @@ function typeResponse(seen: Uint8Array, { quorum_type: quorumType }: Decoded, id
 }
 
 describe("IPC messages of the quorum service, as the C daemon and its library wrote them", () => {
-  it("are of every kind that there is", () => {
+  it("cover every message type", () => {
     const kinds = new Set(recorded.map(({ dir, message }) => `${dir} ${message}`));
     expect([...kinds].sort()).toEqual(Object.keys(checks).sort());
   });
@@ -172,7 +172,7 @@ describe("events with a wrong count", () => {
     const bytes = new Uint8Array(size);
     decode(bytes);
     new DataView(bytes.buffer).setUint32(countAt, 0xffff_fff0, true);
-    expect(() => decode(bytes)).toThrow(/nodes in/);
+    expect(() => decode(bytes)).toThrow(/nodes do not fit/);
     expect(() => decode(bytes.subarray(0, 30))).toThrow(/needs/);
   });
 });

@@ -59,7 +59,7 @@ export function decodeMessage(message: ByteSpan): State | null {
   const id = length < attemptLayout.size ? null : message.i32(0);
   if (id === ID.attempt && length === attemptLayout.size) return null;
   if (id !== ID.state || length !== stateLayout.size)
-    throw new CodecError("ykd message", "id", `${id} does not go with ${length} bytes`);
+    throw new CodecError("ykd message", "id", `${id} is not valid for a message of ${length} bytes`);
   const { lastPrimary, ambiguousCount, sessionId } = stateLayout.decodeSpan(message);
   checkCount("ambiguousCount", ambiguousCount);
   const ambiguous = list(sessionLayout, message.subarray(), AMBIGUOUS_AT, ambiguousCount);
@@ -84,5 +84,5 @@ function sessionOf({ members, memberCount, sessionId }: SessionFields): Session 
 
 function checkCount(field: string, count: number): void {
   if (count < 0 || count > MEMBERS_MAX)
-    throw new CodecError("ykd state", field, `${count} is not in 0..${MEMBERS_MAX}`);
+    throw new CodecError("ykd state", field, `must be between 0 and ${MEMBERS_MAX}, but is ${count}`);
 }

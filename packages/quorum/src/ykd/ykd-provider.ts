@@ -80,7 +80,7 @@ class YkdProvider {
       this.#send(encodeState(this.#own));
     } else {
       this.#phase = "nothing";
-      const text = `No primary component: the ring has ${members.length} members, ykd takes ${MEMBERS_MAX} at most`;
+      const text = `No primary component: the ring has ${members.length} members, but ykd supports at most ${MEMBERS_MAX}`;
       this.#context.log("error", text);
     }
   }

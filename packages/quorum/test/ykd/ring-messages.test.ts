@@ -27,7 +27,7 @@ function bytesOf({ id, length, nonzero_bytes = {} }: Recorded): Uint8Array {
 const hex = (bytes: Uint8Array) => Buffer.from(bytes).toString("hex");
 
 describe("messages of ykd, as three C daemons sent them", () => {
-  it("are read", () => {
+  it("are decoded", () => {
     const read = recorded.map((message) => decodeMessage(new ByteSpan(bytesOf(message))));
     expect(read).toEqual(
       recorded.map(({ last_primary: last, session_id: sessionId }) => {
@@ -38,7 +38,7 @@ describe("messages of ykd, as three C daemons sent them", () => {
     );
   });
 
-  it("are those of our nodes with the same past, byte by byte", () => {
+  it("are byte-identical to those of our nodes with the same history", () => {
     const cluster = new YkdCluster(3);
     cluster.settle([1, 2], [3]);
     expect(cluster.settle([1, 2, 3])).toEqual([1, 2, 3]);
@@ -49,7 +49,7 @@ describe("messages of ykd, as three C daemons sent them", () => {
     );
   });
 
-  it("are read as they were written, with sessions of which nobody knows whether they were formed", () => {
+  it("round-trip with ambiguous sessions", () => {
     const session = (members: number[], sessionId: number) => ({ members, sessionId });
     const ambiguous = [session([2, 3], 8), session([4_000_000_000], 9)];
     const state = { lastPrimary: session([1, 2, 3], 7), ambiguous, ambiguousCount: 2, sessionId: 9 };
@@ -57,7 +57,7 @@ describe("messages of ykd, as three C daemons sent them", () => {
   });
 });
 
-describe("a message that makes no sense is dropped and logged", () => {
+describe("a malformed message is dropped and logged", () => {
   const withNumbers = (...numbers: readonly (readonly [at: number, value: number])[]) => {
     const bytes = bytesOf(recorded[0]!);
     for (const [at, value] of numbers) new DataView(bytes.buffer).setInt32(at, value, true);
@@ -65,17 +65,33 @@ describe("a message that makes no sense is dropped and logged", () => {
   };
 
   it.each<[string, Uint8Array, string]>([
-    ["nothing", new Uint8Array(0), "message.id: null does not go with 0 bytes"],
-    ["less than an id", new Uint8Array(3), "message.id: null does not go with 3 bytes"],
-    ["an id without state", new Uint8Array(4), "message.id: 0 does not go with 4 bytes"],
-    ["a short state", new Uint8Array(8855), "message.id: 0 does not go with 8855 bytes"],
-    ["a long attempt", withNumbers([0, 1]), "message.id: 1 does not go with 8856 bytes"],
-    ["an unknown id", withNumbers([0, 2]), "message.id: 2 does not go with 8856 bytes"],
-    ["too many members", withNumbers([132, 33]), "state.memberCount: 33 is not in 0..32"],
-    ["less than no members", withNumbers([132, -1]), "state.memberCount: -1 is not in 0..32"],
-    ["too many sessions", withNumbers([8848, 33]), "state.ambiguousCount: 33 is not in 0..32"],
-    ["less than no sessions", withNumbers([8848, -1]), "state.ambiguousCount: -1 is not in 0..32"],
-    ["a session of too many", withNumbers([8848, 1], [4624, 33]), "state.memberCount: 33 is not in 0..32"],
+    ["nothing", new Uint8Array(0), "message.id: null is not valid for a message of 0 bytes"],
+    ["less than an id", new Uint8Array(3), "message.id: null is not valid for a message of 3 bytes"],
+    ["an id without state", new Uint8Array(4), "message.id: 0 is not valid for a message of 4 bytes"],
+    ["a short state", new Uint8Array(8855), "message.id: 0 is not valid for a message of 8855 bytes"],
+    ["a long attempt", withNumbers([0, 1]), "message.id: 1 is not valid for a message of 8856 bytes"],
+    ["an unknown id", withNumbers([0, 2]), "message.id: 2 is not valid for a message of 8856 bytes"],
+    ["too many members", withNumbers([132, 33]), "state.memberCount: must be between 0 and 32, but is 33"],
+    [
+      "less than no members",
+      withNumbers([132, -1]),
+      "state.memberCount: must be between 0 and 32, but is -1",
+    ],
+    [
+      "too many sessions",
+      withNumbers([8848, 33]),
+      "state.ambiguousCount: must be between 0 and 32, but is 33",
+    ],
+    [
+      "less than no sessions",
+      withNumbers([8848, -1]),
+      "state.ambiguousCount: must be between 0 and 32, but is -1",
+    ],
+    [
+      "a session of too many",
+      withNumbers([8848, 1], [4624, 33]),
+      "state.memberCount: must be between 0 and 32, but is 33",
+    ],
   ])("%s", (_title, message, reason) => {
     const cluster = new YkdCluster(2);
     cluster.form([1, 2]);

@@ -21,7 +21,7 @@ describe("the primary component (spec services-quorum-cmap-cfg 2.6)", () => {
     ["1 | 2 and back", "123 1|23 123", "123 23 123"],
     ["an even split makes both halves primary", "1234 12|34", "1234 1234"],
     [
-      "it shrinks with its members, and others do not get it by being more",
+      "it shrinks with its members, and other nodes cannot take it over by outnumbering them",
       "12345 123|45 12|345",
       "12345 123 12",
     ],
@@ -43,12 +43,12 @@ describe("the primary component (spec services-quorum-cmap-cfg 2.6)", () => {
     expect(cluster.settle([1], [2, 3])).toEqual([2, 3]);
   });
 
-  it("is not had by a ring that is too large for C's messages", () => {
+  it("is not formed by a ring that is too large for C's messages", () => {
     const cluster = new YkdCluster(33);
     expect(cluster.settle(upTo(33))).toEqual([]);
     expect(cluster.carried(1)).toEqual([]);
     expect(cluster.node(33).log).toEqual([
-      "error No primary component: the ring has 33 members, ykd takes 32 at most",
+      "error No primary component: the ring has 33 members, but ykd supports at most 32",
     ]);
     expect(cluster.settle(upTo(32), [33])).toEqual(upTo(33));
   });

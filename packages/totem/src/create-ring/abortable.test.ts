@@ -2,7 +2,7 @@ import { getEventListeners } from "node:events";
 import { expect, it } from "vitest";
 import { abortable, onAbort } from "./abortable.ts";
 
-it("gives a signal one listener, however many wait for it, and takes it away again", async () => {
+it("adds one listener per signal for any number of waiters, and removes it afterwards", async () => {
   const { signal } = new AbortController();
   const called: number[] = [];
   const forget = Array.from({ length: 20 }, (_, i) => onAbort(signal, () => called.push(i)));

@@ -26,9 +26,9 @@ export class EventDispatcher {
 
   on<T extends keyof RingEvents>(type: T, listener: (event: RingEvents[T]) => void): () => void {
     if (this.#mode === "iterated") {
-      throw new RingError("CS_ERR_INVALID_PARAM", "a listener on a ring that is iterated");
+      throw new RingError("CS_ERR_INVALID_PARAM", "cannot add a listener to a ring that is being iterated");
     }
-    if (!Object.hasOwn(this.#listeners, type)) throw new TypeError(`a ring has no events "${type}"`);
+    if (!Object.hasOwn(this.#listeners, type)) throw new TypeError(`unknown ring event "${type}"`);
     const take: Listener = (event) => {
       if (isOfType(event, type)) listener(event);
     };
@@ -45,7 +45,7 @@ export class EventDispatcher {
 
   async *events(signal: AbortSignal | undefined): AsyncGenerator<RingEvent, void, undefined> {
     if (this.#mode === "flushing" || this.#mode === "listened") {
-      throw new RingError("CS_ERR_INVALID_PARAM", "iteration of a ring that has listeners");
+      throw new RingError("CS_ERR_INVALID_PARAM", "cannot iterate over a ring that has listeners");
     }
     this.#mode = "iterated";
     for (let event = await this.#queue.next(signal); event !== null; event = await this.#queue.next(signal)) {

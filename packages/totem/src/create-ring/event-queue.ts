@@ -40,7 +40,7 @@ const EVENT_BYTES = 128;
 export function checkQueuedBytes(maxQueuedBytes: number): void {
   if (Number.isSafeInteger(maxQueuedBytes) && maxQueuedBytes >= EVENT_BYTES) return;
   throw new RangeError(
-    `maxQueuedBytes is ${maxQueuedBytes}, which is no whole number from ${EVENT_BYTES} up`,
+    `maxQueuedBytes must be an integer of at least ${EVENT_BYTES}, but is ${maxQueuedBytes}`,
   );
 }
 
@@ -88,7 +88,7 @@ export class EventQueue {
   async next(signal: AbortSignal | undefined): Promise<RingEvent | null> {
     signal?.throwIfAborted();
     if (this.#waiting !== null && this.#waiting.signal?.aborted !== true) {
-      throw new RingError("CS_ERR_BUSY", "a second iteration while another one waits for the next event");
+      throw new RingError("CS_ERR_BUSY", "another iterator is already waiting for the next event");
     }
     if (this.#taken < this.#events.length) return this.#take();
     const waiting = { signal };

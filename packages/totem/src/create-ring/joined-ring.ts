@@ -82,8 +82,8 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
    * queue's 4 MiB are full. A queued message is delivered unless this node dies or is closed first; `leave` waits for
    * it. Do not change `bytes` before the promise resolves.
    * @param bytes at most 1 MiB
-   * @throws RingError when it is too long, the ring was left, or 10,000 calls are already waiting; TypeError when it is
-   *   not a Uint8Array; the signal's reason when it aborts, and then the message is not sent
+   * @throws RingError when it is too long, this node has left the ring, or 10,000 calls are already waiting;
+   *   TypeError when it is not a Uint8Array; the signal's reason when it aborts, and then the message is not sent
    */
   multicast(bytes: Uint8Array, options?: { readonly signal?: AbortSignal }): Promise<void> {
     return this.#multicasts.send(bytes, options?.signal);
@@ -92,7 +92,7 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
   /**
    * Queues the message at once if there is room and no other call waits.
    * @returns false when it was not queued
-   * @throws RingError when it is too long or the ring was left
+   * @throws RingError when it is too long or this node has left the ring
    */
   tryMulticast(bytes: Uint8Array): boolean {
     return this.#multicasts.trySend(bytes);
@@ -124,10 +124,10 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
 
   /**
    * Replaces the member list while the ring runs. Do this on all members at about the same time. Nodes that
-   * are no longer listed are cut off; if one of them is in the ring, the ring forms anew without it. New
+   * are no longer listed are cut off; if one of them is in the ring, the ring re-forms without it. New
    * nodes can join. Resolves when messages can be sent to the new members.
    * @throws RangeError for an invalid list, or one in which this node is missing or has moved; RingError when
-   *   the ring was left; the transport's error when a new member cannot be sent to
+   *   this node has left the ring; the transport's error when a new member cannot be sent to
    */
   async setMemberList(members: readonly Member[]): Promise<void> {
     if (this.#ended !== null) throw wasClosed();
@@ -139,7 +139,7 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
   /**
    * Replaces the settings while the ring runs. Settings that are not given get Corosync's defaults, except
    * `netMtuBytes`, which stays. A running timer keeps its old value until it is set again.
-   * @throws RangeError for an invalid setting; RingError when the ring was left
+   * @throws RangeError for an invalid setting; RingError when this node has left the ring
    */
   reconfigure(settings: TotemSettings): void {
     if (this.#ended !== null) throw wasClosed();
@@ -157,7 +157,7 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
   /**
    * Leaves the ring, and notifies the others so that they need not wait for a timeout. First waits until every member has
    * the messages whose `multicast` has resolved, or until `timeoutMs` have passed; with 0 it leaves at once and drops
-   * what is still queued. Calls of `multicast` fail from now on. Events go on until the node has left.
+   * what is still queued. Calls of `multicast` fail from now on. Events continue until the node has left.
    * @param options.timeoutMs default 5000, because nothing is delivered while a new ring forms
    * @throws RangeError for an invalid `timeoutMs`
    */
@@ -214,12 +214,17 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
 
   #push(event: RingEvent): void {
     if (this.#ended !== null || this.#dispatcher.push(event)) return;
-    this.fail(new RingError("CS_ERR_NO_MEMORY", "too many bytes of events wait to be taken"));
+    this.fail(
+      new RingError(
+        "CS_ERR_NO_MEMORY",
+        "unread events exceed maxQueuedBytes; consume them faster or raise the limit",
+      ),
+    );
   }
 }
 
 function wasClosed(): RingError {
-  return new RingError("CS_ERR_BAD_HANDLE", "the ring was left");
+  return new RingError("CS_ERR_BAD_HANDLE", "this node has left the ring");
 }
 
 /** The longest delay that `setTimeout` accepts. */
@@ -228,7 +233,7 @@ const TIMEOUT_MAX_MS = 2 ** 31 - 1;
 /** @throws RangeError when the timeout is outside the range of a timer */
 function checkTimeout(timeoutMs: number): void {
   if (timeoutMs >= 0 && timeoutMs <= TIMEOUT_MAX_MS) return;
-  throw new RangeError(`timeoutMs is ${timeoutMs}, which is no number from 0 to ${TIMEOUT_MAX_MS}`);
+  throw new RangeError(`timeoutMs must be between 0 and ${TIMEOUT_MAX_MS}, but is ${timeoutMs}`);
 }
 
 /** Resolves when every member has this node's multicasts, the ring has ended, or the timeout expires. */

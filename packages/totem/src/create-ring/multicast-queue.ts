@@ -27,12 +27,12 @@ export class MulticastQueue {
     });
   }
 
-  /** Queues at once, or not at all. @throws RingError when the ring was left, or the message is too long */
+  /** Queues at once, or not at all. @throws RingError when this node has left the ring, or the message is too long */
   trySend(bytes: Uint8Array): boolean {
     if (this.#closed !== null) throw this.#closed;
-    if (!(bytes instanceof Uint8Array)) throw new TypeError("multicast: a message is a Uint8Array");
+    if (!(bytes instanceof Uint8Array)) throw new TypeError("multicast: the message must be a Uint8Array");
     if (bytes.length > this.groups.maxMessageBytes) {
-      const text = `multicast of ${bytes.length} bytes, at most ${this.groups.maxMessageBytes}`;
+      const text = `multicast: message of ${bytes.length} bytes exceeds the limit of ${this.groups.maxMessageBytes}`;
       throw new RingError("CS_ERR_TOO_BIG", text);
     }
     return this.#waiting.size === 0 && this.#push(bytes);
@@ -42,7 +42,7 @@ export class MulticastQueue {
     signal?.throwIfAborted();
     if (this.trySend(bytes)) return;
     if (this.#waiting.size >= WAITING_MAX) {
-      throw new RingError("CS_ERR_TRY_AGAIN", `multicast: ${WAITING_MAX} calls wait already`);
+      throw new RingError("CS_ERR_TRY_AGAIN", `multicast: ${WAITING_MAX} calls are already waiting`);
     }
     await this.#wait(bytes, signal);
   }

@@ -47,13 +47,14 @@ const SWITCHES: Readonly<Record<Switch, true>> = {
 export function ringConfig(memberCount: number, settings: TotemSettings): TotemConfig {
   for (const name of Object.keys(settings)) {
     const known = Object.hasOwn(LIMITS, name) || Object.hasOwn(SWITCHES, name) || name === "sequenceOrigin";
-    if (!known) throw new RangeError(`settings: a ring has no setting "${name}"`);
+    if (!known) throw new RangeError(`settings: unknown setting "${name}"`);
   }
   const config = totemConfig(memberCount, settings);
   checkLimits(config);
   for (const name of Object.keys(SWITCHES)) {
     const value = config[name as Switch];
-    if (typeof value !== "boolean") throw new RangeError(`settings: ${name} is ${value}, not true or false`);
+    if (typeof value !== "boolean")
+      throw new RangeError(`settings: ${name} must be true or false, but is ${value}`);
   }
   checkRelations(config);
   return config;
@@ -73,7 +74,7 @@ function checkWholeNumber(
 ): void {
   if (Number.isInteger(value) && value >= least && value <= greatest) return;
   throw new RangeError(
-    `settings: ${name} is ${value}, which is no whole number from ${least} to ${greatest}`,
+    `settings: ${name} must be an integer between ${least} and ${greatest}, but is ${value}`,
   );
 }
 
@@ -85,11 +86,11 @@ function checkRelations(config: TotemConfig): void {
     );
   }
   if (consensusMs < joinMs) {
-    throw new RangeError(`settings: consensusMs ${consensusMs} is less than joinMs ${joinMs}`);
+    throw new RangeError(`settings: consensusMs must be at least joinMs (${joinMs}), but is ${consensusMs}`);
   }
   if (tokenRetransmitMs >= tokenTimeoutMs) {
     throw new RangeError(
-      `settings: tokenRetransmitMs ${tokenRetransmitMs} is not less than tokenTimeoutMs ${tokenTimeoutMs}`,
+      `settings: tokenRetransmitMs must be less than tokenTimeoutMs (${tokenTimeoutMs}), but is ${tokenRetransmitMs}`,
     );
   }
 }

@@ -8,16 +8,16 @@ const FIRST_BYTES = 16 * 1024;
 /** Checks a totempg packet (spec totem 14.1). Returns a description of the fault, or null. */
 export function totempgFault(view: DataView, offset: number, length: number): string | null {
   if (length < TotempgHeader.lengthsAt)
-    return `totempg: ${length} bytes, at least ${TotempgHeader.lengthsAt} needed`;
+    return `totempg: ${length} bytes is too short; expected at least ${TotempgHeader.lengthsAt}`;
   const count = view.getUint16(offset + TotempgHeader.countAt, true);
   if (count === 0 || TotempgHeader.lengthsAt + 2 * count > length) {
-    return `totempg.msg_count: ${count} lengths do not fit ${length} bytes`;
+    return `totempg.msg_count: ${count} lengths do not fit in ${length} bytes`;
   }
   let total = TotempgHeader.lengthsAt + 2 * count;
   for (let i = 0; i < count; i++) total += view.getUint16(offset + TotempgHeader.lengthsAt + 2 * i, true);
   return total === length
     ? null
-    : `totempg.msg_len: lengths add up to ${total}, the packet has ${length} bytes`;
+    : `totempg.msg_len: lengths add up to ${total}, but the packet has ${length} bytes`;
 }
 
 /**

@@ -7,7 +7,7 @@ const GROUPS_MAX = 32;
 export function groupPrefix(name: string): Uint8Array {
   const bytes = new TextEncoder().encode(name);
   if (bytes.length === 0 || bytes.length > 0xffff)
-    throw new RangeError(`group name of ${bytes.length} bytes`);
+    throw new RangeError(`a group name must be between 1 and 65535 bytes long, but is ${bytes.length}`);
   const prefix = new Uint8Array(4 + bytes.length);
   new DataView(prefix.buffer).setUint16(0, 1, true);
   new DataView(prefix.buffer).setUint16(2, bytes.length, true);

@@ -13,7 +13,7 @@ function stream(from: number, length: number): Uint8Array {
 }
 
 describe("MessageFifo", () => {
-  it("gives all bytes in order, whatever is pushed and taken", () => {
+  it("returns all bytes in order for any sequence of pushes and takes", () => {
     const step = fc.oneof(
       fc.record({ push: fc.integer({ min: 1, max: 50_000 }) }),
       fc.record({ take: fc.double({ min: 0, max: 1, noNaN: true }) }),

@@ -19,7 +19,7 @@ function packets(messages: readonly { length: number; whole: boolean }[]): numbe
   return found;
 }
 
-describe("a message that is to stay whole", () => {
+describe("a message that must not be fragmented", () => {
   it("goes into the next packet when the rest of this one is too short", () => {
     const first = { length: 1300, whole: false };
     expect(packets([first, { length: 200, whole: false }])).toEqual([[1300, 98], [102]]);
@@ -37,7 +37,7 @@ describe("a message that is to stay whole", () => {
     ).toEqual([[1390, 8], [1400], [92]]);
   });
 
-  it("stays so when others are put before it", () => {
+  it("stays unfragmented when other messages are inserted before it", () => {
     const packer = new Packer();
     const bytes = new Uint8Array(200);
     packer.fifo.push(new Uint8Array(0), new ByteSpan(bytes), undefined, true);

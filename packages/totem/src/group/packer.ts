@@ -12,7 +12,7 @@ export const TotempgHeader = {
 const FRAGMENT_MAX = 255;
 
 /** The part of a message that is still to be sent, and the number of the fragment that it continues. */
-interface MessageRest {
+interface MessageRemainder {
   readonly bytes: Uint8Array;
   readonly continuation: number;
 }
@@ -23,7 +23,7 @@ const always: MayBegin = () => true;
 
 /**
  * Packs the messages of a FIFO into packets (spec totem section 14). Each packet is filled to the last byte,
- * and a message that does not fit goes on in the next one. There are two packers, one for the normal queue
+ * and a message that does not fit continues in the next one. There are two packers, one for the normal queue
  * and one for the synchronization; receivers keep their messages separate.
  */
 export class Packer {
@@ -48,18 +48,18 @@ export class Packer {
   }
 
   /** Removes and returns the rest of a partly sent message. */
-  takeRest(): MessageRest | null {
+  takeRemainder(): MessageRemainder | null {
     if (!this.midMessage) return null;
     const bytes = new Uint8Array(this.fifo.lengthOf(0));
     this.fifo.take(bytes, 0, bytes.length);
-    const rest = { bytes, continuation: this.continuation };
+    const remainder = { bytes, continuation: this.continuation };
     this.continuation = 0;
     this.continuesOldMessage = false;
-    return rest;
+    return remainder;
   }
 
   /** Sends the rest of a message next. Must not be called while a message of this queue is partly sent. */
-  sendRest({ bytes, continuation }: MessageRest): void {
+  sendRemainder({ bytes, continuation }: MessageRemainder): void {
     this.fifo.insertAt(0, [{ bytes, whole: false }]);
     this.continuation = continuation;
   }
@@ -254,15 +254,15 @@ export class MessageFifo {
 
   private forget(length: number): void {
     const mask = this.lengths.length - 1;
-    let rest = length;
-    while (rest > 0) {
+    let remainder = length;
+    while (remainder > 0) {
       const head = this.lengthOf(0);
-      if (head > rest) {
-        this.lengths[this.messageHead] = this.entry(0) - rest;
-        this.takenBytes += rest;
+      if (head > remainder) {
+        this.lengths[this.messageHead] = this.entry(0) - remainder;
+        this.takenBytes += remainder;
         return;
       }
-      rest -= head;
+      remainder -= head;
       this.takenBytes = 0;
       this.messageHead = (this.messageHead + 1) & mask;
       this.messageCount--;

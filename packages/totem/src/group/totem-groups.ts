@@ -274,7 +274,7 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
     if (listLength < 0) {
       this.ring.malformed(
         `node ${nodeId}`,
-        `totempg: group list does not fit the message of ${length} bytes`,
+        `totempg: group list does not fit in the message of ${length} bytes`,
       );
       return;
     }
@@ -286,10 +286,10 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
   }
 
   /** Moves the rest of a partly sent message to the wrong queue, as C does at a change (spec totem Q14). */
-  private misplaceRest(): void {
+  private misplaceRemainder(): void {
     if (this.transitional.midMessage) return;
-    const rest = this.normal.takeRest();
-    if (rest !== null) this.transitional.sendRest(rest);
+    const remainder = this.normal.takeRemainder();
+    if (remainder !== null) this.transitional.sendRemainder(remainder);
   }
 
   configurationChanged(change: ConfigurationChange): void {
@@ -300,7 +300,7 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
     if (change.kind === "transitional") {
       this.normal.configurationChanged();
       this.transitional.configurationChanged();
-      if (!this.behaviour.keepMessageInItsQueue) this.misplaceRest();
+      if (!this.behaviour.keepMessageInItsQueue) this.misplaceRemainder();
     } else if (this.transitions === "immediate") {
       this.endTransition();
     } else {

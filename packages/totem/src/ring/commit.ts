@@ -27,7 +27,7 @@ export function receiveCommitToken(core: RingCore, packet: ByteSpan): void {
       if (
         sameNodes(token.members, without(core.gather.processors, core.gather.failed)) &&
         token.ringId.sequence > core.ringId.sequence &&
-        // Without this check a forged token with absent members would go round from this node to itself for ever.
+        // Without this check a forged token with absent members would go round from this node to itself forever.
         token.members[token.memberIndex] === core.nodeId
       ) {
         core.transitions.commit(token);

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { newRingCounters, TokenTimes } from "./counters.ts";
 
-it("means of the last 100 tokens, in whole units; one that is held has no workload yet", () => {
+it("averages the last 100 tokens in whole units; a held token has no workload yet", () => {
   const times = new TokenTimes();
   const counters = newRingCounters();
   times.measure(counters, 5);

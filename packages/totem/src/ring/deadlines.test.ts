@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { Deadlines, Timer, type TimerId } from "./deadlines.ts";
 
-it("fires what is due, earliest first, and asks for one wake-up", () => {
+it("fires due timers, earliest first, and requests one wake-up", () => {
   const requested: number[] = [];
   const deadlines = new Deadlines((at) => requested.push(at));
   deadlines.arm(Timer.token, 100);
@@ -16,7 +16,7 @@ it("fires what is due, earliest first, and asks for one wake-up", () => {
   expect(deadlines.isArmed(Timer.token)).toBe(false);
 });
 
-it("asks again after an early wake-up, and lets a timer be re-armed or cancelled while it fires", () => {
+it("requests another wake-up after an early one, and lets a firing timer be re-armed or cancelled", () => {
   const requested: number[] = [];
   const deadlines = new Deadlines((at) => requested.push(at));
   deadlines.arm(Timer.join, 10);

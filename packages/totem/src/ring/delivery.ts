@@ -47,7 +47,7 @@ function heardForeign(core: RingCore, { view, offset }: ByteSpan): void {
 
 /**
  * Handles a recovery mcast. If it does not contain a whole mcast, it is never delivered but still fills its slot,
- * because the node would otherwise request it for ever.
+ * because the node would otherwise request it forever.
  */
 function receiveRecovered(core: RingCore, seq: number, packet: ByteSpan): string | null {
   const { messages } = core;
@@ -59,7 +59,7 @@ function receiveRecovered(core: RingCore, seq: number, packet: ByteSpan): string
   messages.advanceAru(messages.recovery);
   const innerLength = packet.length - Mcast.payloadAt;
   return isNew && innerLength < Mcast.payloadAt
-    ? `mcast.encapsulated: ${innerLength} bytes inside, at least ${Mcast.payloadAt} needed`
+    ? `mcast.encapsulated: inner packet of ${innerLength} bytes is too short; expected at least ${Mcast.payloadAt}`
     : null;
 }
 

@@ -21,20 +21,20 @@ const INTERVAL_PER_NODE_MS = 5;
 const PROBE_INTERVAL_MAX_MS = 1000;
 /** The least time for which the token is late before it is overdue. */
 const OVERDUE_MIN_MS = 40;
-/** The least time for which a node is probed in vain before it is unresponsive. */
+/** The minimum time for which probes must go unanswered before a node counts as unresponsive. */
 const VERIFY_MIN_MS = 100;
 /** The part of the failure timeout after which an unconfirmed node is probed. An idle ring confirms all before. */
 const RENEW_PART = 0.45;
 /** The part of the failure timeout after which a node that has lost the majority gives up. */
 const LEASE_PART = 0.9;
-/** The part after which it goes on alone, if the rest of the minority has not formed a ring with it by then. */
+/** The fraction after which it forms a ring of one, unless the rest of the minority has formed a ring with it. */
 const ALONE_PART = 0.95;
 /** The part of the failure timeout for which a silent node must have been probed while this process was running. */
 const PROBED_PART = 1 / 3;
 
 const NEVER = Number.POSITIVE_INFINITY;
 
-/** Evidence that a daemon has ended: its host answers "port unreachable", or a new daemon has taken its place. */
+/** Evidence that a daemon has ended: its host answers "port unreachable", or a new daemon has replaced it. */
 export type Evidence = "refused" | "restarted";
 
 /** A node that is to be excluded. */
@@ -92,7 +92,7 @@ class NodeRecord {
 export class FailureDetector {
   /** The failure timeout in effect: the longest among the members, or 0 if one of them has none. */
   timeoutMs = 0;
-  /** Whether all members have declared theirs. Until then this node keeps to the timeout, but holds nobody to it. */
+  /** Whether all members have declared theirs. Until then the timeout applies to this node, but not to the others. */
   #isTimeoutAgreed = false;
   #ownTimeoutMs: number;
   /** The records of the watched nodes, and of those that have failed since the last ring was installed. */
@@ -221,7 +221,7 @@ export class FailureDetector {
     this.#overdueMs = Math.min(this.#overdueMs, nowMs + this.#graceMs);
   }
 
-  // ---- signs of life and of death
+  // ---- evidence of liveness and of failure
 
   /** Records a packet from a node. It shows that the node is alive, but not that it hears this one. */
   heard(nodeId: number, nowMs: number): void {
@@ -294,7 +294,7 @@ export class FailureDetector {
     return dissenters.length > 0 ? [] : suspects.map((record) => this.#failureOf(record, nowMs)!);
   }
 
-  /** The nodes that have failed as far as this node can tell, and the others that have not said so of all of them. */
+  /** The nodes that have failed according to this node, and the other nodes that have not yet confirmed all of them. */
   #verdict(nowMs: number) {
     const suspects = this.#watched.filter((record) => this.#failureOf(record, nowMs) !== null);
     const dissenters = this.#watched.filter(
@@ -323,7 +323,7 @@ export class FailureDetector {
     if (record.needsTimeout) return true;
     if (this.timeoutMs > 0 && nowMs - record.confirmedMs >= RENEW_PART * this.timeoutMs)
       return this.#mayRepeat(record, nowMs, nowMs);
-    // A node that has answered is asked again at growing intervals, in case it fails while the ring stands still.
+    // A node that has answered is asked again at growing intervals, in case it fails while the ring is stalled.
     const intervalMs = Math.max(this.#verifyMs, 2 * record.rttMs, (nowMs - this.#overdueMs) / 2);
     return (
       this.isTokenOverdue(nowMs) && nowMs - record.probedMs >= Math.min(intervalMs, PROBE_INTERVAL_MAX_MS)
@@ -331,7 +331,7 @@ export class FailureDetector {
   }
 
   /**
-   * Whether to send another of the probes that have been in vain since `sinceMs`. They back off, and wait for the last
+   * Whether to repeat a probe that has gone unanswered since `sinceMs`. They back off, and wait for the last
    * round trip, because they would otherwise fill the queue of a node or a line that is merely slow. With a failure
    * timeout there must still be enough of them to outlast random loss.
    */
@@ -378,7 +378,7 @@ export class FailureDetector {
     );
   }
 
-  /** The failure of a node as far as this node alone can tell. */
+  /** The failure of a node, judged only by this node's own observations. */
   #failureOf(record: NodeRecord, nowMs: number): Failure | null {
     const { nodeId } = record;
     const evidence = this.evidenceAgainst(nodeId);
@@ -434,7 +434,7 @@ export class FailureDetector {
     return record !== undefined && record.evidenceMs >= record.heardMs ? record.evidence : null;
   }
 
-  /** Whether a node was probed in vain for so long that it counts as silent when another node excludes it. */
+  /** Whether a node has left probes unanswered for so long that it counts as silent when another node excludes it. */
   isSilent(nodeId: number, nowMs: number): boolean {
     const record = this.#records.get(nodeId);
     return record !== undefined && this.#isSilent(record, PROBED_PART, nowMs);

@@ -55,7 +55,7 @@ function endRing(core: RingCore, reason: GatherReason, by: number): void {
 /** Multicasts a join with the present lists (spec totem 6.2). */
 export function sendJoin(core: RingCore): void {
   const { processors, failed, failedToReceive } = core.gather;
-  // The others would exclude this node on its own word. After its leave message that is intended.
+  // The others would exclude this node because it says so itself. After its leave message that is intended.
   if (failed.includes(core.nodeId) && !failedToReceive && core.started)
     invariantViolated(`node ${core.nodeId} is on its own failed list: ${failed.join(", ")}`);
   core.counters.memb_join_tx++;
@@ -97,7 +97,7 @@ function agreed(core: RingCore): boolean {
 export function consensusExpired(core: RingCore): void {
   const { gather } = core;
   core.counters.consensus_timeouts++;
-  // A node that lost its ring sequence counts from the start again, and must not be ignored for ever.
+  // A node that lost its ring sequence counts from the start again, and must not be ignored forever.
   gather.heardSequences.clear();
   gather.takenBack.clear();
   if (agreed(core)) {
@@ -202,7 +202,7 @@ function processJoin(core: RingCore, join: Join): void {
 /**
  * Merges the lists of a join into this node's, and returns whether they changed. If not, the timers keep running. C
  * re-enters GATHER even then, so two nodes of different rings, which do not adopt each other's failed lists, answer
- * each other's joins for ever and the consensus timer never expires.
+ * each other's joins forever and the consensus timer never expires.
  */
 function learn(core: RingCore, { processors, failed, systemFrom, ringSequence }: Join): boolean {
   const { gather } = core;

@@ -7,12 +7,12 @@ describe("sets of node ids", () => {
     expect(sameNodes([1, 2], [1, 2, 3])).toBe(false);
   });
 
-  it("do not pass for another set by repeating a node", () => {
+  it("are not equal to another set because of a duplicate node", () => {
     expect(sameNodes([1, 1, 2], [1, 2, 3])).toBe(false);
     expect(sameNodes([1, 2, 3], [1, 1, 2])).toBe(false);
   });
 
-  it("grow by what is missing, and say whether anything was", () => {
+  it("add missing nodes and report whether any were added", () => {
     const list = [2];
     expect(addAll(list, [2, 5, 5])).toBe(true);
     expect(list).toEqual([2, 5]);

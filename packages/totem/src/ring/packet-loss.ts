@@ -5,7 +5,7 @@ import type { RingCore } from "./ring-core.ts";
  * if any of them is. With 10 % loss, it takes over a hundred attempts to arrive.
  */
 
-/** The rotations for which the token's aru must stand still to show a loss. A packet that is merely late takes one. */
+/** The rotations for which the token's aru must not advance to indicate a loss. A packet that is merely late takes one. */
 export const LOSS_ROTATIONS = 2;
 /** A totempg packet of this length fits one datagram on the usual paths, with any cipher. */
 const ONE_DATAGRAM_BYTES = 1200;

@@ -48,7 +48,7 @@ describe("PacketStore", () => {
     expect(store.add(100, bytes, 0, 4)).toBe(true);
   });
 
-  it("begins with little memory, however long packets may be, and gives back what it grew by", () => {
+  it("starts small for any packet size, and shrinks again after growing", () => {
     const store = new PacketStore(65_544);
     const firstBytes = store.slab.length;
     expect(firstBytes).toBeLessThan(2 ** 21);
@@ -69,7 +69,7 @@ describe("PacketStore", () => {
     expect(store.has(5)).toBe(false);
   });
 
-  it("keeps packets longer than its stride, and gives them back on release", () => {
+  it("stores packets longer than its stride and frees them on release", () => {
     const store = new PacketStore(16);
     const large = packet(3, 5000);
     expect(store.add(3, large, 0, large.length)).toBe(true);
@@ -81,7 +81,7 @@ describe("PacketStore", () => {
     expect(store.has(3)).toBe(false);
   });
 
-  it("forgets what lies behind a sequence, long packets too, and takes it again", () => {
+  it("discards packets after a sequence, including long ones, and accepts them again", () => {
     const store = new PacketStore(16);
     for (const seq of [1, 2, 3, 300]) store.add(seq, packet(seq, 3), 0, 3);
     store.add(4, packet(4, 100), 0, 100);
@@ -90,5 +90,22 @@ describe("PacketStore", () => {
     expect(store.add(4, packet(4, 3), 0, 3)).toBe(true);
     store.forgetBehind(0);
     expect([1, 2, 3, 4, 300].filter((seq) => store.has(seq))).toEqual([]);
+  });
+});
+
+describe("invariants of PacketStore", () => {
+  it("rejects a packet that overflows its slot", () => {
+    const store = new PacketStore(64, 0);
+    store.occupy(1, 64);
+    expect(() => store.occupy(2, 65)).toThrow("invariant violated: packet 2 of 65 bytes overflows its slot");
+    expect(store.has(2)).toBe(false);
+  });
+
+  it("rejects a release that moves the window backwards or past its slots", () => {
+    const store = new PacketStore(64, 0);
+    store.release(5);
+    store.release(5);
+    expect(() => store.release(4)).toThrow("invariant violated: freeing packets up to 4,");
+    expect(() => store.release(6 + store.slotCount)).toThrow("invariant violated: freeing packets");
   });
 });

@@ -12,11 +12,11 @@ import { ascending } from "./node-set.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
 
 /**
- * Explains a membership change from this node's own observations: why it began to look for a new ring, and why each
+ * Explains a membership change from this node's own observations: why it started to form a new ring, and why each
  * node left or joined. The log and the clients get these reasons.
  */
 
-/** Returns why this node looks for a new ring. @param by the node that caused it */
+/** Returns why this node is forming a new ring. @param by the node that caused it */
 export function causeOf(core: RingCore, reason: GatherReason, by: number): Reason<CauseKind> {
   if (core.members.length === 0) return cause("started", "this node has started");
   const pausedMs = pauseSinceToken(core);
@@ -204,7 +204,7 @@ function seconds(ms: number): string {
 
 /** The reason as a line of the log. */
 export function reasonLine({ cause, left, joined }: MembershipReason): string {
-  const who = (reasons: readonly NodesReason<string>[], word: string) =>
-    reasons.map(({ nodeIds, text }) => `; ${word}: ${nodes(nodeIds)} (${text})`).join("");
+  const who = (reasons: readonly NodesReason<string>[], label: string) =>
+    reasons.map(({ nodeIds, text }) => `; ${label}: ${nodes(nodeIds)} (${text})`).join("");
   return `The ring was formed because ${cause.text}${who(left, "left")}${who(joined, "joined")}.`;
 }

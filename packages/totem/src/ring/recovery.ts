@@ -71,7 +71,7 @@ function queueOldMessages(core: RingCore, token: CommitToken): void {
   const range = (oldRing.highSeqReceived - low) >>> 0;
   if (range >= SORT_QUEUE_SLOTS) {
     // A correct member is never that far behind, because its aru limits how far the ring can advance.
-    core.log("error", `Recovery of ${range} messages refused: more than the sort queue holds`);
+    core.log("error", `Cannot recover ${range} messages: the sort queue is too small`);
     return;
   }
   for (let i = 1; i <= range; i++) {
@@ -144,7 +144,7 @@ export function encapsulateNext(core: RingCore, seq: number): boolean {
 
 /**
  * Whether the token's retransmission flag is set although no member is retransmitting. Only the node that set the flag
- * clears it, so a forged flag would keep the ring in RECOVERY for ever. This check waits longer than the others, so
+ * clears it, so a forged flag would keep the ring in RECOVERY forever. This check waits longer than the others, so
  * that nodes blocked by a wrong flow control count can resume first.
  */
 function isOrphanedFlag(core: RingCore, token: DataView): boolean {

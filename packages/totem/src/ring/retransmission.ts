@@ -34,7 +34,7 @@ export function answerRequests(core: RingCore, token: DataView, store: PacketSto
 
 /**
  * Whether a request can still be answered. A correct node never requests a packet of another ring, one that all have,
- * or one that was never sent. Such a request would stay in the token for ever and crowd out real ones.
+ * or one that was never sent. Such a request would stay in the token forever and crowd out real ones.
  */
 function isOpen(core: RingCore, token: DataView, at: number, seq: number): boolean {
   return (

@@ -6,7 +6,7 @@ import { PacketStore } from "./packet-store.ts";
 
 /**
  * The variables of a ring member (spec totem section 4, without their `my_`), grouped by their owner. The first three
- * groups belong to the membership states and are created anew for each membership change. The others last as long as
+ * groups belong to the membership states and are recreated for each membership change. The others last as long as
  * the member.
  */
 

@@ -132,7 +132,7 @@ function judgeIdle(core: RingCore, tokenSeq: number): boolean {
   return rotation.seqUnchanged >= (core.hold.early ? EARLY_HOLD_ROTATIONS : config.seqnoUnchangedConst);
 }
 
-/** Whether the representative has seen that everybody has everything, and nobody has anything to send. */
+/** Whether the representative has seen that all members have all messages, and none has anything to send. */
 function mayHoldEarly(core: RingCore, token: DataView): boolean {
   return (
     core.hold.early &&

@@ -130,7 +130,7 @@ export class VirtualNetwork {
     this.nowMs = end;
   }
 
-  /** A storm of packets fails a test instead of making it last for ever. */
+  /** A packet storm fails a test instead of making it last forever. */
   private countEvent(atMs: number): void {
     this.events++;
     const second = Math.floor(atMs / 1000);
@@ -138,13 +138,15 @@ export class VirtualNetwork {
       this.second = second;
       this.eventsInSecond = 0;
     }
-    if (++this.eventsInSecond > EVENTS_A_SECOND_MAX) throw new Error(`a storm of packets at ${atMs} ms`);
+    if (++this.eventsInSecond > EVENTS_A_SECOND_MAX)
+      throw new Error(`packet storm at ${atMs} ms: more than ${EVENTS_A_SECOND_MAX} events in one second`);
   }
 
   /** Runs until `condition` holds. @throws after `limitMs` of virtual time */
   runUntil(condition: () => boolean, limitMs = 60_000, what = "the condition"): void {
     const end = this.nowMs + limitMs;
-    while (!condition()) if (!this.step(end)) throw new Error(`${what} did not come true in ${limitMs} ms`);
+    while (!condition())
+      if (!this.step(end)) throw new Error(`timed out after ${limitMs} ms waiting for ${what}`);
   }
 
   /** Whether all these nodes are in one stable ring of exactly themselves. */

@@ -33,14 +33,14 @@ it("says once that the interface is down, and once that it is up (spec totem 15.
   ]);
 });
 
-it("does not blame the interface for one peer out of reach, nor for dead ones", () => {
+it("does not blame the interface for unreachable or dead peers", () => {
   const { lines, round } = watched();
   round("ENETUNREACH", null);
   round("ECONNREFUSED", "EHOSTUNREACH");
   expect(lines).toEqual([]);
 });
 
-it("looks after the sockets as long as the interface is down, and when it is back", () => {
+it("checks the sockets while the interface is down and when it comes back", () => {
   const { round, refreshed } = watched();
   round(null);
   expect(refreshed()).toBe(0);

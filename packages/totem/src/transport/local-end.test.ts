@@ -32,7 +32,7 @@ it("leaves the choice to the kernel when no interface has the address", () => {
   expect(localEnd("fd00::9", INTERFACES).multicastInterface).toBe("::");
 });
 
-it("takes zones away", () => {
+it("strips zones", () => {
   expect(["fe80::1%eth7", "fd00::1", "192.0.2.1"].map(withoutZone)).toEqual([
     "fe80::1",
     "fd00::1",

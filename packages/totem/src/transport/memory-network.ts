@@ -17,7 +17,7 @@ export function createMemoryNetwork(): MemoryNetwork {
   return {
     transport: async (input) => {
       const { nodeId } = input;
-      if (ends.has(nodeId)) throw new RangeError(`memory network: node ${nodeId} is open already`);
+      if (ends.has(nodeId)) throw new RangeError(`memory network: node ${nodeId} is already open`);
       return new MemoryEnd(input, ends);
     },
   };

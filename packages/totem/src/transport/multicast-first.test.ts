@@ -19,7 +19,7 @@ it("passes a token at the end of a turn without multicasts (spec totem 10 step 3
   expect(passed).toEqual([1]);
 });
 
-it("waits while turns bring multicasts, and keeps the order of tokens", async () => {
+it("delays tokens while multicasts keep arriving, and preserves their order", async () => {
   const { first, passed } = held();
   first.hold(Uint8Array.of(1), FROM);
   first.multicastArrived();

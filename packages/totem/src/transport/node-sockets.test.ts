@@ -82,7 +82,7 @@ it("closes what it opened for a member that was removed meanwhile", async () => 
   expect(stillOpen()).toBe(0);
 });
 
-it("goes on after a socket could not be had, and blocks members that come later too", async () => {
+it("continues after a socket could not be opened, and also blocks members added later", async () => {
   const { peers, refused, destinations } = peerSockets();
   refused.add("127.0.0.2");
   peers.block([3]);

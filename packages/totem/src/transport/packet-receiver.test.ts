@@ -12,7 +12,7 @@ async function thrownAway(discard: PendingDiscard, turns: number): Promise<numbe
   return count;
 }
 
-it("takes all that waits, however many turns it takes, and nothing that comes later", async () => {
+it("discards all pending packets, over any number of turns, but none that arrive later", async () => {
   const discard = new PendingDiscard();
   expect(await thrownAway(discard, 3)).toBe(0);
   discard.start();
@@ -21,7 +21,7 @@ it("takes all that waits, however many turns it takes, and nothing that comes la
   expect(await thrownAway(discard, 3)).toBe(0);
 });
 
-it("ends beside a ring that never stops sending", async () => {
+it("finishes even if the ring never stops sending", async () => {
   const discard = new PendingDiscard();
   discard.start();
   const count = await thrownAway(discard, 400);

@@ -20,8 +20,8 @@ function batchOf(...packets: Uint8Array[]): PacketBatch {
   return batch;
 }
 
-describe("the seal of a batch", () => {
-  it("finds room for packets that a change of the hash makes longer", () => {
+describe("sealing a batch", () => {
+  it("grows its buffer when a new hash makes packets longer", () => {
     const changing = new ChangingEnvelope(envelope("md5"));
     const seal = packetSeal(changing, 2, PACKET_BYTES);
     const plain = [1, 2].map((byte) => new Uint8Array(PACKET_BYTES).fill(byte));

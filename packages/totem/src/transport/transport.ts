@@ -38,7 +38,7 @@ export interface TransportReceiver {
   multicastSent(ok: boolean): void;
   /**
    * Reports evidence that a node's daemon has ended: its host answers "port unreachable" on every link that works
-   * ("refused"), or a new daemon has taken its place ("restarted"). A transport need not report any.
+   * ("refused"), or a new daemon has replaced it ("restarted"). A transport need not report any.
    */
   suspect(nodeId: number, evidence: "refused" | "restarted"): void;
   /** Reports a packet from a node that is not for the ring, such as a ping. It shows that the node is alive. */

@@ -45,11 +45,13 @@ export interface UdpOptions {
  */
 function peersOf(own: string, members: readonly Member[]): readonly Peer[] {
   const family = isIP(own);
-  if (family === 0) throw new RangeError(`this node has no numeric address: "${own}"`);
+  if (family === 0) throw new RangeError(`address "${own}" of this node is not a numeric IP address`);
   return members.map(({ nodeId, addresses }) => {
     const address = addresses[0] ?? "";
     if (isIP(address) !== family) {
-      throw new RangeError(`node ${nodeId} has "${address}", which is no IPv${family} address as ${own} is`);
+      throw new RangeError(
+        `address "${address}" of node ${nodeId} is not an IPv${family} address, but this node uses ${own}`,
+      );
     }
     return { nodeId, address };
   });
@@ -66,7 +68,9 @@ export function nextPeers(
   const next = peersOf(bindAddress, members);
   const [before, after] = [peers, next].map((list) => list.find((peer) => peer.nodeId === nodeId)?.address);
   if (before !== after) {
-    throw new RangeError(`members: this node can not move from ${before} to ${after} while its ring runs`);
+    throw new RangeError(
+      `members: cannot change this node's address from ${before} to ${after} while the ring is running`,
+    );
   }
   return next;
 }
@@ -103,7 +107,7 @@ export function udpOptions(
 /** @throws RangeError */
 export function checkPort(port: number, least: number): void {
   if (!Number.isInteger(port) || port < least || port > 65_535) {
-    throw new RangeError(`port ${port} is not a whole number from ${least} to 65535`);
+    throw new RangeError(`port must be an integer between ${least} and 65535, but is ${port}`);
   }
 }
 

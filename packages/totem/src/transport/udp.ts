@@ -35,7 +35,7 @@ export function udp(settings: UdpSettings): OpenTransport {
   const { group, ttl = 1, port } = settings;
   checkPort(port, 2);
   if (!Number.isInteger(ttl) || ttl < 0 || ttl > 255) {
-    throw new RangeError(`udp: ttl ${ttl} is not a whole number from 0 to 255`);
+    throw new RangeError(`udp: ttl must be an integer between 0 and 255, but is ${ttl}`);
   }
   const broadcast = group === "broadcast";
   if (!broadcast && !isMulticastAddress(group)) {
@@ -44,7 +44,9 @@ export function udp(settings: UdpSettings): OpenTransport {
   return async (input) => {
     const options = udpOptions(settings, input);
     if ((broadcast ? 4 : isIP(group)) !== isIP(options.bindAddress)) {
-      throw new RangeError(`udp: the group ${group} is not of the family of ${options.bindAddress}`);
+      throw new RangeError(
+        `udp: group ${group} and address ${options.bindAddress} belong to different address families`,
+      );
     }
     return UdpTransport.open({ ...options, group: broadcast ? BROADCAST_ADDRESS : group, ttl, broadcast });
   };
@@ -116,7 +118,7 @@ class UdpTransport implements Transport {
     if (options.envelope === null) {
       options.log(
         "warning",
-        `Without encryption any host that sends to ${options.group} can disturb the ring: keep the group and its port to this cluster.`,
+        `Without encryption any host that sends to ${options.group} can disrupt the ring. Use this group and port only for this cluster.`,
       );
     }
     return new UdpTransport(options, sockets, () => layout.refresh(sockets));
@@ -148,7 +150,7 @@ class UdpTransport implements Transport {
     const peer = this.sockets.toPeers.get(nodeId);
     if (!peer) return false;
     if (this.closed) return true;
-    // The caller goes on to patch the token, and the socket may still hold it: send a copy.
+    // The caller patches the token next, and the socket may still hold it: send a copy.
     const bytes = this.seal.seal(token, length);
     peer.send(bytes, 0, bytes.length);
     return true;

@@ -111,7 +111,7 @@ class UdpuTransport implements Transport {
   }
 
   sendToken(nodeId: number, token: Uint8Array, length: number): boolean {
-    // The caller goes on to patch the token, and the socket may still hold it: send a copy.
+    // The caller patches the token next, and the socket may still hold it: send a copy.
     return this.closed || this.sockets!.send(nodeId, this.seal.seal(token, length));
   }
 

@@ -39,20 +39,24 @@ export function decodeCommitToken({ view, offset, length }: ByteSpan): CommitTok
   const fault = (field: string, reason: string): never => {
     throw new CodecError("memb_commit_token", field, reason);
   };
-  if (length < ADDRESSES_AT) fault("length", `${length} bytes, at least ${ADDRESSES_AT} needed`);
+  if (length < ADDRESSES_AT)
+    fault("length", `${length} bytes is too short; expected at least ${ADDRESSES_AT}`);
   const memberIndex = view.getInt32(offset + 33, true);
   const count = view.getInt32(offset + 37, true);
-  if (count < 1 || count > PROCESSOR_COUNT_MAX) fault("addr_entries", `${count}`);
-  if (memberIndex < 0 || memberIndex > count) fault("memb_index", `${memberIndex} of ${count}`);
+  if (count < 1 || count > PROCESSOR_COUNT_MAX)
+    fault("addr_entries", `must be between 1 and ${PROCESSOR_COUNT_MAX}, but is ${count}`);
+  if (memberIndex < 0 || memberIndex > count)
+    fault("memb_index", `must be between 0 and ${count}, but is ${memberIndex}`);
   if (ADDRESSES_AT + count * (ADDRESS_BYTES + ENTRY_BYTES) > length) {
-    fault("length", `${count} entries do not fit ${length} bytes`);
+    fault("length", `${count} entries do not fit in ${length} bytes`);
   }
   const members: number[] = [];
   const entries: CommitEntry[] = [];
   for (let i = 0; i < count; i++) {
     const nodeId = view.getUint32(offset + ADDRESSES_AT + ADDRESS_BYTES * i, true);
     // The list must ascend: it gives the token's route round the ring, starting with the representative.
-    if (i > 0 && nodeId <= members[i - 1]!) fault("addr", `${nodeId} follows ${members[i - 1]}`);
+    if (i > 0 && nodeId <= members[i - 1]!)
+      fault("addr", `node ids must be in ascending order, but ${nodeId} follows ${members[i - 1]}`);
     members.push(nodeId);
     const at = offset + ADDRESSES_AT + ADDRESS_BYTES * count + ENTRY_BYTES * i;
     entries.push({

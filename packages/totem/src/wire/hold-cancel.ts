@@ -8,7 +8,11 @@ const LENGTH = HEADER_BYTES + RING_ID_BYTES;
 /** Returns the ring whose token is requested (spec totem 2.7). @throws CodecError naming the field at fault */
 export function decodeHoldCancel({ view, offset, length }: ByteSpan): RingId {
   if (length < LENGTH)
-    throw new CodecError("token_hold_cancel", "length", `${length} bytes, ${LENGTH} needed`);
+    throw new CodecError(
+      "token_hold_cancel",
+      "length",
+      `${length} bytes is too short; expected at least ${LENGTH}`,
+    );
   return readRingId(view, offset + HEADER_BYTES, "token_hold_cancel");
 }
 

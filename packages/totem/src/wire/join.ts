@@ -40,17 +40,30 @@ function writeNodeIds(view: DataView, offset: number, ids: readonly number[]): v
 /** @throws CodecError naming the field at fault */
 export function decodeJoin({ view, offset, length }: ByteSpan): Join {
   if (length < LISTS_AT)
-    throw new CodecError("memb_join", "length", `${length} bytes, at least ${LISTS_AT} needed`);
+    throw new CodecError(
+      "memb_join",
+      "length",
+      `${length} bytes is too short; expected at least ${LISTS_AT}`,
+    );
   const processors = view.getUint32(offset + 17, true);
   const failed = view.getUint32(offset + 21, true);
   if (processors > PROCESSOR_COUNT_MAX)
-    throw new CodecError("memb_join", "proc_list_entries", `${processors}`);
-  if (failed > PROCESSOR_COUNT_MAX) throw new CodecError("memb_join", "failed_list_entries", `${failed}`);
+    throw new CodecError(
+      "memb_join",
+      "proc_list_entries",
+      `must be at most ${PROCESSOR_COUNT_MAX}, but is ${processors}`,
+    );
+  if (failed > PROCESSOR_COUNT_MAX)
+    throw new CodecError(
+      "memb_join",
+      "failed_list_entries",
+      `must be at most ${PROCESSOR_COUNT_MAX}, but is ${failed}`,
+    );
   if (LISTS_AT + 4 * (processors + failed) > length) {
     throw new CodecError(
       "memb_join",
       "lists",
-      `${processors} + ${failed} entries do not fit ${length} bytes`,
+      `${processors} + ${failed} entries do not fit in ${length} bytes`,
     );
   }
   const listsEnd = LISTS_AT + 4 * (processors + failed);

@@ -42,10 +42,18 @@ export function isLivenessProbe({ view, offset, length }: ByteSpan): boolean {
 /** @throws CodecError naming the field at fault */
 export function decodeLivenessProbe({ view, offset, length }: ByteSpan): LivenessProbe {
   if (length < ENTRIES_AT)
-    throw new CodecError("liveness_probe", "length", `${length} bytes, at least ${ENTRIES_AT} needed`);
+    throw new CodecError(
+      "liveness_probe",
+      "length",
+      `${length} bytes is too short; expected at least ${ENTRIES_AT}`,
+    );
   const count = view.getUint16(offset + COUNT_AT, true);
   if (count > PROCESSOR_COUNT_MAX || ENTRIES_AT + count * ENTRY_BYTES > length)
-    throw new CodecError("liveness_probe", "entries", `${count} entries in ${length} bytes`);
+    throw new CodecError(
+      "liveness_probe",
+      "entries",
+      `${count} entries is not valid for a packet of ${length} bytes`,
+    );
   const unresponsive = new Map<number, number>();
   for (let i = 0, at = offset + ENTRIES_AT; i < count; i++, at += ENTRY_BYTES)
     unresponsive.set(view.getUint32(at, true), view.getUint32(at + 4, true));

@@ -20,8 +20,9 @@ export const FRAME_BYTES_MAX = 65_536;
 
 /** Checks a mcast. Returns a description of the fault, or null. */
 export function mcastFault(view: DataView, offset: number, length: number): string | null {
-  if (length < Mcast.payloadAt) return `mcast: ${length} bytes, at least ${Mcast.payloadAt} needed`;
-  if (length > FRAME_BYTES_MAX) return `mcast: ${length} bytes exceed ${FRAME_BYTES_MAX}`;
+  if (length < Mcast.payloadAt)
+    return `mcast: ${length} bytes is too short; expected at least ${Mcast.payloadAt}`;
+  if (length > FRAME_BYTES_MAX) return `mcast: ${length} bytes exceeds the limit of ${FRAME_BYTES_MAX}`;
   const encapsulated = view.getInt8(offset + 4);
   if (encapsulated !== Encapsulated.recovery && encapsulated !== Encapsulated.normal) {
     return `mcast.encapsulated: ${encapsulated}`;

@@ -14,7 +14,11 @@ export interface MergeDetect {
 /** @throws CodecError naming the field at fault */
 export function decodeMergeDetect({ view, offset, length }: ByteSpan): MergeDetect {
   if (length < LENGTH)
-    throw new CodecError("memb_merge_detect", "length", `${length} bytes, ${LENGTH} needed`);
+    throw new CodecError(
+      "memb_merge_detect",
+      "length",
+      `${length} bytes is too short; expected at least ${LENGTH}`,
+    );
   return {
     systemFrom: view.getUint32(offset + HEADER_BYTES, true),
     ringId: readRingId(view, offset + 17, "memb_merge_detect"),

@@ -26,11 +26,13 @@ export const ORF_TOKEN_BYTES_MAX = OrfToken.rtrListAt + RTR_ENTRIES_MAX * RTR_EN
 
 /** Checks a token, so that every later read stays in bounds. Returns a description of the fault, or null. */
 export function orfTokenFault(view: DataView, offset: number, length: number): string | null {
-  if (length < OrfToken.rtrListAt) return `orf_token: ${length} bytes, at least ${OrfToken.rtrListAt} needed`;
+  if (length < OrfToken.rtrListAt)
+    return `orf_token: ${length} bytes is too short; expected at least ${OrfToken.rtrListAt}`;
   const entries = view.getInt32(offset + OrfToken.rtrEntriesAt, true);
-  if (entries < 0 || entries > RTR_ENTRIES_MAX) return `orf_token.rtr_list_entries: ${entries}`;
+  if (entries < 0 || entries > RTR_ENTRIES_MAX)
+    return `orf_token.rtr_list_entries: must be between 0 and ${RTR_ENTRIES_MAX}, but is ${entries}`;
   if (length < OrfToken.rtrListAt + entries * RTR_ENTRY_BYTES) {
-    return `orf_token.rtr_list: ${entries} entries do not fit ${length} bytes`;
+    return `orf_token.rtr_list: ${entries} entries do not fit in ${length} bytes`;
   }
   return null;
 }

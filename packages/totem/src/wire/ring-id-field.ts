@@ -19,7 +19,8 @@ function sequenceAt(view: DataView, offset: number): number {
 /** Reads a ring sequence. @throws CodecError above `RING_SEQUENCE_MAX` */
 export function readRingSequence(view: DataView, offset: number, struct: string): number {
   const sequence = sequenceAt(view, offset);
-  if (sequence > RING_SEQUENCE_MAX) throw new CodecError(struct, "ring_seq", `${sequence} is not credible`);
+  if (sequence > RING_SEQUENCE_MAX)
+    throw new CodecError(struct, "ring_seq", `must be at most ${RING_SEQUENCE_MAX}, but is ${sequence}`);
   return sequence;
 }
 

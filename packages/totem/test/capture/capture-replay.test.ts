@@ -29,7 +29,7 @@ describe("captures of the C daemon, replayed (spec totem 22)", () => {
     });
   }
 
-  it("are all of them, but for those named here with the reason", () => {
+  it("cover all captures except those listed here with a reason", () => {
     const replayed = new Set(CAPTURE_CASES.map(([name]) => name));
     expect([...replayed, ...Object.keys(NOT_REPLAYED)].sort()).toEqual(captureNames().sort());
   });

@@ -44,7 +44,7 @@ describe("the accelerated ring (spec totem 20)", () => {
     expect(ring.token().trace.slice(0, 3)).toEqual(["orf_token", "mcast", "mcast"]);
   });
 
-  it("answers requests before the token all the same (rule 1)", () => {
+  it("still answers retransmission requests before the token (rule 1)", () => {
     const ring = accelerated(50).receive(mcast(2, RING, 1, "x"));
     ring.waiting.push("own");
     ring.forget().token({ seq: 1, aru: 0, aruAddr: 3, requests: [1] });
@@ -77,13 +77,13 @@ describe("the accelerated ring (spec totem 20)", () => {
     expect(readToken(ring.tokens.at(-1)!).requests).toEqual([1]);
   });
 
-  it("is ignored, with one line in the log, where others ask again after fewer than three visits", () => {
+  it("is ignored, with one log line, when retransmissions are requested after fewer than three visits", () => {
     const ring = ringIn("operational", { settings: { acceleratedWindowPackets: 10, missCountConst: 2 } });
     ring.waiting.push("a");
     expect(ring.token().trace[0]).toBe("mcast");
   });
 
-  it("says so at the start, and again when a live change makes it so", () => {
+  it("logs that at startup, and again after a live change that causes it", () => {
     const network = new VirtualNetwork();
     const settings = { acceleratedWindowPackets: 10, missCountConst: 2 };
     const node = network.add(1, [1], settings);
@@ -102,7 +102,7 @@ describe("the accelerated ring (spec totem 20)", () => {
     expect(lines()).toHaveLength(2);
   });
 
-  it("says nothing where it has its effect, or is off", () => {
+  it("logs nothing when it is in effect or off", () => {
     expect(ignored(accelerated(5, { missCountConst: 3 }))).toEqual([]);
     expect(ignored(accelerated(0, { missCountConst: 1 }))).toEqual([]);
   });

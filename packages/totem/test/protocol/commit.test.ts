@@ -11,7 +11,7 @@ const lastCommitToken = (ring: ScriptedRing) =>
 const OLD_RING = { representative: 1, sequence: 5 };
 
 describe("the creation of a commit token (spec totem 7.1)", () => {
-  it("by the lowest id: members ascending, the highest sequence heard of plus four, nothing filled yet", () => {
+  it("by the lowest id: members ascending, the highest known sequence plus four, entries empty", () => {
     const ring = ringIn("gather", { nodeId: 2 });
     ring
       .receive(join(9, [9, 5], [], 77))
@@ -28,7 +28,7 @@ describe("the creation of a commit token (spec totem 7.1)", () => {
 });
 
 describe("entering COMMIT (spec totem 7.2)", () => {
-  it("fills in the old ring, what has arrived of it without a hole, and what was delivered", () => {
+  it("fills in the old ring, its aru, and the highest delivered sequence", () => {
     const ring = ringIn("operational");
     for (const seq of [1, 2, 4]) ring.receive(mcast(2, OLD_RING, seq, "x"));
     ring.agree([1, 2, 3]);
@@ -40,7 +40,7 @@ describe("entering COMMIT (spec totem 7.2)", () => {
     });
   });
 
-  it("takes the received flag of members of the same old ring that have less than the best", () => {
+  it("clears the received flag of members of the same old ring that are behind the highest aru", () => {
     const ring = ringIn("operational", { nodeId: 2 });
     for (const seq of [1, 2]) ring.receive(mcast(3, OLD_RING, seq, "x"));
     ring.agree([1, 2, 3]).commit(() => ({ ringId: OLD_RING, aru: 1, received: true }));
@@ -66,12 +66,12 @@ describe("entering COMMIT (spec totem 7.2)", () => {
     expect(lastCommitToken(ring).entries[0]!.ringId).toEqual(OLD_RING);
   });
 
-  it("sends the token to the next member, the last one's next being the first", () => {
+  it("sends the token to the next member, wrapping from the last to the first", () => {
     expect(ringIn("gather", { nodeId: 3 }).agree([1, 2, 3]).commit().sent.at(-1)!.to).toBe(1);
     expect(ringIn("gather").agree([1, 2, 3]).sent.at(-1)!.to).toBe(2);
   });
 
-  it("sends it on with token_seq plus one and the own node id", () => {
+  it("forwards it with token_seq plus one and its own node id", () => {
     const ring = ringIn("gather", { nodeId: 2 }).agree([1, 2, 3]).commit();
     const { bytes } = ring.sent.at(-1)!;
     expect(lastCommitToken(ring).tokenSeq).toBe(2);

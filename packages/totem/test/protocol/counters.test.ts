@@ -208,7 +208,7 @@ const ROWS: readonly CounterRow[] = [
   },
   {
     counter: "malformed_rx",
-    when: "a packet that says too much",
+    when: "a packet whose fields exceed its length",
     in: "operational",
     count: (r) => r.receive(brokenOfType(1)),
   },
@@ -251,7 +251,7 @@ describe("every counter of stats.srp (spec totem 18)", () => {
     });
   }
 
-  it("is in this table, but for the four means that are measured over time", () => {
+  it("is in this table, except the four means that are measured over time", () => {
     const measured = [
       "time_since_token_last_received",
       "mtt_rx_token",
@@ -300,7 +300,7 @@ describe("every counter of stats.srp (spec totem 18)", () => {
     expect(ring.pass(1500).ring.counters).toMatchObject({ mtt_rx_token: 0, avg_backlog_calc: 0 });
   });
 
-  it("a merge detect of the own ring counts as received, too", () => {
+  it("a merge detect from this node's ring also counts as received", () => {
     const ring = ringIn("operational", { settings: FAIL_AT_ONCE });
     ring.receive(encodeMergeDetect({ systemFrom: 1, ringId: RING }));
     expect(ring.ring.counters.memb_merge_detect_rx).toBe(1);

@@ -5,7 +5,7 @@ import { ringIn } from "./scripted-ring.ts";
 const RING = { representative: 1, sequence: 5 };
 
 describe("reception of mcasts (spec totem 11.1)", () => {
-  it("stores a copy of the whole datagram: what comes later in its place changes nothing", () => {
+  it("stores a copy of the datagram, so that reusing the buffer is safe", () => {
     const packet = mcast(2, RING, 1, "original");
     const ring = ringIn("operational").receive(packet);
     packet.fill(0);
@@ -13,19 +13,19 @@ describe("reception of mcasts (spec totem 11.1)", () => {
     expect(Buffer.from(ring.mcasts[0]!)).toEqual(Buffer.from(mcast(2, RING, 1, "original")));
   });
 
-  it("ignores duplicates, whatever is in them", () => {
+  it("ignores duplicates regardless of their content", () => {
     const ring = ringIn("operational")
       .receive(mcast(2, RING, 1, "first"))
       .receive(mcast(2, RING, 1, "again"));
     expect(ring.trace).toEqual(["deliver first from 2"]);
   });
 
-  it("refuses what exceeds a frame", () => {
+  it("rejects a packet that exceeds a frame", () => {
     const ring = ringIn("operational").receive(mcast(2, RING, 1, "x".repeat(65_536)));
-    expect(ring.malformed).toEqual(["mcast: 65581 bytes exceed 65536"]);
+    expect(ring.malformed).toEqual(["mcast: 65581 bytes exceeds the limit of 65536"]);
   });
 
-  it("hands up the originator, not who sent the packet again", () => {
+  it("reports the originator, not the retransmitter", () => {
     const ring = ringIn("operational").receive(mcast(3, RING, 1, "by 2 for 3"));
     expect(ring.trace).toEqual(["deliver by 2 for 3 from 3"]);
   });
@@ -38,7 +38,7 @@ describe("own messages (spec totem 11.2)", () => {
     expect(ring.token().trace.at(-1)).toBe("deliver own from 1");
   });
 
-  it("wait for what is missing before them", () => {
+  it("wait for missing earlier messages", () => {
     const ring = ringIn("operational");
     ring.waiting.push("own");
     ring.token({ seq: 1, aru: 0, aruAddr: 2 });
@@ -47,7 +47,7 @@ describe("own messages (spec totem 11.2)", () => {
     expect(ring.trace.slice(2)).toEqual(["deliver before from 2", "deliver own from 1"]);
   });
 
-  it("are there already when their copy comes back", () => {
+  it("are already stored when their copy loops back", () => {
     const ring = ringIn("operational");
     ring.waiting.push("own");
     ring.token();
@@ -77,7 +77,7 @@ describe("freeing (spec totem 11.4)", () => {
     return ring.mcasts.map(mcastSeq);
   };
 
-  it("needs two consecutive tokens that show that everybody has a message", () => {
+  it("needs two consecutive tokens that show that all members have a message", () => {
     expect(kept([])).toEqual([1, 2, 3]);
     expect(kept([{ aru: 2 }])).toEqual([1, 2, 3]);
     expect(kept([{ aru: 2 }, { aru: 2 }])).toEqual([3]);

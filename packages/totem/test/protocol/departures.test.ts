@@ -14,7 +14,7 @@ describe("leave (spec totem 13.1)", () => {
     expect(ring.pass(10_000).token().sent).toHaveLength(1);
   });
 
-  it("makes the others agree without a timeout, the leaver not counted in", () => {
+  it("makes the others agree without a timeout, excluding the leaving node", () => {
     const ring = ringIn("operational").receive(join(3, [1, 2], [3], 5, true));
     expect(joinsOf(ring)).toEqual([encoded(1, [1, 2, 3], [3], 5)]);
     ring.receive(join(2, [1, 2, 3], [3], 5));
@@ -39,11 +39,11 @@ describe("failed to receive (spec totem 13.2)", () => {
     expect(ring.tokens).toHaveLength(10);
   });
 
-  it("is not declared for somebody else's aru", () => {
+  it("is not declared for another node's aru", () => {
     expect(stuck(50, 1).gatherReasons).toEqual([]);
   });
 
-  it("goes on alone once everybody knows", () => {
+  it("forms a ring of one after all members are informed", () => {
     const ring = stuck(11).forget();
     for (const id of [1, 2]) ring.receive(join(id, [1, 2, 3], [3], 5));
     expect(ring.ring.state).toBe("commit");
@@ -68,14 +68,14 @@ describe("a pause of the process (spec totem 13.3)", () => {
     return ring.receive(join(5, [5], [], 1)).receive(join(4, [4], [], 1));
   };
 
-  it("of more than half a token timeout throws away what waits on the sockets, and the join that showed it", () => {
+  it("of more than half a token timeout discards pending packets and the join that revealed it", () => {
     const ring = joinAfterPause(1826);
     expect(ring.discarded).toBe(1);
     expect(ring.logs[0]).toBe("notice Process pause detected for 1826 ms, flushing membership messages.");
     expect(ring.ring.processors).toEqual([1, 2, 3, 4]);
   });
 
-  it("of less does nothing", () => {
+  it("that is shorter has no effect", () => {
     const ring = joinAfterPause(1825);
     expect(ring.discarded).toBe(0);
     expect(ring.ring.processors).toEqual([1, 2, 3, 5, 4]);
@@ -128,7 +128,7 @@ describe("forced gather (spec totem 13.5)", () => {
     );
   });
 
-  it("does nothing before the start and after the end", () => {
+  it("does nothing before start or after shutdown", () => {
     const ring = ringIn("operational");
     ring.ring.stop();
     ring.ring.forceGather();

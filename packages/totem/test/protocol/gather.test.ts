@@ -16,7 +16,7 @@ describe("start (spec totem 4, 4.1, 4.2)", () => {
     expect(ring.trace).toEqual(["join"]);
   });
 
-  it("enters GATHER by the interface change, with nobody but itself", () => {
+  it("enters GATHER for an interface change, with itself as the only member", () => {
     const ring = new ScriptedRing().start();
     expect(ring.gatherReasons).toEqual([15]);
     expect(ring.ring.state).toBe("gather");
@@ -24,7 +24,7 @@ describe("start (spec totem 4, 4.1, 4.2)", () => {
     expect(ring.ring.members).toEqual([]);
   });
 
-  it("hears nothing and says nothing before it", () => {
+  it("neither receives nor sends before it starts", () => {
     const ring = new ScriptedRing().receive(join(2, [2], [], 1)).pass(10_000);
     expect(ring.trace).toEqual([]);
     expect(ring.ring.state).toBe("operational");
@@ -94,7 +94,7 @@ describe("every reason for GATHER, with its number (spec totem 4.3)", () => {
 });
 
 describe("entering GATHER (spec totem 6.1)", () => {
-  it("forgets who agreed: consensus has to be reached anew", () => {
+  it("resets the consensus, which must be reached again", () => {
     const ring = ringIn("gather", { nodeId: 2 });
     ring
       .receive(join(1, [1, 2, 3], [], 1))
@@ -117,7 +117,7 @@ describe("entering GATHER (spec totem 6.1)", () => {
 });
 
 describe("joins (spec totem 6.2)", () => {
-  it("carry the sequence of the own ring and both lists in the own order", () => {
+  it("carry the sender's ring sequence and both lists in its own order", () => {
     const ring = new ScriptedRing({ nodeId: 3 })
       .start(41)
       .receive(join(9, [9, 1], [], 7))
@@ -125,7 +125,7 @@ describe("joins (spec totem 6.2)", () => {
     expect(joinsOf(ring.pass(50))).toEqual([encoded(3, [3, 9, 1], [], 42)]);
   });
 
-  it("come back to their sender, which makes a lone node form a ring, and not within the call", () => {
+  it("loop back asynchronously to their sender, which lets a lone node form a ring", () => {
     const ring = new ScriptedRing().start();
     expect(ring.ring.state).toBe("gather");
     expect(ring.looped).toHaveLength(1);
@@ -153,7 +153,7 @@ describe("a received join (spec totem 6.3)", () => {
     expect(joinsOf(ring)).toEqual([encoded(1, [1, 2, 3], [3], 5)]);
   });
 
-  it("with a leave is no consent", () => {
+  it("with a leave does not count towards consensus", () => {
     const ring = ringIn("gather", { nodeId: 2 });
     ring
       .receive(join(1, [1, 2], [], 1))
@@ -165,7 +165,7 @@ describe("a received join (spec totem 6.3)", () => {
 });
 
 describe("the consensus timeout (spec totem 6.4, 6.5)", () => {
-  it("gives up who is silent, and not who agreed", () => {
+  it("marks silent nodes as failed, but not those that agreed", () => {
     const ring = ringIn("gather");
     ring
       .receive(join(2, [1, 2, 3], [], 1))
@@ -175,7 +175,7 @@ describe("the consensus timeout (spec totem 6.4, 6.5)", () => {
     expect(joinsOf(ring).at(-1)).toEqual(encoded(1, [1, 2, 3], [3], 1, false, [3]));
   });
 
-  it("after agreement waits a token timeout for the commit token, then gives up who did not agree again", () => {
+  it("after agreement, waits a token timeout for the commit token, then fails nodes that did not agree again", () => {
     const ring = ringIn("gather", { nodeId: 2 });
     ring
       .receive(join(1, [1, 2], [], 1))
@@ -198,7 +198,7 @@ describe("the consensus timeout (spec totem 6.4, 6.5)", () => {
 });
 
 describe("foreign traffic (spec totem 6.6)", () => {
-  it("counts its system_from as the sender, whoever passed it on", () => {
+  it("is attributed to its system_from, whichever node forwarded it", () => {
     const packet = mcast(9, FOREIGN, 1, "x");
     new DataView(packet.buffer).setUint32(5, 8, true);
     expect(ringIn("gather").receive(packet).ring.processors).toEqual([1, 9]);

@@ -25,7 +25,7 @@ function packet(fragmented: number, continuation: number, pieces: readonly strin
 const A = "\x01\x00\x01\x00a";
 
 describe("the switches of the process-group layer", () => {
-  it("sendLeftoversAfterSync (spec totem Q10): what waits when the synchronization ends is sent next", () => {
+  it("sendLeftoversAfterSync (spec totem Q10): messages still queued when the synchronization ends are sent next", () => {
     const [ours, c] = positions("sendLeftoversAfterSync");
     const sentAfterSync = (behaviour: TotemBehaviour) => {
       const end = new GroupEnd(1, behaviour);
@@ -43,7 +43,7 @@ describe("the switches of the process-group layer", () => {
     expect(end.visit().length).toBe(1);
   });
 
-  it("skipToWholePacket (spec totem Q13): a fragment 1 does not end the leaving out of a broken message", () => {
+  it("skipToWholePacket (spec totem Q13): a fragment 1 does not end the skipping of a broken message", () => {
     const [ours, c] = positions("skipToWholePacket");
     const delivered = (behaviour: TotemBehaviour) => {
       const end = new GroupEnd(1, behaviour);
@@ -61,7 +61,7 @@ describe("the switches of the process-group layer", () => {
     expect(delivered(c)).toEqual(["begin unrelated more end", "whole"]);
   });
 
-  it("skipToWholePacket (spec totem Q13): both positions leave out the same for who joins in mid-message", () => {
+  it("skipToWholePacket (spec totem Q13): both settings skip the same data for a node that joins in mid-message", () => {
     const delivered = (behaviour: TotemBehaviour) => {
       const end = new GroupEnd(1, behaviour);
       const packets = [
@@ -77,7 +77,7 @@ describe("the switches of the process-group layer", () => {
       expect(delivered(behaviour)).toEqual(["first heard"]);
   });
 
-  it("keepMessageInItsQueue (spec totem Q14): a message cut by a configuration change arrives all the same", () => {
+  it("keepMessageInItsQueue (spec totem Q14): a message interrupted by a configuration change still arrives", () => {
     const [ours, c] = positions("keepMessageInItsQueue");
     const arrive = (behaviour: TotemBehaviour) => {
       const [sender, receiver] = [new GroupEnd(1, behaviour), new GroupEnd(2, behaviour)];

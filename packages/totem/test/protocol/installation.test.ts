@@ -41,7 +41,7 @@ describe("entering OPERATIONAL (spec totem 9)", () => {
     expect(ring.trace).toEqual(["orf_token", "transitional ", "regular 1,2,3"]);
   });
 
-  it("names the new ring in both changes; who left in the first, who joined in the second", () => {
+  it("names the new ring in both changes, with left nodes in the first and joined nodes in the second", () => {
     const ring = installedAfter(() => {});
     expect(ring.changes).toEqual([
       {
@@ -55,7 +55,7 @@ describe("entering OPERATIONAL (spec totem 9)", () => {
     ]);
   });
 
-  it("has no transitional members and itself joined the first time after the start", () => {
+  it("has no transitional members and lists itself as joined in the first ring after startup", () => {
     const ring = ringIn("recovery").install();
     expect(ring.changes.map(({ members, joined }) => [members, joined])).toEqual([
       [[], []],

@@ -35,7 +35,7 @@ describe("totempg packets (spec totem 14.1)", () => {
     expect(bytes).toHaveLength(12 + 8 + 10);
   });
 
-  it("whose length is not exactly what they say are ignored and named", () => {
+  it("with an inconsistent length are ignored and reported", () => {
     const end = new GroupEnd(1);
     const packet = packetTo(["a"], "x").copy();
     expect(end.groups.receive(2, new ByteSpan(packet.subarray(0, packet.length - 1)))).toMatch(/msg_len/);
@@ -57,7 +57,7 @@ describe("groups (spec totem 14.2)", () => {
     }
   });
 
-  it("get what names them, once, and nothing else", () => {
+  it("receive only the messages addressed to them, once", () => {
     const end = new GroupEnd(1, undefined, "sync");
     hand([packetTo(["a"], "to a"), packetTo(["a", "sync"], "to both"), packetTo(["syn"], "to syn")], 2, end);
     hand([packetTo(["sync"], "to sync")], 2, end);
@@ -66,14 +66,14 @@ describe("groups (spec totem 14.2)", () => {
 });
 
 describe("packing (spec totem 14.3)", () => {
-  it("wakes the ring, and sends what waits in as few packets as possible", () => {
+  it("wakes the ring and sends queued messages in as few packets as possible", () => {
     const end = new GroupEnd(1);
     for (let i = 0; i < 10; i++) end.send("m".repeat(100));
     expect(end.woken).toBe(10);
     expect(end.visit()).toHaveLength(1);
   });
 
-  it("cuts a long message, and packs what follows behind its end", () => {
+  it("fragments a long message and packs the next ones after its last fragment", () => {
     const [sender, receiver] = [new GroupEnd(1), new GroupEnd(2)];
     sender.send("L".repeat(3000));
     sender.send("short");
@@ -84,8 +84,8 @@ describe("packing (spec totem 14.3)", () => {
   });
 });
 
-describe("work that waits for a token (spec totem 14.4)", () => {
-  it("wakes a held ring when it is registered", () => {
+describe("token callbacks (spec totem 14.4)", () => {
+  it("wake a held ring when they are registered", () => {
     const end = new GroupEnd(1);
     end.groups.afterToken(() => true);
     expect(end.woken).toBe(1);
@@ -104,7 +104,7 @@ describe("assembly (spec totem 14.5)", () => {
     expect(receiver.delivered).toEqual(["3".repeat(2000), "1".repeat(2000)]);
   });
 
-  it("has a family of its own for the time of a synchronization", () => {
+  it("uses separate buffers during a synchronization", () => {
     const [sender, receiver] = [new GroupEnd(1), new GroupEnd(2)];
     for (const end of [sender, receiver]) end.groups.acknowledgeTransition();
     sender.send("N".repeat(2000));
@@ -119,7 +119,7 @@ describe("assembly (spec totem 14.5)", () => {
     expect(receiver.delivered).toEqual(["during the synchronization", "N".repeat(2000)]);
   });
 
-  it("forgets, at the transitional change, what a node that left had begun", () => {
+  it("discards partial messages of departed nodes at the transitional change", () => {
     const [sender, receiver] = [new GroupEnd(1), new GroupEnd(2)];
     sender.send("N".repeat(2000));
     hand([sender.visit()[0]!], 1, receiver);
@@ -132,7 +132,7 @@ describe("assembly (spec totem 14.5)", () => {
 });
 
 describe("limits (spec totem 3.3 and 14.6)", () => {
-  it("refuse what does not fit the 4 MiB of a queue, and what exceeds 1 MiB at all times", () => {
+  it("reject messages that do not fit in the 4 MiB queue, and always those over 1 MiB", () => {
     const end = new GroupEnd(1);
     expect(end.send("x".repeat(1_048_577))).toBe(false);
     let accepted = 0;

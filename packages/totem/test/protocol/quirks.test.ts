@@ -81,7 +81,7 @@ describe("the switches", () => {
     expect(visitsNeeded(c)).toBe(2);
   });
 
-  it("fileByRing (spec totem Q9): a message of the new ring never passes for one of the old", () => {
+  it("fileByRing (spec totem Q9): a message of the new ring is never mistaken for one of the old", () => {
     const [ours, c] = positions("fileByRing");
     const delivered = (behaviour: TotemBehaviour) => {
       const ring = ringIn("operational", { nodeId: 2, behaviour });
@@ -98,7 +98,7 @@ describe("the switches", () => {
     expect(delivered(c)).toContain("deliver new from 3");
   });
 
-  it("judgeAcceptedTokensOnly (spec totem Q11): duplicates and foreign tokens are no idle rotations", () => {
+  it("judgeAcceptedTokensOnly (spec totem Q11): duplicates and foreign tokens do not count as idle rotations", () => {
     const [ours, c] = positions("judgeAcceptedTokensOnly");
     const heldAfter31 = (behaviour: TotemBehaviour, nodeId: number) => {
       const ring = ringIn("operational", { behaviour, nodeId });
@@ -171,7 +171,7 @@ describe("the switches", () => {
     expect(later.gatherReasons).toEqual([7, 11]);
   });
 
-  it("takeBackFailed: a node that names this one among the failed no more is not failed any more", () => {
+  it("takeBackFailed: a node that no longer lists this one as failed is removed from the failed list", () => {
     const [ours, c] = positions("takeBackFailed");
     const joins = (behaviour: TotemBehaviour) => {
       const ring = ringIn("operational", { nodeId: 2, behaviour });
@@ -187,7 +187,7 @@ describe("the switches", () => {
     expect(joins(c)).toEqual([7, 11]);
   });
 
-  it("takeBackFailed: once a consensus timeout, or nodes that change their minds answer each other for ever", () => {
+  it("takeBackFailed: at most once per consensus timeout, so that nodes cannot answer each other forever", () => {
     const ring = ringIn("operational", { nodeId: 2 });
     ring.receive(mcast(9, { representative: 9, sequence: 104 }, 1, "foreign"));
     const changeOfMind = () => {
@@ -228,7 +228,7 @@ describe("quirks without a switch", () => {
     expect(ring.trace).toEqual([`deliver ${"x".repeat(1410)} from 2`]);
   });
 
-  it("sequences out of range are dropped, and move nothing (spec totem Q4)", () => {
+  it("out-of-range sequences are dropped and change no state (spec totem Q4)", () => {
     const ring = ringIn("operational");
     const { ringId } = ring.ring;
     ring.receive(mcast(2, ringId, 16_384, "far")).receive(mcast(2, ringId, 0xffffffff, "before"));
@@ -241,7 +241,7 @@ describe("quirks without a switch", () => {
     expect(ring.ring.state).toBe("operational");
   });
 
-  it("a commit token whose next node is not configured goes nowhere, and the log says so (spec totem Q6)", () => {
+  it("a commit token whose next node is not configured is not sent, and this is logged (spec totem Q6)", () => {
     const ring = ringIn("gather", { configured: [1, 3] }).agree([1, 2, 3]);
     expect(ring.ring.state).toBe("commit");
     expect(ring.ofType(PacketType.commitToken)).toEqual([]);
@@ -262,7 +262,7 @@ describe("quirks without a switch", () => {
     expect(ring.mcasts.length).toBe(1);
   });
 
-  it("more than 70 members that come along are all delivered for (spec totem Q15)", () => {
+  it("messages of more than 70 transitional members are all delivered (spec totem Q15)", () => {
     const ids = Array.from({ length: 100 }, (_, i) => i + 1);
     const ring = new ScriptedRing({ nodeId: 2, nodeCount: 100 }).start();
     ring.agree(ids).commit().recover().install();

@@ -29,7 +29,7 @@ describe("entering RECOVERY (spec totem 8.1)", () => {
     expect(ring.trace).toEqual(["commit_token"]);
   });
 
-  it("counts as transitional who was in the old ring and says it comes from there", () => {
+  it("counts as transitional the members of the old ring that report the same old ring", () => {
     const ring = ringIn("operational");
     const cameAlong = (id: number) => ({ ringId: id === 3 ? { representative: 3, sequence: 9 } : OLD_RING });
     ring.agree([1, 2, 3]).commit(cameAlong).recover(cameAlong).install();
@@ -47,7 +47,7 @@ describe("entering RECOVERY (spec totem 8.1)", () => {
     expect(ring.ring.state).toBe("operational");
   });
 
-  it("sends what it has from the lowest aru on, as it was received, in a header of its own", () => {
+  it("resends its messages from the lowest aru on, unchanged and encapsulated", () => {
     const ring = recovering([1, 2, 3, 5], 2).forget().token();
     expect(ring.mcasts.map(inner)).toEqual([3, 5]);
     expect(ring.mcasts.map(mcastSeq)).toEqual([1, 2]);
@@ -58,8 +58,8 @@ describe("entering RECOVERY (spec totem 8.1)", () => {
   });
 });
 
-describe("what this node has multicast", () => {
-  it("is not safe when a new ring begins, whose members may still miss it, but two tokens later", () => {
+describe("this node's multicasts", () => {
+  it("are not safe when a new ring begins, whose members may still miss them, but are two tokens later", () => {
     const ring = ringIn("operational", { nodeId: 2 });
     ring.waiting.push("a");
     expect(ring.ring.multicastsSafe).toBe(true);
@@ -74,7 +74,7 @@ describe("what this node has multicast", () => {
 });
 
 describe("the size of packets (spec totem 2.9)", () => {
-  it("is 1455 bytes of a full mcast with the default netmtu, and 1500 of one that carries it in recovery", () => {
+  it("is 1455 bytes for a full mcast with the default netmtu, and 1500 when encapsulated in recovery", () => {
     const ring = ringIn("operational", { nodeId: 2 });
     expect(ring.ring.netMtuBytes).toBe(1410);
     ring.waiting.push("x".repeat(1410));
@@ -87,7 +87,7 @@ describe("the size of packets (spec totem 2.9)", () => {
 });
 
 describe("the initial ORF token (spec totem 8.2)", () => {
-  it("says with retrans_flg whether the representative has messages to send", () => {
+  it("sets retrans_flg if the representative has messages to send", () => {
     expect(readToken(recovering([1], 0).tokens.at(-1)!)).toMatchObject({ retransFlg: 1, aru: 0xffffffff });
     expect(readToken(recovering([], 0).tokens.at(-1)!)).toMatchObject({ retransFlg: 0, aru: 0xffffffff });
   });
@@ -108,7 +108,7 @@ describe("token visits in RECOVERY (spec totem 8.3)", () => {
     }
   });
 
-  it("keep retrans_flg up as long as messages are queued, and only who set it takes it down", () => {
+  it("keep retrans_flg set while messages are queued, and only the node that set it clears it", () => {
     const here = Array.from({ length: 40 }, (_, i) => i + 1);
     const ring = recovering(here, 0).forget();
     const flags: number[] = [];
@@ -127,7 +127,7 @@ describe("token visits in RECOVERY (spec totem 8.3)", () => {
     expect(readToken(ring.tokens[0]!).retransFlg).toBe(1);
   });
 
-  it("count rotations anew after each that had the flag up", () => {
+  it("restart the rotation count after each rotation with the flag set", () => {
     const ring = ringIn("recovery");
     ring.token().token().token({ retransFlg: 1 });
     for (let visit = 1; visit <= 3; visit++) expect(ring.token().ring.state).toBe("recovery");
@@ -143,7 +143,7 @@ describe("token visits in RECOVERY (spec totem 8.3)", () => {
     expect(ring.ring.state).toBe("operational");
   });
 
-  it("deliver for all transitional members what lies behind a hole, once this node has caught up", () => {
+  it("deliver messages after a hole for all transitional members, once this node has caught up", () => {
     const ring = ringIn("operational", { nodeId: 2 });
     ring.receive(mcast(3, OLD_RING, 2, "of 3")).receive(mcast(1, OLD_RING, 3, "of 1"));
     const entry = () => ({ ringId: OLD_RING, received: false });
@@ -182,7 +182,7 @@ describe("messages received in RECOVERY (spec totem 8.4)", () => {
 });
 
 describe("token loss in RECOVERY (spec totem 8.5)", () => {
-  it("forgets what was recovered: the next attempt starts from the old ring", () => {
+  it("discards recovered messages: the next attempt starts from the old ring", () => {
     const ring = recovering([1, 3], 3);
     ring.receive(mcast(3, ring.ring.ringId, 1, mcast(3, OLD_RING, 2, "m2"))).pass(3650);
     expect(ring.gatherReasons.at(-1)).toBe(5);

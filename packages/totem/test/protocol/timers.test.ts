@@ -33,7 +33,7 @@ describe("the token loss timer (spec totem 5)", () => {
     expect(ring.pass(650).gatherReasons).toEqual([2]);
   });
 
-  it("is armed by entering COMMIT, and anew by entering RECOVERY", () => {
+  it("is armed by entering COMMIT, and again by entering RECOVERY", () => {
     const ring = ringIn("commit").pass(3000);
     ring.receive(commitToken(ring.ring.ringId, [1, 2, 3], 3, 3)).pass(3649);
     expect(ring.ring.state).toBe("recovery");
@@ -185,7 +185,7 @@ describe("the join timer (spec totem 5)", () => {
 });
 
 describe("the consensus timer (spec totem 5)", () => {
-  it("is armed by entering GATHER, each time anew", () => {
+  it("is re-armed each time GATHER is entered", () => {
     const ring = ringIn("gather")
       .pass(4000)
       .receive(join(2, [1, 2], [], 1))
@@ -216,7 +216,7 @@ describe("the pause timer (spec totem 5)", () => {
     expect(joinAfter(ringIn("operational").token().pass(729), 1826 - 729).discarded).toBe(1);
   });
 
-  it("is armed anew by entering OPERATIONAL", () => {
+  it("is re-armed by entering OPERATIONAL", () => {
     const ring = ringIn("recovery").pass(700).install();
     expect(joinAfter(ring, 1825).discarded).toBe(0);
     expect(joinAfter(ringIn("recovery").pass(700).install(), 1826).discarded).toBe(1);
@@ -238,7 +238,7 @@ describe("the heartbeat timer (spec totem 5)", () => {
     expect(ring.gatherReasons).toEqual([]);
   });
 
-  it("is off where it would not beat the token timeout", () => {
+  it("is off when it would not expire before the token timeout", () => {
     const ring = ringIn("operational", { settings: { heartbeatFailuresAllowed: 5 } }).pass(3649);
     expect(ring.gatherReasons).toEqual([]);
   });

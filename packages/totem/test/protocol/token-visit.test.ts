@@ -15,7 +15,7 @@ function withWaiting(count: number, settings = {}): ScriptedRing {
 }
 
 describe("a token visit (spec totem 10)", () => {
-  it("first answers, then multicasts, passes the token, and delivers last", () => {
+  it("retransmits, multicasts, passes the token, and delivers, in that order", () => {
     const ring = ringIn("operational")
       .receive(mcast(2, RING, 1, "old"))
       .receive(mcast(2, RING, 2, "newer"));
@@ -25,12 +25,12 @@ describe("a token visit (spec totem 10)", () => {
     expect(ring.mcasts.map(mcastSeq)).toEqual([1, 3]);
   });
 
-  it("passes the token with token_seq plus one and the own node id", () => {
+  it("passes the token with token_seq plus one and its own node id", () => {
     const ring = ringIn("operational", { nodeId: 2 }).token({ tokenSeq: 700 });
     expect(lastToken(ring)).toMatchObject({ tokenSeq: 701, sender: 2 });
   });
 
-  it("runs what waits for a token, newest first", () => {
+  it("runs token callbacks, newest first", () => {
     const ring = ringIn("operational");
     const ran: string[] = [];
     const cancel = ring.ring.onTokenSent(() => ran.push("first"));
@@ -98,7 +98,7 @@ describe("hold and cancel (spec totem 10.2)", () => {
     expect(tokenSeq % 3).toBe(0);
   });
 
-  it("is cancelled by something to send, with a word to all, this node included, and only once", () => {
+  it("is cancelled once by a new message, with a hold cancel to all nodes including this one", () => {
     const ring = ringIn("operational", { nodeId: 2 });
     while (!ring.ring.tokenHeld) ring.token();
     ring.forget().ring.wakeHeldToken();
@@ -108,13 +108,13 @@ describe("hold and cancel (spec totem 10.2)", () => {
     expect(Buffer.from(ring.sent[0]!.bytes)).toEqual(Buffer.from(encodeHoldCancel(2, RING)));
   });
 
-  it("says nothing when the token is not held", () => {
+  it("sends no hold cancel when the token is not held", () => {
     const ring = ringIn("operational");
     ring.ring.wakeHeldToken();
     expect(ring.trace).toEqual([]);
   });
 
-  it("of another is answered by the representative with the saved token, whether it holds it or not", () => {
+  it("from another node makes the representative send the saved token, whether or not it holds it", () => {
     const ring = ringIn("operational").token().forget().receive(encodeHoldCancel(2, RING));
     expect(ring.trace).toEqual(["orf_token"]);
     expect(ring.pass(868).tokens).toHaveLength(1);
@@ -136,7 +136,7 @@ describe("hold and cancel (spec totem 10.2)", () => {
 describe("early hold in a ring without C nodes (spec totem 10.2)", () => {
   const ours = (nodeId: number) => ringIn("operational", { nodeId, behaviour: TOTEM_BEHAVIOUR });
 
-  it("begins after the second idle rotation, for 10 ms at a time until there were 31", () => {
+  it("begins after the second idle rotation, for 10 ms at a time up to the 31st", () => {
     const ring = ours(1)
       .receive(mcast(3, RING, 1, "x"))
       .token({ seq: 1 })
@@ -159,7 +159,7 @@ describe("early hold in a ring without C nodes (spec totem 10.2)", () => {
     },
   );
 
-  it("is ended by others with a word to the representative, by that with none", () => {
+  it("is ended by a hold cancel to the representative, or by the representative without one", () => {
     const other = ours(2)
       .receive(mcast(3, RING, 1, "x"))
       .token({ seq: 1 })
@@ -174,7 +174,7 @@ describe("early hold in a ring without C nodes (spec totem 10.2)", () => {
     expect(representative.trace.slice(1)).toEqual(["mcast", "orf_token", "deliver news from 1"]);
   });
 
-  it("leaves the rotations to who has set their number", () => {
+  it("does not apply when the number of rotations is configured", () => {
     const ring = ringIn("operational", {
       behaviour: TOTEM_BEHAVIOUR,
       settings: { seqnoUnchangedConst: 10 },
@@ -184,7 +184,7 @@ describe("early hold in a ring without C nodes (spec totem 10.2)", () => {
     expect(ring.tokens).toHaveLength(11);
   });
 
-  it("needs no second copy of a token that is under way", () => {
+  it("does not resend a token that is in flight", () => {
     const ring = ours(1)
       .receive(mcast(3, RING, 1, "x"))
       .token({ seq: 1 })
@@ -204,7 +204,7 @@ describe("requests for retransmission (spec totem 10.3)", () => {
     expect(ring.ring.counters.mcast_retx).toBe(1);
   });
 
-  it("stay in order where they cannot be answered, unless nobody ever can: in C those stay too", () => {
+  it("stay in order when they cannot be answered, and are dropped if no node ever can, unlike in C", () => {
     const other = { ringId: { representative: 9, sequence: 1 }, seq: 2 };
     const ring = ringIn("operational").receive(mcast(3, RING, 2, "x"));
     ring.token({ seq: 3, aru: 0, aruAddr: 2, requests: [1, other, 2, 3, 4] });
@@ -227,7 +227,7 @@ describe("requests for retransmission (spec totem 10.3)", () => {
     expect(lastToken(ring.token({ seq: 40, aru: 0, aruAddr: 1 })).requests).toHaveLength(30);
   });
 
-  it("count the visits of each hole anew once it is filled", () => {
+  it("restart the visit count of a hole once it is filled", () => {
     const ring = ringIn("operational");
     for (let i = 0; i < 4; i++) ring.token({ seq: 1, aru: 0, aruAddr: 1 });
     ring.receive(mcast(2, RING, 1, "x"));
@@ -237,7 +237,7 @@ describe("requests for retransmission (spec totem 10.3)", () => {
   });
 });
 
-describe("a message that nobody sends again", () => {
+describe("a message that no node retransmits", () => {
   const visits = (fcc: number, seconds: number): ScriptedRing => {
     const ring = ringIn("operational");
     for (let i = 0; i < 10 * seconds && ring.ring.state === "operational"; i++) {
@@ -246,13 +246,13 @@ describe("a message that nobody sends again", () => {
     return ring;
   };
 
-  it("is given up with the ring that counts it, as soon as a few rotations were silent", () => {
+  it("ends the ring after a few rotations without traffic", () => {
     const ring = visits(0, 1);
     expect(ring.ring.state).toBe("gather");
     expect(ring.logs).toContain("error No member has message 1, forming new configuration.");
   });
 
-  it("is waited for while others send: a lossy path lets short packets through, and long ones seldom", () => {
+  it("is awaited while others send, because a lossy path rarely passes long packets", () => {
     expect(visits(1, 14).ring.state).toBe("operational");
     expect(visits(1, 16).ring.state).toBe("gather");
   });
@@ -281,7 +281,7 @@ describe("multicasting (spec totem 10.4)", () => {
 });
 
 describe("the queue in use (spec totem 10.5)", () => {
-  it("in RECOVERY is the retransmit queue: what the application has waits", () => {
+  it("in RECOVERY is the retransmit queue; application messages wait", () => {
     const ring = ringIn("recovery");
     ring.waiting.push("later");
     expect(ring.token().mcasts).toEqual([]);
@@ -290,12 +290,12 @@ describe("the queue in use (spec totem 10.5)", () => {
 });
 
 describe("the token's aru (spec totem 10.6)", () => {
-  it("is lowered by who has less, with its name", () => {
+  it("is lowered by a node with a lower aru, which records its id", () => {
     const ring = ringIn("operational").token({ seq: 5 });
     expect(lastToken(ring)).toMatchObject({ aru: 0, aruAddr: 1 });
   });
 
-  it("is raised only by who lowered it, or by anybody when nobody has", () => {
+  it("is raised only by the node that lowered it, or by any node if none has", () => {
     const ring = ringIn("operational");
     for (const seq of [1, 2, 3]) ring.receive(mcast(2, RING, seq, "x"));
     expect(lastToken(ring.token({ seq: 4, aru: 1, aruAddr: 3 }))).toMatchObject({ aru: 1, aruAddr: 3 });
@@ -304,7 +304,7 @@ describe("the token's aru (spec totem 10.6)", () => {
     expect(lastToken(ring.token({ seq: 4, aru: 1, aruAddr: 0 }))).toMatchObject({ aru: 4, aruAddr: 0 });
   });
 
-  it("of the initial token is set by the representative when it returns, by nobody before", () => {
+  it("of the initial token is first set by the representative when the token returns", () => {
     const second = ringIn("recovery", { nodeId: 2 }).token({ aru: 0xffffffff, aruAddr: 1 });
     expect(lastToken(second)).toMatchObject({ aru: 0xffffffff, aruAddr: 1 });
     const representative = ringIn("recovery").token({ aru: 0xffffffff, aruAddr: 1 });

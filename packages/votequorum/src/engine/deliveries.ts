@@ -99,7 +99,7 @@ export class Deliveries {
       host.logRarely(
         "warning",
         `foreign ${sender}`,
-        `node ${sender} sent the nodeinfo of node ${info.nodeId}: ignored`,
+        `Ignoring nodeinfo about node ${info.nodeId} that was sent by node ${sender}`,
       );
       return;
     }
@@ -167,7 +167,7 @@ export class Deliveries {
     const { state, decision } = this.#parts;
     const node = state.find(sender);
     if (node === null || sender === DEVICE_NODE_ID) {
-      const text = `votes of a quorum device from node ${sender}, which has not sent its nodeinfo: ignored`;
+      const text = `Ignoring quorum device votes from node ${sender}, which has not sent its nodeinfo`;
       state.host.logRarely("warning", `device ${sender}`, text);
       return;
     }
@@ -191,7 +191,7 @@ export class Deliveries {
     } else if (parameter === RECONFIGURE.nodeVotes) {
       const node = state.find(nodeId);
       if (node === null) {
-        this.#ignored(sender, `votes of node ${nodeId}, which is not known`);
+        this.#ignored(sender, `votes for unknown node ${nodeId}`);
         return;
       }
       node.votes = value;
@@ -202,7 +202,7 @@ export class Deliveries {
       state.shared.release();
       state.host.log("info", `wait_for_all_status reset by user on node ${nodeId}.`);
       decision.recalculate();
-    } else this.#ignored(sender, `reconfiguration of parameter ${parameter}, which does not exist`);
+    } else this.#ignored(sender, `reconfiguration of unknown parameter ${parameter}`);
   }
 
   #deviceRegistration(sender: number, operation: number, name: string): void {
@@ -213,12 +213,12 @@ export class Deliveries {
     } else if (operation === DEVICE_OPERATION.unregister) {
       const used = state.nodes.members().some((node) => node.has(NODE_FLAG.deviceRegistered));
       if (!used) state.deviceName = "";
-    } else this.#ignored(sender, `quorum device operation ${operation}, which does not exist`);
+    } else this.#ignored(sender, `unknown quorum device operation ${operation}`);
   }
 
   /** Logs an ignored message. C ignores it silently. */
   #ignored(sender: number, what: string): void {
-    const text = `from node ${sender}: ${what}: ignored`;
+    const text = `Ignoring message from node ${sender}: ${what}`;
     this.#parts.state.host.logRarely("warning", `message ${sender}`, text);
   }
 }

@@ -108,8 +108,8 @@ export class RingSender {
 
   /**
    * Queues a message, replacing an earlier one with the same subject. Messages about this node and its device keep
-   * their places instead, because the node's must come before the device's. They are encoded when they are sent, so
-   * they are still up to date.
+   * their queue positions instead, because the node's must come before the device's. They are encoded when they are
+   * sent, so they are still up to date.
    */
   #wait(message: Waiting): void {
     const others = this.#waiting.filter(({ subject }) => subject !== message.subject);

@@ -32,7 +32,7 @@ describe("the calculation of quorum (spec services-quorum-cmap-cfg 3.5)", () => 
     expect(calculate(expecting(expected, [1])).quorum).toBe(quorum);
   });
 
-  it("never falls by itself", () => {
+  it("never decreases by itself", () => {
     expect(calculate(expecting(3, [1], { quorum: 4 }), false).quorum).toBe(4);
     expect(calculate(expecting(3, [1], { quorum: 4 }), true).quorum).toBe(2);
   });
@@ -43,7 +43,7 @@ describe("the calculation of quorum (spec services-quorum-cmap-cfg 3.5)", () => 
     expect(calculate(expecting(2, [1, 1], { twoNode: true, deviceCasts: true })).quorum).not.toBe(1);
   });
 
-  it("counts the own device only when it casts", () => {
+  it("counts this node's device only when it casts its vote", () => {
     expect(calculate(expecting(3, [1, 1], { deviceVotes: 1 })).totalVotes).toBe(2);
     expect(calculate(expecting(3, [1, 1], { deviceVotes: 1, deviceCasts: true })).totalVotes).toBe(3);
   });
@@ -54,7 +54,7 @@ describe("the calculation of quorum (spec services-quorum-cmap-cfg 3.5)", () => 
     expect(calculate({ ...votes, allowDownscale: false }, true, 3).quorum).toBe(2);
   });
 
-  it("never lets two halves that share no vote both have enough, without two_node", () => {
+  it("never makes two disjoint halves both quorate without two_node", () => {
     const votes = fc.array(fc.integer({ min: 0, max: 20 }), { minLength: 1, maxLength: 12 });
     fc.assert(
       fc.property(votes, fc.array(fc.boolean(), { minLength: 12, maxLength: 12 }), (all, sides) => {
@@ -73,14 +73,14 @@ describe("the calculation of quorum (spec services-quorum-cmap-cfg 3.5)", () => 
 describe("the tie breaker", () => {
   const split = { memberIds: [1, 2], ring: [1, 2], previousRing: [1, 2, 3, 4], lowestId: 1, highestId: 4 };
 
-  it("lowest and highest are those of the last moment with enough votes", () => {
+  it("takes lowest and highest from the last membership that had enough votes", () => {
     expect(hasTieBreaker({ type: TIE_BREAKER.lowest, nodeIds: [] }, split)).toBe(true);
     expect(hasTieBreaker({ type: TIE_BREAKER.highest, nodeIds: [] }, split)).toBe(false);
     const first = { ...split, lowestId: -1, highestId: -1 };
     expect(hasTieBreaker({ type: TIE_BREAKER.lowest, nodeIds: [] }, first)).toBe(false);
   });
 
-  it("of a list is the first that is here, unless an earlier one was here a moment ago", () => {
+  it("picks the first present node of a list, unless an earlier one was in the previous membership", () => {
     const list = (...nodeIds: number[]) => hasTieBreaker({ type: TIE_BREAKER.list, nodeIds }, split);
     expect([list(2, 4), list(4, 2), list(7, 2), list(7), list()]).toEqual([true, false, true, false, false]);
   });
@@ -90,7 +90,7 @@ describe("the tie breaker", () => {
     expect(hasTieBreaker({ type: TIE_BREAKER.lowest, nodeIds: [] }, ids)).toBe(true);
   });
 
-  it("is one half's alone, whatever the list and the split", () => {
+  it("favours only one half, for any list and split", () => {
     const all = [1, 2, 3, 4, 5, 6];
     fc.assert(
       fc.property(fc.shuffledSubarray(all), fc.subarray(all), (nodeIds, left) => {
@@ -103,7 +103,7 @@ describe("the tie breaker", () => {
     );
   });
 
-  it("reads what C reads", () => {
+  it("parses the same values as C", () => {
     expect(parseTieBreakerNode("3 1")?.nodeIds).toEqual([3, 1]);
     expect(parseTieBreakerNode("+3\n1 0 5")?.nodeIds).toEqual([3, 1]);
     expect(parseTieBreakerNode("12abc 4")?.nodeIds).toEqual([12]);

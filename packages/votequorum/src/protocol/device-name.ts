@@ -18,11 +18,15 @@ export const deviceName: Field<string> = {
       if (byte === 0) return name;
       name += String.fromCharCode(byte);
     }
-    throw new CodecError("device name", "value", "is not terminated");
+    throw new CodecError("device name", "value", "is not NUL-terminated");
   },
   write(view, at, name) {
     if (name.length > DEVICE_NAME_MAX_BYTES)
-      throw new CodecError("device name", "value", `${name.length} bytes exceed ${DEVICE_NAME_MAX_BYTES}`);
+      throw new CodecError(
+        "device name",
+        "value",
+        `must be at most ${DEVICE_NAME_MAX_BYTES} bytes long, but is ${name.length}`,
+      );
     for (let i = 0; i < FIELD_BYTES; i++) view.setUint8(at + i, i < name.length ? name.charCodeAt(i) : 0);
   },
 };

@@ -123,6 +123,6 @@ function write<T>(target: Uint8Array, layout: Struct<T>, value: T): void {
 
 function listAt(event: Uint8Array, name: string, at: number, entryBytes: number, count: number): DataView {
   if (at + entryBytes * count > event.length)
-    throw new CodecError(name, "count", `${count} nodes in ${event.length} bytes`);
+    throw new CodecError(name, "count", `${count} nodes do not fit in an event of ${event.length} bytes`);
   return new DataView(event.buffer, event.byteOffset, event.byteLength);
 }

@@ -179,7 +179,7 @@ const checks: Record<string, Check> = {
 };
 
 describe("IPC messages of votequorum, as the C daemon and its library wrote them", () => {
-  it("are of every kind that there is", () => {
+  it("cover every message type", () => {
     const kinds = new Set(recorded.map(({ dir, message }) => `${dir} ${message}`));
     expect([...kinds].sort()).toEqual(Object.keys(checks).sort());
   });
@@ -202,11 +202,11 @@ describe("hostile messages of votequorum", () => {
   it.each([
     ["quorum event", 48, 40, decodeQuorumEvent],
     ["node list event", 56, 48, decodeNodeListEvent],
-  ] as const)("are refused: %s that counts more than it holds", (_, size, countAt, decode) => {
+  ] as const)("are rejected: %s whose count exceeds its length", (_, size, countAt, decode) => {
     const bytes = new Uint8Array(size);
     decode(bytes);
     new DataView(bytes.buffer).setUint32(countAt, 0xffff_ffff, true);
-    expect(() => decode(bytes)).toThrow(/nodes in/);
+    expect(() => decode(bytes)).toThrow(/nodes do not fit/);
     expect(() => decode(bytes.subarray(0, 30))).toThrow(/needs/);
   });
 
@@ -216,15 +216,17 @@ describe("hostile messages of votequorum", () => {
     ["qdevice_update, new name", deviceUpdateRequest, 271],
     ["qdevice_poll", devicePollRequest, 16],
     ["qdevice_master_wins", deviceMasterWinsRequest, 16],
-  ] as const)("are refused: %s with a name that does not end", (_, layout, at) => {
+  ] as const)("are rejected: %s with an unterminated name", (_, layout, at) => {
     const bytes = new Uint8Array(layout.size);
     bytes.fill(0x41, at, at + 254);
     layout.decode(bytes);
     bytes.fill(0x41, at, at + 255);
-    expect(() => layout.decode(bytes)).toThrow(/not terminated/);
+    expect(() => layout.decode(bytes)).toThrow(/not NUL-terminated/);
   });
 
   it("a name of 255 bytes cannot be written", () => {
-    expect(() => deviceNameRequest.encode({ name: "x".repeat(255) })).toThrow(/255 bytes exceed 254/);
+    expect(() => deviceNameRequest.encode({ name: "x".repeat(255) })).toThrow(
+      /must be at most 254 bytes long, but is 255/,
+    );
   });
 });

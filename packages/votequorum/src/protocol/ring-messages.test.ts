@@ -57,7 +57,7 @@ const checks: Record<string, (seen: Uint8Array, d: Recorded["decoded"]) => strin
 };
 
 describe("messages of votequorum on the ring, as C daemons sent them (spec services-quorum-cmap-cfg 3.4)", () => {
-  it("are there", () => {
+  it("are present in the recording", () => {
     expect(recorded.length).toBeGreaterThan(10);
   });
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { INFO_FLAG } from "../protocol/message-ids.ts";
+import { deviceStateText, voteFlagNames } from "./vote-flag-names.ts";
 import { voteInformation } from "./vote-information.ts";
-import { deviceStateText, voteFlagWords } from "./vote-words.ts";
 
 function information(...flags: (keyof typeof INFO_FLAG)[]) {
   return voteInformation({
@@ -12,14 +12,14 @@ function information(...flags: (keyof typeof INFO_FLAG)[]) {
     highestExpected: 2,
     totalVotes: 2,
     quorum: 1,
-    flags: flags.reduce((word, flag) => word | INFO_FLAG[flag], 0),
+    flags: flags.reduce((bits, flag) => bits | INFO_FLAG[flag], 0),
     deviceVotes: 1,
     deviceName: "",
   });
 }
 
 // spec config-and-tools 12.3
-describe("the words of corosync-quorumtool", () => {
+describe("corosync-quorumtool's flag names", () => {
   it.each([
     [[], []],
     [
@@ -30,8 +30,8 @@ describe("the words of corosync-quorumtool", () => {
       ["deviceRegistered", "allowDownscale", "autoTieBreaker", "lastManStanding", "quorate"],
       ["Quorate", "LastManStanding", "AutoTieBreaker", "AllowDownscale", "Qdevice"],
     ],
-  ] as const)("flags %j are %j", (flags, words) => {
-    expect(voteFlagWords(information(...flags))).toEqual(words);
+  ] as const)("flags %j are %j", (flags, names) => {
+    expect(voteFlagNames(information(...flags))).toEqual(names);
   });
 
   it.each([

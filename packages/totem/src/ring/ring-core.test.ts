@@ -1,0 +1,52 @@
+import { InvariantError } from "@corosync/codec";
+import { describe, expect, it } from "vitest";
+import { TOTEM_BEHAVIOUR } from "../totem-behaviour.ts";
+import type { RingEnvironment, UpperLayer } from "./environment.ts";
+import { RingCore } from "./ring-core.ts";
+import { totemConfig } from "./totem-config.ts";
+
+/** Node 1 in GATHER. A change of state calls nothing in the environment but `log`. */
+function gathering(): RingCore {
+  const environment = { log() {} } as unknown as RingEnvironment;
+  const core = new RingCore(1, totemConfig(2), environment, {} as UpperLayer, 1500, TOTEM_BEHAVIOUR);
+  core.becomeGather();
+  return core;
+}
+
+const ringId = (sequence: number) => ({ representative: 1, sequence });
+
+describe("invariants of the ring's state", () => {
+  it("rejects an illegal transition and keeps the state", () => {
+    const core = gathering();
+    expect(() => core.becomeOperational()).toThrow(InvariantError);
+    expect(core.state).toBe("gather");
+    core.becomeCommit(ringId(4), [1, 2]);
+    expect(() => core.becomeCommit(ringId(8), [1, 2])).toThrow("state commit cannot follow commit");
+    expect(() => core.becomeOperational()).toThrow("state operational cannot follow commit");
+  });
+
+  it("rejects a ring sequence that does not increase", () => {
+    const core = gathering();
+    core.becomeCommit(ringId(4), [1, 2]);
+    core.becomeGather();
+    expect(() => core.becomeCommit(ringId(4), [1, 2])).toThrow("ring 1.4 cannot follow ring 1.4");
+  });
+
+  it("rejects a ring that does not include this node", () => {
+    expect(() => gathering().becomeCommit(ringId(4), [2, 3])).toThrow(
+      "node 1 commits to a ring of nodes 2, 3",
+    );
+  });
+
+  it("rejects access to the data of another state", () => {
+    expect(() => gathering().recovery).toThrow("recovery data is used in state gather");
+    expect(() => gathering().oldRing).toThrow("no old ring is saved in state gather");
+  });
+
+  it("rejects freeing a packet that has not been delivered", () => {
+    const { messages } = gathering();
+    messages.highDelivered = 2;
+    messages.release(2);
+    expect(() => messages.release(3)).toThrow("only those up to 2 are delivered");
+  });
+});
