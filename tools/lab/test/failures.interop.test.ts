@@ -130,7 +130,7 @@ describe.concurrent("a firewall that rejects", () => {
         reject(two, three.address),
       ]);
       await excludedEarly(cluster);
-      await cluster.node(3).waitForLog(/node 1, node 2 did not answer \(its host says/);
+      await cluster.node(3).waitForLog(/node 1, node 2 did not answer \(its host reports/);
       await cluster.waitForRing([3]);
     }));
 
