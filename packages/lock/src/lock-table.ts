@@ -8,7 +8,7 @@ export type Claim = LockMessage & { readonly nodeId: number };
 
 /** The limit on claims in a ring, far above normal use. A claim beyond it is lost at once. */
 export const CLAIMS_MAX = 100_000;
-/** Both halves of a two_node cluster grant locks, so a token's low bits tell which side granted it. */
+/** Both halves of a two_node cluster grant locks, so a token's low bits identify which side granted it. */
 const SIDES = 64n;
 /** This side and the next are reserved for the halves of a cluster of two nodes. */
 const FIRST_HALF = 61;

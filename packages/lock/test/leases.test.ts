@@ -106,14 +106,14 @@ it.each([[[1, 2, 3]], [[]]])(
   },
 );
 
-it("replaces a holder that hangs, which can tell at once when it runs again", async () => {
+it("replaces a hanging holder, which detects the loss as soon as it resumes", async () => {
   const [holder, candidate] = await holderAndCandidate();
   hanging.add(holder);
   await pass(LEASE_MS + 1000);
   expect([holder.lock!.held, candidate.lock?.held]).toEqual([false, true]);
 });
 
-it("keeps a lock while the ring stands still until another node is excluded", async () => {
+it("keeps a lock while the ring is stalled until another node is excluded", async () => {
   const [holder] = await holderAndCandidate();
   hanging.add(cluster.node(3));
   await pass(8500);

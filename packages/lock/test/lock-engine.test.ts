@@ -41,7 +41,7 @@ describe("the lock engine", () => {
     expect(wanted.map(({ state }) => state)).toEqual(["held", "held", "held"]);
   });
 
-  it("takes a bounded number of claims from a node that makes them without end", () => {
+  it("limits the claims of a node that keeps making them", () => {
     for (let number = 0; number < 100_010; number++)
       cluster.node(1).receive(2, MESSAGE.acquire, encode({ client: 7, number, flag: 1, name: "a" }));
     expect(status(1, "a")).toMatchObject({ held: 1, waiting: 99_999 });
@@ -149,7 +149,7 @@ describe("the lock engine", () => {
     expect([held.state, idle.state, other.state]).toEqual(["lost", "lost", "held"]);
   });
 
-  it("keeps locks where a ring breaks and comes together before anything was granted", () => {
+  it("keeps locks when a ring splits and merges before anything was granted", () => {
     const held = cluster.node(3).connect().acquire("a");
     cluster.settle();
     cluster.form([1, 2], [3]);
@@ -171,7 +171,7 @@ describe("the lock engine", () => {
     expect([after.state, after.token > before.token]).toEqual(["held", true]);
   });
 
-  it("goes on from the highest token of all, should one ring have granted more than there are in a ring", () => {
+  it("continues from the highest token, even if one ring exceeded its token range", () => {
     cluster.form([1, 2, 3]);
     const ring = cluster.node(2).ring!;
     const state = { ring: BigInt(ring.id.sequence), flag: 1, token: 1n << 50n };
@@ -182,7 +182,7 @@ describe("the lock engine", () => {
     expect(held.token > 1n << 50n).toBe(true);
   });
 
-  it("grants tokens of their own on both sides where both are quorate, as with two_node", () => {
+  it("grants distinct tokens on both sides when both are quorate, as with two_node", () => {
     cluster.form([1, 2, 3]);
     cluster.settle();
     cluster.form([1], [2, 3]);
@@ -220,7 +220,7 @@ describe("the lock engine", () => {
     expect(held[0]!.token).not.toBe(held[1]!.token);
   });
 
-  it("takes no claim of a synchronization that was given up into the next", () => {
+  it("carries no claim from an aborted synchronization into the next", () => {
     cluster.form([1, 2, 3]);
     const ring = cluster.node(2).ring!;
     const claim = { number: 99, name: "ghost", ticket: 1n, ring: BigInt(ring.id.sequence - 4) };
@@ -229,7 +229,7 @@ describe("the lock engine", () => {
     expect(status(1, "ghost")).toEqual({ held: 0, nodeId: 0, token: 0n, waiting: 0 });
   });
 
-  it("has a lock free again after a claim that came twice in a synchronization", () => {
+  it("frees a lock whose claim arrived twice in a synchronization", () => {
     cluster.form([1, 2, 3]);
     const ring = cluster.node(2).ring!;
     const claim = {
@@ -293,7 +293,7 @@ describe("the lock engine", () => {
     expect(status(3, "b").held).toBe(0);
   });
 
-  it("has a request offered again when the ring has no room", () => {
+  it("defers a request while the send queue is full", () => {
     const node = cluster.node(1);
     const client = node.connect();
     node.room = 0;
@@ -314,7 +314,7 @@ describe("bad input", () => {
     expect(cluster.node(1).connect().acquire("x".repeat(255)).answer).toBe(1);
   });
 
-  it("refuses a number that is in use, and to release what is not, or is another client's", () => {
+  it("rejects a claim number that is in use, and the release of an unknown or foreign claim", () => {
     const client = cluster.node(1).connect();
     client.acquire("a", true, 7);
     expect(client.acquire("b", true, 7).answer).toBe(csErrorCode("CS_ERR_EXIST"));
@@ -343,7 +343,7 @@ describe("bad input", () => {
     }
   });
 
-  it("leaves out messages of a node that make no sense, and says so", () => {
+  it("ignores and logs malformed messages from a node", () => {
     const node = cluster.node(1);
     const client = cluster.node(2).connect();
     const held = client.acquire("a");

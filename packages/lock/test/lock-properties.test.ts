@@ -40,7 +40,7 @@ interface Grant {
   readonly ring: number;
 }
 
-/** Drives a cluster and watches what clients are told. */
+/** Drives a cluster and checks the events that clients receive. */
 class Watch {
   readonly cluster = new LockCluster(SIZE);
   readonly #grants = new Map<string, Grant[]>();
@@ -51,15 +51,15 @@ class Watch {
     this.cluster.form([1, 2, 3, 4, 5]);
     for (const one of actions) {
       this.#act(one);
-      this.#look();
+      this.#check();
     }
     // Finally all nodes merge and the holders keep releasing, until every request has had its turn.
     this.cluster.form([1, 2, 3, 4, 5]);
     this.cluster.settle();
-    this.#look();
+    this.#check();
     for (let round = 0; round < 400 && this.#letGo(); round++) {
       this.cluster.settle();
-      this.#look();
+      this.#check();
       this.#checkStatus();
     }
     const left = [...this.#wanted()].filter(({ one }) => one.state === "asked" || one.state === "held");
@@ -118,15 +118,15 @@ class Watch {
       for (const client of of.clients) for (const one of client.wanted) yield { of, client, one };
   }
 
-  #look(): void {
+  #check(): void {
     const holders = new Map<string, number>();
     for (const { of, one } of this.#wanted()) {
       if (one.token !== 0n && !this.#seen.has(one)) this.#granted(one, of);
       if (one.state !== "held" || of.synchronizing) continue;
-      const place = `${one.name} in ring ${of.ring!.id.sequence}`;
-      holders.set(place, (holders.get(place) ?? 0) + 1);
+      const lockInRing = `${one.name} in ring ${of.ring!.id.sequence}`;
+      holders.set(lockInRing, (holders.get(lockInRing) ?? 0) + 1);
     }
-    for (const [place, count] of holders) expect(count, `holders of ${place}`).toBe(1);
+    for (const [lockInRing, count] of holders) expect(count, `holders of ${lockInRing}`).toBe(1);
   }
 
   #granted(one: LockRequest, of: LockNode): void {
@@ -168,7 +168,7 @@ class Watch {
 }
 
 describe("locks under any order of requests, deliveries, partitions, merges and restarts", () => {
-  it("have one holder in a ring, growing tokens, the same state everywhere, and an end to waiting", () => {
+  it("have one holder per ring, increasing tokens, the same state everywhere, and no endless wait", () => {
     fc.assert(
       fc.property(fc.array(action, { minLength: 20, maxLength: 150, size: "max" }), (actions) =>
         new Watch().run(actions),

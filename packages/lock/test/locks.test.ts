@@ -64,7 +64,7 @@ describe("Locks", () => {
     expect((await locks.status("b")).holder).toBeNull();
   });
 
-  it("gives up after its time, and releases a grant that arrives too late", async () => {
+  it("times out, and releases a grant that arrives too late", async () => {
     const locks = await connect();
     await locks.acquire("a");
     await expect(locks.acquire("a", { waitMs: 20 })).rejects.toMatchObject({ code: "CS_ERR_TIMEOUT" });
@@ -87,7 +87,7 @@ describe("Locks", () => {
     expect(await others.tryAcquire("a")).not.toBeNull();
   });
 
-  it("says what is wrong with a name", async () => {
+  it("explains why a name is invalid", async () => {
     const locks = await connect();
     for (const name of ["", "x".repeat(256)])
       await expect(locks.acquire(name)).rejects.toMatchObject({ code: "CS_ERR_INVALID_PARAM" });
@@ -113,7 +113,7 @@ describe("Locks", () => {
     expect((await waiting).token).toBeGreaterThan(lock.token);
   });
 
-  it("loses everything with its connection, and the engine lets go of it", async () => {
+  it("loses all locks with its connection, and the engine releases them", async () => {
     const [connector, others] = [newConnector(), await connect()];
     const locks = service.createClient(connector);
     const lock = await locks.acquire("a");
@@ -128,7 +128,7 @@ describe("Locks", () => {
     for (const name of ["a", "b"]) expect(await others.status(name)).toEqual({ holder: null, waiting: 0 });
   });
 
-  it("goes on with a new connection where the connector makes one", async () => {
+  it("continues on a new connection if the connector reconnects", async () => {
     const connector = newConnector();
     const locks = service.createClient(connector);
     const lock = await locks.acquire("a");

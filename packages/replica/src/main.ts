@@ -34,7 +34,7 @@ interface Command {
   /** @returns false for exit status 1 */
   run(
     map: ReplicatedMap<unknown>,
-    words: string[],
+    args: string[],
     options: { json?: boolean; ttl?: string },
   ): Promise<unknown>;
 }
@@ -91,20 +91,20 @@ const COMMANDS: Readonly<Record<string, Command>> = {
 
 async function main(): Promise<number> {
   const { values, positionals } = parseArgs({ options: OPTIONS, allowPositionals: true });
-  const [name = "", verb = "", ...words] = positionals;
+  const [name = "", verb = "", ...args] = positionals;
   const command = Object.hasOwn(COMMANDS, verb) ? COMMANDS[verb] : undefined;
   if (
     values.help ||
     command === undefined ||
-    words.length < command.counts[0] ||
-    words.length > command.counts[1]
+    args.length < command.counts[0] ||
+    args.length > command.counts[1]
   ) {
     (values.help ? console.log : console.error)(USAGE);
     return values.help ? 0 : 2;
   }
   await using cluster = await connect();
   const map = await replicatedMap(cluster, name, { learner: true, waitMs: Number(values.wait) });
-  return (await command.run(map, words, values)) === false ? 1 : 0;
+  return (await command.run(map, args, values)) === false ? 1 : 0;
 }
 
 // A reader such as `head` may end first.

@@ -62,7 +62,7 @@ it("treats an expired key as absent before it is removed, and reports its expiry
   expect([[...state.entries.keys()], state.nextExpiryMs]).toEqual([["a"], Number.POSITIVE_INFINITY]);
 });
 
-it("refuses a state that would not come back as it is, and versions that do not grow", () => {
+it("rejects a state that does not survive serialization, and versions that do not increase", () => {
   const machine = { initial: () => ({}), apply: () => undefined };
   expect(() => new Application({ ...machine, initial: () => [new AbortController()] })).toThrow(
     "AbortController",

@@ -69,7 +69,7 @@ it("shares a store and a job queue in 25 lines, and loses nothing when a program
   expect(await two.ask("DELETE", "jobs")).toBeNull();
 });
 
-it("gives each job to one program, and tells browsers of each change", async () => {
+it("gives each job to one program, and notifies browsers of each change", async () => {
   const nodes = await Promise.all([ring.start(1), ring.start(2)]);
   const programs = await Promise.all(nodes.map(start));
   const numbers = Array.from({ length: 20 }, (_, i) => `${i}`);
@@ -77,11 +77,11 @@ it("gives each job to one program, and tells browsers of each change", async () 
   for (const number of numbers) await programs[0]!.ask("POST", "jobs", number);
   const taken = await Promise.all(numbers.map((_, i) => programs[i % 2]!.ask("DELETE", "jobs")));
   expect(new Set(taken)).toEqual(new Set(numbers));
-  let told = "";
+  let received = "";
   for await (const chunk of live.body!.pipeThrough(new TextDecoderStream())) {
-    told += chunk;
-    if (told.split('"key":').length > 2 * numbers.length) break;
+    received += chunk;
+    if (received.split('"key":').length > 2 * numbers.length) break;
   }
-  expect(told).toMatch(/^data: {"writable":true,"readOnlyReason":null}\n\ndata: {"nodeId":2}\n\n/);
+  expect(received).toMatch(/^data: {"writable":true,"readOnlyReason":null}\n\ndata: {"nodeId":2}\n\n/);
   expect((await fetch(`${programs[0]!.address}favicon.ico`)).status).toBe(404);
 });

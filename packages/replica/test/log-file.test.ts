@@ -40,7 +40,7 @@ async function read(from = directory) {
 }
 const ALL = ["chunk 1", "chunk 2", "record 1", "record 2", "record 3"];
 
-it("reads what was written, and tells a copy from a directory that was moved", async () => {
+it("reads what was written, and distinguishes a copied directory from a moved one", async () => {
   cpSync(directory, join(folder, "copy"), { recursive: true, preserveTimestamps: true });
   renameSync(directory, join(folder, "moved"));
   expect(await read(join(folder, "moved"))).toEqual({ texts: ALL, isCopy: false });
@@ -95,7 +95,7 @@ it("refuses a directory that is in use, belongs to another, or holds something e
   await expect(read()).rejects.toMatchObject({ code: "CS_ERR_BUSY" });
   await disk.close();
   await expect(LogFile.open(directory, { ...OWNER, nodeId: 2 })).rejects.toThrow(
-    "it belongs to map:orders of node 1, and this is map:orders of node 2",
+    "it belongs to map:orders of node 1, not to map:orders of node 2",
   );
-  await expect(read(folder)).rejects.toThrow("name an empty directory");
+  await expect(read(folder)).rejects.toThrow("use an empty directory");
 });

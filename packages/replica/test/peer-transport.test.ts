@@ -64,14 +64,14 @@ it("uses the group, and says why, when the port is taken", async () => {
   expect(warnings).toEqual([expect.stringContaining("EADDRINUSE")]);
 });
 
-it("opens no port when told not to", async () => {
+it("opens no port when TCP is disabled", async () => {
   const { sender, byGroup, warnings } = transports(false);
   await sender.send(1, MESSAGES);
   expect(byGroup).toEqual(ALL);
   expect(warnings).toEqual([]);
 });
 
-it("finds the messages of a connection however its bytes are cut, and passes none on once it is closed", () => {
+it("reassembles messages however the stream is split, and delivers none after close", () => {
   const bytes = Buffer.concat(["one", "", "close", "late"].map((text) => frame(Buffer.from(text))));
   for (let length = 1; length <= bytes.length; length++) {
     const socket = new Socket();

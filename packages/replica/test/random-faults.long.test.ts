@@ -8,9 +8,9 @@ const SEEDS = Number(process.env["REPLICA_SEEDS"] ?? 20);
 /** Splits or merges the ring. Some engines die before they can report that they left out messages. */
 function changeRing(group: SimulatedGroup): void {
   const count = 1 + group.below(3);
-  const places = group.nodes.map(() => group.below(count));
+  const sideOf = group.nodes.map(() => group.below(count));
   const sides = [0, 1, 2]
-    .map((side) => group.nodes.filter((_, i) => places[i] === side))
+    .map((side) => group.nodes.filter((_, i) => sideOf[i] === side))
     .filter(({ length }) => length > 0);
   group.install(sides);
   for (const node of group.nodes) if (group.below(4) === 0) group.loseEngine(node);
@@ -53,7 +53,7 @@ function disturb(group: SimulatedGroup, node: Node, chance: number): void {
   }
 }
 
-async function shake(seed: number, mode: Mode): Promise<SimulatedGroup> {
+async function runWithFaults(seed: number, mode: Mode): Promise<SimulatedGroup> {
   const group = new SimulatedGroup(2 + (seed % 4), seed, mode);
   for (const node of group.nodes) group.start(node);
   await group.run(5000, () => group.programs.every(({ replica }) => replica.isReady));
@@ -86,25 +86,27 @@ it.each(["memory", "disk", "merge"] as const)(
     let acknowledged = 0;
     let reads = 0;
     for (let seed = 1; seed <= SEEDS; seed++) {
-      const words = `seed ${seed}`;
-      const group = await shake(seed, mode).catch((cause) => Promise.reject(new Error(words, { cause })));
+      const label = `seed ${seed}`;
+      const group = await runWithFaults(seed, mode).catch((cause) =>
+        Promise.reject(new Error(label, { cause })),
+      );
       const list = group.programs[0]!.replica.state;
       expect(
         group.failed.map(({ error }) => error),
-        words,
+        label,
       ).toEqual([]);
       for (const { replica, events } of group.programs) {
-        expect(replica.readOnlyReason, words).toBeNull();
-        expect(replica.state, words).toEqual(list);
+        expect(replica.readOnlyReason, label).toBeNull();
+        expect(replica.state, label).toEqual(list);
         expect(
           events.filter(({ type }) => ["replaced", "recovered", "conflict"].includes(type)),
-          words,
+          label,
         ).toEqual([]);
       }
       const there = new Set(list);
       expect(
         [...group.acknowledged].filter((command) => !there.has(command)),
-        words,
+        label,
       ).toEqual([]);
       acknowledged += group.acknowledged.size;
       reads += group.reads;
@@ -114,7 +116,7 @@ it.each(["memory", "disk", "merge"] as const)(
   },
 );
 
-it("does not go on with a log that has a hole, though its member cannot know of the hole", {
+it("does not elect a log with a gap, even though its member cannot know of the gap", {
   timeout: 3000 * SEEDS,
 }, async () => {
   for (let seed = 1; seed <= SEEDS; seed++) {

@@ -7,7 +7,7 @@ import { expect, it } from "vitest";
 const README = readFileSync(new URL("../README.md", import.meta.url), "utf8");
 
 /** The code blocks are compiled together, as one program. */
-it("shows examples that are right under the strictness of this repository", async () => {
+it("has examples that pass this repository's strict type checks", async () => {
   const pieces = [...README.matchAll(/```[jt]s[^\n]*\n(.*?)```/gs)].map(([, source]) => source!);
   expect(pieces).toHaveLength(7);
   const directory = mkdtempSync(join(import.meta.dirname, "readme-"));

@@ -10,7 +10,7 @@ const on = (nodeId: number): Program => node(nodeId).programs[0]!;
 const form = (...sides: number[][]) => group.form(sides.map((side) => side.map(node)));
 const eventsOf = ({ events }: Program) => events.map(({ type }) => type);
 
-/** Starts a program on each of `nodeIds`, and lets them come to rest. */
+/** Starts a program on each of `nodeIds`, and waits until the group has settled. */
 async function begin(nodeCount: number, nodeIds: number[], mode: Mode = "memory"): Promise<void> {
   group = new SimulatedGroup(nodeCount, 1, mode);
   for (const nodeId of nodeIds) group.start(node(nodeId));
@@ -152,9 +152,9 @@ describe("an acknowledged write is on a majority of the nodes", () => {
   });
 });
 
-describe("nothing is lost in silence", () => {
+describe("nothing is lost silently", () => {
   it.each([[[1]], [[1, 2]], [[1, 2, 3]]])(
-    "keeps the state when new programs on %j come before those that have it",
+    "keeps the state when new programs on %j join before those that have it",
     async (early) => {
       await begin(3, [1, 2, 3]);
       await writes(on(1));
@@ -188,7 +188,7 @@ describe("nothing is lost in silence", () => {
     expectAllWrites(...group.programs);
   });
 
-  it("tells programs that waited for a state when its last copy has gone", async () => {
+  it("notifies programs waiting for a state when its last copy is gone", async () => {
     await begin(3, [1, 2, 3]);
     group.isStrict = false;
     await writes(on(1));
@@ -243,7 +243,7 @@ describe("nothing is lost in silence", () => {
   });
 
   it.each(["memory", "disk"] as const)(
-    "reports a lost majority in %s, and goes on only when told to",
+    "reports a lost majority in %s, and continues only on request",
     async (mode) => {
       await begin(3, [1, 2, 3], mode);
       await writes(on(1));
@@ -262,7 +262,7 @@ describe("nothing is lost in silence", () => {
     },
   );
 
-  it("opens a backup on a node of its own, when told that the other nodes are gone", async () => {
+  it("opens a backup on a single node when the other nodes are declared lost", async () => {
     await begin(3, [1, 2, 3], "disk");
     await writes(on(1));
     for (const program of group.programs) group.kill(program);
@@ -274,7 +274,7 @@ describe("nothing is lost in silence", () => {
     expectAllWrites(program);
   });
 
-  it("has a replica that differs take the state of the others", async () => {
+  it("replaces a diverged replica's state with that of the others", async () => {
     await begin(3, [1, 2, 3]);
     group.isStrict = false;
     await writes(on(1));
@@ -334,7 +334,7 @@ describe("the shared time", () => {
 });
 
 describe("writable", () => {
-  it("turns false within three seconds when the ring stands still or a majority hangs, without any write", async () => {
+  it("turns false within three seconds when the ring stalls or a majority hangs, without any write", async () => {
     await begin(3, [1, 2, 3]);
     group.stopped.add(node(2)).add(node(3));
     await group.run(3000);
@@ -347,9 +347,9 @@ describe("writable", () => {
   it("stays true while a minority hangs and members come and go", async () => {
     await begin(3, [1, 2, 3]);
     group.stopped.add(node(3));
-    const visitor = group.start(node(2));
-    expect(await writes(visitor)).toBe(true);
-    group.close(visitor);
+    const temporary = group.start(node(2));
+    expect(await writes(temporary)).toBe(true);
+    group.close(temporary);
     expect(await writes(on(1))).toBe(true);
     expect(eventsOf(on(1))).toEqual(["writable"]);
   });
@@ -403,7 +403,7 @@ describe("an upgrade", () => {
     expectMigrated();
   });
 
-  it("refuses a new version without migrate instead of beginning anew", async () => {
+  it("refuses a new version without migrate instead of starting empty", async () => {
     await begin(3, [1, 2, 3]);
     group.isStrict = false;
     await writes(on(1));
@@ -423,7 +423,7 @@ it("merges a side though one of its members dies as the sides meet", async () =>
   expectAllWrites(...group.programs);
 });
 
-it("goes on with a state that cannot be serialized, reports it, and lets a member join once it is corrected", async () => {
+it("continues with a state that cannot be serialized, reports it, and lets a member join once it is corrected", async () => {
   let isSerializable = true;
   const snapshot = (list: number[]) => (isSerializable ? LIST.snapshot!(list) : [1n]);
   group = new SimulatedGroup(3, 1);

@@ -40,7 +40,7 @@ const twoMaps = <Value>(options?: ReplicateOptions) =>
   Promise.all([mapOn<Value>(1, options), mapOn<Value>(2, options)]);
 
 describe("a replicated state", () => {
-  it("begins with a majority while a node is down, and gives those that come later what there is", async () => {
+  it("starts with a majority while a node is down, and transfers the state to members that join later", async () => {
     await nodes[2]!.die();
     const [one, two] = await Promise.all([sumOn(1), sumOn(2)]);
     expect(await one.propose(4)).toBe(4);
@@ -133,7 +133,7 @@ describe("a replicated state", () => {
     expect(await one.propose(1)).toBe(1);
   });
 
-  it("goes on after a lost majority when the program decides to", async () => {
+  it("continues after a lost majority when the program decides to", async () => {
     const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => undefined);
     const [one] = await Promise.all([sumOn(1), sumOn(2)]);
     await one.propose(7);
@@ -150,7 +150,7 @@ describe("a replicated state", () => {
   });
 });
 
-describe("every wait can end", () => {
+describe("every wait can be ended", () => {
   it("in replicate, which says for which nodes it waits", async () => {
     await expect(sumOn(1, { waitMs: 200 })).rejects.toThrow(
       /CS_ERR_TRY_AGAIN.*waiting for a program on nodes 2, 3/,
@@ -175,7 +175,7 @@ describe("every wait can end", () => {
     expect(await (await mapOn(3)).read("a")).toBeUndefined();
   });
 
-  it("in a write while the ring stands still and the map still seems writable", async () => {
+  it("in a write while the ring is stalled and the map still seems writable", async () => {
     const [one] = await twoMaps<number>({ waitMs: 5000 });
     await nodes[2]!.die();
     expect(one.replicated.writable).toBe(true);
@@ -191,7 +191,7 @@ describe("every wait can end", () => {
     expect(one.replicated.writable).toBe(false);
   });
 
-  it("when the cluster is closed, which closes its maps in good order", async () => {
+  it("when the cluster is closed, which closes its maps cleanly", async () => {
     const [one, two] = await twoMaps<number>();
     await one.set("a", 1);
     await nodes[1]!.cluster.close();
@@ -213,7 +213,7 @@ describe("a replicated map", () => {
     expect(behind, "local reads that were behind").toBeGreaterThan(0);
   });
 
-  it("gives back values as they were put, also to a member that joins, and refuses others", async () => {
+  it("returns values unchanged, also on a member that joins, and rejects unsupported ones", async () => {
     const [one] = await twoMaps<unknown>();
     const value = {
       bytes: Buffer.from([0, 255]),
@@ -272,7 +272,7 @@ describe("a replicated map", () => {
     expect((await changes.next()).value).toEqual({ type: "expire", key: "a", was: 2 });
   });
 
-  it("gives many changes to a reader that takes them, and an error to one that lets a few large ones wait", async () => {
+  it("delivers many changes to an active reader, and fails one that leaves a few large ones unread", async () => {
     const map = await mapOn<string>(1, { nodes: [1] });
     const count = async (changes: AsyncIterable<MapChange<string>>) => {
       let sets = 0;
@@ -311,11 +311,11 @@ describe("a replicated map", () => {
   it("can be listed, read, written, watched, dumped and restored from the command line", async () => {
     const program = fileURLToPath(new URL("../bin/corosync-map.js", import.meta.url));
     const env = { ...process.env, COROSYNC_SOCKET_DIR: nodes[2]!.socketDirectory };
-    const run = (words: string, input = "") =>
+    const run = (commandLine: string, input = "") =>
       new Promise<string>((resolve) => {
         const done = (error: { code?: unknown } | null, out: string, err: string) =>
           resolve(`${error?.code ?? 0} ${out}${err}`);
-        execFile(process.execPath, [program, ...words.split(" ")], { env }, done).stdin!.end(input);
+        execFile(process.execPath, [program, ...commandLine.split(" ")], { env }, done).stdin!.end(input);
       });
     expect(await run("--wait 500 map list")).toMatch(/^2 corosync-map: .*no program has the state/);
     const [one] = await twoMaps<unknown>();

@@ -57,7 +57,7 @@ export class Node implements OrderedNode<Message> {
   delivered = 0;
   /** The messages that wait for the token. */
   queue: Message[] = [];
-  /** Members of the group, as told to its programs. */
+  /** Members of the group, as reported to its programs. */
   view: readonly Program[] = [];
   programs: Program[] = [];
   disk = new MemoryDisk();
@@ -115,7 +115,7 @@ export class Node implements OrderedNode<Message> {
  */
 export class SimulatedGroup {
   readonly nodes: readonly Node[];
-  /** Commands whose proposers were told that they are applied. */
+  /** Commands whose proposers were notified that they are applied. */
   readonly acknowledged = new Set<number>();
   /** The programs that have stopped with an error. */
   readonly failed: Program[] = [];
@@ -346,7 +346,7 @@ export class SimulatedGroup {
     this.report(sides);
   }
 
-  /** Delivers the old rings' last messages and installs the new rings. `report` then tells the programs. */
+  /** Delivers the old rings' last messages and installs the new rings. `report` then notifies the programs. */
   install(sides: readonly (readonly Node[])[]): void {
     for (const nodes of sides)
       this.#order.install(

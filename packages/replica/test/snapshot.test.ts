@@ -10,7 +10,7 @@ function roundTrip(items: readonly unknown[]): unknown[] {
   return read;
 }
 
-it("gives back any value as it was put, through UTF-8", () => {
+it("round-trips any value through UTF-8", () => {
   const key = fc.oneof(fc.string(), fc.constant("__proto__"));
   const value = fc.anything({
     key,

@@ -25,7 +25,7 @@ const storageOf = (nodeId: number) => join(folder, `${nodeId}`);
 const open = (nodeId: number, options = {}) =>
   replicatedMap<number>(nodes[nodeId - 1]!.cluster, "orders", { storage: storageOf(nodeId), ...options });
 
-it("brings back all that was written after everybody has ended, as soon as a majority is there", async () => {
+it("restores all writes after a full shutdown, as soon as a majority is up", async () => {
   const maps = await Promise.all([open(1), open(2), open(3)]);
   await Promise.all(maps.map((map, i) => map.set(`key ${i}`, i)));
   await expect(replicatedMap(nodes[2]!.cluster, "orders")).rejects.toThrow("The state is kept with storage");
@@ -49,7 +49,7 @@ it("takes the writes of a member whose directory was restored from a backup", as
   expect(await (await open(3)).increment("count")).toBe(3);
 });
 
-it("makes no majority of a member that lags and one whose files were overwritten by a backup", async () => {
+it("forms no majority from a lagging member and one whose files were overwritten by a backup", async () => {
   const maps = await Promise.all([open(1), open(2), open(3)]);
   await maps[0].set("key", 1);
   await Promise.all([maps[1].close(), maps[2].close()]);
@@ -140,7 +140,7 @@ const WRITES_ON = `
   });
 `;
 
-it("stops a member whose disk takes no more, and the others go on", async () => {
+it("stops a member whose disk is full, while the others continue", async () => {
   const args = [WRITES_ON, nodes[2]!.socketDirectory, storageOf(3)];
   const node = [process.execPath, "--input-type=module", "-e", ...args];
   const [one] = await Promise.all([open(1), open(2)]);

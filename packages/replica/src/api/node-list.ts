@@ -1,7 +1,7 @@
 import type { Cluster } from "@corosync/client";
 
 const PREFIX = "nodelist.node.";
-/** A reload changes many keys, and the list is read when they have come to rest. */
+/** A reload changes many keys, so the list is read once the changes have stopped. */
 const SETTLE_MS = 100;
 
 /** The first address of each node that the configuration lists, by node id. It is "" for a node that has none. */

@@ -322,7 +322,10 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
       for (const message of this.#early.splice(0)) this.#send(message);
       void this.#group.closed.then((cause) =>
         this.#stop(
-          new CsError("CS_ERR_LIBRARY", this.#name, { advice: "The engine of this node is lost.", cause }),
+          new CsError("CS_ERR_LIBRARY", this.#name, {
+            advice: "The connection to this node's engine was lost.",
+            cause,
+          }),
         ),
       );
       await this.#until(() => replica.isReady, limit, undefined);
@@ -350,7 +353,7 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
     // These may mean lost writes, so they are reported even if the program does not listen.
     if (event.type === "majorityLost") this.#warn(`has lost its majority: ${event.reason}`);
     if (event.type === "recovered")
-      this.#warn("goes on without its majority, and may lack acknowledged writes");
+      this.#warn("continues without its majority, and may be missing acknowledged writes");
     if (event.type === "conflict") this.#warn(`lacks writes that a program on node ${event.nodeId} has`);
     if (event.type === "unserializable")
       this.#warn(`cannot be copied to other members until a command corrects its state: ${event.error}`);
@@ -484,7 +487,7 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
 }
 
 function timeoutError(name: string, reason: string | null, isCommand = false): CsError {
-  const advice = `${isCommand ? "The command was not applied" : "waitMs is over"}: ${reason ?? "no answer yet"}.`;
+  const advice = `${isCommand ? "The command was not applied" : "Timed out after waitMs"}: ${reason ?? "no answer yet"}.`;
   return new CsError("CS_ERR_TRY_AGAIN", name, { advice });
 }
 

@@ -42,7 +42,7 @@ type Watch = EventStream<MapChange<string>>;
  * none returns an expired entry. Methods that write throw the errors of `Replicated.propose`.
  */
 export class ReplicatedMap<Value> implements AsyncDisposable {
-  /** The underlying replicated state, which has the events and tells whether the map is writable. */
+  /** The underlying replicated state, which emits the events and reports whether the map is writable. */
   readonly replicated: Replicated<MapState, MapCommand, number | boolean>;
   readonly #watches: Map<Watch, string>;
   #error: CsError | null = null;
@@ -129,7 +129,7 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
   /**
    * Sets a key. Without `ttlMs` the entry does not expire, even if the one before it did.
    * @returns the entry's revision, when a majority of the nodes has it
-   * @throws TypeError for a value that would not come back as it is, such as undefined or an instance of your own class
+   * @throws TypeError for a value that would not survive serialization, such as undefined or an instance of your own class
    */
   async set(key: string, value: Value, options?: SetOptions): Promise<number> {
     return await this.#propose(
@@ -189,7 +189,7 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
     const revisions = Object.entries(update.expectRevision ?? {});
     for (const [key, revision] of revisions)
       if (!Number.isSafeInteger(revision))
-        throw new TypeError(`expectRevision "${key}": ${revision} is not a revision`);
+        throw new TypeError(`expectRevision "${key}": ${revision} is not a valid revision`);
     const set = Object.entries(update.set ?? {}).map(([key, value]) => [key, serialize(key, value)] as const);
     const deleted = (update.delete ?? []).map(String);
     return await this.#propose(
@@ -247,7 +247,7 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
     watch.flow = {
       pause: () => {
         overflow = setImmediate(() =>
-          this.#end(watch, new CsError("CS_ERR_NO_SPACE", "changes of a map that are not read")),
+          this.#end(watch, new CsError("CS_ERR_NO_SPACE", "too many unread changes of a map")),
         );
       },
       resume: () => clearImmediate(overflow),
@@ -324,7 +324,7 @@ export function replicatedMap<Value>(
 
 function serialize(key: string, value: unknown): string {
   if (value === undefined)
-    throw new TypeError(`set "${key}": undefined stands for an absent key; use delete`);
+    throw new TypeError(`set "${key}": the value must not be undefined; use delete to remove a key`);
   return VALUES.stringify(value);
 }
 
@@ -335,7 +335,7 @@ function parse<Value>(text: string | undefined): Value | undefined {
 function ttlOf(ttlMs: number | null | undefined): Ttl {
   if (ttlMs === undefined) return "keep";
   if (ttlMs === null || (Number.isFinite(ttlMs) && ttlMs >= 0)) return ttlMs;
-  throw new TypeError(`ttlMs must be a finite number that is not negative, or null, but is ${ttlMs}`);
+  throw new TypeError(`ttlMs must be a finite, non-negative number or null, but is ${ttlMs}`);
 }
 
 /** Counts two bytes for a character, which is what a string takes at most. */

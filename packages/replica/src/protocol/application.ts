@@ -196,7 +196,7 @@ export class Application<State> {
     const remedy =
       version > this.ownVersion
         ? "Upgrade the program."
-        : `Give its state machine the one of version ${version} as previous, and migrate.`;
+        : `Set previous to the state machine of version ${version}, and provide migrate.`;
     const advice = `The state has version ${version}, and this program has version ${this.ownVersion}. ${remedy}`;
     return new CsError("CS_ERR_VERSION", "replica", { advice });
   }

@@ -38,7 +38,7 @@ function delayOf(phase: Phase, group: Membership): Delay | null {
       return ["the engine of this node is unreachable", false];
     case "election":
       if (phase.result !== null && "reason" in phase.result) return [phase.result.reason, false];
-      return [group.self.status === null ? STALLED : "the members are choosing the log to go on with", true];
+      return [group.self.status === null ? STALLED : "an election is in progress", true];
     case "recovery":
       return ["this member is catching up", true];
     case "normal":

@@ -3,7 +3,7 @@ import { type Entry, isWrite, Log } from "./log.ts";
 import type { Proposals } from "./proposals.ts";
 import type { StateMachine } from "./state-machine.ts";
 
-/** What a copy tells the replica that owns it. */
+/** The callbacks from a copy to the replica that owns it. */
 export interface CopyObserver {
   /** Called for each applied entry that asks for a comparison of states. */
   compare(item: number, index: number): void;

@@ -143,7 +143,7 @@ export class Log {
     if (index >= this.#startIndex) return this.digestAt(index) === digest;
     const at = this.#terms.findIndex(({ id }) => id === termId);
     if (at >= 0) return index < (this.#terms[at + 1]?.index ?? Number.POSITIVE_INFINITY);
-    // The term is too old to be remembered, so only its epoch can tell.
+    // The term is too old to be remembered, so only its epoch can be compared.
     const [oldest] = this.#terms;
     return oldest?.mode !== "merge" && oldest?.epoch === epoch && term < oldest.term && index < oldest.index;
   }

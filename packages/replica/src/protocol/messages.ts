@@ -75,7 +75,7 @@ type JsonMessage =
   | { readonly kind: "compare"; readonly termId: number; readonly item: number }
   | { readonly kind: "checksum"; readonly termId: number; readonly index: number; readonly sum: string };
 
-/** An entry without its session, which the sender's status tells, and an acknowledgement up to `ackIndex`. */
+/** An entry without its session, which follows from the sender's status, and an acknowledgement up to `ackIndex`. */
 export interface Commands extends Omit<CommandsEntry, "session"> {
   readonly termId: number;
   readonly ackIndex: number;

@@ -399,7 +399,7 @@ export class Replica<State> {
     const { mode } = this.#options;
     if (entry === undefined) this.#report();
     else if (mode !== null && mode !== entry.mode) {
-      const advice = `The state is kept ${MODES[entry.mode]}, and this program would keep it ${MODES[mode]}.`;
+      const advice = `The state is kept ${MODES[entry.mode]}, but this program opened it ${MODES[mode]}.`;
       throw new CsError("CS_ERR_INVALID_PARAM", "replica", { advice });
     }
     // This member's status came too late to count, and it has already voted for this term or a later one.
@@ -437,7 +437,7 @@ export class Replica<State> {
       done.add("reportLoss");
       this.#wantsRecovery = this.#options.recover === true;
       if (result.lost === "state" && !this.#wantsRecovery) {
-        const advice = `The state is lost: ${result.reason}. Opening it again begins an empty one.`;
+        const advice = `The state is lost: ${result.reason}. Opening it again creates an empty state.`;
         throw new CsError("CS_ERR_NOT_EXIST", "replica", { advice });
       }
       this.#host.notify({ type: "majorityLost", reason: result.reason });
@@ -580,7 +580,7 @@ export class Replica<State> {
     const { members, isResponsive, self } = this.#group;
     this.#considerVoters(phase);
     if (!phase.progress.isEnough(members, isResponsive)) {
-      // Only an election can tell whether the missing voters are lost, or can be done without.
+      // Only an election can determine whether the missing voters are lost, or can be done without.
       const isPresent = (id: string) => members.some(({ lastStatus }) => lastStatus?.id === id);
       if (!isQuorum(phase.term.voters, isPresent)) this.#requestView();
     } else if (phase.isOpen) {
@@ -747,7 +747,7 @@ export class Replica<State> {
   #stop(cause: unknown): void {
     this.#phase = { name: "stopped" };
     this.#report();
-    const advice = `This member cannot go on: ${cause instanceof Error ? cause.message : cause}`;
+    const advice = `This member cannot continue: ${cause instanceof Error ? cause.message : cause}`;
     this.#host.failed(
       cause instanceof CsError ? cause : new CsError("CS_ERR_FAILED_OPERATION", "replica", { advice, cause }),
     );
@@ -766,7 +766,7 @@ function sorted(nodes: readonly number[]): number[] {
 
 function conflict(): CsError {
   const advice =
-    "This copy holds writes that the state of the other members lacks, so it is left as it is. " +
-    "Save what you need of it; to join the others, start without it.";
+    "This copy holds writes that the other members do not have, so it was left unchanged. " +
+    "Save the data that you need, then restart without this copy to join the others.";
   return new CsError("CS_ERR_EXIST", "replica", { advice });
 }

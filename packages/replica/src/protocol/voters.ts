@@ -78,7 +78,7 @@ export function nextVoters(
   return isReady ? { current: next, previous: current } : null;
 }
 
-/** Words a list of nodes for a message: "node 2", "nodes 2, 3". */
+/** Formats a list of nodes for a message: "node 2", "nodes 2, 3". */
 export function nameNodes(nodes: Iterable<number>): string {
   const sorted = [...new Set(nodes)].sort((a, b) => a - b);
   return `${sorted.length === 1 ? "node" : "nodes"} ${sorted.join(", ")}`;

@@ -2,8 +2,8 @@
  * The file `log` of a storage directory: a header, then frames. The first frame names the owner, the next ones hold a
  * snapshot, and the others the records that followed it.
  *
- * A frame that fails its checksum is either a write that a power cut interrupted, which nobody was told of, or damage
- * to one that was acknowledged. The header tells them apart, as in "Protocol-Aware Recovery for Consensus-Based
+ * A frame that fails its checksum is either a write that a power cut interrupted, which was never acknowledged, or damage
+ * to one that was acknowledged. The header distinguishes them, as in "Protocol-Aware Recovery for Consensus-Based
  * Storage": it holds the length of the file that is known to have been synced.
  *
  * A member must notice a restored backup, which has forgotten later promises. Both `log` and the small file `stamp`
@@ -172,7 +172,7 @@ export class LogFile implements Disk {
       if (other === undefined) return;
       throw refusal(
         this.#directory,
-        `it has no file "${LOG}", but holds "${other}"; name an empty directory`,
+        `it has no file "${LOG}", but contains "${other}"; use an empty directory`,
       );
     }
     const file = await open(join(this.#directory, LOG), "r+");
@@ -182,10 +182,13 @@ export class LogFile implements Disk {
       frames.flatMap(({ kind, payload }) => (kind === wanted ? [payload] : []));
     const { name, nodeId, format, identity } = JSON.parse(`${payloadsOf(KIND.owner)[0]}`) as FileHead;
     if (format !== FORMAT)
-      throw refusal(this.#directory, `it has format ${format}, and this program reads ${FORMAT}`);
+      throw refusal(
+        this.#directory,
+        `it has format ${format}, but this program supports only format ${FORMAT}`,
+      );
     if (name !== this.#owner.name || nodeId !== this.#owner.nodeId) {
       const own = `${this.#owner.name} of node ${this.#owner.nodeId}`;
-      throw refusal(this.#directory, `it belongs to ${name} of node ${nodeId}, and this is ${own}`);
+      throw refusal(this.#directory, `it belongs to ${name} of node ${nodeId}, not to ${own}`);
     }
     const isCopy =
       identity !== (await identityOf(file)) ||
@@ -263,7 +266,7 @@ async function syncParents(path: string, last: string): Promise<void> {
 
 function damage(position: number): Error {
   return new Error(
-    `the file "${LOG}" is damaged at byte ${position}. Move the directory away; the member then takes the others' state`,
+    `the file "${LOG}" is damaged at byte ${position}. Move the directory away, and the member will fetch the state from the others`,
   );
 }
 

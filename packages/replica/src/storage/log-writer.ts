@@ -45,7 +45,7 @@ export class LogWriter {
     if (this.#isEnded || !this.persistence.hasChanges) return;
     this.#work ??= this.#writeAll();
     if (this.persistence.logCharacters <= WAITING_CHARACTERS) return;
-    const advice = "The disk is so much slower than those of the others that memory would fill.";
+    const advice = "The disk cannot keep up with the other members: too many writes are queued in memory.";
     this.#fail(new CsError("CS_ERR_FAILED_OPERATION", "storage", { advice }));
   }
 

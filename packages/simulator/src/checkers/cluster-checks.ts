@@ -60,11 +60,13 @@ export class ClusterChecks {
 
   /** Checks that the CPG engines hold the living processes and no stale entries. */
   #checkEngines(nodes: readonly SimulatedNode[]): void {
-    const living = nodes.flatMap((node) => [...node.clients, ...node.visitors]).filter(({ gone }) => !gone);
-    for (const { nodeId, daemon, clients, visitors } of nodes) {
+    const living = nodes
+      .flatMap((node) => [...node.clients, ...node.workloadProcesses])
+      .filter(({ gone }) => !gone);
+    for (const { nodeId, daemon, clients, workloadProcesses } of nodes) {
       const { sizes } = daemon.cpg;
       const expected = {
-        connections: [...clients, ...visitors].filter(({ gone }) => !gone).length,
+        connections: [...clients, ...workloadProcesses].filter(({ gone }) => !gone).length,
         processes: living.length,
         groups: new Set(living.map(({ groupName }) => groupName)).size,
         joinlist: 0,

@@ -35,7 +35,7 @@ export function valueOfWrite(id: number) {
 interface Operation {
   readonly write: ReplicaWrite;
   readonly beganMs: number;
-  /** What the proposer was told, and where it stood then. Null if it was told nothing. */
+  /** The result that the proposer received, with its member and epoch at that time. Null if it received none. */
   end: {
     readonly atMs: number;
     readonly result: boolean;
@@ -45,7 +45,7 @@ interface Operation {
 }
 
 /**
- * Checks the promises of a replicated map. All members apply writes in the same order, and each write at most once. An
+ * Checks the guarantees of a replicated map. All members apply writes in the same order, and each write at most once. An
  * acknowledged write needs a majority of the nodes, and is never lost without notice. Writes and reads are
  * linearizable. The shared time ignores a wrong clock, `writable` is truthful, an upgrade migrates the state once, and
  * values come back as they were written.
@@ -159,7 +159,7 @@ export class ReplicaChecker {
       } else if (known[at] !== id)
         throw new Violation(
           "replica",
-          `write ${id} is number ${at} at member ${pid}, elsewhere it is ${known[at]}`,
+          `write ${id} is at index ${at} on member ${pid}, but other members have write ${known[at]} there`,
         );
     }
   }
@@ -187,11 +187,17 @@ export class ReplicaChecker {
     for (const id of order) {
       const { write, beganMs, end } = this.#operations.get(id)!;
       if (end !== null && end.atMs < latestBeginningMs)
-        throw new Violation("replica", `write ${id} had ended before another began that stands before it`);
+        throw new Violation(
+          "replica",
+          `write ${id} is ordered after a write that began only after it had completed`,
+        );
       latestBeginningMs = Math.max(latestBeginningMs, beganMs);
       const happens = write.expected === undefined || (map.get(write.key) ?? null) === write.expected;
       if (end !== null && end.result !== happens)
-        throw new Violation("replica", `write ${id} was said to give ${end.result}, and gives ${happens}`);
+        throw new Violation(
+          "replica",
+          `write ${id} returned ${end.result}, but should have returned ${happens}`,
+        );
       if (happens) map.set(write.key, write.value);
     }
     for (const key of new Set([...map.keys(), ...values.keys()]))

@@ -98,7 +98,7 @@ export class SimulatedNode implements TransportOwner {
   /** The processes of this incarnation. Ended ones are removed when a new one connects. */
   clients: readonly SimulatedClient[] = [];
   /** Processes of a workload that are in groups, too. */
-  visitors: readonly GroupProcess[] = [];
+  workloadProcesses: readonly GroupProcess[] = [];
   alive = true;
   #pausedUntilMs = 0;
   /** The IPC transports by the name of their service. */

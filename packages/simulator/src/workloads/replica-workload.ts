@@ -92,13 +92,13 @@ export class ReplicaWorkload implements Workload, ReplicaContext {
       if (replica.readOnlyReason !== null)
         throw new Violation(
           "replica",
-          `member ${pid} is read-only when all is quiet: ${replica.readOnlyReason}`,
+          `member ${pid} is read-only after the cluster has settled: ${replica.readOnlyReason}`,
         );
       if (replica.unsettled.length > 0)
-        throw new Violation("replica", `a call at member ${pid} still waits when all is quiet`);
+        throw new Violation("replica", `a call at member ${pid} still waits after the cluster has settled`);
       for (const { value } of replica.state.map.entries.values()) this.checker.value(VALUES.parse(value));
       if (`${order}` !== `${first.order}`)
-        throw new Violation("replica", `member ${pid} differs when all is quiet`);
+        throw new Violation("replica", `member ${pid} differs after the cluster has settled`);
     }
     const values = [...first.replica.state.map.entries].map(
       ([key, { value }]) => [key, this.checker.value(VALUES.parse(value))] as const,
@@ -169,10 +169,11 @@ export class ReplicaWorkload implements Workload, ReplicaContext {
     const here = this.#living().filter((other) => other.node === node);
     const process = here[random.below(Math.max(1, here.length))];
     if (process === undefined) {
-      if (random.chance(0.5)) this.#come(node);
+      if (random.chance(0.5)) this.#startProcess(node);
     } else if (process.isClosing) return;
     else if (random.chance(this.#deaths)) this.#endProcess(process, random);
-    else if (this.mode !== "disk" && here.length < 2 && random.chance(2 * this.#deaths)) this.#come(node);
+    else if (this.mode !== "disk" && here.length < 2 && random.chance(2 * this.#deaths))
+      this.#startProcess(node);
     else if (random.chance(0.25)) {
       const check = this.checker.read();
       process.propose(null, () => check(process));
@@ -186,7 +187,7 @@ export class ReplicaWorkload implements Workload, ReplicaContext {
       for (const each of this.mode === "disk" && random.chance(0.3) ? this.#living() : [process]) each.kill();
   }
 
-  #come(node: SimulatedNode): void {
+  #startProcess(node: SimulatedNode): void {
     const chance = new SeededRandom(this.#random.below(0x1_0000_0000));
     const process = new ReplicaProcess(
       node,
@@ -198,7 +199,7 @@ export class ReplicaWorkload implements Workload, ReplicaContext {
     );
     this.#processes.push(process);
     this.checker.runs(node.nodeId, true, this.#nowMs);
-    node.visitors = [...node.visitors.filter(({ gone }) => !gone), process];
+    node.workloadProcesses = [...node.workloadProcesses.filter(({ gone }) => !gone), process];
     this.#cluster.context.scheduler.settlePromises();
     process.join().catch(() => process.kill());
   }
@@ -238,7 +239,7 @@ export class ReplicaWorkload implements Workload, ReplicaContext {
       scheduler.settlePromises();
       const isMissing = (node: SimulatedNode) => !this.#living().some((process) => process.node === node);
       const running = this.#cluster.nodes.filter(({ alive, paused }) => alive && !paused);
-      if (this.#ended) for (const node of running.filter(isMissing)) this.#come(node);
+      if (this.#ended) for (const node of running.filter(isMissing)) this.#startProcess(node);
       const living = this.#living();
       const isReady = ({ replica, isClosing }: ReplicaProcess) => replica.isReady && !isClosing;
       if (living.every(isReady) && !running.some(isMissing))
