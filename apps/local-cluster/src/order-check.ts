@@ -25,10 +25,6 @@ export class OrderCheck {
     this.#delivered.get(node)?.push(message);
   }
 
-  get sentCount(): number {
-    return this.#sent.size;
-  }
-
   /** Whether every node has delivered as many messages as were sent. */
   get complete(): boolean {
     return [...this.#delivered.values()].every((messages) => messages.length >= this.#sent.size);

@@ -10,7 +10,6 @@ import { joinCommand } from "./commands/join.ts";
 import { pageCommand } from "./commands/page.ts";
 import { replicaCommand } from "./commands/replica.ts";
 import { ringCommand } from "./commands/ring.ts";
-import { startCommand } from "./commands/start.ts";
 import { throughputCommand } from "./commands/throughput.ts";
 
 const program = new Command("npm run bench --")
@@ -24,6 +23,5 @@ const program = new Command("npm run bench --")
   .addCommand(embeddedCommand)
   .addCommand(pageCommand)
   .addCommand(replicaCommand)
-  .addCommand(joinCommand)
-  .addCommand(startCommand);
+  .addCommand(joinCommand);
 await runProgram(program);

@@ -24,7 +24,7 @@ const CONFIG_FILE = "/etc/corosync/corosync.conf";
 const DEFAULT_WAIT_MS = 20_000;
 
 /** The program that is our daemon; it must have been built. COROSYNC_LAB_DAEMON names another build. */
-export function tsDaemonFile(): string {
+function tsDaemonFile(): string {
   return (
     process.env["COROSYNC_LAB_DAEMON"] ??
     resolve(import.meta.dirname, "../../../apps/corosync/bin/corosync.js")

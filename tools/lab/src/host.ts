@@ -26,8 +26,6 @@ echo mounted
 exec sleep infinity <&- >&- 2>&-
 `;
 
-export interface RunOptions extends ExecuteOptions {}
-
 /** One host of a lab: a network namespace and a set of private directories. */
 export class Host {
   readonly number: number;
@@ -52,7 +50,7 @@ export class Host {
   }
 
   /** Runs a program in the host to completion and resolves with its standard output. */
-  run(command: readonly string[], options: RunOptions = {}): Promise<string> {
+  run(command: readonly string[], options: ExecuteOptions = {}): Promise<string> {
     const [file, ...args] = this.enter(command);
     return execute(file!, args, options);
   }

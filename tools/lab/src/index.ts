@@ -8,24 +8,21 @@ export {
   DaemonNode,
   type DaemonOptions,
   inRoot,
-  tsDaemonFile,
 } from "./daemon-node.ts";
 export { CommandError, type ExecuteOptions, execute } from "./execute.ts";
 export { Host } from "./host.ts";
-export { createLab, Lab, type LabOptions, openLab } from "./lab.ts";
+export { createLab, Lab, type LabOptions } from "./lab.ts";
 export { LabProcess, type ProcessExit } from "./lab-process.ts";
 export { integer, labProgram, list, number, oneOf, pair, runProgram } from "./lab-program.ts";
-export { removeDeadLabs, removeLab } from "./lab-state.ts";
 export { LineLog, WaitError, type WaitOptions } from "./line-log.ts";
 export { loggedAtMs, type RingView } from "./membership-log.ts";
-export { labPrerequisites, singleTestPrerequisites } from "./prerequisites.ts";
+export { singleTestPrerequisites } from "./prerequisites.ts";
 export { type EndStallWatch, type Stall, stallOf, watchStall } from "./stall-watch.ts";
 export { runStress, type StressResult, type StressRunOptions } from "./stress/stress-run.ts";
 export {
   joinedStress,
   launchStress,
   StressClient,
-  type StressOptions,
   startStress,
 } from "./stress-client.ts";
 export type { DeviceView, VoteView } from "./vote-view.ts";

@@ -86,10 +86,6 @@ export class LogSystem {
     else this.#recorder ??= new FlightRecorder();
   }
 
-  get targets(): LogTargets {
-    return this.#targets;
-  }
-
   /** The most recent messages of all levels since `configure`, or null with `blackbox: off`. */
   get recorder(): FlightRecorder | null {
     return this.#recorder;
