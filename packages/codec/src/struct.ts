@@ -84,5 +84,15 @@ export function struct<const L extends Layout>(name: string, size: number, layou
   };
 }
 
+/** Like `decodeSpan`, but returns null if the span is too short or a field is not valid. */
+export function tryDecode<T>(layout: Struct<T>, span: ByteSpan): T | null {
+  try {
+    return layout.decodeSpan(span);
+  } catch (error) {
+    if (error instanceof CodecError) return null;
+    throw error;
+  }
+}
+
 /** The type of the values that a structure holds. */
 export type StructValue<S> = S extends Struct<infer T> ? T : never;

@@ -15,7 +15,6 @@ export {
   CIPHER_NAMES,
   type CipherName,
   CipherSuiteError,
-  envelopeOverheadBytes,
   HASH_NAMES,
   type HashName,
 } from "./envelope/cipher-suite.ts";
@@ -23,7 +22,7 @@ export type { EnvelopeOptions, PacketFormat } from "./envelope/envelope-options.
 export { openFailureReason } from "./envelope/open-failure-reason.ts";
 export type { OpensslCalls, OpensslCipher, OpensslHmac } from "./envelope/openssl-calls.ts";
 export { createEnvelope } from "./envelope/openssl-envelope.ts";
-export { OpenFailure, type OpenFailureCode, type PacketEnvelope } from "./envelope/packet-envelope.ts";
+export { OpenFailure, type PacketEnvelope } from "./envelope/packet-envelope.ts";
 export { createPortableEnvelope } from "./envelope/portable-envelope.ts";
 export { suiteFingerprint } from "./envelope/suite-fingerprint.ts";
 export { PeerComplaints, type PeerComplaintsOptions } from "./peer-complaints.ts";

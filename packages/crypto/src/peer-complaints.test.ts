@@ -16,16 +16,6 @@ describe("complaints about peers", () => {
     expect(complaints.complain("10.0.0.1", DIGEST, 7000)).toBe(`${DIGEST} (from 10.0.0.1)`);
   });
 
-  it("counts every complaint by reason", () => {
-    const complaints = new PeerComplaints();
-    for (let i = 0; i < 5; i++) complaints.complain("p", DIGEST, 0);
-    complaints.complain("q", "other", 0);
-    expect([...complaints.totals]).toEqual([
-      [DIGEST, 5],
-      ["other", 1],
-    ]);
-  });
-
   it("counts suppressed lines by kind", () => {
     const complaints = new PeerComplaints();
     complaints.complain("p", "long", 0);
@@ -35,13 +25,6 @@ describe("complaints about peers", () => {
     const line = complaints.complain("p", "reason 1", 2000);
     expect(line).toMatch(/^reason 1 \(from p\) \(1 more suppressed, 1 × "reason 0", /);
     expect(line).toMatch(/, 12 × "other reasons"\)$/);
-  });
-
-  it("groups excess reasons under one counter to bound the table", () => {
-    const complaints = new PeerComplaints();
-    for (let i = 0; i < 1000; i++) complaints.complain("p", `reason ${i}`, 0);
-    expect(complaints.totals.size).toBe(65);
-    expect([...complaints.totals.values()].reduce((sum, n) => sum + n, 0)).toBe(1000);
   });
 
   it("evicts the least recently logged peer when there are too many", () => {
@@ -63,7 +46,6 @@ describe("complaints about peers", () => {
       if (complaints.complain(`10.0.${i >> 8}.${i & 255}`, DIGEST, 1) !== null) lines++;
     expect(lines).toBe(10);
     expect(complaints.peerCount).toBe(1024);
-    expect(complaints.totals.get(DIGEST)).toBe(5000);
     expect(complaints.complain("10.0.19.135", DIGEST, 1001)).toBe(
       `${DIGEST} (from 10.0.19.135) (1 more suppressed)`,
     );

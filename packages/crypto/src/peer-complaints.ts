@@ -1,8 +1,7 @@
 const DEFAULT_INTERVAL_MS = 1000;
 const DEFAULT_MAX_PEERS = 1024;
 const DEFAULT_MAX_LINES_PER_INTERVAL = 64;
-/** How many reasons are counted separately, in total and per peer. Further reasons share one counter. */
-const MAX_REASONS = 64;
+/** How many reasons are counted separately for each peer. Further reasons share one counter. */
 const MAX_REASONS_OF_PEER = 8;
 const OTHER_REASONS = "other reasons";
 
@@ -23,8 +22,8 @@ interface PeerRecord {
 }
 
 /**
- * Limits the rate of log lines about peers that send invalid packets, by default to one per second for each peer. Every
- * complaint is counted, whether or not it is logged.
+ * Limits the rate of log lines about peers that send invalid packets, by default to one per second for each peer. The
+ * next line about a peer says how many were suppressed.
  */
 export class PeerComplaints {
   readonly #intervalMs: number;
@@ -32,7 +31,6 @@ export class PeerComplaints {
   readonly #maxLines: number;
   /** The peers, oldest first by their last log line, or by their first complaint if none has been logged. */
   readonly #peers = new Map<string, PeerRecord>();
-  readonly #totals = new Map<string, number>();
   #intervalStartMs = Number.NEGATIVE_INFINITY;
   #linesInInterval = 0;
 
@@ -49,22 +47,16 @@ export class PeerComplaints {
    * @param nowMs monotonic time in ms
    */
   complain(peer: string, reason: string, nowMs: number): string | null {
-    count(this.#totals, reason, MAX_REASONS);
     let record = this.#peers.get(peer);
     const early = record !== undefined && elapsedLessThan(this.#intervalMs, record.lastLineMs, nowMs);
     if (early || !this.#mayWriteLine(nowMs)) {
       record ??= this.#remember(peer, Number.NEGATIVE_INFINITY);
-      count(record.suppressed, reason, MAX_REASONS_OF_PEER);
+      count(record.suppressed, reason);
       return null;
     }
     this.#peers.delete(peer);
     this.#remember(peer, nowMs);
     return `${reason} (from ${peer})${suppressedText(reason, record?.suppressed)}`;
-  }
-
-  /** The total number of complaints for each reason. */
-  get totals(): ReadonlyMap<string, number> {
-    return this.#totals;
   }
 
   /** The number of peers currently remembered. */
@@ -93,8 +85,8 @@ export class PeerComplaints {
   }
 }
 
-function count(counts: Map<string, number>, reason: string, limit: number): void {
-  const name = counts.has(reason) || counts.size < limit ? reason : OTHER_REASONS;
+function count(counts: Map<string, number>, reason: string): void {
+  const name = counts.has(reason) || counts.size < MAX_REASONS_OF_PEER ? reason : OTHER_REASONS;
   counts.set(name, (counts.get(name) ?? 0) + 1);
 }
 

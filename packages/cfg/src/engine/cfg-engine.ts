@@ -1,4 +1,4 @@
-import { ByteSpan } from "@corosync/codec";
+import { ByteSpan, tryDecode } from "@corosync/codec";
 import type { ServerConnection } from "@corosync/ipc";
 import type { MessageHandler, RequestHandler, ServiceEngine, ServiceHost } from "@corosync/service";
 import type { ConfigurationChange } from "@corosync/virtual-synchrony";
@@ -13,7 +13,7 @@ import {
 import { ClientRequests } from "./client-requests.ts";
 import { ConfigurationReload } from "./configuration-reload.ts";
 import { CryptoChange } from "./crypto-change.ts";
-import { type CfgEnvironment, decode } from "./environment.ts";
+import type { CfgEnvironment } from "./environment.ts";
 import { ShutdownVote } from "./shutdown-vote.ts";
 
 const PHASES: readonly number[] = Object.values(CRYPTO_PHASE);
@@ -92,7 +92,7 @@ function killDelivered(
   nodeId: number,
   message: ByteSpan,
 ): void {
-  const fields = decode(killNodeMessage, message);
+  const fields = tryDecode(killNodeMessage, message);
   if (fields === null) {
     malformed(host, nodeId, "killnode", message);
     return;
@@ -108,7 +108,7 @@ function reloadDelivered(
   nodeId: number,
   message: ByteSpan,
 ): void {
-  const fields = decode(reloadConfigMessage, message);
+  const fields = tryDecode(reloadConfigMessage, message);
   if (fields === null) {
     malformed(host, nodeId, "reload_config", message);
     return;
@@ -118,7 +118,7 @@ function reloadDelivered(
 }
 
 function cryptoDelivered(host: ServiceHost, crypto: CryptoChange, nodeId: number, message: ByteSpan): void {
-  const fields = decode(cryptoReconfigMessage, message);
+  const fields = tryDecode(cryptoReconfigMessage, message);
   if (fields === null) malformed(host, nodeId, "crypto_reconfig", message);
   else if (PHASES.includes(fields.phase)) crypto.delivered(nodeId, fields.phase, announcedSuite(fields));
   else {

@@ -1,4 +1,4 @@
-import { ByteSpan, CodecError } from "@corosync/codec";
+import { ByteSpan, CodecError, tryDecode } from "@corosync/codec";
 import type { RequestOutcome, ServerConnection } from "@corosync/ipc";
 import type { RequestHandler, ServiceHost } from "@corosync/service";
 import { RESPONSE_ID, RING_FN, SHUTDOWN_FLAGS } from "../protocol/message-ids.ts";
@@ -20,7 +20,7 @@ import {
 import { killNodeMessage } from "../protocol/ring-messages.ts";
 import { RING_STATUS_RESPONSE_BYTES, writeRingStatus } from "../protocol/ring-status.ts";
 import type { ConfigurationReload } from "./configuration-reload.ts";
-import { answer, type CfgEnvironment, decode, respond, writeHeader } from "./environment.ts";
+import { answer, type CfgEnvironment, respond, writeHeader } from "./environment.ts";
 import type { ShutdownVote } from "./shutdown-vote.ts";
 
 /** The length of the response to a refused node status request, header included. */
@@ -85,7 +85,7 @@ export class ClientRequests {
   }
 
   #killNode(connection: ServerConnection, request: ByteSpan): RequestOutcome {
-    const fields = decode(killNodeRequest, request);
+    const fields = tryDecode(killNodeRequest, request);
     if (fields === null) return answer(connection, RESPONSE_ID.killNode, "CS_ERR_INVALID_PARAM");
     const joined = this.host.map.string(`runtime.members.${fields.nodeId}.status`) === "joined";
     if (!joined) return answer(connection, RESPONSE_ID.killNode, "CS_ERR_NOT_EXIST");
@@ -95,27 +95,27 @@ export class ClientRequests {
   }
 
   #tryShutdown(connection: ServerConnection, request: ByteSpan): RequestOutcome {
-    const fields = decode(tryShutdownRequest, request);
+    const fields = tryDecode(tryShutdownRequest, request);
     if (fields === null || !SHUTDOWN_KINDS.includes(fields.flags))
       return answer(connection, RESPONSE_ID.tryShutdown, "CS_ERR_INVALID_PARAM");
     return this.vote.try(connection, fields.flags);
   }
 
   #replyToShutdown(connection: ServerConnection, request: ByteSpan): RequestOutcome {
-    const fields = decode(replyToShutdownRequest, request);
+    const fields = tryDecode(replyToShutdownRequest, request);
     if (fields === null) return answer(connection, RESPONSE_ID.replyToShutdown, "CS_ERR_INVALID_PARAM");
     return this.vote.reply(connection, fields.response !== 0);
   }
 
   #trackStart(connection: ServerConnection, request: ByteSpan): RequestOutcome {
-    if (decode(trackStartRequest, request) === null)
+    if (tryDecode(trackStartRequest, request) === null)
       return answer(connection, RESPONSE_ID.trackStart, "CS_ERR_INVALID_PARAM");
     return this.vote.track(connection);
   }
 
   #nodeAddresses(connection: ServerConnection, request: ByteSpan): RequestOutcome {
     const id = RESPONSE_ID.nodeAddresses;
-    const fields = decode(nodeAddressesRequest, request);
+    const fields = tryDecode(nodeAddressesRequest, request);
     const nodeId = fields === null ? null : fields.nodeId || this.host.nodeId;
     const found = nodeId === null ? null : this.environment.nodeAddresses(nodeId);
     if (found === null) {
@@ -143,7 +143,7 @@ export class ClientRequests {
 
   #nodeStatus(connection: ServerConnection, request: ByteSpan): RequestOutcome {
     const id = RESPONSE_ID.nodeStatus;
-    const fields = decode(nodeStatusRequest, request);
+    const fields = tryDecode(nodeStatusRequest, request);
     const status = fields === null ? "CS_ERR_INVALID_PARAM" : this.environment.nodeStatus(fields.nodeId);
     const known = typeof status !== "string";
     if (!known || fields?.version !== NODE_STATUS_VERSION) {

@@ -1,4 +1,3 @@
-import { type ByteSpan, CodecError, type Struct } from "@corosync/codec";
 import type { RequestOutcome, ServerConnection } from "@corosync/ipc";
 import { CS_OK, type CsErrorName, csErrorCode, responseHeader } from "@corosync/service";
 import type { NodeAddresses } from "../protocol/node-addresses.ts";
@@ -64,14 +63,4 @@ export function answer(connection: ServerConnection, id: number, error: CsErrorN
 export function writeHeader(message: Uint8Array, id: number, error: CsErrorName | null): void {
   const number = error === null ? CS_OK : csErrorCode(error);
   responseHeader.encodeInto({ id, size: message.length, error: number }, message);
-}
-
-/** Decodes a received message. Returns null if it is too short or a field is out of range. */
-export function decode<T>(layout: Struct<T>, message: ByteSpan): T | null {
-  try {
-    return layout.decodeSpan(message);
-  } catch (error) {
-    if (error instanceof CodecError) return null;
-    throw error;
-  }
 }

@@ -1,4 +1,4 @@
-import { type ByteSpan, CodecError, type Struct } from "@corosync/codec";
+import { type ByteSpan, type Struct, tryDecode } from "@corosync/codec";
 import type { RequestOutcome, ServerConnection } from "@corosync/ipc";
 import {
   CS_OK,
@@ -45,11 +45,11 @@ export class ClientRequests {
         this.#set(connection, fields, request),
       ),
       this.#handler(remove, bare, deleteRequest, (connection, { key }) =>
-        respondError(connection, remove, bare, connection.map.delete(key)),
+        respond(connection, remove, bare, connection.map.delete(key)),
       ),
       this.#handler(get, getResponse.size, getRequest, (connection, fields) => this.#get(connection, fields)),
       this.#handler(adjust, bare, adjustRequest, (connection, { key, step }) =>
-        respondError(connection, adjust, bare, connection.map.adjust(key, step)),
+        respond(connection, adjust, bare, connection.map.adjust(key, step)),
       ),
       this.#handler(iterInit, handleResponse.size, iterInitRequest, (connection, { prefix }) =>
         respondHandle(connection, iterInit, connection.openIteration(prefix ?? "")),
@@ -59,11 +59,11 @@ export class ClientRequests {
       ),
       this.#handler(iterFinalize, bare, handleRequest, (connection, { handle }) => {
         const found = connection.iterations.delete(handle);
-        respondError(connection, iterFinalize, bare, found ? null : "CS_ERR_BAD_HANDLE");
+        respond(connection, iterFinalize, bare, found ? null : "CS_ERR_BAD_HANDLE");
       }),
       ...this.#trackHandlers(),
       this.#handler(RESPONSE_ID.setCurrentMap, bare, setCurrentMapRequest, (connection, { map }) =>
-        respondError(connection, RESPONSE_ID.setCurrentMap, bare, this.#setCurrentMap(connection, map)),
+        respond(connection, RESPONSE_ID.setCurrentMap, bare, this.#setCurrentMap(connection, map)),
       ),
     ];
   }
@@ -92,7 +92,7 @@ export class ClientRequests {
       handle: (server: ServerConnection, request: ByteSpan): RequestOutcome => {
         if (last?.server !== server) last = this.connections.get(server.id) ?? null;
         if (last === null) return "done";
-        const fields = decode(layout, request);
+        const fields = tryDecode(layout, request);
         if (fields === null) respond(last, id, size, "CS_ERR_INVALID_PARAM");
         else handle(last, fields, request);
         return "done";
@@ -114,7 +114,7 @@ export class ClientRequests {
             bytes: request.subarray(setRequest.size, setRequest.size + length),
           })
         : "CS_ERR_INVALID_PARAM";
-    respondError(connection, RESPONSE_ID.set, responseHeader.size, error);
+    respond(connection, RESPONSE_ID.set, responseHeader.size, error);
   }
 
   #get(connection: MapConnection, { key, bufferLength }: { key: string; bufferLength: number }): void {
@@ -174,22 +174,8 @@ function respond(connection: MapConnection, id: number, size: number, error: CsE
   return response;
 }
 
-function respondError(connection: MapConnection, id: number, size: number, error: CsErrorName | null): void {
-  respond(connection, id, size, error);
-}
-
 function respondHandle(connection: MapConnection, id: number, handle: bigint | CsErrorName): void {
   const error = typeof handle === "bigint" ? null : handle;
   const response = respond(connection, id, handleResponse.size, error);
   if (typeof handle === "bigint") response.view.setBigUint64(response.offset + 24, handle, true);
-}
-
-/** The request's fields, or null when it is too short or a field in it is out of range. */
-function decode<T>(layout: Struct<T>, request: ByteSpan): T | null {
-  try {
-    return layout.decodeSpan(request);
-  } catch (error) {
-    if (error instanceof CodecError) return null;
-    throw error;
-  }
 }

@@ -1,4 +1,4 @@
-import { ByteSpan, CodecError, type Struct } from "@corosync/codec";
+import { ByteSpan, type Struct, tryDecode } from "@corosync/codec";
 import type { PeerCredentials, RequestOutcome, ServerConnection } from "@corosync/ipc";
 import { CS_OK, type CsErrorName, csErrorCode, type RequestHandler, responseHeader } from "@corosync/service";
 import { compareNames } from "../protocol/cpg-name.ts";
@@ -46,16 +46,6 @@ function respond(connection: GroupConnection, id: number, error: number, size: n
 function respondError(connection: GroupConnection, id: number, error: CsErrorName | null): RequestOutcome {
   respond(connection, id, error === null ? CS_OK : csErrorCode(error), BARE_RESPONSE_BYTES);
   return "done";
-}
-
-/** The request's fields, or null when it is too short or a field in it is out of range. */
-function decode<T>(layout: Struct<T>, request: ByteSpan): T | null {
-  try {
-    return layout.decodeSpan(request);
-  } catch (error) {
-    if (error instanceof CodecError) return null;
-    throw error;
-  }
 }
 
 /** The error for an undecodable request made of a name and numbers: it is too short, or the name is too long. */
@@ -112,7 +102,7 @@ export class ClientRequests {
   }
 
   #join(connection: GroupConnection, request: ByteSpan): RequestOutcome {
-    const fields = decode(joinRequest, request);
+    const fields = tryDecode(joinRequest, request);
     if (fields === null) return respondError(connection, RESPONSE_ID.join, nameError(joinRequest, request));
     const { name, pid, flags } = fields;
     const error = this.#joinError(connection, name, pid);
@@ -138,7 +128,7 @@ export class ClientRequests {
   }
 
   #leave(connection: GroupConnection, request: ByteSpan): RequestOutcome {
-    const fields = decode(leaveRequest, request);
+    const fields = tryDecode(leaveRequest, request);
     if (fields === null) return respondError(connection, RESPONSE_ID.leave, nameError(leaveRequest, request));
     const error = this.#leaveError(connection, fields.name);
     if (error !== null) return respondError(connection, RESPONSE_ID.leave, error);
@@ -169,7 +159,7 @@ export class ClientRequests {
   }
 
   #membershipGet(connection: GroupConnection, request: ByteSpan): RequestOutcome {
-    const fields = decode(membershipGetRequest, request);
+    const fields = tryDecode(membershipGetRequest, request);
     const error = fields === null ? csErrorCode(nameError(membershipGetRequest, request)) : CS_OK;
     const response = respond(connection, RESPONSE_ID.membershipGet, error, MEMBERSHIP_GET_RESPONSE_BYTES);
     const group = fields === null ? null : this.membership.groups.findName(fields.name);
@@ -200,11 +190,11 @@ export class ClientRequests {
     connection: GroupConnection,
     request: ByteSpan,
   ): { handle: bigint; error: CsErrorName | null } {
-    const type = decode(iterationInitializeRequest, request)?.type ?? 0;
+    const type = tryDecode(iterationInitializeRequest, request)?.type ?? 0;
     if (type < ITERATION_TYPE.nameOnly || type > ITERATION_TYPE.all)
       return { handle: 0n, error: "CS_ERR_INVALID_PARAM" };
     const oneGroup = type === ITERATION_TYPE.oneGroup;
-    const name = oneGroup ? decode(iterationInitializeName, request)?.name : undefined;
+    const name = oneGroup ? tryDecode(iterationInitializeName, request)?.name : undefined;
     if (oneGroup && name === undefined) return { handle: 0n, error: "CS_ERR_INVALID_PARAM" };
     const { groups, host } = this.membership;
     const group = name === undefined ? null : groups.findName(name);
@@ -214,7 +204,7 @@ export class ClientRequests {
   }
 
   #iterationNext(connection: GroupConnection, request: ByteSpan): RequestOutcome {
-    const fields = decode(iterationRequest, request);
+    const fields = tryDecode(iterationRequest, request);
     const next = fields === null ? "unknown" : (connection.iterations?.next(fields.handle) ?? "unknown");
     const found = typeof next !== "string";
     const error = next === "end" ? "CS_ERR_NO_SECTIONS" : "CS_ERR_LIBRARY";
@@ -229,13 +219,13 @@ export class ClientRequests {
   }
 
   #iterationFinalize(connection: GroupConnection, request: ByteSpan): RequestOutcome {
-    const fields = decode(iterationRequest, request);
+    const fields = tryDecode(iterationRequest, request);
     const closed = fields !== null && connection.iterations?.close(fields.handle) === true;
     return respondError(connection, RESPONSE_ID.iterationFinalize, closed ? null : "CS_ERR_LIBRARY");
   }
 
   #zeroCopyAlloc(connection: GroupConnection, request: ByteSpan): RequestOutcome {
-    const path = decode(zeroCopyAllocRequest, request)?.path;
+    const path = tryDecode(zeroCopyAllocRequest, request)?.path;
     const { credentials } = connection.server;
     if (path !== undefined && credentials !== null)
       this.removeBuffer?.(String.fromCharCode(...path).split("\0", 1)[0]!, credentials);

@@ -73,10 +73,6 @@ export class Membership {
     this.detach(connection);
   }
 
-  isFinalized(connection: GroupConnection): boolean {
-    return this.#finalized.has(connection);
-  }
-
   /** The local connection that joined that group under that pid, if it is still there. */
   localConnection(pid: number, group: Group): GroupConnection | null {
     for (const connection of this.connections.values()) {

@@ -55,13 +55,3 @@ export const HEADER_BYTES = 4;
 export const SALT_BYTES = 16;
 /** The maximum length of a packet, limited by the UDP length field. */
 export const MAX_PACKET_BYTES = 65_535;
-
-/**
- * Returns the maximum number of bytes that the envelope adds to a packet, called "sec" in the MTU formula
- * (spec totem 16). It is 0 for none/none, which has no envelope.
- */
-export function envelopeOverheadBytes(cipher: CipherName, hash: HashName): number {
-  if (cipher === "none" && hash === "none") return 0;
-  const digest = hash === "none" ? 0 : DIGEST_BYTES[hash];
-  return HEADER_BYTES + digest + (cipher === "none" ? 0 : SALT_BYTES + 2 * CIPHER_BLOCK_BYTES[cipher]);
-}

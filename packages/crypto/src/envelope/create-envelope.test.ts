@@ -3,7 +3,7 @@ import { inspect } from "node:util";
 import { describe, expect, it } from "vitest";
 import { Authkey, AuthkeyError } from "../authkey.ts";
 import { fillSystemRandom } from "../system-random.ts";
-import { CIPHER_NAMES, CipherSuiteError, envelopeOverheadBytes, HASH_NAMES } from "./cipher-suite.ts";
+import { CIPHER_NAMES, CipherSuiteError } from "./cipher-suite.ts";
 import { openFailureReason } from "./open-failure-reason.ts";
 import { createEnvelope } from "./openssl-envelope.ts";
 import { OpenFailure, type PacketEnvelope } from "./packet-envelope.ts";
@@ -16,7 +16,6 @@ describe("choice of cipher and hash", () => {
   it("has no envelope for none/none", () => {
     expect(createEnvelope({ cipher: "none", hash: "none", key, fillRandom })).toBeNull();
     expect(createPortableEnvelope({ cipher: "none", hash: "none", key, fillRandom })).toBeNull();
-    expect(envelopeOverheadBytes("none", "none")).toBe(0);
   });
 
   it("requires a hash for a cipher", () => {
@@ -25,14 +24,6 @@ describe("choice of cipher and hash", () => {
         new CipherSuiteError("crypto_cipher requires crypto_hash with value other than none"),
       );
     }
-  });
-
-  it("supports every pair", () => {
-    for (const cipher of CIPHER_NAMES)
-      for (const hash of HASH_NAMES.slice(1))
-        expect(createEnvelope({ cipher, hash, key, fillRandom })!.overheadBytes).toBe(
-          envelopeOverheadBytes(cipher, hash),
-        );
   });
 
   it("reports that the portable implementation does not support 3des", () => {

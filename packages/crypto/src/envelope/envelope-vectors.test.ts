@@ -2,13 +2,7 @@ import { createCipheriv, createDecipheriv } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { authkeyFromBytes, type FillRandom } from "../authkey.ts";
-import {
-  CIPHER_BLOCK_BYTES,
-  CIPHER_KEY_BYTES,
-  type CipherName,
-  envelopeOverheadBytes,
-  type HashName,
-} from "./cipher-suite.ts";
+import { CIPHER_BLOCK_BYTES, CIPHER_KEY_BYTES, type CipherName, type HashName } from "./cipher-suite.ts";
 import { createEnvelope } from "./openssl-envelope.ts";
 import { createPortableEnvelope } from "./portable-envelope.ts";
 
@@ -62,7 +56,6 @@ describe.each(implementations)("packets of corosync 2.3.5, $name", ({ name, crea
     ({ cipher, hash, sec_header_size, packet, plaintext }) => {
       const envelope = create({ cipher, hash, key, fillRandom: nothingRandom })!;
       expect(envelope.overheadBytes).toBe(sec_header_size);
-      expect(envelopeOverheadBytes(cipher, hash)).toBe(sec_header_size);
       expect(envelope.sealedLength(plaintext.length / 2)).toBe(packet.length / 2);
     },
   );

@@ -51,6 +51,3 @@ export const OpenFailure = {
   /** The ciphertext is not a whole number of blocks, or it is authentic but wrongly padded. */
   Padding: -7,
 } as const;
-
-/** Why a packet could not be opened: one of `OpenFailure`. */
-export type OpenFailureCode = (typeof OpenFailure)[keyof typeof OpenFailure];

@@ -1,4 +1,4 @@
-import { type ByteSpan, CodecError, type Struct } from "@corosync/codec";
+import { type ByteSpan, type Struct, tryDecode } from "@corosync/codec";
 import type { ServerConnection } from "@corosync/ipc";
 import { CS_OK, type CsErrorName, csErrorCode, type RequestHandler, responseHeader } from "@corosync/service";
 import type { NodeListNotification, QuorumNotification } from "../protocol/events.ts";
@@ -60,7 +60,7 @@ export class ClientRequests {
   }
 
   #trackStart(client: QuorumClient, request: ByteSpan): void {
-    const fields = decode(trackStartRequest, request);
+    const fields = tryDecode(trackStartRequest, request);
     const error = fields === null ? "CS_ERR_INVALID_PARAM" : this.#track(client, fields.trackFlags);
     respond(client, RESPONSE_ID.trackStart, error);
   }
@@ -78,7 +78,7 @@ export class ClientRequests {
   }
 
   #modelGetType(client: QuorumClient, request: ByteSpan): void {
-    const model = decode(modelGetTypeRequest, request)?.model;
+    const model = tryDecode(modelGetTypeRequest, request)?.model;
     const known = model === MODEL.v0 || model === MODEL.v1;
     if (known) client.model = model;
     else if (model === undefined) this.complain("model", "quorum_model_type request without a model");
@@ -110,14 +110,4 @@ function respond<T>(
   const response = server.respond(size).subarray();
   if (layout !== undefined) layout.encodeInto(value as T, response);
   responseHeader.encodeInto({ id, size, error: error === null ? CS_OK : csErrorCode(error) }, response);
-}
-
-/** The request's fields, or null when it is too short. */
-function decode<T>(layout: Struct<T>, request: ByteSpan): T | null {
-  try {
-    return layout.decodeSpan(request);
-  } catch (error) {
-    if (error instanceof CodecError) return null;
-    throw error;
-  }
 }

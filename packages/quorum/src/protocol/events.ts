@@ -1,25 +1,19 @@
 import { CodecError, i32, struct, u32, u64 } from "@corosync/codec";
-import type { MembershipReason } from "@corosync/virtual-synchrony";
+import type { MembershipReason, RingId } from "@corosync/virtual-synchrony";
 import { readMembershipReason } from "./membership-reason.ts";
 
 // Events (spec services-quorum-cmap-cfg 2.4), 24-byte header included in the size. Encoders write all but the header.
 
-/** Identifies a ring by its representative and its sequence number. */
-export interface EventRingId {
-  readonly representative: number;
-  readonly sequence: number;
-}
-
 /** The quorum as the provider reported it last. */
 export interface QuorumNotification {
   readonly quorate: boolean;
-  readonly ringId: EventRingId;
+  readonly ringId: RingId;
   readonly view: readonly number[];
 }
 
 /** The members after a synchronization, and the nodes that joined and left. */
 export interface NodeListNotification {
-  readonly ringId: EventRingId;
+  readonly ringId: RingId;
   readonly members: readonly number[];
   readonly joined: readonly number[];
   readonly left: readonly number[];

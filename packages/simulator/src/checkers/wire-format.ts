@@ -19,7 +19,6 @@ export const TOKEN = {
   ringAt: 29,
   backlogAt: 41,
   fccAt: 45,
-  entriesAt: 53,
   listAt: 57,
   entryBytes: 16,
 } as const;

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { NodeClock } from "./node-clock.ts";
 
-it("applies offset and rate, stays continuous when the rate changes, and converts to virtual time", () => {
+it("applies offset and rate, and stays continuous when the rate changes", () => {
   const time = { nowMs: 1000 };
   const clock = new NodeClock(time, 1.1, 500);
   expect(clock.nowMs()).toBe(1500);
@@ -11,5 +11,4 @@ it("applies offset and rate, stays continuous when the rate changes, and convert
   expect(clock.nowMs()).toBeCloseTo(2600);
   time.nowMs = 3000;
   expect(clock.nowMs()).toBeCloseTo(3100);
-  expect(clock.virtualTimeOf(3200)).toBeCloseTo(3200);
 });

@@ -33,9 +33,4 @@ export class NodeClock {
   nowMs(): number {
     return this.#ownSinceMs + (this.time.nowMs - this.#sinceMs) * this.#rate;
   }
-
-  /** The virtual time at which this clock shows `ownMs`, at its present rate. */
-  virtualTimeOf(ownMs: number): number {
-    return this.#sinceMs + (ownMs - this.#ownSinceMs) / this.#rate;
-  }
 }

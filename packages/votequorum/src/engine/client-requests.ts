@@ -1,4 +1,4 @@
-import { type ByteSpan, CodecError, type Struct } from "@corosync/codec";
+import { type ByteSpan, type Struct, tryDecode } from "@corosync/codec";
 import type { RequestOutcome, ServerConnection } from "@corosync/ipc";
 import { CS_OK, type CsErrorName, csErrorCode, type RequestHandler, responseHeader } from "@corosync/service";
 import {
@@ -88,7 +88,7 @@ export class ClientRequests {
   /** Creates a handler for a request whose response is only a status. */
   #status<T>(layout: Struct<T>, handle: (fields: T, server: ServerConnection) => Status): RequestHandler {
     return this.#handler((server, request) => {
-      const fields = decode(layout, request);
+      const fields = tryDecode(layout, request);
       const status = fields === null ? "CS_ERR_INVALID_PARAM" : handle(fields, server);
       if (status !== "pending") respondStatus(server, status);
     });
@@ -96,7 +96,7 @@ export class ClientRequests {
 
   #getInfo(server: ServerConnection, request: ByteSpan): void {
     const { state } = this.#parts;
-    const fields = decode(getInfoRequest, request);
+    const fields = tryDecode(getInfoRequest, request);
     const node =
       fields === null ? null : state.find(fields.nodeId === DEVICE_NODE_ID ? state.us.id : fields.nodeId);
     const { size } = getInfoResponse;
@@ -158,16 +158,6 @@ export function respondStatus(server: ServerConnection, error: CsErrorName | nul
   const number = error === null ? CS_OK : csErrorCode(error);
   const header = { id: RESPONSE_ID.status, size, error: number };
   responseHeader.encodeInto(header, server.respond(size).subarray());
-}
-
-/** The request's fields, or null when it is too short or a field in it is not valid. */
-function decode<T>(layout: Struct<T>, request: ByteSpan): T | null {
-  try {
-    return layout.decodeSpan(request);
-  } catch (error) {
-    if (error instanceof CodecError) return null;
-    throw error;
-  }
 }
 
 /** The answer of `getinfo` about a node (spec services-quorum-cmap-cfg 3.11). */
