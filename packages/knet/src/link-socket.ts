@@ -12,7 +12,7 @@ const WAITING_BYTES_MAX = 32 * 1024 * 1024;
 const USUAL_MTU_BYTES = 1500;
 
 /** Receives a datagram and its sender's numeric address. The bytes are valid only during the call. */
-export type DatagramTaker = (bytes: Uint8Array, offset: number, length: number, from: string) => void;
+export type DatagramReceiver = (bytes: Uint8Array, offset: number, length: number, from: string) => void;
 
 /** The socket of one link, which reaches all hosts there. */
 export interface LinkSocket {
@@ -46,7 +46,7 @@ export type OpenBatchSocket = (options: {
   readonly address: string;
   readonly port: number;
   readonly bufferBytes: number;
-  readonly received: DatagramTaker;
+  readonly received: DatagramReceiver;
   readonly portUnreachable: (address: string) => void;
   readonly failed: (reason: string) => void;
   readonly segmentationFailed: (reason: string) => void;
@@ -56,7 +56,7 @@ export type OpenBatchSocket = (options: {
 export interface LinkEnd {
   readonly address: string;
   readonly port: number;
-  readonly received: DatagramTaker;
+  readonly received: DatagramReceiver;
   /** Called when the host at this numeric address says that no socket has the port. */
   readonly portUnreachable: (address: string) => void;
   readonly log: (level: "error" | "info", text: string) => void;

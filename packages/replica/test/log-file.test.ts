@@ -1,6 +1,7 @@
 import {
   appendFileSync,
   cpSync,
+  mkdirSync,
   mkdtempSync,
   readFileSync,
   renameSync,
@@ -65,6 +66,16 @@ it.each([[["log", "stamp"]], [["log"]]])(
     expect((await read()).isCopy).toBe(false);
   },
 );
+
+it("appends when the stamp cannot be replaced, and takes a log without a stamp for a copy", async () => {
+  mkdirSync(join(directory, "stamp.new"));
+  const disk = await LogFile.open(directory, OWNER);
+  await disk.append("record 4");
+  await disk.close();
+  expect(await read()).toEqual({ texts: [...ALL, "record 4"], isCopy: false });
+  rmSync(join(directory, "stamp"));
+  expect((await read()).isCopy).toBe(true);
+});
 
 it("refuses a file in which any byte is changed or any end is missing, and leaves it as it is", async () => {
   const whole = readFileSync(file);

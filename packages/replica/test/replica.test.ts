@@ -324,6 +324,17 @@ describe("the shared time", () => {
     expect(Math.abs(on(1).replica.timeMs - group.nowMs - offsetMs)).toBeLessThan(1000);
   });
 
+  it("does not jump at a restart when a clock that had been set back is corrected meanwhile", async () => {
+    await begin(1, [1], "disk");
+    node(1).skewMs = -HOUR_MS;
+    await writes(on(1));
+    group.kill(on(1));
+    node(1).skewMs = 0;
+    group.start(node(1));
+    expect(await writes(on(1))).toBe(true);
+    expect(Math.max(...errorsMs())).toBeLessThan(1000);
+  });
+
   it("does not move when all wall clocks are set", async () => {
     await begin(3, [1, 2, 3]);
     for (const each of group.nodes) each.skewMs = HOUR_MS;

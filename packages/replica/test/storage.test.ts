@@ -1,5 +1,5 @@
 import { execFile } from "node:child_process";
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
@@ -17,6 +17,7 @@ beforeEach(async () => {
   nodes = await Promise.all([1, 2, 3].map((nodeId) => ring.start(nodeId)));
 });
 afterEach(async () => {
+  vi.restoreAllMocks();
   await ring.stop();
   rmSync(folder, { recursive: true });
 });
@@ -80,12 +81,32 @@ it("ends the wait of close while the disk hangs", async () => {
   });
   await expect(one.set("key", 1, { waitMs: 100 })).rejects.toMatchObject({ code: "CS_ERR_LIBRARY" });
   const unlimited = one.close();
-  await one.close({ waitMs: 1 });
+  await one.close({ waitMs: 0 });
   await expect(open(1)).rejects.toMatchObject({ code: "CS_ERR_BUSY" });
   hanging.mockRestore();
   resume();
   await unlimited;
   await open(1);
+});
+
+it("keeps a directory usable while its state cannot be serialized, until a command corrects it", async () => {
+  vi.spyOn(process, "emitWarning").mockImplementation(() => undefined);
+  const machine = {
+    initial: () => ({ count: 0, value: null as unknown }),
+    apply: (state: { count: number; value: unknown }, command: string) => {
+      state.value = command === "correct" ? null : new Error("not serializable");
+      return ++state.count;
+    },
+  };
+  const start = () => replicate(nodes[0]!.cluster, "state", machine, { nodes: [1], storage: storageOf(1) });
+  // This makes a snapshot due, now and at each start.
+  const large = "x".repeat(9 * 2 ** 20);
+  let count = 0;
+  for (const commands of [[large, "small"], ["small", "correct"], ["correct"]]) {
+    await using member = await start();
+    for (const command of commands) expect(await member.propose(command)).toBe(++count);
+  }
+  expect(statSync(join(storageOf(1), "log")).size).toBeLessThan(2 ** 20);
 });
 
 describe("a rolling upgrade", () => {

@@ -52,6 +52,6 @@ export type {
   TransportReceiver,
 } from "./transport/transport.ts";
 export { type UdpSettings, udp } from "./transport/udp.ts";
-export type { DatagramTaker, SocketSettings } from "./transport/udp-options.ts";
+export type { DatagramReceiver, SocketSettings } from "./transport/udp-options.ts";
 export { type UdpuSettings, udpu } from "./transport/udpu.ts";
 export { formatRingId, sameRing } from "./wire/ring-id-field.ts";

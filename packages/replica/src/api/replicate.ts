@@ -268,7 +268,7 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
    */
   async close({ signal, waitMs = this.#options.waitMs ?? LEAVE_MS }: WaitOptions = {}): Promise<void> {
     const limit = new AbortController();
-    const forget = onLimit(signal, waitMs, Error, () => limit.abort());
+    const forget = onLimit(signal, Math.max(1, waitMs), Error, () => limit.abort());
     if (this.#refusal === null) {
       this.#refusal = new CsError("CS_ERR_BAD_HANDLE", `${this.#name} was closed`);
       this.#replica.leave();

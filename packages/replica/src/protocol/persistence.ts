@@ -23,7 +23,7 @@ export interface HardState {
   id: string;
   /** The highest term that the member has voted for. */
   promised: number;
-  /** The shared time minus this member's wall clock. After a restart, the clock only has to say how much time passed. */
+  /** The shared time minus the wall clock, if that is negative. It keeps the shared time from jumping at a restart. */
   clockOffsetMs: number;
 }
 
@@ -83,6 +83,22 @@ export class Persistence {
     yield* this.copy.readSnapshot((chunks) => chunks);
   }
 
+  /**
+   * Returns a function that undoes the next `takeSnapshot`, so that records continue the old contents of the disk. That
+   * function returns false if it is too late, because the entries in between are gone or the state was replaced.
+   */
+  checkpoint(): () => boolean {
+    const { log } = this.copy;
+    const { writtenIndex } = log;
+    const generation = this.#generation;
+    return () => {
+      this.#generation = generation;
+      if (this.needsSnapshot || log.startIndex > writtenIndex) return false;
+      log.writtenIndex = Math.min(writtenIndex, Math.max(log.writtenIndex, this.#writtenCommitIndex));
+      return true;
+    };
+  }
+
   /** Notes that the last record is durable. A truncation in the meantime has lowered `writtenIndex`. */
   written(): void {
     this.copy.log.durableIndex = this.copy.log.writtenIndex;
@@ -105,7 +121,8 @@ export class Persistence {
       copy.log.certainTo(head.certainIndex);
       hardState.promised = head.promised;
       // A backup has forgotten what its member promised later, so it comes back as a new member, which has no vote.
-      if (!isCopy) Object.assign(hardState, { id: head.id, clockOffsetMs: head.clockOffsetMs ?? 0 });
+      if (!isCopy) hardState.id = head.id;
+      hardState.clockOffsetMs = head.clockOffsetMs ?? 0;
     }
     copy.log.pin();
     copy.log.writtenIndex = copy.log.lastIndex;

@@ -260,7 +260,7 @@ export class Replica<State> {
     if (phase.name === "election") this.#vote(phase);
     if (phase.name !== "normal") return false;
     if (this.persistence !== null) {
-      this.#hardState.clockOffsetMs = Math.round(this.timeMs - this.#host.wallClockMs());
+      this.#hardState.clockOffsetMs = Math.min(0, Math.round(this.timeMs - this.#host.wallClockMs()));
       this.#guard(() => this.#commit(phase));
     }
     if (phase !== this.#phase) return false;

@@ -45,8 +45,7 @@ const REDUCERS = {
   Entries: (value: unknown) =>
     typeof value === "object" &&
     value !== null &&
-    Object.hasOwn(value, "__proto__") &&
-    assertAcyclic(value) && [Object.getPrototypeOf(value) === null, ...Object.entries(value)],
+    Object.hasOwn(value, "__proto__") && [Object.getPrototypeOf(value) === null, ...Object.entries(value)],
 };
 
 const REVIVERS = {
@@ -59,24 +58,16 @@ const REVIVERS = {
     Object.setPrototypeOf(Object.fromEntries(entries), isBare ? null : Object.prototype),
 };
 
-/** An object that is rebuilt from its entries cannot be among them. */
-function assertAcyclic(root: object): true {
-  const reached = new Set<unknown>(Object.values(root));
-  for (const value of reached) {
-    if (value === root) throw new TypeError('an object with the key "__proto__" contains itself');
-    if (typeof value !== "object" || value === null || ArrayBuffer.isView(value)) continue;
-    for (const child of value instanceof Map || value instanceof Set ? value : Object.values(value))
-      reached.add(child);
-  }
-  return true;
-}
-
 /** Keeps what JSON keeps, and also undefined, all numbers, bigint, bytes, dates, maps, sets, and cycles. */
 export const VALUES: Serializer = {
   stringify: (value) => {
     try {
       // A bare string is the most common value, and devalue's own output never begins with a quote.
-      return typeof value === "string" ? JSON.stringify(value) : stringify(value, REDUCERS);
+      if (typeof value === "string") return JSON.stringify(value);
+      const text = stringify(value, REDUCERS);
+      // An object that is rebuilt from its entries cannot be part of a cycle, which only parsing shows.
+      if (text.includes('["Entries",')) parse(text, REVIVERS);
+      return text;
     } catch (cause) {
       throw new TypeError(`The value cannot be replicated: ${(cause as Error).message}`, { cause });
     }

@@ -103,7 +103,8 @@ export class LogFile implements Disk {
       this.#length = length;
       // The next sync makes this durable. Until then the header merely claims less than is true.
       writeHeader(file, length);
-      if (performance.now() - this.#stampedMs >= STAMP_MS) await this.#stamp();
+      // The record is durable without a new stamp, so a lack of file descriptors must not stop the member.
+      if (performance.now() - this.#stampedMs >= STAMP_MS) await this.#stamp().catch(() => undefined);
     } catch (error) {
       throw failure(this.#directory, error);
     }
@@ -130,6 +131,7 @@ export class LogFile implements Disk {
       await syncDirectory(this.#directory);
       [file, this.#file, this.#length] = [this.#file, file, length];
       await this.#stamp();
+      await syncDirectory(this.#directory);
     } catch (error) {
       throw failure(this.#directory, error);
     } finally {
@@ -154,7 +156,6 @@ export class LogFile implements Disk {
       await file.close();
     }
     await rename(path, join(this.#directory, STAMP));
-    await syncDirectory(this.#directory);
   }
 
   /** Whether the stamp is a copy, or has seen this log longer than it is. */
@@ -192,7 +193,8 @@ export class LogFile implements Disk {
     }
     const isCopy =
       identity !== (await identityOf(file)) ||
-      (names.includes(STAMP) && (await this.#isRolledBack(identity, length)));
+      !names.includes(STAMP) ||
+      (await this.#isRolledBack(identity, length));
     this.saved = { chunks: payloadsOf(KIND.chunk), records: payloadsOf(KIND.record), isCopy };
     this.#length = length;
     // The last frames may have been only in the kernel's cache when their program ended.
@@ -279,7 +281,7 @@ function refusal(directory: string, why: string): CsError {
 function failure(directory: string, cause: unknown): CsError {
   if (cause instanceof CsError) return cause;
   return new CsError("CS_ERR_FAILED_OPERATION", `storage ${directory}`, {
-    advice: `${(cause as Error).message}.`,
+    advice: `${(cause as Error).message.replace(/\.$/, "")}.`,
     cause,
   });
 }

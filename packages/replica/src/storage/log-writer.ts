@@ -77,11 +77,18 @@ export class LogWriter {
     this.#work = null;
   }
 
-  #writeSnapshot(): Promise<void> {
+  /** If the state cannot be serialized, the log grows instead, so that a later command can correct the state. */
+  async #writeSnapshot(): Promise<void> {
+    const { persistence } = this;
+    const undo = persistence.checkpoint();
+    const errors: unknown[] = [];
     this.#recordCharacters = this.#snapshotCharacters = 0;
     // If the state is replaced during the write, the snapshot of the old state is discarded.
-    const record = () => (this.persistence.needsSnapshot ? null : this.#takeRecord());
-    return this.disk.replace(this.#counted(this.persistence.takeSnapshot()), record);
+    const record = () => (persistence.needsSnapshot || errors.length > 0 ? null : this.#takeRecord());
+    await this.disk.replace(this.#counted(persistence.takeSnapshot(), errors), record);
+    if (errors.length === 0 || undo()) return;
+    const advice = `The state cannot be saved: ${errors[0]}`;
+    throw new CsError("CS_ERR_FAILED_OPERATION", "storage", { advice, cause: errors[0] });
   }
 
   #takeRecord(): string {
@@ -90,10 +97,14 @@ export class LogWriter {
     return record;
   }
 
-  *#counted(chunks: Iterable<string>): Generator<string, void, undefined> {
-    for (const chunk of chunks) {
-      this.#snapshotCharacters += chunk.length;
-      yield chunk;
+  *#counted(chunks: Iterable<string>, errors: unknown[]): Generator<string, void, undefined> {
+    try {
+      for (const chunk of chunks) {
+        this.#snapshotCharacters += chunk.length;
+        yield chunk;
+      }
+    } catch (error) {
+      errors.push(error);
     }
   }
 

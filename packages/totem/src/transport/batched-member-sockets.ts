@@ -1,7 +1,7 @@
 import type { PacketBatch } from "../ring/environment.ts";
 import type { LocalEnd } from "./local-end.ts";
 import { SOCKET_BUFFER_BYTES } from "./node-sockets.ts";
-import type { DatagramTaker, MemberSockets, Peer, SendOutcome, UdpOptions } from "./udp-options.ts";
+import type { DatagramReceiver, MemberSockets, Peer, SendOutcome, UdpOptions } from "./udp-options.ts";
 
 /** A UDP socket that sends and receives many datagrams per system call. */
 export interface DatagramSocket {
@@ -25,7 +25,7 @@ export type OpenDatagramSocket = (options: {
   readonly address: string;
   readonly port: number;
   readonly bufferBytes: number;
-  readonly received: DatagramTaker;
+  readonly received: DatagramReceiver;
   readonly portUnreachable: (address: string) => void;
   readonly failed: (reason: string) => void;
   readonly segmentationFailed: (reason: string) => void;
@@ -43,7 +43,7 @@ export class BatchedMemberSockets implements MemberSockets {
     open: OpenDatagramSocket,
     private readonly local: LocalEnd,
     private readonly options: UdpOptions,
-    take: DatagramTaker,
+    take: DatagramReceiver,
     portUnreachable: (address: string) => void,
   ) {
     const { port, log, peers } = options;

@@ -2,7 +2,7 @@ import { createSocket, type Socket } from "node:dgram";
 import { once } from "node:events";
 import type { PacketBatch } from "../ring/environment.ts";
 import { type LocalEnd, withoutZone } from "./local-end.ts";
-import type { DatagramTaker, MemberSockets, Peer, SendOutcome, UdpOptions } from "./udp-options.ts";
+import type { DatagramReceiver, MemberSockets, Peer, SendOutcome, UdpOptions } from "./udp-options.ts";
 
 /** Node's own sockets, which make one system call per datagram. */
 export class NodeMemberSockets implements MemberSockets {
@@ -15,7 +15,7 @@ export class NodeMemberSockets implements MemberSockets {
   static async open(
     local: LocalEnd,
     options: UdpOptions,
-    take: DatagramTaker,
+    take: DatagramReceiver,
     portUnreachable: (address: string) => void,
   ): Promise<NodeMemberSockets> {
     const { nodeId, port, log } = options;

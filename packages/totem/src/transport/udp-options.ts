@@ -115,7 +115,7 @@ export function checkPort(port: number, least: number): void {
 export type SendOutcome = (error: NodeJS.ErrnoException | null) => void;
 
 /** Receives a packet, valid only during the call, and its sender's numeric address. */
-export type DatagramTaker = (bytes: Uint8Array, offset: number, length: number, from: string) => void;
+export type DatagramReceiver = (bytes: Uint8Array, offset: number, length: number, from: string) => void;
 
 /**
  * The sockets between this node and the other members: either one Node socket per member, or a single socket that sends
