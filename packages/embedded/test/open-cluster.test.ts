@@ -124,6 +124,6 @@ it("keeps the other settings when a key of totem is written", async () => {
 
 it("has a README whose example has at most 20 lines", () => {
   const readme = readFileSync(new URL("../README.md", import.meta.url), "utf8");
-  const [, example] = /```ts example\n(.*?)```/s.exec(readme)!;
+  const [, example] = /```js\n(.*?)```/s.exec(readme)!;
   expect(example!.trim().split("\n").length).toBeLessThanOrEqual(20);
 });

@@ -1,5 +1,5 @@
 import { ByteSpan } from "@corosync/codec";
-import { type PacketEnvelope, PeerComplaints } from "@corosync/crypto";
+import { type PacketEnvelope, PeerErrorLimiter } from "@corosync/crypto";
 import {
   DATA_HEADER_BYTES,
   FRAGMENTS_MAX,
@@ -115,7 +115,7 @@ export class KnetCore {
   readonly counters = new KnetCounters();
   readonly #environment: KnetEnvironment;
   readonly #envelope: PacketEnvelope;
-  readonly #complaints = new PeerComplaints();
+  readonly #errorLimiter = new PeerErrorLimiter();
   readonly #received = new ReceivedFrame(MESSAGE_BYTES_MAX);
   readonly #message: ByteSpan;
   readonly #frame = new Uint8Array(MESSAGE_BYTES_MAX);
@@ -393,7 +393,7 @@ export class KnetCore {
   }
 
   #refuse(from: string, reason: string): void {
-    const line = this.#complaints.complain(from, reason, this.#environment.now());
+    const line = this.#errorLimiter.report(from, reason, this.#environment.now());
     if (line !== null) this.#environment.log("error", `rx: ${line}`);
   }
 
@@ -459,7 +459,7 @@ export class KnetCore {
         count(rx.ping, frame.length);
         this.#sendFrame(link, "pong", frame.answer(FrameType.Pong, this.#topology.hostId));
         host.pinged(frame.pingSequence, frame.timed, nowMs);
-        if (link.heard(nowMs)) this.#environment.oneWay(host.id, link.number, true);
+        if (link.pingReceived(nowMs)) this.#environment.oneWay(host.id, link.number, true);
         if (frame.pingCompression !== 0) host.compression = frame.pingCompression;
         if (host.hasRestarted) this.#environment.suspect?.(host.id, "restarted");
         break;
@@ -470,7 +470,7 @@ export class KnetCore {
           break;
         }
         link.mtu.pingAnswered(frame.timeMs);
-        if (link.hears()) this.#environment.oneWay(host.id, link.number, false);
+        if (link.pongReceived()) this.#environment.oneWay(host.id, link.number, false);
         if (link.answered(frame.timeMs, nowMs)) this.#linkUp(host, link);
         if (frame.timeMs <= nowMs) host.answered(frame.timeMs, nowMs);
         this.#judgeLoss(host, nowMs);
@@ -517,7 +517,7 @@ export class KnetCore {
     this.#logMtu();
     this.#eachLink((link) => {
       // Answers that arrived while the process was paused have not been read yet.
-      if (pauseMs > TICK_MS) link.excuse(pauseMs);
+      if (pauseMs > TICK_MS) link.extendTimeouts(pauseMs);
       if (link.isLost(nowMs)) this.#linkDown(link);
       this.#changeMtu(link, () => link.mtu.judgeProbe());
       const hasPinged = link.answers && this.#probe(link, nowMs);

@@ -133,7 +133,7 @@ export class Link {
    * Records a ping from the host, which should therefore hear our pings too. Returns true at the moment when the link
    * turns out to be one-way.
    */
-  heard(nowMs: number): boolean {
+  pingReceived(nowMs: number): boolean {
     // A host that was silent itself may not have been there to answer.
     if (this.#ignoredPings < 0 || !this.#isHeard(nowMs)) this.#ignoredPings = 0;
     this.#heardMs = nowMs;
@@ -143,7 +143,7 @@ export class Link {
   }
 
   /** Records that the host has answered, and returns whether the link counted as one-way until now. */
-  hears(): boolean {
+  pongReceived(): boolean {
     const wasOneWay = this.#oneWay;
     this.#oneWay = false;
     this.#ignoredPings = -1;
@@ -207,7 +207,7 @@ export class Link {
   }
 
   /** Extends the timeout by `pauseMs`, during which this process was paused and could not receive answers. */
-  excuse(pauseMs: number): void {
+  extendTimeouts(pauseMs: number): void {
     if (this.#answeredMs >= 0) this.#answeredMs += pauseMs;
   }
 

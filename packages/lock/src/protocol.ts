@@ -5,8 +5,8 @@ export const REQUEST = { acquire: 0, release: 1, status: 2, renew: 3 } as const;
 /** Events about a request. A request that does not wait and gets no lock is lost at once. */
 export const EVENT = { granted: 0, lost: 1, renewed: 2 } as const;
 /**
- * Ring message ids. In `state`, `flag` 1 means quorate, `ticket` is the last granting ring and `token` the highest token. In
- * `renew`, `flag` 1 means that the lease has not begun yet.
+ * Ring message ids. In `state`, `flag` 1 means quorate, `ticket` is the last ring that granted locks and `token` the
+ * highest token. In `renew`, `flag` 1 means that the lease has not begun yet.
  */
 export const MESSAGE = { acquire: 0, release: 1, claim: 2, state: 3, renew: 4, confirm: 5 } as const;
 

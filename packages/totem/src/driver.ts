@@ -1,6 +1,6 @@
 import { randomInt } from "node:crypto";
 import { ByteSpan } from "@corosync/codec";
-import { PeerComplaints } from "@corosync/crypto";
+import { PeerErrorLimiter } from "@corosync/crypto";
 import type { TransitionPolicy } from "./group/totem-groups.ts";
 import { memberList, withSender } from "./member-list.ts";
 import type { LogLevel, PacketBatch, RingEnvironment } from "./ring/environment.ts";
@@ -113,7 +113,7 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
   /** The protocol: groups to join, the state of the ring, its counters. */
   readonly totem: Totem;
   private readonly loop: EventLoop;
-  private readonly complaints = new PeerComplaints();
+  private readonly errorLimiter = new PeerErrorLimiter();
   private listed: readonly Member[];
   private wakeAtMs = Number.POSITIVE_INFINITY;
   private cancelWake: () => void = () => undefined;
@@ -274,7 +274,7 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
   }
 
   malformed(from: string, reason: string): void {
-    const line = this.complaints.complain(from, reason, this.loop.now());
+    const line = this.errorLimiter.report(from, reason, this.loop.now());
     if (line !== null) this.log("warning", line);
   }
 

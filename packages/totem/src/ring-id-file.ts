@@ -85,7 +85,7 @@ export class RingIdFile {
     this.write(sequence, `Couldn't store new ring id ${sequence.toString(16)} to stable storage`);
   }
 
-  private write(sequence: number, complaint: string): void {
+  private write(sequence: number, failure: string): void {
     const bytes = new DataView(new ArrayBuffer(FILE_BYTES));
     bytes.setUint32(0, sequence >>> 0, true);
     bytes.setUint32(4, Math.floor(sequence / 0x1_0000_0000), true);
@@ -99,7 +99,7 @@ export class RingIdFile {
         closeSync(fd);
       }
     } catch (error) {
-      throw new RingIdFileError(`${complaint}: ${(error as Error).message}`, { cause: error });
+      throw new RingIdFileError(`${failure}: ${(error as Error).message}`, { cause: error });
     }
   }
 }

@@ -14,7 +14,7 @@ import {
 import { type QuorumClient, type QuorumClients, sendNodeList, sendQuorum } from "./quorum-clients.ts";
 
 /** The state from which requests are answered. */
-export interface QuorumKnowledge {
+export interface QuorumView {
   /** Whether there is a provider. */
   readonly type: number;
   readonly quorum: QuorumNotification;
@@ -27,15 +27,15 @@ export interface QuorumKnowledge {
 export class ClientRequests {
   constructor(
     readonly clients: QuorumClients,
-    readonly knowledge: QuorumKnowledge,
-    readonly complain: (subject: string, text: string) => void,
+    readonly state: QuorumView,
+    readonly logError: (subject: string, text: string) => void,
   ) {}
 
   /** Handlers by request id. */
   handlers(): readonly RequestHandler[] {
     return [
       this.#handler((client) => {
-        const answer = { quorate: this.knowledge.quorum.quorate ? 1 : 0 };
+        const answer = { quorate: this.state.quorum.quorate ? 1 : 0 };
         respond(client, RESPONSE_ID.getQuorate, null, getQuorateResponse, answer);
       }),
       this.#handler((client, request) => this.#trackStart(client, request)),
@@ -69,8 +69,8 @@ export class ClientRequests {
   #track(client: QuorumClient, flags: number): CsErrorName | null {
     client.wantsReasons = (flags & TRACK.reasons) !== 0;
     if ((flags & (TRACK.current | TRACK.changes)) !== 0) {
-      sendNodeList(client, { ...this.knowledge.nodeList, joined: [], left: [], reason: null });
-      sendQuorum(client, this.knowledge.quorum);
+      sendNodeList(client, { ...this.state.nodeList, joined: [], left: [], reason: null });
+      sendQuorum(client, this.state.quorum);
     }
     if (client.tracking) return "CS_ERR_EXIST";
     if ((flags & (TRACK.changes | TRACK.changesOnly)) !== 0) this.clients.startTracking(client);
@@ -81,13 +81,13 @@ export class ClientRequests {
     const model = tryDecode(modelGetTypeRequest, request)?.model;
     const known = model === MODEL.v0 || model === MODEL.v1;
     if (known) client.model = model;
-    else if (model === undefined) this.complain("model", "quorum_model_type request without a model");
-    else this.complain("model", `quorum_model_type request for unsupported model ${model}`);
+    else if (model === undefined) this.logError("model", "quorum_model_type request without a model");
+    else this.logError("model", `quorum_model_type request for unsupported model ${model}`);
     this.#answerType(client, RESPONSE_ID.modelGetType, known ? null : "CS_ERR_INVALID_PARAM");
   }
 
   #answerType(client: QuorumClient, id: number, error: CsErrorName | null): void {
-    respond(client, id, error, getTypeResponse, { quorumType: this.knowledge.type });
+    respond(client, id, error, getTypeResponse, { quorumType: this.state.type });
   }
 }
 

@@ -67,7 +67,7 @@ class QuorumEngine implements QuorumServiceEngine {
       (change) => this.#clients.notifyNodeList(change),
     );
     this.sync = view;
-    const knowledge = {
+    const state = {
       get type() {
         return host.quorum.hasProvider ? QUORUM_TYPE.set : QUORUM_TYPE.free;
       },
@@ -78,8 +78,8 @@ class QuorumEngine implements QuorumServiceEngine {
         return view.change;
       },
     };
-    const complain = (subject: string, text: string) => host.logRarely("error", subject, text);
-    this.requests = new ClientRequests(this.#clients, knowledge, complain).handlers();
+    const logError = (subject: string, text: string) => host.logRarely("error", subject, text);
+    this.requests = new ClientRequests(this.#clients, state, logError).handlers();
     // A provider may report as soon as it is loaded.
     this.#unsubscribe = host.quorum.subscribe(() => {
       this.#logChange(host);

@@ -42,7 +42,7 @@ export class Membership {
   }
 
   /** Does not hold the time in which this program itself was busy against the others. */
-  excuse(ms: number): void {
+  extendTimeouts(ms: number): void {
     for (const member of this.members) member.heardMs = Math.min(member.heardMs + ms, this.monotonicMs());
   }
 

@@ -274,7 +274,7 @@ export class Replica<State> {
   tick(): void {
     this.#guard(() => {
       const nowMs = this.#host.monotonicMs();
-      this.#group.excuse(Math.max(0, nowMs - this.#tickMs - 2 * TICK_MS));
+      this.#group.extendTimeouts(Math.max(0, nowMs - this.#tickMs - 2 * TICK_MS));
       this.#tickMs = nowMs;
       this.persistence?.requestCommitIndex();
       const phase = this.#phase;

@@ -5,8 +5,8 @@ const DEFAULT_MAX_LINES_PER_INTERVAL = 64;
 const MAX_REASONS_OF_PEER = 8;
 const OTHER_REASONS = "other reasons";
 
-/** How often complaints may be repeated. */
-export interface PeerComplaintsOptions {
+/** How often errors may be repeated. */
+export interface PeerErrorLimiterOptions {
   /** The minimum time between two lines about one peer, in ms. Default 1000. */
   readonly intervalMs?: number;
   /** How many peers are remembered. The one that was logged least recently is forgotten first. Default 1024. */
@@ -17,7 +17,7 @@ export interface PeerComplaintsOptions {
 
 interface PeerRecord {
   lastLineMs: number;
-  /** The number of complaints that were not logged, by reason. */
+  /** The number of errors that were not logged, by reason. */
   readonly suppressed: Map<string, number>;
 }
 
@@ -25,28 +25,28 @@ interface PeerRecord {
  * Limits the rate of log lines about peers that send invalid packets, by default to one per second for each peer. The
  * next line about a peer says how many were suppressed.
  */
-export class PeerComplaints {
+export class PeerErrorLimiter {
   readonly #intervalMs: number;
   readonly #maxPeers: number;
   readonly #maxLines: number;
-  /** The peers, oldest first by their last log line, or by their first complaint if none has been logged. */
+  /** The peers, oldest first by their last log line, or by their first error if none has been logged. */
   readonly #peers = new Map<string, PeerRecord>();
   #intervalStartMs = Number.NEGATIVE_INFINITY;
   #linesInInterval = 0;
 
-  constructor(options: PeerComplaintsOptions = {}) {
+  constructor(options: PeerErrorLimiterOptions = {}) {
     this.#intervalMs = options.intervalMs ?? DEFAULT_INTERVAL_MS;
     this.#maxPeers = options.maxPeers ?? DEFAULT_MAX_PEERS;
     this.#maxLines = options.maxLinesPerInterval ?? DEFAULT_MAX_LINES_PER_INTERVAL;
   }
 
   /**
-   * Counts a complaint and returns the line to log, or null if the rate limit suppresses it.
+   * Counts a error and returns the line to log, or null if the rate limit suppresses it.
    * @param peer the peer at fault, as it should appear in the line ("10.0.0.2:5405")
    * @param reason what is wrong; one of a small set of texts
    * @param nowMs monotonic time in ms
    */
-  complain(peer: string, reason: string, nowMs: number): string | null {
+  report(peer: string, reason: string, nowMs: number): string | null {
     let record = this.#peers.get(peer);
     const early = record !== undefined && elapsedLessThan(this.#intervalMs, record.lastLineMs, nowMs);
     if (early || !this.#mayWriteLine(nowMs)) {
