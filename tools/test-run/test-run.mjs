@@ -79,7 +79,7 @@ function step(what, command, ...args) {
   return false;
 }
 
-/** Files named `*.long.test.ts` take more than five seconds or so, and run with CI set. */
+/** Files named `*.long.test.ts` take several seconds or more, and run with CI set. */
 function unit() {
   if (mustRunAll) runs.push(vitest(["vitest"], "vitest.workspace.ts"));
   environment["TESTS_LEFT_OUT"] = "**/*.long.test.ts";
