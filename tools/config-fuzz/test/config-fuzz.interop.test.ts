@@ -26,7 +26,7 @@ describe("corosync -t of both daemons on generated files", () => {
       const { status, stdout } = fuzz(first, 200);
       console.log(stdout.trimEnd());
       expect(stdout).toMatch(
-        /^200 files: C accepted [1-9]\d* and said \d\d+ different things; 0 unexplained/m,
+        /^200 files: C accepted [1-9]\d* and gave \d\d+ different messages; 0 unexplained/m,
       );
       // Known differences prove that two different daemons were compared.
       expect(stdout).toMatch(/^known: /m);
