@@ -47,6 +47,7 @@ export function corosyncConf(settings: ClusterSettings, layout: NodeLayout): str
   crypto_hash: sha256
   keyfile: ${settings.keyPath}
   token: ${settings.tokenTimeoutMs}
+  trust_port_unreachable: yes
 ${settings.ports.map(interfaceSection).join("\n")}
 }
 

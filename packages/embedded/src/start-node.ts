@@ -118,10 +118,11 @@ export async function startNode(
   const { nodeId, members, transport, settings = {}, services = [] } = options;
   // A program that sets a token timeout has chosen how long a node may be silent.
   const failureTimeoutMs = settings.tokenTimeoutMs === undefined ? USUAL_FAILURE_TIMEOUT_MS : 0;
-  const totem = totemConfig(members.length, { failureTimeoutMs, ...settings });
+  const totem = totemConfig(members.length, { failureTimeoutMs, trustPortUnreachable: true, ...settings });
   const map = configurationMap(options, {
     ...settings,
     failureTimeoutMs: totem.failureTimeoutMs,
+    trustPortUnreachable: totem.trustPortUnreachable,
     netMtuBytes: totem.netMtuBytes,
   });
   if (transportName !== undefined) map.setString("totem.transport", transportName);

@@ -95,14 +95,17 @@ export class Host {
    * has lost about as little. The gap between the two limits keeps links of similar quality from taking turns.
    * @returns the links that have become lossy or clean
    */
-  judgeLoss(nowMs: number): readonly Link[] {
+  judgeLoss(nowMs: number, avoids: boolean): readonly Link[] {
     for (const link of this.links) if (link !== undefined) link.lossPercent = link.loss.percent(nowMs);
     const connected = this.links.filter((link) => link?.connected) as Link[];
     const lost = connected.map(({ loss }) => loss.lost(nowMs));
     const least = Math.min(...lost);
     return connected.filter((link, i) => {
       const wasLossy = link.isLossy;
-      link.isAvoided = link.isAvoided ? lost[i]! > least + CLEAN_PINGS : lost[i]! >= 2 * least + LOSSY_PINGS;
+      if (avoids)
+        link.isAvoided = link.isAvoided
+          ? lost[i]! > least + CLEAN_PINGS
+          : lost[i]! >= 2 * least + LOSSY_PINGS;
       link.isLossy = wasLossy ? lost[i]! > CLEAN_PINGS : lost[i]! >= LOSSY_PINGS;
       return link.isLossy !== wasLossy;
     });

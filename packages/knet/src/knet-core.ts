@@ -55,6 +55,8 @@ export interface KnetTopology {
   /** Up to 8 links, indexed by link number. An unused number has null. */
   readonly links: readonly (LinkSettings | null)[];
   readonly policy: LinkPolicy;
+  /** Whether a link that loses far more than another carries no messages. Default true; libknet does not look. */
+  readonly avoidsLossyLinks?: boolean;
   /** A fixed MTU, including the IP header, or 0 to discover the MTU. */
   readonly mtuBytes: number;
   readonly mtuSearchIntervalMs: number;
@@ -570,7 +572,10 @@ export class KnetCore {
   }
 
   #judgeLoss(host: Host, nowMs: number): void {
-    for (const { number, isLossy, lossPercent } of host.judgeLoss(nowMs)) {
+    for (const { number, isLossy, lossPercent } of host.judgeLoss(
+      nowMs,
+      this.#topology.avoidsLossyLinks ?? true,
+    )) {
       const name = `link: host: ${host.id} link: ${number}`;
       if (isLossy) this.#environment.log("warning", `${name} has lost ${lossPercent} % of its recent pings`);
       else

@@ -80,7 +80,7 @@ export class Cluster {
       clock: new NodeClock(scheduler.queue, rate, offsetMs),
       sends: new SendQueue(id, network, random, profile.sendFailures, counts),
       random,
-      asC: id <= profile.cNodes,
+      kind: id <= profile.cNodes ? "c" : id <= profile.cTiming ? "cTiming" : "ours",
       disk: this.disk(id),
       ringIdWriteMs: profile.ringIdWriteMs,
     });

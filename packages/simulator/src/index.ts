@@ -1,7 +1,11 @@
 export { Violation } from "./checkers/violation.ts";
+export { type Comparison, compareWithC, describeComparison, type Figures } from "./differential/compare.ts";
+export { KNOWN_CASES } from "./differential/known-cases.ts";
+export { randomCase } from "./differential/random-case.ts";
 export { checkScenario, FAILURE_SCENARIOS } from "./faults/failure-scenarios.ts";
 export type { Fault } from "./faults/fault.ts";
 export { FAULT_MS, runScenario, type Scenario, type ScenarioOutcome } from "./faults/scenario.ts";
+export type { Line, Sites } from "./network/sites.ts";
 export { PLAIN_QUORUM, type QuorumSettings } from "./node/quorum-settings.ts";
 export { PROFILES, type Profile, type ProfileName } from "./profile.ts";
 export { SeededRandom } from "./runtime/seeded-random.ts";

@@ -60,8 +60,16 @@ const OPTIONS = {
     0,
     "how long a node may be silent; 0 for no limit",
   ),
+  trustPortUnreachable: option("trust-port-unreachable", "COUNT", 1, 0, "1 turns early exclusion on"),
   sendJoinMs: option("send-join", "MS", HOUR_MS, 0, "maximum delay of joins; large clusters need it"),
   cNodes: option("c-nodes", "COUNT", 384, 0, "the first COUNT nodes have the defects of the C daemon"),
+  cTiming: option(
+    "c-timing",
+    "COUNT",
+    384,
+    0,
+    "the first COUNT nodes have the timing of C, but not its defects",
+  ),
   voting: option("voting", "COUNT", 1000, 0, "use random quorum settings, and end with COUNT partitions"),
   locks: option("locks", "RATE", 10_000, 0, "operations on distributed locks"),
   replicas: option("replicas", "RATE", 10_000, 0, "operations on a replicated map"),
@@ -246,11 +254,19 @@ export const PROFILES = {
   /** Chaos over two links of knet. */
   knet: { ...chaos, links: 2, encryption: 0.3, linkFaults: 0.3, tokenTimeoutMs: 1000 },
   /** Chaos with killed daemons, rejecting firewalls and a failure timeout, so that the failure detector decides. */
-  failures: { ...chaos, kills: 0.3, rejections: 0.2, tokenTimeoutMs: 1000, failureTimeoutMs: 400 },
+  failures: {
+    ...chaos,
+    kills: 0.3,
+    rejections: 0.2,
+    trustPortUnreachable: 1,
+    tokenTimeoutMs: 1000,
+    failureTimeoutMs: 400,
+  },
   /** Like `failures`, with locks, while the ring id takes time to write and disks stall. */
   stalls: {
     ...chaos,
     kills: 0.3,
+    trustPortUnreachable: 1,
     tokenTimeoutMs: 600,
     failureTimeoutMs: 400,
     amnesia: 0,

@@ -8,6 +8,7 @@ import { FaultInjector } from "./faults/fault-injector.ts";
 import { drawFaults, FIRST_FAULT_MS, sparesALink } from "./faults/fault-schedule.ts";
 import { Network } from "./network/network.ts";
 import { Separation } from "./network/separation.ts";
+import type { Sites } from "./network/sites.ts";
 import { type ClusterSettings, configurationText, NO_HEARTBEAT } from "./node/configuration-text.ts";
 import { startConfiguration } from "./node/node-configuration.ts";
 import {
@@ -36,6 +37,8 @@ export interface SimulationOptions {
   readonly profile: Profile;
   /** The faults to use instead of those drawn from the seed. */
   readonly faults?: readonly Fault[];
+  /** The sites of the nodes. By default all are in one. */
+  readonly sites?: Sites;
   /** The quorum settings, instead of those of profile and seed. */
   readonly quorum?: QuorumSettings;
   /** Selects different random numbers for the network and the nodes, with the same faults and operations. */
@@ -87,15 +90,16 @@ export async function runSimulation(options: SimulationOptions): Promise<Simulat
     quorum,
     tokenTimeoutMs,
     failureTimeoutMs,
+    trustPortUnreachable: profile.trustPortUnreachable > 0,
     sendJoinMs,
     heartbeat: NO_HEARTBEAT,
     resources: [],
   };
   const config = ringConfig(settings, start.sequenceOrigin);
-  const checks = new ClusterChecks(config, nodeIds, quorum, profile.cNodes === 0);
+  const checks = new ClusterChecks(config, nodeIds, quorum, profile.cNodes + profile.cTiming === 0);
   const faults =
     options.faults ?? drawFaults(source(0x5eed), profile, nodeIds, durationMs, config.tokenTimeoutMs);
-  if (isSteady(profile) && sparesALink(faults))
+  if (isSteady(profile) && options.sites === undefined && sparesALink(faults))
     checks.rings.tokenCopiesMin =
       faults.length === 0 ? config.tokenRetransmitsBeforeLossConst : Number.MAX_SAFE_INTEGER;
   const separation = new Separation();
@@ -106,6 +110,7 @@ export async function runSimulation(options: SimulationOptions): Promise<Simulat
     separation,
     counts,
     trace,
+    options.sites,
   );
   const { firstRingSequence } = start;
   const cluster = new Cluster({

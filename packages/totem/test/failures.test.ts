@@ -9,6 +9,7 @@ import { NO_RING } from "../src/wire/ring-id-field.ts";
 import { openNodes, SOCKET_KINDS, until } from "./socket-ring.ts";
 
 const IDS = [1, 2, 3];
+const TRUST = { trustPortUnreachable: true };
 
 /** An idle ring of three, with the settings of each node. */
 function ringOf(settings: readonly TotemSettings[] = [], cNodes: readonly number[] = []) {
@@ -152,7 +153,7 @@ describe("evidence that a daemon has died (spec totem 13.6)", () => {
     ["refused", "its host reports that the port is closed"],
     ["restarted", "its daemon has restarted"],
   ] as const)("excludes the node at once, and gives the reason: %s", (evidence, text) => {
-    const { nodes, stallMs } = killed(evidence);
+    const { nodes, stallMs } = killed(evidence, evidence === "refused" ? TRUST : {});
     expect(stallMs).toBeLessThan(200);
     expect(nodes[0]!.reasons.at(-1)).toMatchObject({
       cause: { kind: "noAnswer", by: [3] },
@@ -163,7 +164,7 @@ describe("evidence that a daemon has died (spec totem 13.6)", () => {
   it.each([30, 100, 200, 300, 400, 600])(
     "does not exclude a node that stops receiving %i ms after the last message, because it is still heard",
     (idleMs) => {
-      const { network, nodes, delayOf } = ringOf();
+      const { network, nodes, delayOf } = ringOf([TRUST, TRUST, TRUST]);
       const { ringId } = nodes[0]!.totem;
       delayOf(1);
       network.run(idleMs);
@@ -177,12 +178,12 @@ describe("evidence that a daemon has died (spec totem 13.6)", () => {
     },
   );
 
-  it("is ignored with trustPortUnreachable: false", () => {
-    expect(killed("refused", { trustPortUnreachable: false }).stallMs).toBeGreaterThan(7900);
+  it("is ignored by default if it is a closed port", () => {
+    expect(killed("refused").stallMs).toBeGreaterThan(7900);
   });
 
   it.each([[[]], [[3]]])("does not end a ring in which the node is alive, with C on %j", (cNodes) => {
-    const { network, nodes, delayOf } = ringOf([], cNodes);
+    const { network, nodes, delayOf } = ringOf([TRUST, TRUST, TRUST], cNodes);
     const { ringId } = nodes[0]!.totem;
     for (let i = 0; i < 300; i++) {
       if (i % 100 === 0) delayOf(2);
@@ -193,7 +194,7 @@ describe("evidence that a daemon has died (spec totem 13.6)", () => {
   });
 
   it.each(SOCKET_KINDS)("comes from udpu when a port is closed, with %s sockets", async (sockets) => {
-    const { nodes } = await openNodes(3, () => null, { sockets });
+    const { nodes } = await openNodes(3, () => null, { sockets, settings: () => TRUST });
     await until(() => nodes.every(({ totem }) => totem.members.length === 3), "a ring of three");
     await nodes[2]!.driver.close();
     await until(() => nodes[0]!.totem.members.length === 2, "a ring of two");

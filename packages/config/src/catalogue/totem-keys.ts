@@ -85,8 +85,8 @@ const TIMERS = section("totem", [
   [
     "trust_port_unreachable",
     "str",
-    "yes",
-    "exclude a node at once when its host reports that the port is closed",
+    "no",
+    "exclude a node at once when its host reports that the port is closed; unsafe with fencing by watchdog alone",
     { choices: YES_NO, use: "own" },
   ],
   ["token_coefficient", "u32", "650", "milliseconds added to token for each node beyond the second"],

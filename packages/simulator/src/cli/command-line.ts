@@ -180,7 +180,7 @@ export function replayCommand(
 const DECIMAL = /^(\d+(\.\d+)?|\.\d+)$/;
 
 /** @throws Error that names the option if its value is not a plain decimal number within the limits */
-function readNumber(
+export function readNumber(
   option: string,
   value: string,
   { min, max, isInteger }: { readonly min: number; readonly max: number; readonly isInteger: boolean },

@@ -9,7 +9,7 @@ export interface FailureScenario extends Scenario {
   readonly stallMaxMs?: number;
   /** F2: no node installs a ring before this time. */
   readonly sameRingForMs?: number;
-  /** F2: the observer's node installs no ring after this time. */
+  /** F2: the first sender installs no ring after this time. */
   readonly settledAfterMs?: number;
   /** F3: these nodes install a ring without the others before any of the others goes on without them. */
   readonly noticesFirst?: readonly number[];
@@ -59,7 +59,7 @@ function onAnyTransport(links: number): readonly FailureScenario[] {
       title: `the daemon of node ${node} is killed`,
       faults: [kill(node)],
       seconds: 2,
-      observer: 2,
+      senders: [2],
       stallMaxMs: 200,
       logged: [REFUSED],
     })),
@@ -82,7 +82,7 @@ function onAnyTransport(links: number): readonly FailureScenario[] {
       title: "a daemon is killed, and only one survivor is ours",
       nodeCount: 4,
       profile: { cNodes: 3 },
-      observer: 4,
+      senders: [4],
       faults: [kill(2)],
       seconds: 2,
       stallMaxMs: 200,
@@ -99,7 +99,7 @@ function onAnyTransport(links: number): readonly FailureScenario[] {
       faults: [kill(3)],
       seconds: 6,
       sendIntervalMs: 5010,
-      observer: 2,
+      senders: [2],
       stallMaxMs: 1100,
     },
     {
@@ -131,7 +131,7 @@ function onAnyTransport(links: number): readonly FailureScenario[] {
     {
       title: "a host goes silent, and a C member has no failure timeout",
       profile: { ...SILENCE, cNodes: 1 },
-      observer: 2,
+      senders: [2],
       faults: [cutOff(3)],
       seconds: 9,
       sameRingForMs: 8000,
@@ -173,7 +173,7 @@ function onAnyTransport(links: number): readonly FailureScenario[] {
       faults: [{ kind: "slow", node: 3, packetMs: packetMs!, ...PERMANENT } as const],
       seconds: 10,
       sendIntervalMs: 100,
-      observer: 2,
+      senders: [2],
       sameRingForMs: WHOLE_RUN,
       stallMaxMs: 400,
     })),
@@ -260,7 +260,7 @@ function onAnyTransport(links: number): readonly FailureScenario[] {
   return scenarios.map((one) => ({
     ...one,
     title: `${name}: ${one.title}`,
-    profile: { links, ...one.profile },
+    profile: { links, trustPortUnreachable: 1, ...one.profile },
   }));
 }
 
@@ -317,7 +317,7 @@ const ON_LINKS: readonly FailureScenario[] = [
     seconds: 20,
     messageBytes: 60_000,
     sendIntervalMs: 200,
-    observer: 3,
+    senders: [3],
     sameRingForMs: WHOLE_RUN,
     stallMaxMs: 250,
     notLogged: [SMALLER_PATH],
@@ -347,7 +347,7 @@ export async function checkScenario(scenario: FailureScenario): Promise<Scenario
       "F2",
       `node ${first.nodeId} installs a ring of ${first.members} after ${Math.round(first.atMs)} ms`,
     );
-  const last = rings.findLast(({ nodeId }) => nodeId === (scenario.observer ?? 1));
+  const last = rings.findLast(({ nodeId }) => nodeId === (scenario.senders?.[0] ?? 1));
   if (last !== undefined && last.atMs > (scenario.settledAfterMs ?? WHOLE_RUN))
     throw new Violation("F2", `node ${last.nodeId} still installs a ring after ${Math.round(last.atMs)} ms`);
   if (noticesFirst !== undefined) {

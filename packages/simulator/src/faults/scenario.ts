@@ -1,4 +1,6 @@
 import type { Cluster } from "../cluster.ts";
+import type { Sites } from "../network/sites.ts";
+import type { SimulatedNode } from "../node/simulated-node.ts";
 import { PROFILES, type Profile } from "../profile.ts";
 import type { TraceEvent, TraceReader } from "../runtime/trace.ts";
 import { runSimulation } from "../simulation.ts";
@@ -8,30 +10,42 @@ import type { Fault } from "./fault.ts";
 /** When the faults of a scenario begin. By then the ring has formed and all links are up. */
 export const FAULT_MS = 15_000;
 const JOIN_MS = 10_000;
-const PID = 1;
+/** The interval at which the nodes' quorum is compared. */
+const SAMPLE_MS = 10;
 
-/** A cluster with Corosync's default timeouts, in which one program watches what faults do to its messages. */
+/** A cluster with Corosync's default timeouts, in which programs watch what faults do to their messages. */
 export interface Scenario {
   /** The number of nodes. Default 3. */
   readonly nodeCount?: number;
   /** The differences from a calm network without load. */
   readonly profile?: Partial<Profile>;
+  readonly sites?: Sites;
   readonly faults: readonly Fault[];
   /** How long the run goes on after `FAULT_MS`, in seconds. */
   readonly seconds: number;
-  /** The node on which the program runs. Default 1. */
-  readonly observer?: number;
-  /** The time between the program's messages, and their length. Default 10 ms and 8 bytes. */
+  /** The nodes on which a program sends. Default: node 1. */
+  readonly senders?: readonly number[];
+  /** The nodes on which a program only receives. Default: none. */
+  readonly receivers?: readonly number[];
+  /** The time between a program's messages, and their length. Default 10 ms and 8 bytes. */
   readonly sendIntervalMs?: number;
   readonly messageBytes?: number;
   /** The seed, which also selects the link mode of knet. The default selects "passive". */
   readonly seed?: number;
+  /** Selects another timing of the same scenario: other random numbers, and another phase of the senders. */
+  readonly noise?: number;
 }
 
 /** What happened from `FAULT_MS` on. Times count from then, in milliseconds. */
 export interface ScenarioOutcome {
-  /** The longest time for which the program had sent a message and got none of its own back. */
+  /** The longest time for which a program had sent a message and got none of its own back. */
   readonly stallMs: number;
+  /** The median time after which a program got its own message back. */
+  readonly medianDelayMs: number;
+  /** The messages that the programs received, summed over all programs. */
+  readonly deliveries: number;
+  /** For how long a node was quorate although a later quorate ring had excluded it. */
+  readonly bothQuorateMs: number;
   /** The rings that nodes installed, in order. */
   readonly rings: readonly { readonly atMs: number; readonly nodeId: number; readonly members: string }[];
   readonly log: readonly { readonly atMs: number; readonly nodeId: number; readonly text: string }[];
@@ -45,10 +59,11 @@ export interface ScenarioOutcome {
  * @throws Violation when a checker finds one
  */
 export async function runScenario(scenario: Scenario, reader?: TraceReader): Promise<ScenarioOutcome> {
-  const { nodeCount = 3, faults, seconds, seed = 1 } = scenario;
+  const { nodeCount = 3, faults, seconds, seed = 1, noise = 0, sites } = scenario;
   const observer = new Observer(scenario);
   const { violation } = await runSimulation({
     seed,
+    noise,
     nodeCount,
     durationMs: FAULT_MS + seconds * 1000,
     profile: { ...PROFILES.calm, load: 0, ...scenario.profile },
@@ -56,73 +71,121 @@ export async function runScenario(scenario: Scenario, reader?: TraceReader): Pro
     settles: false,
     workload: observer,
     check: (event) => observer.record(event),
+    ...(sites && { sites }),
     ...(reader && { reader }),
   });
   if (violation !== null) throw violation;
-  return observer;
+  return observer.outcome;
 }
 
-class Observer implements Workload, ScenarioOutcome {
-  stallMs = 0;
-  readonly rings: ScenarioOutcome["rings"][number][] = [];
-  readonly log: ScenarioOutcome["log"][number][] = [];
-  tokens = 0;
-  tokenRetransmissions = 0;
-  readonly #nodeId: number;
-  #cluster!: Cluster;
-  #outstanding = 0;
-  #waitsSinceMs = 0;
+/** The program on one incarnation of a node. */
+interface Program {
+  readonly node: SimulatedNode;
+  readonly pid: number;
+  /** When it sent the messages that it has not got back, the oldest first. */
+  readonly sentMs: number[];
+  waitsSinceMs: number;
+}
 
-  constructor(private readonly scenario: Scenario) {
-    this.#nodeId = scenario.observer ?? 1;
-  }
+class Observer implements Workload {
+  readonly outcome = {
+    stallMs: 0,
+    medianDelayMs: 0,
+    deliveries: 0,
+    bothQuorateMs: 0,
+    rings: [] as ScenarioOutcome["rings"][number][],
+    log: [] as ScenarioOutcome["log"][number][],
+    tokens: 0,
+    tokenRetransmissions: 0,
+  } satisfies ScenarioOutcome;
+  readonly #programs = new Map<number, Program>();
+  readonly #delaysMs: number[] = [];
+  #pids = 0;
+  #cluster!: Cluster;
+
+  constructor(private readonly scenario: Scenario) {}
 
   engines(): [] {
     return [];
   }
 
   start(cluster: Cluster): void {
-    const { sendIntervalMs = 10, messageBytes = 8 } = this.scenario;
+    const { senders = [1], receivers = [], sendIntervalMs = 10, messageBytes = 8, noise = 0 } = this.scenario;
     const { scheduler } = cluster.context;
-    const node = cluster.node(this.#nodeId);
     this.#cluster = cluster;
-    const send = (): void => {
-      scheduler.settlePromises();
-      node.clients.find(({ pid }) => pid === PID)?.send(messageBytes, 1);
-      scheduler.queue.after(sendIntervalMs, send);
-    };
-    scheduler.queue.after(JOIN_MS, () => {
-      node.connect(PID, "observer");
-      send();
-    });
+    const every = (firstMs: number, intervalMs: number, work: () => void): void =>
+      scheduler.queue.after(firstMs, () => {
+        scheduler.settlePromises();
+        work();
+        every(intervalMs, intervalMs, work);
+      });
+    for (const [i, nodeId] of senders.entries()) {
+      // Multiples of the golden ratio spread evenly.
+      const phaseMs = (((i + noise) * 0.618) % 1) * sendIntervalMs;
+      every(JOIN_MS + phaseMs, sendIntervalMs, () => this.#clientOf(nodeId)?.send(messageBytes, 1));
+    }
+    for (const nodeId of receivers) every(JOIN_MS, 500, () => this.#clientOf(nodeId));
     scheduler.queue.after(FAULT_MS, () => {
       for (const { totem } of cluster.nodes) totem.clearCounters();
+      this.#sampleQuorum();
     });
+  }
+
+  /** Returns the client of a node's program, and starts the program if the node has restarted. */
+  #clientOf(nodeId: number): SimulatedNode["clients"][number] | undefined {
+    const node = this.#cluster.node(nodeId);
+    if (!node.alive || node.paused) return undefined;
+    if (this.#programs.get(nodeId)?.node !== node) {
+      this.#programs.set(nodeId, { node, pid: ++this.#pids, sentMs: [], waitsSinceMs: 0 });
+      node.connect(this.#pids, "observer");
+    }
+    return node.clients.find(({ pid }) => pid === this.#programs.get(nodeId)!.pid);
+  }
+
+  #sampleQuorum(): void {
+    const { nodes, context } = this.#cluster;
+    const quorate = nodes.filter(({ alive, executive }) => alive && executive.quorum.quorate);
+    const excludes = ({ executive: { quorum } }: SimulatedNode, other: SimulatedNode): boolean =>
+      quorum.ringId.sequence > other.executive.quorum.ringId.sequence && !quorum.view.includes(other.nodeId);
+    if (quorate.some((one) => quorate.some((other) => excludes(one, other))))
+      this.outcome.bothQuorateMs += SAMPLE_MS;
+    context.scheduler.queue.after(SAMPLE_MS, () => this.#sampleQuorum());
   }
 
   record({ nowMs, nodeId, kind, text }: TraceEvent): void {
     const atMs = nowMs - FAULT_MS;
-    const name = `${this.#nodeId}/${PID} `;
-    if (kind === "send" && text.startsWith(name)) {
-      if (this.#outstanding++ === 0) this.#waitsSinceMs = nowMs;
-    } else if (kind === "deliver" && text.startsWith(`${name}gets ${name}`)) {
-      this.#noteWait(nowMs);
-      this.#outstanding--;
+    const program = this.#programs.get(nodeId);
+    if (kind === "send" && program !== undefined) {
+      if (program.sentMs.push(nowMs) === 1) program.waitsSinceMs = nowMs;
+    } else if (kind === "deliver" && program !== undefined) {
+      if (atMs >= 0) this.outcome.deliveries++;
+      if (!text.includes(` gets ${nodeId}/${program.pid} `)) return;
+      const sentMs = program.sentMs.shift()!;
+      if (atMs >= 0) this.#delaysMs.push(nowMs - sentMs);
+      this.#noteWait(program, nowMs);
     } else if (atMs >= 0 && kind === "regular")
-      this.rings.push({ atMs, nodeId, members: text.split(": ")[1]! });
-    else if (atMs >= 0 && kind === "log") this.log.push({ atMs, nodeId, text });
+      this.outcome.rings.push({ atMs, nodeId, members: text.split(": ")[1]! });
+    else if (atMs >= 0 && kind === "log") this.outcome.log.push({ atMs, nodeId, text });
   }
 
-  #noteWait(nowMs: number): void {
-    if (nowMs >= FAULT_MS) this.stallMs = Math.max(this.stallMs, nowMs - this.#waitsSinceMs);
-    this.#waitsSinceMs = nowMs;
+  #noteWait(program: Program, nowMs: number): void {
+    const { outcome } = this;
+    if (nowMs >= FAULT_MS) outcome.stallMs = Math.max(outcome.stallMs, nowMs - program.waitsSinceMs);
+    program.waitsSinceMs = nowMs;
   }
 
   end(): void {
-    if (this.#outstanding > 0) this.#noteWait(this.#cluster.context.scheduler.nowMs);
+    const { outcome } = this;
+    const { nowMs } = this.#cluster.context.scheduler;
+    for (const program of this.#programs.values()) {
+      if (!program.node.alive || program.sentMs.length === 0) continue;
+      this.#noteWait(program, nowMs);
+      for (const sentMs of program.sentMs) this.#delaysMs.push(nowMs - sentMs);
+    }
+    outcome.medianDelayMs = this.#delaysMs.sort((a, b) => a - b)[this.#delaysMs.length >> 1] ?? 0;
     for (const { totem } of this.#cluster.nodes) {
-      this.tokens += totem.counters.orf_token_rx;
-      this.tokenRetransmissions += totem.counters.token_retx;
+      outcome.tokens += totem.counters.orf_token_rx;
+      outcome.tokenRetransmissions += totem.counters.token_retx;
     }
   }
 

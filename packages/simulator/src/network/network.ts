@@ -5,6 +5,7 @@ import type { Trace } from "../runtime/trace.ts";
 import type { LinkConditions, NetworkConditions, Rejection } from "./network-conditions.ts";
 import { type Packet, PacketPool } from "./packet.ts";
 import type { Separation } from "./separation.ts";
+import { Lines, type Sites } from "./sites.ts";
 
 /** Takes packets from the network. */
 export interface Receiver {
@@ -36,6 +37,7 @@ export class Network {
   /** The nodes, indexed by id. The ids are small enough for an array. */
   readonly #nodes: (Receiver | undefined)[] = [];
   readonly #free: Arrival[] = [];
+  readonly #lines: Lines | null;
   #conditions: NetworkConditions;
   #benign = false;
   /** The link faults, newest first. The first one that matches a packet applies. */
@@ -53,7 +55,9 @@ export class Network {
     readonly separation: Separation,
     readonly counts: Counts,
     readonly trace: Trace,
+    sites?: Sites,
   ) {
+    this.#lines = sites === undefined ? null : new Lines(sites, random, counts);
     this.#conditions = conditions;
     this.conditions = conditions;
   }
@@ -175,12 +179,16 @@ export class Network {
   }
 
   #transmit(from: number, to: number, packet: Packet, delayMs: number): void {
+    const { nowMs } = this.queue;
+    const line = this.#lines?.between(from, to, packet.link);
+    const arrivalMs = line === undefined ? nowMs + delayMs : line.carry(packet.span.length, nowMs, delayMs);
+    if (arrivalMs === null) return;
     packet.holders++;
     const arrival = this.#free.pop() ?? new Arrival(this);
     arrival.from = from;
     arrival.to = to;
     arrival.packet = packet;
-    this.queue.schedule(this.queue.nowMs + delayMs, arrival);
+    this.queue.schedule(arrivalMs, arrival);
   }
 
   /** Delivers a packet whose delay is over. */
@@ -218,7 +226,10 @@ export class Network {
     this.#icmpExhaustedMs.set(pair, exhaustedMs + ICMP_INTERVAL_MS);
     if (!this.separation.allows(to, from) || this.random.chance(this.#conditions.loss)) return;
     this.counts.portsUnreachable++;
-    this.queue.after(this.#delay(this.#conditions), () => this.#nodes[from]?.portUnreachable(to, link));
+    const lineMs = this.#lines?.between(to, from, link)?.line.delayMs ?? 0;
+    this.queue.after(this.#delay(this.#conditions) + lineMs, () =>
+      this.#nodes[from]?.portUnreachable(to, link),
+    );
   }
 }
 

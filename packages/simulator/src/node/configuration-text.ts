@@ -28,6 +28,8 @@ export interface ClusterSettings {
   readonly tokenTimeoutMs: number;
   /** The failure timeout, or 0 for none. */
   readonly failureTimeoutMs: number;
+  /** Default false. */
+  readonly trustPortUnreachable?: boolean;
   readonly sendJoinMs: number;
   readonly heartbeat: HeartbeatSettings;
   /** The lines of the section `resources`. */
@@ -58,6 +60,7 @@ export function configurationText(settings: ClusterSettings): string {
     `max_network_delay: ${heartbeat.networkDelayMs}`,
     ...(tokenTimeoutMs === 0 ? [] : [`token: ${tokenTimeoutMs}`, "token_coefficient: 0"]),
     ...(settings.failureTimeoutMs === 0 ? [] : [`failure_timeout: ${settings.failureTimeoutMs}`]),
+    ...(settings.trustPortUnreachable ? ["trust_port_unreachable: yes"] : []),
   ];
   const sections = [
     section("totem", totem),

@@ -47,6 +47,7 @@ export class NodeKnet implements Transport, KnetControl {
     readonly sends: SendQueue,
     readonly ringLog: RingLog,
     log: (level: LogLevel, text: string) => void,
+    readonly avoidsLossyLinks: boolean,
   ) {
     const { nodeId } = owner;
     this.packetBytes = configuration.totem.netMtuBytes;
@@ -89,6 +90,7 @@ export class NodeKnet implements Transport, KnetControl {
     return {
       ...rest,
       hostId: this.owner.nodeId,
+      avoidsLossyLinks: this.avoidsLossyLinks,
       hosts: this.#members.map(({ nodeId, addresses }) => ({ hostId: nodeId, addresses })),
       links: links.map((link) => link && { ...link, interfaceMtuBytes: INTERFACE_MTU_BYTES }),
     };

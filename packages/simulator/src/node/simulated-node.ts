@@ -1,5 +1,5 @@
 import type { Configuration } from "@corosync/config";
-import { C_CPG_BEHAVIOUR } from "@corosync/cpg";
+import { C_CPG_BEHAVIOUR, CPG_BEHAVIOUR } from "@corosync/cpg";
 import type { PacketEnvelope } from "@corosync/crypto";
 import {
   type ClusterNode,
@@ -41,7 +41,25 @@ const CPG_NAME = "cpg";
 /** The length of a turn of a node's event loop. */
 const TURN_MS = 0.001;
 const MEMORY_BYTES = 2 ** 30;
-const C_BEHAVIOUR = { totem: C_TOTEM_BEHAVIOUR, cpg: C_CPG_BEHAVIOUR, votequorum: C_VOTEQUORUM_BEHAVIOUR };
+/** The behaviour of each kind of node. "cTiming" lacks the defects of C that would end a run with a violation. */
+const BEHAVIOURS = {
+  ours: null,
+  c: { totem: C_TOTEM_BEHAVIOUR, cpg: C_CPG_BEHAVIOUR, votequorum: C_VOTEQUORUM_BEHAVIOUR },
+  cTiming: {
+    totem: {
+      ...C_TOTEM_BEHAVIOUR,
+      persistBeforeSend: true,
+      fileByRing: true,
+      sendLeftoversAfterSync: true,
+      judgeAcceptedTokensOnly: true,
+      clampWindow: true,
+      skipToWholePacket: true,
+      keepMessageInItsQueue: true,
+    },
+    cpg: CPG_BEHAVIOUR,
+    votequorum: C_VOTEQUORUM_BEHAVIOUR,
+  },
+};
 
 /** A process that is, or was, in one CPG group. */
 interface GroupProcess {
@@ -81,8 +99,8 @@ export interface NodeParts {
   readonly disk: NodeDisk;
   /** The time that a write of the ring id takes without a fault. At 0 it is synchronous. */
   readonly ringIdWriteMs: number;
-  /** The node behaves as corosync 3.1.7 does, defects included. */
-  readonly asC: boolean;
+  /** A node of the kind "c" behaves as corosync 3.1.7 does, defects included. */
+  readonly kind: keyof typeof BEHAVIOURS;
 }
 
 /** One incarnation of a node. It is the platform for `createNode`, which assembles the daemon too. */
@@ -121,10 +139,11 @@ export class SimulatedNode implements TransportOwner {
 
   async start(): Promise<void> {
     const { context, started } = this;
+    const behaviour = BEHAVIOURS[this.parts.kind];
     const configuration = {
       ...nodeConfiguration(started, readKeyFile, (text) => this.#log("MAIN", "warning", text)),
       totem: { ...started.totem, sequenceOrigin: context.sequenceOrigin },
-      ...(this.parts.asC && { behaviour: C_BEHAVIOUR }),
+      ...(behaviour && { behaviour }),
     };
     this.daemon = await createNode(configuration, this.#platform());
     this.executive = this.daemon.executive;
@@ -294,12 +313,12 @@ export class SimulatedNode implements TransportOwner {
   #openRing(options: TotemDriverOptions, envelope: PacketEnvelope | null): NodeDriver {
     const { started, ringLog } = this;
     const { network } = this.context;
-    const { sends } = this.parts;
+    const { sends, kind } = this.parts;
     const loop = this.#makeRingLoop();
     const log = (level: LogLevel, text: string): void => this.#log("KNET", level, text);
     this.#transport =
       started.transport === "knet"
-        ? new NodeKnet(this, started, envelope!, loop, network, sends, ringLog, log)
+        ? new NodeKnet(this, started, envelope!, loop, network, sends, ringLog, log, kind === "ours")
         : new NodeTransport(this, options.members, options.config.netMtuBytes, network, sends, ringLog);
     this.#driver = new NodeDriver({ ...options, loop }, this.#transport, ringLog);
     this.totem = this.#driver.totem;

@@ -12,7 +12,10 @@ export interface TotemConfig {
    * none, that takes `tokenTimeoutMs` plus `consensusMs`. If the members' values differ, the longest applies.
    */
   readonly failureTimeoutMs: number;
-  /** Whether a node that does not answer is excluded at once when its host reports "port unreachable". */
+  /**
+   * Whether a node is excluded at once when it does not answer and its host reports "port unreachable", or when it is
+   * removed from the member list. A node that is alive may then keep its quorum for a while after its exclusion.
+   */
   readonly trustPortUnreachable: boolean;
   /** Percentage of the token timeout after which a missing token is logged; 0 is never. */
   readonly tokenWarningPercent: number;
@@ -65,7 +68,7 @@ export function totemConfig(nodeCount: number, settings: TotemSettings = {}): To
   const tokenRetransmitMs = settings.tokenRetransmitMs ?? Math.trunc(token / (retransmits + 0.2));
   return {
     failureTimeoutMs: 0,
-    trustPortUnreachable: true,
+    trustPortUnreachable: false,
     tokenWarningPercent: 75,
     tokenRetransmitMs,
     tokenRetransmitsBeforeLossConst: retransmits,

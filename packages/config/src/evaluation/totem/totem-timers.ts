@@ -60,7 +60,7 @@ export function readTotemTimers(map: ConfigMap, memberCount: number, knet: boole
     cancelTokenHoldOnRetransmit: yesNo(map, "cancel_token_hold_on_retransmit", false),
     blockUnlistedIps: yesNo(map, "block_unlisted_ips", true),
     // These are not keys of the C daemon.
-    trustPortUnreachable: map.string("totem.trust_port_unreachable") !== "no",
+    trustPortUnreachable: map.string("totem.trust_port_unreachable") === "yes",
     acceleratedWindowPackets: map.number("totem.accelerated_window", "u32") ?? 0,
   };
 }

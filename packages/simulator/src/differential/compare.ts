@@ -1,0 +1,91 @@
+import { runScenario, type Scenario, type ScenarioOutcome } from "../faults/scenario.ts";
+
+/**
+ * The differential check: a scenario runs on a ring of our nodes and on one with the timing of C, and ours must not do
+ * worse. Single runs vary, so a difference counts only if it shows in the mean of many timings.
+ */
+
+/** What is compared. */
+export interface Figures {
+  /** The most rings that one node installed. */
+  readonly rings: number;
+  readonly stallMs: number;
+  readonly deliveries: number;
+  readonly bothQuorateMs: number;
+  readonly medianDelayMs: number;
+}
+
+/** The mean figures of both rings. */
+export interface Comparison {
+  readonly timings: number;
+  readonly ours: Figures;
+  readonly c: Figures;
+  /** The figures in which ours is worse. */
+  readonly worse: readonly (keyof Figures)[];
+}
+
+/** The numbers of timings after which the check ends if ours is not worse. */
+const STAGES = [1, 4, 12];
+
+/** Each rule has an absolute allowance, below which a difference says nothing. */
+const IS_WORSE = {
+  rings: (ours, c) => ours > c + 0.5,
+  stallMs: (ours, c) => ours > 1.2 * c + 10,
+  medianDelayMs: (ours, c) => ours > 1.2 * c + 10,
+  deliveries: (ours, c) => ours < 0.9 * c,
+  bothQuorateMs: (ours, c) => ours > 1.2 * c + 50,
+} satisfies Record<keyof Figures, (ours: number, c: number) => boolean>;
+
+/**
+ * Runs a scenario on both rings.
+ * @param leastTimings how many timings to run even if ours does well
+ * @throws Violation when a checker finds one
+ */
+export async function compareWithC(scenario: Scenario, leastTimings = 1): Promise<Comparison> {
+  const { nodeCount = 3, profile } = scenario;
+  const runs = { ours: [] as Figures[], c: [] as Figures[] };
+  for (let timings = 1; ; timings++) {
+    const noise = timings - 1;
+    runs.ours.push(figuresOf(await runScenario({ ...scenario, noise })));
+    runs.c.push(
+      figuresOf(await runScenario({ ...scenario, noise, profile: { ...profile, cTiming: nodeCount } })),
+    );
+    const isLast = timings >= STAGES.at(-1)!;
+    if (timings < leastTimings || !(isLast || STAGES.includes(timings) || timings === leastTimings)) continue;
+    const [ours, c] = [mean(runs.ours), mean(runs.c)];
+    const names = Object.keys(IS_WORSE) as (keyof typeof IS_WORSE)[];
+    const worse = names.filter((name) => IS_WORSE[name](ours[name], c[name]));
+    if (worse.length === 0 || isLast) return { timings, ours, c, worse };
+  }
+}
+
+function figuresOf({ rings, stallMs, deliveries, bothQuorateMs, medianDelayMs }: ScenarioOutcome): Figures {
+  const counts = rings.map(({ nodeId }) => rings.filter((ring) => ring.nodeId === nodeId).length);
+  return { rings: Math.max(0, ...counts), stallMs, deliveries, bothQuorateMs, medianDelayMs };
+}
+
+function mean(runs: readonly Figures[]): Figures {
+  const of = (name: keyof Figures) => runs.reduce((sum, run) => sum + run[name], 0) / runs.length;
+  return {
+    rings: of("rings"),
+    stallMs: of("stallMs"),
+    deliveries: of("deliveries"),
+    bothQuorateMs: of("bothQuorateMs"),
+    medianDelayMs: of("medianDelayMs"),
+  };
+}
+
+/** Shows each figure as "ours : C". */
+export function describeComparison({ timings, ours, c, worse }: Comparison): string {
+  const pair = (name: keyof Figures, digits = 0) =>
+    `${ours[name].toFixed(digits)} : ${c[name].toFixed(digits)}`;
+  return [
+    worse.length === 0 ? "not worse" : `WORSE in ${worse.join(", ")}`,
+    `rings ${pair("rings", 1)}`,
+    `stall ${pair("stallMs")} ms`,
+    `median delay ${pair("medianDelayMs")} ms`,
+    `deliveries ${pair("deliveries")}`,
+    `both quorate ${pair("bothQuorateMs")} ms`,
+    `timings ${timings}`,
+  ].join("; ");
+}
