@@ -14,6 +14,7 @@ const UNANSWERED_CHECK_MS = 100;
 /** A link is lossy from this many lost pings on, and until they are down to the second number. */
 const LOSSY_PINGS = 4;
 const CLEAN_PINGS = 1;
+const LOCAL_RTT_MS = 2;
 
 /** Which links carry messages: the best one, all of them, or one after the other (spec knet 5.6). */
 export type LinkPolicy = "passive" | "active" | "rr";
@@ -91,21 +92,21 @@ export class Host {
   }
 
   /**
-   * Compares the loss of the links that are up. A link is avoided when it has lost far more than the best, and until it
-   * has lost about as little. The gap between the two limits keeps links of similar quality from taking turns.
+   * Compares the loss of the links that are up. A link is avoided when it has lost far more than another, and until it
+   * has lost about as little. The gap between the two limits keeps links of similar quality from taking turns. Slower
+   * links do not count: a loss delays a few messages by a few round trips, but a slower link delays all.
    * @returns the links that have become lossy or clean
    */
   judgeLoss(nowMs: number, avoids: boolean): readonly Link[] {
     for (const link of this.links) if (link !== undefined) link.lossPercent = link.loss.percent(nowMs);
     const connected = this.links.filter((link) => link?.connected) as Link[];
     const lost = connected.map(({ loss }) => loss.lost(nowMs));
-    const least = Math.min(...lost);
+    const rttsMs = connected.map(({ loss }) => loss.minRttMs);
     return connected.filter((link, i) => {
       const wasLossy = link.isLossy;
-      if (avoids)
-        link.isAvoided = link.isAvoided
-          ? lost[i]! > least + CLEAN_PINGS
-          : lost[i]! >= 2 * least + LOSSY_PINGS;
+      const least = Math.min(...lost.filter((_, other) => isAsFast(rttsMs[other]!, rttsMs[i]!)));
+      const isWorse = link.isAvoided ? lost[i]! > least + CLEAN_PINGS : lost[i]! >= 2 * least + LOSSY_PINGS;
+      link.isAvoided = avoids && isWorse;
       link.isLossy = wasLossy ? lost[i]! > CLEAN_PINGS : lost[i]! >= LOSSY_PINGS;
       return link.isLossy !== wasLossy;
     });
@@ -144,6 +145,11 @@ export class Host {
     this.#untimedSequence = sequence;
     this.window.moveTo(sequence, silent);
   }
+}
+
+/** Whether a round trip is at most an eighth longer than another, beyond what varies within a local network. */
+function isAsFast(rttMs: number, otherMs: number): boolean {
+  return rttMs <= (9 / 8) * otherMs + LOCAL_RTT_MS;
 }
 
 /** The links without this fault, or all if each has it. */

@@ -55,7 +55,7 @@ export interface KnetTopology {
   /** Up to 8 links, indexed by link number. An unused number has null. */
   readonly links: readonly (LinkSettings | null)[];
   readonly policy: LinkPolicy;
-  /** Whether a link that loses far more than another carries no messages. Default true; libknet does not look. */
+  /** Whether to avoid a link that loses far more than another. Default true; libknet goes by priority alone. */
   readonly avoidsLossyLinks?: boolean;
   /** A fixed MTU, including the IP header, or 0 to discover the MTU. */
   readonly mtuBytes: number;
@@ -141,6 +141,8 @@ export class KnetCore {
   #routes: readonly Route[] = [];
   #reached: ReadonlySet<number> = new Set();
   #sequence = 0;
+  /** The hosts that have answered a ping of this process, and so know that its message numbers have begun anew. */
+  readonly #answered = new Set<number>();
   /** Longest datagram that passes on all active links, and the data MTU that was logged last. */
   #datagramBytes = 0;
   #loggedMtuBytes = 0;
@@ -483,6 +485,7 @@ export class KnetCore {
           link.acceptsConnected = true;
           break;
         }
+        this.#answered.add(host.id);
         link.mtu.pingAnswered(frame.timeMs);
         if (link.pongReceived()) this.#environment.oneWay(host.id, link.number, false);
         if (link.answered(frame.timeMs, nowMs)) this.#linkUp(host, link);
@@ -597,7 +600,10 @@ export class KnetCore {
     const nowMs = this.#environment.now();
     link[record](nowMs);
     const { hostId } = this.#topology;
-    const frame = pingFrame(hostId, link.number, nowMs, this.#sequence, timed, this.#compression.kind);
+    // Only the number 0 tells a host about a restart. If it missed that, it would drop new messages as duplicates.
+    const isNew = !this.#answered.has(link.hostId);
+    const sequence = isNew ? 0 : this.#sequence;
+    const frame = pingFrame(hostId, link.number, nowMs, sequence, timed || isNew, this.#compression.kind);
     this.#sendFrame(link, "ping", frame);
   }
 

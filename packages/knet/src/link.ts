@@ -90,7 +90,7 @@ export class Link {
   lossPercent = 0;
   /** Whether the log has named the link as lossy. */
   isLossy = false;
-  /** Whether the link carries no messages although it is up, because it loses far more than another. */
+  /** Whether the link carries no messages although it is up, because it loses far more than another that is as fast. */
   isAvoided = false;
   /** Whether the host has said "port unreachable" here since its last answer. */
   isRefused = false;
@@ -185,7 +185,7 @@ export class Link {
     this.#answeredMs = nowMs;
     this.#unanswered = false;
     this.isRefused = false;
-    this.loss.answered(sentMs);
+    this.loss.answered(sentMs, nowMs);
     const { pongTimeoutMs, latencySamples, pongCount } = this.times;
     if (latencyMs > pongTimeoutMs) return false;
     this.#measure(latencyMs * 1000, latencySamples);

@@ -15,19 +15,31 @@ export class PingLoss {
   readonly #sentMs = new Float64Array(WINDOW);
   /** From when each ping counts as lost. */
   readonly #lostMs = new Float64Array(WINDOW);
+  /** The round trip of each ping, or infinity. */
+  readonly #rttMs = new Float64Array(WINDOW).fill(Number.POSITIVE_INFINITY);
   #count = 0;
   #next = 0;
 
   pinged(nowMs: number): void {
     this.#sentMs[this.#next] = nowMs;
     this.#lostMs[this.#next] = UNDECIDED;
+    this.#rttMs[this.#next] = Number.POSITIVE_INFINITY;
     this.#next = (this.#next + 1) % WINDOW;
     this.#count = Math.min(this.#count + 1, WINDOW);
   }
 
   /** Records the answer to this link's ping of `sentMs`. */
-  answered(sentMs: number): void {
-    for (let i = 0; i < this.#count; i++) if (this.#sentMs[i] === sentMs) this.#lostMs[i] = ANSWERED;
+  answered(sentMs: number, nowMs: number): void {
+    for (let i = 0; i < this.#count; i++) {
+      if (this.#sentMs[i] !== sentMs) continue;
+      this.#lostMs[i] = ANSWERED;
+      this.#rttMs[i] = nowMs - sentMs;
+    }
+  }
+
+  /** The shortest round trip of these pings, which shows the distance and not the load. Infinite if there is none. */
+  get minRttMs(): number {
+    return Math.min(...this.#rttMs);
   }
 
   /** Records that the host has answered a ping of `sentMs` on some link. Earlier ones are lost from `dueMs` on. */

@@ -110,6 +110,22 @@ describe("messages", () => {
     expect(network.host(2).received).toHaveLength(30);
   });
 
+  it("are delivered again when the first pings of a restarted host are lost, and it has sent to another", () => {
+    const network = connected(3, 1);
+    for (let i = 0; i < 30; i++) network.host(1).core.multicast(pattern(10));
+    network.run(1000);
+    network.links[0]!.dropsTo.add(2);
+    const { core, reachable } = network.start(1);
+    network.until(() => reachable.has(3));
+    core.multicast(pattern(10));
+    network.links[0]!.dropsTo.clear();
+    network.until(() => reachable.has(2));
+    network.host(2).received.length = 0;
+    for (let i = 0; i < 20; i++) core.multicast(pattern(10));
+    network.run(10);
+    expect(network.host(2).received).toHaveLength(20);
+  });
+
   it("are delivered again after a host restarts twice between two pings", () => {
     const network = connected(2, 1);
     for (let start = 0; start < 2; start++) {
@@ -597,6 +613,18 @@ describe("faults of links and hosts (spec knet 5.7)", () => {
     expect(clean).toBe(0);
     network.links[0]!.loses = () => false;
     expect(network.until(() => activeLink(network) === 0)).toBeGreaterThan(10_000);
+  });
+
+  it("stay on a lossy link if the other is far slower", () => {
+    const network = connected(2, 2);
+    network.links[1]!.delayMs = 100;
+    network.run(60_000);
+    const { log } = network.host(1);
+    log.length = 0;
+    network.links[0]!.loses = losing(10);
+    network.run(120_000);
+    expect(log.join()).toContain("link: 0 has lost");
+    expect(log.join()).not.toContain("best link");
   });
 
   it("count no loss while the host is paused", () => {

@@ -28,7 +28,12 @@ const replica = "replica/src";
 
 /** @type {readonly Mutant[]} */
 export const mutants = [
-  mutant("retransmission skipped", `${ring}/retransmission.ts`, "      sendStored(core, store);\n", ""),
+  mutant(
+    "retransmission skipped",
+    `${ring}/retransmission.ts`,
+    "      sendStored(core, store, copies);\n",
+    "",
+  ),
   mutant(
     "wrong packet retransmitted",
     `${ring}/retransmission.ts`,
@@ -166,8 +171,8 @@ export const mutants = [
   mutant(
     "foreign traffic ignored",
     `${ring}/gather.ts`,
-    '  if (core.state === "operational") {\n    addAll(gather.processors, [systemFrom]);',
-    '  if (core.state === "recovery") {\n    addAll(gather.processors, [systemFrom]);',
+    '  if (core.state === "operational") {\n    if (isBeingInstalled',
+    '  if (core.state === "recovery") {\n    if (isBeingInstalled',
   ),
   mutant(
     "duplicate tokens accepted",
@@ -470,22 +475,34 @@ export const mutants = [
     "Math.max(...all)",
   ),
   mutant(
-    "failures: retransmitted rotations are measured",
+    "failures: late rotations are measured",
     `${ring}/rtt-estimator.ts`,
-    "    this.#retransmitted = true;\n",
+    "const isLate = this.#ptoCount > 0;",
+    "const isLate = false;",
+  ),
+  mutant(
+    "failures: the estimate never follows a slower path",
+    `${ring}/rtt-estimator.ts`,
+    "isLate && ++this.#lateRotations < LATE_ROTATIONS",
+    "isLate",
+  ),
+  mutant(
+    "failures: fragments are sent once under loss",
+    `${ring}/retransmission.ts`,
+    "if (!behaviour.repairEarly) return 1;",
+    "return 1;",
+  ),
+  mutant(
+    "failures: a visit fills a slow line",
+    `${ring}/congestion-window.ts`,
+    "timeoutMs === 0 ? allowed : Math.min(allowed, this.#packets)",
+    "allowed",
+  ),
+  mutant(
+    "failures: a member that does not answer is excluded without warning",
+    `${ring}/liveness.ts`,
+    'if (core.state === "operational") endRing(core, failures);\n  else if (nowMs - gather.startedMs >= GATHER_PART * detector.timeoutMs) ',
     "",
-  ),
-  mutant(
-    "failures: the back-off is forgotten",
-    `${ring}/rtt-estimator.ts`,
-    "Math.min(this.#initialPtoCount + 1, PTO_COUNT_MAX)",
-    "0",
-  ),
-  mutant(
-    "failures: packets stay long under loss",
-    `${ring}/packet-loss.ts`,
-    "behaviour.shortenPackets) return;",
-    "behaviour.shortenPackets || true) return;",
   ),
   mutant(
     "failures: a lossy link is not avoided",
@@ -504,6 +521,44 @@ export const mutants = [
     `${knet}/path-mtu.ts`,
     "this.#losses === 0 ? 1 : REPEAT_COPIES",
     "1",
+  ),
+
+  // These break no property. Only the comparison with C finds them.
+  mutant(
+    "differential: a closed port is always trusted",
+    `${ring}/liveness.ts`,
+    'evidence === "refused" && !core.config.trustPortUnreachable',
+    "false",
+  ),
+  mutant(
+    "differential: a complete partition is taken for a partial one",
+    `${ring}/operational.ts`,
+    "  forgetAbsent(core);\n",
+    "",
+  ),
+  mutant(
+    "differential: packets are short",
+    `${ring}/multicast.ts`,
+    "core.netMtuBytes)",
+    "core.behaviour.repairEarly ? 1200 : core.netMtuBytes)",
+  ),
+  mutant(
+    "differential: the token is held early on long lines",
+    `${ring}/token-visit.ts`,
+    "    isRotationShort(core) &&\n",
+    "",
+  ),
+  mutant(
+    "differential: the choice of links ignores delay",
+    `${knet}/host.ts`,
+    "isAsFast(rttsMs[other]!, rttsMs[i]!)",
+    "true",
+  ),
+  mutant(
+    "differential: a restarted daemon is not waited for",
+    `${ring}/failure-detector.ts`,
+    "!mayRejoin && ",
+    "",
   ),
 ];
 

@@ -83,7 +83,7 @@ export class WorkingCopy {
     );
     try {
       await this.#compile(file);
-      return await this.#runBudget(name.startsWith("failures:") ? "failures" : packageOf(file));
+      return await this.#runBudget(/^(failures|differential):/.exec(name)?.[1] ?? packageOf(file));
     } finally {
       writeFileSync(path, original);
       await this.#compile(file);
@@ -101,7 +101,7 @@ export class WorkingCopy {
     if (status !== 0) throw new Error(`${file} does not compile:\n${output}`);
   }
 
-  /** @param {string} name of the package that holds the mutant, or "failures" for the scenarios */
+  /** @param {string} name of the package that holds the mutant, "failures" for the scenarios, or "differential" */
   async #runBudget(name) {
     const simulator = join(this.path, "packages", "simulator", "dist", "index.js");
     const { status, output } = await run(

@@ -39,7 +39,7 @@ async function stallUntil(cluster: Cluster, members: readonly number[]): Promise
 }
 
 it.each([1, 2])(
-  "stalls the ring only briefly when a running node is removed by a reload, and when one is added (seed %d)",
+  "with early exclusion, stalls the ring only briefly when a running node is removed by a reload, and when one is added (seed %d)",
   async (seed) => {
     const stallsMs: number[] = [];
     const scenario = async (cluster: Cluster) => {
@@ -56,7 +56,7 @@ it.each([1, 2])(
       seed,
       nodeCount: 4,
       durationMs: 100,
-      profile: { ...PROFILES.calm, links: 1, load: 0, tokenTimeoutMs: 0 },
+      profile: { ...PROFILES.calm, links: 1, load: 0, tokenTimeoutMs: 0, trustPortUnreachable: 1 },
       workload: { engines: () => [], start: () => undefined, end: () => undefined, settled: scenario },
     });
     expect(violation).toBeNull();

@@ -56,6 +56,11 @@ export interface TotemBehaviour {
    */
   readonly takeBackFailed: boolean;
   /**
+   * Nodes outside a new ring are ignored until its token has gone round once, so that all members have installed it
+   * (spec totem 6.6). In C the first member that installs it may end it for the others.
+   */
+  readonly awaitInstallation: boolean;
+  /**
    * A node is kept out of the ring if a member does not list or hear it, or if it does not hear a member. C forms a new
    * ring whenever it hears such a node.
    */
@@ -75,8 +80,11 @@ export interface TotemBehaviour {
    * takes `token_retransmit`, whatever the network (spec totem 10.7).
    */
   readonly measureRotation: boolean;
-  /** Packets become shorter while messages are being lost. In C they are always filled (spec totem 10.8). */
-  readonly shortenPackets: boolean;
+  /**
+   * A missing packet is requested after `max_network_delay` at the latest, and is sent with extra copies of its
+   * fragments if it is lost again and again. C counts `miss_count_const` visits, however long they take (spec totem 10.8).
+   */
+  readonly repairEarly: boolean;
   /** Nodes are probed when the token is overdue, and excluded when they have failed (spec totem 13.6). */
   readonly detectFailures: boolean;
 }
@@ -95,11 +103,12 @@ export const TOTEM_BEHAVIOUR: TotemBehaviour = {
   answerOnlyNews: true,
   dropOvertakenJoins: true,
   takeBackFailed: true,
+  awaitInstallation: true,
   handlePartialPartitions: true,
   sendFromHeldToken: true,
   holdEarly: true,
   measureRotation: true,
-  shortenPackets: true,
+  repairEarly: true,
   detectFailures: true,
 };
 
@@ -117,10 +126,11 @@ export const C_TOTEM_BEHAVIOUR: TotemBehaviour = {
   answerOnlyNews: false,
   dropOvertakenJoins: false,
   takeBackFailed: false,
+  awaitInstallation: false,
   handlePartialPartitions: false,
   sendFromHeldToken: false,
   holdEarly: false,
   measureRotation: false,
-  shortenPackets: false,
+  repairEarly: false,
   detectFailures: false,
 };

@@ -115,25 +115,36 @@ describe("lost packets (spec totem 10.7)", () => {
   });
 });
 
-describe("the length of packets (spec totem 10.8)", () => {
-  it("drops to one datagram under loss and grows again afterwards", () => {
-    const settings = { netMtuBytes: 65_000 };
-    const { network, delayOf } = ringOf([settings, settings, settings]);
-    const longestOf = (messages: number): number => {
-      let longest = 0;
-      network.filter = ({ bytes }) => {
-        longest = Math.max(longest, bytes.length);
-        return true;
-      };
-      for (let i = 0; i < messages; i++) delayOf(1, "x".repeat(200_000));
-      return longest;
+describe("the repair of a lost packet (spec totem 10.8)", () => {
+  it.each([
+    [[], 4],
+    [IDS, 7],
+  ])(
+    "takes fewer rotations on a long line than miss_count_const allows, with C on %j",
+    (cNodes, rotations) => {
+      const { network, delayOf, loseOne } = ringOf([], cNodes);
+      network.delayMs = 20;
+      for (let i = 0; i < 40; i++) delayOf(1);
+      loseOne((packet) => packet.to === 3 && typeOf(packet) === PacketType.mcast);
+      const delayMs = delayOf(1);
+      expect(delayMs).toBeLessThan(rotations * 60);
+      expect(delayMs).toBeGreaterThan((rotations - 2) * 60);
+    },
+  );
+
+  it("sends more copies of each fragment only after the same packet has been lost again and again", () => {
+    const { network, nodes } = ringOf();
+    const copies: number[] = [];
+    const [first] = nodes;
+    const multicast = first!.multicast.bind(first);
+    first!.multicast = (batch) => {
+      copies.push(batch.fragmentCopies);
+      multicast(batch);
     };
-    expect(longestOf(1)).toBeGreaterThan(64_000);
-    network.loss = 0.1;
-    longestOf(5);
-    expect(longestOf(1)).toBeLessThan(1300);
-    network.loss = 0;
-    expect(longestOf(80)).toBeGreaterThan(64_000);
+    network.filter = (packet) => typeOf(packet) !== PacketType.mcast || copies.length > 6;
+    first!.send("x");
+    network.runUntil(() => nodes[2]!.messages.length > 0);
+    expect(copies).toEqual([1, 1, 1, 2, 2, 3, 3]);
   });
 });
 
@@ -150,16 +161,20 @@ describe("evidence that a daemon has died (spec totem 13.6)", () => {
   }
 
   it.each([
-    ["refused", "its host reports that the port is closed"],
-    ["restarted", "its daemon has restarted"],
-  ] as const)("excludes the node at once, and gives the reason: %s", (evidence, text) => {
-    const { nodes, stallMs } = killed(evidence, evidence === "refused" ? TRUST : {});
-    expect(stallMs).toBeLessThan(200);
-    expect(nodes[0]!.reasons.at(-1)).toMatchObject({
-      cause: { kind: "noAnswer", by: [3] },
-      left: [{ kind: evidence, nodeIds: [3], text }],
-    });
-  });
+    ["refused", 0, "its host reports that the port is closed"],
+    ["restarted", 1000, "its daemon has restarted"],
+  ] as const)(
+    "excludes the node when it is %s, after %i ms, and gives the reason",
+    (evidence, waitMs, text) => {
+      const { nodes, stallMs } = killed(evidence, evidence === "refused" ? TRUST : {});
+      expect(stallMs).toBeGreaterThan(waitMs);
+      expect(stallMs).toBeLessThan(waitMs + 200);
+      expect(nodes[0]!.reasons.at(-1)).toMatchObject({
+        cause: { kind: "noAnswer", by: [3] },
+        left: [{ kind: evidence, nodeIds: [3], text }],
+      });
+    },
+  );
 
   it.each([30, 100, 200, 300, 400, 600])(
     "does not exclude a node that stops receiving %i ms after the last message, because it is still heard",

@@ -97,7 +97,27 @@ describe("a node that one member does not list (spec totem 6.7)", () => {
     for (const id of [1, 2]) network.add(id, id === 1 ? [1, 2, 3] : [1, 2]).start();
     network.runUntil(() => network.isRing([1, 2]));
     network.add(3, [1, 2, 3]).start();
-    expect(shareOfRing(network, [1, 2], 20_000)).toBeGreaterThan(0.75);
+    // Each merge detect of node 3, every 200 ms, costs a join interval of 50 ms.
+    expect(shareOfRing(network, [1, 2], 20_000)).toBeCloseTo(0.75, 1);
+  });
+});
+
+describe("a running member that the others remove from their lists (spec totem 6.7)", () => {
+  it.each([
+    [false, 0],
+    [true, 7000],
+  ])("with trustPortUnreachable: %s, stays in the old ring for %i ms after its exclusion", (trust, ms) => {
+    const network = new VirtualNetwork(1);
+    const nodes = [1, 2, 3].map((id) => network.add(id, [1, 2, 3], { trustPortUnreachable: trust }));
+    for (const node of nodes) node.start();
+    network.runUntil(() => network.isRing([1, 2, 3]));
+    for (const node of nodes.slice(0, 2)) node.memberIds = [1, 2];
+    for (const node of nodes.slice(0, 2)) node.totem.memberListChanged();
+    network.runUntil(() => network.isRing([1, 2]));
+    const excludedMs = network.nowMs;
+    network.runUntil(() => network.isRing([3]));
+    expect(network.nowMs - excludedMs).toBeGreaterThanOrEqual(ms);
+    expect(network.nowMs - excludedMs).toBeLessThan(1.2 * ms + 50);
   });
 });
 
@@ -161,7 +181,31 @@ describe("a node behind one-way links (spec totem 6.7)", () => {
   });
 });
 
+describe("a node that the others exclude (spec totem 6.7)", () => {
+  it("leaves their ring at once, although it does not hear one of them", () => {
+    const network = new VirtualNetwork(1);
+    // The timeout of node 1 expires first.
+    for (const id of [1, 2, 3]) network.add(id, [1, 2, 3], { consensusMs: 4000 + 100 * id }).start();
+    network.runUntil(() => network.isRing([1, 2, 3]));
+    network.filter = ({ from, to }) => from + to !== 4;
+    network.runUntil(() => network.isRing([1, 2]));
+    expect(network.isRing([3])).toBe(true);
+  });
+});
+
 describe("nodes that do not all hear each other (spec totem 6.7)", () => {
+  it("wait for a late path after a complete partition, instead of splitting the rings", () => {
+    const network = filteredNetwork(4, (id, sender) => id < 3 === sender < 3);
+    network.runUntil(() => network.isRing([1, 2]) && network.isRing([3, 4]));
+    const nodes = [...network.nodes.values()];
+    const before = nodes.map(rings);
+    network.filter = ({ from, to }) => from * to !== 8;
+    network.run(2000);
+    network.filter = () => true;
+    network.runUntil(() => network.isRing([1, 2, 3, 4]), 1000);
+    expect(nodes.map(rings)).toEqual(before.map((count) => count + 1));
+  });
+
   const pairs = (...cuts: readonly (readonly [number, number])[]): Hears => {
     return (id, sender) => !cuts.some((pair) => pair.includes(id) && pair.includes(sender));
   };

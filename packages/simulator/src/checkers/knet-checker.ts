@@ -99,7 +99,11 @@ export class KnetChecks {
     inbox.forget();
     if (this.#delivered || inbox.delivered.has(message.number)) return false;
     if (parts === 1) return message.number > inbox.newest - REMEMBERED_MAX / 2;
-    if (message.number < inbox.newest - OVERTAKEN_MAX) return false;
+    if (message.number < inbox.newest - OVERTAKEN_MAX) {
+      // Such a straggler may take the buffer of any incomplete message.
+      inbox.parts.clear();
+      return false;
+    }
     const came = inbox.parts.get(message) ?? new Set();
     inbox.parts.set(message, came.add(part));
     return came.size === parts;

@@ -11,6 +11,7 @@ export interface Figures {
   readonly rings: number;
   readonly stallMs: number;
   readonly deliveries: number;
+  /** Over several timings this is the longest time and not the mean, because fencing relies on a bound. */
   readonly bothQuorateMs: number;
   readonly medianDelayMs: number;
 }
@@ -70,7 +71,7 @@ function mean(runs: readonly Figures[]): Figures {
     rings: of("rings"),
     stallMs: of("stallMs"),
     deliveries: of("deliveries"),
-    bothQuorateMs: of("bothQuorateMs"),
+    bothQuorateMs: Math.max(...runs.map((run) => run.bothQuorateMs)),
     medianDelayMs: of("medianDelayMs"),
   };
 }

@@ -47,10 +47,13 @@ function longLine(nodes: number[][], line: Omit<Line, "between">, bytesPerSecond
   };
 }
 
+/** The random cases in which an earlier version did worse than C. */
+export const KNOWN_SEEDS = [5, 37, 114, 201];
+
 /** The cases in which an earlier version did worse than C, by their titles. */
 export const KNOWN_CASES = {
   "two sites meet again, one path 2 s later than the others": sitesMeet(1, 5),
-  "the same over udpu": sitesMeet(0, 5),
+  "the same over udpu": sitesMeet(0, 2),
   "a round trip of 50 ms, 0.5 % loss, 400 kB/s": longLine(
     [[1, 2], [3]],
     { delayMs: 25, loss: 0.005 },
@@ -62,11 +65,16 @@ export const KNOWN_CASES = {
     { delayMs: 50, loss: 0.001 },
     200_000,
   ),
+  "a round trip of 100 ms, and two messages a second from the far site": {
+    ...longLine([[1, 2], [3]], { delayMs: 50 }, 400),
+    senders: [3],
+    receivers: [],
+    sendIntervalMs: 510,
+  },
   "a firewall rejects the packets to a node and drops its own": {
     profile: { links: 1 },
     faults: [
-      { kind: "reject", from: [1, 2], to: [3], link: null, atMs: FAULT_MS, forMs: 1e9 },
-      { kind: "cut", from: [3], to: [1, 2], atMs: FAULT_MS, forMs: 1e9 },
+      { kind: "reject", from: [1, 2], to: [3], link: null, dropsOutput: true, atMs: FAULT_MS, forMs: 1e9 },
     ],
     seconds: 10,
   },

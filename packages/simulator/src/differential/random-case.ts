@@ -96,7 +96,7 @@ function drawFault(random: SeededRandom, ids: readonly number[], sites: Sites, l
     () => [cut([node], [other]), cut([other], [node])],
     () => [cut([node], [other])],
     () => [cut(others, [node])],
-    () => [cut([node], others), { kind: "reject", from: others, to: [node], link: null, ...time }],
+    () => [{ kind: "reject", from: others, to: [node], link: null, dropsOutput: true, ...time }],
     () => [{ kind: "kill", node, ...time }],
     () => [{ kind: "crash", node, forgets: false, ...time }],
     () => [{ kind: "leave", node, ...time }],

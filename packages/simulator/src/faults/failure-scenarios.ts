@@ -5,14 +5,17 @@ import { FAULT_MS, runScenario, type Scenario, type ScenarioOutcome } from "./sc
 /** A scenario and what must hold in it (spec totem 19). Times count from the fault, in milliseconds. */
 export interface FailureScenario extends Scenario {
   readonly title: string;
-  /** F1: the longest stall. */
+  /** F1: the longest stall, and the longest median delay. */
   readonly stallMaxMs?: number;
+  readonly medianDelayMaxMs?: number;
   /** F2: no node installs a ring before this time. */
   readonly sameRingForMs?: number;
   /** F2: the first sender installs no ring after this time. */
   readonly settledAfterMs?: number;
   /** F3: these nodes install a ring without the others before any of the others goes on without them. */
   readonly noticesFirst?: readonly number[];
+  /** F3: the longest time for which an excluded node is still quorate. */
+  readonly bothQuorateMaxMs?: number;
   /** F4: the most token retransmissions, as a fraction of all tokens. */
   readonly retransmissionsMax?: number;
   /** F5: texts that a log must contain, and texts that none may contain. */
@@ -36,6 +39,7 @@ const kill = (node: number, laterMs = 0): Fault => ({
   atMs: FAULT_MS + laterMs,
 });
 const cutOff = (...nodes: number[]): Fault => ({ kind: "partition", sides: [nodes], ...PERMANENT });
+const cut = (from: number, to: number): Fault => ({ kind: "cut", from: [from], to: [to], ...PERMANENT });
 const pause = (node: number, forMs: number): Fault => ({ kind: "pause", node, atMs: FAULT_MS, forMs });
 const lose = (link: number, nodes: readonly number[], loss: number): Fault => ({
   kind: "link",
@@ -195,13 +199,37 @@ function onAnyTransport(links: number): readonly FailureScenario[] {
       seconds: 3,
       sameRingForMs: WHOLE_RUN,
     },
-    {
-      title: "a host is silent for one node and heard by another",
+    ...ALL.flatMap((one) =>
+      ALL.filter((other) => other !== one).flatMap((other) => {
+        const [there, back] = [cut(one, other), cut(other, one)];
+        const third = 6 - one - other;
+        return (one < other ? [[there], [there, back]] : [[there]]).map((faults) => ({
+          title: `with a failure timeout, node ${one} does not reach node ${other}${faults.length > 1 ? " or the reverse" : ""}`,
+          profile: SILENCE,
+          faults,
+          seconds: 8,
+          senders: [third],
+          sameRingForMs: 800,
+          stallMaxMs: 2 * 800,
+          settledAfterMs: 4 * 800,
+          bothQuorateMaxMs: 10,
+        }));
+      }),
+    ),
+    ...[[3], [2, 3]].map((far) => ({
+      title: `with a failure timeout, messages of 1 MB go to node ${far.join(" and ")} behind 10 Mbit/s`,
       profile: SILENCE,
-      faults: [{ kind: "cut", from: [3], to: [1], ...PERMANENT }],
-      seconds: 3,
-      sameRingForMs: TOKEN_MS,
-    },
+      sites: {
+        nodes: [ALL.filter((id) => !far.includes(id)), far],
+        lines: [{ between: [0, 1], delayMs: 1, megabitsPerSecond: 10 } as const],
+      },
+      faults: [],
+      seconds: 15,
+      sendIntervalMs: 6000,
+      messageBytes: 1_000_000,
+      sameRingForMs: WHOLE_RUN,
+      stallMaxMs: 1000 * far.length,
+    })),
     {
       title: "a firewall rejects all packets between two nodes that a third one hears",
       faults: [reject([2], [3]), reject([3], [2])],
@@ -246,6 +274,14 @@ function onAnyTransport(links: number): readonly FailureScenario[] {
       seconds: 120,
       sendIntervalMs: 500,
       sameRingForMs: WHOLE_RUN,
+    },
+    {
+      title: "the network loses 20 %, which must not inflate the estimate of a rotation",
+      faults: [{ kind: "network", loss: 0.2, ...PERMANENT }],
+      seconds: 30,
+      sendIntervalMs: 20,
+      sameRingForMs: WHOLE_RUN,
+      medianDelayMaxMs: 20,
     },
     {
       title: "the only link to a node loses 10 %",
@@ -341,6 +377,8 @@ export async function checkScenario(scenario: FailureScenario): Promise<Scenario
   const { stallMs, rings, log, tokens, tokenRetransmissions } = outcome;
   if (stallMs > stallMaxMs)
     throw new Violation("F1", `the stall is ${Math.round(stallMs)} ms, but the limit is ${stallMaxMs} ms`);
+  if (outcome.medianDelayMs > (scenario.medianDelayMaxMs ?? WHOLE_RUN))
+    throw new Violation("F1", `the median delay is ${Math.round(outcome.medianDelayMs)} ms`);
   const [first] = rings;
   if (first !== undefined && first.atMs < sameRingForMs)
     throw new Violation(
@@ -358,6 +396,8 @@ export async function checkScenario(scenario: FailureScenario): Promise<Scenario
     if (late !== undefined)
       throw new Violation("F3", `node ${late} does not detect the partition before the others continue`);
   }
+  if (outcome.bothQuorateMs > (scenario.bothQuorateMaxMs ?? WHOLE_RUN))
+    throw new Violation("F3", `a node is quorate for ${outcome.bothQuorateMs} ms after its exclusion`);
   if (retransmissionsMax < 1 && tokenRetransmissions > retransmissionsMax * tokens)
     throw new Violation("F4", `${tokenRetransmissions} of ${tokens} tokens are retransmitted`);
   const isLogged = (wanted: string): boolean => log.some(({ text }) => text.includes(wanted));

@@ -134,8 +134,11 @@ class Observer implements Workload {
   /** Returns the client of a node's program, and starts the program if the node has restarted. */
   #clientOf(nodeId: number): SimulatedNode["clients"][number] | undefined {
     const node = this.#cluster.node(nodeId);
+    const program = this.#programs.get(nodeId);
+    // A program is paused with its node, and does not wait meanwhile.
+    if (node.paused && program !== undefined) program.waitsSinceMs = this.#cluster.context.scheduler.nowMs;
     if (!node.alive || node.paused) return undefined;
-    if (this.#programs.get(nodeId)?.node !== node) {
+    if (program?.node !== node) {
       this.#programs.set(nodeId, { node, pid: ++this.#pids, sentMs: [], waitsSinceMs: 0 });
       node.connect(this.#pids, "observer");
     }

@@ -22,4 +22,6 @@ export interface Rejection {
   readonly to: readonly number[];
   /** The link of knet, or null for all. */
   readonly link: number | null;
+  /** Whether it also drops the receiver's own packets. A cut would drop the firewall's answers too. */
+  readonly dropsOutput?: boolean;
 }

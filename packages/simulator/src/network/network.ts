@@ -117,7 +117,10 @@ export class Network {
       this.#transmit(from, to, packet, SELF_DELAY_MS);
       return;
     }
-    if (separation.active && !separation.allows(from, to)) {
+    if (
+      (separation.active && !separation.allows(from, to)) ||
+      this.#rejection(to, from, packet.link)?.dropsOutput
+    ) {
       counts.separated++;
       return;
     }
@@ -196,7 +199,7 @@ export class Network {
     const { from, to, packet } = arrival;
     this.#free.push(arrival);
     const node = this.#nodes[to];
-    if (node === undefined ? this.#closedPorts.has(to) : this.#isRejected(from, to, packet.link))
+    if (node === undefined ? this.#closedPorts.has(to) : this.#rejection(from, to, packet.link) !== undefined)
       this.#refuse(from, to, packet.link);
     else if (node !== undefined) {
       this.trace.packet(this.queue.nowMs, from, to, packet.span);
@@ -205,12 +208,10 @@ export class Network {
     this.pool.release(packet);
   }
 
-  #isRejected(from: number, to: number, link: number): boolean {
-    return (
-      this.#rejections.length > 0 &&
-      this.#rejections.some(
-        (one) => one.from.includes(from) && one.to.includes(to) && (one.link ?? link) === link,
-      )
+  #rejection(from: number, to: number, link: number): Rejection | undefined {
+    if (this.#rejections.length === 0) return undefined;
+    return this.#rejections.find(
+      (one) => one.from.includes(from) && one.to.includes(to) && (one.link ?? link) === link,
     );
   }
 

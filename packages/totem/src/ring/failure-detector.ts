@@ -9,6 +9,8 @@
  *   suspicion, because ICMP is not authenticated and a firewall can send it too;
  * - it has been silent for the failure timeout, if all members have one.
  *
+ * A node that others still hear has not failed, but no ring can include both it and this node: see `unanswering`.
+ *
  * A node that is cut off has to notice first. It therefore counts from when it *sent* the last packet that was
  * answered, as the holder of a lease does, while the others count from when they last *received* one.
  */
@@ -23,6 +25,8 @@ const PROBE_INTERVAL_MAX_MS = 1000;
 const OVERDUE_MIN_MS = 40;
 /** The minimum time for which probes must go unanswered before a node counts as unresponsive. */
 const VERIFY_MIN_MS = 100;
+/** How long a restarted daemon is waited for. It usually joins by then, which takes one new ring instead of two. */
+const REJOIN_MS = 1000;
 /** The part of the failure timeout after which an unconfirmed node is probed. An idle ring confirms all before. */
 const RENEW_PART = 0.45;
 /** The part of the failure timeout after which a node that has lost the majority gives up. */
@@ -232,7 +236,7 @@ export class FailureDetector {
   /** Records evidence that a node's daemon has ended. It is void once the node is heard. */
   suspect(nodeId: number, evidence: Evidence, nowMs: number): void {
     const record = this.#records.get(nodeId);
-    if (record === undefined) return;
+    if (record === undefined || this.evidenceAgainst(nodeId) === evidence) return;
     record.evidence = evidence;
     record.evidenceMs = nowMs;
   }
@@ -292,6 +296,15 @@ export class FailureDetector {
     if (lost.length > 0) return lost;
     const { suspects, dissenters } = this.#verdict(nowMs);
     return dissenters.length > 0 ? [] : suspects.map((record) => this.#failureOf(record, nowMs)!);
+  }
+
+  /** Returns the members that have not answered this node for the failure timeout, whatever the others say. */
+  unanswering(nowMs: number): readonly number[] {
+    return this.#watched
+      .filter(
+        (record) => record.isMember && nowMs - record.unansweredSinceMs >= (this.#timeoutOf(record) || NEVER),
+      )
+      .map(({ nodeId }) => nodeId);
   }
 
   /** The nodes that have failed according to this node, and the other nodes that have not yet confirmed all of them. */
@@ -382,7 +395,9 @@ export class FailureDetector {
   #failureOf(record: NodeRecord, nowMs: number): Failure | null {
     const { nodeId } = record;
     const evidence = this.evidenceAgainst(nodeId);
-    if (evidence !== null && this.#isUnresponsive(record, nowMs)) return { nodeId, kind: evidence };
+    const mayRejoin = evidence === "restarted" && nowMs - record.evidenceMs < REJOIN_MS;
+    if (evidence !== null && !mayRejoin && this.#isUnresponsive(record, nowMs))
+      return { nodeId, kind: evidence };
     return this.#isSilent(record, 1, nowMs) ? { nodeId, kind: "silent" } : null;
   }
 

@@ -8,11 +8,12 @@ import {
   candidatesToExclude,
   excludeUnreachable,
   isKeptOut,
-  isListed,
+  isRemoved,
   noteHeard,
   noteProposal,
   noteSilent,
   reportUnreachable,
+  unresponsive,
 } from "./partial-partition.ts";
 import { causeOf, notePause, unlistedCause } from "./reasons.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
@@ -127,14 +128,15 @@ export function receiveJoin(core: RingCore, packet: ByteSpan): void {
       if (join.failed.includes(core.nodeId)) return;
       if (core.members.includes(join.systemFrom)) {
         if (older) return;
-        noteProposal(core, join);
         noteJoinDuringHold(core, join);
-      } else if (isKeptOut(core, join.systemFrom)) return;
+      } else if (isKeptOut(core, join.systemFrom) || isBeingInstalled(core)) return;
+      noteProposal(core, join);
       processJoin(core, join);
       return;
     case "gather":
       if (isOvertaken(core, join)) return;
       takeBack(core, join);
+      noteProposal(core, join);
       if (candidatesToExclude(core).length > 0) core.transitions.gather(GatherReason.mergeDuringJoin);
       processJoin(core, join);
       return;
@@ -152,6 +154,16 @@ export function receiveJoin(core: RingCore, packet: ByteSpan): void {
   }
 }
 
+/**
+ * Whether other members may not have installed this node's ring yet. They would bring their failed lists into the next
+ * GATHER. A node that was just excluded would then be excluded again, start over, and end that ring in the same way.
+ */
+function isBeingInstalled({ behaviour, members, rotation }: RingCore): boolean {
+  return (
+    behaviour.awaitInstallation && members.length > 1 && rotation.tokenSeq === rotation.installedTokenSeq
+  );
+}
+
 /** Whether the sender of a join has since been heard in a ring that it installed after sending it. */
 function isOvertaken(core: RingCore, { systemFrom, ringSequence, leave }: Join): boolean {
   if (leave || !core.behaviour.dropOvertakenJoins) return false;
@@ -166,9 +178,12 @@ function isOvertaken(core: RingCore, { systemFrom, ringSequence, leave }: Join):
  */
 function takeBack(core: RingCore, { systemFrom, ringSequence, failed, leave }: Join): void {
   const { gather } = core;
-  const excludedIn = gather.excluders.get(systemFrom);
-  if (leave || excludedIn === undefined || ringSequence < excludedIn || failed.includes(core.nodeId)) return;
-  if (gather.takenBack.has(systemFrom)) return;
+  const excluded = gather.excluders.get(systemFrom);
+  if (leave || excluded === undefined || failed.includes(core.nodeId) || gather.takenBack.has(systemFrom))
+    return;
+  // The excluding join may have overtaken this one.
+  const isRecent = core.nowMs - excluded.atMs < core.config.joinMs;
+  if (ringSequence < excluded.ringSequence + (isRecent ? 1 : 0)) return;
   gather.takenBack.add(systemFrom);
   gather.excluders.delete(systemFrom);
   gather.failed = without(gather.failed, [systemFrom]);
@@ -212,8 +227,14 @@ function learn(core: RingCore, { processors, failed, systemFrom, ringSequence }:
   if (!fits(gather.processors, processors)) return false;
   const newProcessors = addAll(gather.processors, processors);
   if (failed.includes(core.nodeId)) {
-    if (core.behaviour.takeBackFailed) gather.excluders.set(systemFrom, ringSequence);
-    return addAll(gather.failed, [systemFrom]) || newProcessors;
+    // The nodes that go with the sender and are not heard here exclude this node too. Waiting another consensus timeout
+    // for them would keep this node quorate meanwhile.
+    const unheard = unresponsive(core, without(processors, [...failed, ...gather.failed, systemFrom]));
+    if (core.behaviour.takeBackFailed) {
+      gather.excluders.set(systemFrom, { ringSequence, atMs: core.nowMs });
+      for (const id of unheard) gather.excluders.set(id, { ringSequence: 0, atMs: core.nowMs });
+    }
+    return addAll(gather.failed, [systemFrom, ...unheard]) || newProcessors;
   }
   if (!core.members.includes(systemFrom) || !fits(gather.failed, failed)) return newProcessors;
   return addAll(gather.failed, failed) || newProcessors;
@@ -257,7 +278,7 @@ export function interfaceChanged(core: RingCore): void {
 /** Forms a new ring at once if this one, or the one that is forming, has a node that is no longer listed (spec totem 6.7). */
 export function dropUnlisted(core: RingCore): void {
   const { gather } = core;
-  const unlisted = without(gather.processors, gather.failed).filter((id) => !isListed(core, id));
+  const unlisted = without(gather.processors, gather.failed).filter((id) => isRemoved(core, id));
   if (unlisted.length === 0) return;
   gather.cause ??= unlistedCause(unlisted);
   if (core.state === "recovery") core.restoreOldRing();
@@ -291,6 +312,7 @@ export function foreignTraffic(
   if (heard > 0 || gather.heardSequences.size < PROCESSOR_COUNT_MAX)
     gather.heardSequences.set(systemFrom, Math.max(heard, ringSequence));
   if (core.state === "operational") {
+    if (isBeingInstalled(core) && !core.members.includes(systemFrom)) return;
     addAll(gather.processors, [systemFrom]);
     core.transitions.gather(
       isMerge ? GatherReason.mergeInOperational : GatherReason.foreignMessageInOperational,

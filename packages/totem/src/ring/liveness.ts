@@ -2,7 +2,7 @@ import type { ByteSpan } from "@corosync/codec";
 import { decodeLivenessProbe, encodeLivenessProbe, type LivenessProbe } from "../wire/liveness-probe.ts";
 import { sameRing } from "../wire/ring-id-field.ts";
 import { Timer } from "./deadlines.ts";
-import type { Evidence } from "./failure-detector.ts";
+import type { Evidence, Failure } from "./failure-detector.ts";
 import { addAll, without } from "./node-set.ts";
 import { isOurNode, noteSilent } from "./partial-partition.ts";
 import { failureCause } from "./reasons.ts";
@@ -13,6 +13,8 @@ import { sendHoldCancel, sendTokenAgain, tokenMissed } from "./token-timing.ts";
 
 /** Token timeouts that differ by more than this factor are logged. Adding a node changes them by less. */
 const TOKEN_MISMATCH_FACTOR = 1.25;
+/** The part of the failure timeout in which a join reaches a node by way of another. It is the longest round trip. */
+const GATHER_PART = 1 / 4;
 
 /** Updates the detector with the nodes that this one is in a ring with, or wants to be. */
 export function watchNodes(core: RingCore, nodeIds: readonly number[]): void {
@@ -34,7 +36,8 @@ export function suspect(core: RingCore, nodeId: number, evidence: Evidence): voi
 
 export function probeTimerExpired(core: RingCore): void {
   const probes = core.detector.poll(core.nowMs);
-  excludeFailed(core);
+  exclude(core, core.detector.failures(core.nowMs));
+  separateFromUnanswering(core);
   if (probes.length > 0) {
     const probe = probeOf(core, false, core.nowMs);
     const bytes = encodeLivenessProbe(probe);
@@ -79,7 +82,7 @@ export function receiveProbe(core: RingCore, packet: ByteSpan): void {
     const answer = encodeLivenessProbe(probeOf(core, true, sentMs));
     core.environment.sendToken(sender, answer, answer.length);
   }
-  if (probe.unresponsive.size > 0) excludeFailed(core);
+  if (probe.unresponsive.size > 0) exclude(core, core.detector.failures(core.nowMs));
   core.armProbe();
   if (core.state !== "operational" || !sameRing(probe.ringId, core.ringId)) return;
   logFailureTimeout(core);
@@ -89,18 +92,34 @@ export function receiveProbe(core: RingCore, packet: ByteSpan): void {
   else tokenMissed(core);
 }
 
-function excludeFailed(core: RingCore): void {
-  const failures = core.detector.failures(core.nowMs);
+/**
+ * Does what the token and consensus timeouts would do later about a member that answers others but not this one. The
+ * first step excludes nobody: it brings that member into GATHER, where it learns at once if it is excluded.
+ */
+function separateFromUnanswering(core: RingCore): void {
+  const { detector, gather, nowMs } = core;
+  const failures = detector.unanswering(nowMs).map((nodeId) => ({ nodeId, kind: "silent" }) as const);
   if (failures.length === 0) return;
+  if (core.state === "operational") endRing(core, failures);
+  else if (nowMs - gather.startedMs >= GATHER_PART * detector.timeoutMs) exclude(core, failures);
+}
+
+function endRing(core: RingCore, failures: readonly Failure[]): void {
   const cause = failureCause(failures);
   core.log("notice", `A processor failed, forming new configuration: ${cause.text}.`);
   core.gather.cause ??= cause;
-  addAll(core.gather.failed, cause.by);
-  // The first join must name them as unheard, or a node that still hears this one would keep proposing a ring with it.
-  if (core.state === "operational") core.gather.startedMs = core.nowMs;
-  noteSilent(core, cause.by);
   if (core.state === "recovery") core.restoreOldRing();
   core.transitions.gather(GatherReason.nodeFailed);
+}
+
+function exclude(core: RingCore, failures: readonly Failure[]): void {
+  if (failures.length === 0) return;
+  const nodeIds = failures.map(({ nodeId }) => nodeId);
+  addAll(core.gather.failed, nodeIds);
+  // The first join must name them as unheard, or a node that still hears this one would keep proposing a ring with it.
+  if (core.state === "operational") core.gather.startedMs = core.nowMs;
+  noteSilent(core, nodeIds);
+  endRing(core, failures);
   // The first join only makes the others adopt the failed list. Agreement takes a second one.
   const agreeMs = Math.min(core.rtt.ptoMs(core.members.length), core.config.joinMs);
   core.deadlines.arm(Timer.join, core.nowMs + agreeMs);

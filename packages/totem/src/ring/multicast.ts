@@ -1,5 +1,4 @@
 import { Encapsulated, Mcast, writeMcastHeader } from "../wire/mcast.ts";
-import { noteFullPacket } from "./packet-loss.ts";
 import type { PacketStore } from "./packet-store.ts";
 import { encapsulateNext } from "./recovery.ts";
 import type { RingCore } from "./ring-core.ts";
@@ -17,14 +16,13 @@ export function multicastNew(core: RingCore, store: PacketStore, tokenSeq: numbe
   while (batch.count < allowed) {
     const seq = (tokenSeq + batch.count + 1) >>> 0;
     const at = store.slotOffset(seq);
-    const payloadBytes = upper.nextPacket(slab, view, at + Mcast.payloadAt, flow.packetLimitBytes);
+    const payloadBytes = upper.nextPacket(slab, view, at + Mcast.payloadAt, core.netMtuBytes);
     if (payloadBytes === 0) break;
     writeMcastHeader(view, at, Encapsulated.normal, nodeId, seq, messages.thisSeqno, ringId);
     messages.thisSeqno = (messages.thisSeqno + 1) | 0;
     store.occupy(seq, Mcast.payloadAt + payloadBytes);
     batch.add(at, Mcast.payloadAt + payloadBytes);
   }
-  if (batch.count > 1) noteFullPacket(core);
   flow.latePackets = Math.min(flow.acceleratedWindowPackets, batch.count);
   const count = batch.count;
   batch.count = count - flow.latePackets;

@@ -5,7 +5,7 @@ import { Timer } from "./deadlines.ts";
 import { deliverBehindHoles, deliverReceived } from "./delivery.ts";
 import { logFailureTimeout, watchNodes } from "./liveness.ts";
 import { without } from "./node-set.ts";
-import { hasNoCMember, isMissed, logOneWayLinks, noteSilent } from "./partial-partition.ts";
+import { forgetAbsent, hasNoCMember, isMissed, logOneWayLinks, noteSilent } from "./partial-partition.ts";
 import { membershipReason, reasonLine } from "./reasons.ts";
 import type { RingCore } from "./ring-core.ts";
 import { sequenceLessThan } from "./sequence.ts";
@@ -29,6 +29,7 @@ export function enterOperational(core: RingCore): void {
   const joined = without(core.newMembers, core.recovery.transitionalMembers);
   const transitional = core.recovery.transitionalMembers;
   const reason = membershipReason(core, left, joined);
+  forgetAbsent(core);
   core.members = [...core.newMembers];
   upper.configurationChanged({
     kind: "transitional",
@@ -54,6 +55,7 @@ export function enterOperational(core: RingCore): void {
   recoveryBecomesRegular(core);
   core.rotation.lastAru = messages.origin;
   core.rotation.activeMs = core.nowMs;
+  core.rotation.installedTokenSeq = core.rotation.tokenSeq;
   logMembership(core, joined, left);
   core.log("notice", reasonLine(reason));
   logOneWayLinks(core);

@@ -9,7 +9,7 @@ import type { Peer, Unreachable } from "./ring-state.ts";
  *
  * Here each node learns from the first attempt which nodes are unreachable, and names them in its joins. From then on a
  * ring ignores nodes that a member cannot reach. When candidates cannot reach each other, all nodes exclude the same
- * ones (spec totem 6.7).
+ * ones (spec totem 6.7). Only what a partial partition has shown is kept: a node that no member hears is simply gone.
  */
 
 /** The number of a candidate's joins that may be lost before it counts as gone. */
@@ -67,7 +67,9 @@ function noteJoin(core: RingCore, peer: Peer, join: Join): void {
     );
   }
   peer.unlisted = unlisted;
-  peer.unheard = unheard;
+  // The join that gave the reason for an exclusion may have overtaken this one.
+  const excluded = peer.unheard.filter((id) => core.gather.failed.includes(id) && !failed.includes(id));
+  peer.unheard = [...unheard, ...without(excluded, unheard)];
   peer.gaveUp = !leave && failed.includes(systemFrom);
   // Our nodes list the nodes that they do not hear. For a C node, the failed list serves instead.
   const notHeard = unlisted === null ? failed : unheard;
@@ -77,10 +79,17 @@ function noteJoin(core: RingCore, peer: Peer, join: Join): void {
     core.log("notice", `Node ${systemFrom} receives our packets again.`);
 }
 
-/** Retries the nodes that a member's join proposes. Our nodes propose them only when something has changed. */
-export function noteProposal(core: RingCore, { processors, failed, unlisted }: Join): void {
+/**
+ * Retries the nodes that a join proposes. A member of ours proposes them only when something has changed. Any other
+ * node of ours may know of such a change first, because the two directions of a path return at different times.
+ */
+export function noteProposal(core: RingCore, { systemFrom, processors, failed, unlisted }: Join): void {
   if (unlisted === null) return;
-  const proposed = without(processors, [...failed, ...core.members]);
+  const { members, gather, reachability } = core;
+  const isTrusted = core.state === "operational" && members.includes(systemFrom);
+  const proposed = without(processors, [...failed, ...gather.processors]).filter(
+    (id) => isTrusted || reachability.unreachable.get(id)?.cause === "unheard",
+  );
   if (proposed.length > 0) retry(core, (id) => proposed.includes(id));
 }
 
@@ -101,19 +110,41 @@ function retry(core: RingCore, isRetried: (nodeId: number) => boolean): void {
 /** Records the nodes that had not agreed when the consensus timeout expired, here or at another member. */
 export function noteSilent(core: RingCore, silent: readonly number[]): void {
   if (!core.behaviour.handlePartialPartitions) return;
-  const { holdMs, mergeMs, consensusMs } = core.config;
-  // Look back further: other rings are heard only occasionally, and such a packet may have started this GATHER.
-  const sinceMs = Math.min(
-    core.gather.startedMs - 1,
-    core.nowMs - Math.max(consensusMs, 2 * (holdMs + mergeMs)),
-  );
+  const sinceMs = listeningSinceMs(core);
   for (const id of silent) {
     const { heardMs, answeredMs, ringSequence, unheard } = peerOf(core, id);
-    if (core.reachability.unreachable.has(id) || core.gather.leavers.has(id) || answeredMs > sinceMs)
-      continue;
+    // A member has had no reason to send a join before this GATHER, but another node's answer must be a new one.
+    const hasAnswered = answeredMs > (core.members.includes(id) ? sinceMs : core.gather.startedMs - 1);
+    if (core.reachability.unreachable.has(id) || core.gather.leavers.has(id) || hasAnswered) continue;
     // The node itself reports that it does not hear this one. That report stays valid longer than a local guess.
     if (heardMs > sinceMs && unheard.includes(core.nodeId)) continue;
     core.reachability.unreachable.set(id, { cause: heardMs > sinceMs ? "oneWay" : "unheard", ringSequence });
+  }
+}
+
+/** It lies before this GATHER, because other rings are heard only occasionally, and such a packet may have started it. */
+function listeningSinceMs({ config, gather, nowMs }: RingCore): number {
+  const { holdMs, mergeMs, consensusMs } = config;
+  return Math.min(gather.startedMs - 1, nowMs - Math.max(consensusMs, 2 * (holdMs + mergeMs)));
+}
+
+/**
+ * Forgets the nodes that none of the nodes within reach hears. When they return, their paths come up one by one, and the
+ * members must wait for all of them as C does. With the old reports they would exclude each other at once instead.
+ * A C member reports nothing, but a candidate from outside the old ring may be one that it hears.
+ */
+export function forgetAbsent(core: RingCore): void {
+  const { peers, unreachable } = core.reachability;
+  const witnesses = [...core.newMembers, ...core.gather.excluders.keys()];
+  for (const [id, { cause }] of unreachable) {
+    const others = without(witnesses, [core.nodeId, id]).filter((one) => !unreachable.has(one));
+    const agrees = (other: number): boolean => {
+      const { unlisted, unheard } = peerOf(core, other);
+      return unlisted === null ? core.members.includes(id) : unheard.includes(id);
+    };
+    if (cause !== "unheard" || !core.gather.processors.includes(id) || !others.every(agrees)) continue;
+    unreachable.delete(id);
+    for (const peer of peers.values()) peer.unheard = without(peer.unheard, [id]);
   }
 }
 
@@ -122,7 +153,7 @@ export function excludeUnreachable(core: RingCore): void {
   const { reachability } = core;
   if (!core.behaviour.handlePartialPartitions) return;
   for (const id of core.gather.processors) {
-    if (isListed(core, id) || reachability.unreachable.get(id)?.cause === "unlisted") continue;
+    if (!isRemoved(core, id) || reachability.unreachable.get(id)?.cause === "unlisted") continue;
     reachability.unreachable.set(id, { cause: "unlisted", ringSequence: 0 });
     if (core.members.includes(id)) continue;
     core.log(
@@ -166,6 +197,11 @@ export function candidatesToExclude(core: RingCore): readonly number[] {
     pairs = pairs.filter((pair) => !pair.includes(last!));
   }
   return found;
+}
+
+/** Returns the candidates among these that send no joins. */
+export function unresponsive(core: RingCore, nodeIds: readonly number[]): readonly number[] {
+  return core.behaviour.handlePartialPartitions ? nodeIds.filter((id) => !isResponsive(core, id)) : [];
 }
 
 /** Whether a candidate still sends joins. Members get a grace period, because they send none outside GATHER. */
@@ -239,7 +275,16 @@ export function reportUnreachable(core: RingCore): Pick<Join, "unlisted" | "unhe
   const of = (cause: Unreachable["cause"]) =>
     entries.filter(([, one]) => one.cause === cause).map(([id]) => id);
   const unlisted = of("unlisted").filter((id) => !isListed(core, id));
+  const { failed, leavers } = core.gather;
+  const sinceMs = listeningSinceMs(core);
+  // A node that has adopted a failed list says whether it hears those nodes, for `forgetAbsent`.
   const unheard = of("unheard");
+  addAll(
+    unheard,
+    without(failed, [core.nodeId, ...leavers, ...unlisted]).filter(
+      (id) => peerOf(core, id).heardMs <= sinceMs,
+    ),
+  );
   core.reachability.reported = [...unlisted, ...unheard];
   return { unlisted, unheard };
 }
@@ -267,6 +312,14 @@ export function logOneWayLinks(core: RingCore): void {
         : `does not answer. Check that ${port} is open there, and that all members of its ring list this node.`;
     core.log("warning", `Node ${id} reaches this node but ${problem}`);
   }
+}
+
+/**
+ * Whether a node is to be excluded because it is not in the member list. A member that a reload has removed sees only
+ * silence, and keeps its quorum until its timeouts expire, so by default the others wait as long.
+ */
+export function isRemoved(core: RingCore, id: number): boolean {
+  return !isListed(core, id) && (core.config.trustPortUnreachable || !core.members.includes(id));
 }
 
 /** Whether a node is in the member list. C does not look, and waits for an unlisted node as for any other. */

@@ -9,6 +9,7 @@ import type {
 import { formatRingId } from "../wire/ring-id-field.ts";
 import type { Failure } from "./failure-detector.ts";
 import { ascending } from "./node-set.ts";
+import { isListed } from "./partial-partition.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
 
 /**
@@ -136,7 +137,7 @@ function whyLeft(core: RingCore, id: number): Finding<LeftKind> {
   const because = (kind: LeftKind, by: readonly number[] = [], ms = 0) => ({ kind, by, ms });
   if (newMembers.includes(id)) return because("otherRing");
   if (gather.leavers.has(id)) return because("shutDown");
-  if (unreachable.get(id)?.cause === "unlisted") return because("unlisted");
+  if (!isListed(core, id)) return because("unlisted");
   const evidence = core.detector.evidenceAgainst(id);
   if (evidence !== null) return because(evidence);
   if (core.environment.isOneWay?.(id) === true) return because("oneWayLink");

@@ -1,12 +1,15 @@
 import { OrfToken, RTR_ENTRIES_MAX, RTR_ENTRY_BYTES } from "../wire/orf-token.ts";
 import { isRingIdAt, RING_ID_BYTES, writeRingId } from "../wire/ring-id-field.ts";
 import { multicastBatch } from "./multicast.ts";
-import { fragmentCopies } from "./packet-loss.ts";
 import type { PacketStore } from "./packet-store.ts";
 import type { RingCore } from "./ring-core.ts";
 import { sequenceAtMost, sequenceLessThan } from "./sequence.ts";
 
-/** Retransmission requests in the token (spec totem 10.3). */
+/** Retransmission requests in the token (spec totem 10.3, 10.8). */
+
+/** The failed retransmissions after which each fragment is sent once more, and the most copies of a fragment. */
+const ATTEMPTS_PER_COPY = 2;
+const COPIES_MAX = 3;
 
 /** Retransmits up to `allowed` requested packets and removes their requests. Returns how many it sent. */
 export function answerRequests(core: RingCore, token: DataView, store: PacketStore, allowed: number): number {
@@ -15,12 +18,14 @@ export function answerRequests(core: RingCore, token: DataView, store: PacketSto
   logRequests(core, token, entries);
   let kept = 0;
   let sent = 0;
+  let copies = 1;
   for (let i = 0; i < entries; i++) {
     const at = OrfToken.rtrListAt + i * RTR_ENTRY_BYTES;
     const seq = token.getUint32(at + RING_ID_BYTES, true);
     if (!isOpen(core, token, at, seq)) continue;
     if (sent < allowed && store.locate(seq)) {
-      sendStored(core, store);
+      if (sent === 0) copies = fragmentCopies(core, seq);
+      sendStored(core, store, copies);
       sent++;
       continue;
     }
@@ -76,13 +81,25 @@ export function isHeldByNobody(core: RingCore, token: DataView): boolean {
   );
 }
 
+/**
+ * How often to send each fragment in a visit whose first retransmission is `seq`. Over knet a packet is up to 47
+ * datagrams and is lost if any of them is, so with 10 % loss it would take over a hundred attempts. Only the first
+ * packet is judged: a full queue drops the later ones, and copies would make that worse.
+ */
+function fragmentCopies({ repair, behaviour }: RingCore, seq: number): number {
+  if (!behaviour.repairEarly) return 1;
+  repair.failedAttempts = seq === repair.resentSeq ? repair.failedAttempts + 1 : 0;
+  repair.resentSeq = seq;
+  return Math.min(1 + Math.floor(repair.failedAttempts / ATTEMPTS_PER_COPY), COPIES_MAX);
+}
+
 /** Multicasts the packet just located, as it was first sent. */
-function sendStored(core: RingCore, store: PacketStore): void {
+function sendStored(core: RingCore, store: PacketStore, copies: number): void {
   const { batch } = core;
   batch.bytes = store.packet.bytes;
   batch.count = 0;
   batch.add(store.packet.offset, store.packet.length);
-  batch.fragmentCopies = fragmentCopies(core);
+  batch.fragmentCopies = copies;
   multicastBatch(core);
   batch.fragmentCopies = 1;
 }
@@ -92,22 +109,36 @@ function moveEntry(token: DataView, from: number, to: number): void {
   for (let i = 0; i < RTR_ENTRY_BYTES; i += 4) token.setUint32(to + i, token.getUint32(from + i, true), true);
 }
 
-/** Requests the packets up to `upTo` that have been missing for `missCountConst` visits. */
+/**
+ * Requests the packets up to `upTo` that have been missing for `missCountConst` visits, or for `maxNetworkDelayMs`. These
+ * are the packet threshold and the time threshold of RFC 9002, section 6.1.
+ */
 export function requestMissing(core: RingCore, token: DataView, store: PacketStore, upTo: number): void {
   let entries = token.getInt32(OrfToken.rtrEntriesAt, true);
+  const { repair, config, nowMs } = core;
+  if (core.behaviour.repairEarly && nowMs - repair.notedMs >= config.maxNetworkDelayMs) {
+    repair.overdueSeq = repair.notedSeq;
+    repair.notedSeq = upTo;
+    repair.notedMs = nowMs;
+  }
   // Stop at the store's capacity. Nothing beyond it has arrived, and two messages would share one miss counter.
   const countable = (core.messages.aru + store.slotCount) >>> 0;
   const last = sequenceLessThan(countable, upTo) ? countable : upTo;
   for (let seq = (core.messages.aru + 1) >>> 0; sequenceAtMost(seq, last); seq = (seq + 1) >>> 0) {
     if (entries === RTR_ENTRIES_MAX || !store.inRange(seq)) break;
     if (store.has(seq)) continue;
-    if (store.missed(seq) < core.config.missCountConst || isRequested(token, entries, seq)) continue;
+    const isLost = store.missed(seq) >= config.missCountConst || isOverdue(core, seq);
+    if (!isLost || isRequested(token, entries, seq)) continue;
     const at = OrfToken.rtrListAt + entries * RTR_ENTRY_BYTES;
     writeRingId(token, at, core.ringId);
     token.setUint32(at + RING_ID_BYTES, seq, true);
     entries++;
   }
   token.setInt32(OrfToken.rtrEntriesAt, entries, true);
+}
+
+function isOverdue({ behaviour, repair }: RingCore, seq: number): boolean {
+  return behaviour.repairEarly && sequenceAtMost(seq, repair.overdueSeq);
 }
 
 function isRequested(token: DataView, entries: number, seq: number): boolean {

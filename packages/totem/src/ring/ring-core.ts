@@ -3,6 +3,7 @@ import type { RingId } from "@corosync/virtual-synchrony";
 import type { TotemBehaviour } from "../totem-behaviour.ts";
 import type { CommitToken } from "../wire/commit-token.ts";
 import { formatRingId, NO_RING } from "../wire/ring-id-field.ts";
+import { CongestionWindow } from "./congestion-window.ts";
 import { newRingCounters, TokenTimes } from "./counters.ts";
 import { Deadlines, Timer } from "./deadlines.ts";
 import { PacketBatch, type RingEnvironment, type UpperLayer } from "./environment.ts";
@@ -16,6 +17,7 @@ import {
   type OldRing,
   Reachability,
   type RecoveryState,
+  RepairState,
   RotationState,
   SavedToken,
 } from "./ring-state.ts";
@@ -93,6 +95,8 @@ export class RingCore {
   readonly savedToken = new SavedToken();
   readonly hold = new HoldState();
   readonly flow: FlowState;
+  repair: RepairState;
+  readonly congestion: CongestionWindow;
   readonly reachability = new Reachability();
   readonly rtt = new RttEstimator();
   readonly detector: FailureDetector;
@@ -124,7 +128,9 @@ export class RingCore {
     this.netMtuBytes = packetBytes - MCAST_HEADERS_BYTES;
     this.messages = new MessageState((packetBytes + 7) & ~7, origin);
     this.rotation = new RotationState(origin);
-    this.flow = new FlowState(this.netMtuBytes, acceleratedWindow(config));
+    this.flow = new FlowState(acceleratedWindow(config));
+    this.repair = new RepairState(origin);
+    this.congestion = new CongestionWindow(packetBytes);
     this.detector = new FailureDetector(config.failureTimeoutMs);
     this.batch = packetBatch(config);
     this.deadlines = new Deadlines((deadlineMs) => environment.wakeAt(deadlineMs));
@@ -173,6 +179,7 @@ export class RingCore {
       recovery.setRetransFlg = abandoned.setRetransFlg;
     }
     this.#recovery = recovery;
+    this.repair = new RepairState(this.messages.origin);
   }
 
   /** Drops all data of the membership change. */

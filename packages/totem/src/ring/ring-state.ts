@@ -21,8 +21,8 @@ export class GatherState {
   failedToReceive = false;
   /** The highest ring sequence heard from each node of another ring. */
   readonly heardSequences = new Map<number, number>();
-  /** Nodes that count as failed because their joins listed this node as failed, with those joins' ring sequence. */
-  readonly excluders = new Map<number, number>();
+  /** Nodes that count as failed because their joins listed this node as failed, with those joins' ring sequence and time. */
+  readonly excluders = new Map<number, { readonly ringSequence: number; readonly atMs: number }>();
   /** The excluders that were taken back since the consensus timer last expired. */
   readonly takenBack = new Set<number>();
   /** Nodes whose leave message was heard, for the log of the next membership. */
@@ -126,6 +126,8 @@ export class RotationState {
   tokenSeq: number;
   lastAru: number;
   lastSeq = 0;
+  /** token.token_seq at the visit in which this node installed the ring. */
+  installedTokenSeq = 0;
   /** token.seq as this node last sent it; bounds requests when accelerated (spec totem 20). */
   lastSentSeq: number;
   lastReceivedMs = 0;
@@ -184,7 +186,23 @@ export class HoldState {
   limitMs = Number.POSITIVE_INFINITY;
 }
 
-/** How much this node sends in a visit (spec totem 10.1, 10.8 and section 20). */
+/** The repair of lost packets in the current ring (spec totem 10.8). */
+export class RepairState {
+  /** The packets up to this one were sent at least `maxNetworkDelayMs` ago. */
+  overdueSeq: number;
+  /** The token's seq at `notedMs`, which becomes the next `overdueSeq`. */
+  notedSeq: number;
+  notedMs = 0;
+  /** The first packet of this node's last retransmission, and how often in a row it had been the first before. */
+  resentSeq: number;
+  failedAttempts = 0;
+
+  constructor(origin: number) {
+    this.overdueSeq = this.notedSeq = this.resentSeq = origin;
+  }
+}
+
+/** How much this node sends in a visit (spec totem 10.1 and section 20). */
 export class FlowState {
   /** Packets sent in the last visit (my_trc), previous and current backlog (my_pbl, my_cbl). */
   transmitCount = 0;
@@ -194,17 +212,9 @@ export class FlowState {
   wrongCounts = 0;
   /** Packets of this visit that are sent after the token. */
   latePackets = 0;
-  /** The visits without loss that filled a packet since `packetLimitBytes` changed. */
-  losslessVisits = 0;
 
-  /**
-   * @param packetLimitBytes the length up to which new packets are filled
-   * @param acceleratedWindowPackets how many packets of a visit may follow the token
-   */
-  constructor(
-    public packetLimitBytes: number,
-    public acceleratedWindowPackets: number,
-  ) {}
+  /** @param acceleratedWindowPackets how many packets of a visit may follow the token */
+  constructor(public acceleratedWindowPackets: number) {}
 }
 
 /** Which nodes can share a ring with this one (spec totem 6.7). */

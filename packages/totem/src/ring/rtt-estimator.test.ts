@@ -21,13 +21,22 @@ describe("the estimate of a rotation (spec totem 10.7)", () => {
     expect(settled(160, 4).ptoMs(8)).toBeCloseTo(360);
   });
 
-  it("doubles with each timeout, keeps one step afterwards, and takes no sample from that rotation", () => {
+  it("doubles with each timeout, and takes no sample from that rotation", () => {
     const estimator = settled(160, 4);
     for (let i = 0; i < 3; i++) estimator.timedOut();
     expect(estimator.timeoutMs(4)).toBeCloseTo(8 * 180);
     estimator.returned(5000, 4);
-    expect(estimator.timeoutMs(4)).toBeCloseTo(2 * 180);
-    estimator.returned(null, 4);
     expect(estimator.timeoutMs(4)).toBeCloseTo(180);
+  });
+
+  it("follows the shortest of eight late rotations in a row", () => {
+    const estimator = settled(160, 4);
+    for (const rotationMs of [900, 900, 320, 900, 900, 900, 900, 900]) {
+      expect(estimator.smoothedMs(4)).toBeCloseTo(160);
+      estimator.timedOut();
+      estimator.returned(rotationMs, 4);
+    }
+    expect(estimator.smoothedMs(4)).toBeCloseTo(180);
+    expect(estimator.timeoutMs(4)).toBeGreaterThan(320);
   });
 });

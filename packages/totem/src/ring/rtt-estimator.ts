@@ -2,6 +2,8 @@
 const GRANULARITY_MS = 3;
 /** With this much back-off, the timeout is beyond any configured limit. */
 const PTO_COUNT_MAX = 16;
+/** After this many late rotations in a row, the path is taken to have become slower. */
+const LATE_ROTATIONS = 8;
 
 /**
  * Estimates how long the token takes to come back, and from that when to send it again. It follows RFC 9002, sections
@@ -12,11 +14,16 @@ export class RttEstimator {
   /** Negative before the first sample. */
   #smoothedRttMs = -1;
   #rttVarMs = 0;
-  /** The exponent of the back-off, and its value when the current rotation began. */
+  /** The exponent of the back-off: the timeouts in the current rotation. */
   #ptoCount = 0;
-  #initialPtoCount = 0;
-  /** Whether the token was sent again in the current rotation. */
-  #retransmitted = false;
+  /** The late rotations since the last sample, and the shortest of them per hop. */
+  #lateRotations = 0;
+  #leastLateMs = Number.POSITIVE_INFINITY;
+
+  /** The usual time of a rotation. Negative before the first sample. */
+  smoothedMs(hops: number): number {
+    return hops * this.#smoothedRttMs;
+  }
 
   /** The time after which a rotation counts as late, without back-off. Infinite before the first sample. */
   ptoMs(hops: number): number {
@@ -33,7 +40,6 @@ export class RttEstimator {
 
   /** Records that the timeout has expired. */
   timedOut(): void {
-    this.#retransmitted = true;
     this.#ptoCount = Math.min(this.#ptoCount + 1, PTO_COUNT_MAX);
   }
 
@@ -42,18 +48,17 @@ export class RttEstimator {
    * @param rotationMs the time since it was first sent, or null if it may have been held on the way
    */
   returned(rotationMs: number | null, hops: number): void {
-    if (this.#retransmitted) {
-      // The rotation is no sample, because it may contain the wait for the retransmission (Karn's algorithm). One step
-      // of back-off is kept, so that the timeout catches up with a path that has become slower. Keeping all steps would
-      // let one long outage delay the repair of the next loss.
-      this.#ptoCount = Math.min(this.#initialPtoCount + 1, PTO_COUNT_MAX);
-    } else if (rotationMs === null) this.#ptoCount = Math.max(0, this.#ptoCount - 1);
-    else {
-      this.#ptoCount = 0;
-      this.#update(rotationMs / hops);
-    }
-    this.#initialPtoCount = this.#ptoCount;
-    this.#retransmitted = false;
+    const isLate = this.#ptoCount > 0;
+    this.#ptoCount = 0;
+    if (rotationMs === null) return;
+    // A late rotation is no sample, because it may contain the wait for any member's retransmission (Karn's algorithm).
+    // Keeping the back-off, as TCP does, would admit just those waits as samples, and the members would inflate each
+    // other's estimates. Instead the shortest of many late rotations counts.
+    this.#leastLateMs = Math.min(this.#leastLateMs, rotationMs / hops);
+    if (isLate && ++this.#lateRotations < LATE_ROTATIONS) return;
+    this.#update(isLate ? this.#leastLateMs : rotationMs / hops);
+    this.#lateRotations = 0;
+    this.#leastLateMs = Number.POSITIVE_INFINITY;
   }
 
   #update(latestRttMs: number): void {

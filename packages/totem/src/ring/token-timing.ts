@@ -32,6 +32,14 @@ function earlyHoldMs({ nowMs, rotation }: RingCore): number {
   return Math.max(EARLY_HOLD_MS, (nowMs - rotation.activeMs) / 2);
 }
 
+/**
+ * Whether an early hold is worth its cost. A message has to wait for the hold cancel and then for the token, which on
+ * long lines takes longer than a token that keeps going round. A slow rotation also costs little processor time.
+ */
+export function isRotationShort({ rtt, newMembers }: RingCore): boolean {
+  return rtt.smoothedMs(newMembers.length) < EARLY_HOLD_MS;
+}
+
 /** How long a member waits for the token of an idle ring before it sends its copy again. */
 function idleWaitMs({ config, detector }: RingCore): number {
   const aliveMs = detector.timeoutMs / (ROTATIONS_PER_FAILURE_TIMEOUT - 1);
@@ -42,8 +50,9 @@ function idleWaitMs({ config, detector }: RingCore): number {
 export function tokenReturned(core: RingCore): void {
   const { nowMs, newMembers } = core;
   const { passedMs } = core.savedToken;
-  if (newMembers.length > 1)
-    core.rtt.returned(core.hold.mayBeHeld ? null : nowMs - passedMs, newMembers.length);
+  const rotationMs = core.hold.mayBeHeld ? null : nowMs - passedMs;
+  if (newMembers.length > 1) core.rtt.returned(rotationMs, newMembers.length);
+  core.congestion.returned(rotationMs, core.detector.timeoutMs);
   core.detector.tokenReturned(passedMs, nowMs);
 }
 

@@ -7,16 +7,24 @@ import { deliverReceived, freeMessages } from "./delivery.ts";
 import { allowedPackets, guardWindow, repairFlowControl, updateFlowControl } from "./flow-control.ts";
 import { abandonRecovery } from "./gather.ts";
 import { multicastNew, multicastRecovered, sendLatePackets } from "./multicast.ts";
-import { LOSS_ROTATIONS, noteLoss } from "./packet-loss.ts";
 import { SORT_QUEUE_SLOTS } from "./packet-store.ts";
 import { dropRecovered, recoveryTokenVisit } from "./recovery.ts";
 import { answerRequests, isHeldByNobody, requestMissing } from "./retransmission.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
 import { sequenceAtMost, sequenceLessThan } from "./sequence.ts";
-import { armRetransmit, awaitToken, holdMs, sendTokenAgain, tokenReturned } from "./token-timing.ts";
+import {
+  armRetransmit,
+  awaitToken,
+  holdMs,
+  isRotationShort,
+  sendTokenAgain,
+  tokenReturned,
+} from "./token-timing.ts";
 
 /** The idle rotations after which a ring of only our nodes holds the token. C waits for `seqnoUnchangedConst`. */
 const EARLY_HOLD_ROTATIONS = 1;
+/** The rotations for which the token's aru must not advance to indicate a loss. A packet that is merely late takes one. */
+const LOSS_ROTATIONS = 2;
 
 /**
  * Handles a visit of the ORF token; step numbers refer to spec totem section 10. Idle bookkeeping and freeing come
@@ -88,7 +96,9 @@ function visit(core: RingCore, token: DataView): void {
   updateFlowControl(core, token, sentEarly.retransmitted + sentEarly.fresh);
   updateAru(core, token, lastAru);
   if (hasFailedToReceive(core, token)) return;
-  if (rotation.aruCount >= LOSS_ROTATIONS) noteLoss(core, token.getUint32(OrfToken.aruAddrAt, true));
+  const lacking = token.getUint32(OrfToken.aruAddrAt, true);
+  if (rotation.aruCount >= LOSS_ROTATIONS && lacking !== core.nodeId && core.behaviour.repairEarly)
+    core.environment.checkLinks?.(lacking);
 
   rotation.tokenSeq = token.getUint32(OrfToken.tokenSeqAt, true);
   token.setUint32(OrfToken.tokenSeqAt, (rotation.tokenSeq + 1) >>> 0, true);
@@ -139,6 +149,7 @@ function judgeIdle(core: RingCore, tokenSeq: number): boolean {
 function mayHoldEarly(core: RingCore, token: DataView): boolean {
   return (
     core.hold.early &&
+    isRotationShort(core) &&
     core.rotation.seqUnchanged > EARLY_HOLD_ROTATIONS &&
     token.getUint32(OrfToken.aruAt, true) === token.getUint32(OrfToken.seqAt, true) &&
     token.getUint32(OrfToken.fccAt, true) === 0 &&
@@ -166,7 +177,9 @@ function sendPackets(core: RingCore, token: DataView): typeof sent {
   if (recovering) {
     sent.fresh = multicastRecovered(core, tokenSeq, allowed);
   } else {
-    sent.fresh = multicastNew(core, store, tokenSeq, allowed);
+    const { congestion, detector, nowMs } = core;
+    sent.fresh = multicastNew(core, store, tokenSeq, congestion.limit(allowed, detector.timeoutMs, nowMs));
+    congestion.sent(sent.fresh, nowMs);
   }
   if (sent.retransmitted + sent.fresh > limit)
     invariantViolated(`${sent.retransmitted} old and ${sent.fresh} new packets sent, but ${limit} allowed`);

@@ -187,12 +187,36 @@ describe("the switches", () => {
     expect(joins(c)).toEqual([7, 11]);
   });
 
+  it("takeBackFailed: not for a join that the excluding one may have overtaken", () => {
+    const ring = ringIn("operational", { nodeId: 2 });
+    ring.receive(mcast(9, { representative: 9, sequence: 104 }, 1, "foreign"));
+    ring.receive(join(9, [2, 9], [2], 104));
+    ring.receive(join(9, [2, 9], [], 104));
+    expect(ring.gatherReasons).toEqual([7, 11]);
+  });
+
+  it("awaitInstallation: other rings are ignored until the token has come back (spec totem 6.6)", () => {
+    const foreign = mcast(9, { representative: 9, sequence: 104 }, 1, "foreign");
+    const [ours, c] = [true, false].map((awaitInstallation) => {
+      const behaviour = { ...WITH_C_NODES, awaitInstallation };
+      const ring = ringIn("operational", { behaviour });
+      ring.receive(foreign);
+      ring.receive(join(9, [9], [], 104));
+      return ring;
+    });
+    expect(c!.gatherReasons).toEqual([7]);
+    expect(ours!.gatherReasons).toEqual([]);
+    ours!.receive(orfToken({ ringId: ours!.ring.ringId, tokenSeq: 100 }));
+    ours!.receive(foreign);
+    expect(ours!.gatherReasons).toEqual([7]);
+  });
+
   it("takeBackFailed: at most once per consensus timeout, so that nodes cannot answer each other forever", () => {
     const ring = ringIn("operational", { nodeId: 2 });
     ring.receive(mcast(9, { representative: 9, sequence: 104 }, 1, "foreign"));
     const changeOfMind = () => {
       ring.receive(join(9, [2, 9], [2], 108));
-      ring.receive(join(9, [2, 9], [], 108));
+      ring.receive(join(9, [2, 9], [], 112));
     };
     for (let i = 0; i < 20; i++) changeOfMind();
     // Node 9 is marked as failed, taken back, and marked as failed again.

@@ -38,6 +38,7 @@ export interface ScriptedRingOptions {
  */
 export const WITH_C_NODES: TotemBehaviour = {
   ...TOTEM_BEHAVIOUR,
+  awaitInstallation: false,
   holdEarly: false,
   measureRotation: false,
   detectFailures: false,

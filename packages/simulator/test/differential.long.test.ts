@@ -1,0 +1,40 @@
+import { describe, expect, it } from "vitest";
+import {
+  compareWithC,
+  describeComparison,
+  KNOWN_CASES,
+  KNOWN_SEEDS,
+  randomCase,
+  runScenario,
+  type Scenario,
+} from "../src/index.ts";
+
+async function expectNotWorse(scenario: Scenario): Promise<void> {
+  const comparison = await compareWithC(scenario);
+  expect(comparison.worse, describeComparison(comparison)).toEqual([]);
+  expect(comparison.c.deliveries).toBeGreaterThan(0);
+}
+
+/** `npm run simulate:differential -- --seeds 1000` runs many more. */
+describe("our nodes do no worse than nodes with the timing of C", { timeout: 240_000 }, () => {
+  it.each(Object.entries(KNOWN_CASES))("%s", (_, scenario) => expectNotWorse(scenario));
+
+  it.each([1, 2, 3, 4, ...KNOWN_SEEDS])("in the random case %i", (seed) => expectNotWorse(randomCase(seed)));
+
+  it("and split no site when two sites meet again", async () => {
+    const { rings } = await runScenario(
+      KNOWN_CASES["two sites meet again, one path 2 s later than the others"],
+    );
+    expect(new Set(rings.map(({ members }) => members))).toEqual(new Set(["1 2", "3 4", "1 2 3 4"]));
+  });
+
+  it("unless they trust a rejecting firewall, which the comparison reports", async () => {
+    const scenario = KNOWN_CASES["a firewall rejects the packets to a node and drops its own"];
+    const { worse, ours } = await compareWithC({
+      ...scenario,
+      profile: { ...scenario.profile, trustPortUnreachable: 1 },
+    });
+    expect(worse).toEqual(["bothQuorateMs"]);
+    expect(ours.bothQuorateMs).toBeGreaterThan(7000);
+  });
+});
