@@ -81,10 +81,10 @@ describe("iterations (spec quorum 4.2)", () => {
   it("and trackers are bounded for each client, and end with it", () => {
     const node = new CmapNode();
     const client = node.client();
-    for (let i = 0; i < 1024; i++) client.iterate("x");
-    const { REQUEST_ID, iterInitRequest } = protocol;
-    const more = encodeRequest(REQUEST_ID.iterInit, iterInitRequest, { prefix: null });
-    expect(client.request(more)).toBe(NO_RESOURCES);
+    // A program that never finalizes its iterations loses the oldest, and can go on.
+    node.map.setNumber("x.1", "u8", 1);
+    const handles = Array.from({ length: 1025 }, () => client.iterate("x"));
+    expect([0, 1, 1024].map((index) => client.next(handles[index]!))).toEqual([BAD_HANDLE, "x.1", "x.1"]);
     for (let i = 0; i < 16_384; i++) if (client.track(`k.${i}`, 15) !== OK) throw new Error(`${i}`);
     expect(client.track("one.more", 7)).toBe(NO_RESOURCES);
     node.map.setNumber("k.1", "u8", 1);

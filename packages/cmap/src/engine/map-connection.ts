@@ -39,8 +39,12 @@ export class MapConnection {
     return this.iterations.size > 0 || this.#trackers.size > 0;
   }
 
-  openIteration(prefix: string): bigint | CsErrorName {
-    if (this.iterations.size >= MAX_ITERATIONS) return "CS_ERR_NO_RESOURCES";
+  /**
+   * At the limit, ends the oldest iteration. Refusing the new one would in time stop corosync-qdevice, which leaves an
+   * iteration open at each reload if it has heuristics.
+   */
+  openIteration(prefix: string): bigint {
+    if (this.iterations.size >= MAX_ITERATIONS) this.iterations.delete(this.iterations.keys().next().value!);
     const handle = this.#nextHandle();
     this.iterations.set(handle, { prefix, last: null });
     return handle;
