@@ -117,6 +117,29 @@ describe("the ring buffers of a libqb client", () => {
     expect(program.read).toBe(60);
   });
 
+  it("are refilled at once when a program reads its backlog after a long pause", () => {
+    const event = new MemoryRingBuffer(WORDS);
+    const [request, response] = [new MemoryRingBuffer(WORDS), new MemoryRingBuffer(WORDS)];
+    const buffers = { request, response, event, setFlowControl: () => undefined, close: () => undefined };
+    const loop = new ManualLoop();
+    const channel = new LibqbServerChannel({ ...QUIET, sink: NO_SINK }, buffers, MAX_BYTES, loop);
+    // Like a connection, the test hands over the next event only in the turn after the previous one was written.
+    const write = () => channel.write(encodeFrame(FrameType.event, new Uint8Array(MAX_BYTES)));
+    channel.sink = { ...NO_SINK, written: () => loop.schedule(write) };
+    write();
+    for (let ms = 0; ms < 1000; ms++) loop.advance(1);
+
+    const events = new RingBufferReader(event, FrameType.event, MAX_BYTES);
+    let read = 0;
+    for (let ms = 0; ms < 200; ms++) {
+      if (event.messageCount() > 0) read += events.take(1).count;
+      events.release();
+      loop.advance(1);
+    }
+    // The first check for room may take 64 ms, and each further one a millisecond.
+    expect(read).toBeGreaterThan(130);
+  });
+
   it.each(["the timer", "another response"])(
     "resume reading requests without another notification when %s empties the response queue",
     (trigger) => {
