@@ -34,6 +34,7 @@ export class Sandbox {
     totem?: string;
     nodes?: string;
     system?: string;
+    moreSystem?: string;
     logging?: string;
     more?: string;
   }): void {
@@ -51,7 +52,7 @@ nodelist {
 ${parts.nodes ?? `node {\nnodeid: 1\nname: ${hostname()}\nring0_addr: ${this.address}\n}`}
 }
 system {
-${system}
+${system}${parts.moreSystem === undefined ? "" : `\n${parts.moreSystem}`}
 }
 logging {
 to_syslog: no
@@ -81,8 +82,13 @@ ${parts.more ?? ""}
 /**
  * Two nodes on one network of loopback addresses.
  * @param totem lines of each node's totem section
+ * @param moreSystem further lines of the system section
  */
-export function twoNodes(totem: (node: Sandbox) => string, logging?: string): readonly [Sandbox, Sandbox] {
+export function twoNodes(
+  totem: (node: Sandbox) => string,
+  logging?: string,
+  moreSystem?: string,
+): readonly [Sandbox, Sandbox] {
   const pair = [new Sandbox(), new Sandbox()] as const;
   const network = pair[0].address.replace(/\d+$/, "");
   for (const [index, sandbox] of pair.entries()) {
@@ -91,7 +97,10 @@ export function twoNodes(totem: (node: Sandbox) => string, logging?: string): re
       const name = id === index + 1 ? hostname() : `peer${id}.invalid`;
       return `node {\nnodeid: ${id}\nname: ${name}\nring0_addr: ${network}${id}\n}`;
     });
-    const more = logging === undefined ? {} : { logging };
+    const more = {
+      ...(logging !== undefined && { logging }),
+      ...(moreSystem !== undefined && { moreSystem }),
+    };
     sandbox.configure({ totem: totem(sandbox), nodes: nodes.join("\n"), ...more });
   }
   return pair;

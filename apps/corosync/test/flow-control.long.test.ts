@@ -16,7 +16,7 @@ let bystander: CpgGroup;
 const ring: number[] = [];
 
 beforeAll(async () => {
-  nodes = twoNodes(() => "transport: udpu");
+  nodes = twoNodes(() => "transport: udpu", undefined, "ipc_backlog_limit: 80");
   daemons = nodes.map(({ args }) => new DaemonProcess(["-f", ...args]));
   await Promise.all(daemons.map((daemon) => daemon.logged(READY)));
   cluster = await connect({ socketDirectory: nodes[0].path });
@@ -70,9 +70,11 @@ describe("a ring of two daemons keeps running with bounded memory", () => {
     const flooded = allMessages([sender], 300);
     for (let sent = 0; sent < 300; sent++) await sender.multicast(new Uint8Array(MEBIBYTE / 2));
     await Promise.all([flooded, goOn()]);
-    // This allows for three backlogs of 64 MiB, the ring's queues and garbage, but not the 450 MB that were sent.
+    // This allows for a backlog of 80 MiB, the ring's queues and garbage, but not the 450 MB that were sent.
     for (const daemon of daemons) expect(residentMegabytes(daemon)).toBeLessThan(600);
-    await daemons[0]!.logged("it does not read");
+    await daemons[0]!.logged(
+      "is 83886080. If the program works as intended, raise system.ipc_backlog_limit.",
+    );
     await Promise.all(sleepers.map((sleeper) => sleeper.close()));
     await sender.close();
   });

@@ -4,10 +4,10 @@ import { soleConnection } from "@corosync/service";
 import { describe, expect, it } from "vitest";
 import { StackCluster } from "./stack-cluster.ts";
 
-const LIMIT_BYTES = 1024 * 1024;
+const LIMIT_BYTES = 8 * 1024 * 1024;
 const MESSAGE_BYTES = 10_000;
-/** More messages than may be queued for a client. */
-const MESSAGES = 600;
+/** More messages than may be queued for the clients. */
+const MESSAGES = 1000;
 
 /** Records a member's events in short form, with messages shown by their number. */
 class Member {
@@ -33,10 +33,10 @@ function numbered(number: number, bytes = MESSAGE_BYTES): Uint8Array {
   return message;
 }
 
-/** Two nodes in one ring, whose daemons queue up to 1 MiB per client. */
+/** Two nodes in one ring, whose daemons queue up to 8 MiB for their clients. */
 async function pair(): Promise<StackCluster> {
   const cluster = new StackCluster({
-    limits: { queuedBytes: LIMIT_BYTES, totalQueuedBytes: 4 * LIMIT_BYTES },
+    limits: { queuedBytes: LIMIT_BYTES },
     log: (_level, text) => cluster.log.push(text),
   });
   await cluster.start(1, 2);
@@ -71,7 +71,7 @@ async function send(messages: number, others: (cluster: StackCluster) => Promise
 }
 
 describe("clients that never read", () => {
-  it("block nobody, are disconnected at their limit, and the group is notified", async () => {
+  it("block nobody, are disconnected at the limit, and the group is notified", async () => {
     const alone = await send(MESSAGES);
     const crowded = await send(MESSAGES, async (ring) => {
       for (let i = 0; i < 10; i++) await sleeper(ring, 100 + i);
@@ -82,7 +82,7 @@ describe("clients that never read", () => {
     const numbers = reader.seen.filter((line) => line.startsWith("2 ") && line !== "2 join");
     expect(numbers).toEqual(Array.from({ length: MESSAGES }, (_, number) => `2 ${number}`));
     for (let i = 0; i < 10; i++) await cluster.until(() => reader.seen.includes(`${100 + i} procDown`));
-    expect(cluster.log.filter((line) => /does not read|reads least/.test(line)).length).toBeGreaterThan(0);
+    expect(cluster.log.filter((line) => /does not read/.test(line)).length).toBeGreaterThan(0);
     expect(cluster.engines.get(1)!.sizes).toMatchObject({
       connections: 1,
       processes: 2,
@@ -110,7 +110,7 @@ describe("a client that joins and dies in a loop", () => {
   }, 60_000);
 
   it("does not slow down the ring, and neither do ten such clients", async () => {
-    const alone = await send(5 * MESSAGES);
+    const alone = await send(3 * MESSAGES);
     let going = true;
     let deaths = 0;
     const liveAndDie = async (cluster: StackCluster, pid: number) => {
@@ -122,7 +122,7 @@ describe("a client that joins and dies in a loop", () => {
       }
     };
     const lives: Promise<void>[] = [];
-    const { cluster, reader, rounds } = await send(5 * MESSAGES, async (ring) => {
+    const { cluster, reader, rounds } = await send(3 * MESSAGES, async (ring) => {
       for (let i = 0; i < 10; i++) lives.push(liveAndDie(ring, 100 + i));
     });
     going = false;
@@ -165,9 +165,9 @@ describe("a thousand clients", () => {
   }, 120_000);
 
   it("do not slow down the ring when all of them send", async () => {
-    const alone = await send(5 * MESSAGES);
+    const alone = await send(3 * MESSAGES);
     const crowd: Member[] = [];
-    const { cluster, rounds } = await send(5 * MESSAGES, async (ring) => {
+    const { cluster, rounds } = await send(3 * MESSAGES, async (ring) => {
       const joining = Array.from({ length: 1000 }, (_, i) =>
         ring.join(1 + (i % 2), `group ${i % 50}`, { pid: 1000 + i }),
       );

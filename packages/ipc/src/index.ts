@@ -18,6 +18,7 @@ export {
   type CsErrorName,
   csErrorCode,
 } from "./protocol/cs-error.ts";
+export { BacklogLimit, type Reader } from "./server/backlog-limit.ts";
 export type { ServerLimits } from "./server/limits.ts";
 export { ConnectionLimit } from "./server/limits.ts";
 export type { TransportLog } from "./server/transport-log.ts";

@@ -241,7 +241,7 @@ describe.each(TRANSPORTS)("transport: $name", (kind) => {
       fillReply(connection.event(100), 9, 0);
       await echo.until(() => echo.closed.length === 1);
       expect(lines).toEqual([
-        expect.stringMatching(/does not read: \d+ queued bytes would exceed the limit of 8388608/),
+        expect.stringMatching(/does not read its events in time: \d+ bytes .* is 8388608$/),
       ]);
       expect(isReply(await other.request(request(ASK, 24, 7)), 7)).toBe(true);
       client.resume();

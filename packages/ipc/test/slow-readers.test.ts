@@ -7,7 +7,7 @@ import { fillReply, range } from "./messages.ts";
 const EVENT_BYTES = 10_000;
 const EVENTS_PER_ROUND = 20;
 const READ_A_ROUND = 10;
-const LIMIT_BYTES = 500_000;
+const LIMIT_BYTES = 1_000_000;
 
 /** Clients of one service that read only half of the events sent to them in each round. */
 async function slowReaders(count: number) {
@@ -17,7 +17,7 @@ async function slowReaders(count: number) {
   const transport = memoryTransport(echo, {
     loop,
     log: (_level, text) => lines.push(text),
-    limits: { totalQueuedBytes: LIMIT_BYTES },
+    limits: { queuedBytes: LIMIT_BYTES },
   });
   const join = async (index: number) => {
     const connecting = transport.connect();
@@ -46,12 +46,12 @@ async function slowReaders(count: number) {
   return { readers, lines, readOn, round };
 }
 
-it("slow readers cannot queue more than twice the limit", async () => {
+it("slow readers cannot queue more than the limit together", async () => {
   const { readers, lines, readOn, round } = await slowReaders(8);
   for (let rounds = 0; rounds < 5; rounds++) {
     round();
     const events = readers.map(({ served, sent, read }) => (served.open ? sent - read : 0));
-    expect(EVENT_BYTES * events.reduce((sum, one) => sum + one, 0)).toBeLessThanOrEqual(2 * LIMIT_BYTES);
+    expect(EVENT_BYTES * events.reduce((sum, one) => sum + one, 0)).toBeLessThanOrEqual(LIMIT_BYTES);
   }
   for (const reader of readers) reader.slow = false;
   readOn();
@@ -61,6 +61,6 @@ it("slow readers cannot queue more than twice the limit", async () => {
   for (const { sent, read } of left!) expect(read).toBe(sent);
   for (const { client } of given!) expect(await client.closed).toMatchObject({ code: "CS_ERR_LIBRARY" });
   expect(lines).toEqual(
-    given!.map(() => expect.stringMatching(/disconnected: it reads too slowly: \d+ bytes/)),
+    given!.map(() => expect.stringMatching(/disconnected: it does not read its events in time: \d+ bytes/)),
   );
 });

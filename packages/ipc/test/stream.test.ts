@@ -15,6 +15,7 @@ import { inspect } from "node:util";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import {
   AddressInUseError,
+  BacklogLimit,
   connectStream,
   type GetPeerCredentials,
   isAddressServed,
@@ -88,6 +89,20 @@ describe("stream transport", () => {
     await expect(second).rejects.toBeInstanceOf(AddressInUseError);
     await expect(second).rejects.toThrow(kind === "path" ? path : `@${directory.replaceAll("/", "_")}`);
     expect(isReply(await (await connectStream({ address })).request(request(ASK, 24, 1)), 1)).toBe(true);
+  });
+
+  it("counts the events of all services against a shared backlog limit", async () => {
+    const backlogLimit = new BacklogLimit(1_000_000);
+    const echo = new Echo();
+    for (const address of [abstract, path]) {
+      servers.push(await listenStream({ service: "test", address, handler: echo, backlogLimit }));
+      await (await connectStream({ address })).request(request(ASK, 24, 0));
+    }
+    fillReply(echo.opened[0]!.event(700_000), 9, 0);
+    fillReply(echo.opened[1]!.event(400_000), 9, 0);
+    expect(echo.opened.map(({ open }) => open)).toEqual([false, true]);
+    for (const server of servers.splice(0)) await server.close();
+    expect([backlogLimit.bytes, backlogLimit.readers.size]).toEqual([0, 0]);
   });
 
   it("detects whether an address has a listener", async () => {

@@ -16,6 +16,7 @@ const MORE_LIBRARIES: Readonly<Partial<Record<CProgram, readonly string[]>>> = {
 export type CProgram =
   | "cmap-bench"
   | "cpg-bench"
+  | "cpg-files"
   | "cpg-in-turn"
   | "cpg-latency"
   | "cpg-members"

@@ -18,6 +18,8 @@ export interface ConfigOptions {
   readonly tokenTimeoutMs?: number;
   /** Further keys of the totem section, written verbatim. */
   readonly totem?: Readonly<Record<string, string | number>>;
+  /** Further keys of the system section, written verbatim. */
+  readonly system?: Readonly<Record<string, string | number>>;
   /** Whether corosync_votequorum is configured. Default false. */
   readonly votequorum?: boolean;
   /** Keys of the quorum section, written verbatim. They override `votequorum`. */
@@ -86,7 +88,7 @@ export function corosyncConf(
       debug: options.debug === true ? "on" : "off",
     },
     nodelist: { node: hosts.map(node) },
-    system: options.realTime === true ? undefined : { sched_rr: "no" },
+    system: options.realTime === true ? options.system : { sched_rr: "no", ...options.system },
     quorum: quorum && { ...quorum, device: options.quorumDevice },
   });
 }

@@ -10,6 +10,7 @@ export {
   inRoot,
 } from "./daemon-node.ts";
 export { CommandError, type ExecuteOptions, execute } from "./execute.ts";
+export { type FileSystemLoad, runFileSystemLoad } from "./file-system-load.ts";
 export { Host } from "./host.ts";
 export { createLab, Lab, type LabOptions } from "./lab.ts";
 export { LabProcess, type ProcessExit } from "./lab-process.ts";

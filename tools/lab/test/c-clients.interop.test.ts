@@ -1,10 +1,11 @@
 import { describe, expect, it } from "vitest";
-import { compileCProgram } from "../src/index.ts";
+import { compileCProgram, runFileSystemLoad } from "../src/index.ts";
 import { withCluster } from "./interop-cluster.ts";
 
 const LIMIT_MS = 90_000;
 const PROGRAM_SECONDS = 1;
-/** Enough messages to exceed the bytes that may be queued for a client. */
+const BACKLOG_MEBIBYTES = 64;
+/** Enough messages to exceed that backlog. */
 const MESSAGES_IN_TURN = 150;
 
 /** Commands from Debian's corosync whose output is the same on every node of a ring. */
@@ -40,7 +41,7 @@ describe("C programs on a daemon of ours", () => {
     "keep their throughput when one thread alternates between sending and reading large messages",
     { timeout: LIMIT_MS },
     () =>
-      withCluster(["ts"], {}, async (cluster) => {
+      withCluster(["ts"], { system: { ipc_backlog_limit: BACKLOG_MEBIBYTES } }, async (cluster) => {
         const { lab } = cluster;
         await cluster.startAll();
         const program = await compileCProgram("cpg-in-turn");
@@ -49,6 +50,23 @@ describe("C programs on a daemon of ours", () => {
           expect(shown).toMatch(new RegExp(`^result ${sizeBytes} ${MESSAGES_IN_TURN} `));
         }
       }),
+  );
+
+  it("may send 128 MiB before they read, and then write in turn, as pmxcfs does", { timeout: LIMIT_MS }, () =>
+    withCluster(
+      ["ts", "ts", "c"],
+      { transport: "knet", crypto: { cipher: "aes256", hash: "sha256" } },
+      async (cluster) => {
+        const { lab } = cluster;
+        await cluster.startAll();
+        const load = { files: 128, fileBytes: 1024 * 1024, seconds: PROGRAM_SECONDS };
+        const { written, received } = await runFileSystemLoad(lab.hosts, lab.host(2), load);
+        const writes = Number(/^result files 128 \S+\nresult writes (\d+) /.exec(written)?.[1]);
+        // A write that had to wait for the end of the token's hold would take a large part of the second.
+        expect(writes).toBeGreaterThan(20);
+        expect(received).toEqual(Array(2).fill(`received 128 ${128 * load.fileBytes} ${writes}\n`));
+      },
+    ),
   );
 
   it("leak no files when their zero-copy buffers are refused", { timeout: LIMIT_MS }, () =>

@@ -1,9 +1,11 @@
 import { existsSync, readFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { strerror } from "@corosync/codec";
+import type { SystemSettings } from "@corosync/config";
 import type { Listen } from "@corosync/executive";
 import {
   AddressInUseError,
+  BacklogLimit,
   ConnectionLimit,
   isAddressServed,
   listenStream,
@@ -13,22 +15,23 @@ import type { Native } from "@corosync/native";
 import { DaemonExit, EXIT } from "../exit.ts";
 import type { LogSystem } from "../logging/log-system.ts";
 import { alreadyRunning } from "../process/pid-file.ts";
+import { backlogBytes } from "./backlog-size.ts";
 
 /**
  * Returns the function that opens the socket of a service.
  *
- * @param socketDirectory the folder of the sockets, or null for the abstract names of libqb
  * @param native provides client credentials and support for libqb clients; null if native calls are unavailable
  * @returns a function that rejects with DaemonExit 18 when another process serves the name, and with 20 when listening
  *   fails for another reason
  */
 export function clientListener(
-  socketDirectory: string | null,
+  { ipcSocketDirectory: socketDirectory, ipcBacklogMebibytes }: SystemSettings,
   logs: LogSystem,
   native: Native | null,
 ): Listen {
   const log = logs.subsystem("QB");
   const connectionLimit = clientLimit();
+  const backlogLimit = new BacklogLimit(backlogBytes(ipcBacklogMebibytes), "system.ipc_backlog_limit");
   const getPeerCredentials = native?.socketPeer ?? null;
   const sharedMemory = native?.shareMemory ?? null;
   return (service, handler) => {
@@ -42,6 +45,7 @@ export function clientListener(
       getPeerCredentials,
       sharedMemory,
       connectionLimit,
+      backlogLimit,
     }).catch((error: unknown) => {
       if (error instanceof AddressInUseError) throw alreadyRunning(error);
       const where = socketDirectory === null ? service : address;

@@ -92,7 +92,7 @@ function daemonPlatform({ nodeId, map, file }: NodeSettings, daemon: DaemonConte
     crypto: { ...system.crypto, openssl: native?.openssl ?? null },
     openRing: (options, envelope) => openRing(options, envelope, file, daemon),
     bindAddress: daemon.bindAddress,
-    listen: clientListener(ipcSocketDirectory, logs, native),
+    listen: clientListener(file.system, logs, native),
     access: clientAccess(map, ipcSocketDirectory),
     watchdog: watchdogEnvironment(),
     services: (builtIn) => loadMoreServices(builtIn, file, daemon),

@@ -79,6 +79,13 @@ const SYSTEM = section("system", [
   ],
   ["state_dir", "str", "/var/lib/corosync", "working directory"],
   ["ipc_socket_dir", "str", null, "folder of the service sockets", { use: "own" }],
+  [
+    "ipc_backlog_limit",
+    "u32",
+    "0",
+    "MiB of events that may wait for all clients; 0 leaves it to the size of the memory",
+    { use: "own" },
+  ],
 ]);
 
 const QUORUM = section("quorum", [

@@ -158,13 +158,13 @@ describe("evaluate", () => {
   it("reads the keys that C does not have", () => {
     const text = [
       "totem {\nversion: 2\ntransport: udpu\naccelerated_window: 20\n}",
-      "system {\nstate_dir: /elsewhere\nipc_socket_dir: /run/sockets\n}",
+      "system {\nstate_dir: /elsewhere\nipc_socket_dir: /run/sockets\nipc_backlog_limit: 700\n}",
       "logging {\njson: yes\n}",
       NODELIST,
     ].join("\n");
     expect(accepted(text)).toMatchObject({
       totem: { acceleratedWindowPackets: 20 },
-      system: { stateDirectory: "/elsewhere", ipcSocketDirectory: "/run/sockets" },
+      system: { stateDirectory: "/elsewhere", ipcSocketDirectory: "/run/sockets", ipcBacklogMebibytes: 700 },
       logging: { json: true },
     });
   });

@@ -10,6 +10,11 @@ export interface SystemSettings {
    * (`system.ipc_socket_dir`, not a key of the C daemon).
    */
   readonly ipcSocketDirectory: string | null;
+  /**
+   * The most MiB of events that may be queued for all clients; 0 leaves it to the size of the memory
+   * (`system.ipc_backlog_limit`, not a key of the C daemon).
+   */
+  readonly ipcBacklogMebibytes: number;
   readonly ipcType: "native" | "shm" | "socket";
   readonly realtimeScheduling: boolean;
   /** The nice value of the process group, or one end of its range. Null means that it is not set. */
@@ -53,6 +58,7 @@ export function readSystem(
   return {
     stateDirectory: readStateDirectory(map, environment),
     ipcSocketDirectory: map.string("system.ipc_socket_dir") || null,
+    ipcBacklogMebibytes: map.number("system.ipc_backlog_limit", "u32") ?? 0,
     ipcType: ipcType === "shm" || ipcType === "socket" ? ipcType : "native",
     realtimeScheduling: (map.string("system.sched_rr") ?? "yes") === "yes",
     priority: priority(map.string("system.priority"), testOnly),

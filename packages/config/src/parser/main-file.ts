@@ -134,6 +134,7 @@ export class MainFileReader implements SectionReader<FileState> {
 function keyType(path: string, state: FileState): KeyType {
   switch (state) {
     case "totem":
+    case "system":
     case "quorum":
     case "quorum.device":
       return path.slice(0, path.lastIndexOf(".")) === state ? (NUMBER_KEYS.get(path) ?? "str") : "str";

@@ -19,7 +19,7 @@ const FIXED_KEYS: readonly string[] = [
   "system.qb_ipc_type",
   "system.state_dir",
 ];
-const OWN_FIXED_KEYS: readonly string[] = ["system.ipc_socket_dir"];
+const OWN_FIXED_KEYS: readonly string[] = ["system.ipc_socket_dir", "system.ipc_backlog_limit"];
 /** The keys that decide how packets are encrypted and authenticated. */
 const CRYPTO_KEYS: readonly string[] = [
   "totem.secauth",

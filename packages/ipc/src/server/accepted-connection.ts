@@ -14,7 +14,7 @@ import {
 } from "../protocol/frame.ts";
 import { FrameReader } from "../protocol/frame-reader.ts";
 import type { ChunkPool } from "../protocol/output-buffer.ts";
-import type { BacklogMonitor, Reader } from "./backlog-monitor.ts";
+import type { BacklogLimit, Reader } from "./backlog-limit.ts";
 import { RequestThrottle } from "./request-throttle.ts";
 import { type Output, outputTo } from "./split-output.ts";
 import type { ClientErrorLog } from "./transport-log.ts";
@@ -24,6 +24,9 @@ import type { ClientErrorLog } from "./transport-log.ts";
  * disconnect it, the handler is notified in the next turn; `closed`: the handler was notified.
  */
 type State = "open" | "draining" | "closing" | "closed";
+
+/** With more bytes of events queued for a client, its requests are delayed as long as it keeps reading. */
+const THROTTLE_BYTES = 32 * 1024 * 1024;
 
 /** A client that has been accepted. */
 export interface AcceptedClient {
@@ -38,14 +41,13 @@ interface Server {
   readonly handler: ConnectionHandler;
   readonly loop: EventLoop;
   readonly limits: {
-    readonly queuedBytes: number;
     readonly requestsPerTurn: number;
     readonly bytesPerTurn: number;
     readonly lingerMs: number;
   };
   readonly clientErrors: ClientErrorLog;
   readonly pool: ChunkPool;
-  readonly backlogMonitor: BacklogMonitor;
+  readonly backlogLimit: BacklogLimit;
   readonly turnShare: number;
   wake(connection: AcceptedConnection): void;
   notifyClosed(connection: AcceptedConnection): void;
@@ -74,7 +76,6 @@ export class AcceptedConnection implements ServerConnection, ByteSink, Reader {
   #awake = false;
   /** The flow-control word that was last sent to the client. */
   #sentFlowControl = 0;
-  #read = false;
   #requestsLeft: number;
   #bytesLeft: number;
   #cancelLinger: (() => void) | null = null;
@@ -87,8 +88,9 @@ export class AcceptedConnection implements ServerConnection, ByteSink, Reader {
     this.#channel = channel;
     this.#maxMessageBytes = client.maxMessageBytes;
     this.#reader = new FrameReader(client.maxMessageBytes);
-    this.#output = outputTo(channel, server.pool, server.backlogMonitor.backlog);
-    this.#throttle = new RequestThrottle(server.limits.queuedBytes / 2, server.loop, () => this.wake());
+    this.#output = outputTo(channel, server.pool, server.backlogLimit);
+    const throttleBytes = Math.min(THROTTLE_BYTES, server.backlogLimit.limitBytes / 2);
+    this.#throttle = new RequestThrottle(throttleBytes, server.loop, () => this.wake());
     this.#requestsLeft = server.limits.requestsPerTurn;
     this.#bytesLeft = server.limits.bytesPerTurn;
   }
@@ -96,13 +98,6 @@ export class AcceptedConnection implements ServerConnection, ByteSink, Reader {
   /** Bytes that wait for the client or are on their way to it. */
   get pendingBytes(): number {
     return this.#output.pendingBytes;
-  }
-
-  /** Whether the client has read anything since the last call. */
-  hasRead(): boolean {
-    const read = this.#read;
-    this.#read = false;
-    return read;
   }
 
   /** Disconnects a client that does not read, and discards its queued output at once. */
@@ -165,7 +160,6 @@ export class AcceptedConnection implements ServerConnection, ByteSink, Reader {
   /** The connection's share of one turn of the event loop. */
   turn(): void {
     this.#awake = false;
-    this.#server.backlogMonitor.check();
     const { limits, turnShare } = this.#server;
     this.#requestsLeft = limits.requestsPerTurn * turnShare;
     this.#bytesLeft = limits.bytesPerTurn * turnShare;
@@ -184,7 +178,6 @@ export class AcceptedConnection implements ServerConnection, ByteSink, Reader {
   written(): void {
     if (this.#state !== "open") return;
     this.#output.written();
-    this.#read = true;
     this.#throttle.taken();
     if (this.#output.pendingBytes === 0) this.#allTaken();
     if (this.#output.queuedBytes > 0) this.wake();
@@ -219,26 +212,12 @@ export class AcceptedConnection implements ServerConnection, ByteSink, Reader {
   #reserve(type: FrameType, length: number): ByteSpan {
     if (length < RESPONSE_HEADER_BYTES)
       throw new RangeError(`a ${frameTypeName(type)} of ${length} bytes is shorter than its header`);
-    if (this.#state !== "open") return new ByteSpan(new Uint8Array(length));
-    if (length > this.#maxMessageBytes)
-      return this.#dropOnWrite(
-        length,
-        `message of ${length} bytes exceeds its limit of ${this.#maxMessageBytes}`,
-      );
-    const queuedBytes = this.#output.queuedBytes + FRAME_HEADER_BYTES + length;
-    const limit = this.#server.limits.queuedBytes;
-    if (queuedBytes > limit)
-      return this.#dropOnWrite(
-        length,
-        `it does not read: ${queuedBytes} queued bytes would exceed the limit of ${limit}`,
-      );
+    if (this.open && length > this.#maxMessageBytes)
+      this.#drop(`message of ${length} bytes exceeds its limit of ${this.#maxMessageBytes}`);
+    if (this.open) this.#server.backlogLimit.makeRoom(FRAME_HEADER_BYTES + length);
+    if (!this.open) return new ByteSpan(new Uint8Array(length));
     this.wake();
     return this.#output.reserve(type, length);
-  }
-
-  #dropOnWrite(length: number, reason: string): ByteSpan {
-    this.#drop(reason);
-    return new ByteSpan(new Uint8Array(length));
   }
 
   /** Records that the client has received all buffered output. */
@@ -271,7 +250,7 @@ export class AcceptedConnection implements ServerConnection, ByteSink, Reader {
     const reader = this.#reader;
     while (reader.peek()) {
       if (this.#deferred) return "waiting";
-      if (this.#throttle.holds(this.#output.queuedBytes)) return "waiting";
+      if (this.#throttle.holds(this.#output.pendingBytes)) return "waiting";
       if (this.#requestsLeft <= 0 || this.#bytesLeft <= 0) return "more";
       const request = reader.body;
       this.#checkRequest(reader.type, request);

@@ -10,7 +10,7 @@ import type { ConnectionHandler, PeerCredentials, TransportServer } from "../pro
 import { Errno } from "../protocol/errno.ts";
 import { ChunkPool } from "../protocol/output-buffer.ts";
 import { type AcceptedClient, AcceptedConnection } from "./accepted-connection.ts";
-import { BacklogMonitor } from "./backlog-monitor.ts";
+import { BacklogLimit } from "./backlog-limit.ts";
 import { ConnectionLimit, DEFAULT_SERVER_LIMITS, type ServerLimits } from "./limits.ts";
 import { ServerHandshake } from "./server-handshake.ts";
 import { ClientErrorLog, type TransportLog } from "./transport-log.ts";
@@ -23,6 +23,8 @@ export interface IpcServerOptions {
   readonly limits?: Partial<ServerLimits> | undefined;
   /** A connection limit that services may share. By default `limits.connections` applies to this service alone. */
   readonly connectionLimit?: ConnectionLimit | undefined;
+  /** A backlog limit that services may share. By default `limits.queuedBytes` applies to this service alone. */
+  readonly backlogLimit?: BacklogLimit | undefined;
   /** Checks the identity of clients whose credentials are not known otherwise. */
   readonly identity?: IdentityCheck | null;
   /** Creates ring buffers for libqb clients. Without it they are refused. */
@@ -46,7 +48,7 @@ export class IpcServer implements TransportServer {
   readonly knownCredentials: PeerCredentials | null;
   readonly clientErrors: ClientErrorLog;
   readonly pool = new ChunkPool();
-  readonly backlogMonitor: BacklogMonitor;
+  readonly backlogLimit: BacklogLimit;
   /** The flow-control word (spec ipc 5.6). */
   flowControl: 0 | 1 | 2 = 0;
   /** The share of its limits that a client may use in a turn. */
@@ -69,7 +71,7 @@ export class IpcServer implements TransportServer {
     this.loop = options.loop;
     this.limits = { ...DEFAULT_SERVER_LIMITS, ...options.limits };
     this.#connectionLimit = options.connectionLimit ?? new ConnectionLimit(this.limits.connections);
-    this.backlogMonitor = new BacklogMonitor(this.limits.totalQueuedBytes, this.#connections, this.loop);
+    this.backlogLimit = options.backlogLimit ?? new BacklogLimit(this.limits.queuedBytes);
     this.identity = options.identity ?? null;
     this.libqb = options.libqb ?? null;
     this.knownCredentials = options.knownCredentials ?? null;
@@ -107,6 +109,7 @@ export class IpcServer implements TransportServer {
     this.#handshakes.delete(handshake);
     const connection = new AcceptedConnection(this, channel, client);
     this.#connections.add(connection);
+    this.backlogLimit.readers.add(connection);
     this.#connectionLimit.establish(handshake, connection);
     channel.sink = connection;
     try {
@@ -148,8 +151,10 @@ export class IpcServer implements TransportServer {
 
   forget(peer: ByteSink): void {
     this.#connectionLimit.release(peer);
-    if (peer instanceof AcceptedConnection) this.#connections.delete(peer);
-    else if (peer instanceof ServerHandshake) this.#handshakes.delete(peer);
+    if (peer instanceof AcceptedConnection) {
+      this.#connections.delete(peer);
+      this.backlogLimit.readers.delete(peer);
+    } else if (peer instanceof ServerHandshake) this.#handshakes.delete(peer);
     if (this.#connections.size + this.#handshakes.size === 0) this.#onAllClosed?.();
   }
 

@@ -10,16 +10,10 @@ export interface ServerLimits {
    */
   readonly connections: number;
   /**
-   * The most bytes of events that may be queued for one client before it is disconnected. Above half of this limit, the
-   * client's requests are delayed as long as it keeps reading. Default 64 MiB.
+   * The most bytes of events that may be queued for all clients together. At the limit, the client with the longest
+   * queue is disconnected. Ignored with a shared `BacklogLimit`. Default 512 MiB.
    */
   readonly queuedBytes: number;
-  /**
-   * The most bytes of events that may be queued for all clients of the service together. Above this limit, clients that
-   * do not read are disconnected, starting with the longest queue. Above twice the limit, clients that do read are
-   * disconnected too. Default 256 MiB.
-   */
-  readonly totalQueuedBytes: number;
   /** The most requests that are handled per client in one turn of the event loop. Default 512. */
   readonly requestsPerTurn: number;
   /** Bytes of requests after which a client's turn is over. Default 256 KiB. */
@@ -33,8 +27,7 @@ export interface ServerLimits {
 export const DEFAULT_SERVER_LIMITS: ServerLimits = {
   maxMessageBytes: 1024 * 1024,
   connections: 1024,
-  queuedBytes: 64 * 1024 * 1024,
-  totalQueuedBytes: 256 * 1024 * 1024,
+  queuedBytes: 512 * 1024 * 1024,
   requestsPerTurn: 512,
   bytesPerTurn: 256 * 1024,
   helloTimeoutMs: 10_000,

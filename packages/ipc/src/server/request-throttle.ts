@@ -6,7 +6,7 @@ const STALL_TIMEOUT_MS = 1000;
 /**
  * Delays a client's requests while many events are queued for it. Requests usually cause more events, and a client that
  * floods itself should be slowed down, not disconnected. A client that does not read at all may continue, because it
- * may read only after it has sent. It then either resumes reading or exceeds its queue limit.
+ * may read only after it has sent. It then either resumes reading or exceeds the backlog limit.
  */
 export class RequestThrottle {
   readonly #limitBytes: number;

@@ -2,6 +2,7 @@ import { chmodSync, lstatSync, rmSync } from "node:fs";
 import { createServer, type Server } from "node:net";
 import { NO_SINK } from "../../protocol/byte-channel.ts";
 import type { ConnectionHandler, TransportServer } from "../../protocol/connection.ts";
+import type { BacklogLimit } from "../../server/backlog-limit.ts";
 import { IpcServer } from "../../server/ipc-server.ts";
 import type { ConnectionLimit, ServerLimits } from "../../server/limits.ts";
 import type { TransportLog } from "../../server/transport-log.ts";
@@ -34,6 +35,8 @@ export interface ListenStreamOptions {
   readonly limits?: Partial<ServerLimits>;
   /** A connection limit shared with other services. By default the service has its own. */
   readonly connectionLimit?: ConnectionLimit;
+  /** A backlog limit shared with other services. By default the service has its own. */
+  readonly backlogLimit?: BacklogLimit;
 }
 
 /** Another process listens on the address: another executive runs on this host. */
@@ -67,6 +70,7 @@ export async function listenStream(options: ListenStreamOptions): Promise<Transp
     log,
     limits,
     connectionLimit: options.connectionLimit,
+    backlogLimit: options.backlogLimit,
     identity,
     libqb: getPeerCredentials === null ? null : libqbAcceptor(options.service, options.sharedMemory ?? null),
     nextConnectionId,
