@@ -12,6 +12,7 @@ import { localAccounts } from "./account-database.ts";
 import { readConfigurationFiles } from "./configuration-files.ts";
 import { type HostOptions, hostEnvironment, hostEnvironmentNow } from "./host-environment.ts";
 import { hostFiles } from "./host-files.ts";
+import { sbdWarnings } from "./sbd.ts";
 
 /** Options of `loadConfig`. Properties that are left out are taken from this machine. */
 export interface LoadConfigOptions extends HostOptions, EvaluationOptions {
@@ -66,6 +67,8 @@ export interface CheckFileOptions extends LoadConfigOptions {
     map: ReadonlyConfigMap,
     configuration: Configuration | null,
   ) => readonly StartFault[];
+  /** The directory in whose `etc` and `proc` to look for sbd. The default is `/`. */
+  readonly hostRoot?: string;
 }
 
 /**
@@ -80,7 +83,10 @@ export async function checkFile(path: string, options: CheckFileOptions = {}): P
     const environment = await hostEnvironment(map, options);
     const { configuration } = evaluate(map.copy(), environment);
     const starting = options.startFaults?.(map, errors.length === 0 ? configuration : null);
-    return findAll(files, map, errors, environment, starting);
+    return findAll(files, map, errors, environment, [
+      ...(starting ?? []),
+      ...(await sbdWarnings(map, options.hostRoot)),
+    ]);
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
     return [unreadableFileFinding(error, path)];

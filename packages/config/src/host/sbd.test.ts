@@ -1,0 +1,39 @@
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { describe, expect, it, onTestFinished } from "vitest";
+import { checkFile } from "./load-config.ts";
+
+/** Returns the findings for a file with a line in its totem section, on a host with these files. */
+async function findings(line: string, files: Readonly<Record<string, string>>): Promise<string[]> {
+  const hostRoot = mkdtempSync(join(tmpdir(), "sbd-"));
+  onTestFinished(() => rmSync(hostRoot, { recursive: true }));
+  const text = `totem {\n${line}\nversion: 2\n}\nnodelist {\nnode {\nname: a\nnodeid: 1\nring0_addr: 127.0.0.1\n}\n}\n`;
+  for (const [name, content] of Object.entries({ ...files, "corosync.conf": text })) {
+    mkdirSync(dirname(join(hostRoot, name)), { recursive: true });
+    writeFileSync(join(hostRoot, name), content);
+  }
+  const found = await checkFile(join(hostRoot, "corosync.conf"), {
+    hostRoot,
+    defaultStateDirectory: hostRoot,
+  });
+  return found.map((one) => `${one.severity} ${one.line}: ${one.text}`);
+}
+
+describe("trust_port_unreachable beside sbd", () => {
+  it.each([
+    ["etc/default/sbd", "/etc/default/sbd exists"],
+    ["etc/sysconfig/sbd", "/etc/sysconfig/sbd exists"],
+    ["proc/77/comm", "it is running"],
+  ])("is a warning on a host with %s", async (name, sign) => {
+    expect(await findings("trust_port_unreachable: yes", { [name]: "sbd\n" })).toEqual([
+      expect.stringContaining(`warning 2: trust_port_unreachable is on beside sbd (${sign})`),
+    ]);
+  });
+
+  it("is none without sbd, or with the option off", async () => {
+    expect(await findings("trust_port_unreachable: yes", { "proc/77/comm": "usbd\n" })).toEqual([]);
+    for (const line of ["trust_port_unreachable: no", ""])
+      expect(await findings(line, { "etc/default/sbd": "" })).toEqual([]);
+  });
+});
