@@ -61,7 +61,7 @@ async function start(crypto = "crypto_cipher: aes256\ncrypto_hash: sha256") {
   const output: string[] = [];
   const context: ChangeContext = { cluster, stdout: (line) => void output.push(line), confirm: null };
   const read = (name = "corosync.conf") => readFileSync(join(folder, "real", name), "utf8");
-  return { folder, network, path, cluster, open, context, output, read };
+  return { daemon, folder, network, path, cluster, open, context, output, read };
 }
 
 describe("corosync-cluster with a daemon", () => {
@@ -122,6 +122,55 @@ describe("corosync-cluster with a daemon", () => {
     expect(await cluster.cmap.get("totem.token")).toMatchObject({ value: 2500 });
     const { text } = await changeConfiguration(cluster, { edit: (same) => same });
     expect(text).toContain("token: 2500");
+  });
+
+  it("refuses the second of two copies of one file, at once or in turn, unless it is forced", async () => {
+    const { folder, open, context, read } = await start();
+    const copy = (name: string, version: bigint) => {
+      writeFileSync(join(folder, name), `# ${name}\n${withConfigVersion(read(), version)}`);
+      return join(folder, name);
+    };
+    // With a raised version, only the moment shows that a copy is out of date.
+    const [a, b, c] = [copy("a", 5n), copy("b", 5n), copy("c", 0n)];
+    const other = { ...context, cluster: await open() };
+    const results = await Promise.allSettled([apply(a, FLAGS, context), apply(b, FLAGS, other)]);
+    expect(results.flatMap((one) => (one.status === "rejected" ? one.reason.message : []))).toEqual([
+      expect.stringContaining("older than a change that was made just now"),
+    ]);
+    await expect(apply(c, FLAGS, context)).rejects.toThrow("may undo later changes");
+    await apply(c, { ...FLAGS, force: true }, context);
+    expect(read()).toMatch(/^# c\n/);
+  });
+
+  it("keeps a file that is written before the change, while the user is asked, or during the trial", async () => {
+    const { path, cluster, read } = await start();
+    const old = read();
+    const write = (note: string) => writeFileSync(path, `# ${note}\n${old}`);
+    const edit = (text: string) => text.replace("totem {", "totem {\ntoken: 2500");
+    write("Before");
+    await expect(changeConfiguration(cluster, { edit })).rejects.toThrow("differs from the file");
+    const confirm = async () => write("Asked") === undefined;
+    await expect(changeConfiguration(cluster, { edit, force: true, confirm })).rejects.toThrow(
+      "has been changed since the change was planned",
+    );
+    const change = changeConfiguration(cluster, { edit, force: true });
+    await expect.poll(async () => (await cluster.cmap.find("totem.token"))?.value).toBe(2500);
+    write("Trial");
+    await expect(change).rejects.toThrow("something else has written the file meanwhile");
+    expect(read()).toBe(`# Trial\n${old}`);
+  });
+
+  it("ends with an error when the daemon is paused, before or during the change", async () => {
+    const [before, during] = await Promise.all([start(), start()]);
+    const edit = (text: string) => `# New\n${text}`;
+    before.daemon.kill("SIGSTOP");
+    const confirm = async () => during.daemon.kill("SIGSTOP");
+    await Promise.all([
+      expect(changeConfiguration(before.cluster, { edit })).rejects.toMatchObject({ code: "no-answer" }),
+      expect(changeConfiguration(during.cluster, { edit, confirm })).rejects.toThrow(
+        "The outcome is not known, because the daemon of this node does not answer",
+      ),
+    ]);
   });
 
   it("says why it changes nothing on a ring that is not authenticated", async () => {

@@ -10,6 +10,7 @@ import { connectToInviter, JoinConnection } from "../src/cluster/join-connection
 import { memberNames } from "../src/cluster/local-daemon.ts";
 import { nodeFromOptions } from "../src/cluster/new-node.ts";
 import { summarize } from "../src/cluster/node-files.ts";
+import { reportSetup } from "../src/cluster/setup.ts";
 import { formatToken, newSecret, parseToken, type Token } from "../src/cluster/token.ts";
 import { FakeHost, fakeHosts } from "./fake-hosts.ts";
 import { checkLine } from "./json-lines.ts";
@@ -39,7 +40,8 @@ const EXAMPLE = readFileSync(
 const HOUR_MS = 3_600_000;
 
 const nodeOf = ({ name, addresses }: FakeHost): NewNode => ({ name, addresses });
-const init = (host: FakeHost, name = "shop", force = false) => initCluster(host, name, nodeOf(host), force);
+const init = (host: FakeHost, name = "shop", force = false) =>
+  initCluster(host, name, nodeOf(host), { force });
 const join = (host: FakeHost, token: Token, node: Partial<NewNode> = {}, force = false) =>
   joinCluster(host, token, { ...nodeOf(host), ...node }, { force, memberTimeoutMs: 0 });
 const listed = (host: FakeHost) => summarize(host.text).nodes.map(({ name }) => name);
@@ -86,6 +88,18 @@ describe("init", () => {
     expect(alpha.loaded).toBe(loaded);
   });
 
+  it("turns on early exclusion with --fast-failover only, and does not ignore the option on a second run", async () => {
+    const [alpha, beta] = fakeHosts();
+    const fast = (host: FakeHost) =>
+      initCluster(host, "shop", nodeOf(host), { force: false, fastFailover: true });
+    await fast(alpha);
+    expect(alpha.files.readConfiguration()?.settings.string("totem.trust_port_unreachable")).toBe("yes");
+    expect(await fast(alpha)).toMatchObject({ changed: false });
+    await init(beta);
+    expect(beta.text).not.toContain("trust_port_unreachable");
+    await expect(fast(beta)).rejects.toThrow("already exists without --fast-failover");
+  });
+
   it("replaces the package's example, but not once it was edited, and keeps an existing key", async () => {
     const [alpha, beta] = fakeHosts();
     await installExample(alpha);
@@ -115,6 +129,22 @@ describe("init", () => {
 });
 
 describe("join", () => {
+  it("says that corosync-qdevice must be started if the cluster has a quorum device", async () => {
+    const { alpha, beta, gamma, token } = await invitedHosts();
+    const printed = async (host: FakeHost, invited: Token) => {
+      let text = "";
+      const print = (part: string | Uint8Array) => {
+        text += part;
+      };
+      const streams = { stdout: print, stderr: print, waitFor: () => undefined };
+      await reportSetup(await join(host, invited), { json: false, "no-invite": true }, streams);
+      return text;
+    };
+    expect(await printed(beta, token)).not.toContain("qdevice");
+    await alpha.change({ edit: (text) => text.replace("quorum {", "quorum {\ndevice {\nmodel: net\n}") });
+    expect(await printed(gamma, (await invite(alpha)).token)).toContain("corosync-qdevice must be started");
+  });
+
   it("grows a cluster to two and three nodes, with two_node only in between", async () => {
     const { alpha, beta, gamma, token, lines } = await invitedHosts();
     await installExample(beta);
@@ -209,9 +239,9 @@ describe("join", () => {
     alpha.copyTo = ["old"];
     await expect(join(beta, token)).rejects.toThrow("must be copied by hand to old");
     alpha.copyTo = [];
-    alpha.editedNodes = ["alpha"];
+    alpha.hazards = ["The file has been edited on alpha."];
     await expect(join(beta, token)).rejects.toThrow("has been edited on alpha");
-    alpha.editedNodes = [];
+    alpha.hazards = [];
     expect([alpha.text, readdirSync(beta.configDirectory)]).toEqual([before, []]);
     await join(gamma, token);
   });

@@ -8,6 +8,9 @@ import { runningSettings } from "../src/doctor/settings.ts";
 import { type Difference, evidence, NODELIST, ring, traffic } from "./doctor-evidence.ts";
 import { checkLine } from "./json-lines.ts";
 
+const withFile = (digest: string, isCommitted: boolean) => ({
+  file: { path: "/c", notLoaded: [], error: null, keyError: null, origin: { digest, isCommitted } },
+});
 const finding = (severity: FileFinding["severity"], text: string): FileFinding => {
   return { severity, location: "corosync.conf:3", key: null, text, reason: "", suggestion: null };
 };
@@ -153,6 +156,11 @@ const PROBLEMS: readonly (readonly [CauseName, string, Difference])[] = [
     "not-loaded",
     "another node's file",
     { reports: { 3: { file: { path: "/c", notLoaded: ["totem.token"], error: null, keyError: null } } } },
+  ],
+  [
+    "file-conflict",
+    "a committed file beside one that something else has written",
+    { reports: { 1: withFile("aa", false), 3: withFile("bb", true) } },
   ],
   [
     "key-not-loaded",

@@ -23,8 +23,8 @@ export class FakeHost implements Host, LocalDaemon {
   isFirewalled = false;
   /** The names of members that run C Corosync. */
   copyTo: string[] = [];
-  /** The names of members whose file has been edited by hand. */
-  editedNodes: string[] = [];
+  /** Further hazards of every change. */
+  hazards: string[] = [];
   /** Called before each change to a daemon. */
   onStep: () => void = () => undefined;
 
@@ -79,7 +79,7 @@ export class FakeHost implements Host, LocalDaemon {
     const text = edit(old);
     const ring = this.#ring();
     const count = summarize(text).nodes.length;
-    const hazards = count > 2 && 2 * ring.length <= count ? ["Quorum would be lost."] : [];
+    const hazards = count > 2 && 2 * ring.length <= count ? ["Quorum would be lost."] : [...this.hazards];
     const isPairSplit = old.includes("two_node") && ring.length === 1;
     if (isPairSplit && count === 1 && !areAbsentNodesDown) hazards.push("The other node may be quorate.");
     if (hazards.length > 0 && !force) throw new ChangeError("refused", "Add --force.");
@@ -92,7 +92,7 @@ export class FakeHost implements Host, LocalDaemon {
       changed: text !== old,
       text,
       copyTo: this.copyTo,
-      plan: { hazards, editedNodes: this.editedNodes },
+      plan: { hazards },
     };
   }
 

@@ -11,14 +11,16 @@ export {
   type ConfigurationStore,
   hasInlineKey,
   type RolloutEnvironment,
+  type StagedFile,
   type StampedFile,
 } from "./rollout/environment.ts";
-export type {
-  FileCheck,
-  FileStamp,
-  NodeVote,
-  Proposal,
-  RolloutOutcome,
-  RolloutState,
+export {
+  type FileCheck,
+  type FileStamp,
+  type NodeVote,
+  type Proposal,
+  type RolloutOutcome,
+  type RolloutState,
+  supersedes,
 } from "./rollout/messages.ts";
 export { createRolloutEngine, type RolloutServiceEngine } from "./rollout/rollout-engine.ts";

@@ -9,6 +9,7 @@ import {
   type RolloutOutcome,
   type RolloutServiceEngine,
   type RolloutState,
+  type StagedFile,
   type StampedFile,
 } from "../src/index.ts";
 import { decodeJson, encodeJson, REQUEST_ID, readOutcome, readState } from "../src/rollout/messages.ts";
@@ -29,12 +30,16 @@ const nodeIdsOf = (text: string) => text.split(" ")[1]!.split(",").map(Number);
 /** What survives a crash. */
 export class Disk {
   staged: string | null = null;
+  /** The digest of the file that the staged one may replace. */
+  replaces = "";
   record: { readonly digest: string; readonly sequence: number } | null = null;
   /** Every text that corosync.conf has had. */
   readonly history: string[];
 
-  constructor(text: string) {
+  /** @param sequence that of the ring that has committed the text, or 0 if it was written by hand */
+  constructor(text: string, sequence = 0) {
     this.history = [text];
+    if (sequence > 0) this.record = { digest: digestOf(text), sequence };
   }
 
   get text(): string {
@@ -49,6 +54,7 @@ export class RolloutNode extends TestNode implements ConfigurationStore {
   readonly work: (() => void)[] = [];
   readonly datagrams: { readonly to: number; readonly bytes: Uint8Array }[] = [];
   running: StampedFile;
+  staged: StagedFile | null;
   /** The text that the ring runs with. */
   loaded: string;
   /** The operations that fail. */
@@ -67,6 +73,7 @@ export class RolloutNode extends TestNode implements ConfigurationStore {
     const sequence = record?.digest === digest ? record.sequence : 0;
     this.running = { text, stamp: { version: versionOf(text), digest, sequence } };
     this.loaded = text;
+    this.staged = disk.staged === null ? null : { digest: digestOf(disk.staged), replaces: disk.replaces };
     const environment = {
       store: this,
       protection: () => this.protection,
@@ -84,19 +91,22 @@ export class RolloutNode extends TestNode implements ConfigurationStore {
 
   check(text: string, done: (check: FileCheck) => void): void {
     const nodeIds = nodeIdsOf(text).includes(this.nodeId) ? nodeIdsOf(text) : null;
-    const rest = { warnings: [], restartKeys: [], isEdited: false, dependents: [] };
+    const rest = { warnings: [], restartKeys: [], diskDigest: digestOf(this.disk.text), dependents: [] };
     this.work.push(() =>
       done({ error: this.faults.check ?? null, version: versionOf(text), nodeIds, ...rest }),
     );
   }
 
-  stage(text: string, done: (error: string | null) => void): void {
+  stage(text: string, replaces: string, done: (error: string | null) => void): void {
+    this.staged = { digest: digestOf(text), replaces };
     this.#do("stage", done, () => {
+      this.disk.replaces = replaces;
       this.disk.staged = text;
     });
   }
 
   discard(): void {
+    this.staged = null;
     this.work.push(() => {
       this.disk.staged = null;
     });
@@ -109,6 +119,7 @@ export class RolloutNode extends TestNode implements ConfigurationStore {
   }
 
   install(installed: StampedFile, _replaced: string | null, done: (error: string | null) => void): void {
+    this.staged = null;
     this.running = installed;
     this.markCommitted(installed.stamp.sequence);
     this.#do("install", done, () => {
@@ -138,6 +149,7 @@ export class RolloutNode extends TestNode implements ConfigurationStore {
       text,
       base,
       ring,
+      replaces: [base.digest],
       isDryRun: false,
       holdMs: 100,
       needsQuorum: false,
@@ -171,10 +183,14 @@ export class RolloutCluster extends TestRing<RolloutNode> {
   /** The groups of nodes between which packets pass. */
   #parts: readonly (readonly number[])[] = [];
 
-  constructor(readonly ids: readonly number[] = [1, 2, 3]) {
+  /** @param sequence that of the ring that has committed the first file, or 0 if it was written by hand */
+  constructor(
+    readonly ids: readonly number[] = [1, 2, 3],
+    sequence = 1,
+  ) {
     super();
     for (const id of ids) {
-      this.disks.set(id, new Disk(file(1, ids)));
+      this.disks.set(id, new Disk(file(1, ids), sequence));
       this.restart(id);
     }
     this.split(ids);

@@ -20,14 +20,15 @@ const FAULTS: Readonly<Record<string, Fault>> = {
 };
 
 describe.each([
-  ["changes a setting", NEW],
-  ["removes a node", file(2, [1, 2])],
-])("a file that %s", (_, next) => {
+  ["changes a setting", NEW, 1],
+  ["replaces one that was written by hand", NEW, 0],
+  ["removes a node", file(2, [1, 2]), 1],
+])("a file that %s", (_, next, sequence) => {
   it.each(Object.keys(FAULTS))("ends on all nodes or none after %s at any step", (name) => {
     const results = new Set<string>();
     for (const victim of [1, 3])
       for (let steps = 0; ; steps++) {
-        const cluster = new RolloutCluster();
+        const cluster = new RolloutCluster([1, 2, 3], sequence);
         const outcome = cluster.node(1).propose(next);
         for (let step = 0; step < steps; step++) cluster.step();
         if (outcome() !== null || cluster.nodes.size < 3) break;

@@ -3,7 +3,7 @@ import { TestClient, TestNode } from "@corosync/service/testing";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { decodeJson, encodeJson, REQUEST_ID, readRingMessage } from "../src/rollout/messages.ts";
-import { Disk, file, LONG_MS, NEW, OLD, RolloutCluster, type RolloutNode } from "./rollout-cluster.ts";
+import { Disk, file, LONG_MS, NEW, OLD, RolloutCluster, RolloutNode } from "./rollout-cluster.ts";
 
 describe("a change of corosync.conf", () => {
   it("is tried on all nodes before any writes it", () => {
@@ -109,6 +109,16 @@ describe("a change of corosync.conf", () => {
     expect(cluster.files).toEqual([NEW, NEW, NEW]);
   });
 
+  it("is refused if a node's file has been written since the change was planned", () => {
+    const cluster = new RolloutCluster();
+    const edited = file(1, [1, 2, 3], "edited");
+    cluster.disks.get(3)!.history.push(edited);
+    const outcome = cluster.node(1).propose(NEW);
+    cluster.run(1000);
+    expect(outcome()?.votes[2]?.error).toBe("corosync.conf has been changed since the change was planned");
+    expect([...cluster.disks.values()].map(({ text }) => text)).toEqual([OLD, OLD, edited]);
+  });
+
   it("needs a higher config_version", () => {
     const cluster = new RolloutCluster();
     const outcome = cluster.node(1).propose(file(1, [1, 2, 3], "other"));
@@ -151,7 +161,13 @@ describe("a change of corosync.conf", () => {
     const outcome = node.propose(NEW);
     const { id } = decodeJson(requestHeader.size, node.sent[0]!.bytes, readRingMessage) as { id: string };
     while (node.work.length === 0) cluster.step();
-    const check = { error: null, warnings: [], restartKeys: [], isEdited: false, dependents: [] };
+    const check = {
+      error: null,
+      warnings: [],
+      restartKeys: [],
+      diskDigest: node.digest(OLD),
+      dependents: [],
+    };
     const vote = { type: "vote", id, running: node.running.stamp };
     const forged = encodeJson(requestHeader.size, {
       ...vote,
@@ -218,6 +234,7 @@ describe("a node that was away", () => {
   });
 
   it.each([
+    ["a lower version", file(1, [1, 2, 3], "edited")],
     ["the same version", file(2, [1, 2, 3], "edited")],
     ["a higher version", file(3)],
   ])("keeps a file with %s that was written by hand, and does not pass it on", (_, text) => {
@@ -230,6 +247,18 @@ describe("a node that was away", () => {
     expect([...cluster.nodes.values()].flatMap(({ timers }) => timers)).toEqual([]);
   });
 
+  it("gets a file from a ring with a lower sequence, as after the loss of the state directories", () => {
+    const cluster = new RolloutCluster([1, 2, 3], 1000);
+    cluster.split([1, 2], [3]);
+    for (const version of [2, 3]) {
+      cluster.node(1).propose(file(version));
+      cluster.run(1000);
+    }
+    cluster.split([1, 2, 3]);
+    cluster.run(1000);
+    expect(cluster.disks.get(3)!.history).toEqual([OLD, file(3)]);
+  });
+
   it("passes on a committed file that it was given by hand", () => {
     const cluster = changedWithout3();
     cluster.disks.set(3, new Disk(NEW));
@@ -237,7 +266,7 @@ describe("a node that was away", () => {
     cluster.split([1, 2, 3]);
     cluster.run(1000);
     cluster.remove(1);
-    cluster.disks.set(2, new Disk(OLD));
+    cluster.disks.set(2, new Disk(OLD, 1));
     cluster.restart(2);
     cluster.split([2, 3]);
     cluster.run(1000);
@@ -292,6 +321,106 @@ describe("a node that was away", () => {
     cluster.split([1, 2, 3]);
     cluster.run(2000);
     expect(cluster.disks.get(3)!.history).toEqual([OLD]);
+  });
+});
+
+describe("a file that something else has written", () => {
+  const TEMPLATE = file(0, [1, 2, 3], "template");
+  const texts = ({ disks }: RolloutCluster) => [...disks.values()].map(({ text }) => text);
+  const conflicts = (node: RolloutNode) => node.log.filter((line) => line.includes("Conflict: "));
+
+  function write(cluster: RolloutCluster, text: string, ...ids: number[]): void {
+    for (const id of ids) {
+      cluster.disks.get(id)!.history.push(text);
+      cluster.restart(id);
+    }
+  }
+
+  /** A cluster that has committed config_version 5. */
+  function committed(): RolloutCluster {
+    const cluster = new RolloutCluster();
+    cluster.node(1).propose(file(5));
+    cluster.run(1000);
+    return cluster;
+  }
+
+  it.each([
+    ["no version", TEMPLATE],
+    ["a lower version", file(2, [1, 2, 3], "template")],
+    ["a further node", file(0, [1, 2, 3, 4])],
+    ["the text that was committed before the last change", OLD],
+  ])("stays if it has %s, and every node logs the conflict once", (_, text) => {
+    const cluster = committed();
+    write(cluster, text, 1, 2);
+    for (let ring = 0; ring < 2; ring++) {
+      cluster.split([1, 2, 3]);
+      cluster.run(2000);
+    }
+    expect(texts(cluster)).toEqual([text, text, file(5)]);
+    expect(cluster.ids.map((id) => conflicts(cluster.node(id)).length)).toEqual([1, 1, 2]);
+  });
+
+  it("stays while it is rolled out node by node", () => {
+    const cluster = committed();
+    for (const id of cluster.ids) {
+      write(cluster, TEMPLATE, id);
+      cluster.split([1, 2, 3]);
+      cluster.run(2000);
+    }
+    expect(cluster.files).toEqual([TEMPLATE, TEMPLATE, TEMPLATE]);
+  });
+
+  it("is logged as a conflict after a reload, without a new ring", () => {
+    const cluster = committed();
+    cluster.node(1).running = new RolloutNode(1, new Disk(TEMPLATE)).running;
+    for (const { map } of cluster.nodes.values())
+      map.setNumber("config.totemconfig_reload_in_progress", "u8", 0);
+    cluster.run(2000);
+    expect(conflicts(cluster.node(1))).toHaveLength(2);
+  });
+
+  it("stays if the daemon has not loaded it, and the node catches up when the edit is undone", () => {
+    const cluster = new RolloutCluster();
+    cluster.split([1, 2], [3]);
+    cluster.node(1).propose(NEW);
+    cluster.disks.get(3)!.history.push(TEMPLATE);
+    cluster.run(1000);
+    cluster.split([1, 2, 3]);
+    cluster.run(65_000);
+    expect([texts(cluster), conflicts(cluster.node(3)).length]).toEqual([[NEW, NEW, TEMPLATE], 1]);
+    cluster.disks.get(3)!.history.push(OLD);
+    cluster.run(31_000);
+    expect(cluster.files).toEqual([NEW, NEW, NEW]);
+  });
+
+  it("stays on a node that was set up by hand and has missed the first change", () => {
+    const cluster = new RolloutCluster([1, 2, 3], 0);
+    cluster.split([1, 2], [3]);
+    cluster.node(1).propose(NEW);
+    cluster.run(1000);
+    cluster.split([1, 2, 3]);
+    cluster.run(2000);
+    expect(cluster.files).toEqual([NEW, NEW, OLD]);
+  });
+
+  it("is no conflict among nodes that have never committed one", () => {
+    const cluster = new RolloutCluster([1, 2, 3], 0);
+    write(cluster, TEMPLATE, 1);
+    cluster.split([1, 2, 3]);
+    cluster.run(2000);
+    expect([...cluster.nodes.values()].flatMap(conflicts)).toEqual([]);
+  });
+
+  it("does not let an old committed file win by its version against a later change", () => {
+    const cluster = committed();
+    write(cluster, TEMPLATE, 1, 2);
+    cluster.split([1, 2], [3]);
+    cluster.node(1).propose(NEW);
+    cluster.run(1000);
+    cluster.split([1, 2, 3]);
+    cluster.run(2000);
+    expect(cluster.files).toEqual([NEW, NEW, file(5)]);
+    expect(conflicts(cluster.node(3))).toHaveLength(2);
   });
 });
 

@@ -11,13 +11,24 @@ export type {
   VoterState,
 } from "./client/votequorum-event.ts";
 export { QuorumConfigurationError, type QuorumConfigurationFault } from "./engine/configuration.ts";
-export type { ExpectedVotesStore } from "./engine/vote-state.ts";
+export type { ExpectedVotesStore } from "./engine/vote-settings.ts";
 export {
   createVotequorumEngine,
   type VotequorumEngineOptions,
   type VotequorumServiceEngine,
   type VotequorumView,
 } from "./engine/votequorum-engine.ts";
+export {
+  areAllQuorate,
+  type ChangeForecast,
+  forecastChange,
+  forecastRings,
+  listedNodes,
+  type QuorumFigures,
+  type RingForecast,
+  type VoteRules,
+  type VoteSituation,
+} from "./forecast.ts";
 export * as protocol from "./protocol/index.ts";
 export {
   C_VOTEQUORUM_BEHAVIOUR,

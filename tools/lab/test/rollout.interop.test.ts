@@ -31,6 +31,8 @@ describe("changes of corosync.conf on all nodes", () => {
   const files = (...numbers: number[]) => new Set(numbers.map((number) => etc(host(number))));
   const value = async (number: number, key: string) =>
     (await cmapctl(host(number), "c", "-g", key)).split("= ")[1]!.trim();
+  /** Gives node 3 the files that it had before node 4 was added. */
+  let missAddition: () => void;
 
   it("are shown, and refused if a node cannot use the file or quorum is in danger", async () => {
     for (const number of [1, 2, 3]) cluster().start(number);
@@ -81,30 +83,75 @@ describe("changes of corosync.conf on all nodes", () => {
     expect(files(1, 2, 3)).toEqual(new Set([old]));
   });
 
-  it("reach a node that was away when it returns, and its edited file is kept", async () => {
-    const edited = `${etc(host(3))}# Edited by hand\n`;
-    host(3).writeEtc("corosync.conf", edited);
+  it("do not replace the file of a node that was set up by hand and has missed the first change", async () => {
+    const old = etc(host(3));
     const json = async () => JSON.parse(await host(2).run(command("apply", NEW_FILE, "--yes", "--json")));
     host(2).writeEtc("new.conf", `# Changed\n${etc(host(2))}`);
     expect(await json()).toMatchObject({
       changed: true,
       configVersion: "2",
       nodes: [{}, {}, { state: "away" }],
+      warnings: [expect.stringContaining(`Copy the new one to ${name(3)}`)],
     });
     expect(await json()).toMatchObject({ changed: false, configVersion: "2" });
 
+    const node = cluster().start(3);
+    await node.waitForLog(/Conflict: \S+ was written in another way/);
+    await node.process.exited;
+    await cluster().waitForRing([1, 2]);
+    expect(etc(host(3))).toBe(old);
+    host(3).writeEtc("corosync.conf", etc(host(1)));
+    cluster().start(3);
+    await cluster().waitForRing([1, 2, 3]);
+  });
+
+  it("do not undo a template on two nodes when the third returns, and are then refused unless forced", async () => {
+    const old = etc(host(1));
+    const template = `# Template\n${old.replace(/.*config_version.*\n/, "")}`;
+    await cluster().node(3).stop();
+    await cluster().waitForRing([1, 2]);
+    for (const number of [1, 2]) host(number).writeEtc("corosync.conf", template);
+    await host(1).run([...toolCommand("ts", "corosync-cfgtool"), "-R"]);
     await cluster()
       .start(3)
-      .waitForLog(/Took over corosync.conf with config_version 2/);
+      .waitForLog(/Conflict: \S+ was written by corosync-cluster/);
     await cluster().waitForRing([1, 2, 3]);
+    const doctor = await host(1).run([
+      "sh",
+      "-c",
+      '"$@"; true',
+      "sh",
+      ...toolCommand("ts", "corosync-doctor"),
+      "--all",
+    ]);
+    expect(doctor).toContain("The nodes have different corosync.conf files");
+    expect([1, 2, 3].map((number) => etc(host(number)))).toEqual([template, template, old]);
+
+    await expect(apply(host(3), (text) => text, "--yes")).rejects.toThrow(
+      `on ${name(1)}, ${name(2)} differs`,
+    );
+    await apply(host(3), (text) => text, "--yes", "--force");
     expect(files(1, 2, 3).size).toBe(1);
-    const saved = readdirSync(join(host(3).directory, "etc")).filter((one) => one.includes(".saved."));
-    expect(saved.map((one) => etc(host(3), one))).toEqual([edited]);
+    const saved = readdirSync(join(host(1).directory, "etc")).filter((one) => one.includes(".saved."));
+    expect(saved.map((one) => etc(host(1), one))).toEqual([template]);
+  });
+
+  it("are refused on a host of Proxmox VE", async () => {
+    const script = `mount -t tmpfs pve /etc; mkdir /etc/pve; touch /etc/pve/corosync.conf; exec "$@"`;
+    const removal = command("remove", name(3), "--dry-run");
+    await expect(host(1).run(["unshare", "--mount", "sh", "-ec", script, "sh", ...removal])).rejects.toThrow(
+      "Edit /etc/pve/corosync.conf instead",
+    );
   });
 
   it("name a C member, which runs on undisturbed", async () => {
     const node = `  node {\n    ring0_addr: ${host(4).address}\n    nodeid: 4\n    name: ${name(4)}\n  }\n`;
     const before = etc(host(1));
+    const record = etc(host(3), "corosync.conf.committed");
+    missAddition = () => {
+      host(3).writeEtc("corosync.conf", before);
+      host(3).writeEtc("corosync.conf.committed", record);
+    };
     await apply(host(1), (text) => text.replace("nodelist {\n", `nodelist {\n${node}`), "--yes");
     expect(etc(host(3), "corosync.conf.previous")).toBe(before);
     host(4).writeEtc("corosync.conf", etc(host(1)));
@@ -125,10 +172,10 @@ describe("changes of corosync.conf on all nodes", () => {
 
   it("reach a node that has missed the addition of another, and cannot be in a ring with it", async () => {
     await cluster().node(3).stop();
-    cluster().lab.writeConfig(CONFIG, [3]);
+    missAddition();
     await cluster()
       .start(3)
-      .waitForLog(/Took over corosync.conf with config_version 4/);
+      .waitForLog(/Took over corosync.conf with config_version 5/);
     await cluster().waitForRing([1, 2, 3, 4]);
   });
 

@@ -1,8 +1,14 @@
 import { createHash } from "node:crypto";
-import { constants } from "node:fs";
+import { constants, realpathSync } from "node:fs";
 import { access, link, open, readFile, realpath, rename, rm, stat } from "node:fs/promises";
 import { dirname } from "node:path";
-import { type ConfigurationStore, type FileCheck, hasInlineKey, type StampedFile } from "@corosync/cfg";
+import {
+  type ConfigurationStore,
+  type FileCheck,
+  hasInlineKey,
+  type StagedFile,
+  type StampedFile,
+} from "@corosync/cfg";
 import { strerror } from "@corosync/codec";
 import {
   ConfigError,
@@ -20,6 +26,7 @@ import { startFaults } from "../config-check/start-faults.ts";
 
 /** The endings of the files beside corosync.conf. docs/daemon.md describes them. */
 const STAGED = ".staged";
+const REPLACES = ".replaces";
 const PREVIOUS = ".previous";
 const SAVED = ".saved.";
 const RECORD = ".committed";
@@ -34,6 +41,7 @@ const IDENTITY_KEY = /^nodelist\.node\.(\d+)\.(nodeid|name|ring0_addr)$/;
 export class ConfigurationFile implements ConfigurationStore {
   #host: StoreHost | null = null;
   #running!: StampedFile;
+  #staged: StagedFile | null = null;
   /** The text that reloads use instead of the file, while it is being tried, restored or installed. */
   #loaded: string | null = null;
   /** The text that the reload under way has read from the disk. */
@@ -50,6 +58,9 @@ export class ConfigurationFile implements ConfigurationStore {
   open(host: StoreHost): this {
     this.#host = host;
     this.#running = this.#stamped(readOrEmpty(this.path), host.running());
+    const replaces = readOrEmpty(this.path + REPLACES).trim();
+    const staged = replaces === "" ? "" : readOrEmpty(realpathSync(this.path) + STAGED);
+    if (staged !== "") this.#staged = { digest: this.digest(staged), replaces };
     return this;
   }
 
@@ -71,25 +82,35 @@ export class ConfigurationFile implements ConfigurationStore {
     return this.#running;
   }
 
+  get staged(): StagedFile | null {
+    return this.#staged;
+  }
+
   digest(text: string): string {
-    return createHash("sha256").update(text).digest("hex");
+    return digestOf(text);
   }
 
   check(text: string, done: (check: FileCheck) => void): void {
     void this.#check(text).then(done);
   }
 
-  stage(text: string, done: (error: string | null) => void): void {
+  stage(text: string, replaces: string, done: (error: string | null) => void): void {
+    this.#staged = { digest: this.digest(text), replaces };
     this.#write(done, async () => {
       const path = await this.#target();
       const old = await stat(path).catch(() => null);
       const mode = (old?.mode ?? 0o644) & (hasInlineKey(text) ? 0o600 : 0o666);
+      // In this order, a crash leaves no staged file beside the digest that belongs to another.
+      await this.#removeStaged();
       await writeSynced(path + STAGED, text, mode, old);
+      await writeSynced(this.path + REPLACES, `${replaces}\n`, 0o600, null);
+      await syncDirectory(path);
     });
   }
 
   discard(): void {
-    this.#write(ignore, async () => rm((await this.#target()) + STAGED, { force: true }));
+    this.#staged = null;
+    this.#write(ignore, () => this.#removeStaged());
   }
 
   load(text: string, done: (error: string | null) => void): void {
@@ -104,15 +125,21 @@ export class ConfigurationFile implements ConfigurationStore {
     const old = this.#running.stamp;
     // The disk holds nothing but what the cluster has, or what the administrator saw when making the change.
     const known = old.sequence > 0 || old.digest === replaced ? old.digest : null;
+    const replaces = this.#staged?.replaces;
+    this.#staged = null;
     this.#running = file;
     this.#loaded = file.text;
     this.#write(done, async () => {
       const path = await this.#target();
-      await this.#keep(path, known);
       // The record comes first, so that an installed file is always known as committed and is passed on.
       await this.#record(file);
+      const present = await this.#diskDigest();
+      if (present !== replaces)
+        throw new Error("something else has written the file meanwhile, and it is kept");
+      await this.#keep(path, present === known ? null : present);
       await rename(path + STAGED, path);
       await syncDirectory(path);
+      await this.#removeStaged();
     });
     this.#useDisk(file.text);
   }
@@ -133,13 +160,17 @@ export class ConfigurationFile implements ConfigurationStore {
 
   #stamped(text: string, { configVersion }: Configuration): StampedFile {
     const digest = this.digest(text);
-    const [, recorded, sequence] = /^(\w{64}) (\d{1,15})\n$/.exec(readOrEmpty(this.path + RECORD)) ?? [];
-    const stamp = {
-      version: String(configVersion),
-      digest,
-      sequence: recorded === digest ? Number(sequence) : 0,
-    };
-    return { text, stamp };
+    const sequence = recordedSequence(readOrEmpty(this.path + RECORD), digest);
+    return { text, stamp: { version: String(configVersion), digest, sequence } };
+  }
+
+  async #diskDigest(): Promise<string> {
+    return this.digest(await readFile(this.path, "utf8").catch(() => ""));
+  }
+
+  async #removeStaged(): Promise<void> {
+    await rm(this.path + REPLACES, { force: true });
+    await rm((await this.#target()) + STAGED, { force: true });
   }
 
   async #record({ stamp }: StampedFile): Promise<void> {
@@ -149,12 +180,10 @@ export class ConfigurationFile implements ConfigurationStore {
     await syncDirectory(path);
   }
 
-  /** Keeps the present file until the next change, and for good unless it has the digest `known`. */
-  async #keep(path: string, known: string | null): Promise<void> {
-    const text = await readFile(path, "utf8").catch(unless("ENOENT"));
-    if (text === undefined) return;
-    const digest = this.digest(text);
-    if (digest !== known) await link(path, path + SAVED + digest.slice(0, 8)).catch(unless("EEXIST"));
+  /** Keeps the present file until the next change, and for good under its digest if that is given. */
+  async #keep(path: string, digest: string | null): Promise<void> {
+    if ((await stat(path).catch(unless("ENOENT"))) === undefined) return;
+    if (digest !== null) await link(path, path + SAVED + digest.slice(0, 8)).catch(unless("EEXIST"));
     await rm(path + PREVIOUS, { force: true });
     await link(path, path + PREVIOUS);
   }
@@ -175,14 +204,13 @@ export class ConfigurationFile implements ConfigurationStore {
 
   async #check(text: string): Promise<FileCheck> {
     const host = this.#host!;
-    const onDisk = await readFile(this.path, "utf8").catch(() => null);
     const check: FileCheck = {
       error: await this.#writeFault(),
       warnings: [],
       restartKeys: [],
       version: "0",
       nodeIds: null,
-      isEdited: onDisk !== this.#running.text,
+      diskDigest: await this.#diskDigest(),
       dependents: host.dependents(),
     };
     // A mistyped name must not reach all nodes, although a daemon would start with it.
@@ -215,6 +243,23 @@ export class ConfigurationFile implements ConfigurationStore {
   #writeFault(): Promise<string | null> {
     return new Promise((resolve) => this.#write(resolve, async () => checkReplaceable(await this.#target())));
   }
+}
+
+/** Returns the digest of a text of corosync.conf, and whether it is the one that the daemon last committed. */
+export async function fileOrigin(path: string, text: string) {
+  const digest = digestOf(text);
+  const record = await readFile(path + RECORD, "utf8").catch(() => "");
+  return { digest, isCommitted: recordedSequence(record, digest) > 0 };
+}
+
+function digestOf(text: string): string {
+  return createHash("sha256").update(text).digest("hex");
+}
+
+/** Returns 0 unless the record is about the file with this digest. */
+function recordedSequence(record: string, digest: string): number {
+  const [, recorded, sequence] = /^(\w{64}) (\d{1,15})\n$/.exec(record) ?? [];
+  return recorded === digest ? Number(sequence) : 0;
 }
 
 /** Whether a nodelist has no node with the id, the name or the first address of the running one. */

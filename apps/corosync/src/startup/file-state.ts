@@ -5,6 +5,7 @@ import { ConfigError, type Configuration, changedKeys, parseConfiguration } from
 import { AuthkeyError, authkeyFromBytes, MAX_AUTHKEY_BYTES, suiteFingerprint } from "@corosync/crypto";
 import type { ReportKeys } from "@corosync/executive";
 import { type Icmap, plainValue } from "@corosync/icmap";
+import { fileOrigin } from "./configuration-file.ts";
 
 const FILE_BYTES_MAX = 1024 * 1024;
 /** Access rights are not compared, so no name needs to be looked up. */
@@ -42,7 +43,12 @@ async function compareFile(path: string, { cmap }: Configuration, map: Icmap): P
       (key) => (map.has(key) ? String(plainValue(map.get(key)!)) : undefined),
       cmap.keys().filter((key) => cmap.position(key) !== undefined),
     );
-    return { "report.file.changed": changed.slice(0, 20).join(" ") };
+    const { digest, isCommitted } = await fileOrigin(path, Buffer.from(main.content).toString());
+    return {
+      "report.file.changed": changed.slice(0, 20).join(" "),
+      "report.file.digest": digest.slice(0, 8),
+      "report.file.committed": isCommitted ? "yes" : "no",
+    };
   } catch (error) {
     // The message of a syntax error may quote a line, which could hold the key.
     return { "report.file.error": error instanceof ConfigError ? "it has a syntax error" : strerror(error) };

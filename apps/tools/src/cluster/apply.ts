@@ -9,7 +9,7 @@ import { ChangeError } from "./change-error.ts";
  */
 export async function apply(path: string, flags: ChangeFlags, context: ChangeContext): Promise<void> {
   const text = await readText(path);
-  await runChange({ edit: () => text, replacesOtherFiles: true }, flags, context);
+  await runChange({ edit: () => text, isWholeFile: true }, flags, context);
 }
 
 async function readText(path: string): Promise<string> {

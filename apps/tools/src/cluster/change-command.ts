@@ -29,7 +29,7 @@ export interface ChangeContext {
  * @throws ChangeError, for the caller to print; CsError when the daemon does not answer
  */
 export async function runChange(
-  change: Pick<ChangeOptions, "edit" | "replacesOtherFiles">,
+  change: Pick<ChangeOptions, "edit" | "isWholeFile">,
   { yes, force, dryRun, json }: ChangeFlags,
   { cluster, stdout, confirm }: ChangeContext,
   unchanged = () => "The nodes already have this file.",

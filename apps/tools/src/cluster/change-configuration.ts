@@ -1,9 +1,22 @@
+import { access } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
-import { type RolloutClient, type RolloutOutcome, type RolloutState, rollout } from "@corosync/cfg";
+import {
+  type Proposal,
+  type RolloutClient,
+  type RolloutOutcome,
+  type RolloutState,
+  rollout,
+} from "@corosync/cfg";
 import { type Cluster, CsError } from "@corosync/client";
 import { readVoteSituation } from "../exporter/vote-situation.ts";
 import { ChangeError } from "./change-error.ts";
-import { type ChangePlan, changesOnlyNodes, type PlanOptions, planChange } from "./change-plan.ts";
+import {
+  type ChangePlan,
+  changesOnlyNodes,
+  type PlanOptions,
+  PROXMOX_FILE,
+  planChange,
+} from "./change-plan.ts";
 import { configVersion, withConfigVersion } from "./edit-configuration.ts";
 import { parseText } from "./setting-changes.ts";
 
@@ -13,6 +26,9 @@ const NODELIST_HOLD_MS = 100;
 /** How long to wait for another change to end, which includes its rollback, and the longest pause between attempts. */
 const BUSY_TIMEOUT_MS = 40_000;
 const BUSY_PAUSE_MS = 200;
+/** How long the daemon may take to answer a request that needs no ring, and how often it is asked one. */
+export const ANSWER_TIMEOUT_MS = 15_000;
+const PING_INTERVAL_MS = 1000;
 /** `config_version` has 64 bits and can never be lowered, so a file may not jump into the upper half. */
 const VERSION_JUMP_MAX = 2n ** 63n - 1n;
 
@@ -23,7 +39,7 @@ export interface ChangeOptions extends PlanOptions {
    * comes first. `config_version` is raised unless it has done so.
    */
   readonly edit: (text: string) => string;
-  /** Makes the change even if it endangers quorum. */
+  /** Makes the change in spite of the hazards of its plan. */
   readonly force?: boolean;
   /** Only has the file checked. */
   readonly dryRun?: boolean;
@@ -75,6 +91,8 @@ class Change {
   readonly #service: RolloutClient;
   /** The plan that has been shown and confirmed, as JSON. */
   #agreed = "";
+  /** The digest of the cluster's file when this change began. */
+  #firstDigest: string | null = null;
 
   constructor(
     private readonly cluster: Cluster,
@@ -86,8 +104,9 @@ class Change {
 
   /** Plans the change and makes it. Returns a text that says why, if it has to be planned again. */
   async attempt(): Promise<(ChangeResult & { readonly plan: ChangePlan }) | string> {
-    const { cluster, options, signal } = this;
-    const state = await this.#state();
+    const { cluster, options } = this;
+    const state = await this.#whileAnswering((signal) => this.#state(signal));
+    this.#firstDigest ??= state.stamp.digest;
     if (state.ring === 0) return "another change is in progress, or the members keep changing";
     const edited = options.edit(state.text);
     const least = BigInt(state.highestVersion) + 1n;
@@ -99,26 +118,49 @@ class Change {
         "invalid",
         `config_version ${version} leaves no room for later changes. Set it to ${least}, or leave it out.`,
       );
-    const situation = await readVoteSituation(cluster, signal);
+    const situation = await this.#whileAnswering((signal) => readVoteSituation(cluster, signal));
     const proposal = { text, base: state.stamp, ring: state.ring, holdMs: 0, needsQuorum: false };
-    const checked = await this.#service.propose({ ...proposal, isDryRun: true }, signal);
+    const checked = await this.#propose({ ...proposal, replaces: [], isDryRun: true });
     if (checked.result !== "checked" && checked.result !== "refused") return checked.reason;
     if (checked.votes.length === 0) throw refusal(checked);
 
-    const plan = planChange({ ...options, state, edited, text, next, votes: checked.votes, situation });
-    const result = { changed: plan.changed, text: plan.text, copyTo: await this.#copyTo(plan), plan };
+    const { votes } = checked;
+    const isOvertaken = options.isWholeFile === true && state.stamp.digest !== this.#firstDigest;
+    const isProxmox = await access(PROXMOX_FILE).then(
+      () => true,
+      ({ code }) => code !== "ENOENT",
+    );
+    const plan = planChange({
+      ...options,
+      state,
+      edited,
+      text,
+      next,
+      votes,
+      situation,
+      isOvertaken,
+      isProxmox,
+    });
+    const copyTo = await this.#whileAnswering((signal) => this.#copyTo(plan, signal));
+    const result = { changed: plan.changed, text: plan.text, copyTo, plan };
     if (!plan.changed) return result;
     await this.#review(plan, checked);
     if (options.dryRun) return result;
 
     const holdMs = changesOnlyNodes(plan.changes) ? NODELIST_HOLD_MS : HOLD_MS;
     const needsQuorum = situation !== null && (plan.quorum?.after.quorate ?? plan.hazards.length === 0);
-    const outcome = await this.#service
-      .propose({ ...proposal, isDryRun: false, holdMs, needsQuorum }, signal)
-      .catch((cause: unknown) => {
-        if (!(cause instanceof CsError) || cause.code !== "CS_ERR_LIBRARY") throw cause;
-        throw uncertain("the daemon of this node has stopped", cause);
-      });
+    const replaces = votes.map(({ diskDigest }) => diskDigest);
+    const outcome = await this.#propose({
+      ...proposal,
+      replaces,
+      isDryRun: false,
+      holdMs,
+      needsQuorum,
+    }).catch((cause: unknown) => {
+      if (cause instanceof ChangeError) throw uncertain("the daemon of this node does not answer", cause);
+      if (!(cause instanceof CsError) || cause.code !== "CS_ERR_LIBRARY") throw cause;
+      throw uncertain("the daemon of this node has stopped", cause);
+    });
     const reason = withNames(outcome.reason, plan);
     if (outcome.result === "busy") return reason;
     if (outcome.result === "refused") throw refusal(outcome, plan);
@@ -131,6 +173,40 @@ class Change {
         `The cluster has the new file, but ${reason}. See the log of that node.`,
       );
     return result;
+  }
+
+  #propose(proposal: Proposal): Promise<RolloutOutcome> {
+    return this.#whileAnswering((signal) => this.#service.propose(proposal, signal));
+  }
+
+  /**
+   * Waits for a request as long as the daemon answers others. A change has no useful time limit: its rollback can take
+   * minutes. @throws ChangeError `no-answer`
+   */
+  async #whileAnswering<T>(request: (signal: AbortSignal) => Promise<T>): Promise<T> {
+    const ended = new AbortController();
+    const signal = AbortSignal.any([this.signal, ended.signal]);
+    const watch = async (): Promise<never> => {
+      const message =
+        "Nothing was changed, because the daemon of this host does not answer. Run corosync-doctor.";
+      const timer = setTimeout(() => ended.abort(new ChangeError("no-answer", message)), ANSWER_TIMEOUT_MS);
+      try {
+        for (;;) {
+          await sleep(PING_INTERVAL_MS, undefined, { signal });
+          await this.cluster.cmap.find("totem.version", signal);
+          timer.refresh();
+        }
+      } finally {
+        clearTimeout(timer);
+      }
+    };
+    // Whatever ends the watch, such as a closed connection, ends the request too.
+    watch().catch(() => undefined);
+    try {
+      return await request(signal);
+    } finally {
+      ended.abort();
+    }
   }
 
   /** @throws ChangeError unless the change may be made */
@@ -151,17 +227,17 @@ class Change {
   }
 
   /** The members that cannot take the file, unless their `config_version` shows that they have it. */
-  async #copyTo({ nodes, text }: ChangePlan): Promise<readonly string[]> {
+  async #copyTo({ nodes, text }: ChangePlan, signal: AbortSignal): Promise<readonly string[]> {
     const names: string[] = [];
     for (const { name, nodeId } of nodes.filter(({ state }) => state === "by-hand")) {
-      const version = await this.cluster.cmap.find(`runtime.members.${nodeId}.config_version`, this.signal);
+      const version = await this.cluster.cmap.find(`runtime.members.${nodeId}.config_version`, signal);
       if (version?.value !== configVersion(text)) names.push(name);
     }
     return names;
   }
 
-  async #state(): Promise<RolloutState> {
-    const { cluster, signal } = this;
+  async #state(signal: AbortSignal): Promise<RolloutState> {
+    const { cluster } = this;
     try {
       return await this.#service.state(signal);
     } catch (cause) {

@@ -1,12 +1,13 @@
 /**
  * Why a change of the configuration was not made.
  * - `invalid`: the file or the request is wrong
- * - `refused`: a node cannot use the file, or the change endangers quorum and was not forced
+ * - `refused`: a node cannot use the file, or the change is hazardous and was not forced
  * - `declined`: the user answered no
  * - `busy`: another change is in progress or came first
  * - `unsupported`: this daemon or this ring cannot distribute files
  * - `denied`: the caller is not root
  * - `rolled-back`: the nodes tried the file and returned to the old one
+ * - `no-answer`: the daemon of this host stopped answering before the change was proposed
  * - `unknown`: the connection or the ring was lost at the last step, so some nodes may have the new file
  */
 export type ChangeErrorCode =
@@ -17,6 +18,7 @@ export type ChangeErrorCode =
   | "unsupported"
   | "denied"
   | "rolled-back"
+  | "no-answer"
   | "unknown";
 
 /** A change of the configuration that was not made. The message says why, and what to do. */

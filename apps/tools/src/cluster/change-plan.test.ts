@@ -1,7 +1,8 @@
+import { createHash } from "node:crypto";
 import type { NodeVote } from "@corosync/cfg";
 import type { CmapValue, VoteInformation } from "@corosync/client";
 import { describe, expect, it } from "vitest";
-import { type PlanOptions, planChange } from "./change-plan.ts";
+import { type PlanInput, planChange } from "./change-plan.ts";
 import { addNode, listNodes, removeNode, withConfigVersion } from "./edit-configuration.ts";
 import { planText } from "./plan-text.ts";
 import { parseText } from "./setting-changes.ts";
@@ -30,6 +31,8 @@ const cluster = (count: number): string => (count === 1 ? ONE : grow(cluster(cou
 const without = (name: string) => (text: string) => removeNode(text, name);
 const setting = (section: string, line: string) => (text: string) =>
   text.replace(`${section} {`, `${section} {\n  ${line}`);
+const withDevice = (count: number) =>
+  setting("quorum", "device {\nmodel: net\nvotes: 1\n}")(cluster(count).replace(/.*two_node.*\n/, ""));
 
 interface Circumstances {
   /** Default: all nodes. */
@@ -37,26 +40,37 @@ interface Circumstances {
   readonly cMembers?: readonly number[];
   readonly quorate?: boolean;
   readonly vote?: Partial<NodeVote>;
-  readonly options?: PlanOptions;
+  readonly options?: Partial<PlanInput>;
+  /** The members on which a quorum device with one vote casts it. */
+  readonly casting?: readonly number[];
+  /** Whether the present file was written by hand. */
+  readonly isByHand?: boolean;
 }
+
+/** The vote of a node that has loaded another file. */
+const running = (version: string, sequence: number) => ({
+  diskDigest: "other",
+  running: { version, digest: "other", sequence },
+});
 
 function plan(old: string, edit: (text: string) => string, circumstances: Circumstances = {}) {
   const listed = listNodes(old).map(({ nodeId }) => nodeId!);
-  const { members = listed, cMembers = [], quorate = true, vote, options } = circumstances;
+  const { members = listed, cMembers = [], quorate = true, vote, options, casting, isByHand } = circumstances;
   const participants = members.filter((id) => !cMembers.includes(id));
   const text = edit(old);
   const nodeIds = listNodes(text).map(({ nodeId }) => nodeId!);
-  const stamp = { version: "1", digest: "", sequence: 0 };
-  const check = { error: null, warnings: [], restartKeys: [], version: "2", isEdited: false, dependents: [] };
-  const device = { registered: false, castsVote: false };
+  const stamp = { version: "1", digest: "", sequence: isByHand ? 0 : 4 };
+  const check = { error: null, warnings: [], restartKeys: [], version: "2", diskDigest: "", dependents: [] };
   const information = (nodeId: number) => ({
     nodeId,
     votes: 1,
-    expectedVotes: listed.length,
+    expectedVotes: listed.length + (casting ? 1 : 0),
     quorate,
-    device,
+    device: { registered: casting?.includes(nodeId) ?? false, castsVote: casting?.includes(nodeId) ?? false },
   });
   return planChange({
+    isOvertaken: false,
+    isProxmox: false,
     ...options,
     state: { path: "corosync.conf", text: old, stamp, ring: 4, members, participants, highestVersion: "1" },
     edited: text,
@@ -85,6 +99,9 @@ describe("the plan of a change", () => {
     ["4 to 3 nodes", cluster(4), without("beta"), {}, [3, 3, 2]],
     ["3 to 2 nodes", cluster(3), without("alpha"), {}, [2, 2, 1]],
     ["2 nodes to 1", cluster(2), without("beta"), {}, [1, 1, 1]],
+    ["2 nodes to 1 with a device", withDevice(2), without("beta"), { casting: [1, 2] }, [2, 2, 2]],
+    ["3 to 2 nodes with a device", withDevice(3), without("alpha"), { casting: [1, 2, 3] }, [3, 3, 2]],
+    ["2 to 3 nodes with a device", withDevice(2), grow, { casting: [1, 2] }, [3, 3, 2]],
     ["3 to 2 nodes without a dead one", cluster(3), without("gamma"), { members: [1, 2] }, [2, 2, 1]],
   ])("keeps quorum from %s", (_, old, edit, circumstances, [votes, expected, needed]) => {
     const { quorum, hazards, warnings } = plan(old, edit, circumstances);
@@ -119,10 +136,41 @@ describe("the plan of a change", () => {
       setting("totem", "crypto_hash: none"),
       {},
     ],
-    ["may undo later changes: it removes delta", cluster(4), () => cluster(3), {}],
+    ["config_version 2 and the cluster has 3, so it may undo", cluster(4), () => cluster(3), {}],
+    [
+      "config_version 1 and the cluster has 2",
+      cluster(3),
+      (text) => `# Old\n${withConfigVersion(text, 1n)}`,
+      {},
+    ],
+    [
+      "no config_version and the cluster has 2",
+      cluster(3),
+      (text) => `# Old\n${withConfigVersion(text, 0n)}`,
+      {},
+    ],
+    ["a change that was made just now", cluster(3), grow, { options: { isOvertaken: true } }],
+    ["on alpha, beta, gamma differs", cluster(3), grow, { vote: { diskDigest: "edited" } }],
+    ["on alpha, beta, gamma differs", cluster(3), grow, { vote: running("0", 0) }],
+    ["Edit /etc/pve/corosync.conf instead", cluster(3), grow, { options: { isProxmox: true } }],
+    ["would have 1 of the 2 votes needed", withDevice(2), without("beta"), { casting: [2] }],
     ["cannot be rolled back", cluster(3), (text) => setting("totem", "token: 1")(without("gamma")(text)), {}],
   ])("has the hazard: %s", (hazard, old, edit, circumstances) => {
     expect(plan(old, edit, circumstances).hazards).toContainEqual(expect.stringContaining(hazard));
+  });
+
+  it("replaces a file that an earlier change has installed, or that is the new one, without a hazard", () => {
+    expect(plan(cluster(3), grow, { vote: running("0", 2) }).hazards).toEqual([]);
+    const diskDigest = createHash("sha256").update(cluster(4)).digest("hex");
+    expect(plan(cluster(3), grow, { vote: { diskDigest } }).hazards).toEqual([]);
+  });
+
+  it("warns that a node that is away keeps a file that was written by hand", () => {
+    const { warnings } = plan(cluster(3), setting("totem", "token: 5000"), {
+      members: [1, 2],
+      isByHand: true,
+    });
+    expect(warnings).toEqual([expect.stringContaining("Copy the new one to gamma")]);
   });
 
   it("only warns of two quorate parts that the present file allows", () => {
@@ -148,15 +196,15 @@ describe("the plan of a change", () => {
     });
   });
 
-  it.each<[string, (text: string) => string]>([
-    ["may undo later changes", (text) => `# Old\n${withConfigVersion(text, 1n)}`],
-    ["Restart all at once", setting("totem", "transport: udpu")],
-  ])("has the warning: %s", (warning, edit) => {
-    expect(plan(cluster(3), edit, { vote: { restartKeys: ["totem.transport"] } })).toMatchObject({
-      hazards: [],
-      warnings: [expect.stringContaining(warning)],
-    });
-  });
+  it.each<[string, (text: string) => string]>([["Restart all at once", setting("totem", "transport: udpu")]])(
+    "has the warning: %s",
+    (warning, edit) => {
+      expect(plan(cluster(3), edit, { vote: { restartKeys: ["totem.transport"] } })).toMatchObject({
+        hazards: [],
+        warnings: [expect.stringContaining(warning)],
+      });
+    },
+  );
 
   it("warns of a moment without quorum", () => {
     expect(plan(cluster(4), without("gamma"), { members: [1, 2, 3] })).toMatchObject({
@@ -166,12 +214,11 @@ describe("the plan of a change", () => {
   });
 
   it("changes nothing unless the text differs, or a node has another file that is to be replaced", () => {
-    const [vote, options] = [{ isEdited: true }, { replacesOtherFiles: true }];
+    const [vote, options] = [{ diskDigest: "edited" }, { isWholeFile: true }];
     expect(plan(cluster(3), (text) => text, { options }).changed).toBe(false);
     expect(plan(cluster(3), (text) => text, { vote }).changed).toBe(false);
     expect(plan(cluster(3), (text) => text, { vote, options })).toMatchObject({
       changed: true,
-      editedNodes: ["alpha", "beta", "gamma"],
     });
   });
 

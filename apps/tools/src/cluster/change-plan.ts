@@ -1,6 +1,7 @@
-import type { NodeVote, RolloutState } from "@corosync/cfg";
+import { createHash } from "node:crypto";
+import { type NodeVote, type RolloutState, supersedes } from "@corosync/cfg";
 import type { ConfigMap } from "@corosync/config";
-import type { VoteSituation } from "../exporter/vote-situation.ts";
+import type { VoteSituation } from "@corosync/votequorum";
 import { configVersion, listNodes, withConfigVersion } from "./edit-configuration.ts";
 import { planQuorum, type QuorumPlan } from "./quorum-plan.ts";
 import { isNode, parseText, type SettingChange, settingChanges, textDifference } from "./setting-changes.ts";
@@ -13,7 +14,7 @@ export interface NodePlan {
    * - `accepts`, `refuses`: the node has checked the file
    * - `stops`: it runs and is removed
    * - `by-hand`: it runs a daemon that cannot take the file, such as C Corosync
-   * - `away`: it is not in the ring, and gets the file when it returns
+   * - `away`: it is not in the ring, and gets the file when it returns if its own is one that it has committed
    * - `removed`: it is not in the ring and is removed, so it keeps its old file
    */
   readonly state: "accepts" | "refuses" | "stops" | "by-hand" | "away" | "removed";
@@ -33,8 +34,6 @@ export interface ChangePlan {
   readonly difference: string;
   readonly changes: readonly (SettingChange & { readonly needsRestart: boolean })[];
   readonly nodes: readonly NodePlan[];
-  /** The names of the members whose corosync.conf has been changed since they loaded it. */
-  readonly editedNodes: readonly string[];
   readonly quorum: QuorumPlan["figures"];
   /** The reasons for which the change is made only by force. */
   readonly hazards: readonly string[];
@@ -43,8 +42,11 @@ export interface ChangePlan {
 
 /** What the caller of a change knows or wants. */
 export interface PlanOptions {
-  /** Whether to replace the file of a member that has another, even if the text stays the same. */
-  readonly replacesOtherFiles?: boolean;
+  /**
+   * Whether the edit ignores the cluster's file and returns another. That one also replaces the file of a member that
+   * has another if the text stays the same.
+   */
+  readonly isWholeFile?: boolean;
   /** Whether the nodes outside the ring are known not to be quorate. */
   readonly areAbsentNodesDown?: boolean;
 }
@@ -58,7 +60,14 @@ export interface PlanInput extends PlanOptions {
   readonly next: ConfigMap;
   readonly votes: readonly NodeVote[];
   readonly situation: VoteSituation | null;
+  /** Whether the cluster's file has changed since a whole file was given. */
+  readonly isOvertaken: boolean;
+  /** Whether this host has `PROXMOX_FILE`. */
+  readonly isProxmox: boolean;
 }
+
+/** Proxmox VE keeps the cluster's configuration here, and copies it over corosync.conf on every node. */
+export const PROXMOX_FILE = "/etc/pve/corosync.conf";
 
 /** The keys that follow from the number of nodes. */
 const VOTE_KEYS: readonly string[] = ["quorum.two_node", "quorum.expected_votes"];
@@ -79,7 +88,7 @@ export function planChange(input: PlanInput): ChangePlan {
   const ids = [...new Set([...before.flatMap(({ nodeId }) => nodeId ?? []), ...state.members])];
   const nodes = ids.map((nodeId): NodePlan => {
     const vote = votes.find((one) => one.nodeId === nodeId);
-    if (vote !== undefined) return { name: nameOf(nodeId), nodeId, ...voteOf(vote, state) };
+    if (vote !== undefined) return { name: nameOf(nodeId), nodeId, ...voteOf(vote, input) };
     const absent = isRemoved(nodeId) ? "removed" : "away";
     const present = state.members.includes(nodeId);
     return { name: nameOf(nodeId), nodeId, state: present ? "by-hand" : absent, error: null, warnings: [] };
@@ -87,10 +96,12 @@ export function planChange(input: PlanInput): ChangePlan {
 
   const isSameText = withConfigVersion(edited, 0n) === withConfigVersion(state.text, 0n);
   const replacesFile =
-    input.replacesOtherFiles &&
-    votes.some(({ running, isEdited }) => running.digest !== state.stamp.digest || isEdited);
-  const editedNodes = votes.filter(({ isEdited }) => isEdited).map(({ nodeId }) => nameOf(nodeId));
-  const base = { path: state.path, nodes, editedNodes, quorum: null, hazards: [], warnings: [] };
+    input.isWholeFile &&
+    votes.some(({ running, diskDigest }) =>
+      [running.digest, diskDigest].some((one) => one !== state.stamp.digest),
+    );
+  const differing = votes.filter((vote) => hasOtherFile(vote, input)).map(({ nodeId }) => nodeId);
+  const base = { path: state.path, nodes, quorum: null, hazards: [], warnings: [] };
   if (isSameText && !replacesFile && configVersion(edited) <= configVersion(state.text))
     return { ...base, changed: false, text: state.text, difference: "", changes: [] };
 
@@ -104,15 +115,17 @@ export function planChange(input: PlanInput): ChangePlan {
   if (nodes.some((node) => node.state === "refuses")) return plan;
 
   const quorum = planQuorum(situation, next, names, input.areAbsentNodesDown ?? false);
-  const hazards = [...quorum.hazards, ...lostProtections(old, next)];
+  const hazards = [
+    ...overwrittenChanges(input, names(differing)),
+    ...quorum.hazards,
+    ...lostProtections(old, next),
+  ];
   const warnings = [...quorum.warnings, ...restartWarnings(changes)];
-  const [given, current] = [configVersion(edited), configVersion(state.text)];
-  if (given > 0n && given < current) {
-    const older = `The file has config_version ${given} and the cluster ${current}, so it may undo later changes`;
-    const missing = ids.filter(isRemoved);
-    if (missing.length === 0) warnings.push(`${older}.`);
-    else hazards.push(`${older}: it removes ${names(missing)}. Edit a new copy of ${state.path}.`);
-  }
+  const away = nodes.filter((node) => node.state === "away").map(({ nodeId }) => nodeId);
+  if (away.length > 0 && state.stamp.sequence === 0)
+    warnings.push(
+      `The present file was not written by this command, so a node that is away keeps it. Copy the new one to ${names(away)}.`,
+    );
   for (const { nodeId, nodeIds, dependents } of votes) {
     if (nodeIds !== null || dependents.length === 0) continue;
     const programs = [...new Set(dependents)].join(", ");
@@ -126,6 +139,38 @@ export function planChange(input: PlanInput): ChangePlan {
       "A file that removes a running node cannot be rolled back. Remove the node in a change of its own.",
     );
   return { ...plan, quorum: quorum.figures, hazards, warnings };
+}
+
+/** Whether the change would replace a file that is not the cluster's, an earlier one of the cluster's, or the new one. */
+function hasOtherFile({ diskDigest, running }: NodeVote, { state, edited }: PlanInput): boolean {
+  if (diskDigest === running.digest && supersedes(state.stamp, running)) return false;
+  return (
+    diskDigest !== state.stamp.digest && diskDigest !== createHash("sha256").update(edited).digest("hex")
+  );
+}
+
+/** The ways in which the change could undo somebody else's, or be undone. @param differing names of nodes */
+function overwrittenChanges(
+  { state, edited, isOvertaken, isProxmox }: PlanInput,
+  differing: string,
+): string[] {
+  const hazards: string[] = [];
+  const [given, current] = [configVersion(edited), configVersion(state.text)];
+  const undoes = `so it may undo later changes. Edit a new copy of ${state.path}.`;
+  if (given < current)
+    hazards.push(
+      `The file has ${given === 0n ? "no config_version" : `config_version ${given}`} and the cluster has ${current}, ${undoes}`,
+    );
+  else if (isOvertaken) hazards.push(`The file is older than a change that was made just now, ${undoes}`);
+  if (differing !== "")
+    hazards.push(
+      `corosync.conf on ${differing} differs from the file that this node runs with, and would be replaced. Compare the files first.`,
+    );
+  if (isProxmox)
+    hazards.push(
+      `Proxmox VE manages corosync.conf on this host, and would undo the change or miss later ones. Edit ${PROXMOX_FILE} instead.`,
+    );
+  return hazards;
 }
 
 /** The ring holds without these settings, so the trial of a file does not show that they are missing. */
@@ -159,13 +204,12 @@ export function changesOnlyNodes(changes: readonly SettingChange[]): boolean {
   return changes.every(({ key }) => isNode(key) || VOTE_KEYS.includes(key));
 }
 
-function voteOf(
-  vote: NodeVote,
-  { stamp, path }: RolloutState,
-): Pick<NodePlan, "state" | "error" | "warnings"> {
+function voteOf(vote: NodeVote, input: PlanInput): Pick<NodePlan, "state" | "error" | "warnings"> {
   const { error, nodeIds } = vote;
-  const differs = vote.isEdited || vote.running.digest !== stamp.digest;
-  const kept = differs ? [`its file differs from the one shown, and is kept beside ${path}`] : [];
+  const { path } = input.state;
+  const kept = hasOtherFile(vote, input)
+    ? [`its file differs from the one shown, and is kept beside ${path}`]
+    : [];
   const accepts = nodeIds === null ? "stops" : "accepts";
   return { state: error === null ? accepts : "refuses", error, warnings: [...kept, ...vote.warnings] };
 }

@@ -16,7 +16,7 @@ const OPTIONS = {
 
 const OPTIONS_HELP = `  -y, --yes              do not ask
       --dry-run          only show what would change
-      --force            make the change even if it endangers quorum
+      --force            make the change even if it endangers quorum or may undo another change
 `;
 
 /** The error of the JSON output. */
@@ -28,6 +28,7 @@ const ERROR_NAMES: Readonly<Record<ChangeErrorCode, CsErrorName>> = {
   unsupported: "CS_ERR_NOT_SUPPORTED",
   denied: "CS_ERR_ACCESS",
   "rolled-back": "CS_ERR_FAILED_OPERATION",
+  "no-answer": "CS_ERR_TIMEOUT",
   unknown: "CS_ERR_TIMEOUT",
 };
 

@@ -9,12 +9,17 @@ import { type ConfigurationSummary, NodeFiles, summarize } from "./node-files.ts
 import { checkReplaceable, finishSetup, reportSetup, type SetupResult, undoSetup } from "./setup.ts";
 import { parseArguments, type Subcommand, usageFailure } from "./subcommand.ts";
 
+const FAST_FAILOVER = "trust_port_unreachable: yes";
+
 export const init: Subcommand = {
   synopsis: "CLUSTER --link ADDRESS",
   summary: "create an encrypted cluster with this host as its first node, and start the daemon",
-  options: NODE_OPTIONS_HELP,
+  options: `${NODE_OPTIONS_HELP}      --fast-failover    exclude a killed daemon at once; not for clusters that fence by watchdog (sbd)\n`,
   async run(args, streams) {
-    const { values, positionals } = parseArguments(args, NODE_OPTIONS);
+    const { values, positionals } = parseArguments(args, {
+      ...NODE_OPTIONS,
+      "fast-failover": { type: "boolean", default: false },
+    });
     const [clusterName] = positionals;
     if (clusterName === undefined || positionals.length > 1)
       throw usageFailure("init takes one operand, the name of the cluster.");
@@ -22,7 +27,8 @@ export const init: Subcommand = {
     const host = thisHost();
     const node = nodeFromOptions(values, host);
     streams.waitFor("the daemon");
-    const result = await withHostLock(() => initCluster(host, clusterName, node, values.force));
+    const { force, "fast-failover": fastFailover } = values;
+    const result = await withHostLock(() => initCluster(host, clusterName, node, { force, fastFailover }));
     await reportSetup(result, values, streams);
     return 0;
   },
@@ -36,7 +42,7 @@ export async function initCluster(
   host: Host,
   clusterName: string,
   node: NewNode,
-  force: boolean,
+  { force, fastFailover = false }: { readonly force: boolean; readonly fastFailover?: boolean },
 ): Promise<SetupResult> {
   const files = new NodeFiles(host.configDirectory);
   const present = files.readConfiguration();
@@ -45,6 +51,12 @@ export async function initCluster(
   const isThisNode =
     present?.clusterName === clusterName && present.nodes.some((one) => isSameNode(one, node));
   if (isThisNode && (hasPeers || present.nodes.length === 1 || !force)) {
+    if (fastFailover && present.settings.string("totem.trust_port_unreachable") !== "yes")
+      throw new ToolFailure(
+        `Cluster ${clusterName} already exists without --fast-failover. Add "${FAST_FAILOVER}" to the totem ` +
+          `section in a copy of ${files.configFile}, and run "corosync-cluster apply COPY".`,
+        "CS_ERR_EXIST",
+      );
     const mustStart = !hasPeers && !runsWith(status, present);
     if (mustStart) await start(host, files, present);
     return finishSetup(host, files, node, mustStart);
@@ -57,7 +69,7 @@ export async function initCluster(
       `${files.keyFile} is too short for a key. Add --force to replace it.`,
       "CS_ERR_EXIST",
     );
-  const configuration = firstConfiguration(clusterName, node);
+  const configuration = firstConfiguration(clusterName, node, fastFailover);
   try {
     files.install(configuration, key);
     await start(host, files, summarize(configuration));
@@ -86,7 +98,11 @@ function runsWith(status: DaemonStatus | null, { clusterName, nodes }: Configura
   );
 }
 
-function firstConfiguration(clusterName: string, { name, addresses }: NewNode): string {
+function firstConfiguration(
+  clusterName: string,
+  { name, addresses }: NewNode,
+  fastFailover: boolean,
+): string {
   return `# To change this file on all nodes, edit a copy and run "corosync-cluster apply COPY".
 totem {
 	version: 2
@@ -95,7 +111,7 @@ totem {
 	transport: knet
 	crypto_cipher: aes256
 	crypto_hash: sha256
-}
+${fastFailover ? `\t${FAST_FAILOVER}\n` : ""}}
 
 nodelist {
 	node {

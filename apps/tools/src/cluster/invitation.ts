@@ -163,15 +163,11 @@ export class Invitation {
       };
       // Only the dry run is forced, so that the refusal does not advise a --force that join does not pass on.
       const { changed, copyTo, plan } = await daemon.change({ edit, dryRun: true, force: true });
-      if (changed && plan.hazards.length > 0)
-        throw refused(
-          [...plan.hazards, "Start or remove the nodes that are away, then join again."].join("\n"),
-        );
-      if (changed && plan.editedNodes.length > 0)
-        throw refused(
-          `corosync.conf has been edited on ${plan.editedNodes.join(", ")}, and the join would replace it. ` +
-            'Undo the edit, or run "corosync-cluster apply" with that file. Then join again.',
-        );
+      const isAnyAway = status?.nodes.some(({ isMember }) => !isMember);
+      const advice = isAnyAway
+        ? "Start or remove the nodes that are away, then join again."
+        : "Then join again.";
+      if (changed && plan.hazards.length > 0) throw refused([...plan.hazards, advice].join("\n"));
       if (copyTo.length > 0)
         throw refused(
           `corosync.conf must be copied by hand to ${copyTo.join(", ")}. ` +

@@ -5,13 +5,17 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { type Cluster, CsError, connect, readClusterState } from "@corosync/client";
 import { ToolFailure } from "../tool-failure.ts";
-import { type ChangeOptions, type ChangeResult, changeConfiguration } from "./change-configuration.ts";
+import {
+  ANSWER_TIMEOUT_MS,
+  type ChangeOptions,
+  type ChangeResult,
+  changeConfiguration,
+} from "./change-configuration.ts";
 import type { ChangePlan } from "./change-plan.ts";
 
 const UNIT = "corosync.service";
 const PID_FILE = "/var/run/corosync.pid";
 const DIRECTORIES = ["/var/lib/corosync", "/var/log/corosync"];
-const ANSWER_TIMEOUT_MS = 15_000;
 const START_TIMEOUT_MS = 90_000;
 const CHANGE_TIMEOUT_MS = 90_000;
 const POLL_INTERVAL_MS = 50;
@@ -38,9 +42,7 @@ export interface LocalDaemon {
   restart(): Promise<void>;
   stop(): Promise<void>;
   /** Changes corosync.conf on all nodes. @throws ChangeError */
-  change(
-    options: ChangeOptions,
-  ): Promise<ChangeResult & { readonly plan: Pick<ChangePlan, "hazards" | "editedNodes"> }>;
+  change(options: ChangeOptions): Promise<ChangeResult & { readonly plan: Pick<ChangePlan, "hazards"> }>;
 }
 
 export function localDaemon(): LocalDaemon {

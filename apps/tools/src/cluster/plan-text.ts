@@ -1,4 +1,4 @@
-import type { QuorumFigures } from "../exporter/what-if.ts";
+import type { QuorumFigures } from "@corosync/votequorum";
 import type { ChangePlan, NodePlan } from "./change-plan.ts";
 import { isNode } from "./setting-changes.ts";
 
@@ -7,7 +7,7 @@ const STATES: Readonly<Record<NodePlan["state"], string>> = {
   refuses: "cannot use the file",
   stops: "is removed, and its daemon stops",
   "by-hand": "runs a daemon that cannot take the file, such as C Corosync; copy it there by hand",
-  away: "is away, and gets the file when it returns",
+  away: "is away, and gets the file when it returns, unless something else has written its own",
   removed: "is away and is removed; it keeps its old file",
 };
 

@@ -1,14 +1,14 @@
 import type { ConfigMap } from "@corosync/config";
 import { plainValue } from "@corosync/icmap";
-import { QuorumConfigurationError } from "@corosync/votequorum";
-import type { VoteSituation } from "../exporter/vote-situation.ts";
 import {
   areAllQuorate,
   forecastChange,
   listedNodes,
+  QuorumConfigurationError,
   type QuorumFigures,
   type VoteRules,
-} from "../exporter/what-if.ts";
+  type VoteSituation,
+} from "@corosync/votequorum";
 
 /** What a change of the configuration does to quorum. */
 export interface QuorumPlan {
@@ -20,7 +20,7 @@ export interface QuorumPlan {
 }
 
 /**
- * Predicts the effects of a new configuration on quorum, by running votequorum itself.
+ * Predicts the effects of a new configuration on quorum.
  * @param situation null if the cluster does not use votequorum
  * @param names returns the names of nodes, as one text
  */

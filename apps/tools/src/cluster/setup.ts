@@ -22,6 +22,8 @@ export interface SetupResult {
   readonly backups: readonly string[];
   /** The command that must be run at every boot, or null if systemd starts the daemon. */
   readonly startCommand: string | null;
+  /** Whether the cluster has a quorum device, whose program the administrator must start on this host. */
+  readonly hasQuorumDevice: boolean;
 }
 
 /** @throws ToolFailure unless this host may give up its present configuration */
@@ -79,7 +81,9 @@ export async function finishSetup(
   if (status === null) throw new ToolFailure("The daemon has exited. Run corosync-doctor.", "CS_ERR_LIBRARY");
   const { clusterName: cluster, quorate } = status;
   const members = memberNames(status);
-  return { changed, cluster, node: node.name, members, quorate, backups: files.backups, startCommand };
+  const hasQuorumDevice = Boolean(files.readConfiguration()?.settings.string("quorum.device.model"));
+  const { backups } = files;
+  return { changed, cluster, node: node.name, members, quorate, backups, startCommand, hasQuorumDevice };
 }
 
 /** Opens the invitation for the next host, and prints it with the result. The setup has succeeded even without it. */
@@ -108,5 +112,10 @@ function setupText(result: SetupResult): string {
   ];
   if (startCommand !== null)
     lines.push(`The daemon runs without systemd. To start it after a reboot, run: ${startCommand}`);
+  if (result.hasQuorumDevice)
+    lines.push(
+      "The cluster has a quorum device, so corosync-qdevice must be started on this host. Install it, give it its " +
+        'certificate if it uses TLS, and run "systemctl enable --now corosync-qdevice".',
+    );
   return `${lines.join("\n")}\n`;
 }

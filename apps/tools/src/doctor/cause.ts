@@ -76,6 +76,7 @@ export const CAUSES = {
   "key-not-loaded": "none",
   "name-moved": "none",
   "not-loaded": "none",
+  "file-conflict": "none",
   "votes-changed": "none",
   "foreign-packets": "none",
   "no-quorum-provider": "none",

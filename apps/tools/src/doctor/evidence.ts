@@ -220,6 +220,8 @@ export interface NodeReport {
     readonly notLoaded: readonly string[];
     readonly error: string | null;
     readonly keyError: string | null;
+    /** The start of its SHA-256, and whether corosync-cluster has installed it. Absent if it cannot be parsed. */
+    readonly origin?: { readonly digest: string; readonly isCommitted: boolean };
   } | null;
   readonly exits: readonly Exit[];
   /** The senders whose packets it refuses now, by address or as `node N`. */

@@ -1,14 +1,18 @@
 import { type Cause, here, onNode, problem } from "./cause.ts";
 import type { Evidence, FileEvidence, FileFinding } from "./evidence.ts";
 import { isReadable } from "./packet-causes.ts";
-import { nodeName } from "./wording.ts";
+import { distinct, nodeName, nodeNames } from "./wording.ts";
 
 const OWN_PACKETS = "The key, cipher and hash on disk do not open the packets that the daemon sends";
 
 /** Finds faults in the nodes' files and keys, and differences between those and what the daemons run with. */
 export function causesInFiles(evidence: Evidence): readonly Cause[] {
   const { file } = evidence;
-  return [...(file === null ? [] : causesInOwnFile(file, evidence)), ...notLoaded(evidence)];
+  return [
+    ...(file === null ? [] : causesInOwnFile(file, evidence)),
+    ...notLoaded(evidence),
+    ...conflict(evidence),
+  ];
 }
 
 /** Whether a finding is that the state directory cannot be entered, which is a fault of the machine and not of the file. */
@@ -129,6 +133,31 @@ function notLoaded(evidence: Evidence): readonly Cause[] {
       );
   }
   return causes;
+}
+
+/** Files that corosync-cluster has never written may differ, for example in comments or in the settings of a host. */
+function conflict(evidence: Evidence): readonly Cause[] {
+  const { daemon } = evidence;
+  if (daemon.state !== "answers") return [];
+  const files = daemon.reports.flatMap(({ nodeId, file }) =>
+    file?.origin ? { nodeId, ...file.origin } : [],
+  );
+  const digests = distinct(files.map(({ digest }) => digest));
+  if (digests.length < 2 || !files.some(({ isCommitted }) => isCommitted)) return [];
+  const lines = digests.map((digest) => {
+    const having = files.filter((one) => one.digest === digest);
+    const origin = having.some(({ isCommitted }) => isCommitted) ? "by corosync-cluster" : "in another way";
+    const nodeIds = having.map(({ nodeId }) => nodeId);
+    return `The file of ${nodeNames(evidence, nodeIds)} was written ${origin}. Its SHA-256 begins with ${digest}.`;
+  });
+  return [
+    problem(
+      "file-conflict",
+      "The nodes have different corosync.conf files. A daemon does not replace a file that something else has written, so you must choose one.",
+      lines,
+      here("corosync-cfgtool -R   # after copying the right file to all nodes"),
+    ),
+  ];
 }
 
 function isWithoutEffect(key: string): boolean {

@@ -62,6 +62,7 @@ export function nodeReport(
   const [queued, free] = [number("stats.pg.msg_reserved"), number("stats.pg.msg_queue_avail")];
   const stalledPath = last.get("runtime.state_dir.stalled_path");
   const path = last.get("report.file.path");
+  const digest = last.get("report.file.digest");
   const linkFailures = matching(last, /^stats\.knet\.node\d+\.link\d+\.down_count$/).reduce(
     // A link also counts as going down when it is configured.
     (sum, [, count]) => sum + Math.max(0, Number(count) - 1),
@@ -137,6 +138,7 @@ export function nodeReport(
             notLoaded: words(last.get("report.file.changed")),
             error: last.get("report.file.error") ?? null,
             keyError: last.get("report.key.error") ?? null,
+            ...(digest && { origin: { digest, isCommitted: last.get("report.file.committed") === "yes" } }),
           },
     exits: exitsOf(
       matching(last, /^report\.exit\./).map(([, line]) => line),

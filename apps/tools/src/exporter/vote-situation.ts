@@ -1,14 +1,5 @@
-import { type Cluster, type CmapValue, CsError, type VoteInformation } from "@corosync/client";
-
-/** The votes of a cluster as they are, and the rules that they are counted by. */
-export interface VoteSituation {
-  /** The daemon's keys below `quorum.` and `nodelist.node.`. */
-  readonly configuration: ReadonlyMap<string, CmapValue>;
-  /** The local node's vote information about the members. */
-  readonly members: readonly VoteInformation[];
-  /** `wait_for_all` has not seen all nodes yet. */
-  readonly waits: boolean;
-}
+import { type Cluster, type CmapValue, CsError } from "@corosync/client";
+import type { VoteSituation } from "@corosync/votequorum";
 
 /** Reads the votes and their rules. Returns null unless the provider is votequorum. @throws CsError */
 export async function readVoteSituation(

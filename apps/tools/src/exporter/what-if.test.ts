@@ -1,7 +1,7 @@
 import type { CmapValue, VoteInformation } from "@corosync/client";
 import { numberValue, stringValue } from "@corosync/icmap";
+import type { VoteSituation } from "@corosync/votequorum";
 import { describe, expect, it } from "vitest";
-import type { VoteSituation } from "./vote-situation.ts";
 import { forecast, readRings, WhatIfError } from "./what-if.ts";
 
 interface Cluster {

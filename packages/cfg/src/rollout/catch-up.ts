@@ -24,6 +24,9 @@ interface Transfer {
  *
  * The datagrams go beside the ring, because a node that has missed the addition of another cannot be in a ring with it.
  * Files that were written by hand, or that are only being tried, are never offered.
+ *
+ * A node gives up only the file that it last committed, or one whose replacement by this very file it has voted for.
+ * Any other may be from an administrator or a configuration manager. The difference is then logged as a conflict.
  */
 export class CatchUp {
   #members: readonly number[] = [];
@@ -33,6 +36,8 @@ export class CatchUp {
   #cancelOffers: () => void = () => undefined;
   #transfer: Transfer | null = null;
   #refused: { readonly digest: string; readonly atMs: number } | null = null;
+  /** The digests of both files in the conflict that was last logged, by node. */
+  readonly #conflicts = new Map<number, string>();
   #isAdopting = false;
   /** Makes the node exit if its `config_version` is still lower than a member's. */
   #exitIfOutdated: (() => void) | null = null;
@@ -63,8 +68,9 @@ export class CatchUp {
     this.#others = members.filter((id) => !statuses.has(id));
     const current = [...statuses].filter(([, { running }]) => !needsOffer(running, own)).map(([id]) => id);
     this.#settled = new Set([...this.#others, ...current]);
+    for (const [id, { running }] of statuses) if (this.#isConflict(running)) this.#logConflict(id, running);
     const mayGetFile = [...statuses.values()].some(
-      ({ running, change }) => change !== null || supersedes(running, own),
+      ({ running, change }) => change !== null || this.#wants(running),
     );
     if (!mayGetFile && !this.#isAdopting) this.#endWait();
     this.#offer();
@@ -74,6 +80,12 @@ export class CatchUp {
   committed(): void {
     this.#settled = new Set(this.#others);
     this.#offer();
+  }
+
+  /** Called during a reload. The members may load other files now, and an offer shows them any conflict. */
+  reloading(): void {
+    this.#cancelOffers();
+    this.#cancelOffers = this.host.setTimer(OFFER_INTERVAL_MS, () => this.committed());
   }
 
   received(nodeId: number, datagram: Datagram): void {
@@ -93,6 +105,38 @@ export class CatchUp {
     return file.stamp.sequence > 0 && refusalToTransfer(this.environment, file.text) === null ? file : null;
   }
 
+  /** The digests of the files on this node's disk that another node's file may replace. */
+  #replaceable(theirs: FileStamp): readonly string[] {
+    const { running, staged } = this.environment.store;
+    if (theirs.sequence === 0 || theirs.digest === running.stamp.digest) return [];
+    return [
+      ...(supersedes(theirs, running.stamp) ? [running.stamp.digest, theirs.digest] : []),
+      ...(staged?.digest === theirs.digest ? [staged.replaces] : []),
+    ];
+  }
+
+  #wants(theirs: FileStamp): boolean {
+    return this.#replaceable(theirs).length > 0;
+  }
+
+  /** Nodes that have never committed a file may differ, as in C. */
+  #isConflict(theirs: FileStamp): boolean {
+    const own = this.environment.store.running.stamp;
+    if (own.digest === theirs.digest || own.sequence + theirs.sequence === 0) return false;
+    return !this.#wants(theirs) && !supersedes(own, theirs);
+  }
+
+  #logConflict(nodeId: number, theirs: FileStamp, own = this.environment.store.running.stamp): void {
+    if (this.#conflicts.get(nodeId) === own.digest + theirs.digest) return;
+    this.#conflicts.set(nodeId, own.digest + theirs.digest);
+    const origin = ({ sequence }: FileStamp) => (sequence > 0 ? "by corosync-cluster" : "in another way");
+    this.host.log(
+      "warning",
+      `Conflict: ${this.environment.store.path} was written ${origin(own)}, and differs from the file of node ` +
+        `${nodeId}, which was written ${origin(theirs)}. It is not replaced. Copy the right file to all nodes, and reload`,
+    );
+  }
+
   #offer(): void {
     this.#cancelOffers();
     if (this.environment.store.running.stamp.sequence === 0) return;
@@ -109,7 +153,8 @@ export class CatchUp {
     const { store } = this.environment;
     const own = store.running.stamp;
     const { digest } = stamp;
-    if (!supersedes(stamp, own)) {
+    if (!this.#wants(stamp)) {
+      if (this.#isConflict(stamp)) this.#logConflict(nodeId, stamp);
       this.send(nodeId, { type: "decline", digest });
       if (digest !== own.digest || stamp.sequence <= own.sequence) return;
       // This node got the same file in another way, for example when it joined. Now it can pass it on.
@@ -132,8 +177,7 @@ export class CatchUp {
     }
     this.#transfer = null;
     const { store } = this.environment;
-    const isWanted =
-      !this.#isAdopting && !this.isChanging() && supersedes(transfer.stamp, store.running.stamp);
+    const isWanted = !this.#isAdopting && !this.isChanging() && this.#wants(transfer.stamp);
     if (isWanted && store.digest(transfer.text) === digest) this.#adopt(nodeId, transfer);
   }
 
@@ -141,19 +185,21 @@ export class CatchUp {
     const { host } = this;
     const { store } = this.environment;
     const what = `corosync.conf with config_version ${stamp.version} from node ${nodeId}`;
+    const giveUp = () => {
+      this.#isAdopting = false;
+      this.#refused = { digest: stamp.digest, atMs: host.nowMs() };
+      this.#endWait();
+    };
     const unless = (next: () => void) => (error: string | null) => {
       if (error === null) {
         next();
         return;
       }
-      store.discard();
-      this.#isAdopting = false;
-      this.#refused = { digest: stamp.digest, atMs: host.nowMs() };
       host.log(
         "error",
         `Could not take over ${what}. Copy the file by hand and restart this daemon: ${error}`,
       );
-      this.#endWait();
+      giveUp();
     };
     const loaded = unless(() => {
       this.#isAdopting = false;
@@ -162,11 +208,16 @@ export class CatchUp {
     });
     const installed = unless(() => store.load(text, loaded));
     const staged = unless(() => store.install({ text, stamp }, null, installed));
-    const checked = unless(() => store.stage(text, staged));
     this.#isAdopting = true;
-    store.check(text, ({ error, nodeIds }) =>
-      checked(error ?? (nodeIds === null ? "it does not list this node" : null)),
-    );
+    store.check(text, ({ error, nodeIds, diskDigest }) => {
+      const checked = unless(() => store.stage(text, diskDigest, staged));
+      if (this.#replaceable(stamp).includes(diskDigest))
+        checked(error ?? (nodeIds === null ? "it does not list this node" : null));
+      else {
+        this.#logConflict(nodeId, stamp, { ...store.running.stamp, digest: diskDigest, sequence: 0 });
+        giveUp();
+      }
+    });
   }
 
   #endWait(): void {
@@ -177,5 +228,5 @@ export class CatchUp {
 }
 
 function needsOffer(theirs: FileStamp, own: FileStamp): boolean {
-  return supersedes(own, theirs) || (own.digest === theirs.digest && own.sequence > theirs.sequence);
+  return own.digest === theirs.digest ? own.sequence > theirs.sequence : !supersedes(theirs, own);
 }

@@ -6,6 +6,13 @@ export interface StampedFile {
   readonly stamp: FileStamp;
 }
 
+/** A file that a node has agreed to install. */
+export interface StagedFile {
+  readonly digest: string;
+  /** The digest of the only corosync.conf that it may replace. */
+  readonly replaces: string;
+}
+
 /**
  * The corosync.conf of a node. Operations take effect in the order of their calls. Each calls `done` once, in the same
  * or a later turn, with null or with the reason for its failure.
@@ -15,18 +22,21 @@ export interface ConfigurationStore {
   readonly path: string;
   /** The file that the node last started with, reloaded or installed. A file that is only loaded does not count. */
   readonly running: StampedFile;
+  /** The file that is staged and neither installed nor discarded, also from before a restart. */
+  readonly staged: StagedFile | null;
   /** Returns the SHA-256 of a text, in hexadecimal. */
   digest(text: string): string;
   /** Checks that the node could reload a text and start with it. */
   check(text: string, done: (check: FileCheck) => void): void;
-  /** Writes a text beside corosync.conf and syncs it. */
-  stage(text: string, done: (error: string | null) => void): void;
+  /** Writes a text beside corosync.conf and syncs it. @param replaces see `StagedFile` */
+  stage(text: string, replaces: string, done: (error: string | null) => void): void;
   /** Deletes the staged file, if there is one. */
   discard(): void;
   /** Reloads the node from a text, without reading or writing corosync.conf. Later reloads use it too. */
   load(text: string, done: (error: string | null) => void): void;
   /**
    * Makes the staged file the node's corosync.conf, atomically, and keeps the old one. `running` changes at once.
+   * It fails if corosync.conf is no longer the file that the staged one may replace.
    * @param replaced the digest of the file that the change was planned for, or null if that is not known
    */
   install(file: StampedFile, replaced: string | null, done: (error: string | null) => void): void;

@@ -18,7 +18,10 @@ export interface FileStamp {
   readonly version: string;
   /** The SHA-256 of the text, in hexadecimal. */
   readonly digest: string;
-  /** The sequence of the ring that committed the file, or 0 if it was written in another way. */
+  /**
+   * The sequence of the ring that committed the file, but at least that of the file before it, since nodes can lose
+   * their ring ids. It is 0 if the file was written in another way.
+   */
   readonly sequence: number;
 }
 
@@ -33,8 +36,8 @@ export interface FileCheck {
   readonly version: string;
   /** The ids in the file's nodelist, or null if the file removes this node. */
   readonly nodeIds: readonly number[] | null;
-  /** Whether the node's own corosync.conf has been changed since the node loaded it. */
-  readonly isEdited: boolean;
+  /** The digest of the node's own corosync.conf, which may have been changed since the node loaded it. */
+  readonly diskDigest: string;
   /** The programs on this node that must be asked before it shuts down, such as Pacemaker. */
   readonly dependents: readonly string[];
 }
@@ -52,6 +55,8 @@ export interface Proposal {
   /** The file and the ring sequence that the change was planned for, as `RolloutState` gave them. */
   readonly base: FileStamp;
   readonly ring: number;
+  /** The digests of the files that may be replaced: each `diskDigest` of the dry run. A dry run ignores them. */
+  readonly replaces: readonly string[];
   /** Whether the nodes only vote. */
   readonly isDryRun: boolean;
   /** How long the ring must hold with the new file before it is committed, in ms. */
@@ -194,13 +199,14 @@ const checkFields = {
   restartKeys: notes,
   version,
   nodeIds: orNull(nodeIds),
-  isEdited: boolean,
+  diskDigest: digest,
   dependents: notes,
 };
 const proposalFields = {
   text,
   base: readStamp,
   ring: sequence,
+  replaces: list(digest, NODES_MAX),
   isDryRun: boolean,
   holdMs: integer(HOLD_MAX_MS),
   needsQuorum: boolean,
@@ -276,11 +282,13 @@ export function decodeJson<T>(headerBytes: number, bytes: Uint8Array, read: Read
   return read(value, "body");
 }
 
-/** Whether a committed file replaces another. A file written by hand yields only to a higher version. */
+/**
+ * Whether one committed file is the successor of another. A file that was written in another way neither replaces nor
+ * is replaced. The version alone does not decide, because such a file may have set it back between two commits.
+ */
 export function supersedes(one: FileStamp, other: FileStamp): boolean {
-  if (one.sequence === 0 || one.digest === other.digest) return false;
+  if (other.sequence === 0 || one.sequence < other.sequence || one.digest === other.digest) return false;
   if (one.version !== other.version) return BigInt(one.version) > BigInt(other.version);
-  if (other.sequence === 0) return false;
   // Two rings can commit the same version when one has lost touch with the other. Every node chooses the later one.
-  return one.sequence === other.sequence ? one.digest > other.digest : one.sequence > other.sequence;
+  return one.sequence > other.sequence || one.digest > other.digest;
 }

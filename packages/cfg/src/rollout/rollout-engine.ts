@@ -34,6 +34,7 @@ import { Rollout } from "./rollout.ts";
 const DATAGRAM_KIND = 0x40;
 /** The most messages that wait for the ring. If one is dropped, the change that needs it is rolled back. */
 const OUTBOX_MAX = 64;
+const RELOADING = "config.totemconfig_reload_in_progress";
 
 /** The rollout service, with the inputs that do not come through the executive. */
 export interface RolloutServiceEngine extends ServiceEngine {
@@ -111,6 +112,7 @@ class RolloutEngine implements RolloutServiceEngine {
     };
     this.#catchUp = new CatchUp(host, environment, send, () => this.#rollout.changeId !== null);
     this.#rollout = new Rollout(host, environment, multicast, this.#catchUp);
+    host.map.track(RELOADING, { add: true, modify: true }, () => this.#catchUp.reloading());
   }
 
   stop(): void {

@@ -280,7 +280,8 @@ export class Rollout {
     if (own?.error !== null)
       invariantViolated(`change ${change.id} is committed without this node's vote for it`);
     this.#enter(change, "committed");
-    const stamp = { version: own.version, digest: store.digest(text), sequence: ring };
+    const sequence = Math.max(ring, base.sequence);
+    const stamp = { version: own.version, digest: store.digest(text), sequence };
     store.install({ text, stamp }, base.digest, (error) => {
       if (error === null)
         this.host.log("notice", `Installed ${store.path} with config_version ${stamp.version}`);
@@ -351,7 +352,8 @@ export class Rollout {
     this.#enter(change, "finishing");
     if (!change.proposal.isDryRun) {
       this.host.log("warning", `The new corosync.conf is not installed, because ${reason}`);
-      this.environment.store.discard();
+      // The staged file is this node's consent to take the file from a node that has committed it.
+      if (result !== "unknown") this.environment.store.discard();
     }
     if (change.isLoaded) this.#restore(RESTORE_ATTEMPTS, () => this.#release(change, result, reason));
     else this.#release(change, result, reason);

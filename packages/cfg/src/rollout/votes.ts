@@ -1,13 +1,12 @@
 import { type RolloutEnvironment, refusalToTransfer } from "./environment.ts";
 import type { FileCheck, NodeVote, Proposal } from "./messages.ts";
 
-const UNCHECKED: FileCheck = {
+const UNCHECKED: Omit<FileCheck, "diskDigest"> = {
   error: null,
   warnings: [],
   restartKeys: [],
   version: "0",
   nodeIds: null,
-  isEdited: false,
   dependents: [],
 };
 
@@ -17,23 +16,25 @@ const UNCHECKED: FileCheck = {
  */
 export function prepareVote(
   environment: RolloutEnvironment,
-  { text, isDryRun }: Proposal,
+  { text, isDryRun, replaces }: Proposal,
   isWanted: () => boolean,
   done: (check: FileCheck) => void,
 ): void {
   const { store } = environment;
-  const { version } = store.running.stamp;
+  const { version, digest } = store.running.stamp;
   // Checking a file opens the log files that it names, so one from an unprotected ring is not even looked at.
   const refusal = refusalToTransfer(environment, text);
   if (refusal !== null) {
-    done({ ...UNCHECKED, error: refusal });
+    done({ ...UNCHECKED, diskDigest: digest, error: refusal });
     return;
   }
   store.check(text, (check) => {
     const isNewer = BigInt(check.version) > BigInt(version);
     const error = check.error ?? (isNewer ? null : `config_version must be higher than ${version}`);
     if (error !== null || isDryRun) done({ ...check, error });
-    else if (isWanted()) store.stage(text, (failure) => done({ ...check, error: failure }));
+    else if (!replaces.includes(check.diskDigest))
+      done({ ...check, error: `${store.path} has been changed since the change was planned` });
+    else if (isWanted()) store.stage(text, check.diskDigest, (failure) => done({ ...check, error: failure }));
   });
 }
 

@@ -7,7 +7,7 @@ import {
 } from "./configuration-reading.ts";
 import { NO_TIE_BREAKER, parseTieBreakerNode, TIE_BREAKER } from "./tie-breaker.ts";
 import { DEFAULT_LAST_MAN_STANDING_WINDOW_MS } from "./vote-options.ts";
-import type { VoteState } from "./vote-state.ts";
+import type { VoteSettings } from "./vote-settings.ts";
 
 /** The value that C uses for device votes that are not configured. */
 const UNSET = 0xffff_ffff;
@@ -30,7 +30,7 @@ export interface QuorumConfigurationFault {
  * @throws QuorumConfigurationError at startup; at run time errors are logged, and a refused setting keeps its old value
  */
 export function readConfiguration(
-  state: VoteState,
+  state: VoteSettings,
   when: "start" | "runtime",
   onFault?: (fault: QuorumConfigurationFault) => void,
 ): void {
@@ -46,7 +46,7 @@ class ConfigurationReader {
   deviceVotes: number;
 
   constructor(
-    readonly state: VoteState,
+    readonly state: VoteSettings,
     readonly runtime: boolean,
     readonly onFault: ((fault: QuorumConfigurationFault) => void) | undefined,
   ) {

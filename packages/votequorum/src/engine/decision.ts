@@ -2,7 +2,7 @@ import { invariantViolated } from "@corosync/codec";
 import { NODE_FLAG } from "../protocol/message-ids.ts";
 import { signedId } from "./cluster-node.ts";
 import type { Notifications } from "./notifications.ts";
-import { hasTieBreaker, TIE_BREAKER } from "./tie-breaker.ts";
+import { winsTie } from "./tie-breaker.ts";
 import { calculateQuorum, possibleVotes } from "./vote-calculation.ts";
 import type { VoteState } from "./vote-state.ts";
 
@@ -95,11 +95,11 @@ export class Decision {
 
   #tieBreakerDecides(totalVotes: number): boolean {
     const { options, us, members, previousMembers, quorum, nodes, lowestId, highestId } = this.state;
-    if (options.tieBreaker.type === TIE_BREAKER.none || totalVotes !== us.expectedVotes >>> 1) return false;
-    // The other half might have enough votes.
-    if (previousMembers.length - members.length >= quorum) return false;
-    if (this.weighTheOtherHalf && this.#votesGone() >= quorum) return false;
-    return hasTieBreaker(options.tieBreaker, {
+    return winsTie(options.tieBreaker, {
+      votes: totalVotes,
+      expectedVotes: us.expectedVotes,
+      quorum,
+      votesGone: this.weighTheOtherHalf ? this.#votesGone() : null,
       memberIds: nodes.members().map(({ id }) => id),
       ring: members,
       previousRing: previousMembers,

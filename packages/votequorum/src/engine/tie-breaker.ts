@@ -42,6 +42,25 @@ export interface Split {
   readonly highestId: number;
 }
 
+/** A split with its votes. */
+interface Tie extends Split {
+  readonly votes: number;
+  readonly expectedVotes: number;
+  readonly quorum: number;
+  /** The votes of the members of the previous ring that are not in this one; null to ignore them, as C does. */
+  readonly votesGone: number | null;
+}
+
+/** Whether a ring without enough votes is quorate by a node's own count, because it is the half with the tie breaker. */
+export function winsTie(tieBreaker: TieBreaker, tie: Tie): boolean {
+  const { votes, expectedVotes, quorum, votesGone, ring, previousRing } = tie;
+  if (votes !== expectedVotes >>> 1) return false;
+  // The other half might have enough votes.
+  if (previousRing.length - ring.length >= quorum) return false;
+  if (votesGone !== null && votesGone >= quorum) return false;
+  return hasTieBreaker(tieBreaker, tie);
+}
+
 /** Whether the tie breaker is in this half, as far as can be known (spec services-quorum-cmap-cfg 3.5). */
 export function hasTieBreaker({ type, nodeIds }: TieBreaker, split: Split): boolean {
   if (type === TIE_BREAKER.none) return false;

@@ -1,31 +1,17 @@
 import type { ServiceHost } from "@corosync/service";
-import { NODE_FLAG, NODE_STATE } from "../protocol/message-ids.ts";
+import { NODE_FLAG } from "../protocol/message-ids.ts";
 import type { QuorumHistory, RememberedRing } from "../protocol/ring-messages.ts";
-import { ClusterNode, NodeList } from "./cluster-node.ts";
+import { type ClusterNode, NodeList } from "./cluster-node.ts";
 import { FormingRing } from "./forming-ring.ts";
 import { SharedVerdict } from "./shared-verdict.ts";
 import type { VoteCount } from "./vote-calculation.ts";
-import { VoteOptions } from "./vote-options.ts";
-
-/** Keeps the expected votes across restarts (spec services-quorum-cmap-cfg 3.12). */
-export interface ExpectedVotesStore {
-  /** Returns the expected votes of the last run, or 0. @throws when the store can be neither read nor created */
-  load(): number;
-  /** Stores the expected votes. The store must report any failure itself. */
-  save(expectedVotes: number): void;
-}
-
-const RUNTIME = "runtime.votequorum.";
+import { type ExpectedVotesStore, VoteSettings } from "./vote-settings.ts";
 
 /** A node's knowledge of the cluster's votes (spec services-quorum-cmap-cfg 3.2). */
-export class VoteState {
-  readonly options = new VoteOptions();
-  readonly us: ClusterNode;
+export class VoteState extends VoteSettings {
   readonly shared = new SharedVerdict(this.options);
   readonly forming = new FormingRing();
   readonly #memory = new QuorumMemory();
-  /** The quorum device. Only its votes are used: it has no state and no flags. */
-  readonly device = new ClusterNode(0, NODE_STATE.none);
   readonly nodes: NodeList;
   /** The votes needed, truncated to eight bits as in C. */
   quorum = 0;
@@ -33,30 +19,23 @@ export class VoteState {
   counted = false;
   /** The decision that clients see: that of the ring, or else this node's own count. */
   quorate = false;
-  waitForAllStatus = false;
   members: readonly number[] = [];
   previousMembers: readonly number[] = [];
   ringId = { representative: 0, sequence: 0 };
   synchronizing = false;
-  /** Expected votes that a downscale does not go below. */
-  expectedVotesBarrier = 0;
-  /** Highest expected votes ever, when they are tracked. */
-  trackedExpectedVotes = 0;
   /** Signed; -1 until there were enough votes for the first time. */
   lowestId = -1;
   highestId = -1;
-  deviceCanOperate = true;
   deviceMasterWins = false;
   /** The name that all nodes' devices have; empty when there is none. */
   deviceName = "";
 
   constructor(
-    readonly host: ServiceHost,
-    readonly store: ExpectedVotesStore,
+    override readonly host: ServiceHost,
+    store: ExpectedVotesStore,
     readonly decidesTogether = false,
   ) {
-    this.us = new ClusterNode(host.nodeId, NODE_STATE.member);
-    this.us.votes = 1;
+    super(host, store);
     this.us.setFlag(NODE_FLAG.first, true);
     this.nodes = new NodeList(this.us);
     this.publish("this_node_id", "u32", host.nodeId);
@@ -125,39 +104,9 @@ export class VoteState {
     for (const node of this.nodes) if (node.isMember) node.expectedVotes = expectedVotes;
   }
 
-  setWaitForAllStatus(waiting: boolean): void {
-    this.waitForAllStatus = waiting;
-    this.us.setFlag(NODE_FLAG.waitForAllStatus, waiting);
-    this.publish("wait_for_all_status", "u8", waiting ? 1 : 0);
-  }
-
-  setExpectedVotesBarrier(expectedVotes: number): void {
-    this.expectedVotesBarrier = expectedVotes;
-    this.publish("ev_barrier", "u32", expectedVotes);
-  }
-
-  setTrackedExpectedVotes(expectedVotes: number): void {
-    this.trackedExpectedVotes = expectedVotes;
-    this.publish("ev_tracking_barrier", "u32", expectedVotes);
-    this.store.save(expectedVotes);
-  }
-
-  setDeviceCanOperate(can: boolean): void {
-    this.deviceCanOperate = can;
-    this.publish("qdevice_can_operate", "u8", can ? 1 : 0);
-  }
-
   setDeviceMasterWins(wins: boolean): void {
     this.deviceMasterWins = wins;
     this.publish("qdevice_master_wins", "u8", wins ? 1 : 0);
-  }
-
-  publishTwoNode(): void {
-    this.publish("two_node", "u8", this.options.twoNode ? 1 : 0);
-  }
-
-  publishTieBreaker(): void {
-    this.publish("atb_type", "u32", this.options.tieBreaker.type);
   }
 
   setExtremeIds(lowest: number, highest: number): void {
@@ -165,11 +114,6 @@ export class VoteState {
     this.highestId = highest;
     this.publish("lowest_node_id", "u32", lowest);
     this.publish("highest_node_id", "u32", highest);
-  }
-
-  /** Writes one of the keys of spec services-quorum-cmap-cfg 3.13. */
-  private publish(key: string, type: "u8" | "u32", value: number): void {
-    this.host.map.setNumber(`${RUNTIME}${key}`, type, value);
   }
 }
 

@@ -11,7 +11,8 @@ import { Notifications } from "./notifications.ts";
 import { QuorumDevice } from "./quorum-device.ts";
 import { RingSender } from "./ring-sender.ts";
 import { Synchronization } from "./synchronization.ts";
-import { type ExpectedVotesStore, VoteState } from "./vote-state.ts";
+import type { ExpectedVotesStore } from "./vote-settings.ts";
+import { VoteState } from "./vote-state.ts";
 
 /** Options of the engine. */
 export interface VotequorumEngineOptions {

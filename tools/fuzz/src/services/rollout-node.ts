@@ -4,6 +4,7 @@ import {
   type FileCheck,
   type RolloutServiceEngine,
   type RolloutState,
+  type StagedFile,
   type StampedFile,
 } from "@corosync/cfg";
 import { CodecError } from "@corosync/codec";
@@ -30,6 +31,7 @@ export class RolloutNode extends TestNode implements ConfigurationStore {
   running: StampedFile;
   /** The text that the ring runs with. */
   loaded: string;
+  staged: StagedFile | null = null;
   hasStopped = false;
   /** A bit for each of `OPERATIONS` that fails, and the next one for a change of the key that waits. */
   faults = 0;
@@ -122,13 +124,14 @@ export class RolloutNode extends TestNode implements ConfigurationStore {
   check(text: string, done: (check: FileCheck) => void): void {
     const ids = [...(/ (\d{1,9})/.exec(text)?.[1] ?? "")].map(Number);
     const { version } = stampedFile(text, 0).stamp;
-    const rest = { warnings: [], restartKeys: [], isEdited: false, dependents: [] };
+    const rest = { warnings: [], restartKeys: [], diskDigest: this.running.stamp.digest, dependents: [] };
     this.#operate("check", (error) =>
       done({ ...rest, error, version, nodeIds: ids.includes(1) ? ids : null }),
     );
   }
 
-  stage(text: string, done: (error: string | null) => void): void {
+  stage(text: string, replaces: string, done: (error: string | null) => void): void {
+    this.staged = { digest: this.digest(text), replaces };
     this.#operate("stage", (error) => {
       if (error === null) this.#staged = text;
       done(error);
@@ -136,6 +139,7 @@ export class RolloutNode extends TestNode implements ConfigurationStore {
   }
 
   discard(): void {
+    this.staged = null;
     this.#work.push(() => {
       this.#staged = null;
     });
@@ -151,6 +155,7 @@ export class RolloutNode extends TestNode implements ConfigurationStore {
   install(file: StampedFile, _replaced: string | null, done: (error: string | null) => void): void {
     check(BigInt(file.stamp.version) >= BigInt(this.running.stamp.version), "installs an older file");
     check(file.stamp.digest === this.digest(file.text), "installs a file under the digest of another");
+    this.staged = null;
     this.running = file;
     this.#operate("install", (error) => {
       check(this.#staged === file.text, "installs a file that it has not staged");

@@ -18,7 +18,7 @@ const SENDERS = [2, 3, 4, 1];
 
 /** The ids of the first change that node 2 and node 1 propose in the first ring. */
 const [THEIRS, OURS] = ["4.2.1", "4.1.1"];
-const OLD = stampedFile("1 123", 0);
+const OLD = stampedFile("1 123", 2);
 const FILES = ["2 123", "2 12", "2 23"].map((text) => stampedFile(text, 4));
 /** Longer than a change with the longest trial and its rollback. */
 const QUIET_SECONDS = 100;
@@ -37,13 +37,27 @@ const WORK = step(RolloutStep.work, 0);
 
 /** A whole change, which this node or node 2 proposes. */
 function change(text: string, id: string): Step[] {
-  const proposal = { text, base: OLD.stamp, ring: 4, isDryRun: false, holdMs: 100, needsQuorum: false };
+  const proposal = {
+    text,
+    base: OLD.stamp,
+    ring: 4,
+    replaces: [OLD.stamp.digest],
+    isDryRun: false,
+    holdMs: 100,
+    needsQuorum: false,
+  };
   const fromOthers = (message: (nodeId: number) => object) => [
     ...[2, 3].map((nodeId) => json({ id, ...message(nodeId) }, SENDERS.indexOf(nodeId))),
     WORK,
   ];
   const listed = [...text.slice(2)].map(Number);
-  const notes = { error: null, warnings: ["odd"], restartKeys: [], isEdited: false, dependents: [] };
+  const notes = {
+    error: null,
+    warnings: ["odd"],
+    restartKeys: [],
+    diskDigest: OLD.stamp.digest,
+    dependents: [],
+  };
   const vote = (nodeId: number) => ({
     ...notes,
     version: "2",

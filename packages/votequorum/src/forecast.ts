@@ -1,0 +1,288 @@
+// Predicts votequorum's decisions. The functions are pure, and use the engine's own reading of the configuration, its
+// arithmetic and its rules. test/forecast.test.ts compares them with running engines.
+import { Icmap, type IcmapValue, plainValue } from "@corosync/icmap";
+import type { VoteInformation } from "./client/vote-information.ts";
+import { signedId } from "./engine/cluster-node.ts";
+import { readConfiguration } from "./engine/configuration.ts";
+import { SharedVerdict } from "./engine/shared-verdict.ts";
+import { winsTie } from "./engine/tie-breaker.ts";
+import { calculateQuorum } from "./engine/vote-calculation.ts";
+import { VoteSettings } from "./engine/vote-settings.ts";
+import { VOTEQUORUM_BEHAVIOUR, type VotequorumBehaviour } from "./votequorum-behaviour.ts";
+
+/** The keys below `quorum.` and `nodelist.node.` of a configuration. */
+export type VoteRules = ReadonlyMap<string, IcmapValue>;
+
+/** The votes of a cluster as they are, and the rules that they are counted by. */
+export interface VoteSituation {
+  /** The rules that the daemon runs with. */
+  readonly configuration: VoteRules;
+  /** The local node's vote information about the members. */
+  readonly members: readonly VoteInformation[];
+  /** `wait_for_all` has not seen all nodes yet. */
+  readonly waits: boolean;
+}
+
+/** The quorum of one ring. */
+export interface QuorumFigures {
+  /** Whether the ring is quorate. */
+  readonly quorate: boolean;
+  /** The votes of its members, and of the quorum device if that casts them. */
+  readonly votes: number;
+  /** The expected votes. */
+  readonly expected: number;
+  /** The votes that are needed for quorum. */
+  readonly needed: number;
+}
+
+/** The forecast for one ring. */
+export interface RingForecast {
+  /** The ids of its members. */
+  readonly members: readonly number[];
+  /** The members that would be quorate: all or none. */
+  readonly quorate: readonly number[];
+  /** The members that would be quorate if the quorum device voted for this ring. Equals `quorate` without a device. */
+  readonly withDevice: readonly number[];
+  /** The votes of its members. */
+  readonly votes: number;
+  /** The votes that are needed for quorum. */
+  readonly needed: number;
+}
+
+/** The quorum of the present ring around a change of the configuration. */
+export interface ChangeForecast {
+  /** At present. */
+  readonly before: QuorumFigures;
+  /** When the members that the new configuration does not list have left, and the others have yet to load it. */
+  readonly between: QuorumFigures;
+  /** When they have loaded it. */
+  readonly after: QuorumFigures;
+}
+
+interface Voter {
+  readonly nodeId: number;
+  readonly votes: number;
+}
+
+/** What the members of a ring know when it forms. */
+interface Past {
+  readonly settings: VoteSettings;
+  readonly behaviour: VotequorumBehaviour;
+  /** The expected votes in the past. */
+  readonly expectedVotes: number;
+  /** The ring that they come from, and whether that was quorate. */
+  readonly previous: readonly Voter[];
+  readonly wasQuorate: boolean;
+  /** The last quorate ring. It is empty if there has been none. */
+  readonly lastQuorate: readonly Voter[];
+}
+
+/**
+ * Predicts the decisions if the members formed the given rings now. Members in no ring count as dead.
+ * @param rings the ids of the members of each ring; no node may be in two
+ * @returns null if the rules do not explain the present decision, which can depend on unknown history
+ * @throws QuorumConfigurationError when votequorum does not start with the present rules
+ */
+export function forecastRings(
+  situation: VoteSituation,
+  rings: readonly (readonly number[])[],
+  behaviour: VotequorumBehaviour,
+): readonly RingForecast[] | null {
+  const past = present(situation, behaviour)?.past;
+  if (past === undefined) return null;
+  const hasDevice = situation.members.some(({ device }) => device.registered);
+  return rings.map((members) => {
+    const voters = among(situation.members, members);
+    const { quorate, votes, needed } = decide(past, voters, false);
+    const withDevice = decide(past, voters, hasDevice).quorate ? members : [];
+    return { members, quorate: quorate ? members : [], withDevice, votes, needed };
+  });
+}
+
+/**
+ * Predicts the quorum of the members if they all reloaded. Nodes that are added are taken to be absent. A quorum device
+ * counts if it votes on all members that stay, and is taken to go on doing so. With `wait_for_all`, a quorum that
+ * is lost in between is taken to return only with all votes.
+ * @returns null if the rules do not explain the present decision, or no member is left
+ * @throws QuorumConfigurationError when votequorum does not start with the present rules
+ */
+export function forecastChange(situation: VoteSituation, next: VoteRules): ChangeForecast | null {
+  const listed = listedNodes(next);
+  const staying = among(situation.members, idsOf(listed));
+  const now = present(situation, VOTEQUORUM_BEHAVIOUR);
+  if (now === null || staying.length === 0) return null;
+  const { past, figures: before } = now;
+  const casts = staying.every(({ device }) => device.castsVote);
+  const between = decide(past, staying, casts);
+  const { settings } = past;
+  if (settings.options.trackExpectedVotes) settings.trackedExpectedVotes = past.expectedVotes;
+  const wentByDescent = settings.options.goesByDescent;
+  read(settings, next, "runtime");
+  // Nodes remember the members of a quorate ring only while the rules require descent.
+  const isForgotten = settings.options.goesByDescent && !wentByDescent;
+  const reloaded: Past = {
+    ...past,
+    previous: staying,
+    wasQuorate: between.quorate,
+    lastQuorate: isForgotten ? [] : between.quorate ? staying : past.lastQuorate,
+  };
+  return {
+    before,
+    between,
+    after: decide(reloaded, among(listed, idsOf(staying)), casts, settings.us.expectedVotes),
+  };
+}
+
+/**
+ * Whether each of these groups of nodes would be quorate in a ring of its own, without a quorum device.
+ * @param history whether all nodes were in one ring before, or have just started
+ * @throws QuorumConfigurationError when votequorum does not start with these rules
+ */
+export function areAllQuorate(
+  rules: VoteRules,
+  groups: readonly (readonly number[])[],
+  history: "split" | "started",
+): boolean {
+  const settings = startWith(rules);
+  const all = listedNodes(rules);
+  const { expectedVotes } = settings.us;
+  const behaviour = VOTEQUORUM_BEHAVIOUR;
+  let past: Past = { settings, behaviour, expectedVotes, previous: [], wasQuorate: false, lastQuorate: [] };
+  if (history === "split") {
+    const { quorate, expected } = decide(past, all, false);
+    past = {
+      ...past,
+      expectedVotes: expected,
+      previous: all,
+      wasQuorate: quorate,
+      lastQuorate: quorate ? all : [],
+    };
+  }
+  return groups.every((group) => decide(past, among(all, group), false).quorate);
+}
+
+/** Returns the nodes that have an id, with their votes. */
+export function listedNodes(rules: VoteRules): { readonly nodeId: number; readonly votes: number }[] {
+  return [...rules].flatMap(([key, id]) => {
+    if (!/^nodelist\.node\.\d+\.nodeid$/.test(key)) return [];
+    const votes = rules.get(key.replace(/nodeid$/, "quorum_votes"));
+    return [{ nodeId: Number(plainValue(id)), votes: votes ? Number(plainValue(votes)) : 1 }];
+  });
+}
+
+/** Returns the figures of the present ring, and the past that it is for the next one, or null if they do not match. */
+function present({ configuration, members, waits }: VoteSituation, behaviour: VotequorumBehaviour) {
+  const [first] = members;
+  if (first === undefined) return null;
+  const { quorate } = first;
+  const settings = startWith(configuration);
+  const reported = Math.max(...members.map((one) => one.expectedVotes));
+  const expectedVotes = settings.options.allowDownscale
+    ? Math.max(reported, settings.expectedVotesBarrier)
+    : reported;
+  // Assume that all nodes were once together, unless wait_for_all is still waiting for that.
+  const lastQuorate = quorate ? members : waits ? [] : listedNodes(configuration);
+  const past: Past = {
+    settings,
+    behaviour,
+    expectedVotes,
+    previous: members,
+    wasQuorate: quorate,
+    lastQuorate,
+  };
+  // The device may vote on some members only, and it is not known which of them has answered.
+  const figures = members
+    .map(({ device }) => decide(past, members, device.castsVote))
+    .find((one) => one.quorate === quorate);
+  return figures === undefined ? null : { past, figures };
+}
+
+/** @param expectedVotes those of the ring, unless its votes are more */
+function decide(
+  past: Past,
+  ring: readonly Voter[],
+  deviceCasts: boolean,
+  expectedVotes = past.expectedVotes,
+): QuorumFigures {
+  const { options, device } = past.settings;
+  const expected = Math.max(expectedVotes, votesOf(ring) + device.votes);
+  const { quorum: needed, totalVotes: votes } = calculateQuorum(
+    {
+      members: ring.map((one) => ({ votes: one.votes, expectedVotes: expected })),
+      deviceVotes: device.votes,
+      deviceCasts: deviceCasts && options.hasDevice,
+      twoNode: options.twoNode,
+      ...{ allowDownscale: false, expectedVotesBarrier: 0, quorum: 0 },
+    },
+    { allowDecrease: true, maxExpected: 0 },
+  );
+  const figures = { votes, expected, needed };
+  const isShared = past.behaviour.decideTogether && !options.hasDevice;
+  return {
+    quorate: isShared ? sharedVerdict(past, ring, expected) : ownCount(past, ring, figures),
+    ...figures,
+  };
+}
+
+function sharedVerdict(past: Past, ring: readonly Voter[], expectedVotes: number): boolean {
+  const { settings, wasQuorate, lastQuorate } = past;
+  const lastVotes = Math.max(votesOf(lastQuorate), settings.options.lastManStanding ? past.expectedVotes : 0);
+  const last =
+    lastQuorate.length === 0 ? null : { sequence: 1, expectedVotes: lastVotes, members: idsOf(lastQuorate) };
+  const history = { quorate: wasQuorate, leastExpectedVotes: 0, last, attempts: [] };
+  const verdict = new SharedVerdict(settings.options);
+  verdict.begin(idsOf(ring));
+  for (const { nodeId, votes } of ring)
+    verdict.heard(nodeId, { nodeId, votes, expectedVotes, flags: 0 }, history);
+  return verdict.decide() === true;
+}
+
+function ownCount(
+  past: Past,
+  ring: readonly Voter[],
+  { votes, expected, needed }: Omit<QuorumFigures, "quorate">,
+): boolean {
+  const { settings, behaviour, previous, wasQuorate, lastQuorate } = past;
+  if (settings.options.waitForAll && !wasQuorate && votes !== expected) return false;
+  const ids = idsOf(ring);
+  const lastIds = idsOf(lastQuorate).map(signedId);
+  const gone = previous.filter(({ nodeId }) => !ids.includes(nodeId));
+  return (
+    votes >= needed ||
+    winsTie(settings.options.tieBreaker, {
+      ...{ votes, expectedVotes: expected, quorum: needed },
+      ...{ memberIds: ids, ring: ids, previousRing: idsOf(previous) },
+      votesGone: behaviour.weighTheOtherHalf ? votesOf(gone) : null,
+      lowestId: Math.min(...lastIds),
+      highestId: Math.max(...lastIds),
+    })
+  );
+}
+
+/** The settings are the same on all nodes but for the node's own votes, which the forecast takes from elsewhere. */
+function startWith(rules: VoteRules): VoteSettings {
+  const host = { nodeId: 0, map: new Icmap(), log: () => undefined };
+  const settings = new VoteSettings(host, { load: () => 0, save: () => undefined });
+  read(settings, rules, "start");
+  return settings;
+}
+
+function read(settings: VoteSettings, rules: VoteRules, when: "start" | "runtime"): void {
+  const { map } = settings.host;
+  for (const key of [...map.keys("")]) map.delete(key);
+  for (const [key, value] of rules) map.set(key, value);
+  map.setNumber("nodelist.local_node_pos", "u32", 0);
+  readConfiguration(settings, when);
+}
+
+function among<T extends Voter>(voters: readonly T[], nodeIds: readonly number[]): T[] {
+  return voters.filter(({ nodeId }) => nodeIds.includes(nodeId));
+}
+
+function idsOf(voters: readonly Voter[]): number[] {
+  return voters.map(({ nodeId }) => nodeId);
+}
+
+function votesOf(voters: readonly Voter[]): number {
+  return voters.reduce((sum, { votes }) => sum + votes, 0);
+}
