@@ -6,7 +6,9 @@ import {
   type DaemonKind,
   type DaemonNode,
   type DaemonOptions,
+  type FileSystemLoad,
   type Lab,
+  runFileSystemLoad,
 } from "@corosync/lab";
 import { clientCommand, REAL_TIME, ratesIn } from "./client-command.ts";
 
@@ -100,18 +102,34 @@ export class BenchCluster implements AsyncDisposable {
   /**
    * Measures how long each message takes to return to its sender, in microseconds, at `rate` messages a second.
    * @param clientKind whether a C program or a Node program sends; both kinds of daemon serve both
+   * @param host the number of the host on which it runs
    */
-  async latencies(clientKind: DaemonKind, rate: number, seconds: number): Promise<number[]> {
+  async latencies(
+    clientKind: DaemonKind,
+    rate: number,
+    seconds: number,
+    host = SENDER_HOST,
+  ): Promise<number[]> {
     const client = await clientCommand(clientKind, "cpg-latency");
     const warmupCount = Math.ceil(rate * WARMUP_SECONDS);
     const count = warmupCount + Math.ceil(rate * seconds);
     const args = ["--count", String(count), "--interval", String(1000 / rate)];
     // A message that takes longer than the interval holds up the next one.
     const timeoutMs = (count / rate) * 1000 + 30_000;
-    const output = await this.lab.host(SENDER_HOST).run([...client, ...args], { timeoutMs });
+    const output = await this.lab.host(host).run([...client, ...args], { timeoutMs });
     const line = /^latency (.+)$/m.exec(output);
     if (line === null) throw new Error(`the latency client printed no result: ${output}`);
     return line[1]!.split(" ").slice(warmupCount).map(Number);
+  }
+
+  /** Runs the load of pmxcfs, with a process on every node and the writer on `host`. */
+  async measureFileSystem(
+    host: number,
+    load: FileSystemLoad,
+  ): Promise<{ filesPerSecond: number; writesPerSecond: number }> {
+    const { written } = await runFileSystemLoad(this.lab.hosts, this.lab.host(host), load);
+    const rates = new Map(ratesIn(written));
+    return { filesPerSecond: rates.get("files")!, writesPerSecond: rates.get("writes")! };
   }
 
   /** Benchmarks libcmap requests and connections on the sending node. @returns the output of cmap-bench */

@@ -1,8 +1,12 @@
-import { BenchCluster } from "../bench-cluster.ts";
+import { BenchCluster, type BenchClusterOptions } from "../bench-cluster.ts";
 import { benchCommand, inTurns, secondsOption } from "../bench-command.ts";
 import { KIND_NAMES, ratesIn } from "../client-command.ts";
-import { formatTable, type Sample, sampleCells } from "../sample-table.ts";
+import { formatTable, median, type Sample, sampleCells } from "../sample-table.ts";
 
+const CLUSTER: BenchClusterOptions = {
+  cClient: true,
+  network: { transport: "knet", crypto: { cipher: "aes256", hash: "sha256" } },
+};
 /** The message sizes of upstream's cpgbench, in bytes. */
 const SIZES = [64, 320, 1600, 8000, 40_000, 200_000, 1_000_000];
 const MAP_TITLES: Readonly<Record<string, string>> = {
@@ -10,10 +14,38 @@ const MAP_TITLES: Readonly<Record<string, string>> = {
   set: "sets one",
   connect: "connects and disconnects",
 };
+/** A message waits for the token, which rests on node 1, so its delay depends on the node. */
+const HOSTS = [1, 2, 3];
+const LATENCY_RATE = 1000;
+/** The state that pmxcfs sends to a node that was away, and the sizes of its files, in bytes. */
+const STATE_BYTES = 16 * 1024 * 1024;
+const FILE_SIZES = [2048, 16_384, 1_048_576];
+const NO_FILES = { files: 0, fileBytes: 0 };
+/** The seconds after a start that are measured one by one. They also warm our daemons up. */
+const FIRST_SECONDS = 5;
 
-async function measure(cluster: BenchCluster, seconds: number): Promise<Sample[]> {
+async function measureStart(cluster: BenchCluster): Promise<Sample[]> {
+  const samples: Sample[] = [];
+  for (let second = 1; second <= FIRST_SECONDS; second++) {
+    const { writesPerSecond } = await cluster.measureFileSystem(2, { ...NO_FILES, seconds: 1 });
+    const row = `pmxcfs writes on node 2, second ${second} after the start`;
+    samples.push({ row, column: KIND_NAMES[cluster.kind], value: writesPerSecond });
+  }
+  return samples;
+}
+
+async function measureRates(cluster: BenchCluster, seconds: number): Promise<Sample[]> {
   const column = KIND_NAMES[cluster.kind];
   const samples: Sample[] = [];
+  for (const host of HOSTS) {
+    const { writesPerSecond } = await cluster.measureFileSystem(host, { ...NO_FILES, seconds });
+    samples.push({ row: `pmxcfs writes on node ${host}`, column, value: writesPerSecond });
+  }
+  for (const fileBytes of FILE_SIZES) {
+    const load = { files: STATE_BYTES / fileBytes, fileBytes, seconds: 0 };
+    const { filesPerSecond } = await cluster.measureFileSystem(1, load);
+    samples.push({ row: `pmxcfs sends its state: a file of ${fileBytes} B`, column, value: filesPerSecond });
+  }
   for (const size of SIZES) {
     const { messagesPerSecond } = await cluster.measure(size, seconds);
     samples.push({ row: `multicasts ${size} B and gets it`, column, value: messagesPerSecond });
@@ -23,12 +55,26 @@ async function measure(cluster: BenchCluster, seconds: number): Promise<Sample[]
   return samples;
 }
 
+async function measureLatencies(cluster: BenchCluster, seconds: number): Promise<Sample[]> {
+  const samples: Sample[] = [];
+  for (const host of HOSTS) {
+    const value = median(await cluster.latencies("c", LATENCY_RATE, seconds, host));
+    samples.push({ row: `on node ${host}`, column: KIND_NAMES[cluster.kind], value });
+  }
+  return samples;
+}
+
 export const cClientsCommand = benchCommand("c-clients", "how fast C programs are served, compared with C")
   .addOption(secondsOption())
   .action(async ({ rounds, seconds, markdown }) => {
-    await using ours = await BenchCluster.start("ts", { cClient: true });
-    await using theirs = await BenchCluster.start("c");
-    const samples: Sample[] = [];
-    for (const cluster of inTurns(rounds, [ours, theirs])) samples.push(...(await measure(cluster, seconds)));
-    console.log(formatTable(sampleCells("a C program, times a second", samples), markdown));
+    const rates: Sample[] = [];
+    const latencies: Sample[] = [];
+    for (const kind of inTurns(rounds, ["ts", "c"] as const)) {
+      await using cluster = await BenchCluster.start(kind, CLUSTER);
+      rates.push(...(await measureStart(cluster)), ...(await measureRates(cluster, seconds)));
+      latencies.push(...(await measureLatencies(cluster, seconds)));
+    }
+    console.log(formatTable(sampleCells("a C program, times a second", rates), markdown));
+    const title = `median latency at ${LATENCY_RATE} messages a second, µs`;
+    console.log(`\n${formatTable(sampleCells(title, latencies), markdown)}`);
   });
