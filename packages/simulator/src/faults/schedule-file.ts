@@ -56,6 +56,7 @@ const FIELDS: Readonly<Record<FaultKind, Readonly<Record<string, Check>>>> = {
 const OPTIONAL: Readonly<Partial<Record<string, Readonly<Record<string, Check>>>>> = {
   network: CONDITIONS,
   link: { ...CONDITIONS, passesBytes: upTo(65_535) },
+  reject: { dropsOutput: flag },
 };
 
 /**
