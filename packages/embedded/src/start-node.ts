@@ -92,7 +92,6 @@ const TOTEM_KEYS = {
   netMtuBytes: "netmtu",
   cancelTokenHoldOnRetransmit: "cancel_token_hold_on_retransmit",
   blockUnlistedIps: "block_unlisted_ips",
-  acceleratedWindowPackets: "accelerated_window",
 } as const satisfies Record<Exclude<keyof TotemConfig, "sequenceOrigin">, string>;
 
 const STOP_REASONS = {

@@ -132,9 +132,8 @@ export async function openTotem(options: OpenTotemOptions): Promise<TotemDriver>
  *
  * At most one ORF token is handled per turn, and the packets that follow it are handled before the next token.
  * Otherwise a saturated ring would visit a node up to 32 times in one turn, starving timers and clients. Tokens also
- * wait until the kernel has accepted the packets of the last visit. This applies the network's back-pressure, and makes
- * packets sent after a token leave before the next token (spec totem 20). While other programs multicast a stream of
- * small messages, the driver pauses briefly before each token.
+ * wait until the kernel has accepted the packets of the last visit. This applies the network's back-pressure. While other
+ * programs multicast a stream of small messages, the driver pauses briefly before each token.
  *
  * While the ring sequence is being written, the ring is paused: it gets no packets and no timers, and its commit token
  * is held back. To the protocol this is a pause of the process, but the event loop goes on serving everything else.

@@ -220,10 +220,6 @@ describe("the settings of createRing", () => {
       { windowSizePackets: 0 },
       "settings: windowSizePackets must be an integer between 1 and 16384, but is 0",
     ],
-    [
-      { acceleratedWindowPackets: -1 },
-      "settings: acceleratedWindowPackets must be an integer between 0 and 16384, but is -1",
-    ],
     [{ joinMs: 400, consensusMs: 300 }, "settings: consensusMs must be at least joinMs (400), but is 300"],
     [
       { tokenTimeoutMs: 300, tokenRetransmitMs: 300 },

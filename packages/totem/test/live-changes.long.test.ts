@@ -118,7 +118,7 @@ describe("other changes of a live ring on sockets", () => {
     const windows = [
       { windowSizePackets: 300, maxMessagesPackets: 100 },
       { windowSizePackets: 5, maxMessagesPackets: 1 },
-      { windowSizePackets: 50, maxMessagesPackets: 17, acceleratedWindowPackets: 8 },
+      { windowSizePackets: 50, maxMessagesPackets: 17 },
     ];
     const count = 400;
     for (const [round, window] of windows.entries()) {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { type SentPacket, VirtualNetwork } from "../src/testing/virtual-network.ts";
 import { PacketType, TYPE_AT } from "../src/wire/header.ts";
-import { Encapsulated, Mcast } from "../src/wire/mcast.ts";
+import { Encapsulated } from "../src/wire/mcast.ts";
 import { OrfToken } from "../src/wire/orf-token.ts";
 
 function ring(ids: readonly number[], settings = {}, seed = 1): VirtualNetwork {
@@ -107,20 +107,9 @@ describe("a token visit", () => {
     expect(network.nodes.get(1)!.totem.counters.gather_entered).toBe(gathers);
   });
 
-  it("sends an accelerated window after the token, each packet once", () => {
+  it("keeps one order with loss and jitter", () => {
     const ids = [1, 2, 3];
-    const network = ring(ids, { acceleratedWindowPackets: 17 });
-    const mcasts = watch(network, PacketType.mcast);
-    for (const size of [10, 3000, 60_000]) network.nodes.get(2)!.send("a".repeat(size));
-    network.runUntil(() => ids.every((id) => network.nodes.get(id)!.messages.length === 3), 1000);
-    expect(network.nodes.get(2)!.totem.counters.mcast_retx).toBe(0);
-    expect(mcasts.length).toBe(2 * network.nodes.get(2)!.totem.counters.mcast_tx);
-    expect(mcasts.every(({ bytes }) => bytes.length > Mcast.payloadAt)).toBe(true);
-  });
-
-  it("keeps one order with an accelerated window and loss", () => {
-    const ids = [1, 2, 3];
-    const network = ring(ids, { acceleratedWindowPackets: 10 });
+    const network = ring(ids);
     network.loss = 0.05;
     network.jitterMs = 0.2;
     for (const node of network.nodes.values()) {

@@ -31,13 +31,6 @@ const CLUSTER = section("totem", [
     "a retransmission cancels the token hold",
     { choices: YES_NO },
   ],
-  [
-    "accelerated_window",
-    "u32",
-    "0",
-    "packets of a token visit that are sent after the token",
-    { use: "own" },
-  ],
 ]);
 
 const CRYPTO = section("totem", [

@@ -70,7 +70,6 @@ describe("evaluate", () => {
     expect(found.totem).toMatchObject({
       tokenTimeoutMs: 3650,
       netMtuBytes: 1500,
-      acceleratedWindowPackets: 0,
     });
     expect(found.cmap.number("nodelist.local_node_pos", "u32")).toBe(1);
   });
@@ -157,13 +156,12 @@ describe("evaluate", () => {
 
   it("reads the keys that C does not have", () => {
     const text = [
-      "totem {\nversion: 2\ntransport: udpu\naccelerated_window: 20\n}",
+      "totem {\nversion: 2\ntransport: udpu\n}",
       "system {\nstate_dir: /elsewhere\nipc_socket_dir: /run/sockets\nipc_backlog_limit: 700\n}",
       "logging {\njson: yes\n}",
       NODELIST,
     ].join("\n");
     expect(accepted(text)).toMatchObject({
-      totem: { acceleratedWindowPackets: 20 },
       system: { stateDirectory: "/elsewhere", ipcSocketDirectory: "/run/sockets", ipcBacklogMebibytes: 700 },
       logging: { json: true },
     });

@@ -29,7 +29,6 @@ const LIMITS: {
   heartbeatFailuresAllowed: [0, U32_MAX],
   maxNetworkDelayMs: [TIMEOUT_MIN_MS, U32_MAX],
   netMtuBytes: [576, 65_500],
-  acceleratedWindowPackets: [0, 16_384],
 };
 
 type Switch = { [K in keyof TotemConfig]-?: TotemConfig[K] extends boolean ? K : never }[keyof TotemConfig];

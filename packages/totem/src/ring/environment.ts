@@ -46,8 +46,8 @@ export type LogLevel =
  * A ring's interface to the outside world. All calls are synchronous, and arguments are valid only during the call.
  *
  * The order of calls is part of the protocol. The ring sequence is persisted before the commit token that announces it
- * is sent (spec totem Q5). Within a token visit, mcasts are sent before the token (except for an accelerated window),
- * and the token is sent before messages are delivered.
+ * is sent (spec totem Q5). Within a token visit, mcasts are sent before the token, and the token is sent before
+ * messages are delivered.
  *
  * A packet to this node itself comes back as a later input, never within the call (spec totem 6.2).
  */

@@ -5,10 +5,10 @@ import type { RingCore } from "./ring-core.ts";
 
 /** Gives mcasts their sequence numbers, which define the total order, and sends them (spec totem 10.4). */
 
-/** Packs, numbers and sends new packets (spec totem 10.4). Those of an accelerated window are held back. */
+/** Packs, numbers and sends new packets (spec totem 10.4). */
 export function multicastNew(core: RingCore, store: PacketStore, tokenSeq: number, allowed: number): number {
   if (allowed === 0 || !store.ensure((tokenSeq + allowed) >>> 0)) return 0;
-  const { batch, upper, messages, flow, nodeId, ringId } = core;
+  const { batch, upper, messages, nodeId, ringId } = core;
   const { slab, view } = store;
   batch.bytes = slab;
   batch.count = 0;
@@ -23,26 +23,11 @@ export function multicastNew(core: RingCore, store: PacketStore, tokenSeq: numbe
     store.occupy(seq, Mcast.payloadAt + payloadBytes);
     batch.add(at, Mcast.payloadAt + payloadBytes);
   }
-  flow.latePackets = Math.min(flow.acceleratedWindowPackets, batch.count);
   const count = batch.count;
-  batch.count = count - flow.latePackets;
-  if (batch.count > 0) multicastBatch(core);
+  if (count > 0) multicastBatch(core);
   core.counters.mcast_tx += count;
   if (count > 0) messages.unsafeSeq = (tokenSeq + count) >>> 0;
   return count;
-}
-
-/** Sends the packets of an accelerated window, which follow the token (spec totem 20). */
-export function sendLatePackets(core: RingCore): void {
-  const { batch, flow } = core;
-  if (flow.latePackets === 0) return;
-  for (let i = 0; i < flow.latePackets; i++) {
-    batch.offsets[i] = batch.offsets[batch.count + i]!;
-    batch.lengths[i] = batch.lengths[batch.count + i]!;
-  }
-  batch.count = flow.latePackets;
-  flow.latePackets = 0;
-  multicastBatch(core);
 }
 
 /** Sends old-ring packets encapsulated (spec totem 8.1, 8.3). */

@@ -94,7 +94,7 @@ export class RingCore {
   readonly rotation: RotationState;
   readonly savedToken = new SavedToken();
   readonly hold = new HoldState();
-  readonly flow: FlowState;
+  readonly flow = new FlowState();
   repair: RepairState;
   readonly congestion: CongestionWindow;
   readonly reachability = new Reachability();
@@ -128,7 +128,6 @@ export class RingCore {
     this.netMtuBytes = packetBytes - MCAST_HEADERS_BYTES;
     this.messages = new MessageState((packetBytes + 7) & ~7, origin);
     this.rotation = new RotationState(origin);
-    this.flow = new FlowState(acceleratedWindow(config));
     this.repair = new RepairState(origin);
     this.congestion = new CongestionWindow(packetBytes);
     this.detector = new FailureDetector(config.failureTimeoutMs);
@@ -207,30 +206,12 @@ export class RingCore {
 
   /** Applies a new configuration. Running timers keep their deadlines, and netmtu does not change. */
   reconfigure(config: TotemConfig): void {
-    const { missCountConst, acceleratedWindowPackets } = this.config;
     this.config = config;
     this.hold.limitMs = Number.POSITIVE_INFINITY;
     this.logged.tokenMismatches.clear();
     this.detector.reconfigure(config.failureTimeoutMs, this.nowMs);
     if (this.started) this.armProbe();
     this.batch = packetBatch(config);
-    this.flow.acceleratedWindowPackets = acceleratedWindow(config);
-    if (
-      config.missCountConst !== missCountConst ||
-      config.acceleratedWindowPackets !== acceleratedWindowPackets
-    ) {
-      this.logIgnoredAcceleration();
-    }
-  }
-
-  /** Logs a warning if `accelerated_window` has no effect. Called once for each configuration. */
-  logIgnoredAcceleration(): void {
-    const { missCountConst, acceleratedWindowPackets } = this.config;
-    if (this.flow.acceleratedWindowPackets === acceleratedWindowPackets) return;
-    this.log(
-      "warning",
-      `accelerated_window ${acceleratedWindowPackets} is ignored: it requires a miss_count_const of at least ${ACCELERATION_MISS_COUNT_MIN}, but that is ${missCountConst}.`,
-    );
   }
 
   get isRepresentative(): boolean {
@@ -288,14 +269,4 @@ export class RingCore {
 
 function packetBatch({ maxMessagesPackets }: TotemConfig): PacketBatch {
   return new PacketBatch(Math.min(maxMessagesPackets, SORT_QUEUE_SLOTS));
-}
-
-/**
- * The lowest `miss_count_const` that allows acceleration. With less, members mistake late packets for lost ones
- * (measured: spec totem section 20). The local value is enough to check, because members share their configuration.
- */
-const ACCELERATION_MISS_COUNT_MIN = 3;
-
-function acceleratedWindow({ acceleratedWindowPackets, missCountConst }: TotemConfig): number {
-  return missCountConst < ACCELERATION_MISS_COUNT_MIN ? 0 : acceleratedWindowPackets;
 }

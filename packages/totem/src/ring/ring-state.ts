@@ -128,7 +128,7 @@ export class RotationState {
   lastSeq = 0;
   /** token.token_seq at the visit in which this node installed the ring. */
   installedTokenSeq = 0;
-  /** token.seq as this node last sent it; bounds requests when accelerated (spec totem 20). */
+  /** token.seq as this node last sent it. */
   lastSentSeq: number;
   lastReceivedMs = 0;
   /** Consecutive visits at which token.aru was stuck, and at which token.seq was unchanged. */
@@ -202,7 +202,7 @@ export class RepairState {
   }
 }
 
-/** How much this node sends in a visit (spec totem 10.1 and section 20). */
+/** How much this node sends in a visit (spec totem 10.1). */
 export class FlowState {
   /** Packets sent in the last visit (my_trc), previous and current backlog (my_pbl, my_cbl). */
   transmitCount = 0;
@@ -210,11 +210,6 @@ export class FlowState {
   currentBacklog = 0;
   /** Consecutive visits at which `fcc` was not 0, although nothing was new, missing or requested. */
   wrongCounts = 0;
-  /** Packets of this visit that are sent after the token. */
-  latePackets = 0;
-
-  /** @param acceleratedWindowPackets how many packets of a visit may follow the token */
-  constructor(public acceleratedWindowPackets: number) {}
 }
 
 /** Which nodes can share a ring with this one (spec totem 6.7). */

@@ -126,7 +126,6 @@ export class Ring {
     core.pause.checkedMs = core.nowMs;
     core.deadlines.arm(Timer.pause, core.nowMs + core.config.tokenTimeoutMs / 5);
     core.deadlines.arm(Timer.statistics, core.nowMs + STATISTICS_INTERVAL_MS);
-    core.logIgnoredAcceleration();
     core.transitions.gather(GatherReason.interfaceChange);
   }
 

@@ -6,7 +6,7 @@ import { Timer } from "./deadlines.ts";
 import { deliverReceived, freeMessages } from "./delivery.ts";
 import { allowedPackets, guardWindow, repairFlowControl, updateFlowControl } from "./flow-control.ts";
 import { abandonRecovery } from "./gather.ts";
-import { multicastNew, multicastRecovered, sendLatePackets } from "./multicast.ts";
+import { multicastNew, multicastRecovered } from "./multicast.ts";
 import { SORT_QUEUE_SLOTS } from "./packet-store.ts";
 import { dropRecovered, recoveryTokenVisit } from "./recovery.ts";
 import { answerRequests, isHeldByNobody, requestMissing } from "./retransmission.ts";
@@ -86,14 +86,14 @@ function visit(core: RingCore, token: DataView): void {
   }
 
   repairFlowControl(core, token);
-  const sentEarly = sendPackets(core, token);
+  const sent = sendPackets(core, token);
   if (
     core.config.cancelTokenHoldOnRetransmit &&
-    (sentEarly.retransmitted > 0 || token.getInt32(OrfToken.rtrEntriesAt, true) > 0)
+    (sent.retransmitted > 0 || token.getInt32(OrfToken.rtrEntriesAt, true) > 0)
   ) {
     hold.tokenHeld = false;
   }
-  updateFlowControl(core, token, sentEarly.retransmitted + sentEarly.fresh);
+  updateFlowControl(core, token, sent.retransmitted + sent.fresh);
   updateAru(core, token, lastAru);
   if (hasFailedToReceive(core, token)) return;
   const lacking = token.getUint32(OrfToken.aruAddrAt, true);
@@ -108,7 +108,6 @@ function visit(core: RingCore, token: DataView): void {
   passToken(core, token, forward);
   // Install after sending the token, so that members install in parallel. C installs first, one member at a time.
   if (installs) core.transitions.operational();
-  sendLatePackets(core);
   if (core.state === "operational") deliverReceived(core);
   armAfterVisit(core, token, forward);
   for (let i = core.tokenSent.length - 1; i >= 0; i--) core.tokenSent[i]!();
@@ -172,7 +171,7 @@ function sendPackets(core: RingCore, token: DataView): typeof sent {
   core.tokenTimes.received(core.nowMs, backlog);
   const tokenSeq = token.getUint32(OrfToken.seqAt, true);
   sent.retransmitted = answerRequests(core, token, store, limit);
-  requestMissing(core, token, store, requestLimit(core, tokenSeq));
+  requestMissing(core, token, store, tokenSeq);
   const allowed = guardWindow(core, tokenSeq, limit - sent.retransmitted);
   if (recovering) {
     sent.fresh = multicastRecovered(core, tokenSeq, allowed);
@@ -189,12 +188,6 @@ function sendPackets(core: RingCore, token: DataView): typeof sent {
     messages.advanceAru(store);
   }
   return sent;
-}
-
-/** The highest seq to request: with acceleration, the token runs ahead of packets (spec totem 20, rules 3 and 5). */
-function requestLimit(core: RingCore, tokenSeq: number): number {
-  if (core.flow.acceleratedWindowPackets === 0 || core.state === "recovery") return tokenSeq;
-  return sequenceLessThan(core.rotation.lastSentSeq, tokenSeq) ? core.rotation.lastSentSeq : tokenSeq;
 }
 
 /**
@@ -228,7 +221,6 @@ function hasFailedToReceive(core: RingCore, token: DataView): boolean {
   core.log("error", "FAILED TO RECEIVE");
   gather.failedToReceive = true;
   if (!gather.failed.includes(core.nodeId)) gather.failed.push(core.nodeId);
-  core.flow.latePackets = 0;
   core.transitions.gather(GatherReason.failedToReceive);
   return true;
 }

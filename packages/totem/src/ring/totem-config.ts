@@ -44,8 +44,6 @@ export interface TotemConfig {
   readonly netMtuBytes: number;
   readonly cancelTokenHoldOnRetransmit: boolean;
   readonly blockUnlistedIps: boolean;
-  /** Packets of a token visit that are sent after the token; 0 is off (spec totem section 20). */
-  readonly acceleratedWindowPackets: number;
   /**
    * The number from which each new ring counts messages and tokens; all members must agree on it. It is 0 by default
    * and in every real cluster. Simulations set it close to 2^32 to test wraparound.
@@ -89,7 +87,6 @@ export function totemConfig(nodeCount: number, settings: TotemSettings = {}): To
     netMtuBytes: 1500,
     cancelTokenHoldOnRetransmit: false,
     blockUnlistedIps: true,
-    acceleratedWindowPackets: 0,
     ...settings,
     tokenTimeoutMs: token,
   };

@@ -17,7 +17,7 @@ const NOT_REPLAYED: Readonly<Record<string, string>> = {
  * Our ring, set to C's behaviour, replaces a C node in a capture. It receives the same packets, has the same messages
  * queued at each token visit, and must send the same bytes.
  */
-describe("captures of the C daemon, replayed (spec totem 22)", () => {
+describe("captures of the C daemon, replayed (spec totem 21)", () => {
   for (const [name, options] of CAPTURE_CASES) {
     const part = options.fromMs === undefined ? "" : ` from ${options.fromMs} ms`;
     it(`${name}: our ring sends what node ${options.node} sent${part}`, () => {

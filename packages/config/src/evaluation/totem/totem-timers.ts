@@ -61,7 +61,6 @@ export function readTotemTimers(map: ConfigMap, memberCount: number, knet: boole
     blockUnlistedIps: yesNo(map, "block_unlisted_ips", true),
     // These are not keys of the C daemon.
     trustPortUnreachable: map.string("totem.trust_port_unreachable") === "yes",
-    acceleratedWindowPackets: map.number("totem.accelerated_window", "u32") ?? 0,
   };
 }
 
