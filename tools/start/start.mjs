@@ -12,10 +12,7 @@ installPackages(root);
 const main = join(root, "apps", "local-cluster", "dist", "main.js");
 if (!existsSync(main)) console.error("building …");
 // turbo compares the sources' content with its last build, so a second run has nothing to do.
-runSilently(root, process.execPath, [
-  join(root, "node_modules", "turbo", "bin", "turbo"),
-  ...["run", "build", "--filter=!./tools/*"],
-]);
+runSilently(root, process.execPath, [join(root, "node_modules", "turbo", "bin", "turbo"), "run", "build"]);
 run(main, process.argv.slice(2));
 
 /**

@@ -1,13 +1,8 @@
-import { spawnSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
+import { runSilently } from "../start/installation.mjs";
 
-/**
- * Brings the build up to date, because some tests run built programs as separate processes. After a small change, one
- * `tsc -b` is quicker than turbo, which starts the compiler for every package that depends on the changed one.
- */
+/** Brings the build up to date, because some tests run built programs as separate processes. */
 export default function build(): void {
   const root = fileURLToPath(new URL("../..", import.meta.url));
-  const command = "npx tsc -b && npm run bundle --silent --workspace apps/tools";
-  const { status, stdout, stderr } = spawnSync(command, { cwd: root, encoding: "utf8", shell: true });
-  if (status !== 0) throw new Error(`the build failed:\n${stdout}${stderr}`);
+  runSilently(root, `${root}node_modules/.bin/turbo`, ["run", "build"]);
 }

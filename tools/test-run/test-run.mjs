@@ -34,7 +34,7 @@ const environment = {
 };
 
 /** The checks that turbo runs side by side, between the build and the tests. */
-const CHECKS = ["docs", "check:unused", "lint", "typecheck", "typecheck:scripts"];
+const CHECKS = ["docs", "check:unused", "lint", "check:types"];
 
 /** @type {Totals[]} */
 const runs = [];

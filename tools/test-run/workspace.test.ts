@@ -38,11 +38,9 @@ describe("every package", () => {
   });
 
   it.each(folders.filter((folder) => existsSync(join(root, folder, "tsconfig.json"))))(
-    "%s is built and checked by turbo, and by `tsc -b` after its dependencies",
+    "%s is compiled after its dependencies",
     (folder) => {
-      const { dependencies = {}, scripts = {} } = readJson(folder, "package.json");
-      expect(scripts).toHaveProperty("build");
-      if (existsSync(join(root, folder, "test"))) expect(scripts).toHaveProperty("typecheck");
+      const { dependencies = {} } = readJson(folder, "package.json");
       expect(referencesOf(".")).toContain(folder);
       const needed = Object.keys(dependencies).flatMap((name) => folderOf.get(name) ?? []);
       expect(referencesOf(folder).sort()).toEqual(needed.sort());

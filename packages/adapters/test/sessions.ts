@@ -3,7 +3,7 @@ import type { Callback, SessionStore } from "../src/express-session.ts";
 
 declare module "express-session" {
   interface SessionData {
-    user: string;
+    user?: string;
   }
 }
 

@@ -39,7 +39,7 @@ export class WorkingCopy {
       });
     cpSync(join(root, "tsconfig.base.json"), join(copy.path, "tsconfig.base.json"));
     copy.#link();
-    const { status, output } = await run([compiler, "-b", "packages/simulator"], copy.path);
+    const { status, output } = await run([compiler, "-b", "packages/simulator", "--noCheck"], copy.path);
     if (status !== 0) throw new Error(`the sources do not compile:\n${output}`);
     return copy;
   }

@@ -68,12 +68,14 @@ afterAll(() => rmSync(copy, { recursive: true, force: true }), 120_000);
 
 describe("a generated service", { timeout: 120_000 }, () => {
   it("builds", () => {
-    expectSuccess("tsc", "-b", `packages/${NAME}`);
+    expectSuccess("tsc", "-p", `packages/${NAME}`);
     expect(readdirSync(join(copy, `packages/${NAME}/dist`))).toContain("index.js");
   });
 
   it("type-checks its tests", () => {
-    expectSuccess("tsc", "-p", `packages/${NAME}/tsconfig.tests.json`);
+    const project = { extends: "./tsconfig.tests.json", include: [`packages/${NAME}/test`] };
+    writeFileSync(join(copy, "tsconfig.service.json"), JSON.stringify(project));
+    expectSuccess("tsc", "-p", "tsconfig.service.json");
   });
 
   it("passes the linter", () => {
@@ -103,7 +105,7 @@ describe("a generated service", { timeout: 120_000 }, () => {
       createService(copy, { name });
       link(copy, name);
       expectSuccess("biome", "check", `packages/${name}`);
-      expectSuccess("tsc", "-b", `packages/${name}`);
+      expectSuccess("tsc", "-p", `packages/${name}`);
     },
   );
 
@@ -156,8 +158,6 @@ describe("a failed generation", () => {
 });
 
 describe("npm run create-service", { timeout: 120_000 }, () => {
-  beforeAll(() => void expectSuccess("tsc", "-b", "tools/create-service"), 120_000);
-
   /** Runs the command in the copied workspace, so that it creates its packages there. */
   function command(...args: string[]) {
     const main = join(copy, "tools/create-service/dist/main.js");
