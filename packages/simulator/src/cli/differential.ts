@@ -1,5 +1,5 @@
 import { parseArgs } from "node:util";
-import { compareWithC, describeComparison } from "../differential/compare.ts";
+import { compareWithC, describeComparison, ReferenceViolation } from "../differential/compare.ts";
 import { KNOWN_CASES } from "../differential/known-cases.ts";
 import { randomCase } from "../differential/random-case.ts";
 import { runScenario, type Scenario } from "../faults/scenario.ts";
@@ -52,6 +52,12 @@ async function main(): Promise<void> {
       continue;
     }
     const comparison = await compareWithC(scenario, timings).catch((error: Error) => error);
+    if (comparison instanceof ReferenceViolation) {
+      console.log(
+        `${title}: not compared, because the ring with the timing of C violates ${comparison.message}`,
+      );
+      continue;
+    }
     if (comparison instanceof Error || comparison.worse.length > 0) failed++;
     const result =
       comparison instanceof Error ? `FAILED ${comparison.message}` : describeComparison(comparison);

@@ -1,3 +1,4 @@
+import { Violation } from "../checkers/violation.ts";
 import { runScenario, type Scenario, type ScenarioOutcome } from "../faults/scenario.ts";
 
 /**
@@ -25,6 +26,9 @@ export interface Comparison {
   readonly worse: readonly (keyof Figures)[];
 }
 
+/** The ring with the timing of C has violated a property, for example by a storm of joins, and ours has not. */
+export class ReferenceViolation extends Error {}
+
 /** The numbers of timings after which the check ends if ours is not worse. */
 const STAGES = [1, 4, 12];
 
@@ -40,17 +44,23 @@ const IS_WORSE = {
 /**
  * Runs a scenario on both rings.
  * @param leastTimings how many timings to run even if ours does well
- * @throws Violation when a checker finds one
+ * @throws Violation when a checker finds one in our ring; ReferenceViolation
  */
 export async function compareWithC(scenario: Scenario, leastTimings = 1): Promise<Comparison> {
   const { nodeCount = 3, profile } = scenario;
   const runs = { ours: [] as Figures[], c: [] as Figures[] };
   for (let timings = 1; ; timings++) {
     const noise = timings - 1;
-    runs.ours.push(figuresOf(await runScenario({ ...scenario, noise })));
-    runs.c.push(
-      figuresOf(await runScenario({ ...scenario, noise, profile: { ...profile, cTiming: nodeCount } })),
-    );
+    const outcome = await runScenario({ ...scenario, noise });
+    const reference = await runScenario({
+      ...scenario,
+      noise,
+      profile: { ...profile, cTiming: nodeCount },
+    }).catch((error: Error) => {
+      throw error instanceof Violation ? new ReferenceViolation(error.message, { cause: error }) : error;
+    });
+    runs.ours.push(figuresOf(outcome));
+    runs.c.push(figuresOf(reference));
     const isLast = timings >= STAGES.at(-1)!;
     if (timings < leastTimings || !(isLast || STAGES.includes(timings) || timings === leastTimings)) continue;
     const [ours, c] = [mean(runs.ours), mean(runs.c)];

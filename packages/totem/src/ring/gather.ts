@@ -7,6 +7,7 @@ import { addAll, ascending, isSubset, sameNodes, without } from "./node-set.ts";
 import {
   candidatesToExclude,
   excludeUnreachable,
+  isFutile,
   isKeptOut,
   isRemoved,
   noteHeard,
@@ -129,12 +130,13 @@ export function receiveJoin(core: RingCore, packet: ByteSpan): void {
       if (core.members.includes(join.systemFrom)) {
         if (older) return;
         noteJoinDuringHold(core, join);
-      } else if (isKeptOut(core, join.systemFrom) || isBeingInstalled(core)) return;
+      } else if (isKeptOut(core, join.systemFrom) || isFutile(core, join) || isBeingInstalled(core)) return;
       noteProposal(core, join);
       processJoin(core, join);
       return;
     case "gather":
       if (isOvertaken(core, join)) return;
+      if (!core.gather.processors.includes(join.systemFrom) && isKeptOut(core, join.systemFrom)) return;
       takeBack(core, join);
       noteProposal(core, join);
       if (candidatesToExclude(core).length > 0) core.transitions.gather(GatherReason.mergeDuringJoin);

@@ -25,16 +25,16 @@ export function noteHeard(core: RingCore, nodeId: number, ringSequence: number, 
   if (join !== null) noteJoin(core, peer, join);
   const unreachable = reachability.unreachable.get(nodeId);
   if (unreachable === undefined || !isListed(core, nodeId)) return;
-  // If one unheard node is back, the fault may be fixed for all of them.
-  if (unreachable.cause === "unheard")
-    retry(core, (id) => reachability.unreachable.get(id)?.cause === "unheard");
-  // A node behind a one-way link stays in its ring, so it is retried only when its ring changes or it answers.
+  if (unreachable.cause === "unlisted") retry(core, (id) => id === nodeId);
+  // A node behind a one-way link stays in its ring, so it is retried only when it answers, or when its ring
+  // changes and it does not report the fault itself.
   else if (
-    unreachable.cause === "unlisted" ||
+    unreachable.cause === "unheard" ||
     peer.answeredMs === core.nowMs ||
-    unreachable.ringSequence !== ringSequence
+    (unreachable.ringSequence !== ringSequence && !peer.unheard.includes(core.nodeId))
   )
-    retry(core, (id) => id === nodeId);
+    // If one node is back, the fault may be fixed for all of them.
+    retry(core, (id) => (reachability.unreachable.get(id)?.cause ?? "unlisted") !== "unlisted");
 }
 
 function peerOf(core: RingCore, nodeId: number): Peer {
@@ -51,6 +51,7 @@ function peerOf(core: RingCore, nodeId: number): Peer {
     gaveUp: false,
     unlisted: [],
     unheard: [],
+    failed: [],
     leftToOthersMs: 0,
   };
   reachability.peers.set(nodeId, peer);
@@ -70,6 +71,7 @@ function noteJoin(core: RingCore, peer: Peer, join: Join): void {
   // The join that gave the reason for an exclusion may have overtaken this one.
   const excluded = peer.unheard.filter((id) => core.gather.failed.includes(id) && !failed.includes(id));
   peer.unheard = [...unheard, ...without(excluded, unheard)];
+  peer.failed = failed;
   peer.gaveUp = !leave && failed.includes(systemFrom);
   // Our nodes list the nodes that they do not hear. For a C node, the failed list serves instead.
   const notHeard = unlisted === null ? failed : unheard;
@@ -112,12 +114,10 @@ export function noteSilent(core: RingCore, silent: readonly number[]): void {
   if (!core.behaviour.handlePartialPartitions) return;
   const sinceMs = listeningSinceMs(core);
   for (const id of silent) {
-    const { heardMs, answeredMs, ringSequence, unheard } = peerOf(core, id);
+    const { heardMs, answeredMs, ringSequence } = peerOf(core, id);
     // A member has had no reason to send a join before this GATHER, but another node's answer must be a new one.
     const hasAnswered = answeredMs > (core.members.includes(id) ? sinceMs : core.gather.startedMs - 1);
     if (core.reachability.unreachable.has(id) || core.gather.leavers.has(id) || hasAnswered) continue;
-    // The node itself reports that it does not hear this one. That report stays valid longer than a local guess.
-    if (heardMs > sinceMs && unheard.includes(core.nodeId)) continue;
     core.reachability.unreachable.set(id, { cause: heardMs > sinceMs ? "oneWay" : "unheard", ringSequence });
   }
 }
@@ -135,6 +135,7 @@ function listeningSinceMs({ config, gather, nowMs }: RingCore): number {
  */
 export function forgetAbsent(core: RingCore): void {
   const { peers, unreachable } = core.reachability;
+  for (const peer of peers.values()) peer.failed = [];
   const witnesses = [...core.newMembers, ...core.gather.excluders.keys()];
   for (const [id, { cause }] of unreachable) {
     const others = without(witnesses, [core.nodeId, id]).filter((one) => !unreachable.has(one));
@@ -161,6 +162,10 @@ export function excludeUnreachable(core: RingCore): void {
       `Node ${id} cannot join: it is not in the nodelist of this node. Add it here and reload.`,
     );
   }
+  // A link is known to be one-way only while the node is heard.
+  for (const [id, { cause }] of reachability.unreachable)
+    if (cause === "oneWay" && peerOf(core, id).heardMs <= listeningSinceMs(core))
+      reachability.unreachable.delete(id);
   const unreachable = core.gather.processors.filter((id) => reachability.unreachable.has(id));
   addAll(core.gather.failed, unreachable);
   addAll(core.gather.failed, candidatesToExclude(core));
@@ -176,7 +181,7 @@ export function candidatesToExclude(core: RingCore): readonly number[] {
   const { peers } = core.reachability;
   let candidates = without(core.gather.processors, core.gather.failed);
   let pairs = candidates.flatMap((one) =>
-    unreachableFrom(peers.get(one))
+    excludedBy(peers.get(one))
       .filter((other) => candidates.includes(other))
       .map((other) => [one, other] as const),
   );
@@ -213,8 +218,22 @@ function isResponsive({ reachability, members, config, nowMs, gather }: RingCore
   );
 }
 
+/**
+ * The nodes that a peer does not list, or has given up on in this GATHER. An older report only keeps a node from being
+ * proposed: once it is, the path may have returned.
+ */
+function excludedBy(peer: Peer | undefined): readonly number[] {
+  if (peer === undefined) return [];
+  return [...(peer.unlisted ?? []), ...peer.unheard.filter((id) => peer.failed.includes(id))];
+}
+
 function unreachableFrom(peer: Peer | undefined): readonly number[] {
   return peer === undefined ? [] : [...(peer.unlisted ?? []), ...peer.unheard];
+}
+
+/** Whether a join from outside the ring excludes a member or its own sender. Answering it would give the same ring again. */
+export function isFutile({ behaviour, members }: RingCore, { systemFrom, failed }: Join): boolean {
+  return behaviour.handlePartialPartitions && failed.some((id) => id === systemFrom || members.includes(id));
 }
 
 /** Whether to ignore a node instead of forming a new ring: it cannot join, or a C member must propose it. */

@@ -233,6 +233,8 @@ export interface Peer {
   /** The nodes that the peer's latest join names as unreachable. `unlisted` is null for a C node, which names none. */
   unlisted: readonly number[] | null;
   unheard: readonly number[];
+  /** The failed list of its latest join since this node installed its ring. */
+  failed: readonly number[];
   /** When this node began to wait for a C member to propose the peer; 0 if it has not, infinite once logged. */
   leftToOthersMs: number;
 }
