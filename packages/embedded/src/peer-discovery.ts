@@ -2,8 +2,9 @@ import { isIP } from "node:net";
 import type { ByteSpan } from "@corosync/codec";
 import { OpenFailure, openFailureReason } from "@corosync/crypto";
 import type { Member, Transport, TransportReceiver } from "@corosync/totem";
+import * as v from "valibot";
 import { PEERS_MAX, type Peer, parsePeer, peerNames } from "./peer-list.ts";
-import { fieldsOf, isName, parseJson } from "./peer-status.ts";
+import { NAME, readJson } from "./peer-status.ts";
 import type { Problems } from "./problems.ts";
 import type { Names } from "./voters.ts";
 
@@ -14,6 +15,7 @@ const FORGET_MS = 5000;
 const ANNOUNCEMENT_BYTE = "{".charCodeAt(0);
 /** The most names that are remembered from announcements. */
 const ANNOUNCED_MAX = 2 * PEERS_MAX;
+const ANNOUNCEMENT = v.object({ from: NAME, isInCluster: v.boolean(), names: v.array(NAME) });
 const WRONG_KEY = openFailureReason(OpenFailure.InvalidDigest, new Uint8Array(0), 0, 0);
 
 /** What the discovery needs of its node. */
@@ -118,8 +120,9 @@ export class PeerDiscovery {
   }
 
   #hear(packet: ByteSpan, address: string): void {
-    const { from, isInCluster, names } = fieldsOf(parseJson(packet.subarray()));
-    if (!isName(from) || from === this.self.name || !Array.isArray(names) || !names.every(isName)) return;
+    const announcement = readJson(ANNOUNCEMENT, packet.subarray());
+    if (announcement === null || announcement.from === this.self.name) return;
+    const { from, isInCluster, names } = announcement;
     const nowMs = performance.now();
     for (const name of [from, ...names]) {
       const known = this.#announced.get(name);
@@ -130,7 +133,7 @@ export class PeerDiscovery {
     const sender = this.#announced.get(from);
     // Another instance may have announced the sender's name before, but not its address.
     const hasNewAddress = sender?.heard === null && !this.#own.includes(from);
-    if (sender !== undefined) sender.heard = { atMs: nowMs, address, isInCluster: isInCluster === true };
+    if (sender !== undefined) sender.heard = { atMs: nowMs, address, isInCluster };
     if (hasNewAddress || this.#wantedPeers().length > this.#peers.length) this.#update(hasNewAddress);
   }
 

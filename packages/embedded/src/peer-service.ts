@@ -8,9 +8,10 @@ import {
   type SyncCallbacks,
   type SyncStart,
 } from "@corosync/service";
+import * as v from "valibot";
 import { parsePeer } from "./peer-list.ts";
 import { listProblems } from "./peer-problems.ts";
-import { fieldsOf, isPeerStatus, parseJson } from "./peer-status.ts";
+import { PEER_STATUS, readJson } from "./peer-status.ts";
 import type { Problems } from "./problems.ts";
 import { publishNodeList } from "./publish-node-list.ts";
 import type { SavedPeers } from "./state-directory.ts";
@@ -168,8 +169,9 @@ export class PeerService implements ServiceEngine, SyncCallbacks {
   }
 
   #receive(nodeId: number, bytes: Uint8Array): void {
-    const { ring, status } = fieldsOf(parseJson(bytes.subarray(requestHeader.size)));
-    if (!isPeerStatus(status) || parsePeer(status.name, "peers").nodeId !== nodeId)
+    const schema = v.object({ ring: v.number(), status: PEER_STATUS });
+    const { ring, status } = readJson(schema, bytes.subarray(requestHeader.size)) ?? {};
+    if (status === undefined || parsePeer(status.name, "peers").nodeId !== nodeId)
       throw new CodecError("peer status", "status", "is malformed");
     if (ring !== this.#ring || this.#decision !== null || !this.#members.includes(nodeId)) return;
     this.#statuses.set(nodeId, status);

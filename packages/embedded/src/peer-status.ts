@@ -1,46 +1,44 @@
-/** Checks what is read from another instance or from the state directory. */
+/** The schemas of what is read from another instance or from the state directory. */
+import * as v from "valibot";
 import { PEERS_MAX, parsePeer } from "./peer-list.ts";
 import type { Names, PeerStatus, Voters } from "./voters.ts";
 
-/** Returns the value of a JSON text, or undefined. */
-export function parseJson(bytes: Uint8Array): unknown {
-  try {
-    return JSON.parse(new TextDecoder().decode(bytes));
-  } catch {
-    return undefined;
-  }
+/** Returns the value of a JSON text, or null if it does not have that schema. */
+export function readJson<Value>(schema: v.GenericSchema<unknown, Value>, bytes: Uint8Array): Value | null {
+  const json = v.pipe(v.string(), v.parseJson(), schema);
+  const { success, output } = v.safeParse(json, new TextDecoder().decode(bytes), { abortEarly: true });
+  return success ? output : null;
 }
 
-export function fieldsOf(value: unknown): Readonly<Record<string, unknown>> {
-  return typeof value === "object" && value !== null ? { ...value } : {};
-}
-
-export function isName(value: unknown): value is string {
+export const NAME = v.custom<string>((value) => {
   try {
     return parsePeer(value, "peers").name === value;
   } catch {
     return false;
   }
-}
+});
 
-export function isNames(value: unknown): value is Names {
-  if (!Array.isArray(value) || value.length === 0 || value.length > PEERS_MAX) return false;
-  return value.every((name, at) => isName(name) && (at === 0 || value[at - 1] < name));
-}
+export const NAMES: v.GenericSchema<unknown, Names> = v.pipe(
+  v.array(NAME),
+  v.nonEmpty(),
+  v.maxLength(PEERS_MAX),
+  v.checkItems((name, at, names) => at === 0 || names[at - 1]! < name),
+);
 
-export function isVoters(value: unknown): value is Voters {
-  const { founders, version, current, previous, ring } = fieldsOf(value);
-  const areCounts = [version, ring].every((count) => Number.isSafeInteger(count) && Number(count) >= 0);
-  return areCounts && isNames(founders) && isNames(current) && (previous === null || isNames(previous));
-}
+const COUNT = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 
-export function isPeerStatus(value: unknown): value is PeerStatus {
-  const { name, wanted, request, voters, founding } = fieldsOf(value);
-  return (
-    isName(name) &&
-    isNames(wanted) &&
-    (request === null || isNames(request)) &&
-    (voters === null || isVoters(voters)) &&
-    (founding === "never" || founding === "all" || founding === "majority")
-  );
-}
+export const VOTERS: v.GenericSchema<unknown, Voters> = v.object({
+  founders: NAMES,
+  version: COUNT,
+  current: NAMES,
+  previous: v.nullable(NAMES),
+  ring: COUNT,
+});
+
+export const PEER_STATUS: v.GenericSchema<unknown, PeerStatus> = v.object({
+  name: NAME,
+  wanted: NAMES,
+  request: v.nullable(NAMES),
+  voters: v.nullable(VOTERS),
+  founding: v.picklist(["never", "all", "majority"]),
+});

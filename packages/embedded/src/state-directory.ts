@@ -2,7 +2,8 @@ import { closeSync, fsyncSync, openSync, readFileSync, renameSync, writeFileSync
 import { access } from "node:fs/promises";
 import { join } from "node:path";
 import { CsError, lockDirectory } from "@corosync/ipc";
-import { fieldsOf, isName, isNames, isVoters, parseJson } from "./peer-status.ts";
+import * as v from "valibot";
+import { NAME, NAMES, readJson, VOTERS } from "./peer-status.ts";
 import { isSame, type Names, type Voters } from "./voters.ts";
 
 const FILE = "peers.json";
@@ -120,17 +121,19 @@ function read(path: string, self: string): SavedPeers | null {
     if ((error as NodeJS.ErrnoException).code === "ENOENT") return null;
     throw error;
   }
-  const { self: owner, option, wanted, voters } = fieldsOf(parseJson(bytes));
-  if (!isName(owner) || !isNames(option) || !isNames(wanted) || !(voters === null || isVoters(voters)))
+  const schema = v.object({ self: NAME, option: NAMES, wanted: NAMES, voters: v.nullable(VOTERS) });
+  const content = readJson(schema, bytes);
+  if (content === null)
     throw new Error(
       `has a damaged ${FILE}. Delete that file; this instance then learns the list from the others.`,
     );
+  const { self: owner, ...saved } = content;
   if (owner !== self) {
     throw new Error(
       `belongs to ${owner}, but self is ${self}. Give each instance its own directory, and keep self the same when it restarts.`,
     );
   }
-  return { option, wanted, voters };
+  return saved;
 }
 
 function refusal(path: string, cause: unknown): Error {

@@ -20,5 +20,5 @@ export {
   type QuorumServiceEngine,
 } from "./engine/quorum-engine.ts";
 export * as protocol from "./protocol/index.ts";
-export { areIds, readMembershipReason } from "./protocol/membership-reason.ts";
+export { MEMBERSHIP_REASON } from "./protocol/membership-reason.ts";
 export { startYkd, type YkdContext } from "./ykd/ykd-provider.ts";

@@ -1,7 +1,14 @@
 import type { CmapClient } from "@corosync/cmap";
-import { areIds, type MembershipReason, type RingIdentity, readMembershipReason } from "@corosync/quorum";
+import { MEMBERSHIP_REASON, type MembershipReason, type RingIdentity } from "@corosync/quorum";
+import * as v from "valibot";
 
 const PREFIX = "stats.membership.";
+const RECORD = v.object({
+  time: v.pipe(v.string(), v.toDate()),
+  ringId: v.object({ representative: v.number(), sequence: v.number() }),
+  members: v.array(v.number()),
+  reason: MEMBERSHIP_REASON,
+});
 
 /** A ring that the daemon's node was in, and why it was formed. */
 export interface MembershipRecord {
@@ -28,22 +35,6 @@ export async function readMembershipHistory(
 
 /** Parses the value of a key `stats.membership.*`. Returns null if it cannot be read, as from another version. */
 export function readMembershipRecord(text: string): MembershipRecord | null {
-  let value: Partial<Record<string, unknown>>;
-  try {
-    value = Object(JSON.parse(text));
-  } catch {
-    return null;
-  }
-  const { members } = value;
-  const time = new Date(String(value["time"]));
-  const reason = readMembershipReason(value["reason"]);
-  const { representative, sequence } = Object(value["ringId"]);
-  if (
-    Number.isNaN(time.getTime()) ||
-    !areIds([representative, sequence]) ||
-    !areIds(members) ||
-    reason === null
-  )
-    return null;
-  return { time, ringId: { representative, sequence }, members, reason };
+  const { success, output } = v.safeParse(v.pipe(v.string(), v.parseJson(), RECORD), text);
+  return success ? output : null;
 }

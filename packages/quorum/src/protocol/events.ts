@@ -1,6 +1,7 @@
 import { CodecError, i32, struct, u32, u64 } from "@corosync/codec";
 import type { MembershipReason, RingId } from "@corosync/virtual-synchrony";
-import { readMembershipReason } from "./membership-reason.ts";
+import * as v from "valibot";
+import { MEMBERSHIP_REASON } from "./membership-reason.ts";
 
 // Events (spec services-quorum-cmap-cfg 2.4), 24-byte header included in the size. Encoders write all but the header.
 
@@ -135,7 +136,7 @@ export function decodeNodeList(event: Uint8Array): NodeListNotification {
 /** Returns the reason, or null if there is none. Other trailing bytes are ignored, as C clients ignore them. */
 function readReason(bytes: Uint8Array): MembershipReason | null {
   try {
-    return readMembershipReason(JSON.parse(new TextDecoder().decode(bytes)));
+    return v.parse(MEMBERSHIP_REASON, JSON.parse(new TextDecoder().decode(bytes)));
   } catch {
     return null;
   }

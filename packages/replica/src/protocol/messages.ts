@@ -1,79 +1,109 @@
 /** The messages between members, and the checks that they pass first. docs/protocol/replica.md describes them. */
-import type { CommandsEntry, Entry, LogPrefix, Mode, Position, TermEntry } from "./log.ts";
+import * as v from "valibot";
+import type { CommandsEntry, Entry, LogPrefix, Position, TermEntry } from "./log.ts";
 import type { Voters } from "./voters.ts";
 
-/** What a member reports at the start of each view. */
-export interface Status {
-  readonly kind: "status";
-  readonly view: string;
+const TEXT = v.string();
+const FLAG = v.boolean();
+const COUNT = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
+const MODE = v.picklist(["memory", "disk", "merge"]);
+const VOTES = v.pipe(v.array(v.tuple([COUNT, TEXT])), v.nonEmpty());
+const VOTERS: v.GenericSchema<unknown, Voters> = v.object({ current: VOTES, previous: v.nullable(VOTES) });
+const POSITION: v.GenericSchema<Position> = v.object({
+  index: COUNT,
+  digest: COUNT,
+  term: COUNT,
+  termId: COUNT,
+  epoch: COUNT,
+});
+const TERM = v.object({
+  kind: v.literal("term"),
+  term: COUNT,
+  id: COUNT,
+  epoch: COUNT,
+  mode: MODE,
+  voters: VOTERS,
+  version: COUNT,
+  timeMs: COUNT,
+});
+
+const STATUS = v.object({
+  kind: v.literal("status"),
+  view: TEXT,
   /** Stays the same for as long as the member keeps its log. */
-  readonly id: string;
-  readonly session: number;
+  id: TEXT,
+  session: COUNT,
   /** A new random number in each status, from which a term takes its id. */
-  readonly nonce: number;
-  readonly version: number;
+  nonce: COUNT,
+  version: COUNT,
   /** Null for a learner, which never votes and does not count as a copy. */
-  readonly mode: Mode | null;
-  readonly isLeaving: boolean;
+  mode: v.nullable(MODE),
+  isLeaving: FLAG,
   /** The nodes that should vote, by this member's configuration. Empty if it has no log, and may not create one. */
-  readonly nodes: readonly number[];
+  nodes: v.pipe(v.array(COUNT), v.readonly()),
   /** The highest term that the member has voted for. */
-  readonly promised: number;
+  promised: COUNT,
   /** Whether the member has ever met one that had a state. */
-  readonly knowsOfState: boolean;
+  knowsOfState: FLAG,
   /** The shared time if `hasSharedTime`, and else the member's wall clock. */
-  readonly timeMs: number;
-  readonly hasSharedTime: boolean;
-  readonly lastTerm: TermEntry | null;
+  timeMs: COUNT,
+  hasSharedTime: FLAG,
+  lastTerm: v.nullable<v.GenericSchema<unknown, TermEntry>>(TERM),
   /** Whether a quorum is known to have `lastTerm`. */
-  readonly isEstablished: boolean;
-  readonly hasWrites: boolean;
-  readonly lastIndex: number;
+  isEstablished: FLAG,
+  hasWrites: FLAG,
+  lastIndex: COUNT,
   /** The digests from the last certain index to `lastIndex`. */
-  readonly digests: readonly number[];
-}
+  digests: v.pipe(v.array(COUNT), v.nonEmpty(), v.readonly()),
+});
+/** What a member reports at the start of each view. */
+export type Status = Readonly<v.InferOutput<typeof STATUS>>;
 
-/** Ends the view `after` and begins `view`. With `after` null it ends any view. */
-export interface ViewChange {
-  readonly kind: "viewChange";
-  readonly view: string;
-  readonly after: string | null;
+const VIEW_CHANGE = v.object({
+  kind: v.literal("viewChange"),
+  view: TEXT,
+  after: v.nullable(TEXT),
   /** The voters that the next term should have, if they are to change. */
-  readonly voters: Voters | null;
-}
+  voters: v.nullable(VOTERS),
+});
+/** Ends the view `after` and begins `view`. With `after` null it ends any view. */
+export type ViewChange = Readonly<v.InferOutput<typeof VIEW_CHANGE>>;
 
-/** Asks the member `source` for what the sender lacks. */
-export interface Fetch {
-  readonly kind: "fetch";
-  readonly termId: number;
-  readonly transfer: number;
-  readonly source: string;
+const FETCH = v.object({
+  kind: v.literal("fetch"),
+  termId: COUNT,
+  transfer: COUNT,
+  source: TEXT,
   /** The sender's last committed entry. Entries will do if the source has it, unless `needsSnapshot`. */
-  readonly index: number;
-  readonly digest: number;
-  readonly needsSnapshot: boolean;
+  index: COUNT,
+  digest: COUNT,
+  needsSnapshot: FLAG,
   /** The last write in the sender's log that may have been acknowledged. */
-  readonly lastWrite: Position | null;
-}
+  lastWrite: v.nullable(POSITION),
+});
+/** Asks the member `source` for what the sender lacks. */
+export type Fetch = Readonly<v.InferOutput<typeof FETCH>>;
 
+const OFFER = v.object({
+  kind: v.literal("offer"),
+  transfer: COUNT,
+  port: v.pipe(COUNT, v.maxValue(0xffff)),
+  key: v.pipe(TEXT, v.regex(/^[0-9a-f]{64}$/)),
+});
 /** The port and the key, in hexadecimal, of a TCP connection that carries the rest of a transfer. */
-export interface Offer {
-  readonly kind: "offer";
-  readonly transfer: number;
-  readonly port: number;
-  readonly key: string;
-}
+export type Offer = Readonly<v.InferOutput<typeof OFFER>>;
 
-type JsonMessage =
-  | Status
-  | ViewChange
-  | Fetch
-  | Offer
-  /** "proceed" ends the wait for missing statuses; "recover" allows a term without a quorum. */
-  | { readonly kind: "proceed" | "recover"; readonly view: string }
-  | { readonly kind: "vote"; readonly view: string; readonly termId: number }
-  | { readonly kind: "compare"; readonly termId: number; readonly item: number }
-  | { readonly kind: "checksum"; readonly termId: number; readonly index: number; readonly sum: string };
+const JSON_MESSAGE = v.variant("kind", [
+  STATUS,
+  VIEW_CHANGE,
+  FETCH,
+  OFFER,
+  // "proceed" ends the wait for missing statuses; "recover" allows a term without a quorum.
+  v.object({ kind: v.picklist(["proceed", "recover"]), view: TEXT }),
+  v.object({ kind: v.literal("vote"), view: TEXT, termId: COUNT }),
+  v.object({ kind: v.literal("compare"), termId: COUNT, item: COUNT }),
+  v.object({ kind: v.literal("checksum"), termId: COUNT, index: COUNT, sum: TEXT }),
+]);
 
 /** An entry without its session, which follows from the sender's status, and an acknowledgement up to `ackIndex`. */
 export interface Commands extends Omit<CommandsEntry, "session"> {
@@ -92,20 +122,21 @@ export interface Part {
 export const ENDS = { nothing: 0, chunk: 1, transfer: 2 } as const;
 
 export type Message =
-  | JsonMessage
+  | Readonly<v.InferOutput<typeof JSON_MESSAGE>>
   | Commands
   | Part
   | { readonly kind: "ack"; readonly termId: number; readonly ackIndex: number };
 
-/** The first chunk of a transfer. */
-export interface TransferHead {
-  readonly holds: "snapshot" | "entries";
+const TRANSFER_HEAD = v.object({
+  holds: v.picklist(["snapshot", "entries"]),
   /** Whether the source's log contains the `lastWrite` of the request. */
-  readonly hasLastWrite: boolean;
+  hasLastWrite: FLAG,
   /** Whether the receiver's log belongs to another history, so that none of it may be kept. */
-  readonly isFork: boolean;
-  readonly commitIndex: number;
-}
+  isFork: FLAG,
+  commitIndex: COUNT,
+});
+/** The first chunk of a transfer. */
+export type TransferHead = Readonly<v.InferOutput<typeof TRANSFER_HEAD>>;
 
 /** The first chunk of a snapshot. */
 export interface SnapshotHead extends LogPrefix {
@@ -171,7 +202,7 @@ export function encodeMessage(message: Message): Uint8Array {
 
 /** @returns null if the bytes are not a valid message */
 export function decodeMessage(bytes: Uint8Array): Message | null {
-  if (bytes[0] === JSON_OBJECT) return parseChecked<JsonMessage>(textOf(bytes), MESSAGE);
+  if (bytes[0] === JSON_OBJECT) return parseChecked(textOf(bytes), JSON_MESSAGE);
   const end = bytes.indexOf(LINE_END);
   if (end < 0 || end > HEADER_BYTES_MAX) return null;
   const counts = readCounts(bytes, end);
@@ -200,125 +231,40 @@ function readCounts(bytes: Uint8Array, end: number): number[] {
   return counts;
 }
 
-type Check = (value: unknown) => boolean;
-
-const TEXT: Check = (value) => typeof value === "string";
-const FLAG: Check = (value) => typeof value === "boolean";
-const COUNT: Check = (value) => Number.isSafeInteger(value) && (value as number) >= 0;
-const oneOf =
-  (...values: unknown[]): Check =>
-  (value) =>
-    values.includes(value);
-const orNull =
-  (check: Check): Check =>
-  (value) =>
-    value === null || check(value);
-const listOf =
-  (check: Check, least = 0): Check =>
-  (value) =>
-    Array.isArray(value) && value.length >= least && value.every(check);
-const shape =
-  (fields: Readonly<Record<string, Check>>): Check =>
-  (value) =>
-    typeof value === "object" &&
-    value !== null &&
-    Object.entries(fields).every(([name, check]) => check((value as Record<string, unknown>)[name]));
-const byKind =
-  (kinds: Readonly<Record<string, Check>>): Check =>
-  (value) => {
-    const kind = (value as { readonly kind?: unknown } | null)?.kind;
-    return typeof kind === "string" && Object.hasOwn(kinds, kind) && kinds[kind]!(value);
-  };
-
-const MODE = oneOf("memory", "disk", "merge");
-const VOTES = listOf((vote) => Array.isArray(vote) && COUNT(vote[0]) && TEXT(vote[1]), 1);
-const VOTERS = shape({ current: VOTES, previous: orNull(VOTES) });
-const POSITION = shape({ index: COUNT, digest: COUNT, term: COUNT, termId: COUNT, epoch: COUNT });
-const TERM_FIELDS = {
-  kind: oneOf("term"),
-  term: COUNT,
-  id: COUNT,
-  epoch: COUNT,
-  mode: MODE,
-  voters: VOTERS,
-  version: COUNT,
-  timeMs: COUNT,
-};
-const COMMANDS_ENTRY = shape({ session: COUNT, sequence: COUNT, version: COUNT, timeMs: COUNT, text: TEXT });
-const ENTRY = byKind({
-  term: shape(TERM_FIELDS),
-  commands: COMMANDS_ENTRY,
-  merge: COMMANDS_ENTRY,
-  compare: shape({ item: COUNT }),
-});
-const MESSAGE = byKind({
-  status: shape({
-    view: TEXT,
-    id: TEXT,
+const ENTRY = v.variant("kind", [
+  TERM,
+  v.object({
+    kind: v.picklist(["commands", "merge"]),
     session: COUNT,
-    nonce: COUNT,
+    sequence: COUNT,
     version: COUNT,
-    mode: orNull(MODE),
-    isLeaving: FLAG,
-    nodes: listOf(COUNT),
-    promised: COUNT,
-    knowsOfState: FLAG,
     timeMs: COUNT,
-    hasSharedTime: FLAG,
-    lastTerm: orNull(shape(TERM_FIELDS)),
-    isEstablished: FLAG,
-    hasWrites: FLAG,
-    lastIndex: COUNT,
-    digests: listOf(COUNT, 1),
+    text: TEXT,
   }),
-  viewChange: shape({ view: TEXT, after: orNull(TEXT), voters: orNull(VOTERS) }),
-  proceed: shape({ view: TEXT }),
-  recover: shape({ view: TEXT }),
-  vote: shape({ view: TEXT, termId: COUNT }),
-  fetch: shape({
-    termId: COUNT,
-    transfer: COUNT,
-    source: TEXT,
-    index: COUNT,
-    digest: COUNT,
-    needsSnapshot: FLAG,
-    lastWrite: orNull(POSITION),
-  }),
-  offer: shape({
-    transfer: COUNT,
-    port: (value) => COUNT(value) && (value as number) <= 0xffff,
-    key: (value) => TEXT(value) && /^[0-9a-f]{64}$/.test(value as string),
-  }),
-  compare: shape({ termId: COUNT, item: COUNT }),
-  checksum: shape({ termId: COUNT, index: COUNT, sum: TEXT }),
-} satisfies Record<JsonMessage["kind"], Check>);
-const TRANSFER_HEAD = shape({
-  holds: oneOf("snapshot", "entries"),
-  hasLastWrite: FLAG,
-  isFork: FLAG,
-  commitIndex: COUNT,
-});
-const SNAPSHOT_HEAD = shape({
+  v.object({ kind: v.literal("compare"), item: COUNT }),
+]);
+const SNAPSHOT_HEAD = v.object({
   index: COUNT,
   digest: COUNT,
-  terms: listOf(shape({ ...TERM_FIELDS, index: COUNT })),
+  terms: v.array(v.object({ ...TERM.entries, index: COUNT })),
   version: COUNT,
   timeMs: COUNT,
-  lastWrite: orNull(POSITION),
+  lastWrite: v.nullable(POSITION),
 });
 
-function parseChecked<T>(text: string, check: Check): T | null {
+/** Returns the value itself and not valibot's copy, whose keys could be in another order than the sender's. */
+function parseChecked<T>(text: string, schema: v.GenericSchema<unknown, T>): T | null {
   try {
     const value: unknown = JSON.parse(text);
-    return check(value) ? (value as T) : null;
+    return v.is(schema, value) ? (value as T) : null;
   } catch {
     return null;
   }
 }
 
-function parser<T>(what: string, check: Check): (text: string) => T {
+function parser<T>(what: string, schema: v.GenericSchema<unknown, T>): (text: string) => T {
   return (text) => {
-    const value = parseChecked<T>(text, check);
+    const value = parseChecked(text, schema);
     if (value === null) throw new SyntaxError(`${JSON.stringify(text.slice(0, 100))} is not a valid ${what}`);
     return value;
   };

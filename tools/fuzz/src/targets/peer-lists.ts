@@ -8,7 +8,7 @@ import { embedded } from "../internals.ts";
 import { decodeSteps, encodeSteps, mutateSteps, packetStep, StepKind, step } from "../steps.ts";
 import { check, type Target } from "../target.ts";
 
-const { byAge, isNames, isVoters, parseJson, parsePeer, PeerDiscovery, PeerService, Problems } = embedded;
+const { byAge, parsePeer, readJson, PeerDiscovery, PeerService, Problems } = embedded;
 type Saved = ConstructorParameters<typeof PeerService>[0]["store"]["saved"];
 
 /** The node under test is the first. */
@@ -29,6 +29,17 @@ const VALUES: readonly unknown[] = [
 ];
 
 const json = (value: unknown) => new TextEncoder().encode(JSON.stringify(value));
+
+function parseJson(bytes: Uint8Array): unknown {
+  try {
+    return JSON.parse(new TextDecoder().decode(bytes));
+  } catch {
+    return undefined;
+  }
+}
+
+const isValid = (schema: Parameters<typeof readJson>[0], value: unknown) =>
+  readJson(schema, json(value)) !== null;
 
 function withPartReplaced(value: unknown, random: SeededRandom): unknown {
   const keys = typeof value === "object" && value !== null ? Object.keys(value) : [];
@@ -145,7 +156,10 @@ const statusTarget: Target = {
         const before = store.saved.voters;
         store.saved = { ...store.saved, ...change };
         const { wanted, voters } = store.saved;
-        check(isNames(wanted) && (voters === null || isVoters(voters)), "stores what it could not read");
+        check(
+          isValid(embedded.NAMES, wanted) && (voters === null || isValid(embedded.VOTERS, voters)),
+          "stores what it could not read",
+        );
         check(before === null || (voters !== null && byAge(voters, before) >= 0), "stores older voters");
       },
     };
@@ -159,7 +173,11 @@ const statusTarget: Target = {
         store,
         discovery: {
           hearsCluster: false,
-          setOwn: (names) => check(names.every(embedded.isName), "a bad name"),
+          setOwn: (names) =>
+            check(
+              names.every((name) => isValid(embedded.NAME, name)),
+              "a bad name",
+            ),
         },
         requestRing: () => undefined,
         fail: (error) => {
