@@ -8,7 +8,7 @@ const LIMIT_MS = 180_000;
 /** The timeout is long enough that a busy machine does not cause a new ring. */
 const LONG_TOKEN_TIMEOUT = { tokenTimeoutMs: 2000 };
 /** A daemon that is killed is back long before the ring misses it, since its closed port is ignored. */
-const SLOW = { tokenTimeoutMs: 20_000, totem: { trust_port_unreachable: "no" } };
+const SLOW = { tokenTimeoutMs: 20_000 };
 
 /** Starts a client on a host, of the kind that `clientKind` selects. */
 function client(cluster: InteropCluster, host: number, group = "g"): Promise<StressClient> {

@@ -3,7 +3,8 @@ import { describe, expect, it } from "vitest";
 import { type ConfigOptions, type Host, loggedAtMs, watchStall } from "../src/index.ts";
 import { type InteropCluster, type Mix, mixTitle, withCluster } from "./interop-cluster.ts";
 
-const KNET: ConfigOptions = { transport: "knet", votequorum: true };
+const DEFAULTS: ConfigOptions = { transport: "knet", votequorum: true };
+const KNET: ConfigOptions = { ...DEFAULTS, totem: { trust_port_unreachable: "yes" } };
 const OURS: Mix = ["ts", "ts", "ts"];
 /** How long a ring is watched to show that it stays. An early exclusion from an idle ring takes a second. */
 const WATCH_MS = 2500;
@@ -74,23 +75,39 @@ describe.concurrent("a daemon that is killed while its host runs", () => {
       }),
   );
 
-  it("is excluded when a C daemon replaces it, although no ICMP gets through", () =>
-    withCluster(["ts", "ts", "c"], KNET, async (cluster) => {
+  it("is excluded by default when a C daemon replaces it, which takes seconds to join", () =>
+    withCluster(["ts", "ts", "c"], DEFAULTS, async (cluster) => {
       await cluster.startAll();
-      await cluster.lab.host(3).run(["iptables", "-w", "-A", "OUTPUT", "-p", "icmp", "-j", "DROP"]);
       await cluster.node(3).kill();
       cluster.start(3);
       await excludedEarly(cluster, "its daemon has restarted");
     }));
 
-  it("is waited for with trust_port_unreachable: no", () =>
-    withCluster(OURS, { ...KNET, totem: { trust_port_unreachable: "no" } }, async (cluster) => {
+  it("is waited for by default", () =>
+    withCluster(OURS, DEFAULTS, async (cluster) => {
       await cluster.startAll();
       await keepsItsRing(cluster, () => cluster.node(3).kill());
     }));
 });
 
 describe.concurrent("a firewall that rejects", () => {
+  it("by default leaves no time in which an excluded node is still quorate", () =>
+    withCluster(OURS, { ...DEFAULTS, tokenTimeoutMs: 1500 }, async (cluster) => {
+      const [one, two, three] = cluster.lab.hosts as [Host, Host, Host];
+      await cluster.startAll();
+      await watchStall([one]);
+      const from = cluster.numbers.map((number) => cluster.node(number).log.lines.length);
+      await Promise.all([
+        three.run(["iptables", "-w", "-A", "OUTPUT", "-o", "eth0", "-p", "udp", "-j", "DROP"]),
+        reject(three, one.address, two.address),
+      ]);
+      const loggedMs = async (number: number, line: RegExp) =>
+        loggedAtMs(await cluster.node(number).waitForLog(line, { from: from[number - 1]! }));
+      const excludedMs = await loggedMs(1, /A new membership .* left: 3/);
+      // The nodes' timers begin with different tokens. An early exclusion would leave three seconds.
+      expect((await loggedMs(3, /within the non-primary component/)) - excludedMs).toBeLessThan(500);
+    }));
+
   it.each(["knet", "udpu"] as const)(
     "does not exclude one of ours that is still heard, over %s",
     (transport) =>

@@ -9,10 +9,10 @@ import {
   stallOf,
   watchStall,
 } from "@corosync/lab";
-import { FAULT_MS, runScenario } from "@corosync/simulator";
+import { compareWithC, FAULT_MS, KNOWN_CASES, runScenario } from "@corosync/simulator";
 import { benchCommand } from "../bench-command.ts";
 import { runBesideBusyPrograms, simulateBadDay } from "../faults/endurance.ts";
-import { FAULT_CASES, type FaultCase } from "../faults/fault-cases.ts";
+import { FAULT_CASES, type FaultCase, type Figure } from "../faults/fault-cases.ts";
 import { isInstalled, startEtcdServers, startNatsServers } from "../peer-servers.ts";
 import { formatTable, median, type Sample, summary } from "../sample-table.ts";
 
@@ -39,12 +39,18 @@ const STORE_STALL = join(import.meta.dirname, "../../dist/faults/store-stall.js"
 /** In the first seconds C multiplies the timeout of a link by up to ten (spec knet 5.5), and Node compiles our code. */
 const WARM_UP_MS = 10_000;
 const STORE_WATCH_MS = 15_000;
+/** The lab's links share one cable, so they cannot differ in delay. */
+const LINK_CASE = "the fast link stops losing packets, and the other has a round trip of 200 ms";
 
-async function measureRing(fault: FaultCase, kindOf: (node: number) => DaemonKind): Promise<number> {
+async function measureRing(
+  fault: FaultCase,
+  kindOf: (node: number) => DaemonKind,
+): Promise<Record<Figure, number>> {
   const { nodeCount = 3, senders = { nodes: [1, 2], intervalMs: 10, bytes: 8 } } = fault;
   await using lab = await createLab(undefined, { hostCount: nodeCount });
   const config = { ...ENCRYPTED_KNET, ...fault.config };
   if (config.links === 2) await lab.addLink(1);
+  if (fault.far !== undefined) await lab.moveAway(fault.far.hosts, fault.far.roundTripMs / 2);
   lab.writeConfig(config);
   const numbers = lab.hosts.map(({ number }) => number);
   const nodes = lab.hosts.map((host) => host.start(kindOf(host.number)));
@@ -58,11 +64,13 @@ async function measureRing(fault: FaultCase, kindOf: (node: number) => DaemonKin
     senders.bytes,
   );
   await pause(500);
+  const formed = nodes.map(({ ring }) => ring.formedCount);
   await fault.inject(lab, { number: nodeCount, kill: () => lab.node(nodeCount).kill() }, config);
   if (fault.seconds === undefined) await lab.node(1).waitForMembers(numbers.slice(0, -1), 120_000);
   await pause((fault.seconds ?? 1) * 1000);
   const { stallMs, medianMs } = await end();
-  return fault.isMedian ? medianMs : stallMs;
+  const rings = Math.max(...nodes.map(({ ring }, i) => ring.formedCount - formed[i]!));
+  return { stall: stallMs, "median delay": medianMs, rings };
 }
 
 /** @returns the milliseconds in which a store completes no write, after the fault has hit its leader */
@@ -135,7 +143,7 @@ export const faultsCommand = benchCommand(
     );
     const samples: Sample[] = [];
     const record = (row: string, column: string, value: number): void => {
-      console.error(`${row}, ${column}: ${value.toFixed(1)} ms`);
+      console.error(`${row}, ${column}: ${value.toFixed(1)}`);
       samples.push({ row, column, value });
     };
     for (const fault of FAULT_CASES.filter(({ title }) => title.includes(only)))
@@ -143,13 +151,22 @@ export const faultsCommand = benchCommand(
         for (const column of columns) {
           if (column === "etcd" || column === "NATS") {
             if (fault.withStores) record(fault.title, column, await measureStore(fault, column));
-          } else if (column !== "C" || !fault.withoutC)
-            record(fault.title, column, await measureRing(fault, RINGS[column]));
+          } else if (column !== "C" || !fault.withoutC) {
+            const measured = await measureRing(fault, RINGS[column]);
+            for (const figure of fault.figures ?? ["stall"])
+              record(fault.figures ? `${fault.title}: ${figure}` : fault.title, column, measured[figure]);
+          }
         }
     for (const nodeCount of [3, 32]) {
       const row = `simulated: one of ${nodeCount} hosts goes silent, with \`failure_timeout: 800\``;
       if (row.includes(only) && columns.includes("ours"))
         record(row, "ours", await simulateSilence(nodeCount));
+    }
+    const row = `simulated: ${LINK_CASE}: median delay`;
+    if (row.includes(only)) {
+      const { ours, c } = await compareWithC(KNOWN_CASES[LINK_CASE]);
+      record(row, "C", c.medianDelayMs);
+      record(row, "ours", ours.medianDelayMs);
     }
     console.log(formatTable(cells(samples), markdown));
   });

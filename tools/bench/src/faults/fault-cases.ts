@@ -1,6 +1,10 @@
+import { setTimeout as pause } from "node:timers/promises";
 import type { ConfigOptions, Lab } from "@corosync/lab";
 
-/** A row of the table. */
+/** The longest stall, the median delay of a message, or the most rings that one node has formed. */
+export type Figure = "stall" | "median delay" | "rings";
+
+/** A fault, and what is measured of it. */
 export interface FaultCase {
   readonly title: string;
   /** Default 3. The fault strikes the node with the highest number, or the leader of etcd and NATS. */
@@ -12,8 +16,10 @@ export interface FaultCase {
     readonly intervalMs: number;
     readonly bytes: number;
   };
-  /** Whether the row shows the median delay of a message instead of the stall. */
-  readonly isMedian?: boolean;
+  /** The hosts at a second site, and the round trip to it. */
+  readonly far?: { readonly hosts: readonly number[]; readonly roundTripMs: number };
+  /** A row is shown for each. Default: the stall. */
+  readonly figures?: readonly Figure[];
   /** How long to watch after the fault. Without it, the run ends when the victim has been excluded. */
   readonly seconds?: number;
   /** Whether etcd and NATS have this case. */
@@ -36,13 +42,39 @@ const others = ({ hosts }: Lab, { number }: Victim) =>
 const kill: FaultCase["inject"] = (_lab, victim) => victim.kill();
 const silence: FaultCase["inject"] = (lab, victim) => lab.cut([victim.number], others(lab, victim));
 
+const FAST_FAILOVER = { totem: { trust_port_unreachable: "yes" } };
+const FAILURE_TIMEOUT = { totem: { failure_timeout: 800 } };
+
+/** Node 1 sends 50 messages a second, while the lines of these hosts lose a fraction of their packets. */
+function longLine(roundTripMs: number, lossy: readonly number[], loss: number, bytes: number) {
+  return {
+    far: { hosts: [3], roundTripMs },
+    senders: { nodes: [1], intervalMs: 20, bytes },
+    figures: ["median delay", "stall"],
+    seconds: 30,
+    inject: (lab) => Promise.all(lossy.map((number) => lab.linkLoss(number, 0, loss))),
+  } satisfies Omit<FaultCase, "title">;
+}
+
 export const FAULT_CASES: readonly FaultCase[] = [
   { title: "a daemon is killed, its host stays up", withStores: true, inject: kill },
-  { title: "the same with 16 nodes", nodeCount: 16, inject: kill },
+  {
+    title: "the same with `trust_port_unreachable: yes`",
+    config: FAST_FAILOVER,
+    withoutC: true,
+    inject: kill,
+  },
+  { title: "the same with 16 nodes", config: FAST_FAILOVER, nodeCount: 16, inject: kill },
+  {
+    title: "the same with 3 nodes, one of the others 200 ms away",
+    config: FAST_FAILOVER,
+    far: { hosts: [2], roundTripMs: 200 },
+    inject: kill,
+  },
   { title: "a host goes silent", inject: silence },
   {
     title: "the same with `failure_timeout: 800`",
-    config: { totem: { failure_timeout: 800 } },
+    config: FAILURE_TIMEOUT,
     withStores: true,
     withoutC: true,
     inject: silence,
@@ -61,8 +93,8 @@ export const FAULT_CASES: readonly FaultCase[] = [
     inject: (lab, { number }) => lab.linkLoss(number, 0, 0.2),
   },
   {
-    title: "the link in use loses 2 %: median delay",
-    isMedian: true,
+    title: "the link in use loses 2 %",
+    figures: ["median delay"],
     seconds: 20,
     inject: (lab, { number }) => lab.linkLoss(number, 0, 0.02),
   },
@@ -78,6 +110,56 @@ export const FAULT_CASES: readonly FaultCase[] = [
     async inject(lab, _victim, { preferredLink: _, ...config }) {
       lab.writeConfig({ ...config, links: 1 });
       await lab.host(1).run(["/usr/sbin/corosync-cfgtool", "-R"]);
+    },
+  },
+  {
+    title: "two sites meet twice, one path 2 s later than the others",
+    nodeCount: 4,
+    far: { hosts: [3, 4], roundTripMs: 200 },
+    senders: { nodes: [1, 3, 4], intervalMs: 200, bytes: 200 },
+    figures: ["rings", "stall"],
+    seconds: 0,
+    async inject(lab) {
+      const form = (...rings: number[][]) =>
+        Promise.all(
+          rings.flatMap((ring) => ring.map((number) => lab.node(number).waitForMembers(ring, 60_000))),
+        );
+      const lose = (one: number, other: number) => lab.host(one).loseFrom(lab.host(other).address);
+      for (let round = 0; round < 2; round++) {
+        await Promise.all(
+          [1, 2].flatMap((near) => [3, 4].flatMap((far) => [lose(near, far), lose(far, near)])),
+        );
+        await form([1, 2], [3, 4]);
+        await pause(3000);
+        await lab.heal();
+        await Promise.all([lose(2, 4), lose(4, 2)]);
+        await pause(2000);
+        await lab.heal();
+        await form([1, 2, 3, 4]);
+        await pause(2000);
+      }
+    },
+  },
+  { title: "a round trip of 50 ms, 0.5 % loss, 400 kB/s", ...longLine(50, [3], 0.005, 8000) },
+  { title: "the same with loss on all three lines", ...longLine(50, [1, 2, 3], 0.005, 8000) },
+  { title: "a round trip of 100 ms, 0.1 % loss, 200 kB/s", ...longLine(100, [3], 0.001, 4000) },
+  {
+    title: "two nodes do not reach each other, with `failure_timeout: 800`",
+    config: FAILURE_TIMEOUT,
+    senders: { nodes: [1], intervalMs: 10, bytes: 8 },
+    seconds: 15,
+    inject: (lab) => lab.cut([2], [3]),
+  },
+  {
+    title: "1 MB goes to a node behind 10 Mbit/s, with `failure_timeout: 800`",
+    config: FAILURE_TIMEOUT,
+    senders: { nodes: [1], intervalMs: 3000, bytes: 1_000_000 },
+    figures: ["rings"],
+    seconds: 18,
+    async inject(lab, { number }) {
+      const shape = ["root", "tbf", "rate", "10mbit", "burst", "20kb", "latency", "2s"];
+      await lab.spawnAtSwitch(["tc", "qdisc", "add", "dev", lab.identity.portName(number), ...shape], "tc")
+        .exited;
     },
   },
 ];
