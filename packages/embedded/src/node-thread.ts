@@ -7,21 +7,18 @@ import type { Logger } from "@corosync/totem";
 import { connectNode } from "./connect-node.ts";
 import type { PeerNode, PeerNodeOptions } from "./peer-node.ts";
 import { startThread } from "./start-thread.ts";
-import type { FromThread, ThreadData, ToThread } from "./thread-messages.ts";
+import type { FromThread, ToThread } from "./thread-messages.ts";
 
 /** A node that runs in a thread of its own. */
 export interface NodeThread {
   readonly cluster: Cluster;
-  /** Only for a node with `peers`. @throws CsError CS_ERR_LIBRARY when the thread has ended */
+  /** @throws CsError CS_ERR_LIBRARY when the thread has ended */
   readonly setPeers: PeerNode["setPeers"];
 }
 
-/**
- * Runs a node in a thread of its own, and connects to it.
- * @param source the node's options, or a module whose default export they are
- */
+/** Runs a node in a thread of its own, and connects to it. */
 export async function connectThread(
-  source: URL | PeerNodeOptions,
+  options: PeerNodeOptions,
   {
     logger,
     signal,
@@ -29,8 +26,7 @@ export async function connectThread(
 ): Promise<NodeThread> {
   signal?.throwIfAborted();
   const queuedLines = logger === undefined ? null : new Int32Array(new SharedArrayBuffer(4));
-  const data: ThreadData = source instanceof URL ? { module: source.href } : { options: source, queuedLines };
-  const worker = startThread(data);
+  const worker = startThread({ options, queuedLines });
   let runs = true;
   const exited = new Promise<void>((resolve) => {
     worker.once("exit", () => {

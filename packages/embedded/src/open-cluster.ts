@@ -79,15 +79,13 @@ export interface EmbeddedCluster extends Cluster {
  * - nothing: a cluster of one for development, with the lock service. It uses no port and no file.
  * - `OpenClusterOptions`: the node shares the program's thread. When the program blocks it for longer than the failure
  *   timeout (0.8 s by default), the other nodes consider it dead, and a process warning is emitted.
- * - the URL of a module whose default export is `OpenClusterOptions`: that node runs in its own thread.
  * @throws TypeError or RangeError naming an invalid option; RingIdFileError; the transport's error when it cannot be
- *   opened; the signal's reason; the module's error
+ *   opened; the signal's reason
  */
 export async function openCluster(
-  options?: PeerOptions | OpenClusterOptions | URL,
+  options?: PeerOptions | OpenClusterOptions,
 ): Promise<EmbeddedCluster> {
   if (options === undefined) return await openAlone();
-  if (options instanceof URL) return embed((await connectThread(options)).cluster);
   return "members" in options ? embed(await openInThisThread(options)) : await openPeer(options);
 }
 

@@ -2,14 +2,14 @@ import { existsSync } from "node:fs";
 import { basename, dirname, extname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { Worker } from "node:worker_threads";
+import type { ThreadData } from "./thread-messages.ts";
 
 /**
  * Starts the thread of a node, which runs `thread-main.ts`.
  * @throws Error when the program was bundled without the thread's module
  */
-export function startThread(workerData: unknown): Worker {
-  // A module with the node's options may read the program's arguments.
-  return new Worker(threadModule(), { workerData, argv: process.argv.slice(2) });
+export function startThread(workerData: ThreadData): Worker {
+  return new Worker(threadModule(), { workerData });
 }
 
 /** Bundlers do not follow `new Worker`, so a bundle needs the thread's module as a second file beside it. */

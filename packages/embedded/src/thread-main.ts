@@ -4,7 +4,6 @@ import type { Listen } from "@corosync/executive";
 import { type PortServer, servePorts } from "@corosync/ipc";
 import type { Logger } from "@corosync/totem";
 import { type PeerNode, startPeerNode } from "./peer-node.ts";
-import { type NodeOptions, type StartedNode, startNode } from "./start-node.ts";
 import type { FromThread, LogLevel, ThreadData, ToThread } from "./thread-messages.ts";
 
 /** The most log lines that wait for a busy program. Any more are dropped. */
@@ -39,21 +38,10 @@ function programLogger(queuedLines: Int32Array, subsys = "MAIN"): Logger {
   };
 }
 
-async function start(data: ThreadData): Promise<StartedNode & Partial<PeerNode>> {
-  if ("options" in data) {
-    const logger = data.queuedLines === null ? undefined : programLogger(data.queuedLines);
-    return await startPeerNode(data.options, { listen, logger, warn });
-  }
-  const { default: options } = (await import(data.module)) as { readonly default?: NodeOptions };
-  if (options === undefined)
-    throw new TypeError(`${data.module}: the default export must be the options of a node`);
-  return await startNode(options, listen, { warn });
-}
-
-function serve(node: StartedNode & Partial<PeerNode>): void {
+function serve(node: PeerNode): void {
   program.on("message", async (message: ToThread) => {
     if (message.type === "connect") servers.get(message.service)?.accept(message.port);
-    else if (message.type === "setPeers") message.port.postMessage(await node.setPeers!(message.peers));
+    else if (message.type === "setPeers") message.port.postMessage(await node.setPeers(message.peers));
     else {
       await node.leave();
       process.exit();
@@ -64,9 +52,11 @@ function serve(node: StartedNode & Partial<PeerNode>): void {
   post({ type: "ready" });
 }
 
+const { options, queuedLines } = workerData as ThreadData;
+const logger = queuedLines === null ? undefined : programLogger(queuedLines);
 // There is no top-level await here, because a CommonJS bundle cannot have one.
 // An exception, unlike a rejection, ends the thread and reaches the program whatever options Node has.
-start(workerData).then(serve, (error) =>
+startPeerNode(options, { listen, logger, warn }).then(serve, (error) =>
   setImmediate(() => {
     throw error;
   }),

@@ -4,13 +4,11 @@ import type { Peer } from "./peer-list.ts";
 import type { PeerNodeOptions } from "./peer-node.ts";
 
 /** What the thread of a node starts with. */
-export type ThreadData =
-  | { readonly module: string }
-  | {
-      readonly options: PeerNodeOptions;
-      /** Counts the log lines that the program has not taken yet. Null if it has no logger. */
-      readonly queuedLines: Int32Array | null;
-    };
+export interface ThreadData {
+  readonly options: PeerNodeOptions;
+  /** Counts the log lines that the program has not taken yet. Null if it has no logger. */
+  readonly queuedLines: Int32Array | null;
+}
 
 export type ToThread =
   | { readonly type: "connect"; readonly service: string; readonly port: MessagePort }

@@ -41,23 +41,10 @@ describe("a node in a thread of its own", () => {
     ]);
   });
 
-  it("stays in the ring while the program computes", async () => {
-    expect(await play("computes")).toEqual(["message"]);
-  });
-
-  it("reports an invalid module or invalid options", async () => {
-    expect(await play("refused")).toMatchObject([
-      { code: "ERR_MODULE_NOT_FOUND" },
-      { name: "TypeError", message: expect.stringContaining("the default export must be") },
-      { code: "CS_ERR_LIBRARY", message: expect.stringContaining("The thread of this node has ended.") },
-      { name: "RangeError" },
-    ]);
-  });
-
   it("is lost like a daemon when its thread fails", async () => {
     expect(await play("fails")).toMatchObject([
       { code: "CS_ERR_LIBRARY" },
-      { name: "ClusterWarning", message: "The thread of this node has failed: injected failure" },
+      { name: "ClusterWarning", message: expect.stringMatching(/^The thread of this node has failed: ./) },
       { code: "CS_ERR_LIBRARY" },
     ]);
   });

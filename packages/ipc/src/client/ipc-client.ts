@@ -130,7 +130,6 @@ export class IpcClient implements ClientConnection, ByteSink {
       this.send(bytes.length).write(0, bytes);
       this.#responses.push(resolve, reject);
       this.#channel.expectResponse?.();
-      this.#loop.responseExpected?.();
     });
   }
 

@@ -46,8 +46,6 @@ export interface EventLoop {
   setTimer(delayMs: number, task: () => void): () => void;
   /** Runs `task` after the current task and its promises. If this method is absent, `schedule` is used. */
   soon?(task: () => void): void;
-  /** Hints that a response is imminent, so that polling is cheaper than going to sleep. */
-  responseExpected?(): void;
 }
 
 /** A libqb client that has passed the access check. */

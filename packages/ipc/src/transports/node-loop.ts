@@ -1,6 +1,4 @@
-import { availableParallelism } from "node:os";
 import type { EventLoop } from "../protocol/byte-channel.ts";
-import { BusyPoll } from "./busy-poll.ts";
 
 /** Node's own event loop. Its timers do not keep the process alive. */
 export const nodeLoop: EventLoop = {
@@ -14,22 +12,11 @@ export const nodeLoop: EventLoop = {
   },
 };
 
-const poll = new BusyPoll(
-  (task) => void setImmediate(task),
-  // The first use of `performance` would load nine modules of Node into every client.
-  () => process.uptime() * 1000,
-);
-/** On a single CPU, a polling client only delays the executive's response. */
-const canPoll = availableParallelism() > 1;
-
 /** Node's event loop, tuned for a client whose server is in another process. */
 export const clientLoop: EventLoop = {
   ...nodeLoop,
   soon(task) {
     process.nextTick(task);
-  },
-  responseExpected() {
-    if (canPoll) poll.begin();
   },
 };
 

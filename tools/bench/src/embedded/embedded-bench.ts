@@ -1,8 +1,7 @@
 /**
- * embedded-bench NODE FOLDER shared|own
+ * embedded-bench NODE FOLDER
  *
- * Runs an embedded node, in the program's thread or in a thread of its own. Node 1 waits for node 2 and prints its
- * measurements as JSON; node 2 runs until it is killed.
+ * Runs an embedded node. Node 1 waits for node 2 and prints its measurements as JSON; node 2 runs until it is killed.
  */
 import type { CpgGroup } from "@corosync/client";
 import { openCluster } from "@corosync/embedded";
@@ -15,9 +14,9 @@ const SENDING_MS = 1000;
 /** Longer than the others need to form a ring without this node: token and consensus timeout add up to 6.6 s. */
 const COMPUTING_MS = 8000;
 
-const [nodeId, , thread = ""] = process.argv.slice(2);
-const module = new URL("node-options.js", import.meta.url);
-const cluster = await openCluster(thread === "own" ? module : (await import(module.href)).default);
+const [nodeId, stateDirectory = ""] = process.argv.slice(2);
+const peers = ["127.0.0.1:25405", "127.0.0.2:25405"];
+const cluster = await openCluster({ self: peers[Number(nodeId) - 1]!, peers, insecure: true, stateDirectory });
 const group = await cluster.cpg.join("bench");
 
 /** Counts taken from the group's events. */
@@ -66,7 +65,7 @@ async function messagesPerSecond(sender: CpgGroup, sizeBytes: number): Promise<n
 }
 
 if (nodeId === "1") {
-  const column = thread === "own" ? "a thread of its own" : "the program's thread";
+  const column = "embedded";
   await until(() => counts.members === 2);
   const samples: Sample[] = [
     { row: "a message of 64 B, back at its sender, ms", column, value: await latencyMs(group) },
