@@ -25,5 +25,4 @@ export { createEnvelope } from "./envelope/openssl-envelope.ts";
 export { OpenFailure, type PacketEnvelope } from "./envelope/packet-envelope.ts";
 export { createPortableEnvelope } from "./envelope/portable-envelope.ts";
 export { suiteFingerprint } from "./envelope/suite-fingerprint.ts";
-export { type PeerError, PeerErrorLimiter, type PeerErrorLimiterOptions } from "./peer-error-limiter.ts";
 export { fillSystemRandom } from "./system-random.ts";

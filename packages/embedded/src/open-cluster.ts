@@ -82,9 +82,7 @@ export interface EmbeddedCluster extends Cluster {
  * @throws TypeError or RangeError naming an invalid option; RingIdFileError; the transport's error when it cannot be
  *   opened; the signal's reason
  */
-export async function openCluster(
-  options?: PeerOptions | OpenClusterOptions,
-): Promise<EmbeddedCluster> {
+export async function openCluster(options?: PeerOptions | OpenClusterOptions): Promise<EmbeddedCluster> {
   if (options === undefined) return await openAlone();
   return "members" in options ? embed(await openInThisThread(options)) : await openPeer(options);
 }

@@ -1,7 +1,7 @@
-import { closeSync, fsyncSync, openSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { access } from "node:fs/promises";
 import { join } from "node:path";
-import { CsError, lockDirectory } from "@corosync/ipc";
+import { CsError, lockDirectory, replaceFileSync } from "@corosync/ipc";
 import * as v from "valibot";
 import { NAME, NAMES, readJson, VOTERS } from "./peer-status.ts";
 import { isSame, type Names, type Voters } from "./voters.ts";
@@ -95,21 +95,8 @@ export class StateDirectory {
   }
 
   #write(saved: SavedPeers): void {
-    const file = join(this.path, FILE);
     const text = `${JSON.stringify({ self: this.self, ...saved }, null, 2)}\n`;
-    writeFileSync(`${file}.new`, text, { mode: 0o600 });
-    sync(`${file}.new`);
-    renameSync(`${file}.new`, file);
-    sync(this.path);
-  }
-}
-
-function sync(path: string): void {
-  const fd = openSync(path, "r");
-  try {
-    fsyncSync(fd);
-  } finally {
-    closeSync(fd);
+    replaceFileSync(join(this.path, FILE), text, 0o600);
   }
 }
 

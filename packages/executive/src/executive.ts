@@ -1,4 +1,5 @@
 import type { ByteSpan } from "@corosync/codec";
+import { whenAborted } from "@corosync/codec";
 import { Icmap } from "@corosync/icmap";
 import type { ConnectionHandler, PeerCredentials, TransportServer } from "@corosync/ipc";
 import { QuorumState, type ServiceEngine, type ServiceHost, type SyncCallbacks } from "@corosync/service";
@@ -305,16 +306,9 @@ class RunningExecutive implements Executive {
       this.#timers.get(engine)?.cancelAll();
       this.#options.log("SERV", "notice", `Service engine unloaded: ${engine.description}`);
     }
-    await Promise.race([this.#router.returned(), aborted(signal)]);
+    const aborted = new Promise<void>((resolve) => whenAborted(signal, resolve));
+    await Promise.race([this.#router.returned(), aborted]);
     for (const engine of order) this.#router.remove(engine);
-    await Promise.race([Promise.all(closing), aborted(signal)]);
+    await Promise.race([Promise.all(closing), aborted]);
   }
-}
-
-/** Resolves when the signal aborts; never without one. */
-function aborted(signal: AbortSignal | undefined): Promise<void> {
-  return new Promise((resolve) => {
-    if (signal?.aborted === true) resolve();
-    else signal?.addEventListener("abort", () => resolve(), { once: true });
-  });
 }

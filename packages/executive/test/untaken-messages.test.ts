@@ -62,6 +62,6 @@ describe("messages on the ring that no service handles", () => {
     ]);
     cluster.nowMs = 1000;
     inject(cluster, requestHeader.encode({ id: (2 << 16) | 99, size: 16 }));
-    expect(log.at(-1)).toContain("(and 4 similar messages)");
+    expect(log.at(-1)).toContain("(4 more suppressed)");
   });
 });

@@ -1,3 +1,4 @@
+export { replaceFile, replaceFileSync, syncDirectory, writeNewFile } from "./atomic-write.ts";
 export type { ClientLimits } from "./client/ipc-client.ts";
 export { lockDirectory } from "./directory-lock.ts";
 export type { EventLoop } from "./protocol/byte-channel.ts";

@@ -166,10 +166,8 @@ describe("a hostile peer", () => {
     for (let n = 0; n < 100; n++) send(new RawPeer(loop, server), new Uint8Array(24));
     expect(lines.length).toBe(10);
     loop.advance(1000);
-    expect(lines.length).toBe(11);
-    expect(lines[10]).toMatch(/suppressed 90 messages/);
-    loop.advance(1000);
-    expect(lines.length).toBe(11);
+    send(new RawPeer(loop, server), new Uint8Array(24));
+    expect(lines.slice(10)).toEqual([expect.stringMatching(/\(90 more suppressed\)$/)]);
   });
 
   it("that stays silent times out, or is evicted by a new connection", () => {

@@ -6,6 +6,10 @@ export class ManualLoop implements EventLoop {
   readonly #timers = new Map<object, { readonly at: number; readonly task: () => void }>();
   #nowMs = 0;
 
+  now(): number {
+    return this.#nowMs;
+  }
+
   schedule(task: () => void): void {
     this.#tasks.push(task);
   }

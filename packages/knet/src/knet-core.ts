@@ -1,5 +1,5 @@
-import { ByteSpan } from "@corosync/codec";
-import { type PacketEnvelope, type PeerError, PeerErrorLimiter } from "@corosync/crypto";
+import { ByteSpan, LogLimiter, type PeerError } from "@corosync/codec";
+import type { PacketEnvelope } from "@corosync/crypto";
 import {
   DATA_HEADER_BYTES,
   FRAGMENTS_MAX,
@@ -121,7 +121,7 @@ export class KnetCore {
   readonly counters = new KnetCounters();
   readonly #environment: KnetEnvironment;
   readonly #envelope: PacketEnvelope;
-  readonly #errorLimiter = new PeerErrorLimiter();
+  readonly #errorLimiter = new LogLimiter();
   readonly #received = new ReceivedFrame(MESSAGE_BYTES_MAX);
   readonly #message: ByteSpan;
   readonly #frame = new Uint8Array(MESSAGE_BYTES_MAX);
@@ -409,8 +409,13 @@ export class KnetCore {
   }
 
   #refuse(from: string, reason: string): void {
-    const line = this.#errorLimiter.report(from, reason, this.#environment.now());
-    if (line !== null) this.#environment.log("error", `rx: ${line}`);
+    const line = this.#errorLimiter.admit(
+      from,
+      `rx: ${reason} (from ${from})`,
+      this.#environment.now(),
+      reason,
+    );
+    if (line !== null) this.#environment.log("error", line);
   }
 
   #takeData(host: Host, from: string, nowMs: number): void {

@@ -1,6 +1,5 @@
 import { randomInt } from "node:crypto";
-import { ByteSpan } from "@corosync/codec";
-import { type PeerError, PeerErrorLimiter } from "@corosync/crypto";
+import { ByteSpan, LogLimiter, type PeerError } from "@corosync/codec";
 import type { TransitionPolicy } from "./group/totem-groups.ts";
 import { memberList, withSender } from "./member-list.ts";
 import type { LogLevel, PacketBatch, RingEnvironment } from "./ring/environment.ts";
@@ -144,7 +143,7 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
   /** Receives the datagrams of `sendOutOfBand` from configured nodes. The bytes are valid only during the call. */
   receiveOutOfBand: (nodeId: number, datagram: Uint8Array) => void = () => undefined;
   private readonly loop: EventLoop;
-  private readonly errorLimiter = new PeerErrorLimiter();
+  private readonly errorLimiter = new LogLimiter();
   private listed: readonly Member[];
   private wakeAtMs = Number.POSITIVE_INFINITY;
   private cancelWake: () => void = () => undefined;
@@ -354,7 +353,7 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
   }
 
   malformed(from: string, reason: string): void {
-    const line = this.errorLimiter.report(from, reason, this.loop.now());
+    const line = this.errorLimiter.admit(from, `${reason} (from ${from})`, this.loop.now(), reason);
     if (line !== null) this.log("warning", line);
   }
 

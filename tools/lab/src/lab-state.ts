@@ -1,6 +1,7 @@
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { replaceFileSync } from "@corosync/ipc";
 import { CommandError, execute } from "./execute.ts";
 import { isAlive, LabIdentity, type LabOwner } from "./lab-identity.ts";
 
@@ -29,9 +30,7 @@ export function labDirectory(name: string): string {
 export function writeLabState(state: LabState): void {
   const directory = labDirectory(state.name);
   mkdirSync(directory, { recursive: true });
-  const file = join(directory, "lab.json");
-  writeFileSync(`${file}.new`, JSON.stringify(state));
-  renameSync(`${file}.new`, file);
+  replaceFileSync(join(directory, "lab.json"), JSON.stringify(state), 0o644);
 }
 
 /** @returns undefined when there is no such lab or its file is not readable. */

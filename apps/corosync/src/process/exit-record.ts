@@ -1,6 +1,7 @@
-import { readFile, rename, writeFile } from "node:fs/promises";
+import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { ReportKeys, StateDirectory } from "@corosync/executive";
+import { replaceFile } from "@corosync/ipc";
 
 const FILE_NAME = "last_exits";
 const RUNS_MAX = 10;
@@ -53,8 +54,7 @@ export class ExitRecord {
 
   async #write(last: string): Promise<void> {
     try {
-      await writeFile(`${this.#path}.new`, `${[...this.#earlier, last].join("\n")}\n`, { mode: 0o640 });
-      await rename(`${this.#path}.new`, this.#path);
+      await replaceFile(this.#path, `${[...this.#earlier, last].join("\n")}\n`, 0o640);
     } catch {
       // The ring id is stored in the same directory, and its errors are reported.
     }

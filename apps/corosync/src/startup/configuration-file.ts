@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { constants, realpathSync } from "node:fs";
-import { access, link, open, readFile, realpath, rename, rm, stat } from "node:fs/promises";
+import { access, type FileHandle, link, readFile, realpath, rename, rm, stat } from "node:fs/promises";
 import { dirname } from "node:path";
 import {
   type ConfigurationStore,
@@ -22,6 +22,7 @@ import {
   readConfigurationFiles,
 } from "@corosync/config";
 import type { StoreHost } from "@corosync/executive";
+import { replaceFile, syncDirectory, writeNewFile } from "@corosync/ipc";
 import { startFaults } from "../config-check/start-faults.ts";
 
 /** The endings of the files beside corosync.conf. docs/daemon.md describes them. */
@@ -102,9 +103,15 @@ export class ConfigurationFile implements ConfigurationStore {
       const mode = (old?.mode ?? 0o644) & (hasInlineKey(text) ? 0o600 : 0o666);
       // In this order, a crash leaves no staged file beside the digest that belongs to another.
       await this.#removeStaged();
-      await writeSynced(path + STAGED, text, mode, old);
-      await writeSynced(this.path + REPLACES, `${replaces}\n`, 0o600, null);
-      await syncDirectory(path);
+      const write = async (staged: FileHandle) => {
+        await staged.writeFile(text);
+        // A daemon that is not root cannot give the file away, and stays its owner.
+        if (old !== null) await staged.chown(old.uid, old.gid).catch(unless("EPERM"));
+        await staged.chmod(mode);
+      };
+      await writeNewFile(path + STAGED, write, 0o600);
+      await writeNewFile(this.path + REPLACES, `${replaces}\n`, 0o600);
+      await syncDirectory(dirname(path));
     });
   }
 
@@ -138,7 +145,7 @@ export class ConfigurationFile implements ConfigurationStore {
         throw new Error("something else has written the file meanwhile, and it is kept");
       await this.#keep(path, present === known ? null : present);
       await rename(path + STAGED, path);
-      await syncDirectory(path);
+      await syncDirectory(dirname(path));
       await this.#removeStaged();
     });
     this.#useDisk(file.text);
@@ -174,10 +181,7 @@ export class ConfigurationFile implements ConfigurationStore {
   }
 
   async #record({ stamp }: StampedFile): Promise<void> {
-    const path = this.path + RECORD;
-    await writeSynced(path + STAGED, `${stamp.digest} ${stamp.sequence}\n`, 0o600, null);
-    await rename(path + STAGED, path);
-    await syncDirectory(path);
+    await replaceFile(this.path + RECORD, `${stamp.digest} ${stamp.sequence}\n`, 0o600);
   }
 
   /** Keeps the present file until the next change, and for good under its digest if that is given. */
@@ -299,35 +303,6 @@ async function checkReplaceable(path: string): Promise<void> {
     throw new Error(`the file cannot be replaced, because it ${fault}`, { cause });
   });
   await rm(path + PROBE, { force: true });
-}
-
-/** Creates a new file, so that neither a link nor the permissions of an existing one are followed. */
-async function writeSynced(
-  path: string,
-  text: string,
-  mode: number,
-  owner: { uid: number; gid: number } | null,
-) {
-  await rm(path, { force: true });
-  const file = await open(path, "wx", 0o600);
-  try {
-    await file.writeFile(text);
-    // A daemon that is not root cannot give the file away, and stays its owner.
-    if (owner !== null) await file.chown(owner.uid, owner.gid).catch(unless("EPERM"));
-    await file.chmod(mode);
-    await file.sync();
-  } finally {
-    await file.close();
-  }
-}
-
-async function syncDirectory(fileInIt: string): Promise<void> {
-  const directory = await open(dirname(fileInIt), "r");
-  try {
-    await directory.sync();
-  } finally {
-    await directory.close();
-  }
 }
 
 /** A file that cannot be read has no digest in common with any that was committed. */

@@ -1,18 +1,8 @@
-import {
-  closeSync,
-  existsSync,
-  fsyncSync,
-  linkSync,
-  mkdirSync,
-  openSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  writeFileSync,
-} from "node:fs";
+import { existsSync, linkSync, mkdirSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { parseConfiguration, parseIpAddress, type ReadonlyConfigMap } from "@corosync/config";
 import { plainValue } from "@corosync/icmap";
+import { replaceFileSync } from "@corosync/ipc";
 import { listNodes, type NewNode } from "./edit-configuration.ts";
 
 /** The settings of the examples that Debian's corosync package and ours install as corosync.conf. */
@@ -104,15 +94,13 @@ export class NodeFiles {
   #replace(file: string, content: Uint8Array, mode: number): void {
     const exists = existsSync(file);
     if (exists && readFileSync(file).equals(content)) return;
-    const temporary = `${file}.setup`;
-    rmSync(temporary, { force: true });
-    writeFileSync(temporary, content, { mode, flag: "wx" });
-    sync(temporary);
-    const backup = exists ? unusedBackupName(file) : null;
-    if (backup !== null) linkSync(file, backup);
-    renameSync(temporary, file);
-    this.#written.set(file, backup);
-    sync(dirname(file));
+    const beforeRename = () => {
+      const backup = exists ? unusedBackupName(file) : null;
+      if (backup !== null) linkSync(file, backup);
+      this.#written.set(file, backup);
+    };
+    // Administrators keep their own drafts in corosync.conf.new.
+    replaceFileSync(file, content, mode, { temporary: `${file}.setup`, beforeRename });
   }
 }
 
@@ -120,13 +108,4 @@ function unusedBackupName(file: string): string {
   let number = 1;
   while (existsSync(`${file}.saved.${number}`)) number++;
   return `${file}.saved.${number}`;
-}
-
-function sync(path: string): void {
-  const descriptor = openSync(path, "r");
-  try {
-    fsyncSync(descriptor);
-  } finally {
-    closeSync(descriptor);
-  }
 }

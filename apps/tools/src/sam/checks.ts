@@ -1,6 +1,7 @@
 import { spawn } from "node:child_process";
 import type { IncomingMessage } from "node:http";
 import { connect } from "node:net";
+import { whenAborted } from "@corosync/codec";
 import type { HealthProbe } from "@corosync/sam";
 
 /** How a program's health is judged: by its own SAM health checks, by the lines it writes, or by external probes. */
@@ -81,14 +82,13 @@ function execProbe(command: string): HealthProbe {
   return (signal) =>
     new Promise((resolve) => {
       const child = spawn("/bin/sh", ["-c", command], { stdio: "ignore", detached: true });
-      const kill = () => {
+      const forget = whenAborted(signal, () => {
         if (child.pid !== undefined && child.exitCode === null) killGroup(child.pid);
-      };
+      });
       const done = (healthy: boolean) => {
-        signal.removeEventListener("abort", kill);
+        forget();
         resolve(healthy);
       };
-      signal.addEventListener("abort", kill, { once: true });
       child.once("exit", (code) => done(code === 0)).once("error", () => done(false));
     });
 }

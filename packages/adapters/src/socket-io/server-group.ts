@@ -1,6 +1,7 @@
 import { randomInt } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
 import { type Cluster, type CpgGroup, type CpgMember, CsError } from "@corosync/client";
+import { LogLimiter } from "@corosync/codec";
 import { type Command, decodeMessage, encodeMessage, type Message, type Response } from "./messages.ts";
 
 /** Servers join under random numbers above all real process ids, so that one program can have several. */
@@ -53,7 +54,7 @@ export class ServerGroup {
   #lastRequest = 0;
   #lastSend: Promise<void> = Promise.resolve();
   #queuedBytes = 0;
-  #warnedMs = Number.NEGATIVE_INFINITY;
+  readonly #warnings = new LogLimiter({ intervalMs: WARNING_MS });
   #closing: Promise<void> | null = null;
 
   constructor(cluster: Cluster, name: string, maxQueuedBytes: number) {
@@ -211,10 +212,8 @@ export class ServerGroup {
   };
 
   #warn(text: string): void {
-    const nowMs = performance.now();
-    if (nowMs - this.#warnedMs < WARNING_MS) return;
-    this.#warnedMs = nowMs;
-    process.emitWarning(`${this.#name} ${text}`, "ClusterWarning");
+    const line = this.#warnings.admit("", `${this.#name} ${text}`, performance.now());
+    if (line !== null) process.emitWarning(line, "ClusterWarning");
   }
 }
 

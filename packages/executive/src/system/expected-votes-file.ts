@@ -1,6 +1,6 @@
 import { chmodSync, readFileSync, writeFileSync } from "node:fs";
-import { open, rename } from "node:fs/promises";
 import { join } from "node:path";
+import { replaceFile } from "@corosync/ipc";
 import type { ExpectedVotesStore } from "@corosync/votequorum";
 import type { StateDirectory } from "./state-directory.ts";
 
@@ -68,24 +68,11 @@ export class ExpectedVotesFile implements ExpectedVotesStore {
     for (let value = this.#next; value !== null; value = this.#next) {
       this.#next = null;
       try {
-        await this.#directory.watch(this.#path, this.#write(value));
+        const bytes = new Uint8Array(new Uint32Array([value]).buffer);
+        await this.#directory.watch(this.#path, replaceFile(this.#path, bytes, FILE_MODE));
       } catch {
         this.#warn("Unable to update ev_tracking_barrier on disk data!!!");
       }
     }
-  }
-
-  /** Writes a temporary file and renames it, so that a crash leaves either the old value or the new one. */
-  async #write(value: number): Promise<void> {
-    const temporary = `${this.#path}.new`;
-    const file = await open(temporary, "w", FILE_MODE);
-    try {
-      await file.chmod(FILE_MODE);
-      await file.writeFile(new Uint8Array(new Uint32Array([value]).buffer));
-      await file.sync();
-    } finally {
-      await file.close();
-    }
-    await rename(temporary, this.#path);
   }
 }

@@ -40,6 +40,8 @@ export interface ByteChannel {
 
 /** The parts of the event loop that the core uses. */
 export interface EventLoop {
+  /** Monotonic time in ms. */
+  now(): number;
   /** Runs `task` in a later turn, after tasks given before. */
   schedule(task: () => void): void;
   /** Runs `task` once after `delayMs` unless the returned function was called before. */

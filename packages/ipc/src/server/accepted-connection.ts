@@ -17,7 +17,6 @@ import type { ChunkPool } from "../protocol/output-buffer.ts";
 import type { BacklogLimit, Reader } from "./backlog-limit.ts";
 import { RequestThrottle } from "./request-throttle.ts";
 import { type Output, outputTo } from "./split-output.ts";
-import type { ClientErrorLog } from "./transport-log.ts";
 
 /**
  * `open`; `draining`: the client is gone, the requests it sent are still handled; `closing`: we
@@ -45,7 +44,7 @@ interface Server {
     readonly bytesPerTurn: number;
     readonly lingerMs: number;
   };
-  readonly clientErrors: ClientErrorLog;
+  logClientError(text: string): void;
   readonly pool: ChunkPool;
   readonly backlogLimit: BacklogLimit;
   readonly turnShare: number;
@@ -123,7 +122,7 @@ export class AcceptedConnection implements ServerConnection, ByteSink, Reader {
 
   close(reason: string): void {
     if (this.#state !== "open") return;
-    this.#server.clientErrors.report(`client ${this.id} disconnected: ${reason}`);
+    this.#server.logClientError(`client ${this.id} disconnected: ${reason}`);
     this.shutDown();
   }
 
@@ -280,7 +279,7 @@ export class AcceptedConnection implements ServerConnection, ByteSink, Reader {
   /** Logs the reason and disconnects a client that broke the rules or whose handler failed. */
   #drop(reason: string): void {
     if (this.#state === "closing" || this.#state === "closed") return;
-    this.#server.clientErrors.report(`client ${this.id} disconnected: ${reason}`);
+    this.#server.logClientError(`client ${this.id} disconnected: ${reason}`);
     this.#state = "closing";
     this.wake();
   }

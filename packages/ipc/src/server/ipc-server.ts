@@ -1,4 +1,4 @@
-import { InvariantError } from "@corosync/codec";
+import { InvariantError, LogLimiter } from "@corosync/codec";
 import type {
   ByteChannel,
   ByteSink,
@@ -13,7 +13,7 @@ import { type AcceptedClient, AcceptedConnection } from "./accepted-connection.t
 import { BacklogLimit } from "./backlog-limit.ts";
 import { ConnectionLimit, DEFAULT_SERVER_LIMITS, type ServerLimits } from "./limits.ts";
 import { ServerHandshake } from "./server-handshake.ts";
-import { ClientErrorLog, type TransportLog } from "./transport-log.ts";
+import type { TransportLog } from "./transport-log.ts";
 
 export interface IpcServerOptions {
   readonly service: string;
@@ -46,7 +46,8 @@ export class IpcServer implements TransportServer {
   readonly identity: IdentityCheck | null;
   readonly libqb: LibqbAcceptor | null;
   readonly knownCredentials: PeerCredentials | null;
-  readonly clientErrors: ClientErrorLog;
+  readonly #service: string;
+  readonly #limiter = new LogLimiter({ linesPerSubject: 10 });
   readonly pool = new ChunkPool();
   readonly backlogLimit: BacklogLimit;
   /** The flow-control word (spec ipc 5.6). */
@@ -75,9 +76,15 @@ export class IpcServer implements TransportServer {
     this.identity = options.identity ?? null;
     this.libqb = options.libqb ?? null;
     this.knownCredentials = options.knownCredentials ?? null;
-    this.clientErrors = new ClientErrorLog(options.service, options.log, options.loop);
+    this.#service = options.service;
     this.#log = options.log;
     this.#nextConnectionId = options.nextConnectionId;
+  }
+
+  /** Logs a line about a misbehaving client, unless there were too many. */
+  logClientError(text: string): void {
+    const line = this.#limiter.admit("clients", `ipc ${this.#service}: ${text}`, this.loop.now());
+    if (line !== null) this.#log("warning", line);
   }
 
   /**
@@ -93,7 +100,7 @@ export class IpcServer implements TransportServer {
     this.#handshakes.add(handshake);
     channel.sink = handshake;
     if (this.#connectionLimit.take(handshake, credentials)) return;
-    this.clientErrors.report(
+    this.logClientError(
       `connection refused: too many connections (${this.#connectionLimit.taken} files are open)`,
     );
     handshake.break();

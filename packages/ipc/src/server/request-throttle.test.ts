@@ -8,6 +8,7 @@ function throttled() {
   let timer: (() => void) | null = null;
   let released = 0;
   const loop = {
+    now: () => 0,
     schedule: (task: () => void) => task(),
     setTimer: (_ms: number, task: () => void) => {
       timer = task;

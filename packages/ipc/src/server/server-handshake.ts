@@ -20,7 +20,6 @@ import {
 } from "../protocol/handshake.ts";
 import type { AcceptedClient } from "./accepted-connection.ts";
 import type { PendingConnection } from "./limits.ts";
-import type { ClientErrorLog } from "./transport-log.ts";
 
 /** The number of open files that a libqb client needs in addition to its socket. */
 const LIBQB_FILES = 6;
@@ -42,7 +41,7 @@ interface Server {
   readonly limits: { readonly maxMessageBytes: number; readonly helloTimeoutMs: number };
   readonly identity: IdentityCheck | null;
   readonly libqb: LibqbAcceptor | null;
-  readonly clientErrors: ClientErrorLog;
+  logClientError(text: string): void;
   authorize(credentials: PeerCredentials | null): number;
   reserveFiles(handshake: ServerHandshake, count: number, credentials: PeerCredentials): boolean;
   admit(handshake: ServerHandshake, channel: ByteChannel, client: AcceptedClient): void;
@@ -151,7 +150,7 @@ export class ServerHandshake implements ByteSink, PendingConnection {
 
   #refuseLibqb(reason: string, error: number): void {
     if (this.#state === "over") return;
-    this.#server.clientErrors.report(`client ${this.#id} refused: ${reason}: ${describeErrno(error)}`);
+    this.#server.logClientError(`client ${this.#id} refused: ${reason}: ${describeErrno(error)}`);
     this.#refuse(encodeLibqbRefusal(error));
   }
 
@@ -238,13 +237,13 @@ export class ServerHandshake implements ByteSink, PendingConnection {
 
   #timedOut(): void {
     if (this.#state !== "over")
-      this.#server.clientErrors.report(`client ${this.#id} disconnected: handshake timed out`);
+      this.#server.logClientError(`client ${this.#id} disconnected: handshake timed out`);
     this.break();
   }
 
   #drop(reason: string): void {
     if (this.#state === "over") return;
-    this.#server.clientErrors.report(`client ${this.#id} disconnected: ${reason}`);
+    this.#server.logClientError(`client ${this.#id} disconnected: ${reason}`);
     this.break();
   }
 }

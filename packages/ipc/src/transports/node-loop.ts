@@ -2,6 +2,7 @@ import type { EventLoop } from "../protocol/byte-channel.ts";
 
 /** Node's own event loop. Its timers do not keep the process alive. */
 export const nodeLoop: EventLoop = {
+  now: () => performance.now(),
   schedule(task) {
     setImmediate(task);
   },

@@ -24,7 +24,7 @@ import {
 } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { crc32 } from "node:zlib";
-import { lockDirectory } from "@corosync/ipc";
+import { lockDirectory, replaceFile, syncDirectory } from "@corosync/ipc";
 import { CsError } from "@corosync/service";
 import type { Saved } from "../protocol/persistence.ts";
 import type { Disk } from "./log-writer.ts";
@@ -46,8 +46,7 @@ const FORMAT = 1;
 const LOG = "log";
 const NEW_LOG = "log.new";
 const STAMP = "stamp";
-const NEW_STAMP = "stamp.new";
-const OWN_FILES = [NEW_LOG, STAMP, NEW_STAMP, "lost+found"];
+const OWN_FILES = [NEW_LOG, STAMP, `${STAMP}.new`, "lost+found"];
 /** The stamp is at most this much older than the last write. Replacing it costs a sync. */
 const STAMP_MS = 1000;
 /** The header has a block to itself, so that rewriting it cannot tear a frame. */
@@ -141,7 +140,6 @@ export class LogFile implements Disk {
       await syncDirectory(this.#directory);
       [file, this.#file, this.#length] = [this.#file, file, length];
       await this.#stamp();
-      await syncDirectory(this.#directory);
     } catch (error) {
       throw failure(this.#directory, error);
     } finally {
@@ -165,16 +163,9 @@ export class LogFile implements Disk {
 
   async #stamp(): Promise<void> {
     this.#stampedMs = performance.now();
-    const path = join(this.#directory, NEW_STAMP);
-    await rm(path, { force: true });
-    const file = await open(path, "wx", 0o600);
-    try {
-      await file.writeFile([await identityOf(file), await identityOf(this.#file!), this.#length].join("\n"));
-      await file.sync();
-    } finally {
-      await file.close();
-    }
-    await rename(path, join(this.#directory, STAMP));
+    const write = async (file: FileHandle) =>
+      file.writeFile([await identityOf(file), await identityOf(this.#file!), this.#length].join("\n"));
+    await replaceFile(join(this.#directory, STAMP), write, 0o600);
   }
 
   /** Whether the stamp is a copy, or has seen this log longer than it is. */
@@ -289,11 +280,6 @@ async function identityOf(file: { stat(options: { bigint: true }): Promise<BigIn
 function fileAt(path: string): { readonly inode: string | null; readonly size: number } {
   const stats = statSync(path, { bigint: true, throwIfNoEntry: false });
   return { inode: stats === undefined ? null : `${stats.dev} ${stats.ino}`, size: Number(stats?.size ?? 0) };
-}
-
-async function syncDirectory(path: string): Promise<void> {
-  const directory = await open(path, "r");
-  await directory.sync().finally(() => directory.close());
 }
 
 async function syncParents(path: string, last: string): Promise<void> {

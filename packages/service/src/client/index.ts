@@ -1,4 +1,4 @@
-export { abortable, abortableOpening, pause, whenAborted } from "./abortable.ts";
+export { abortable, abortableOpening, whenAborted } from "@corosync/codec";
 export {
   EVENT_BYTES,
   type EventFlow,
@@ -8,6 +8,7 @@ export {
   type IterationOptions,
 } from "./event-stream.ts";
 export { type EventOf, type EventType, Listeners, type ListenOptions, type TypedEvent } from "./listeners.ts";
+export { pause } from "./pause.ts";
 export { ask, decodeResponse, encodeBareRequest, encodeRequest, requireOk } from "./requests.ts";
 export type {
   Disconnected,

@@ -1,3 +1,5 @@
+import { whenAborted } from "@corosync/codec";
+
 /** An event with a discriminating `type`. */
 export interface TypedEvent {
   readonly type: string;
@@ -36,10 +38,10 @@ export class Listeners<E extends TypedEvent> {
     const listeners = this.#byType.get(type) ?? new Set();
     this.#byType.set(type, listeners.add(own));
     const off = () => {
-      signal?.removeEventListener("abort", off);
+      forget();
       if (listeners.delete(own) && listeners.size === 0) this.#byType.delete(type);
     };
-    signal?.addEventListener("abort", off, { once: true });
+    const forget = whenAborted(signal, off);
     return off;
   }
 

@@ -1,7 +1,7 @@
 import type { Struct } from "@corosync/codec";
+import { abortable } from "@corosync/codec";
 import { type ClientConnection, CS_OK, CsError } from "@corosync/ipc";
 import { requestHeader, responseError, writeRequestHeader } from "../message-header.ts";
-import { abortable } from "./abortable.ts";
 
 /** Encodes a request that consists of the header only. */
 export function encodeBareRequest(id: number): Uint8Array {

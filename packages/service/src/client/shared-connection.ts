@@ -1,5 +1,5 @@
+import { abortable } from "@corosync/codec";
 import { type ClientConnection, CsError } from "@corosync/ipc";
-import { abortable } from "./abortable.ts";
 import type { ServiceConnector, SessionHandler } from "./service-connector.ts";
 
 /** Options for the connections that a `SharedConnection` hands out. */

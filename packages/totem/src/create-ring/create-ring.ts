@@ -1,10 +1,10 @@
+import { abortable } from "@corosync/codec";
 import { openTotem } from "../driver.ts";
 import { type Logger, subsystemLogs } from "../logger.ts";
 import { requireDistinctAddresses } from "../member-list.ts";
 import type { TotemSettings } from "../ring/totem-config.ts";
 import { RingIdFile } from "../ring-id-file.ts";
 import type { Member, OpenTransport } from "../transport/transport.ts";
-import { abortable } from "./abortable.ts";
 import { checkQueuedBytes } from "./event-queue.ts";
 import { JoinedRing } from "./joined-ring.ts";
 import { RingError } from "./ring-error.ts";

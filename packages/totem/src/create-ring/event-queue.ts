@@ -1,5 +1,5 @@
+import { abortable } from "@corosync/codec";
 import type { RingId } from "@corosync/virtual-synchrony";
-import { abortable } from "./abortable.ts";
 import { RingError } from "./ring-error.ts";
 
 /** A message, in the one order that all members share. */

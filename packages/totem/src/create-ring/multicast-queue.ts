@@ -1,6 +1,5 @@
-import { ByteSpan } from "@corosync/codec";
+import { ByteSpan, whenAborted } from "@corosync/codec";
 import type { ProcessGroups, TotemGroup } from "@corosync/virtual-synchrony";
-import { onAbort } from "./abortable.ts";
 import { RingError } from "./ring-error.ts";
 
 /** The most calls that may wait for room at a time. */
@@ -60,10 +59,9 @@ export class MulticastQueue {
       await new Promise<void>((resolve, reject) => {
         const waiting: Waiting = { bytes, resolve, reject };
         this.#waiting.add(waiting);
-        if (signal === undefined) return;
-        forget = onAbort(signal, () => {
+        forget = whenAborted(signal, () => {
           // Remove it at once, so that an aborted message is never sent.
-          if (this.#waiting.delete(waiting)) reject(signal.reason);
+          if (this.#waiting.delete(waiting)) reject(signal!.reason);
         });
       });
     } finally {

@@ -20,11 +20,10 @@ async function measure(): Promise<Sample[]> {
   }
 }
 
-export const embeddedCommand = benchCommand(
-  "embedded",
-  "latency and throughput of an embedded node",
-  { rounds: 1, needsLab: false },
-).action(async ({ rounds, markdown }) => {
+export const embeddedCommand = benchCommand("embedded", "latency and throughput of an embedded node", {
+  rounds: 1,
+  needsLab: false,
+}).action(async ({ rounds, markdown }) => {
   const samples: Sample[] = [];
   for (let round = 0; round < rounds; round++) samples.push(...(await measure()));
   console.log(formatTable(sampleCells("", samples), markdown));

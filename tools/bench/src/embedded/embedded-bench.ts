@@ -16,7 +16,12 @@ const COMPUTING_MS = 8000;
 
 const [nodeId, stateDirectory = ""] = process.argv.slice(2);
 const peers = ["127.0.0.1:25405", "127.0.0.2:25405"];
-const cluster = await openCluster({ self: peers[Number(nodeId) - 1]!, peers, insecure: true, stateDirectory });
+const cluster = await openCluster({
+  self: peers[Number(nodeId) - 1]!,
+  peers,
+  insecure: true,
+  stateDirectory,
+});
 const group = await cluster.cpg.join("bench");
 
 /** Counts taken from the group's events. */

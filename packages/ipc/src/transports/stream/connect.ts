@@ -1,4 +1,5 @@
 import { connect, type Socket } from "node:net";
+import { whenAborted } from "@corosync/codec";
 import { ClientHandshake, type HandshakeResult } from "../../client/client-handshake.ts";
 import { type ClientLimits, IpcClient } from "../../client/ipc-client.ts";
 import type { ByteChannel } from "../../protocol/byte-channel.ts";
@@ -35,13 +36,12 @@ export function connectStream(options: ConnectStreamOptions): Promise<ClientConn
   return new Promise((resolve, reject) => {
     options.signal?.throwIfAborted();
     const socket = connect({ path: options.address, allowHalfOpen: true });
-    const abort = (): void => {
+    const forget = whenAborted(options.signal, () => {
       reject(options.signal?.reason);
       socket.destroy();
-    };
-    options.signal?.addEventListener("abort", abort, { once: true });
+    });
     const done = (outcome: ClientConnection | Error): void => {
-      options.signal?.removeEventListener("abort", abort);
+      forget();
       if (outcome instanceof Error) reject(outcome);
       else resolve(outcome);
     };

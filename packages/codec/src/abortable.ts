@@ -30,13 +30,7 @@ async function race<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
   }
 }
 
-/** The one listener of a signal, and the callbacks that it runs. */
-interface Watch {
-  readonly callbacks: Set<() => void>;
-  readonly abort: () => void;
-}
-
-const watches = new WeakMap<AbortSignal, Watch>();
+const waiting = new WeakMap<EventTarget, Set<() => void>>();
 
 /**
  * Calls `callback` when the signal aborts, or at once if it already has. All callbacks of a signal share one listener,
@@ -44,42 +38,18 @@ const watches = new WeakMap<AbortSignal, Watch>();
  * @returns a function that removes the callback
  */
 export function whenAborted(signal: AbortSignal | undefined, callback: () => void): () => void {
-  if (signal === undefined) return () => undefined;
-  if (signal.aborted) {
-    callback();
-    return () => undefined;
-  }
-  const { callbacks, abort } = watches.get(signal) ?? watch(signal);
-  callbacks.add(callback);
+  if (signal?.aborted) callback();
+  if (signal === undefined || signal.aborted) return () => undefined;
+  const callbacks = waiting.get(signal) ?? new Set();
+  waiting.set(signal, callbacks.add(callback));
+  // Adding the same listener twice has no effect.
+  signal.addEventListener("abort", callAll, { once: true });
   return () => {
-    if (!callbacks.delete(callback) || callbacks.size > 0) return;
-    watches.delete(signal);
-    signal.removeEventListener("abort", abort);
+    callbacks.delete(callback);
+    if (callbacks.size === 0) signal.removeEventListener("abort", callAll);
   };
 }
 
-function watch(signal: AbortSignal): Watch {
-  const callbacks = new Set<() => void>();
-  const abort = () => {
-    for (const callback of [...callbacks]) callback();
-  };
-  const made = { callbacks, abort };
-  watches.set(signal, made);
-  signal.addEventListener("abort", abort, { once: true });
-  return made;
-}
-
-/** Waits for `ms` milliseconds. @throws the signal's reason when it aborts */
-export async function pause(ms: number, signal: AbortSignal | undefined): Promise<void> {
-  let timer: ReturnType<typeof setTimeout> | undefined;
-  try {
-    await abortable(
-      new Promise<void>((resolve) => {
-        timer = setTimeout(resolve, ms);
-      }),
-      signal,
-    );
-  } finally {
-    clearTimeout(timer);
-  }
+function callAll(this: EventTarget): void {
+  for (const callback of [...waiting.get(this)!]) callback();
 }

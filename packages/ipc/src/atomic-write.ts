@@ -1,0 +1,60 @@
+/**
+ * Replaces files so that a crash or a power cut leaves the old content or the new: write a temporary file, sync it,
+ * rename it, and sync the directory. The temporary file is always created anew, so that neither a link nor the
+ * permissions of an existing one are followed.
+ */
+import { closeSync, fsyncSync, openSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { type FileHandle, open, rename, rm } from "node:fs/promises";
+import { dirname } from "node:path";
+
+/** The content of a file, or a function that writes it. */
+type Content = string | Uint8Array | ((file: FileHandle) => Promise<void>);
+
+/** Replaces a file atomically. Resolves when the new one is on the disk. */
+export async function replaceFile(path: string, content: Content, mode: number): Promise<void> {
+  await writeNewFile(`${path}.new`, content, mode);
+  await rename(`${path}.new`, path);
+  await syncDirectory(dirname(path));
+}
+
+/** The first step of `replaceFile`, for a caller that renames the file later. */
+export async function writeNewFile(path: string, content: Content, mode: number): Promise<void> {
+  await rm(path, { force: true });
+  const file = await open(path, "wx", mode);
+  try {
+    await (typeof content === "function" ? content(file) : file.writeFile(content));
+    await file.sync();
+  } finally {
+    await file.close();
+  }
+}
+
+/** The last step of `replaceFile`: makes the names in a directory survive a power cut. */
+export async function syncDirectory(path: string): Promise<void> {
+  const directory = await open(path, "r");
+  await directory.sync().finally(() => directory.close());
+}
+
+/** The blocking form of `replaceFile`. `beforeRename` is called when the temporary file is complete. */
+export function replaceFileSync(
+  path: string,
+  content: string | Uint8Array,
+  mode: number,
+  { temporary = `${path}.new`, beforeRename = (): void => undefined } = {},
+): void {
+  rmSync(temporary, { force: true });
+  writeFileSync(temporary, content, { mode, flag: "wx" });
+  sync(temporary);
+  beforeRename();
+  renameSync(temporary, path);
+  sync(dirname(path));
+}
+
+function sync(path: string): void {
+  const descriptor = openSync(path, "r");
+  try {
+    fsyncSync(descriptor);
+  } finally {
+    closeSync(descriptor);
+  }
+}
