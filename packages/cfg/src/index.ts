@@ -23,4 +23,5 @@ export {
   type RolloutState,
   supersedes,
 } from "./rollout/messages.ts";
+export { describeRolloutReasons, type RolloutReason } from "./rollout/reasons.ts";
 export { createRolloutEngine, type RolloutServiceEngine } from "./rollout/rollout-engine.ts";

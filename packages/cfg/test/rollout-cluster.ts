@@ -1,18 +1,15 @@
-import { createHash } from "node:crypto";
 import { requestHeader, responseHeader, writeRequestHeader } from "@corosync/service";
 import { TestClient, TestNode, TestRing } from "@corosync/service/testing";
+import { OutOfBandChannel } from "@corosync/virtual-synchrony";
 import {
-  type ConfigurationStore,
   createRolloutEngine,
-  type FileCheck,
   type Proposal,
   type RolloutOutcome,
   type RolloutServiceEngine,
   type RolloutState,
-  type StagedFile,
-  type StampedFile,
 } from "../src/index.ts";
-import { decodeJson, encodeJson, REQUEST_ID, readOutcome, readState } from "../src/rollout/messages.ts";
+import { decodeJson, encodeJson, OUTCOME, REQUEST_ID, STATE } from "../src/rollout/messages.ts";
+import { MemoryDisk, MemoryStore } from "../src/testing/index.ts";
 
 /** A file for these tests. It is long enough to take several chunks. */
 export function file(version: number, nodeIds: readonly number[] = [1, 2, 3], note = ""): string {
@@ -23,63 +20,40 @@ export const [OLD, NEW] = [file(1), file(2)];
 /** Longer than every deadline of a change. */
 export const LONG_MS = 13_000;
 
-const digestOf = (text: string) => createHash("sha256").update(text).digest("hex");
-const versionOf = (text: string) => text.split(" ")[0]!;
 const nodeIdsOf = (text: string) => text.split(" ")[1]!.split(",").map(Number);
 
-/** What survives a crash. */
-export class Disk {
-  staged: string | null = null;
-  /** The digest of the file that the staged one may replace. */
-  replaces = "";
-  record: { readonly digest: string; readonly sequence: number } | null = null;
-  /** Every text that corosync.conf has had. */
-  readonly history: string[];
-
-  /** @param sequence that of the ring that has committed the text, or 0 if it was written by hand */
-  constructor(text: string, sequence = 0) {
-    this.history = [text];
-    if (sequence > 0) this.record = { digest: digestOf(text), sequence };
-  }
-
-  get text(): string {
-    return this.history.at(-1)!;
-  }
-}
-
-/** A node whose disk and reloads work in steps that the test takes. */
-export class RolloutNode extends TestNode implements ConfigurationStore {
-  readonly path = "corosync.conf";
+/** A node of the scripted ring. Its disk, reloads and datagrams work in steps that the test takes. */
+export class RolloutNode extends TestNode {
+  readonly store: MemoryStore;
+  readonly channel: OutOfBandChannel;
   readonly engine: RolloutServiceEngine;
-  readonly work: (() => void)[] = [];
   readonly datagrams: { readonly to: number; readonly bytes: Uint8Array }[] = [];
-  running: StampedFile;
-  staged: StagedFile | null;
-  /** The text that the ring runs with. */
-  loaded: string;
-  /** The operations that fail. */
-  readonly faults: Partial<Record<"check" | "stage" | "load" | "install", string>> = {};
   protection: "none" | "authenticated" | "encrypted" = "encrypted";
   isKeyChanging = false;
   hasStopped = false;
 
-  constructor(
-    nodeId: number,
-    readonly disk: Disk,
-  ) {
+  constructor(nodeId: number, disk: MemoryDisk) {
     super(nodeId);
-    const { text, record } = disk;
-    const digest = digestOf(text);
-    const sequence = record?.digest === digest ? record.sequence : 0;
-    this.running = { text, stamp: { version: versionOf(text), digest, sequence } };
-    this.loaded = text;
-    this.staged = disk.staged === null ? null : { digest: digestOf(disk.staged), replaces: disk.replaces };
+    this.store = new MemoryStore(disk, (text) => ({
+      version: text.split(" ")[0]!,
+      nodeIds: nodeIdsOf(text).includes(nodeId) ? nodeIdsOf(text) : null,
+    }));
+    const peers = () => nodeIdsOf(this.store.loaded).filter((id) => id !== nodeId);
+    let fetches = 0;
+    this.channel = new OutOfBandChannel({
+      datagramBytes: 1200,
+      now: () => this.nowMs,
+      setTimer: (ms, expired) => this.setTimer(ms, expired),
+      random: () => ++fetches,
+      isPeer: (id) => peers().includes(id),
+      send: (to, bytes) => void this.datagrams.push({ to: to!, bytes }),
+    });
     const environment = {
-      store: this,
+      store: this.store,
       protection: () => this.protection,
       isKeyChanging: () => this.isKeyChanging,
-      peers: () => nodeIdsOf(this.loaded).filter((id) => id !== nodeId),
-      send: (to: number, bytes: Uint8Array) => void this.datagrams.push({ to, bytes }),
+      peers,
+      channel: () => this.channel,
       stop: () => {
         this.hasStopped = true;
       },
@@ -87,59 +61,9 @@ export class RolloutNode extends TestNode implements ConfigurationStore {
     this.engine = this.start(createRolloutEngine(environment, 1000));
   }
 
-  digest = digestOf;
-
-  check(text: string, done: (check: FileCheck) => void): void {
-    const nodeIds = nodeIdsOf(text).includes(this.nodeId) ? nodeIdsOf(text) : null;
-    const rest = { warnings: [], restartKeys: [], diskDigest: digestOf(this.disk.text), dependents: [] };
-    this.work.push(() =>
-      done({ error: this.faults.check ?? null, version: versionOf(text), nodeIds, ...rest }),
-    );
-  }
-
-  stage(text: string, replaces: string, done: (error: string | null) => void): void {
-    this.staged = { digest: digestOf(text), replaces };
-    this.#do("stage", done, () => {
-      this.disk.replaces = replaces;
-      this.disk.staged = text;
-    });
-  }
-
-  discard(): void {
-    this.staged = null;
-    this.work.push(() => {
-      this.disk.staged = null;
-    });
-  }
-
-  load(text: string, done: (error: string | null) => void): void {
-    this.#do(text === this.running.text ? null : "load", done, () => {
-      this.loaded = text;
-    });
-  }
-
-  install(installed: StampedFile, _replaced: string | null, done: (error: string | null) => void): void {
-    this.staged = null;
-    this.running = installed;
-    this.markCommitted(installed.stamp.sequence);
-    this.#do("install", done, () => {
-      if (this.disk.staged !== installed.text) throw new Error("the installed file is not the staged one");
-      this.disk.history.push(installed.text);
-      this.disk.staged = null;
-    });
-  }
-
-  markCommitted(sequence: number): void {
-    const stamp = { ...this.running.stamp, sequence };
-    this.running = { ...this.running, stamp };
-    this.work.push(() => {
-      this.disk.record = stamp;
-    });
-  }
-
   state(): RolloutState {
     const request = requestHeader.encode({ id: REQUEST_ID.state, size: requestHeader.size });
-    return decodeJson(responseHeader.size, new TestClient(this.engine).ask(request) as Uint8Array, readState);
+    return decodeJson(responseHeader.size, new TestClient(this.engine).ask(request) as Uint8Array, STATE);
   }
 
   /** Proposes a file. Returns a function that gives the outcome, or null while there is none. */
@@ -160,26 +84,14 @@ export class RolloutNode extends TestNode implements ConfigurationStore {
     const client = new TestClient(this.engine);
     client.ask(request);
     return () =>
-      client.responses[0] ? decodeJson(responseHeader.size, client.responses[0].copy(), readOutcome) : null;
-  }
-
-  #do(
-    operation: keyof RolloutNode["faults"] | null,
-    done: (error: string | null) => void,
-    work: () => void,
-  ): void {
-    this.work.push(() => {
-      const fault = (operation && this.faults[operation]) ?? null;
-      if (fault === null) work();
-      done(fault);
-    });
+      client.responses[0] ? decodeJson(responseHeader.size, client.responses[0].copy(), OUTCOME) : null;
   }
 }
 
 /** Nodes that run one small step at a time, so that a fault can strike between any two. */
 export class RolloutCluster extends TestRing<RolloutNode> {
   elapsedMs = 0;
-  readonly disks = new Map<number, Disk>();
+  readonly disks = new Map<number, MemoryDisk>();
   /** The groups of nodes between which packets pass. */
   #parts: readonly (readonly number[])[] = [];
 
@@ -190,7 +102,7 @@ export class RolloutCluster extends TestRing<RolloutNode> {
   ) {
     super();
     for (const id of ids) {
-      this.disks.set(id, new Disk(file(1, ids), sequence));
+      this.disks.set(id, new MemoryDisk(file(1, ids), sequence));
       this.restart(id);
     }
     this.split(ids);
@@ -239,14 +151,14 @@ export class RolloutCluster extends TestRing<RolloutNode> {
         if (others.length > 0) this.form(...others);
         return;
       }
-      if (node.work.length > 0) {
-        node.work.shift()!();
+      if (node.store.work.length > 0) {
+        node.store.work.shift()!();
         return;
       }
       const datagram = node.datagrams.shift();
       if (datagram === undefined) continue;
       if (this.#reaches(node.nodeId, datagram.to))
-        this.nodes.get(datagram.to)?.engine.receiveDatagram(node.nodeId, datagram.bytes);
+        this.nodes.get(datagram.to)?.channel.receive(node.nodeId, datagram.bytes, "");
       return;
     }
     const nodes = [...this.nodes.values()];
@@ -258,7 +170,7 @@ export class RolloutCluster extends TestRing<RolloutNode> {
 
   /** The file that each running node has on its disk and runs with, or a text that says that they differ. */
   get files(): string[] {
-    return [...this.nodes.values()].map(({ disk, loaded }) =>
+    return [...this.nodes.values()].map(({ store: { disk, loaded } }) =>
       disk.text === loaded ? loaded : "disk and ring differ",
     );
   }

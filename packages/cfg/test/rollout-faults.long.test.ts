@@ -51,12 +51,12 @@ describe.each([
         const written = [...cluster.disks.values()].some(({ history }) => history.includes(next));
         const context = `${result} after ${steps} steps, with node ${victim} struck`;
         expect(cluster.files, context).not.toContain("disk and ring differ");
-        expect(cluster.node(1).loaded, context).toBe(cluster.node(2).loaded);
+        expect(cluster.node(1).store.loaded, context).toBe(cluster.node(2).store.loaded);
         if (next === NEW) expect(cluster.files, context).toEqual(Array(3).fill(written ? NEW : OLD));
-        if (result === "committed") expect(cluster.node(1).loaded, context).toBe(next);
+        if (result === "committed") expect(cluster.node(1).store.loaded, context).toBe(next);
         else if (result !== "unknown") expect(written, context).toBe(false);
         expect(cluster.node(2).state().ring, context).toBeGreaterThan(0);
-        results.add(cluster.node(2).loaded);
+        results.add(cluster.node(2).store.loaded);
       }
     expect(results).toEqual(new Set([OLD, next]));
   });

@@ -2,18 +2,20 @@ import { csErrorCode, requestHeader } from "@corosync/service";
 import { TestClient, TestNode } from "@corosync/service/testing";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { decodeJson, encodeJson, REQUEST_ID, readRingMessage } from "../src/rollout/messages.ts";
-import { Disk, file, LONG_MS, NEW, OLD, RolloutCluster, RolloutNode } from "./rollout-cluster.ts";
+import { decodeJson, encodeJson, REQUEST_ID, RING_MESSAGE } from "../src/rollout/messages.ts";
+import { describeRolloutReasons } from "../src/rollout/reasons.ts";
+import { MemoryDisk } from "../src/testing/index.ts";
+import { file, LONG_MS, NEW, OLD, RolloutCluster, RolloutNode } from "./rollout-cluster.ts";
 
 describe("a change of corosync.conf", () => {
   it("is tried on all nodes before any writes it", () => {
     const cluster = new RolloutCluster();
     const outcome = cluster.node(2).propose(NEW);
     while ([...cluster.disks.values()].every(({ text }) => text === OLD)) cluster.step();
-    expect(cluster.ids.map((id) => cluster.node(id).loaded)).toEqual([NEW, NEW, NEW]);
+    expect(cluster.ids.map((id) => cluster.node(id).store.loaded)).toEqual([NEW, NEW, NEW]);
     expect(cluster.elapsedMs).toBe(100);
     cluster.run(1);
-    expect(outcome()).toMatchObject({ result: "committed", reason: "", votes: [{}, {}, {}] });
+    expect(outcome()).toMatchObject({ result: "committed", reasons: [], votes: [{}, {}, {}] });
     expect(cluster.files).toEqual([NEW, NEW, NEW]);
   });
 
@@ -28,13 +30,13 @@ describe("a change of corosync.conf", () => {
   it.each<[string, (node: RolloutNode) => unknown, string, string]>([
     [
       "finds an error",
-      (node) => Object.assign(node.faults, { check: "bad" }),
+      (node) => Object.assign(node.store.faults, { check: "bad" }),
       "refused",
       "node 3 cannot use",
     ],
     [
       "has a full disk",
-      (node) => Object.assign(node.faults, { stage: "full" }),
+      (node) => Object.assign(node.store.faults, { stage: "full" }),
       "refused",
       "node 3 cannot use",
     ],
@@ -44,7 +46,12 @@ describe("a change of corosync.conf", () => {
       "refused",
       "node 3 cannot use",
     ],
-    ["cannot load it", (node) => Object.assign(node.faults, { load: "no" }), "rolled-back", "could not load"],
+    [
+      "cannot load it",
+      (node) => Object.assign(node.store.faults, { load: "no" }),
+      "rolled-back",
+      "could not load",
+    ],
     [
       "waits for a key",
       (node) => Object.assign(node, { isKeyChanging: true }),
@@ -57,28 +64,31 @@ describe("a change of corosync.conf", () => {
     fault(cluster.node(3));
     const outcome = cluster.node(1).propose(NEW, { needsQuorum: true });
     cluster.run(LONG_MS);
-    expect(outcome()).toMatchObject({ result, reason: expect.stringMatching(reason) });
+    expect(outcome()?.result).toBe(result);
+    expect(describeRolloutReasons(outcome()!.reasons)).toMatch(new RegExp(reason));
     expect(cluster.files).toEqual([OLD, OLD, OLD]);
     expect([...cluster.disks.values()].map(({ staged }) => staged)).toEqual([null, null, null]);
   });
 
   it("names the nodes that refuse it in the order of their ids, whichever votes first", () => {
     const cluster = new RolloutCluster();
-    for (const id of [2, 3]) cluster.node(id).faults.check = "bad";
+    for (const id of [2, 3]) cluster.node(id).store.faults.check = "bad";
     const outcome = cluster.node(1).propose(NEW);
-    while (cluster.node(2).work.length === 0) cluster.step();
-    const check = cluster.node(2).work.shift()!;
+    while (cluster.node(2).store.work.length === 0) cluster.step();
+    const check = cluster.node(2).store.work.shift()!;
     while (cluster.node(3).sent.length === 0) cluster.step();
     cluster.step();
     check();
     cluster.run(1);
-    expect(outcome()?.reason).toBe("node 2, node 3 cannot use the file");
+    expect(outcome()?.reasons).toEqual([{ code: "unusable", nodeIds: [2, 3] }]);
+    const text = describeRolloutReasons(outcome()!.reasons, (id) => (id === 2 ? "web" : undefined));
+    expect(text).toBe("web, node 3 cannot use the file");
   });
 
   it("is rolled back by each node alone when the file stops the ring", () => {
     const cluster = new RolloutCluster();
     const outcome = cluster.node(1).propose(NEW);
-    while (cluster.node(3).loaded !== NEW) cluster.step();
+    while (cluster.node(3).store.loaded !== NEW) cluster.step();
     cluster.cut([1], [2], [3]);
     cluster.run(LONG_MS);
     expect(outcome()?.result).toBe("rolled-back");
@@ -90,7 +100,7 @@ describe("a change of corosync.conf", () => {
       const cluster = new RolloutCluster();
       cluster.split([1, 2], [3]);
       const outcome = cluster.node(1).propose(NEW);
-      while (cluster.node(2).loaded !== NEW) cluster.step();
+      while (cluster.node(2).store.loaded !== NEW) cluster.step();
       cluster.split(members);
       cluster.run(1000);
       expect(outcome()?.result).toBe(result);
@@ -132,11 +142,11 @@ describe("a change of corosync.conf", () => {
     const { id, name, description, subsystem } = cluster.node(1).engine;
     const ignoring = { id, name, description, subsystem, ipcName: null, unloadPriority: 0, sync: null };
     c.start({ ...ignoring, requests: [], messages: [() => undefined], start: () => undefined });
-    cluster.add(Object.assign(c, { work: [], datagrams: [] }) as unknown as RolloutNode);
+    cluster.add(Object.assign(c, { store: { work: [] }, datagrams: [] }) as unknown as RolloutNode);
     cluster.split([1, 2, 3]);
     expect(cluster.node(1).state()).toMatchObject({ members: [1, 2, 3], participants: [1, 2] });
     const outcome = cluster.node(1).propose(NEW);
-    // An offer would fail, because the node has no engine to receive it.
+    // An offer would fail, because the node has no channel to receive it.
     cluster.run(2000);
     expect(outcome()?.result).toBe("committed");
   });
@@ -146,29 +156,29 @@ describe("a change of corosync.conf", () => {
     const smaller = file(2, [1, 2]);
     const outcome = cluster.node(3).propose(smaller);
     while (cluster.nodes.has(3)) {
-      expect([cluster.node(1).loaded, cluster.node(2).loaded]).toEqual([OLD, OLD]);
+      expect([cluster.node(1).store.loaded, cluster.node(2).store.loaded]).toEqual([OLD, OLD]);
       cluster.step();
     }
     cluster.run(1);
-    expect(outcome()).toMatchObject({ result: "committed", reason: "" });
+    expect(outcome()).toMatchObject({ result: "committed", reasons: [] });
     expect([...cluster.files, cluster.disks.get(3)!.text]).toEqual([smaller, smaller, smaller]);
   });
 
   it("is decided by a node's own vote, and not by one that another has sent under its id", () => {
     const cluster = new RolloutCluster();
     const node = cluster.node(1);
-    node.faults.stage = "full";
+    node.store.faults.stage = "full";
     const outcome = node.propose(NEW);
-    const { id } = decodeJson(requestHeader.size, node.sent[0]!.bytes, readRingMessage) as { id: string };
-    while (node.work.length === 0) cluster.step();
+    const { id } = decodeJson(requestHeader.size, node.sent[0]!.bytes, RING_MESSAGE) as { id: string };
+    while (node.store.work.length === 0) cluster.step();
     const check = {
       error: null,
       warnings: [],
       restartKeys: [],
-      diskDigest: node.digest(OLD),
+      diskDigest: node.store.digest(OLD),
       dependents: [],
     };
-    const vote = { type: "vote", id, running: node.running.stamp };
+    const vote = { type: "vote", id, running: node.store.running.stamp };
     const forged = encodeJson(requestHeader.size, {
       ...vote,
       check: { ...check, version: "2", nodeIds: [1, 2, 3] },
@@ -177,20 +187,23 @@ describe("a change of corosync.conf", () => {
       node.receive(1, 0, forged);
       cluster.step();
     }
-    expect(outcome()).toMatchObject({ result: "refused", reason: "node 1 cannot use the file" });
+    expect(outcome()).toMatchObject({ result: "refused", reasons: [{ code: "unusable", nodeIds: [1] }] });
   });
 
   it("names a node that fails to write the committed file", () => {
     const cluster = new RolloutCluster();
-    cluster.node(2).faults.install = "busy";
+    cluster.node(2).store.faults.install = "busy";
     const outcome = cluster.node(1).propose(NEW);
     cluster.run(1000);
-    expect(outcome()).toMatchObject({ result: "committed", reason: "node 2 could not write the file: busy" });
+    expect(outcome()).toMatchObject({
+      result: "committed",
+      reasons: [{ code: "writeFailed", nodeIds: [2], error: "busy" }],
+    });
   });
 
   it("does not send a file with the key over a ring that is not encrypted", () => {
     const node = Object.assign(new RolloutCluster().node(1), { protection: "authenticated" });
-    expect(node.propose(`${NEW}  key: secret\n`)()?.reason).toMatch("the ring is not encrypted");
+    expect(node.propose(`${NEW}  key: secret\n`)()?.reasons).toEqual([{ code: "keyNotEncrypted" }]);
     expect(node.sent).toEqual([]);
   });
 
@@ -239,7 +252,7 @@ describe("a node that was away", () => {
     ["a higher version", file(3)],
   ])("keeps a file with %s that was written by hand, and does not pass it on", (_, text) => {
     const cluster = changedWithout3();
-    cluster.disks.set(3, new Disk(text));
+    cluster.disks.set(3, new MemoryDisk(text));
     cluster.restart(3);
     cluster.split([1, 2, 3]);
     cluster.run(2000);
@@ -261,12 +274,12 @@ describe("a node that was away", () => {
 
   it("passes on a committed file that it was given by hand", () => {
     const cluster = changedWithout3();
-    cluster.disks.set(3, new Disk(NEW));
+    cluster.disks.set(3, new MemoryDisk(NEW));
     cluster.restart(3);
     cluster.split([1, 2, 3]);
     cluster.run(1000);
     cluster.remove(1);
-    cluster.disks.set(2, new Disk(OLD, 1));
+    cluster.disks.set(2, new MemoryDisk(OLD, 1));
     cluster.restart(2);
     cluster.split([2, 3]);
     cluster.run(1000);
@@ -289,14 +302,14 @@ describe("a node that was away", () => {
     ["waits for the newer file", () => undefined, false],
     [
       "exits if it cannot use the file",
-      (cluster) => Object.assign(cluster.node(3).faults, { check: "bad" }),
+      (cluster) => Object.assign(cluster.node(3).store.faults, { check: "bad" }),
       true,
     ],
   ])("%s", (_, prepare, exits) => {
     const cluster = changedWithout3();
     let hasExited = false;
     cluster.restart(3).engine.deferExit(() => {
-      hasExited = cluster.node(3).loaded !== NEW;
+      hasExited = cluster.node(3).store.loaded !== NEW;
     });
     prepare(cluster);
     cluster.split([1, 2, 3]);
@@ -313,6 +326,22 @@ describe("a node that was away", () => {
     });
     cluster.split([1, 2, 3]);
     expect(hasExited).toBe(true);
+  });
+
+  it("gets no more of a file with the key once a reload has turned encryption off", () => {
+    const cluster = new RolloutCluster();
+    cluster.split([1, 2], [3]);
+    cluster.node(1).propose(`${NEW}${"#".repeat(20_000)}\n  key: secret\n`);
+    cluster.run(1000);
+    cluster.cut([1, 2, 3]);
+    // The first request is answered with eight chunks.
+    while (cluster.node(1).datagrams.length < 8) cluster.step();
+    for (const id of [1, 2]) {
+      cluster.node(id).protection = "authenticated";
+      cluster.node(id).map.setNumber("config.totemconfig_reload_in_progress", "u8", 0);
+    }
+    cluster.run(LONG_MS);
+    expect(cluster.disks.get(3)!.history).toEqual([OLD]);
   });
 
   it("takes no file while its ring is not authenticated", () => {
@@ -372,7 +401,7 @@ describe("a file that something else has written", () => {
 
   it("is logged as a conflict after a reload, without a new ring", () => {
     const cluster = committed();
-    cluster.node(1).running = new RolloutNode(1, new Disk(TEMPLATE)).running;
+    cluster.node(1).store.running = new RolloutNode(1, new MemoryDisk(TEMPLATE)).store.running;
     for (const { map } of cluster.nodes.values())
       map.setNumber("config.totemconfig_reload_in_progress", "u8", 0);
     cluster.run(2000);
@@ -427,17 +456,7 @@ describe("a file that something else has written", () => {
 it("survives any message and datagram", () => {
   const cluster = new RolloutCluster();
   const node = cluster.node(1);
-  const type = fc.constantFrom(
-    "status",
-    "propose",
-    "vote",
-    "held",
-    "abort",
-    "offer",
-    "fetch",
-    "chunk",
-    "constructor",
-  );
+  const type = fc.constantFrom("status", "propose", "vote", "held", "abort", "constructor");
   const fields = fc.dictionary(
     fc.constantFrom("id", "stamp", "running", "check", "digest", "text"),
     fc.jsonValue(),
@@ -449,8 +468,8 @@ it("survives any message and datagram", () => {
   fc.assert(
     fc.property(json, (value) => {
       node.receive(2, 0, encodeJson(requestHeader.size, value));
-      node.engine.receiveDatagram(2, encodeJson(1, value).fill(0x40, 0, 1));
+      for (const kind of [3, 4, 7]) node.channel.receive(2, encodeJson(1, value).fill(kind, 0, 1), "");
     }),
   );
-  expect(node.disk.history).toEqual([OLD]);
+  expect(node.store.disk.history).toEqual([OLD]);
 });

@@ -1,7 +1,6 @@
 import { isIP } from "node:net";
-import type { ByteSpan } from "@corosync/codec";
 import { OpenFailure, openFailureReason } from "@corosync/crypto";
-import type { Member, Transport, TransportReceiver } from "@corosync/totem";
+import type { Member, TotemDriver } from "@corosync/totem";
 import * as v from "valibot";
 import { PEERS_MAX, type Peer, parsePeer, peerNames } from "./peer-list.ts";
 import { NAME, readJson } from "./peer-status.ts";
@@ -11,8 +10,6 @@ import type { Names } from "./voters.ts";
 const ANNOUNCE_MS = 250;
 /** What an announcement says is forgotten after this time, and so is a wrong secret. */
 const FORGET_MS = 5000;
-/** An announcement is a JSON object. No packet of the ring begins with that byte. */
-const ANNOUNCEMENT_BYTE = "{".charCodeAt(0);
 /** The most names that are remembered from announcements. */
 const ANNOUNCED_MAX = 2 * PEERS_MAX;
 const ANNOUNCEMENT = v.object({ from: NAME, isInCluster: v.boolean(), names: v.array(NAME) });
@@ -23,7 +20,7 @@ export interface DiscoveryNode {
   readonly ring: {
     readonly members: readonly Member[];
     readonly totem: { readonly members: readonly number[] };
-    readonly transport: Pick<Transport, "packetBytes" | "multicastControl">;
+    readonly channel: Pick<TotemDriver["channel"], "on" | "send" | "payloadBytes">;
   };
   setMemberList(members: readonly Member[]): Promise<unknown>;
 }
@@ -45,7 +42,6 @@ export class PeerDiscovery {
   #own: Names;
   #isInCluster = false;
   #peers: readonly Peer[] = [];
-  #addresses: ReadonlySet<string | null | undefined> = new Set();
   #node: DiscoveryNode | null = null;
   #timer: NodeJS.Timeout | undefined;
 
@@ -70,22 +66,9 @@ export class PeerDiscovery {
     return [...this.#announced.values()].some(({ heard }) => heard?.isInCluster);
   }
 
-  /** Changes a transport that passes on packets from all addresses, so that unlisted ones can only announce. */
-  filter(transport: Pick<Transport, "start" | "setMemberList">, members: readonly Member[]): void {
-    const { start, setMemberList } = transport;
-    const list = (listed: readonly Member[]) => {
-      this.#addresses = new Set(listed.map(({ addresses }) => addresses[0]));
-    };
-    list(members);
-    transport.start = (ring) => start.call(transport, this.#receiver(ring));
-    transport.setMemberList = (next) => {
-      list(next);
-      return setMemberList.call(transport, next);
-    };
-  }
-
   start(node: DiscoveryNode): void {
     this.#node = node;
+    node.ring.channel.on("announcement", (_nodeId, payload, address) => this.#hear(payload, address));
     this.#timer = setInterval(() => this.#update(), ANNOUNCE_MS).unref();
     this.#update();
   }
@@ -101,26 +84,13 @@ export class PeerDiscovery {
     this.#isInCluster = isInCluster;
   }
 
-  #receiver(ring: TransportReceiver): TransportReceiver {
-    return {
-      receive: (packet, from) => {
-        if (packet.length > 0 && packet.bytes[packet.offset] === ANNOUNCEMENT_BYTE) this.#hear(packet, from);
-        else if (this.#addresses.has(from)) ring.receive(packet, from);
-      },
-      refused: (from, reason) => {
-        if (reason === WRONG_KEY) this.#reportSecret(from);
-        if (this.#addresses.has(from)) ring.refused(from, reason);
-      },
-      multicastSent: (ok) => ring.multicastSent(ok),
-      suspect: (nodeId, evidence) => ring.suspect(nodeId, evidence),
-      heard: (nodeId) => ring.heard(nodeId),
-      pathChanged: (nodeId) => ring.pathChanged(nodeId),
-      unlisted: (address) => ring.unlisted?.(address),
-    };
+  /** Called for each packet that cannot be opened. */
+  refused(address: string, reason: string): void {
+    if (reason === WRONG_KEY) this.#reportSecret(address);
   }
 
-  #hear(packet: ByteSpan, address: string): void {
-    const announcement = readJson(ANNOUNCEMENT, packet.subarray());
+  #hear(payload: Uint8Array, address: string): void {
+    const announcement = readJson(ANNOUNCEMENT, payload);
     if (announcement === null || announcement.from === this.self.name) return;
     const { from, isInCluster, names } = announcement;
     const nowMs = performance.now();
@@ -197,7 +167,7 @@ export class PeerDiscovery {
   /** Names that only another instance has announced are not passed on, so that they can be forgotten. */
   #announce(): void {
     if (this.#node === null || this.#peers.every(({ nodeId }) => this.#isInRing(nodeId))) return;
-    const { transport } = this.#node.ring;
+    const { channel } = this.#node.ring;
     const heard = [...this.#announced].flatMap(([name, announced]) => (announced.heard === null ? [] : name));
     const encode = (names: Names) =>
       new TextEncoder().encode(
@@ -205,13 +175,13 @@ export class PeerDiscovery {
       );
     let names: string[] = [];
     for (const name of new Set([...this.#own, ...heard])) {
-      if (encode([...names, name]).length > transport.packetBytes) {
-        transport.multicastControl(encode(names));
+      if (encode([...names, name]).length > channel.payloadBytes) {
+        channel.send(null, "announcement", encode(names));
         names = [];
       }
       names.push(name);
     }
-    transport.multicastControl(encode(names));
+    channel.send(null, "announcement", encode(names));
   }
 
   #peersAt(address: string): readonly Peer[] {

@@ -62,10 +62,14 @@ export async function startPeerNode(options: PeerNodeOptions, host: PeerNodeHost
     requestRing: () => setImmediate(async () => (await starting).node.ring.totem.requestRing()),
     fail,
   });
-  const open = udpu({ port: self.port, envelope: secretEnvelope(secret), hearsAll: true });
+  const open = udpu({
+    port: self.port,
+    envelope: secretEnvelope(secret),
+    hearsAll: true,
+    onRefused: (from, reason) => discovery.refused(from, reason),
+  });
   const transport: OpenTransport = async (input) => {
     const opened = await open(input).catch((error) => Promise.reject(bindError(self, address, error)));
-    discovery.filter(opened, input.members);
     const unwatch = watchOwnAddress(self, address, fail);
     const close = opened.close.bind(opened);
     // The ring has stopped by then. A successor that waits for the port must find the directory free.

@@ -1,5 +1,4 @@
-import { ByteSpan } from "@corosync/codec";
-import type { Member, TransportReceiver } from "@corosync/totem";
+import type { Member } from "@corosync/totem";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { PeerDiscovery } from "../src/peer-discovery.ts";
 import { parsePeer } from "../src/peer-list.ts";
@@ -9,19 +8,15 @@ it("answers a new instance whose name does not resolve, also if another has anno
   const self = parsePeer("10.0.0.1", "self");
   const discovery = new PeerDiscovery(self, self.host, [self.name], new Problems(vi.fn()));
   const members = discovery.initialMembers();
-  const start = vi.fn<(receiver: TransportReceiver) => void>();
   const setMemberList = vi.fn(async (_members: readonly Member[]) => undefined);
-  const transport = { start, setMemberList, packetBytes: 1200, multicastControl: vi.fn() };
-  discovery.filter(transport, members);
-  const ignored = { refused: vi.fn(), multicastSent: vi.fn(), suspect: vi.fn(), heard: vi.fn() };
-  transport.start({ ...ignored, receive: vi.fn(), pathChanged: vi.fn() });
-  discovery.start({ ring: { members, totem: { members: [self.nodeId] }, transport }, setMemberList });
+  const channel = { on: vi.fn(), send: vi.fn(), payloadBytes: 1200 };
+  discovery.start({ ring: { members, totem: { members: [self.nodeId] }, channel }, setMemberList });
   onTestFinished(() => discovery.stop());
 
   const names = ["web-2:5405", "web-3:5405"];
   for (const [at, from] of names.entries()) {
     const announcement = Buffer.from(JSON.stringify({ from, isInCluster: false, names }));
-    start.mock.lastCall![0].receive(new ByteSpan(announcement), `10.0.0.${at + 2}`);
+    channel.on.mock.lastCall![1](0, announcement, `10.0.0.${at + 2}`);
   }
   const addresses = setMemberList.mock.lastCall![0].map((member) => member.addresses[0]);
   expect(addresses.sort()).toEqual(["10.0.0.1", "10.0.0.2", "10.0.0.3"]);

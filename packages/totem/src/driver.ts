@@ -1,5 +1,6 @@
 import { randomInt } from "node:crypto";
 import { ByteSpan, LogLimiter, type PeerError } from "@corosync/codec";
+import { OutOfBandChannel } from "@corosync/virtual-synchrony";
 import type { TransitionPolicy } from "./group/totem-groups.ts";
 import { memberList, withSender } from "./member-list.ts";
 import type { LogLevel, PacketBatch, RingEnvironment } from "./ring/environment.ts";
@@ -9,7 +10,7 @@ import { Totem } from "./totem.ts";
 import type { TotemBehaviour } from "./totem-behaviour.ts";
 import type { Member, OpenTransport, Transport, TransportReceiver } from "./transport/transport.ts";
 import { introduces, PacketType, TYPE_AT } from "./wire/header.ts";
-import { decodeOutOfBand, encodeOutOfBand } from "./wire/out-of-band.ts";
+import { decodeOutOfBand, encodeOutOfBand, OUT_OF_BAND_BYTES } from "./wire/out-of-band.ts";
 
 /** The most tokens that are queued. Any more would be duplicates. */
 const WAITING_TOKENS_MAX = 8;
@@ -140,8 +141,8 @@ export async function openTotem(options: OpenTotemOptions): Promise<TotemDriver>
 export class TotemDriver implements RingEnvironment, TransportReceiver {
   /** The protocol: groups to join, the state of the ring, its counters. */
   readonly totem: Totem;
-  /** Receives the datagrams of `sendOutOfBand` from configured nodes. The bytes are valid only during the call. */
-  receiveOutOfBand: (nodeId: number, datagram: Uint8Array) => void = () => undefined;
+  /** Carries messages to other configured nodes, in whichever ring they are. */
+  readonly channel: OutOfBandChannel;
   private readonly loop: EventLoop;
   private readonly errorLimiter = new LogLimiter();
   private listed: readonly Member[];
@@ -170,6 +171,18 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
     this.listed = options.members;
     const { packetBytes } = transport;
     this.totem = new Totem(nodeId, config, this, { packetBytes, transitions, behaviour });
+    this.channel = new OutOfBandChannel({
+      datagramBytes: packetBytes - OUT_OF_BAND_BYTES,
+      now: () => loop.now(),
+      setTimer: (delayMs, task) => loop.setTimer(delayMs, task),
+      random: (limit) => loop.random(limit),
+      isPeer: (id) => id !== nodeId && this.listed.some((member) => member.nodeId === id),
+      send: (to, datagram) => {
+        const packet = encodeOutOfBand(nodeId, datagram);
+        if (to === null) transport.multicastControl(packet);
+        else transport.sendToken(to, packet, packet.length);
+      },
+    });
   }
 
   /** Loads the ring id and starts looking for other nodes. @throws the error of the ring id store */
@@ -207,15 +220,6 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
     return this.errorLimiter.latest;
   }
 
-  /**
-   * Sends a datagram to another configured node, in whichever ring that is. It is encrypted like the ring's packets,
-   * and may be lost. A node that runs C Corosync ignores it.
-   */
-  sendOutOfBand(nodeId: number, datagram: Uint8Array): void {
-    const packet = encodeOutOfBand(this.options.nodeId, datagram);
-    this.transport.sendToken(nodeId, packet, packet.length);
-  }
-
   /** Sends a leave message, so that the others need not wait for a timeout, and closes the transport. */
   async leave(): Promise<void> {
     this.totem.leave();
@@ -226,6 +230,7 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
   async close(): Promise<void> {
     this.closed = true;
     this.totem.stop();
+    this.channel.close();
     this.cancelWake();
     await this.transport.close();
     if (this.held === null) return;
@@ -247,9 +252,7 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
     }
     const outOfBand = decodeOutOfBand(packet);
     if (outOfBand !== null) {
-      const { sender, payload } = outOfBand;
-      const isPeer = sender !== nodeId && this.listed.some((member) => member.nodeId === sender);
-      if (isPeer) this.receiveOutOfBand(sender, payload);
+      this.channel.receive(outOfBand.sender, outOfBand.payload, from);
       return;
     }
     if (this.options.discoverMembers) this.discover(packet, from);

@@ -1,7 +1,9 @@
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
+import { totemConfig, udpu } from "../src/index.ts";
 import { PacketType, TYPE_AT } from "../src/wire/header.ts";
+import { encodeOutOfBand } from "../src/wire/out-of-band.ts";
 import { cleanups, envelope, openNodes, SOCKET_KINDS, until } from "./socket-ring.ts";
 
 /** Opens a bare socket in place of a configured node. `types` lists the types of the packets that it receives. */
@@ -75,4 +77,26 @@ describe("packets on udp", () => {
       expect(nodes[0]!.logs.filter((line) => line.startsWith("warning"))).toEqual([]);
     }
   });
+});
+
+it("passes on only the out-of-band datagrams of an unlisted address with hearsAll (spec totem 2.11)", async () => {
+  const { nodes, members, port, network } = await openNodes(1, () => null);
+  await nodes[0]!.driver.close();
+  const input = { nodeId: 1, members, config: totemConfig(1), log: vi.fn() };
+  const transport = await udpu({ port, hearsAll: true })(input);
+  cleanups.push(() => transport.close());
+  const lengths: number[] = [];
+  const ignored = {
+    refused: vi.fn(),
+    multicastSent: vi.fn(),
+    suspect: vi.fn(),
+    heard: vi.fn(),
+    pathChanged: vi.fn(),
+  };
+  transport.start({ ...ignored, receive: ({ length }) => void lengths.push(length) });
+  const { socket } = await silentMember(`${network}.2`, port);
+  const datagram = encodeOutOfBand(2, Uint8Array.of(5));
+  for (const packet of [new Uint8Array(100), datagram]) socket.send(packet, port, `${network}.1`);
+  await until(() => lengths.length > 0, "the datagram");
+  expect(lengths).toEqual([datagram.length]);
 });

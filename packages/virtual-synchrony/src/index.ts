@@ -8,6 +8,14 @@ export type {
 } from "./membership-reason.ts";
 export { MemoryGroups } from "./memory-groups.ts";
 export {
+  type BlobFetch,
+  type BlobKind,
+  blobBytesMax,
+  type ChannelHost,
+  type DatagramKind,
+  OutOfBandChannel,
+} from "./out-of-band-channel.ts";
+export {
   type ConfigurationChange,
   type GroupReceiver,
   nextQueueLevel,

@@ -1,6 +1,7 @@
 import { access } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import {
+  describeRolloutReasons,
   type Proposal,
   type RolloutClient,
   type RolloutOutcome,
@@ -121,7 +122,8 @@ class Change {
     const situation = await this.#whileAnswering((signal) => readVoteSituation(cluster, signal));
     const proposal = { text, base: state.stamp, ring: state.ring, holdMs: 0, needsQuorum: false };
     const checked = await this.#propose({ ...proposal, replaces: [], isDryRun: true });
-    if (checked.result !== "checked" && checked.result !== "refused") return checked.reason;
+    if (checked.result !== "checked" && checked.result !== "refused")
+      return describeRolloutReasons(checked.reasons);
     if (checked.votes.length === 0) throw refusal(checked);
 
     const { votes } = checked;
@@ -161,13 +163,13 @@ class Change {
       if (!(cause instanceof CsError) || cause.code !== "CS_ERR_LIBRARY") throw cause;
       throw uncertain("the daemon of this node has stopped", cause);
     });
-    const reason = withNames(outcome.reason, plan);
+    const reason = describeRolloutReasons(outcome.reasons, nameIn(plan));
     if (outcome.result === "busy") return reason;
     if (outcome.result === "refused") throw refusal(outcome, plan);
     if (outcome.result === "unknown") throw uncertain(reason);
     if (outcome.result === "rolled-back")
       throw new ChangeError("rolled-back", `The nodes keep the old file, because ${reason}.`);
-    if (reason !== "")
+    if (outcome.reasons.length > 0)
       throw new ChangeError(
         "unknown",
         `The cluster has the new file, but ${reason}. See the log of that node.`,
@@ -257,13 +259,13 @@ const NOT_AUTHENTICATED =
   "The daemon does not distribute files, because its ring was not authenticated when it started, and anyone on the " +
   `network could send one. Set totem.crypto_hash and restart the daemons, or ${BY_HAND}`;
 
-function refusal({ reason, votes }: RolloutOutcome, plan?: ChangePlan): ChangeError {
+function refusal({ reasons, votes }: RolloutOutcome, plan?: ChangePlan): ChangeError {
   const errors = votes.flatMap(({ nodeId, error }) =>
-    error === null ? [] : `${withNames(`node ${nodeId}`, plan)}: ${error}`,
+    error === null ? [] : `${nameIn(plan)(nodeId)}: ${error}`,
   );
   return new ChangeError(
     "refused",
-    [`Nothing was changed, because ${withNames(reason, plan)}.`, ...errors].join("\n"),
+    [`Nothing was changed, because ${describeRolloutReasons(reasons, nameIn(plan))}.`, ...errors].join("\n"),
   );
 }
 
@@ -274,9 +276,6 @@ function uncertain(reason: string, cause?: unknown): ChangeError {
 }
 
 /** The daemons know each other by id. */
-function withNames(reason: string, plan: ChangePlan | undefined): string {
-  return reason.replace(
-    /\bnode (\d+)/g,
-    (all, id) => plan?.nodes.find(({ nodeId }) => nodeId === Number(id))?.name ?? all,
-  );
+function nameIn(plan: ChangePlan | undefined): (nodeId: number) => string {
+  return (id) => plan?.nodes.find(({ nodeId }) => nodeId === id)?.name ?? `node ${id}`;
 }

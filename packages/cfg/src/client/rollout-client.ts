@@ -12,12 +12,12 @@ import {
   decodeJson,
   encodeJson,
   FILE_LENGTH_MAX,
+  OUTCOME,
   type Proposal,
   REQUEST_ID,
   type RolloutOutcome,
   type RolloutState,
-  readOutcome,
-  readState,
+  STATE,
 } from "../rollout/messages.ts";
 
 /** Changes corosync.conf on all nodes. Only root may use it. */
@@ -37,7 +37,7 @@ export class RolloutClient {
   async state(signal?: AbortSignal): Promise<RolloutState> {
     const connection = await this.#connector.shared(signal);
     const response = await ask(connection, encodeBareRequest(REQUEST_ID.state), "rollout state", signal);
-    return decodeJson(responseHeader.size, response, readState);
+    return decodeJson(responseHeader.size, response, STATE);
   }
 
   /**
@@ -50,7 +50,7 @@ export class RolloutClient {
     const request = encodeJson(requestHeader.size, proposal);
     writeRequestHeader(request, REQUEST_ID.propose);
     const response = await ask(await this.#connector.shared(signal), request, operation, signal);
-    return decodeJson(responseHeader.size, response, readOutcome);
+    return decodeJson(responseHeader.size, response, OUTCOME);
   }
 }
 

@@ -1,28 +1,29 @@
+import { CodecError } from "@corosync/codec";
 import type { ServiceHost } from "@corosync/service";
+import type { OutOfBandChannel } from "@corosync/virtual-synchrony";
 import { type RolloutEnvironment, refusalToTransfer, type StampedFile } from "./environment.ts";
-import { type Datagram, type FileStamp, type MemberStatus, supersedes } from "./messages.ts";
+import {
+  DECLINE,
+  decodeJson,
+  encodeJson,
+  FILE_LENGTH_MAX,
+  type FileStamp,
+  type MemberStatus,
+  STAMP,
+  supersedes,
+} from "./messages.ts";
 
 const OFFER_INTERVAL_MS = 500;
-/** With headers and encryption, a chunk of ordinary text fits into the smallest MTU of IPv6. */
-const CHUNK_LENGTH = 800;
 /** How long a node with an old `config_version` waits for the newer file. It outlasts the trial of a change. */
 const WAIT_MS = 30_000;
 /** After this time a file that could not be used is tried again, since a missing key file may have been copied. */
 const RETRY_MS = 30_000;
 
-/** A file that is being received. */
-interface Transfer {
-  readonly stamp: FileStamp;
-  readonly length: number;
-  text: string;
-}
-
 /**
  * Brings the newest committed corosync.conf to nodes that have missed it. A node that runs with a committed file offers
- * it to every listed node that is not known to have it. A node whose own file it supersedes fetches it, one chunk at a
- * time; the next offer repairs a loss.
+ * it to every listed node that is not known to have it. A node whose own file it supersedes fetches it.
  *
- * The datagrams go beside the ring, because a node that has missed the addition of another cannot be in a ring with it.
+ * Offers and files go beside the ring, because a node that has missed the addition of another cannot be in a ring with it.
  * Files that were written by hand, or that are only being tried, are never offered.
  *
  * A node gives up only the file that it last committed, or one whose replacement by this very file it has voted for.
@@ -34,7 +35,10 @@ export class CatchUp {
   #settled = new Set<number>();
   #others: readonly number[] = [];
   #cancelOffers: () => void = () => undefined;
-  #transfer: Transfer | null = null;
+  readonly #channel: OutOfBandChannel;
+  /** The nodes from which a file is being fetched. Each that offers one is asked, since some may not hear this node. */
+  readonly #sources = new Set<number>();
+  #isStopped = false;
   #refused: { readonly digest: string; readonly atMs: number } | null = null;
   /** The digests of both files in the conflict that was last logged, by node. */
   readonly #conflicts = new Map<number, string>();
@@ -46,9 +50,21 @@ export class CatchUp {
   constructor(
     private readonly host: ServiceHost,
     private readonly environment: RolloutEnvironment,
-    private readonly send: (nodeId: number, datagram: Datagram) => void,
     private readonly isChanging: () => boolean,
-  ) {}
+  ) {
+    this.#channel = environment.channel();
+    this.#on("offer", (nodeId, json) => this.#offered(nodeId, decodeJson(0, json, STAMP)));
+    this.#on("decline", (nodeId, json) => {
+      const isOffered = decodeJson(0, json, DECLINE).digest === this.#offeredFile?.stamp.digest;
+      if (isOffered && this.#members.includes(nodeId)) this.#settled.add(nodeId);
+    });
+    this.#serve();
+  }
+
+  /** Stops offering, serving and taking files. */
+  stop(): void {
+    this.#isStopped = true;
+  }
 
   /** Whether a received file is being installed. */
   get isBusy(): boolean {
@@ -84,23 +100,36 @@ export class CatchUp {
 
   /** Called during a reload. The members may load other files now, and an offer shows them any conflict. */
   reloading(): void {
+    // A transfer that has begun must not go on if the reload weakens the ring's protection.
+    this.#serve();
     this.#cancelOffers();
     this.#cancelOffers = this.host.setTimer(OFFER_INTERVAL_MS, () => this.committed());
   }
 
-  received(nodeId: number, datagram: Datagram): void {
-    if (this.environment.protection() === "none") return;
-    if (datagram.type === "offer") this.#offered(nodeId, datagram.stamp, datagram.length);
-    else if (datagram.type === "chunk") this.#chunkReceived(nodeId, datagram);
-    else if (datagram.digest !== this.#offeredFile?.stamp.digest) return;
-    else if (datagram.type === "fetch") {
-      const { digest, offset } = datagram;
-      const text = this.#offeredFile.text.slice(offset, offset + CHUNK_LENGTH);
-      this.send(nodeId, { type: "chunk", digest, offset, text });
-    } else if (this.#members.includes(nodeId)) this.#settled.add(nodeId);
+  #on(kind: "offer" | "decline", handle: (nodeId: number, json: Uint8Array) => void): void {
+    this.#channel.on(kind, (nodeId, json) => {
+      try {
+        if (this.#mayTransfer) handle(nodeId, json);
+      } catch (error) {
+        if (!(error instanceof CodecError)) throw error;
+        this.host.logRarely("warning", `datagram ${nodeId}`, `from node ${nodeId}: ${error.message}`);
+      }
+    });
+  }
+
+  #serve(): void {
+    this.#channel.serve("configuration", (done) => {
+      const file = this.#offeredFile;
+      if (file !== null) done(new TextEncoder().encode(file.text));
+    });
+  }
+
+  get #mayTransfer(): boolean {
+    return !this.#isStopped && this.environment.protection() !== "none";
   }
 
   get #offeredFile(): StampedFile | null {
+    if (this.#isStopped) return null;
     const file = this.environment.store.running;
     return file.stamp.sequence > 0 && refusalToTransfer(this.environment, file.text) === null ? file : null;
   }
@@ -143,42 +172,39 @@ export class CatchUp {
     const peers = this.environment.peers().filter((id) => !this.#settled.has(id));
     if (peers.length === 0) return;
     const file = this.#offeredFile;
-    if (file !== null)
-      for (const id of peers) this.send(id, { type: "offer", stamp: file.stamp, length: file.text.length });
+    if (file !== null) for (const id of peers) this.#channel.send(id, "offer", encodeJson(0, file.stamp));
     this.#cancelOffers = this.host.setTimer(OFFER_INTERVAL_MS, () => this.#offer());
   }
 
-  #offered(nodeId: number, stamp: FileStamp, length: number): void {
+  #offered(nodeId: number, stamp: FileStamp): void {
     if (this.#isAdopting || this.isChanging()) return;
     const { store } = this.environment;
     const own = store.running.stamp;
     const { digest } = stamp;
     if (!this.#wants(stamp)) {
       if (this.#isConflict(stamp)) this.#logConflict(nodeId, stamp);
-      this.send(nodeId, { type: "decline", digest });
+      this.#channel.send(nodeId, "decline", encodeJson(0, { digest }));
       if (digest !== own.digest || stamp.sequence <= own.sequence) return;
       // This node got the same file in another way, for example when it joined. Now it can pass it on.
       store.markCommitted(stamp.sequence);
       this.committed();
       return;
     }
-    if (this.#refused?.digest === digest && this.host.nowMs() - this.#refused.atMs < RETRY_MS) return;
-    if (this.#transfer?.stamp.digest !== digest) this.#transfer = { stamp, length, text: "" };
-    this.send(nodeId, { type: "fetch", digest, offset: this.#transfer.text.length });
+    if (this.#sources.has(nodeId) || !this.#mayAdopt(stamp)) return;
+    this.#sources.add(nodeId);
+    this.#channel.fetch(nodeId, "configuration", (bytes) => {
+      this.#sources.delete(nodeId);
+      if (bytes === null || !this.#mayAdopt(stamp)) return;
+      const text = new TextDecoder("utf-8", { ignoreBOM: true }).decode(bytes);
+      if (text.length <= FILE_LENGTH_MAX && store.digest(text) === digest)
+        this.#adopt(nodeId, { text, stamp });
+    });
   }
 
-  #chunkReceived(nodeId: number, { digest, offset, text }: Datagram & { type: "chunk" }): void {
-    const transfer = this.#transfer;
-    if (transfer?.stamp.digest !== digest || offset !== transfer.text.length || text === "") return;
-    transfer.text += text;
-    if (transfer.text.length < transfer.length) {
-      this.send(nodeId, { type: "fetch", digest, offset: transfer.text.length });
-      return;
-    }
-    this.#transfer = null;
-    const { store } = this.environment;
-    const isWanted = !this.#isAdopting && !this.isChanging() && this.#wants(transfer.stamp);
-    if (isWanted && store.digest(transfer.text) === digest) this.#adopt(nodeId, transfer);
+  #mayAdopt(stamp: FileStamp): boolean {
+    if (this.#refused?.digest === stamp.digest && this.host.nowMs() - this.#refused.atMs < RETRY_MS)
+      return false;
+    return this.#mayTransfer && !this.#isAdopting && !this.isChanging() && this.#wants(stamp);
   }
 
   #adopt(nodeId: number, { text, stamp }: StampedFile): void {

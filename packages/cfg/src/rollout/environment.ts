@@ -1,4 +1,6 @@
+import type { OutOfBandChannel } from "@corosync/virtual-synchrony";
 import type { FileCheck, FileStamp } from "./messages.ts";
+import type { RolloutReason } from "./reasons.ts";
 
 /** A corosync.conf and its stamp. */
 export interface StampedFile {
@@ -53,8 +55,8 @@ export interface RolloutEnvironment {
   isKeyChanging(): boolean;
   /** The other nodes of the nodelist. */
   peers(): readonly number[];
-  /** Sends a datagram to a node, in whichever ring that is. It is protected like the ring's packets, and may be lost. */
-  send(nodeId: number, datagram: Uint8Array): void;
+  /** The channel beside the ring. It is first asked for when the service starts. */
+  channel(): OutOfBandChannel;
   /** Leaves the ring and exits, because this node has been removed. */
   stop(): void;
 }
@@ -65,11 +67,8 @@ export function hasInlineKey(text: string): boolean {
 }
 
 /** Returns why a file may not travel between the nodes, or null if it may. */
-export function refusalToTransfer(environment: RolloutEnvironment, text: string): string | null {
+export function refusalToTransfer(environment: RolloutEnvironment, text: string): RolloutReason | null {
   const protection = environment.protection();
-  if (protection === "none")
-    return "the ring is not authenticated, so anyone on its network could send a file. Set totem.crypto_hash";
-  if (protection === "authenticated" && hasInlineKey(text))
-    return "the file holds totem.key, and the ring is not encrypted. Use totem.keyfile, or set totem.crypto_cipher";
-  return null;
+  if (protection === "none") return { code: "notAuthenticated" };
+  return protection === "authenticated" && hasInlineKey(text) ? { code: "keyNotEncrypted" } : null;
 }

@@ -1,4 +1,6 @@
 import { CodecError } from "@corosync/codec";
+import * as v from "valibot";
+import { REASON_CODES, type RolloutReason } from "./reasons.ts";
 
 // The messages of the rollout service. They are rare, so each is a header followed by JSON in UTF-8.
 
@@ -76,8 +78,8 @@ export interface RolloutOutcome {
    * - `unknown`: the ring broke at the last step. If any node has committed, all get the file when they meet it
    */
   readonly result: "checked" | "committed" | "refused" | "busy" | "rolled-back" | "unknown";
-  /** The reason for the result. After `committed` it is empty, unless a node failed to write or load the file. */
-  readonly reason: string;
+  /** Why it ended so. After `committed` there are none, unless a node failed to write or load the file. */
+  readonly reasons: readonly RolloutReason[];
   readonly votes: readonly NodeVote[];
 }
 
@@ -104,148 +106,77 @@ export interface MemberStatus {
   readonly change: string | null;
 }
 
-/** A message on the ring. `id` names a change. */
-export type RingMessage =
-  | ({ readonly type: "status" } & MemberStatus)
-  | ({ readonly type: "propose"; readonly id: string } & Proposal)
-  | { readonly type: "vote"; readonly id: string; readonly check: FileCheck; readonly running: FileStamp }
-  | { readonly type: "held" | "confirm"; readonly id: string }
-  | { readonly type: "installed"; readonly id: string; readonly error: string | null }
-  | {
-      readonly type: "abort";
-      readonly id: string;
-      readonly result: RolloutOutcome["result"];
-      readonly reason: string;
-    };
+const list = <Item extends v.GenericSchema>(item: Item, most: number) =>
+  v.pipe(v.array(item), v.maxLength(most), v.readonly());
+const integer = (most: number) => v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(most));
+const matching = (pattern: RegExp) => v.pipe(v.string(), v.regex(pattern));
 
-/** A datagram beside the ring, for nodes that lack the newest file. Offsets count UTF-16 code units. */
-export type Datagram =
-  | { readonly type: "offer"; readonly stamp: FileStamp; readonly length: number }
-  | { readonly type: "decline"; readonly digest: string }
-  | { readonly type: "fetch"; readonly digest: string; readonly offset: number }
-  | { readonly type: "chunk"; readonly digest: string; readonly offset: number; readonly text: string };
-
-/** Checks a JSON value and returns it with its type. @throws CodecError */
-type Reader<T> = (value: unknown, field: string) => T;
-
-function reader<T>(expected: string, accepts: (value: unknown) => boolean): Reader<T> {
-  return (value, field) => {
-    if (!accepts(value)) throw new CodecError("rollout message", field, `expected ${expected}`);
-    return value as T;
-  };
-}
-
-const boolean = reader<boolean>("a boolean", (value) => typeof value === "boolean");
-const array = (most: number) =>
-  reader<unknown[]>(`at most ${most} entries`, (value) => Array.isArray(value) && value.length <= most);
-const record = reader<Record<string, unknown>>("an object", (value) => typeof value === "object" && !!value);
-const integer = (most: number) =>
-  reader<number>(
-    `an integer up to ${most}`,
-    (value) => Number.isInteger(value) && Number(value) >= 0 && Number(value) <= most,
-  );
-const matching = (pattern: RegExp) =>
-  reader<string>(`a text like ${pattern}`, (value) => typeof value === "string" && pattern.test(value));
-const text = reader<string>(
-  `at most ${FILE_LENGTH_MAX} characters`,
-  (value) => typeof value === "string" && value.length <= FILE_LENGTH_MAX,
-);
-const oneOf = <T extends string>(...choices: readonly T[]) =>
-  reader<T>(choices.join(" or "), (value) => choices.includes(value as T));
-
+const text = v.pipe(v.string(), v.maxLength(FILE_LENGTH_MAX));
 /** Notes go to logs and terminals. */
-const note: Reader<string> = (value, field) => shortNote(text(value, field));
-
-function list<T>(item: Reader<T>, most: number): Reader<readonly T[]> {
-  return (value, field) => array(most)(value, field).map((one) => item(one, field));
-}
-
-function orNull<T>(read: Reader<T>): Reader<T | null> {
-  return (value, field) => (value === null ? null : read(value, field));
-}
-
-function object<T>(fields: { readonly [Key in keyof T]: Reader<T[Key]> }): Reader<T> {
-  return (value, field) => {
-    const given = record(value, field);
-    const readers: [string, Reader<unknown>][] = Object.entries(fields);
-    return Object.fromEntries(readers.map(([key, read]) => [key, read(given[key], key)])) as T;
-  };
-}
-
-function union<T extends { readonly type: string }>(
-  types: { readonly [Type in T["type"]]: Reader<Omit<T & { type: Type }, "type">> },
-): Reader<T> {
-  return (value, field) => {
-    const type = oneOf(...(Object.keys(types) as T["type"][]))(record(value, field)["type"], "type");
-    return { ...types[type](value, field), type } as unknown as T;
-  };
-}
-
+const note = v.pipe(text, v.transform(shortNote));
+const notes = list(note, NOTES_MAX);
 const id = matching(/^[\w.]{1,64}$/);
 const version = matching(/^\d{1,20}$/);
 const digest = matching(/^[0-9a-f]{64}$/);
 const sequence = integer(Number.MAX_SAFE_INTEGER);
-const offset = integer(FILE_LENGTH_MAX);
 const nodeId = integer(0xffff_ffff);
 const nodeIds = list(nodeId, NODES_MAX);
-const notes = list(note, NOTES_MAX);
-const result = oneOf(...RESULTS);
-
-const readStamp = object<FileStamp>({ version, digest, sequence });
-
-const checkFields = {
-  error: orNull(note),
+const reason: v.GenericSchema<unknown, RolloutReason> = v.object({
+  code: v.picklist(REASON_CODES),
+  nodeIds: v.exactOptional(nodeIds),
+  ms: v.exactOptional(sequence),
+  error: v.exactOptional(note),
+});
+const check = v.object({
+  error: v.nullable(note),
   warnings: notes,
   restartKeys: notes,
   version,
-  nodeIds: orNull(nodeIds),
+  nodeIds: v.nullable(nodeIds),
   diskDigest: digest,
   dependents: notes,
-};
-const proposalFields = {
-  text,
-  base: readStamp,
-  ring: sequence,
-  replaces: list(digest, NODES_MAX),
-  isDryRun: boolean,
-  holdMs: integer(HOLD_MAX_MS),
-  needsQuorum: boolean,
-};
-
-export const readProposal = object<Proposal>(proposalFields);
-
-export const readOutcome = object<RolloutOutcome>({
-  result,
-  reason: note,
-  votes: list(object<NodeVote>({ ...checkFields, nodeId, running: readStamp }), NODES_MAX),
 });
 
-export const readState = object<RolloutState>({
+/** An offer beside the ring is a stamp. */
+export const STAMP = v.object({ version, digest, sequence });
+export const DECLINE = v.object({ digest });
+
+export const PROPOSAL = v.object({
+  text,
+  base: STAMP,
+  ring: sequence,
+  replaces: list(digest, NODES_MAX),
+  isDryRun: v.boolean(),
+  holdMs: integer(HOLD_MAX_MS),
+  needsQuorum: v.boolean(),
+});
+
+export const OUTCOME = v.object({
+  result: v.picklist(RESULTS),
+  reasons: list(reason, NODES_MAX + 1),
+  votes: list(v.object({ ...check.entries, nodeId, running: STAMP }), NODES_MAX),
+});
+
+export const STATE = v.object({
   path: text,
   text,
-  stamp: readStamp,
+  stamp: STAMP,
   ring: sequence,
   members: nodeIds,
   participants: nodeIds,
   highestVersion: version,
 });
 
-export const readRingMessage = union<RingMessage>({
-  status: object({ running: readStamp, change: orNull(id) }),
-  propose: object({ id, ...proposalFields }),
-  vote: object({ id, check: object<FileCheck>(checkFields), running: readStamp }),
-  held: object({ id }),
-  confirm: object({ id }),
-  installed: object({ id, error: orNull(note) }),
-  abort: object({ id, result: oneOf("busy", "rolled-back", "unknown"), reason: note }),
-});
-
-export const readDatagram = union<Datagram>({
-  offer: object({ stamp: readStamp, length: offset }),
-  decline: object({ digest }),
-  fetch: object({ digest, offset }),
-  chunk: object({ digest, offset, text }),
-});
+export const RING_MESSAGE = v.variant("type", [
+  v.object({ type: v.literal("status"), running: STAMP, change: v.nullable(id) }),
+  v.object({ type: v.literal("propose"), id, ...PROPOSAL.entries }),
+  v.object({ type: v.literal("vote"), id, check, running: STAMP }),
+  v.object({ type: v.picklist(["held", "confirm"]), id }),
+  v.object({ type: v.literal("installed"), id, error: v.nullable(note) }),
+  v.object({ type: v.literal("abort"), id, result: v.picklist(["busy", "rolled-back", "unknown"]), reason }),
+]);
+/** A message on the ring. `id` names a change. */
+export type RingMessage = v.InferOutput<typeof RING_MESSAGE>;
 
 /** Returns a check within the limits of a message. */
 export function boundedCheck(check: FileCheck): FileCheck {
@@ -272,14 +203,17 @@ export function encodeJson(headerBytes: number, value: unknown): Uint8Array {
 }
 
 /** Decodes the value after `headerBytes`. @throws CodecError */
-export function decodeJson<T>(headerBytes: number, bytes: Uint8Array, read: Reader<T>): T {
-  let value: unknown;
-  try {
-    value = JSON.parse(new TextDecoder().decode(bytes.subarray(headerBytes)));
-  } catch {
-    throw new CodecError("rollout message", "body", "expected JSON");
-  }
-  return read(value, "body");
+export function decodeJson<T>(
+  headerBytes: number,
+  bytes: Uint8Array,
+  schema: v.GenericSchema<unknown, T>,
+): T {
+  const json = new TextDecoder().decode(bytes.subarray(headerBytes));
+  const result = v.safeParse(v.pipe(v.string(), v.parseJson(), schema), json, { abortEarly: true });
+  if (result.success) return result.output;
+  // The issue's own message would repeat the value, which may be long or secret.
+  const [issue] = result.issues;
+  throw new CodecError("rollout message", v.getDotPath(issue) ?? "body", `fails the check ${issue.type}`);
 }
 
 /**

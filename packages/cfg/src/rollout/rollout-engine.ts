@@ -1,4 +1,4 @@
-import { ByteSpan, CodecError } from "@corosync/codec";
+import { ByteSpan } from "@corosync/codec";
 import {
   messageHandler,
   Outbox,
@@ -16,30 +16,24 @@ import type { ConfigurationChange } from "@corosync/virtual-synchrony";
 import { CatchUp } from "./catch-up.ts";
 import type { RolloutEnvironment } from "./environment.ts";
 import {
-  type Datagram,
   decodeJson,
   encodeJson,
   FILE_LENGTH_MAX,
   type MemberStatus,
+  PROPOSAL,
   REQUEST_ID,
+  RING_MESSAGE,
   type RingMessage,
   type RolloutState,
-  readDatagram,
-  readProposal,
-  readRingMessage,
 } from "./messages.ts";
 import { Rollout } from "./rollout.ts";
 
-/** The first byte of this service's datagrams, which tells them from others that go beside the ring. */
-const DATAGRAM_KIND = 0x40;
 /** The most messages that wait for the ring. If one is dropped, the change that needs it is rolled back. */
 const OUTBOX_MAX = 64;
 const RELOADING = "config.totemconfig_reload_in_progress";
 
-/** The rollout service, with the inputs that do not come through the executive. */
+/** The rollout service, with the input that does not come through the executive. */
 export interface RolloutServiceEngine extends ServiceEngine {
-  /** Handles a datagram from another listed node, and returns whether it was meant for this service. */
-  receiveDatagram(nodeId: number, datagram: Uint8Array): boolean;
   /**
    * Call it during a synchronization in which the node finds its `config_version` to be old. `exitIfOutdated` is
    * called once it is clear that no member will provide the newer file, and after 30 s in any case.
@@ -105,18 +99,14 @@ class RolloutEngine implements RolloutServiceEngine {
       if (this.#isRunning && this.#outbox.length < OUTBOX_MAX)
         this.#outbox.post(0, () => encodeJson(requestHeader.size, message));
     };
-    const send = (nodeId: number, datagram: Datagram) => {
-      const bytes = encodeJson(1, datagram);
-      bytes[0] = DATAGRAM_KIND;
-      if (this.#isRunning) environment.send(nodeId, bytes);
-    };
-    this.#catchUp = new CatchUp(host, environment, send, () => this.#rollout.changeId !== null);
+    this.#catchUp = new CatchUp(host, environment, () => this.#rollout.changeId !== null);
     this.#rollout = new Rollout(host, environment, multicast, this.#catchUp);
     host.map.track(RELOADING, { add: true, modify: true }, () => this.#catchUp.reloading());
   }
 
   stop(): void {
     this.#isRunning = false;
+    this.#catchUp.stop();
   }
 
   configurationChanged(change: ConfigurationChange): void {
@@ -134,19 +124,8 @@ class RolloutEngine implements RolloutServiceEngine {
     this.#catchUp.deferExit(exitIfOutdated);
   }
 
-  receiveDatagram(nodeId: number, datagram: Uint8Array): boolean {
-    if (datagram[0] !== DATAGRAM_KIND) return false;
-    try {
-      if (this.#isRunning) this.#catchUp.received(nodeId, decodeJson(1, datagram, readDatagram));
-    } catch (error) {
-      if (!(error instanceof CodecError)) throw error;
-      this.host.logRarely("warning", `datagram ${nodeId}`, `from node ${nodeId}: ${error.message}`);
-    }
-    return true;
-  }
-
   #delivered(nodeId: number, bytes: Uint8Array): void {
-    const message = decodeJson(requestHeader.size, bytes, readRingMessage);
+    const message = decodeJson(requestHeader.size, bytes, RING_MESSAGE);
     if (!this.#isRunning) return;
     if (message.type !== "status") this.#rollout.delivered(nodeId, message);
     else if (this.#forming.members.includes(nodeId)) this.#forming.statuses.set(nodeId, message);
@@ -173,7 +152,7 @@ class RolloutEngine implements RolloutServiceEngine {
   }
 
   #propose(connection: ServerConnection, bytes: Uint8Array): RequestResult {
-    const proposal = decodeJson(requestHeader.size, bytes, readProposal);
+    const proposal = decodeJson(requestHeader.size, bytes, PROPOSAL);
     this.#waiting.add(connection);
     this.#rollout.propose(proposal, (outcome) => {
       this.#waiting.delete(connection);

@@ -11,7 +11,8 @@ import {
   type RolloutOutcome,
   supersedes,
 } from "./messages.ts";
-import { countVotes, nodes, prepareVote } from "./votes.ts";
+import { describeRolloutReasons, type RolloutReason } from "./reasons.ts";
+import { countVotes, prepareVote } from "./votes.ts";
 
 /** The time for a step that needs the ring, a disk or a name server. */
 const STEP_TIMEOUT_MS = 10_000;
@@ -102,13 +103,12 @@ export class Rollout {
   /** Proposes a change. It goes on to its end whether or not anybody still waits for `report`. */
   propose(proposal: Proposal, report: Report): void {
     const refusal = refusalToTransfer(this.environment, proposal.text);
-    if (refusal !== null) report({ result: "refused", reason: refusal, votes: [] });
-    else if (proposal.ring === 0 || proposal.ring !== this.view.ring)
-      report(busy("another change came first"));
+    if (refusal !== null) report({ result: "refused", reasons: [refusal], votes: [] });
+    else if (proposal.ring === 0 || proposal.ring !== this.view.ring) report(busy({ code: "overtaken" }));
     else {
       const id = `${this.#ring}.${this.host.nodeId}.${++this.#requestCount}`;
       const cancelTimer = this.host.setTimer(STEP_TIMEOUT_MS, () =>
-        this.#takeRequest(id)?.(busy("the ring does not carry messages")),
+        this.#takeRequest(id)?.(busy({ code: "ringStalled" })),
       );
       this.#request = { id, report, cancelTimer };
       this.send({ type: "propose", id, ...proposal });
@@ -140,8 +140,8 @@ export class Rollout {
     const change = this.#change;
     if (change === null) return;
     const lost = change.members.filter((id) => !members.includes(id) && !change.removed.includes(id));
-    if (lost.length > 0) this.#giveUp(change, `the ring lost ${nodes(lost)}`);
-    else if (change.isLoaded && joined.length === 0) this.#giveUp(change, "the ring broke and formed again");
+    if (lost.length > 0) this.#giveUp(change, { code: "lost", nodeIds: lost });
+    else if (change.isLoaded && joined.length === 0) this.#giveUp(change, { code: "ringBroke" });
   }
 
   /** Called when a ring has synchronized, with the status of each member that runs this service. */
@@ -151,7 +151,7 @@ export class Rollout {
     const change = this.#change;
     if (change === null) return;
     const gone = change.participants.filter((id) => statuses.get(id)?.change !== change.id);
-    if (gone.length > 0) this.#giveUp(change, `${nodes(gone)} restarted or gave up`);
+    if (gone.length > 0) this.#giveUp(change, { code: "gaveUp", nodeIds: gone });
     this.#advance(change);
   }
 
@@ -168,12 +168,12 @@ export class Rollout {
     const isOwn = proposer === host.nodeId;
     const report = isOwn ? this.#takeRequest(id) : null;
     const { stamp } = environment.store.running;
-    let busyReason: string | null = null;
-    if (proposal.ring !== this.#ring || this.#ring === 0) busyReason = "the members have changed";
-    else if (this.#change !== null || this.catchUp.isBusy) busyReason = "another change is in progress";
-    else if (isOwn && report === null) busyReason = "the request has timed out";
+    let busyReason: RolloutReason | null = null;
+    if (proposal.ring !== this.#ring || this.#ring === 0) busyReason = { code: "membersChanged" };
+    else if (this.#change !== null || this.catchUp.isBusy) busyReason = { code: "inProgress" };
+    else if (isOwn && report === null) busyReason = { code: "timedOut" };
     else if (isOwn ? stamp.digest !== proposal.base.digest : supersedes(stamp, proposal.base))
-      busyReason = `node ${host.nodeId} has a newer file`;
+      busyReason = { code: "newerFile", nodeIds: [host.nodeId] };
     if (busyReason !== null) {
       this.send({ type: "abort", id, result: "busy", reason: busyReason });
       report?.(busy(busyReason));
@@ -238,8 +238,8 @@ export class Rollout {
   #voted(change: Change): void {
     const { removed, refusal } = countVotes(sortedVotes(change), change.members);
     change.removed = removed;
-    if (refusal !== null) this.#end(change, "refused", refusal);
-    else if (change.proposal.isDryRun) this.#end(change, "checked", "");
+    if (refusal !== null) this.#end(change, "refused", [refusal]);
+    else if (change.proposal.isDryRun) this.#end(change, "checked", []);
     else if (change.removed.length > 0) this.#confirm(change);
     else this.#try(change);
   }
@@ -250,7 +250,7 @@ export class Rollout {
     this.environment.store.load(change.proposal.text, (error) => {
       if (change.phase !== "trial") return;
       if (error === null) this.#hold(change, change.proposal.holdMs);
-      else this.#giveUp(change, `node ${this.host.nodeId} could not load the file: ${error}`);
+      else this.#giveUp(change, { code: "loadFailed", nodeIds: [this.host.nodeId], error });
     });
   }
 
@@ -259,7 +259,7 @@ export class Rollout {
     change.cancelHold = host.setTimer(ms, () => {
       if (host.synchronizing || this.environment.isKeyChanging()) this.#hold(change, SETTLE_POLL_MS);
       else if (change.proposal.needsQuorum && !host.quorum.quorate)
-        this.#giveUp(change, `node ${host.nodeId} is not quorate with the file`);
+        this.#giveUp(change, { code: "notQuorate", nodeIds: [host.nodeId] });
       else {
         // The deadline of the trial goes on.
         change.phase = "held";
@@ -296,14 +296,14 @@ export class Rollout {
 
   #finish(change: Change): void {
     const { host, environment } = this;
-    const failures = change.participants.flatMap((id) => {
+    const failures = change.participants.flatMap((id): RolloutReason[] => {
       const error = change.installed.get(id);
-      if (error === undefined) return [`node ${id} has not reported that it has written the file`];
-      return error === null ? [] : [`node ${id} could not write the file: ${error}`];
+      if (error === undefined) return [{ code: "writeUnconfirmed", nodeIds: [id] }];
+      return error === null ? [] : [{ code: "writeFailed", nodeIds: [id], error }];
     });
     const done = (error: string | null) => {
-      if (error !== null) failures.push(`node ${host.nodeId} could not load the file: ${error}`);
-      this.#release(change, "committed", failures.join("; "));
+      if (error !== null) failures.push({ code: "loadFailed", nodeIds: [host.nodeId], error });
+      this.#release(change, "committed", failures);
     };
     this.#enter(change, "finishing");
     if (change.removed.includes(host.nodeId)) {
@@ -326,37 +326,41 @@ export class Rollout {
     change.cancelDeadline = this.host.setTimer(timeoutMs, () => {
       if (change.phase === "committed") this.#finish(change);
       else if (change.phase === "trial" && this.environment.isKeyChanging())
-        this.#giveUp(change, "the members have not all loaded the same key, cipher and hash");
-      else
-        this.#giveUp(change, `no answer came from ${nodes(this.#awaited(change))} in ${timeoutMs / 1000} s`);
+        this.#giveUp(change, { code: "keysDiffer" });
+      else this.#giveUp(change, { code: "noAnswer", nodeIds: this.#awaited(change), ms: timeoutMs });
     });
   }
 
-  #giveUp(change: Change, reason: string): void {
+  #giveUp(change: Change, reason: RolloutReason): void {
     if (isDecided(change)) return;
     const result = change.phase === "confirmed" ? "unknown" : "rolled-back";
     this.send({ type: "abort", id: change.id, result, reason });
-    this.#end(change, result, reason);
+    this.#end(change, result, [reason]);
   }
 
   /** Another node has given up. If either it or this node has not confirmed, nobody can commit. */
-  #aborted(change: Change, result: Result, reason: string): void {
+  #aborted(change: Change, result: Result, reason: RolloutReason): void {
     if (isDecided(change)) return;
-    this.#end(change, result === "unknown" && change.phase !== "confirmed" ? "rolled-back" : result, reason);
+    this.#end(change, result === "unknown" && change.phase !== "confirmed" ? "rolled-back" : result, [
+      reason,
+    ]);
   }
 
   /** Ends a change that this node has not committed. */
-  #end(change: Change, result: Result, reason: string): void {
+  #end(change: Change, result: Result, reasons: readonly RolloutReason[]): void {
     if (isDecided(change))
       invariantViolated(`change ${change.id} ends as ${result} in phase ${change.phase}`);
     this.#enter(change, "finishing");
     if (!change.proposal.isDryRun) {
-      this.host.log("warning", `The new corosync.conf is not installed, because ${reason}`);
+      this.host.log(
+        "warning",
+        `The new corosync.conf is not installed, because ${describeRolloutReasons(reasons)}`,
+      );
       // The staged file is this node's consent to take the file from a node that has committed it.
       if (result !== "unknown") this.environment.store.discard();
     }
-    if (change.isLoaded) this.#restore(RESTORE_ATTEMPTS, () => this.#release(change, result, reason));
-    else this.#release(change, result, reason);
+    if (change.isLoaded) this.#restore(RESTORE_ATTEMPTS, () => this.#release(change, result, reasons));
+    else this.#release(change, result, reasons);
   }
 
   #restore(attempts: number, done: () => void): void {
@@ -373,9 +377,9 @@ export class Rollout {
     });
   }
 
-  #release(change: Change, result: Result, reason: string): void {
+  #release(change: Change, result: Result, reasons: readonly RolloutReason[]): void {
     this.#change = null;
-    change.report?.({ result, reason, votes: sortedVotes(change) });
+    change.report?.({ result, reasons, votes: sortedVotes(change) });
   }
 }
 
@@ -387,6 +391,6 @@ function isDecided({ phase }: Change): boolean {
   return phase === "committed" || phase === "finishing";
 }
 
-function busy(reason: string): RolloutOutcome {
-  return { result: "busy", reason, votes: [] };
+function busy(reason: RolloutReason): RolloutOutcome {
+  return { result: "busy", reasons: [reason], votes: [] };
 }

@@ -1,5 +1,6 @@
 import { type RolloutEnvironment, refusalToTransfer } from "./environment.ts";
 import type { FileCheck, NodeVote, Proposal } from "./messages.ts";
+import { describeRolloutReasons, type RolloutReason } from "./reasons.ts";
 
 const UNCHECKED: Omit<FileCheck, "diskDigest"> = {
   error: null,
@@ -25,7 +26,7 @@ export function prepareVote(
   // Checking a file opens the log files that it names, so one from an unprotected ring is not even looked at.
   const refusal = refusalToTransfer(environment, text);
   if (refusal !== null) {
-    done({ ...UNCHECKED, diskDigest: digest, error: refusal });
+    done({ ...UNCHECKED, diskDigest: digest, error: describeRolloutReasons([refusal]) });
     return;
   }
   store.check(text, (check) => {
@@ -42,20 +43,14 @@ export function prepareVote(
 export function countVotes(
   votes: readonly NodeVote[],
   members: readonly number[],
-): { readonly removed: readonly number[]; readonly refusal: string | null } {
+): { readonly removed: readonly number[]; readonly refusal: RolloutReason | null } {
   const against = votes.filter(({ error }) => error !== null).map(({ nodeId }) => nodeId);
   const lists = votes.flatMap(({ nodeIds }) => (nodeIds === null ? [] : [nodeIds]));
   const removed = members.filter((id) => !lists.every((list) => list.includes(id)));
   const disputed = votes.find(({ nodeId, nodeIds }) => (nodeIds === null) !== removed.includes(nodeId));
-  let refusal: string | null = null;
-  if (against.length > 0) refusal = `${nodes(against)} cannot use the file`;
-  else if (lists.length === 0) refusal = "the file lists none of the running nodes";
-  else if (disputed !== undefined)
-    refusal = `the nodes disagree about whether the file lists node ${disputed.nodeId}`;
+  let refusal: RolloutReason | null = null;
+  if (against.length > 0) refusal = { code: "unusable", nodeIds: against };
+  else if (lists.length === 0) refusal = { code: "listsNobody" };
+  else if (disputed !== undefined) refusal = { code: "disputed", nodeIds: [disputed.nodeId] };
   return { removed, refusal };
-}
-
-/** Names nodes in a reason. The client replaces each `node ID` by that node's name. */
-export function nodes(ids: readonly number[]): string {
-  return ids.map((id) => `node ${id}`).join(", ");
 }

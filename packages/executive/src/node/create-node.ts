@@ -94,7 +94,6 @@ class RunningNode implements ClusterNode {
   readonly #platform: NodePlatform;
   readonly #reloader: Reloader | null;
   #names: MemberNames | null = null;
-  #rollout: RolloutServiceEngine | null = null;
   #stopReports: () => void = () => undefined;
 
   constructor(configuration: NodeConfiguration, platform: NodePlatform) {
@@ -153,10 +152,6 @@ class RunningNode implements ClusterNode {
     await this.executive.serve(platform.listen);
     this.#watchKeys();
     this.#stopReports = serveReports(nodeId, this, this.#statistics, platform);
-    const receiveOther = this.ring.receiveOutOfBand;
-    this.ring.receiveOutOfBand = (from, datagram) => {
-      if (!this.#rollout?.receiveDatagram(from, datagram)) receiveOther(from, datagram);
-    };
     this.ring.start();
     this.#names.start();
   }
@@ -206,7 +201,6 @@ class RunningNode implements ClusterNode {
     const platform = this.#platform;
     const cfg = createCfgEngine(this.#cfgEnvironment());
     const rollout = this.#createRollout(cfg);
-    this.#rollout = rollout;
     return [
       createCmapEngine({
         statistics: this.#statistics,
@@ -260,7 +254,7 @@ class RunningNode implements ClusterNode {
         protection: () => crypto.protection,
         isKeyChanging: () => crypto.pending !== null,
         peers: () => this.ring.members.map(({ nodeId }) => nodeId).filter((nodeId) => nodeId !== self),
-        send: (nodeId, datagram) => this.ring.sendOutOfBand(nodeId, datagram),
+        channel: () => this.ring.channel,
         stop: () => platform.stop("shutdown"),
       },
       platform.rollout.daemonUid,

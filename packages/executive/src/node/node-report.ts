@@ -78,10 +78,9 @@ export function serveReports(
     loop,
     report,
     peers: () => ring.members.map((member) => member.nodeId).filter((id) => id !== nodeId),
-    send: (to, datagram) => ring.sendOutOfBand(to, datagram),
+    channel: ring.channel,
     pingLinks: (to) => ring.checkLinks(to),
   });
-  ring.receiveOutOfBand = (from, datagram) => surveyor.receive(from, datagram);
 
   const removeResults = () => {
     cancelRemoval();

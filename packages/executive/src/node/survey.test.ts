@@ -1,4 +1,5 @@
 import { type EventLoop, SYSTEM_LOOP } from "@corosync/totem";
+import { OutOfBandChannel } from "@corosync/virtual-synchrony";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { REPORT_BYTES_MAX, type SurveyedNode, Surveyor } from "./survey.ts";
 
@@ -12,15 +13,22 @@ afterEach(() => void vi.useRealTimers());
 function network(reportBytes: number, isLost: (datagramNumber: number) => boolean = () => false) {
   const sent: { readonly to: number; readonly datagram: Uint8Array }[] = [];
   let reports = 0;
-  const nodes = [1, 2].map((nodeId): Surveyor => {
+  const channels = [1, 2].map((nodeId): OutOfBandChannel => {
+    return new OutOfBandChannel({
+      ...loop,
+      datagramBytes: 1200,
+      isPeer: (id) => id !== nodeId && id <= 3,
+      send: (to, datagram) => {
+        if (!isLost(sent.push({ to: to!, datagram })))
+          setTimeout(() => channels[to! - 1]?.receive(nodeId, datagram, ""), LATENCY_MS);
+      },
+    });
+  });
+  const nodes = [1, 2].map((nodeId) => {
     return new Surveyor({
-      ...{ nodeId, loop, pingLinks: () => undefined },
+      ...{ nodeId, loop, channel: channels[nodeId - 1]!, pingLinks: () => undefined },
       peers: () => [1, 2, 3].filter((id) => id !== nodeId),
       report: (done) => done(new Uint8Array(reportBytes).fill(++reports)),
-      send: (to, datagram) => {
-        if (!isLost(sent.push({ to, datagram })))
-          setTimeout(() => nodes[to - 1]?.receive(nodeId, datagram), LATENCY_MS);
-      },
     });
   });
   const survey = () => {
@@ -30,7 +38,7 @@ function network(reportBytes: number, isLost: (datagramNumber: number) => boolea
     expect(done).toHaveBeenCalledOnce();
     return done.mock.calls[0]![0];
   };
-  return { nodes, sent, survey, reports: () => reports };
+  return { nodes, channels, sent, survey, reports: () => reports };
 }
 
 it("collects two whole reports and the round trips of a node, and sends no echo to one that is silent", () => {
@@ -54,9 +62,9 @@ it("gets its reports over a lossy link, and measures the loss", () => {
 });
 
 it("limits what a flood of arbitrary datagrams makes a node do", () => {
-  const { nodes, sent, reports } = network(REPORT_BYTES_MAX);
+  const { channels, sent, reports } = network(REPORT_BYTES_MAX);
   for (let i = 0; i < 3000; i++)
-    nodes[1]!.receive(1, Uint8Array.of(i % 6, i, i >> 8, 0, 0, 0, 0, i, 0).subarray(0, i % 11));
+    channels[1]!.receive(1, Uint8Array.of(i % 7, i, i >> 8, 0, 0, 0, 0, i % 2, 0).subarray(0, i % 11), "");
   expect(reports()).toBe(4);
   expect(sent.length).toBeLessThan(250);
 });

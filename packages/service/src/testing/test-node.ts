@@ -100,6 +100,15 @@ export class TestNode implements OrderedNode<RingMessage> {
     return BigInt(this.nowMs) * 1_000_000n;
   }
 
+  /** Sets a timer on the node's clock. Returns a function that cancels it. */
+  setTimer(ms: number, expired: () => void): () => void {
+    const timer = { ms, atMs: this.nowMs + ms, expired };
+    this.timers.push(timer);
+    return () => {
+      this.timers = this.timers.filter((other) => other !== timer);
+    };
+  }
+
   /** Lets time pass; timers expire in their order. */
   pass(ms: number): void {
     const end = this.nowMs + ms;
@@ -147,13 +156,7 @@ export class TestNode implements OrderedNode<RingMessage> {
       map: this.map,
       quorum: this.quorum,
       nowMs: () => this.nowMs,
-      setTimer: (ms, expired) => {
-        const timer = { ms, atMs: this.nowMs + ms, expired };
-        this.timers.push(timer);
-        return () => {
-          this.timers = this.timers.filter((other) => other !== timer);
-        };
-      },
+      setTimer: (ms, expired) => this.setTimer(ms, expired),
       random: () => 0xdeadbeef,
       log,
       logRarely: (level, _subject, text) => log(level, text),

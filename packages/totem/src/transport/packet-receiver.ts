@@ -2,6 +2,7 @@ import { ByteSpan } from "@corosync/codec";
 import { openFailureReason, type PacketEnvelope } from "@corosync/crypto";
 import { HEADER_BYTES, NODE_ID_AT } from "../wire/header.ts";
 import { FRAME_BYTES_MAX } from "../wire/mcast.ts";
+import { decodeOutOfBand } from "../wire/out-of-band.ts";
 import type { TransportReceiver } from "./transport.ts";
 import type { Peer } from "./udp-options.ts";
 
@@ -30,6 +31,7 @@ export class PacketReceiver {
     private peers: readonly Peer[],
     private readonly envelope: PacketEnvelope | null,
     private readonly blocksRemoved = true,
+    private readonly onRefused?: (from: string, reason: string) => void,
   ) {
     this.opened = envelope ? new ByteSpan(new Uint8Array(FRAME_BYTES_MAX)) : null;
   }
@@ -69,8 +71,11 @@ export class PacketReceiver {
     this.closed = true;
   }
 
-  /** Handles a received packet of `length` bytes at `offset`. The bytes are valid only during the call. */
-  take(bytes: Uint8Array, offset: number, length: number, from: string): void {
+  /**
+   * Handles a received packet of `length` bytes at `offset`. The bytes are valid only during the call.
+   * @param reachesRing false if only an out-of-band datagram is passed on
+   */
+  take(bytes: Uint8Array, offset: number, length: number, from: string, reachesRing = true): void {
     // An empty datagram only tests whether the port is open.
     if (length === 0) return;
     const { receiver } = this;
@@ -78,22 +83,24 @@ export class PacketReceiver {
     if (this.envelope === null || this.opened === null) {
       if (bytes !== this.span.bytes)
         this.span.pointAt(bytes, new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength), 0, 0);
-      this.pass(receiver, this.span.pointAt(bytes, this.span.view, offset, length), from);
+      this.pass(receiver, this.span.pointAt(bytes, this.span.view, offset, length), from, reachesRing);
       return;
     }
     const openedLength = this.envelope.open(bytes, offset, length, this.opened.bytes, 0);
     if (openedLength < 0) {
-      receiver.refused(from, openFailureReason(openedLength, bytes, offset, length));
+      const reason = openFailureReason(openedLength, bytes, offset, length);
+      this.onRefused?.(from, reason);
+      if (reachesRing) receiver.refused(from, reason);
       return;
     }
     this.opened.length = openedLength;
-    this.pass(receiver, this.opened, from);
+    this.pass(receiver, this.opened, from, reachesRing);
   }
 
-  private pass(receiver: TransportReceiver, packet: ByteSpan, from: string): void {
+  private pass(receiver: TransportReceiver, packet: ByteSpan, from: string, reachesRing: boolean): void {
     const mayBeUnheard = this.unheardNodes.size > 0 && packet.length >= HEADER_BYTES;
     if (mayBeUnheard && this.unheardNodes.get(packet.u32(NODE_ID_AT)) === from) return;
-    receiver.receive(packet, from);
+    if (reachesRing || decodeOutOfBand(packet) !== null) receiver.receive(packet, from);
   }
 }
 

@@ -26,10 +26,12 @@ export interface UdpuSettings extends SocketSettings {
    */
   readonly openDatagramSocket?: OpenDatagramSocket | null;
   /**
-   * Passes on the packets of all senders, even of those that are not listed or were removed. The owner of the transport
-   * then has to choose which of them reach the ring. Default false.
+   * Accepts out-of-band datagrams from all senders, even from those that are not listed or were removed. Their other
+   * packets are dropped, whatever `blockUnlistedIps` says. Default false.
    */
   readonly hearsAll?: boolean;
+  /** Called for each packet that the envelope refuses, such as one under another key. It must be cheap. */
+  readonly onRefused?: (address: string, reason: string) => void;
 }
 
 /**
@@ -43,8 +45,9 @@ export function udpu(settings: UdpuSettings): OpenTransport {
     UdpuTransport.open({
       ...udpOptions(settings, input),
       members: input.members,
-      blockUnlistedIps: input.config.blockUnlistedIps && settings.hearsAll !== true,
-      blocksRemoved: settings.hearsAll !== true,
+      blockUnlistedIps: input.config.blockUnlistedIps,
+      hearsAll: settings.hearsAll ?? false,
+      onRefused: settings.onRefused,
       openDatagramSocket: settings.openDatagramSocket ?? null,
     });
 }
@@ -53,7 +56,8 @@ interface UdpuOptions extends UdpOptions {
   readonly members: readonly Member[];
   /** Whether to drop datagrams that do not come from a member's address (spec totem 15.1). */
   readonly blockUnlistedIps: boolean;
-  readonly blocksRemoved: boolean;
+  readonly hearsAll: boolean;
+  readonly onRefused: UdpuSettings["onRefused"];
   readonly openDatagramSocket: OpenDatagramSocket | null;
 }
 
@@ -78,7 +82,7 @@ class UdpuTransport implements Transport {
     this.members = options.members;
     this.peers = peers;
     this.listedAddresses = addressesOf(peers);
-    this.packets = new PacketReceiver(peers, envelope, options.blocksRemoved);
+    this.packets = new PacketReceiver(peers, envelope, !options.hearsAll, options.onRefused);
     this.seal = packetSeal(envelope, options.batchPackets, options.packetBytes);
     this.interfaceWatch = new InterfaceWatch(bindAddress, log, (ok) =>
       this.packets.receiver?.multicastSent(ok),
@@ -169,11 +173,10 @@ class UdpuTransport implements Transport {
 
   private readonly datagram = (bytes: Uint8Array, offset: number, length: number, from: string): void => {
     if (this.discard.takes()) return;
-    if (!this.listedAddresses.has(from)) {
-      this.packets.receiver?.unlisted?.(from);
-      if (this.options.blockUnlistedIps) return;
-    }
-    this.packets.take(bytes, offset, length, from);
+    const isListed = this.listedAddresses.has(from);
+    if (!isListed) this.packets.receiver?.unlisted?.(from);
+    if (isListed || this.options.hearsAll) this.packets.take(bytes, offset, length, from, isListed);
+    else if (!this.options.blockUnlistedIps) this.packets.take(bytes, offset, length, from);
   };
 }
 

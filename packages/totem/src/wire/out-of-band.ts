@@ -5,25 +5,29 @@ import { isRingIdAt, RING_ID_BYTES, writeRingId } from "./ring-id-field.ts";
 
 /** No ring has this id, because no node has the id 0. */
 const MARK: RingId = { representative: 0, sequence: 1 };
-const PAYLOAD_AT = HEADER_BYTES + RING_ID_BYTES;
+/** The length of the packet around the datagram. */
+export const OUT_OF_BAND_BYTES = HEADER_BYTES + RING_ID_BYTES;
 
 /**
  * Encodes a datagram from one node to another that is no part of any ring (spec totem 2.11). On the wire it is a hold
  * cancel for a ring that cannot exist, which C ignores.
  */
 export function encodeOutOfBand(sender: number, payload: Uint8Array): Uint8Array {
-  const bytes = new Uint8Array(PAYLOAD_AT + payload.length);
+  const bytes = new Uint8Array(OUT_OF_BAND_BYTES + payload.length);
   const view = new DataView(bytes.buffer);
   writeHeader(view, 0, PacketType.holdCancel, 0, sender);
   writeRingId(view, HEADER_BYTES, MARK);
-  bytes.set(payload, PAYLOAD_AT);
+  bytes.set(payload, OUT_OF_BAND_BYTES);
   return bytes;
 }
 
 /** Returns the sender and a view of the payload, or null for any other packet. */
 export function decodeOutOfBand(packet: ByteSpan): { sender: number; payload: Uint8Array } | null {
   const { view, offset, length } = packet;
-  if (length < PAYLOAD_AT || view.getInt8(offset + TYPE_AT) !== PacketType.holdCancel) return null;
+  if (length < OUT_OF_BAND_BYTES || view.getInt8(offset + TYPE_AT) !== PacketType.holdCancel) return null;
   if (checkHeader(view, offset, length) < 0 || !isRingIdAt(view, offset + HEADER_BYTES, MARK)) return null;
-  return { sender: view.getUint32(offset + NODE_ID_AT, true), payload: packet.subarray(PAYLOAD_AT, length) };
+  return {
+    sender: view.getUint32(offset + NODE_ID_AT, true),
+    payload: packet.subarray(OUT_OF_BAND_BYTES, length),
+  };
 }

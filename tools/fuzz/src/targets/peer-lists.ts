@@ -1,9 +1,8 @@
-import { ByteSpan } from "@corosync/codec";
 import type { PeerOptions } from "@corosync/embedded";
 import { requestHeader } from "@corosync/service";
 import { TestNode } from "@corosync/service/testing";
 import type { SeededRandom } from "@corosync/simulator/seeded-random";
-import type { Member, TransportReceiver } from "@corosync/totem";
+import type { Member } from "@corosync/totem";
 import { embedded } from "../internals.ts";
 import { decodeSteps, encodeSteps, mutateSteps, packetStep, StepKind, step } from "../steps.ts";
 import { check, type Target } from "../target.ts";
@@ -71,38 +70,26 @@ const announcementTarget: Target = {
   mutate,
   run: (input) => {
     const discovery = new PeerDiscovery(SELF, SELF.host, NAMES.slice(0, 2), new Problems(() => undefined));
-    const ring = {
-      members: discovery.initialMembers(),
-      totem: { members: [SELF.nodeId] },
-      transport: {
-        packetBytes: PACKET_BYTES,
-        multicastControl: ({ length }: Uint8Array) => check(length <= PACKET_BYTES, `sends ${length} bytes`),
+    let hear: (nodeId: number, payload: Uint8Array, address: string) => void = () => undefined;
+    const channel = {
+      payloadBytes: PACKET_BYTES,
+      on: (_kind: string, handler: typeof hear) => {
+        hear = handler;
       },
+      send: (_to: unknown, _kind: string, { length }: Uint8Array) =>
+        check(length <= PACKET_BYTES, `sends ${length} bytes`),
     };
-    const receivers: TransportReceiver[] = [];
-    const transport = {
-      start: (receiver: TransportReceiver) => void receivers.push(receiver),
-      setMemberList: (members: readonly Member[]) => {
-        ring.members = members;
-        // A campaign never yields, so the callbacks of a settled promise would pile up in memory.
-        return new Promise<void>(() => undefined);
-      },
+    const ring = { members: discovery.initialMembers(), totem: { members: [SELF.nodeId] }, channel };
+    const setMemberList = (members: readonly Member[]) => {
+      ring.members = members;
+      // A campaign never yields, so the callbacks of a settled promise would pile up in memory.
+      return new Promise<void>(() => undefined);
     };
-    const node = { ring, setMemberList: (members: readonly Member[]) => transport.setMemberList(members) };
-    const ignore = () => undefined;
-    discovery.filter(transport, ring.members);
-    transport.start({
-      receive: (_, from) =>
-        check(
-          ring.members.some(({ addresses }) => addresses[0] === from),
-          `passes on ${from}`,
-        ),
-      ...{ refused: ignore, multicastSent: ignore, suspect: ignore, heard: ignore, pathChanged: ignore },
-    });
+    const node = { ring, setMemberList };
+    discovery.start(node);
     try {
       for (const { kind, flags, packet } of decodeSteps(input)) {
-        if (kind === StepKind.packet)
-          receivers[0]!.receive(new ByteSpan(packet), `10.0.0.${1 + (flags % 4)}`);
+        if (kind === StepKind.packet) hear(0, packet, `10.0.0.${1 + (flags % 4)}`);
         // Starting does what the timer would do next.
         discovery.stop();
         discovery.start(node);

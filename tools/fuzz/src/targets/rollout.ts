@@ -1,11 +1,11 @@
 import { responseHeader } from "@corosync/service";
 import type { SeededRandom } from "@corosync/simulator/seeded-random";
 import { rolloutMessages } from "../internals.ts";
-import { RolloutNode, stampedFile } from "../services/rollout-node.ts";
+import { FuzzedRollout, OFFER, storeWith } from "../services/rollout-node.ts";
 import { decodeSteps, encodeSteps, mutateSteps, packetStep, type Step, StepKind, step } from "../steps.ts";
 import { check, type Target } from "../target.ts";
 
-/** The meaning of an input's steps. A packet is JSON. */
+/** The meaning of an input's steps. A packet is JSON, or a datagram beside the ring. */
 const RolloutStep = {
   time: StepKind.time,
   work: StepKind.events,
@@ -18,8 +18,8 @@ const SENDERS = [2, 3, 4, 1];
 
 /** The ids of the first change that node 2 and node 1 propose in the first ring. */
 const [THEIRS, OURS] = ["4.2.1", "4.1.1"];
-const OLD = stampedFile("1 123", 2);
-const FILES = ["2 123", "2 12", "2 23"].map((text) => stampedFile(text, 4));
+const OLD = storeWith("1 123", 2).running;
+const FILES = ["2 123", "2 12", "2 23"].map((text) => storeWith(text, 4).running);
 /** Longer than a change with the longest trial and its rollback. */
 const QUIET_SECONDS = 100;
 
@@ -28,11 +28,14 @@ const VALUES: readonly unknown[] = [
   ...[null, true, false, 0, 1, 4, 8, 60_000, 2 ** 53 - 1, -1, 0.5, [], [1], [1, 2], [1, 2, 3], {}],
   ...["", "0", "1", "2", "3", "9".repeat(20), "\u001b\ud800", THEIRS, OURS, "busy", "rolled-back", "unknown"],
   ...["status", "propose", "vote", "held", "confirm", "installed", "abort"],
-  ...["offer", "decline", "fetch", "chunk"],
+  ...["lost", "noAnswer", "constructor"],
   ...[OLD, ...FILES].flatMap(({ text, stamp }) => [text, stamp, stamp.digest]),
 ];
 
 const json = (value: unknown, flags = 0) => packetStep(Buffer.from(JSON.stringify(value)), flags);
+const datagram = (header: readonly number[], text: string, sender = 0) =>
+  packetStep(Buffer.concat([Uint8Array.from(header), Buffer.from(text)]), DATAGRAM | sender);
+const [DECLINE, CONFIGURATION] = [4, 7];
 const WORK = step(RolloutStep.work, 0);
 
 /** A whole change, which this node or node 2 proposes. */
@@ -78,14 +81,14 @@ function change(text: string, id: string): Step[] {
 
 /** This node fetches a file from node 2, and passes it on to node 3. */
 function catchUp({ text, stamp }: (typeof FILES)[number]): Step[] {
-  const { digest } = stamp;
+  const part = (index: number, count: number) => [CONFIGURATION, 1, 0, 0, 0, index, 0, count, 0];
   return [
-    json({ type: "offer", stamp, length: text.length }, DATAGRAM),
-    json({ type: "chunk", digest, offset: 0, text: text.slice(0, 2) }, DATAGRAM),
-    json({ type: "chunk", digest, offset: 2, text: text.slice(2) }, DATAGRAM),
+    datagram([OFFER], JSON.stringify(stamp)),
+    datagram(part(0, 2), text.slice(0, 2)),
+    datagram(part(1, 2), text.slice(2)),
     WORK,
-    json({ type: "fetch", digest, offset: 0 }, DATAGRAM | 1),
-    json({ type: "decline", digest }, DATAGRAM | 1),
+    datagram(part(0, 0), "", 1),
+    datagram([DECLINE], JSON.stringify({ digest: stamp.digest }), 1),
   ];
 }
 
@@ -106,31 +109,31 @@ function mutateValue(input: Uint8Array, random: SeededRandom): Uint8Array | null
   return encodeSteps(0, steps);
 }
 
-function take(node: RolloutNode, { kind, flags, value, packet }: Step): void {
+function take(node: FuzzedRollout, { kind, flags, value, packet }: Step): void {
   const sender = SENDERS[flags & 3]!;
   if (kind === RolloutStep.time) node.pass(value * 100);
   else if (kind === RolloutStep.work) node.work();
-  else if (kind === RolloutStep.faults) node.faults = value;
+  else if (kind === RolloutStep.faults) node.setFaults(value);
   else if (kind === RolloutStep.members)
     node.form(
       [1, ...[2, 3, 4].filter((_, i) => (value & (1 << i)) !== 0)],
       [THEIRS, OURS][value >> 6] ?? null,
     );
   else if ((flags & REQUEST) !== 0) node.takeProposal(packet);
-  else if ((flags & DATAGRAM) !== 0) node.takeDatagram(sender, packet);
+  else if ((flags & DATAGRAM) !== 0) node.channel.receive(sender, packet, "");
   else node.takeMessage(sender, packet);
 }
 
 function run(input: Uint8Array): void {
-  const node = new RolloutNode(OLD);
+  const node = new FuzzedRollout(storeWith(OLD.text, OLD.stamp.sequence));
   node.form([1, 2, 3], null);
   let hasFailed = false;
   for (const one of decodeSteps(input)) {
     take(node, one);
-    hasFailed ||= node.faults !== 0;
+    hasFailed ||= one.kind === RolloutStep.faults && one.value !== 0;
     if (node.hasStopped) return;
   }
-  node.faults = 0;
+  node.setFaults(0);
   node.work();
   for (
     let seconds = 0;
@@ -142,11 +145,16 @@ function run(input: Uint8Array): void {
   }
   if (node.hasStopped) return;
   check(node.state().ring > 0, "takes no further change");
-  check(hasFailed || node.loaded === node.running.text, "runs with a file that it has not installed");
+  check(
+    hasFailed || node.store.loaded === node.store.running.text,
+    "runs with a file that it has not installed",
+  );
+  // A fetch that gets no answer ends by itself.
+  node.pass(5000);
   check(node.timers.length <= 1, `keeps ${node.timers.length} timers`);
   for (const { responses } of node.proposers) {
     check(responses.length === 1, `answers a proposal ${responses.length} times`);
-    rolloutMessages.decodeJson(responseHeader.size, responses[0]!.copy(), rolloutMessages.readOutcome);
+    rolloutMessages.decodeJson(responseHeader.size, responses[0]!.copy(), rolloutMessages.OUTCOME);
   }
 }
 
@@ -158,6 +166,10 @@ export const rolloutTarget: Target = {
     encodeSteps(0, change(file.text, THEIRS)),
     encodeSteps(0, change(file.text, OURS)),
     encodeSteps(0, catchUp(file)),
+    encodeSteps(0, [
+      ...change(file.text, THEIRS).slice(0, 2),
+      json({ type: "abort", id: THEIRS, result: "rolled-back", reason: { code: "lost", nodeIds: [3] } }),
+    ]),
   ]),
   mutate: (input, other, random) =>
     (random.chance(1 / 2) ? mutateValue(input, random) : null) ??

@@ -1,22 +1,23 @@
 import { TestNode } from "@corosync/service/testing";
+import { OutOfBandChannel } from "@corosync/virtual-synchrony";
 import { survey } from "../internals.ts";
 import { decodeSteps, encodeSteps, mutateSteps, packetStep, StepKind, step, stepFields } from "../steps.ts";
 import { check, type InputField, type Target } from "../target.ts";
 
 const PEERS = [2, 3];
-const Kind = { echo: 1, echoReply: 2, request: 3, chunk: 4 } as const;
+const Kind = { echo: 1, echoReply: 2, report: 6 } as const;
 const FIELDS: readonly InputField[] = [
   { at: 0, bytes: 1 },
   { at: 1, bytes: 4 },
   { at: 5, bytes: 2 },
   { at: 7, bytes: 2 },
 ];
-const VALUES = [0, 1, 2, 3, 4, 5, 8, 60, 150];
+const VALUES = [0, 1, 2, 3, 4, 5, 6, 7, 8, 60, 150];
 const DATAGRAM_BYTES_MAX = 1009;
 /** The most chunks that one request gets. */
 const ANSWERS_MAX = 8;
 const SURVEY_MS_MAX = 5000;
-/** A flag of a packet, whose lowest bit selects the sender. It repeats the datagram with the following indexes. */
+/** A flag of a packet, whose lowest bit selects the sender. It repeats the datagram with the following indexes or numbers. */
 const REPEATED = 2;
 const REPEATS = 70;
 
@@ -31,29 +32,30 @@ function run(input: Uint8Array): void {
   const clock = new TestNode();
   const ownReport = new Uint8Array([100, 9000, survey.REPORT_BYTES_MAX][setUp % 3]!);
   let [ids, sent, running] = [0, 0, 0];
-  const setTimer = (ms: number, expired: () => void) => {
-    const timer = { ms, atMs: clock.nowMs + ms, expired };
-    clock.timers.push(timer);
-    return () => {
-      clock.timers = clock.timers.filter((other) => other !== timer);
-    };
+  const setTimer = (ms: number, expired: () => void) => clock.setTimer(ms, expired);
+  // The first survey's echoes count from 1, and its fetches have the following ids.
+  const loop = {
+    now: () => clock.nowMs,
+    random: () => ++ids,
+    setTimer,
+    schedule: (task: () => void) => void setTimer(0, task),
   };
+  const channel = new OutOfBandChannel({
+    ...loop,
+    datagramBytes: DATAGRAM_BYTES_MAX,
+    isPeer: (nodeId) => PEERS.includes(nodeId),
+    send: (nodeId, { length }) => {
+      sent++;
+      check(PEERS.includes(nodeId!) && length <= DATAGRAM_BYTES_MAX, `sends ${length} bytes to ${nodeId}`);
+    },
+  });
   const surveyor = new survey.Surveyor({
     nodeId: 1,
-    // The first survey has the id 1, and its transfers the following ones.
-    loop: {
-      now: () => clock.nowMs,
-      random: () => ++ids,
-      setTimer,
-      schedule: (task) => void setTimer(0, task),
-    },
+    loop,
+    channel,
     peers: () => PEERS,
     pingLinks: () => undefined,
     report: (done) => ((setUp & 4) === 0 ? done(ownReport) : void setTimer(100, () => done(ownReport))),
-    send: (nodeId, { length }) => {
-      sent++;
-      check(PEERS.includes(nodeId) && length <= DATAGRAM_BYTES_MAX, `sends ${length} bytes to ${nodeId}`);
-    },
   });
   const start = () => {
     running = 1;
@@ -72,33 +74,36 @@ function run(input: Uint8Array): void {
     else
       for (let n = (flags & REPEATED) === 0 ? 1 : REPEATS; n > 0; n--) {
         sent = 0;
-        surveyor.receive(PEERS[flags & 1]!, packet);
+        channel.receive(PEERS[flags & 1]!, packet, "");
         check(sent <= ANSWERS_MAX, `answers one datagram with ${sent}`);
-        if (packet.length > 5) packet[5]!++;
+        if (packet.length >= 5) packet[packet.length === 5 ? 1 : 5]!++;
       }
   }
   clock.pass(SURVEY_MS_MAX);
   check(running === 0 && clock.timers.length === 0, "a survey does not end");
 }
 
-/** Fuzzes the datagrams with which nodes ask each other for their reports, at a node that asks and answers. */
+/** Fuzzes the channel beside the ring, and the survey on it, at a node that asks and answers. */
 export const surveyTarget: Target = {
   name: "survey",
-  covers: ["packages/executive/dist/node/survey.js"],
+  covers: [
+    "packages/executive/dist/node/survey.js",
+    "packages/virtual-synchrony/dist/out-of-band-channel.js",
+  ],
   seeds: [0, 5].flatMap((setUp) => [
     encodeSteps(setUp, [
-      packetStep(datagram(Kind.echo, 9, 0), REPEATED),
-      packetStep(datagram(Kind.request, 9, 0)),
+      packetStep(Uint8Array.of(Kind.echo, 9, 0, 0, 0), REPEATED),
+      packetStep(datagram(Kind.report, 9, 0)),
       step(StepKind.time, 10),
-      packetStep(datagram(Kind.request, 9, 8)),
+      packetStep(datagram(Kind.report, 9, 8)),
     ]),
     encodeSteps(setUp, [
       step(StepKind.send, 0),
-      packetStep(datagram(Kind.chunk, 2, 0, 60, 1000), REPEATED),
+      packetStep(datagram(Kind.report, 2, 0, 60, 1000), REPEATED),
       step(StepKind.time, 20),
-      packetStep(datagram(Kind.echoReply, 1, 0), REPEATED),
+      packetStep(Uint8Array.of(Kind.echoReply, 1, 0, 0, 0), REPEATED),
       step(StepKind.time, 230),
-      packetStep(datagram(Kind.chunk, 4, 0, 1, 20)),
+      packetStep(datagram(Kind.report, 4, 0, 1, 20)),
     ]),
   ]),
   values: VALUES,

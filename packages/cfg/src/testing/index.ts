@@ -1,0 +1,117 @@
+import { createHash } from "node:crypto";
+import { invariantViolated } from "@corosync/codec";
+import type { ConfigurationStore, StagedFile, StampedFile } from "../rollout/environment.ts";
+import type { FileCheck } from "../rollout/messages.ts";
+
+type Done = (error: string | null) => void;
+
+const digestOf = (text: string) => createHash("sha256").update(text).digest("hex");
+
+/** The files of a `MemoryStore`, which survive a crash. */
+export class MemoryDisk {
+  /** The staged text, and the digest of the file that it may replace. */
+  staged: { readonly text: string; readonly replaces: string } | null = null;
+  /** The file that was last committed. */
+  record: { readonly digest: string; readonly sequence: number } | null;
+  /** Every text that corosync.conf has had. */
+  readonly history: string[];
+
+  /** @param sequence that of the ring that has committed the text, or 0 if it was written by hand */
+  constructor(text: string, sequence = 0) {
+    this.history = [text];
+    this.record = { digest: digestOf(text), sequence };
+  }
+
+  /** The present corosync.conf. */
+  get text(): string {
+    return this.history.at(-1)!;
+  }
+}
+
+/** A corosync.conf in memory, whose operations take effect in steps that a test takes. */
+export class MemoryStore implements ConfigurationStore {
+  readonly path = "corosync.conf";
+  /** The steps that wait, the oldest first. */
+  readonly work: (() => void)[] = [];
+  /** The errors of the operations that fail. */
+  faults: Partial<Record<"check" | "stage" | "load" | "install", string>> = {};
+  running: StampedFile;
+  staged: StagedFile | null;
+  /** The text that the ring runs with. */
+  loaded: string;
+  digest = digestOf;
+
+  /**
+   * @param inspect says what the node finds in a text
+   * @param reload makes the node run with `loaded`
+   */
+  constructor(
+    /** The files. */
+    readonly disk: MemoryDisk,
+    private readonly inspect: (text: string) => Pick<FileCheck, "version" | "nodeIds">,
+    private readonly reload = (done: Done) => done(null),
+  ) {
+    const { text, record, staged } = disk;
+    const digest = digestOf(text);
+    const sequence = record?.digest === digest ? record.sequence : 0;
+    this.running = { text, stamp: { version: inspect(text).version, digest, sequence } };
+    this.loaded = text;
+    this.staged = staged && { digest: digestOf(staged.text), replaces: staged.replaces };
+  }
+
+  check(text: string, done: (check: FileCheck) => void): void {
+    const rest = { warnings: [], restartKeys: [], diskDigest: digestOf(this.disk.text), dependents: [] };
+    this.work.push(() => done({ error: this.faults.check ?? null, ...this.inspect(text), ...rest }));
+  }
+
+  stage(text: string, replaces: string, done: Done): void {
+    this.staged = { digest: digestOf(text), replaces };
+    this.work.push(() => {
+      if (this.faults.stage === undefined) this.disk.staged = { text, replaces };
+      done(this.faults.stage ?? null);
+    });
+  }
+
+  discard(): void {
+    this.staged = null;
+    this.work.push(() => {
+      this.disk.staged = null;
+    });
+  }
+
+  load(text: string, done: Done): void {
+    this.work.push(() => {
+      if (this.faults.load !== undefined && text !== this.running.text) return done(this.faults.load);
+      this.loaded = text;
+      this.reload(done);
+    });
+  }
+
+  install(file: StampedFile, _replaced: string | null, done: Done): void {
+    const { text, stamp } = file;
+    if (stamp.digest !== digestOf(text) || BigInt(stamp.version) < BigInt(this.running.stamp.version))
+      invariantViolated(
+        `config_version ${stamp.version} is older than the running file, or has another digest`,
+      );
+    this.staged = null;
+    this.running = file;
+    this.markCommitted(stamp.sequence);
+    this.work.push(() => {
+      const { staged } = this.disk;
+      if (staged?.text !== text) invariantViolated(`config_version ${stamp.version} is not the staged file`);
+      if (this.faults.install !== undefined) return done(this.faults.install);
+      if (staged.replaces !== digestOf(this.disk.text)) return done("something else has written the file");
+      this.disk.history.push(text);
+      this.disk.staged = null;
+      done(null);
+    });
+  }
+
+  markCommitted(sequence: number): void {
+    const stamp = { ...this.running.stamp, sequence };
+    this.running = { ...this.running, stamp };
+    this.work.push(() => {
+      this.disk.record = stamp;
+    });
+  }
+}
