@@ -14,8 +14,7 @@ beforeEach(() => {
 });
 afterEach(async () => {
   for (const daemon of daemons.splice(0)) {
-    daemon.kill("SIGKILL");
-    await daemon.outcome;
+    await daemon.kill("SIGKILL");
   }
   for (const one of sandboxes.splice(0)) one.remove();
 });
@@ -159,8 +158,8 @@ describe("a running daemon", { timeout: 40_000 }, () => {
     await first.logged("Members joined: 2");
     await second.logged("Members joined: 1");
     // A file size limit simulates a full disk, and needs no privileges.
-    expect(spawnSync("prlimit", ["--pid", String(first.child.pid), "--fsize=0:unlimited"]).status).toBe(0);
-    second.kill("SIGTERM");
+    expect(spawnSync("prlimit", ["--pid", String(first.pid), "--fsize=0:unlimited"]).status).toBe(0);
+    second.signal("SIGTERM");
     const { code, stderr } = await first.outcome;
     expect(code).toBe(21);
     expect(stderr).toMatch(/Couldn't store new ring id [0-9a-f]+ to stable storage: .*file too large/i);

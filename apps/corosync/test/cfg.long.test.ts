@@ -10,8 +10,7 @@ const clusters: Cluster[] = [];
 afterEach(async () => {
   for (const cluster of clusters.splice(0)) await cluster.close();
   for (const daemon of daemons.splice(0)) {
-    daemon.kill("SIGKILL");
-    await daemon.outcome;
+    await daemon.kill("SIGKILL");
   }
   for (const sandbox of sandboxes.splice(0)) sandbox.remove();
 });
@@ -108,8 +107,7 @@ describe("cfg in the daemon", { timeout: 2 * START_MS }, () => {
     const third = "node {\nnodeid: 3\nring0_addr: 127.255.255.3\n}";
     const warning = "two parts of the cluster can be quorate at once";
     for (const node of nodes) edit(node, "nodelist {", `${quorum}nodelist {\n${third}`);
-    daemons[0]!.kill("SIGTERM");
-    await daemons[0]!.outcome;
+    await daemons[0]!.kill("SIGTERM");
     const again = await start(nodes[0]);
     await again.logged(new RegExp(`MAIN.*${warning}`));
     await (await clientOf(nodes[0])).cfg.reload();
@@ -121,8 +119,7 @@ describe("cfg in the daemon", { timeout: 2 * START_MS }, () => {
     const QUORUM = "quorum {\nprovider: corosync_votequorum\nwait_for_all: 1\n}\n";
     for (const node of nodes) edit(node, "nodelist {", `${QUORUM}nodelist {`);
     for (const daemon of daemons) {
-      daemon.kill("SIGTERM");
-      await daemon.outcome;
+      await daemon.kill("SIGTERM");
     }
     const again = await startRing(nodes);
     const { cfg, cmap } = await clientOf(nodes[0]);
@@ -184,8 +181,7 @@ describe("cfg in the daemon", { timeout: 2 * START_MS }, () => {
     expect((await cfg.nodeStatus(1)).reachable).toBe(true);
     expect(formations()).toEqual(before);
     // Running nodes would agree on the old suite as well; one that starts from the new files would not.
-    daemons[0]!.kill("SIGTERM");
-    await daemons[0]!.outcome;
+    await daemons[0]!.kill("SIGTERM");
     await (await start(nodes[0])).logged("Sync members[2]: 1 2");
   });
 

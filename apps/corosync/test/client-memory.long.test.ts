@@ -36,16 +36,15 @@ beforeAll(async () => {
   await daemon.logged(READY);
 }, START_MS);
 afterAll(async () => {
-  daemon.kill("SIGKILL");
-  await daemon.outcome;
+  await daemon.kill("SIGKILL");
   sandbox.remove();
 });
 
 async function usedBytes(report: number): Promise<number> {
-  daemon.kill("SIGWINCH");
+  daemon.signal("SIGWINCH");
   const line = new RegExp(`in use ${report}: (\\d+) bytes\n`);
   await daemon.logged(line);
-  return Number(line.exec(daemon.log)![1]);
+  return Number(line.exec(daemon.errors.text)![1]);
 }
 
 it("a daemon leaks no memory for clients that joined and died", { timeout: 240_000 }, async () => {

@@ -8,8 +8,7 @@ beforeEach(() => {
   sandbox = new Sandbox();
 });
 afterEach(async () => {
-  daemon?.kill("SIGKILL");
-  await daemon?.outcome;
+  await daemon?.kill("SIGKILL");
   sandbox.remove();
 });
 
@@ -41,8 +40,7 @@ describe("a client of a daemon that is restarted", () => {
         cluster.on("reconnected", () => reported.push("reconnected"));
         const group = await cluster.cpg.join("g");
         expect(await until(group, "configuration")).toEqual(["membership", "configuration"]);
-        first.kill(signal);
-        await first.outcome;
+        await first.kill(signal);
         await start();
         expect(await until(group, "configuration")).toEqual([
           "disconnected",

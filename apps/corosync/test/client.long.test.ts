@@ -17,7 +17,7 @@ async function daemon(sandbox: Sandbox): Promise<Target> {
   await process.logged(READY);
   const cluster = await connect({ socketDirectory: sandbox.path });
   const end = () => {
-    process.kill("SIGKILL");
+    process.signal("SIGKILL");
     return process.outcome;
   };
   return { cluster, end };

@@ -19,8 +19,7 @@ beforeEach(async () => {
 afterEach(async () => {
   for (const socket of sockets.splice(0)) socket.destroy();
   for (const cluster of clusters.splice(0)) await cluster.close();
-  daemon.kill("SIGKILL");
-  await daemon.outcome;
+  await daemon.kill("SIGKILL");
   sandbox.remove();
 });
 
@@ -41,7 +40,7 @@ function connectInSilence(service: string): Promise<void> {
 
 /** Checks that the daemon still has file descriptors left to write a file. */
 async function writesFlightData(): Promise<void> {
-  daemon.kill("SIGUSR2");
+  daemon.signal("SIGUSR2");
   await daemon.logged("Flight data written to ");
 }
 

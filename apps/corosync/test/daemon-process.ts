@@ -1,8 +1,8 @@
-import { type ChildProcess, spawn } from "node:child_process";
 import { randomBytes, randomInt } from "node:crypto";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
+import { LabProcess } from "@corosync/lab-process";
 import { daemonEntryPath } from "../src/index.ts";
 
 /** The line that a daemon logs when its first ring is complete. */
@@ -113,12 +113,12 @@ export interface Outcome {
 }
 
 /** The daemon as a process, with what it prints. */
-export class DaemonProcess {
-  readonly child: ChildProcess;
-  readonly outcome: Promise<Outcome>;
-  #stdout = "";
-  #stderr = "";
-  #waiting: (() => void)[] = [];
+export class DaemonProcess extends LabProcess {
+  readonly outcome: Promise<Outcome> = this.exited.then(({ code }) => ({
+    code,
+    stdout: this.log.text,
+    stderr: this.errors.text,
+  }));
 
   /** @param launcher a command that executes the daemon, such as `["prlimit", "--nofile=400"]` */
   constructor(
@@ -126,48 +126,15 @@ export class DaemonProcess {
     environment: Record<string, string> = {},
     launcher: readonly string[] = [],
   ) {
-    const [program, ...rest] = [...launcher, daemonEntryPath, ...args];
-    this.child = spawn(program!, rest, {
+    super([...launcher, daemonEntryPath, ...args], {
       stdio: ["ignore", "pipe", "pipe"],
       env: { ...process.env, ...environment },
     });
-    this.child.stdout!.on("data", (chunk: Buffer) => {
-      this.#stdout += chunk.toString();
-    });
-    this.child.stderr!.on("data", (chunk: Buffer) => {
-      this.#stderr += chunk.toString();
-      for (const check of this.#waiting) check();
-    });
-    this.outcome = new Promise((resolve) => {
-      this.child.once("close", (code) => {
-        resolve({ code, stdout: this.#stdout, stderr: this.#stderr });
-        for (const check of this.#waiting) check();
-      });
-    });
-  }
-
-  /** The log on stderr so far. */
-  get log(): string {
-    return this.#stderr;
   }
 
   /** Resolves once the log on stderr contains the text; rejects when the daemon ends without it. */
   logged(text: string | RegExp): Promise<void> {
-    return new Promise((resolve, reject) => {
-      const check = () => {
-        const found = typeof text === "string" ? this.#stderr.includes(text) : text.test(this.#stderr);
-        if (found) resolve();
-        else if (this.child.exitCode !== null) reject(new Error(`no "${text}" in:\n${this.#stderr}`));
-        else return;
-        this.#waiting = this.#waiting.filter((one) => one !== check);
-      };
-      this.#waiting.push(check);
-      check();
-    });
-  }
-
-  kill(signal: NodeJS.Signals): void {
-    this.child.kill(signal);
+    return this.errors.waitForText(text);
   }
 }
 

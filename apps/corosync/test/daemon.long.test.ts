@@ -10,8 +10,7 @@ beforeEach(() => {
 });
 afterEach(async () => {
   for (const daemon of daemons.splice(0)) {
-    daemon.kill("SIGKILL");
-    await daemon.outcome;
+    await daemon.kill("SIGKILL");
   }
   sandbox.remove();
 });
@@ -107,9 +106,9 @@ describe("the running daemon", { timeout: START_MS }, () => {
   it("forms a ring of one, keeps pid file and log, and leaves cleanly at SIGTERM", async () => {
     const daemon = start(["-f", ...sandbox.args]);
     await daemon.logged(READY);
-    expect(readFileSync(sandbox.pidPath, "latin1")).toBe(`${daemon.child.pid}\n`);
-    expect(readFileSync(`/proc/${daemon.child.pid}/comm`, "latin1")).toBe("corosync\n");
-    daemon.kill("SIGTERM");
+    expect(readFileSync(sandbox.pidPath, "latin1")).toBe(`${daemon.pid}\n`);
+    expect(readFileSync(`/proc/${daemon.pid}/comm`, "latin1")).toBe("corosync\n");
+    daemon.signal("SIGTERM");
     const { code, stderr } = await daemon.outcome;
     expect(code).toBe(0);
     const lines = stderr.trimEnd().split("\n");
@@ -125,7 +124,7 @@ describe("the running daemon", { timeout: START_MS }, () => {
   it.each(["SIGINT", "SIGQUIT"] as const)("leaves cleanly at %s", async (signal) => {
     const daemon = start(["-f", ...sandbox.args]);
     await daemon.logged(READY);
-    daemon.kill(signal);
+    daemon.signal(signal);
     expect((await daemon.outcome).code).toBe(0);
     expect(existsSync(sandbox.pidPath)).toBe(false);
   });
@@ -136,7 +135,7 @@ describe("the running daemon", { timeout: START_MS }, () => {
     const { code, stderr } = await runDaemon(["-f", ...sandbox.args]);
     expect(code).toBe(18);
     expect(stderr).toMatch(/^error {3}\[MAIN {2}\] Another Corosync instance is already running\.$/m);
-    expect(readFileSync(sandbox.pidPath, "latin1")).toBe(`${daemon.child.pid}\n`);
+    expect(readFileSync(sandbox.pidPath, "latin1")).toBe(`${daemon.pid}\n`);
   });
 
   it("refuses a second instance with the same service names, whatever its pid file: 18", async () => {
@@ -170,8 +169,8 @@ describe("the running daemon", { timeout: START_MS }, () => {
     const daemon = start(["-f", "-c", sandbox.configPath, "-l", "run/pid"]);
     await daemon.logged(READY);
     const path = join(sandbox.stateDirectory, "run/pid");
-    expect(readFileSync(path, "latin1")).toBe(`${daemon.child.pid}\n`);
-    daemon.kill("SIGTERM");
+    expect(readFileSync(path, "latin1")).toBe(`${daemon.pid}\n`);
+    daemon.signal("SIGTERM");
     expect((await daemon.outcome).code).toBe(0);
     expect(existsSync(path)).toBe(false);
   });
@@ -179,12 +178,11 @@ describe("the running daemon", { timeout: START_MS }, () => {
   it("takes over the files of a killed instance", async () => {
     const killed = start(["-f", ...sandbox.args]);
     await killed.logged(READY);
-    killed.kill("SIGKILL");
-    await killed.outcome;
+    await killed.kill("SIGKILL");
     expect(existsSync(sandbox.pidPath)).toBe(true);
     const next = start(["-f", ...sandbox.args]);
     await next.logged(READY);
-    expect(readFileSync(sandbox.pidPath, "latin1")).toBe(`${next.child.pid}\n`);
+    expect(readFileSync(sandbox.pidPath, "latin1")).toBe(`${next.pid}\n`);
   });
 
   it("waits while no interface has its address, and can be stopped", async () => {
@@ -192,7 +190,7 @@ describe("the running daemon", { timeout: START_MS }, () => {
     writeFileSync(sandbox.configPath, text);
     const daemon = start(["-f", ...sandbox.args]);
     await daemon.logged("warning [TOTEM ] No network interface has the address of this node");
-    daemon.kill("SIGTERM");
+    daemon.signal("SIGTERM");
     const { code, stderr } = await daemon.outcome;
     expect(code).toBe(0);
     expect(stderr).toMatch(/exiting normally\n$/);
@@ -203,9 +201,9 @@ describe("the running daemon", { timeout: START_MS }, () => {
     const daemon = start(["-f", ...sandbox.args]);
     await daemon.logged(READY);
     renameSync(sandbox.logPath, `${sandbox.logPath}.1`);
-    daemon.kill("SIGHUP");
+    daemon.signal("SIGHUP");
     await vi.waitFor(() => expect(existsSync(sandbox.logPath)).toBe(true));
-    daemon.kill("SIGTERM");
+    daemon.signal("SIGTERM");
     expect((await daemon.outcome).code).toBe(0);
     expect(readFileSync(sandbox.logPath, "utf8")).toContain("exiting normally");
     expect(readFileSync(`${sandbox.logPath}.1`, "utf8")).toContain(READY);
@@ -217,7 +215,7 @@ describe("the running daemon", { timeout: START_MS }, () => {
       NODE_OPTIONS: `--import "data:text/javascript,${fault}"`,
     });
     await daemon.logged(READY);
-    daemon.kill("SIGWINCH");
+    daemon.signal("SIGWINCH");
     const { code, stderr } = await daemon.outcome;
     expect(code).toBe(134);
     expect(stderr).toMatch(/^emerg {3}\[MAIN {2}\] Unexpected error: boom\nemerg {3}\[MAIN {2}\] at /m);
@@ -229,13 +227,13 @@ describe("the running daemon", { timeout: START_MS }, () => {
     sandbox.configure({ logging: "json: yes" });
     const daemon = start(["-f", ...sandbox.args]);
     await daemon.logged(READY);
-    daemon.kill("SIGTERM");
+    daemon.signal("SIGTERM");
     const { stderr } = await daemon.outcome;
     const entries = stderr
       .trimEnd()
       .split("\n")
       .map((line) => JSON.parse(line));
-    expect(entries.at(-1)).toMatchObject({ level: "notice", subsys: "MAIN", pid: daemon.child.pid });
+    expect(entries.at(-1)).toMatchObject({ level: "notice", subsys: "MAIN", pid: daemon.pid });
     expect(entries.at(-1).msg).toBe("Corosync Cluster Engine exiting normally");
   });
 });

@@ -9,8 +9,7 @@ beforeEach(() => {
   sandbox = new Sandbox();
 });
 afterEach(async () => {
-  daemon.kill("SIGKILL");
-  await daemon.outcome;
+  await daemon.kill("SIGKILL");
   sandbox.remove();
 });
 

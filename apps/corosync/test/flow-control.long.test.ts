@@ -27,7 +27,7 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await cluster.close();
-  for (const daemon of daemons) daemon.kill("SIGKILL");
+  for (const daemon of daemons) daemon.signal("SIGKILL");
   await Promise.all(daemons.map(({ outcome }) => outcome));
   for (const node of nodes) node.remove();
 });

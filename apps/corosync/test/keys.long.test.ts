@@ -10,8 +10,7 @@ const sandboxes: Sandbox[] = [];
 const daemons: DaemonProcess[] = [];
 afterEach(async () => {
   for (const daemon of daemons.splice(0)) {
-    daemon.kill("SIGKILL");
-    await daemon.outcome;
+    await daemon.kill("SIGKILL");
   }
   for (const sandbox of sandboxes.splice(0)) sandbox.remove();
 });
@@ -48,9 +47,9 @@ it("nodes with different keys never form one ring; both say why, at most once a 
   }
   const seconds = (performance.now() - started) / 1000;
   for (const [index, daemon] of daemons.entries()) {
-    daemon.kill("SIGUSR2");
+    daemon.signal("SIGUSR2");
     await daemon.logged("Flight data written to ");
-    daemon.kill("SIGTERM");
+    daemon.signal("SIGTERM");
     const { code, stderr } = await daemon.outcome;
     expect(code).toBe(0);
     const warnings = stderr.match(/^warning \[TOTEM \] Received message has invalid digest.*$/gm) ?? [];

@@ -9,8 +9,7 @@ const daemons: DaemonProcess[] = [];
 let sandboxes: readonly Sandbox[] = [];
 afterEach(async () => {
   for (const daemon of daemons.splice(0)) {
-    daemon.kill("SIGKILL");
-    await daemon.outcome;
+    await daemon.kill("SIGKILL");
   }
   for (const sandbox of sandboxes) sandbox.remove();
 });
@@ -39,10 +38,10 @@ describe("the lock service, loaded by its name", { timeout: START_MS }, () => {
       expect((await locks.status("leader:a")).holder).toEqual({ nodeId: 1, token: held.token });
       expect(await locks.tryAcquire("leader:a")).toBeNull();
       const next = leader(clusters[1]!, "a");
-      first!.kill(signal);
+      first!.signal(signal);
       expect((await next).token).toBeGreaterThan(held.token);
       expect([held.signal.aborted, held.held]).toEqual([true, false]);
-      first!.kill("SIGKILL");
+      first!.signal("SIGKILL");
       for (const cluster of clusters) await cluster.close();
     },
   );
@@ -56,7 +55,7 @@ describe("the lock service, loaded by its name", { timeout: START_MS }, () => {
     const requestedMs = performance.now();
     await leader(clusters[0]!, "a");
     const next = leader(clusters[1]!, "a");
-    daemons[0]!.kill("SIGTERM");
+    daemons[0]!.signal("SIGTERM");
     await next;
     expect(performance.now() - requestedMs).toBeGreaterThan(1500);
     for (const cluster of clusters) await cluster.close();
@@ -70,8 +69,7 @@ describe("the lock service, loaded by its name", { timeout: START_MS }, () => {
       const daemon = await start(sandboxes[0]!);
       await using cluster = await connect({ socketDirectory: path });
       tokens.push((await leader(cluster, "a")).token);
-      daemon.kill("SIGKILL");
-      await daemon.outcome;
+      await daemon.kill("SIGKILL");
       rmSync(join(stateDirectory, "ringid_1"));
     }
     expect(tokens[1]).toBeGreaterThan(tokens[0]!);

@@ -19,8 +19,7 @@ describe("the log of a running daemon", () => {
 
   afterAll(async () => {
     await cluster?.close();
-    daemon.kill("SIGTERM");
-    await daemon.outcome;
+    await daemon.kill("SIGTERM");
     sandbox.remove();
   });
 
@@ -28,11 +27,11 @@ describe("the log of a running daemon", () => {
 
   /** Forces a new ring and returns the log lines written meanwhile. */
   async function logOfNewRing(): Promise<string> {
-    const { length } = daemon.log;
-    const rings = daemon.log.split(READY).length;
+    const { length } = daemon.errors.text;
+    const rings = daemon.errors.text.split(READY).length;
     await cluster.cmap.set("runtime.force_gather", "str", "yes");
     await daemon.logged(new RegExp(`(?:${READY}[^]*){${rings}}`));
-    return daemon.log.slice(length);
+    return daemon.errors.text.slice(length);
   }
 
   function edit(from: string, to: string): void {

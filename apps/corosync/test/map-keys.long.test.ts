@@ -48,7 +48,7 @@ describe("the maps of a fresh cluster of three, transport udpu", () => {
 
   afterAll(async () => {
     await cluster?.close();
-    for (const daemon of daemons) daemon.kill("SIGTERM");
+    for (const daemon of daemons) daemon.signal("SIGTERM");
     await Promise.all(daemons.map(({ outcome }) => outcome));
     for (const sandbox of sandboxes) sandbox.remove();
   });

@@ -8,8 +8,7 @@ const daemons: DaemonProcess[] = [];
 const clusters: Cluster[] = [];
 afterEach(async () => {
   for (const daemon of daemons.splice(0)) {
-    daemon.kill("SIGKILL");
-    await daemon.outcome;
+    await daemon.kill("SIGKILL");
   }
   for (const cluster of clusters.splice(0)) await cluster.close();
   for (const node of nodes) node.remove();
@@ -67,15 +66,15 @@ describe("a client that reads its membership", () => {
     const joined = { type: "cpg", event: { type: "membership", joined: [{ nodeId: 1, reason: "join" }] } };
     expect(await nextChange(membership)).toMatchObject([joined, ...changeTo([1, 2], true)]);
 
-    victim.kill("SIGKILL");
+    victim.signal("SIGKILL");
     const left = { type: "cpg", event: { type: "membership", left: [{ nodeId: 2, reason: "nodeDown" }] } };
     expect(await nextChange(membership)).toMatchObject([left, ...changeTo([1], false)]);
 
     // Pause the watcher until the peer has a group member again, so that the member arrives with its node.
-    watcher.kill("SIGSTOP");
+    watcher.signal("SIGSTOP");
     await start(peer, READY);
     await (await clientOf(peer)).cpg.join("g");
-    watcher.kill("SIGCONT");
+    watcher.signal("SIGCONT");
     const back = { type: "cpg", event: { type: "membership", joined: [{ nodeId: 2, reason: "nodeUp" }] } };
     // A paused node does not know what it missed, and may first form another ring of its own.
     let change = await nextChange(membership);

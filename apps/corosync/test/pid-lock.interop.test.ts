@@ -1,6 +1,6 @@
-import { spawn } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { LabProcess } from "@corosync/lab-process";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { daemonEntryPath } from "../src/index.ts";
 import { READY, Sandbox } from "./daemon-process.ts";
@@ -17,18 +17,18 @@ beforeEach(() => {
 afterEach(() => sandbox.remove());
 
 /** Runs a script with a network and a /run of its own, where `lo` is up. @returns what it prints */
-function run(script: string): Promise<string> {
+async function run(script: string): Promise<string> {
   const prelude = `set -u
     mount -t tmpfs none /run && mount -t tmpfs none /dev/shm && ip link set lo up
     awaitLine() { until grep -q "$1" "$2"; do kill -0 "$first" || exit 9; sleep 0.05; done; }
     leave() { kill -TERM "$first"; wait "$first"; }`;
   const args = ["-n", "-m", "--propagation", "private", "bash", "-c", `${prelude}\n${script}`];
-  const child = spawn("unshare", args, { cwd: sandbox.path, stdio: ["ignore", "pipe", "inherit"] });
-  let output = "";
-  child.stdout.on("data", (chunk: Buffer) => {
-    output += chunk.toString();
+  const shell = new LabProcess(["unshare", ...args], {
+    cwd: sandbox.path,
+    stdio: ["ignore", "pipe", "inherit"],
   });
-  return new Promise((resolve) => child.once("close", () => resolve(output)));
+  await shell.exited;
+  return shell.log.text;
 }
 
 /** The commands of both daemons, each with a configuration and a state directory in the sandbox. */

@@ -12,8 +12,7 @@ beforeEach(() => {
   daemon = null;
 });
 afterEach(async () => {
-  daemon?.kill("SIGKILL");
-  await daemon?.outcome;
+  await daemon?.kill("SIGKILL");
   sandbox.remove();
 });
 
@@ -130,14 +129,14 @@ describe("quorum on a daemon", { timeout: START_MS }, () => {
     await expect.poll(tracked).toEqual([5, 0, 0, 0]);
     expect(await cluster.votequorum.information()).toMatchObject({ expectedVotes: 5, quorum: 3 });
     await cluster.close();
-    daemon!.kill("SIGTERM");
+    daemon!.signal("SIGTERM");
     expect((await daemon!.outcome).code).toBe(0);
     expect(tracked()).toEqual([5, 0, 0, 0]);
   });
 
   it("comes from the primary component with corosync_ykd, with C's wording", async () => {
     await start("provider: corosync_ykd").logged(/will provide service\.\n.*Members/);
-    const lines = daemon!.log.split("\n").filter((line) => /\[(QUORUM|YKD *)\] (?!Sync)/.test(line));
+    const lines = daemon!.errors.text.split("\n").filter((line) => /\[(QUORUM|YKD *)\] (?!Sync)/.test(line));
     expect(lines).toEqual([
       "notice  [QUORUM] Using quorum provider corosync_ykd",
       "notice  [QUORUM] Members[1]: 1",

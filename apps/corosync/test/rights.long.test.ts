@@ -20,8 +20,7 @@ beforeEach(() => {
 });
 afterEach(async () => {
   for (const daemon of daemons.splice(0)) {
-    daemon.kill("SIGKILL");
-    await daemon.outcome;
+    await daemon.kill("SIGKILL");
   }
   sandbox.remove();
 });
@@ -98,11 +97,11 @@ describe("priority and memory", { timeout: START_MS }, () => {
     });
     const daemon = start(["-f", ...sandbox.args]);
     await daemon.logged(READY);
-    expect(policy(daemon.child.pid!) & 7).toBe(realtimeAllowed ? SCHED_RR : SCHED_OTHER);
+    expect(policy(daemon.pid) & 7).toBe(realtimeAllowed ? SCHED_RR : SCHED_OTHER);
     // V8's threads have a lower priority than the main thread.
-    const { main, others } = priorities(daemon.child.pid!);
+    const { main, others } = priorities(daemon.pid);
     expect([main, Math.max(...others)]).toEqual(realtimeAllowed ? [99, 98] : [0, 0]);
-    daemon.kill("SIGTERM");
+    daemon.signal("SIGTERM");
     const { stderr } = await daemon.outcome;
     expect(stderr.includes("Could not set SCHED_RR at priority 99: ")).toBe(!realtimeAllowed);
   });
@@ -110,10 +109,10 @@ describe("priority and memory", { timeout: START_MS }, () => {
   it("locks its program, or says why not; sched_rr no leaves it to the normal scheduler", async () => {
     const daemon = start(["-f", ...sandbox.args]);
     await daemon.logged(READY);
-    const status = readFileSync(`/proc/${daemon.child.pid}/status`, "latin1");
+    const status = readFileSync(`/proc/${daemon.pid}/status`, "latin1");
     const lockedKibibytes = Number(/VmLck:\s+(\d+) kB/.exec(status)![1]);
-    expect(policy(daemon.child.pid!)).toBe(SCHED_OTHER);
-    daemon.kill("SIGTERM");
+    expect(policy(daemon.pid)).toBe(SCHED_OTHER);
+    daemon.signal("SIGTERM");
     const { stderr } = await daemon.outcome;
     if (stderr.includes("MiB of program memory")) expect(lockedKibibytes).toBeGreaterThan(10_000);
     else
@@ -130,8 +129,8 @@ describe("priority and memory", { timeout: START_MS }, () => {
       `import { register } from "node:module"; register("data:text/javascript,${encodeURIComponent(hook)}");`,
     );
     await daemon.logged(READY);
-    expect(readFileSync(sandbox.pidPath, "latin1")).toBe(`${daemon.child.pid}\n`);
-    daemon.kill("SIGTERM");
+    expect(readFileSync(sandbox.pidPath, "latin1")).toBe(`${daemon.pid}\n`);
+    daemon.signal("SIGTERM");
     const { code, stderr } = await daemon.outcome;
     expect(code).toBe(0);
     // As in C, the watchdog service warns at every start if it is not configured.
@@ -198,7 +197,7 @@ describe("an unprivileged user", { timeout: START_MS }, () => {
     const ringId = statSync(join(sandbox.stateDirectory, "ringid_1"));
     expect([ringId.mode & 0o777, ringId.uid]).toEqual([0o600, owner]);
     expect(statSync(sandbox.pidPath).mode & 0o777).toBe(0o640);
-    daemon.kill("SIGTERM");
+    daemon.signal("SIGTERM");
     const { code, stderr } = await daemon.outcome;
     expect(code).toBe(0);
     expect(stderr).toMatch(

@@ -58,7 +58,7 @@ it("ends with 21 when the ring id can not be stored at the start", { timeout: ST
 it("ends with 21 when the disk is full while it runs", { timeout: START_MS }, async () => {
   const second = configureSecondNode();
   const daemon = new DaemonProcess(["-f", ...sandbox.args]);
-  cleanups.push(() => daemon.kill("SIGKILL"));
+  cleanups.push(() => daemon.signal("SIGKILL"));
   await daemon.logged(READY);
   rmSync(ringIdPath);
   symlinkSync("/dev/full", ringIdPath);

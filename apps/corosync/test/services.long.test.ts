@@ -10,8 +10,7 @@ beforeEach(() => {
 });
 afterEach(async () => {
   for (const daemon of daemons.splice(0)) {
-    daemon.kill("SIGKILL");
-    await daemon.outcome;
+    await daemon.kill("SIGKILL");
   }
   sandbox.remove();
 });
@@ -55,7 +54,7 @@ describe("a service section", { timeout: START_MS }, () => {
     const daemon = start();
     await daemon.logged(READY);
     await daemon.logged("notice  [ECHO  ] heard node 1, hello");
-    daemon.kill("SIGTERM");
+    daemon.signal("SIGTERM");
     const { code, stderr } = await daemon.outcome;
     expect(code).toBe(0);
     expect(stderr).toContain("notice  [SERV  ] Service engine loaded: echo service [40]\n");
@@ -71,7 +70,7 @@ describe("a service section", { timeout: START_MS }, () => {
     sandbox.configure({ logging: "to_stderr: yes", more: `service {\nname: ${file}\n}` });
     const daemon = start();
     await daemon.logged("waits");
-    daemon.kill("SIGTERM");
+    daemon.signal("SIGTERM");
     const { code, stderr } = await daemon.outcome;
     expect(code).toBe(0);
     expect(stderr).toContain("Corosync Cluster Engine exiting normally");
@@ -91,7 +90,7 @@ describe("a service section", { timeout: START_MS }, () => {
     const daemon = start();
     await daemon.logged(READY);
     await daemon.logged("service.name (");
-    daemon.kill("SIGTERM");
+    daemon.signal("SIGTERM");
     expect((await daemon.outcome).code).toBe(0);
   });
 });
@@ -109,8 +108,7 @@ describe("resources", { timeout: START_MS }, () => {
     const well = start();
     await well.logged(READY);
     await expect.poll(() => readFileSync(device, "latin1"), { timeout: START_MS }).toMatch(/^\0+$/);
-    well.kill("SIGTERM");
-    await well.outcome;
+    await well.kill("SIGTERM");
     // The final "V" tells the kernel that the watchdog was closed on purpose.
     expect(readFileSync(device, "latin1")).toMatch(/^\0+V$/);
     configure(0);
@@ -136,7 +134,7 @@ recovery: foo
     sandbox.configure({ logging, more });
     const daemon = start();
     await daemon.logged(READY);
-    daemon.kill("SIGTERM");
+    daemon.signal("SIGTERM");
     const { stderr } = await daemon.outcome;
     const lines = stderr.split("\n").filter((line) => /\[(MON|WD) |engine loaded/.test(line));
     const loaded = (what: string) => `notice  [SERV  ] Service engine loaded: corosync ${what}`;

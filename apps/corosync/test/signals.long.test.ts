@@ -13,8 +13,7 @@ beforeEach(() => {
   sandbox = new Sandbox();
 });
 afterEach(async () => {
-  daemon.kill("SIGKILL");
-  await daemon.outcome;
+  await daemon.kill("SIGKILL");
   sandbox.remove();
 });
 
@@ -30,7 +29,7 @@ const logFile = () => readFileSync(sandbox.logPath, "utf8");
 it("TERM stops a daemon cleanly during startup", { timeout: START_MS }, async () => {
   daemon = new DaemonProcess(["-f", ...sandbox.args]);
   await daemon.logged("starting up");
-  daemon.kill("SIGTERM");
+  daemon.signal("SIGTERM");
   const { code, stderr } = await daemon.outcome;
   expect(stderr).toContain("Node was shut down by a signal");
   expect(stderr).toContain("Corosync Cluster Engine exiting normally");
@@ -40,8 +39,8 @@ it("TERM stops a daemon cleanly during startup", { timeout: START_MS }, async ()
 describe("signals that do not end the daemon", { timeout: START_MS }, () => {
   it("PIPE changes nothing", async () => {
     await start();
-    daemon.kill("SIGPIPE");
-    daemon.kill("SIGUSR2");
+    daemon.signal("SIGPIPE");
+    daemon.signal("SIGUSR2");
     await daemon.logged("Flight data written to ");
     expect(daemon.child.exitCode).toBeNull();
   });
@@ -49,10 +48,9 @@ describe("signals that do not end the daemon", { timeout: START_MS }, () => {
   it("USR1 reopens the log file", async () => {
     await start();
     rmSync(sandbox.logPath);
-    daemon.kill("SIGUSR1");
+    daemon.signal("SIGUSR1");
     await vi.waitFor(() => expect(readdirSync(sandbox.path)).toContain("corosync.log"));
-    daemon.kill("SIGTERM");
-    await daemon.outcome;
+    await daemon.kill("SIGTERM");
     expect(logFile()).toContain("Node was shut down by a signal");
   });
 
@@ -62,9 +60,9 @@ describe("signals that do not end the daemon", { timeout: START_MS }, () => {
     sandbox.configure({
       logging: `to_logfile: yes\nlogfile: ${other}\nlogfile_priority: debug\nto_stderr: no`,
     });
-    daemon.kill("SIGHUP");
+    daemon.signal("SIGHUP");
     await vi.waitFor(() => expect(readFileSync(other, "utf8")).toContain("The log settings were reloaded."));
-    daemon.kill("SIGTERM");
+    daemon.signal("SIGTERM");
     const { stderr } = await daemon.outcome;
     expect(logFile()).not.toContain("Node was shut down by a signal");
     expect(stderr).not.toContain("Node was shut down by a signal");
@@ -78,7 +76,7 @@ describe("signals that do not end the daemon", { timeout: START_MS }, () => {
       ["to_logfile: yes\nlogfile: /nonexistent/a.log", "No such file or directory (2)"],
     ] as const) {
       sandbox.configure({ logging });
-      daemon.kill("SIGHUP");
+      daemon.signal("SIGHUP");
       await daemon.logged(`The log settings were not changed: parse error in config: `);
       await daemon.logged(reason);
     }
@@ -93,9 +91,9 @@ describe("a daemon that is stopped for a while", { timeout: START_MS }, () => {
     // The initial timeout of 3000 ms would tolerate 2400 ms. The watch reads the new value within 1000 ms.
     await cluster.cmap.set("totem.token", "u32", 1000);
     await sleep(1500);
-    daemon.kill("SIGSTOP");
+    daemon.signal("SIGSTOP");
     await sleep(1000);
-    daemon.kill("SIGCONT");
+    daemon.signal("SIGCONT");
     await daemon.logged(" ms (threshold is 800.0000 ms). Consider token timeout increase.");
     const delay = await cluster.cmap.statistics.get("stats.schedmiss.0.delay");
     expect(delay).toMatchObject({ type: "flt" });
@@ -106,10 +104,10 @@ describe("a daemon that is stopped for a while", { timeout: START_MS }, () => {
 describe("the flight recorder", { timeout: START_MS }, () => {
   it("is written at USR2, with messages of levels that the log does not get", async () => {
     await start();
-    daemon.kill("SIGUSR2");
+    daemon.signal("SIGUSR2");
     await daemon.logged(`Flight data written to ${sandbox.stateDirectory}/fdata-`);
     expect(readlinkSync(flightPath())).toMatch(
-      new RegExp(`fdata-\\d{4}-\\d\\d-\\d\\dT\\d\\d:\\d\\d:\\d\\d-${daemon.child.pid}$`),
+      new RegExp(`fdata-\\d{4}-\\d\\d-\\d\\dT\\d\\d:\\d\\d:\\d\\d-${daemon.pid}$`),
     );
     const lines = flightLines();
     expect(lines.find((line) => line.includes("):"))).toMatch(
@@ -131,8 +129,7 @@ describe("the flight recorder", { timeout: START_MS }, () => {
 
   it("is written before ABRT ends the daemon", async () => {
     await start();
-    daemon.kill("SIGABRT");
-    await daemon.outcome;
+    await daemon.kill("SIGABRT");
     expect(daemon.child.signalCode).toBe("SIGABRT");
     expect(flightLines().at(-1)).toContain(READY);
   });
@@ -140,7 +137,7 @@ describe("the flight recorder", { timeout: START_MS }, () => {
   it("is written when an unexpected error ends the daemon", async () => {
     const fault = "process.once('SIGWINCH', () => { throw new Error('boom'); });";
     await start({ NODE_OPTIONS: `--import data:text/javascript,${encodeURIComponent(fault)}` });
-    daemon.kill("SIGWINCH");
+    daemon.signal("SIGWINCH");
     expect((await daemon.outcome).code).toBe(134);
     expect(
       flightLines().some((line) => line.startsWith("emerg ") && line.endsWith(": Unexpected error: boom")),
@@ -150,10 +147,10 @@ describe("the flight recorder", { timeout: START_MS }, () => {
   it("cannot be written: the daemon logs the error and continues", async () => {
     await start();
     mkdirSync(flightPath());
-    daemon.kill("SIGUSR2");
+    daemon.signal("SIGUSR2");
     await daemon.logged("error   [MAIN  ] Can't write flight data: ");
     rmSync(flightPath(), { recursive: true });
-    daemon.kill("SIGUSR2");
+    daemon.signal("SIGUSR2");
     await daemon.logged("Flight data written to ");
     expect(readdirSync(sandbox.stateDirectory).filter((name) => name.startsWith("fdata-"))).toHaveLength(1);
   });
@@ -161,7 +158,7 @@ describe("the flight recorder", { timeout: START_MS }, () => {
   it("is off with blackbox: off", async () => {
     sandbox.configure({ logging: "blackbox: off" });
     await start();
-    daemon.kill("SIGUSR2");
+    daemon.signal("SIGUSR2");
     await daemon.logged("Can't write flight data: logging.blackbox is off");
   });
 });
@@ -169,7 +166,7 @@ describe("the flight recorder", { timeout: START_MS }, () => {
 describe("a full log disk", { timeout: START_MS }, () => {
   /** A file size limit simulates a full disk, and needs no privileges. */
   function limitFileSize(limit: string): void {
-    const { status } = spawnSync("prlimit", ["--pid", String(daemon.child.pid), `--fsize=${limit}`]);
+    const { status } = spawnSync("prlimit", ["--pid", String(daemon.pid), `--fsize=${limit}`]);
     expect(status).toBe(0);
   }
 
@@ -178,13 +175,13 @@ describe("a full log disk", { timeout: START_MS }, () => {
     await start();
     await vi.waitFor(() => expect(logFile()).toContain(READY));
     limitFileSize("50:unlimited");
-    daemon.kill("SIGHUP");
+    daemon.signal("SIGHUP");
     await daemon.logged(`warning [MAIN  ] Can't write the log to ${sandbox.logPath}: File too large (27)`);
-    daemon.kill("SIGHUP");
+    daemon.signal("SIGHUP");
     expect(daemon.child.exitCode).toBeNull();
     limitFileSize("unlimited:unlimited");
     await daemon.logged(`notice  [MAIN  ] Logging to ${sandbox.logPath} has resumed`);
-    daemon.kill("SIGTERM");
+    daemon.signal("SIGTERM");
     const { code, stderr } = await daemon.outcome;
     expect(code).toBe(0);
     expect(stderr.match(/Can't write the log/g)).toHaveLength(1);

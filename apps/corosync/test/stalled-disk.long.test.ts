@@ -32,8 +32,7 @@ function stall(path: string): () => void {
 async function start(sandbox: Sandbox) {
   const daemon = new DaemonProcess(["-f", ...sandbox.args]);
   onTestFinished(async () => {
-    daemon.kill("SIGKILL");
-    await daemon.outcome;
+    await daemon.kill("SIGKILL");
     sandbox.remove();
   });
   await daemon.logged(READY);
@@ -57,7 +56,7 @@ it("answers, names the disk and is not quorate while the ring id cannot be writt
   await other.cmap.set("runtime.force_gather", "str", "yes");
 
   await stalled.logged(`The state directory is stalled: a write to ${path} has not finished after `);
-  expect(stalled.log).toMatch(/ s\. Check \S+ \(\S+, mounted on \/\S*\)\. /);
+  expect(stalled.errors.text).toMatch(/ s\. Check \S+ \(\S+, mounted on \/\S*\)\. /);
   await healthy.logged("Members left: 2");
   const cluster = await connect({ socketDirectory: second.path });
   onTestFinished(() => cluster.close());
@@ -67,7 +66,7 @@ it("answers, names the disk and is not quorate while the ring id cannot be writt
   expect(await cluster.quorum.isQuorate()).toBe(false);
   expect((await cluster.votequorum.information()).quorate).toBe(false);
   expect(await other.quorum.isQuorate()).toBe(true);
-  stalled.kill("SIGUSR2");
+  stalled.signal("SIGUSR2");
   await stalled.logged(`Can't write flight data: the state directory ${second.stateDirectory} is stalled`);
 
   resume();
@@ -84,7 +83,7 @@ it("answers, names the disk and is not quorate while the ring id cannot be writt
   stall(path);
   await other.cmap.set("runtime.force_gather", "str", "yes");
   await expect.poll(() => cluster.cmap.find(PATH_KEY), SOON).toBeDefined();
-  stalled.kill("SIGTERM");
+  stalled.signal("SIGTERM");
   expect((await stalled.outcome).stderr).toContain("Corosync Cluster Engine exiting normally");
   expect([stalled.child.signalCode, existsSync(second.pidPath)]).toEqual(["SIGTERM", false]);
 });

@@ -46,15 +46,14 @@ describe.skipIf(process.getuid?.() !== 0).concurrent("the priority while the mod
     const NODE_OPTIONS = `--import ${pathToFileURL(join(path, "register.mjs"))}`;
     const daemon = new DaemonProcess([option, ...sandbox.args], { NODE_OPTIONS });
     onTestFinished(async () => {
-      daemon.kill("SIGKILL");
-      await daemon.outcome;
+      await daemon.kill("SIGKILL");
       sandbox.remove();
     });
     await daemon.logged(/loading at .*\n/);
-    expect(daemon.log).toContain(`loading at ${nice}, ${realtime}\n`);
+    expect(daemon.errors.text).toContain(`loading at ${nice}, ${realtime}\n`);
     if (option === "-t") return;
     await daemon.logged(READY);
-    const threads = readdirSync(`/proc/${daemon.child.pid}/task`);
+    const threads = readdirSync(`/proc/${daemon.pid}/task`);
     expect(new Set(threads.map((id) => getPriority(Number(id))))).toEqual(
       new Set([realtime > 0 ? inherited : nice]),
     );

@@ -9,8 +9,7 @@ const clusters: Cluster[] = [];
 afterEach(async () => {
   for (const cluster of clusters.splice(0)) await cluster.close();
   for (const daemon of daemons.splice(0)) {
-    daemon.kill("SIGKILL");
-    await daemon.outcome;
+    await daemon.kill("SIGKILL");
   }
   for (const node of nodes) node.remove();
 });
@@ -51,8 +50,7 @@ describe("what a client tracks at a daemon that is killed and started again", ()
     const votes = await cluster.votequorum.track();
     const shutdowns = await cluster.cfg.trackShutdown();
 
-    first.kill("SIGKILL");
-    await first.outcome;
+    await first.kill("SIGKILL");
     await start(node);
     for (const tracking of [keys, quorum, votes, shutdowns])
       await until<{ type: string }>(tracking, ({ type }) => type === "reconnected");

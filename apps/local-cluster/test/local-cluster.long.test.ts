@@ -1,6 +1,6 @@
-import { type ChildProcess, spawn } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
+import { LabProcess } from "@corosync/lab-process";
 import { afterEach, describe, expect, it, vi } from "vitest";
 
 const ENTRY = fileURLToPath(new URL("../dist/main.js", import.meta.url));
@@ -9,21 +9,15 @@ const LINE =
   /^\d\d:\d\d:\d\d\.\d{3} {2}(?:node \d {3}|cluster {2})(?:start|stop|ring|group|message|network|check|log|error) +\S/;
 
 /** The cluster's program without a terminal. */
-class Run {
-  readonly child: ChildProcess;
-  readonly code: Promise<number | null>;
-  output = "";
+class Run extends LabProcess {
+  readonly code = this.exited.then(({ code }) => code);
 
   constructor(...args: string[]) {
-    this.child = spawn(process.execPath, [ENTRY, ...args], { stdio: ["ignore", "pipe", "pipe"] });
-    for (const stream of [this.child.stdout!, this.child.stderr!]) {
-      stream.on("data", (chunk: Buffer) => {
-        this.output += chunk.toString();
-      });
-    }
-    this.code = new Promise((resolve) => {
-      this.child.once("close", resolve);
-    });
+    super([process.execPath, ENTRY, ...args], { stdio: ["ignore", "pipe", "pipe"], mergeErrors: true });
+  }
+
+  get output(): string {
+    return this.log.text;
   }
 
   get lines(): string[] {
@@ -106,25 +100,13 @@ describe("the cluster on this machine", { timeout: 60_000 }, () => {
       cwd: ROOT,
       env: { ...process.env, COROSYNC_SOCKET_DIR: printed.exec(run.output)![1]! },
     };
-    const outputs = ["", ""];
-    const programs = outputs.map((_, i) => {
-      const child = spawn(process.execPath, ["--input-type=module", "-e", program], options);
-      child.stdout.on("data", (chunk: Buffer) => (outputs[i] += chunk.toString()));
-      return child;
-    });
-    const all = programs.map(({ pid }) => pid!);
-    try {
-      await vi.waitFor(
-        () => {
-          for (const output of outputs)
-            expect(output).toContain(`members: [ ${all.sort((a, b) => a - b).join(", ")} ]`);
-          expect(outputs.join()).toContain(`an order from process ${all[0]}`);
-        },
-        { timeout: 30_000 },
-      );
-    } finally {
-      for (const child of programs) child.kill("SIGKILL");
-    }
+    const command = [process.execPath, "--input-type=module", "-e", program];
+    await using one = new LabProcess(command, options);
+    await using two = new LabProcess(command, options);
+    for (const { log } of [one, two])
+      await log.waitForText(`members: [ ${[one.pid, two.pid].sort((a, b) => a - b).join(", ")} ]`);
+    const order = `an order from process ${Math.min(one.pid, two.pid)}`;
+    await vi.waitFor(() => expect(one.log.text + two.log.text).toContain(order), { timeout: 30_000 });
   });
 
   it("kills a hung daemon and exits", async () => {

@@ -1,6 +1,4 @@
-import { spawn } from "node:child_process";
 import { randomBytes, randomInt } from "node:crypto";
-import { once } from "node:events";
 import {
   lstatSync,
   mkdirSync,
@@ -15,6 +13,7 @@ import {
 import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
 import { type Cluster, connect } from "@corosync/client";
+import { LabProcess } from "@corosync/lab-process";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { apply } from "../src/cluster/apply.ts";
 import type { ChangeContext, ChangeFlags } from "../src/cluster/change-command.ts";
@@ -43,13 +42,11 @@ async function start(crypto = "crypto_cipher: aes256\ncrypto_hash: sha256") {
   };
   const text = Object.entries(sections).map(([name, keys]) => `${name} {\n${keys}\n}\n`);
   writeFileSync(path, text.join(""), { mode: 0o640 });
-  const daemon = spawn(DAEMON, ["-f", "-c", path, "-l", join(folder, "pid")], { stdio: "inherit" });
-  const exited = once(daemon, "exit");
+  const daemon = new LabProcess([DAEMON, "-f", "-c", path, "-l", join(folder, "pid")], { stdio: "inherit" });
   const clusters: Cluster[] = [];
   onTestFinished(async () => {
     await Promise.all(clusters.map((one) => one.close()));
-    daemon.kill("SIGKILL");
-    await exited;
+    await daemon.kill();
     rmSync(folder, { recursive: true });
   });
   const open = async () => {
@@ -163,8 +160,8 @@ describe("corosync-cluster with a daemon", () => {
   it("ends with an error when the daemon is paused, before or during the change", async () => {
     const [before, during] = await Promise.all([start(), start()]);
     const edit = (text: string) => `# New\n${text}`;
-    before.daemon.kill("SIGSTOP");
-    const confirm = async () => during.daemon.kill("SIGSTOP");
+    before.daemon.signal("SIGSTOP");
+    const confirm = async () => during.daemon.child.kill("SIGSTOP");
     await Promise.all([
       expect(changeConfiguration(before.cluster, { edit })).rejects.toMatchObject({ code: "no-answer" }),
       expect(changeConfiguration(during.cluster, { edit, confirm })).rejects.toThrow(

@@ -1,10 +1,10 @@
-import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { LabProcess } from "@corosync/lab-process";
 import type { SamCluster } from "@corosync/sam";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { endRuns, FAST, LONGEST_MS, Run, run, shell, until } from "./sam-run.ts";
@@ -170,10 +170,10 @@ describe("corosync-sam as a process", { timeout: LONGEST_MS }, () => {
 
   it("keeps supervising when its output is closed", async () => {
     const args = [MAIN, "run", "-d", "0", "-n", "3", ...shell(`echo up >> ${folder}/starts; exit 4`)];
-    const tool = spawn(process.execPath, args, { stdio: ["ignore", "pipe", "pipe"] });
-    tool.stdout.destroy();
-    tool.stderr.destroy();
-    expect(await once(tool, "exit")).toEqual([4, null]);
+    const tool = new LabProcess([process.execPath, ...args], { stdio: ["ignore", "pipe", "pipe"] });
+    tool.child.stdout!.destroy();
+    tool.child.stderr!.destroy();
+    expect(await tool.exited).toEqual({ code: 4, signal: null });
     expect(written("starts")).toHaveLength(4);
   });
 
@@ -181,10 +181,9 @@ describe("corosync-sam as a process", { timeout: LONGEST_MS }, () => {
     const mute = createServer().listen(join(folder, "cmap"));
     const connected = once(mute, "connection");
     const env = { ...process.env, COROSYNC_SOCKET_DIR: folder };
-    const tool = spawn(process.execPath, [MAIN, "run", "-C", "true"], { stdio: "ignore", env });
+    const tool = new LabProcess([process.execPath, MAIN, "run", "-C", "true"], { stdio: "ignore", env });
     await connected;
-    tool.kill("SIGTERM");
-    expect(await once(tool, "exit")).toEqual([null, "SIGTERM"]);
+    expect(await tool.kill("SIGTERM")).toEqual({ code: null, signal: "SIGTERM" });
     mute.close();
   });
 
@@ -195,10 +194,11 @@ describe("corosync-sam as a process", { timeout: LONGEST_MS }, () => {
       ["SIGHUP", "HUP"],
     ] as const) {
       const script = `trap 'exit 9' ${name}; : > ${folder}/${name}; while :; do sleep 0.05; done`;
-      const tool = spawn(process.execPath, [MAIN, "run", "-q", ...shell(script)], { stdio: "ignore" });
+      const tool = new LabProcess([process.execPath, MAIN, "run", "-q", ...shell(script)], {
+        stdio: "ignore",
+      });
       await until(() => readdirSync(folder).includes(name));
-      tool.kill(signal);
-      expect(await once(tool, "exit")).toEqual([9, null]);
+      expect(await tool.kill(signal)).toEqual({ code: 9, signal: null });
     }
   });
 });

@@ -1,10 +1,9 @@
-import { type ChildProcess, spawn } from "node:child_process";
 import { randomInt } from "node:crypto";
-import { once } from "node:events";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { LabProcess } from "@corosync/lab-process";
 
 const DAEMON = fileURLToPath(new URL("../../corosync/dist/main.js", import.meta.url));
 const READY = "Completed service synchronization, ready to provide service.";
@@ -12,9 +11,7 @@ const READY = "Completed service synchronization, ready to provide service.";
 /** One daemon of a pair, as a process that can be started and stopped. */
 export class PairedDaemon {
   readonly socketDirectory = mkdtempSync(join(tmpdir(), "corosync-pair-"));
-  #child: ChildProcess | null = null;
-  #log = "";
-  #waiters = new Set<() => void>();
+  #process: LabProcess | null = null;
 
   constructor(nodeId: number, network: string) {
     const folder = this.socketDirectory;
@@ -36,55 +33,29 @@ logging {\nto_syslog: no\nto_stderr: yes\ntimestamp: off\n}\n`,
 
   /** Resolves when the daemon is ready for clients. @throws Error with its log if it exits first */
   async start(): Promise<void> {
-    const args = [
-      "-f",
+    const files = [
       "-c",
       join(this.socketDirectory, "corosync.conf"),
       "-l",
       join(this.socketDirectory, "pid"),
     ];
-    this.#log = "";
-    const child = spawn(process.execPath, [DAEMON, ...args], { stdio: ["ignore", "ignore", "pipe"] });
-    this.#child = child;
-    child.stderr.setEncoding("utf8").on("data", (text: string) => {
-      this.#log += text;
-      for (const check of this.#waiters) check();
-    });
-    child.once("close", () => {
-      for (const check of this.#waiters) check();
-    });
+    this.#process = new LabProcess([process.execPath, DAEMON, "-f", ...files]);
     await this.logged(READY);
   }
 
   /** Resolves once the log of this start has the text. @throws Error when the daemon ends without it */
-  async logged(text: string): Promise<void> {
-    while (!this.#log.includes(text)) {
-      if (this.#child === null || this.#child.exitCode !== null)
-        throw new Error(`no "${text}" in:\n${this.#log}`);
-      await new Promise<void>((resolve) => {
-        const check = () => {
-          this.#waiters.delete(check);
-          resolve();
-        };
-        this.#waiters.add(check);
-      });
-    }
+  logged(text: string): Promise<void> {
+    return this.#process!.errors.waitForText(text);
   }
 
   /** The exit code, once the process has ended by itself. */
   async ended(): Promise<number | null> {
-    const child = this.#child!;
-    if (child.exitCode === null) await once(child, "exit");
-    return child.exitCode;
+    return (await this.#process!.exited).code;
   }
 
   /** Resolves when the process is gone. */
   async stop(signal: NodeJS.Signals = "SIGTERM"): Promise<void> {
-    const child = this.#child;
-    if (child === null || child.exitCode !== null || child.signalCode !== null) return;
-    const gone = new Promise((resolve) => child.once("close", resolve));
-    child.kill(signal);
-    await gone;
+    await this.#process?.kill(signal);
   }
 
   async remove(): Promise<void> {

@@ -193,7 +193,7 @@ describe("tools when a daemon goes down", { timeout: LONGEST_MS }, () => {
   it("corosync-cfgtool -H respects a veto and --force overrides it; corosync-quorumtool -m shows the loss of quorum", async () => {
     const monitor = new SupervisedProgram([programPath("corosync-quorumtool"), "-m"], first.socketDirectory);
     try {
-      await monitor.line(/^ +2 +3 peer2\.invalid$/);
+      await monitor.waitForLog(/^ +2 +3 peer2\.invalid$/);
       await using cluster = await connect({ socketDirectory: second.socketDirectory });
       const tracking = await cluster.cfg.trackShutdown();
       tracking.on("shutdownTest", (test) => void test.reply(false));
@@ -202,14 +202,14 @@ describe("tools when a daemon goes down", { timeout: LONGEST_MS }, () => {
       expect(await run("corosync-cfgtool", ["-H"], second)).toEqual(refused);
       expect(await run("corosync-cfgtool", ["-H", "--force"], second)).toEqual({ ...refused, stderr: "" });
       await second.logged("Corosync Cluster Engine exiting normally");
-      await monitor.line(/^Nodes: {12}1$/);
-      await monitor.line(/^Quorate: {10}No$/);
-      await monitor.line(/^Quorum: {11}3 Activity blocked$/);
+      await monitor.waitForLog(/^Nodes: {12}1$/);
+      await monitor.waitForLog(/^Quorate: {10}No$/);
+      await monitor.waitForLog(/^Quorum: {11}3 Activity blocked$/);
       expect((await quorumtool(["-s"])).code).toBe(2);
       const { code, stdout: json } = await quorumtool(["--json"]);
       expect([code, JSON.parse(json).quorate]).toEqual([2, false]);
     } finally {
-      await monitor.remove();
+      await monitor.kill();
     }
   });
 

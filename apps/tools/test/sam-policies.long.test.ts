@@ -60,7 +60,7 @@ beforeAll(async () => {
 }, 60_000);
 
 afterEach(async () => {
-  await Promise.all(programs.splice(0).map((program) => program.remove()));
+  await Promise.all(programs.splice(0).map((program) => program.kill()));
 });
 
 afterAll(async () => {
@@ -106,7 +106,7 @@ function beginAll(failure: Failure): SupervisedProgram[] {
 }
 
 async function allRun(all: readonly SupervisedProgram[]): Promise<void> {
-  await Promise.all(all.map((program) => program.line(/^1 running/)));
+  await Promise.all(all.map((program) => program.waitForLog(/^1 running/)));
 }
 
 async function expectFates(all: readonly SupervisedProgram[], failure: Failure): Promise<void> {
@@ -135,7 +135,7 @@ describe("every policy of SAM under every failure, with our daemon", { timeout: 
   it.each(["exit 0", "exit 1", "signal", "hang", "missed check"] as const)("%s", async (failure) => {
     const all = beginAll(failure);
     await allRun(all);
-    for (const program of all) process.kill(Number(program.lines[0]!.split(" ")[2]), "SIGUSR2");
+    for (const program of all) process.kill(Number(program.log.lines[0]!.split(" ")[2]), "SIGUSR2");
     await expectFates(all, failure);
     await expectStates(all, statesOf(failure));
   });
@@ -177,7 +177,7 @@ describe("every policy of SAM under every failure, with our daemon", { timeout: 
 
   it("uses the same keys as C, and removes them on a clean exit", async () => {
     const program = begin("restart", true, "exit 0");
-    await program.line(/^1 running/);
+    await program.waitForLog(/^1 running/);
     await using cluster = await connect({ socketDirectory: node.socketDirectory });
     const prefix = `resources.process.${program.pid}.`;
     const read = async () => {
@@ -192,8 +192,7 @@ describe("every policy of SAM under every failure, with our daemon", { timeout: 
       state: "running",
       last_updated: expect.any(BigInt),
     });
-    program.kill("SIGTERM");
-    await program.ended;
+    await program.kill("SIGTERM");
     expect(await read()).toEqual({});
   });
 
@@ -207,9 +206,9 @@ describe("every policy of SAM under every failure, with our daemon", { timeout: 
       const args = [file, "restart", quorum, "1", String(INTERVAL_MS), ""];
       const program = new SupervisedProgram(args, node.socketDirectory);
       programs.push(program);
-      await program.ended;
+      await program.exited;
       expect(program.fate).toBe("ends 0");
-      expect(program.lines.slice(1)).toEqual(["1 running", "1 all answered"]);
+      expect(program.log.lines.slice(1)).toEqual(["1 running", "1 all answered"]);
       await using cluster = await connect({ socketDirectory: node.socketDirectory });
       expect(await stateOf(cluster, program)).toBe("failed");
     }
@@ -226,8 +225,7 @@ describe("every policy of SAM under every failure, with our daemon", { timeout: 
     await expect.poll(state, { timeout: SETTLED_MS }).toBe("waiting for quorum");
     await other.start();
     await expect.poll(state, { timeout: SETTLED_MS }).toBe("running");
-    tool.kill("SIGTERM");
-    await tool.ended;
+    await tool.kill("SIGTERM");
     expect(tool.fate).toMatch(/^ends 143corosync-sam: stopped\n/);
     expect(await state()).toBeNull();
   });
@@ -237,15 +235,14 @@ describe("every policy of SAM under every failure, with our daemon", { timeout: 
     const args = ["run", "-q", "-i", String(INTERVAL_MS), "-p", "quorum-restart", "sh", "-c", script];
     const tool = new SupervisedProgram([TOOL, ...args], node.socketDirectory);
     programs.push(tool);
-    await tool.line(/^up/);
+    await tool.waitForLog(/^up/);
     await node.stop("SIGKILL");
-    await tool.line(/^warned/);
+    await tool.waitForLog(/^warned/);
     await node.start();
     await expect
-      .poll(() => tool.lines.concat(tool.fate), { timeout: SETTLED_MS })
+      .poll(() => tool.log.lines.concat(tool.fate), { timeout: SETTLED_MS })
       .toEqual(["up", "warned", "up", "is not there"]);
-    tool.kill("SIGTERM");
-    await tool.ended;
+    await tool.kill("SIGTERM");
     expect(tool.fate).toBe("ends 1");
   });
 
@@ -253,7 +250,7 @@ describe("every policy of SAM under every failure, with our daemon", { timeout: 
     for (const option of ["--cmap", "--policy=quorum-quit"]) {
       const tool = new SupervisedProgram([TOOL, "run", option, "true"], folder);
       programs.push(tool);
-      await tool.ended;
+      await tool.exited;
       expect(tool.fate).toMatch(
         /^ends 125corosync-sam: cannot connect to the daemon: connect to (cmap|quorum): CS_ERR_NOT_EXIST\. Nothing is listening on /,
       );

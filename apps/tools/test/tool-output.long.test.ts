@@ -1,9 +1,8 @@
-import { spawn, spawnSync } from "node:child_process";
-import { once } from "node:events";
+import { spawnSync } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
-import { createInterface } from "node:readline";
-import { describe, expect, it, onTestFinished } from "vitest";
+import { LabProcess } from "@corosync/lab-process";
+import { describe, expect, it } from "vitest";
 import { checkLine } from "./json-lines.ts";
 import { run } from "./sam-run.ts";
 
@@ -39,9 +38,8 @@ describe("the schema of what the tools print with --json", () => {
 
   it("accepts the addresses and errors of corosync-exporter", async () => {
     const command = [join(BIN, "corosync-exporter.cjs"), "--json", "-l", "127.0.0.1:0"];
-    const exporter = spawn(process.execPath, command);
-    onTestFinished(() => void exporter.kill());
-    const [line] = await once(createInterface({ input: exporter.stdout }), "line");
+    await using exporter = new LabProcess([process.execPath, ...command]);
+    const line = await exporter.waitForLog(/^/);
     checkLine("corosync-exporter", line);
     const { port, ...rest } = JSON.parse(line);
     const address = `127.0.0.1:${port}`;

@@ -1,4 +1,4 @@
-import { execFile, spawn } from "node:child_process";
+import { execFile } from "node:child_process";
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { connect } from "@corosync/client";
 import { openTestCluster } from "@corosync/embedded/testing";
+import { LabProcess } from "@corosync/lab-process";
 import { Server } from "socket.io";
 import { describe, it, type TestContext, vi } from "vitest";
 import { sessionStore } from "../src/express-session.ts";
@@ -151,17 +152,10 @@ describe.concurrent("programs", () => {
     const program = `require("@corosync/embedded").openCluster(${options}).then(() => console.log("open"));`;
     /** Starts a node in a process of its own. Returns a function that kills it. */
     const start = async () => {
-      const child = spawn(process.execPath, ["-e", program], {
-        cwd: import.meta.dirname,
-        stdio: ["ignore", "pipe", "inherit"],
-      });
-      const exited = once(child, "exit");
-      const kill = async () => {
-        child.kill("SIGKILL");
-        await exited;
-      };
+      const node = new LabProcess([process.execPath, "-e", program], { cwd: import.meta.dirname });
+      const kill = async () => void (await node.kill());
       context.onTestFinished(kill);
-      expect(`${await Promise.race([once(child.stdout, "data"), exited])}`).toBe("open\n");
+      expect(await node.waitForLog(/^/)).toBe("open");
       return kill;
     };
     const kill = await start();

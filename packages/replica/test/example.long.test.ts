@@ -1,20 +1,18 @@
-import { type ChildProcess, spawn } from "node:child_process";
-import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { createServer } from "node:net";
-import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
+import { LabProcess } from "@corosync/lab-process";
 import { afterEach, expect, it } from "vitest";
 import { MemoryCluster, type MemoryNode } from "./memory-cluster.ts";
 
 const EXAMPLE = fileURLToPath(
   new URL("../../../examples/store-and-queue/store-and-queue.mjs", import.meta.url),
 );
-const programs: ChildProcess[] = [];
+const programs: LabProcess[] = [];
 const ring = new MemoryCluster(3);
 
 afterEach(async () => {
-  for (const program of programs.splice(0)) program.kill("SIGKILL");
+  await Promise.all(programs.splice(0).map((program) => program.kill()));
   await ring.stop();
 });
 
@@ -35,19 +33,16 @@ interface Program {
 /** Runs the example as its own process, which prints its address when it is ready for requests. */
 async function start({ socketDirectory }: MemoryNode): Promise<Program> {
   const environment = { ...process.env, PORT: `${await freePort()}`, COROSYNC_SOCKET_DIR: socketDirectory };
-  const program = spawn(process.execPath, [EXAMPLE], {
-    env: environment,
-    stdio: ["ignore", "pipe", "inherit"],
-  });
+  const program = new LabProcess([process.execPath, EXAMPLE], { env: environment });
   programs.push(program);
-  const [address] = await once(createInterface({ input: program.stdout }), "line");
+  const address = await program.waitForLog(/^/);
   return {
     address,
     ask: async (method, path, body) => {
       const response = await fetch(`${address}${path}`, { method, ...(body === undefined ? {} : { body }) });
       return response.ok ? response.json() : response.text();
     },
-    kill: () => program.kill("SIGKILL"),
+    kill: () => program.signal("SIGKILL"),
   };
 }
 

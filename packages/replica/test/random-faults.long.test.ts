@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import type { Mode } from "../src/testing/index.ts";
+import type { Mode } from "../src/internal/index.ts";
 import { type Node, SimulatedGroup } from "./simulated-group.ts";
 
 /** `REPLICA_SEEDS=1000` searches further. */

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import type { StateMachine } from "../src/index.ts";
-import { MemoryDisk, type Mode } from "../src/testing/index.ts";
+import { MemoryDisk, type Mode } from "../src/internal/index.ts";
 import { LIST, type Node, type Program, SimulatedGroup } from "./simulated-group.ts";
 
 const HOUR_MS = 3_600_000;

@@ -10,7 +10,7 @@ import {
   type ReplicaHost,
   type ReplicaOptions,
   TICK_MS,
-} from "../src/testing/index.ts";
+} from "../src/internal/index.ts";
 
 /** A list to which commands add their numbers. */
 export const LIST: StateMachine<number[], number, number> = {

@@ -65,7 +65,7 @@ describe("a self-supervised application", () => {
     const run = new Program(`${RESTART(800)} ${REGISTER} ${SECOND_ENDS}
       process.on("SIGTERM", () => say("never"));
       await sam.hcCallbackRegister(() => true); await sam.start(); await sleep(1_200); say("busy"); hang();`);
-    await run.line(/busy/);
+    await run.waitForLog(/busy/);
     const busyAt = performance.now();
     expect(await run.ended).toBe(0);
     expect(run.lines.map((line) => line.split(" ")[0])).toEqual(["busy", "second"]);
@@ -104,8 +104,8 @@ describe("a self-supervised application", () => {
     const program = (handler: string) => `${RESTART(0)} ${REGISTER} ${handler}
       await sam.start(); say("up", instanceId, process.pid); await sleep(100_000);`;
     const polite = new Program(program(`process.on("SIGTERM", () => { say("bye"); process.exit(5); });`));
-    await polite.line(/^up 1/);
-    polite.kill("SIGTERM");
+    await polite.waitForLog(/^up 1/);
+    polite.signal("SIGTERM");
     expect(await polite.ended).toBe(5);
     expect(polite.lines).toContain("bye");
     const stubborn = new Program(
@@ -113,8 +113,8 @@ describe("a self-supervised application", () => {
         .replace("0, rec", "0, killAfterMs: 100, rec")
         .replace("await sleep", "await sam.stop(); await sleep"),
     );
-    const pid = Number((await stubborn.line(/^up 1/)).split(" ")[2]);
-    stubborn.kill("SIGTERM");
+    const pid = Number((await stubborn.waitForLog(/^up 1/)).split(" ")[2]);
+    stubborn.signal("SIGTERM");
     expect(await stubborn.ended).toBe(0);
     await gone(pid);
     expect(stubborn.lines.slice(1)).toEqual(["no"]);
@@ -127,8 +127,8 @@ describe("a self-supervised application", () => {
     ] as const) {
       const run = new Program(`await sam.initialize({ intervalMs: 0, recovery: "restart"${options} });
         ${REGISTER} say(process.pid); await sam.start(); await sleep(100_000);`);
-      const pid = Number(await run.line(/^\d+$/));
-      run.kill("SIGKILL");
+      const pid = Number(await run.waitForLog(/^\d+$/));
+      run.signal("SIGKILL");
       expect(await run.ended).toBe("SIGKILL");
       await gone(pid);
       expect(run.lines.slice(1)).toEqual(expected);
@@ -154,11 +154,11 @@ describe("a self-supervised application", () => {
       await sam.hcCallbackRegister(() => true); await sam.start(); say("up", instanceId);
       process.on("SIGTERM", () => { say("warned"); process.exit(1); });
       await sleep(4_500); await sam.stop(); process.exit(0);`);
-    await run.line(/up 1/);
-    run.kill("SIGSTOP");
+    await run.waitForLog(/up 1/);
+    run.signal("SIGSTOP");
     // The test needs a real pause that is longer than an interval.
     await new Promise((resolve) => setTimeout(resolve, 2_500));
-    run.kill("SIGCONT");
+    run.signal("SIGCONT");
     expect(await run.ended).toBe(0);
     expect(run.lines).toEqual(["up 1"]);
   });
@@ -169,7 +169,7 @@ describe("the supervising process", () => {
     const run = new Program(`${RESTART(0)} ${REGISTER} say(instanceId, process.pid);
       await sam.start(); if (instanceId === 12) await sam.stop(); process.exit(1);`);
     for (let instance = 1; instance <= 12; instance++) {
-      await run.line(new RegExp(`^${instance} `));
+      await run.waitForLog(new RegExp(`^${instance} `));
       expect(childrenOf(run.pid).length).toBeLessThanOrEqual(1);
     }
     expect(await run.ended).toBe(1);

@@ -41,7 +41,7 @@ describe("the supervisor survives an instance that", () => {
        writeSync(3, Uint8Array.of(0)); for (;;) writeSync(3, garbage);`,
       `intervalMs: 1500, recovery: "restart", maxRestarts: 1`,
     );
-    await run.line(/"instance"/);
+    await run.waitForLog(/"instance"/);
     const atRest = memoryOf(run.pid);
     let most = 0;
     const watch = setInterval(() => {
@@ -61,9 +61,9 @@ describe("the supervisor survives an instance that", () => {
        writeSync(3, Uint8Array.of(0)); for (;;) writeSync(3, ask);`,
       `intervalMs: 1500, recovery: "quit"`,
     );
-    await run.line(/"instance"/);
+    await run.waitForLog(/"instance"/);
     const atRest = memoryOf(run.pid);
-    await run.line(/missed health check/);
+    await run.waitForLog(/missed health check/);
     expect(memoryOf(run.pid) - atRest).toBeLessThan(ROOM_MIB);
     expect(await run.ended).toBe(3);
     expect(run.lines.at(-1)).toBe("outcome true 0 0");
@@ -154,9 +154,9 @@ describe("the supervisor survives an instance that", () => {
       maxRestarts: 3, restartDelayMs: 1_000, probe: "lines"`,
     );
     const limit = (files: string) => execFileSync("prlimit", ["--pid", String(run.pid), `--nofile=${files}`]);
-    await run.line(/"exit"/);
+    await run.waitForLog(/"exit"/);
     limit("3:");
-    await run.line(/"spawn failed".*"EMFILE"/);
+    await run.waitForLog(/"spawn failed".*"EMFILE"/);
     limit("1024:");
     expect(await run.ended).toBe(3);
     expect(run.lines.at(-1)).toBe("outcome true 3 1");

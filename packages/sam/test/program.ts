@@ -1,15 +1,14 @@
-import { type ChildProcess, spawn } from "node:child_process";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
+import { LabProcess } from "@corosync/lab-process";
 
 const PACKAGE = new URL("../dist/index.js", import.meta.url).href;
 
 /** Folders of programs, removed by `removePrograms`. */
 const folders: string[] = [];
-const running = new Set<Program>();
+const started: Program[] = [];
 
 /** Writes a program that can use `sam`, `supervise` and so on without importing them. */
 export function writeProgram(source: string): string {
@@ -28,8 +27,7 @@ const hang = () => { for (;;); };`;
 
 /** Kills the processes that a test has left running, and removes its programs. */
 export async function removePrograms(): Promise<void> {
-  for (const program of running) program.kill("SIGKILL");
-  await Promise.all([...running].map(({ ended }) => ended));
+  await Promise.all(started.splice(0).map((program) => program.kill()));
   for (const folder of folders.splice(0)) rmSync(folder, { recursive: true, force: true });
 }
 
@@ -37,58 +35,20 @@ export async function removePrograms(): Promise<void> {
 export type ProgramEnd = number | NodeJS.Signals;
 
 /** A program as a process of its own, with the lines that it and its instances print. */
-export class Program {
-  readonly ended: Promise<ProgramEnd>;
-  readonly lines: string[] = [];
-  stderr = "";
-  readonly #child: ChildProcess;
-  #waiters = new Set<() => void>();
-  #over = false;
+export class Program extends LabProcess {
+  readonly ended: Promise<ProgramEnd> = this.exited.then(({ code, signal }) => code ?? signal!);
+  readonly lines = this.log.lines;
 
   constructor(source: string, ...options: readonly string[]) {
-    this.#child = spawn(process.execPath, [...options, writeProgram(source)], {
+    super([process.execPath, ...options, writeProgram(source)], {
       stdio: ["ignore", "pipe", "pipe"],
       cwd: fileURLToPath(new URL("..", import.meta.url)),
     });
-    running.add(this);
-    createInterface({ input: this.#child.stdout! }).on("line", (line) => {
-      this.lines.push(line);
-      this.#wakeWaiters();
-    });
-    this.#child.stderr!.setEncoding("utf8").on("data", (text: string) => {
-      this.stderr += text;
-    });
-    this.ended = new Promise((resolve) => {
-      this.#child.once("close", (code, signal) => {
-        this.#over = true;
-        running.delete(this);
-        resolve(code ?? signal!);
-        this.#wakeWaiters();
-      });
-    });
+    started.push(this);
   }
 
-  get pid(): number {
-    return this.#child.pid!;
-  }
-
-  kill(signal: NodeJS.Signals): void {
-    this.#child.kill(signal);
-  }
-
-  /** Resolves with the first line that matches. @throws Error when the program ends without it */
-  async line(pattern: RegExp): Promise<string> {
-    for (;;) {
-      const found = this.lines.find((line) => pattern.test(line));
-      if (found !== undefined) return found;
-      if (this.#over) throw new Error(`no ${pattern} in:\n${this.lines.join("\n")}\n${this.stderr}`);
-      await new Promise<void>((resolve) => this.#waiters.add(resolve));
-    }
-  }
-
-  #wakeWaiters(): void {
-    for (const wake of this.#waiters) wake();
-    this.#waiters.clear();
+  get stderr(): string {
+    return this.errors.text;
   }
 }
 

@@ -1,12 +1,12 @@
-import { execFile, spawn } from "node:child_process";
+import { execFile } from "node:child_process";
 import { createHash } from "node:crypto";
-import { once } from "node:events";
 import { cpSync, writeFileSync } from "node:fs";
-import { type AddressInfo, createServer } from "node:net";
 import { basename, dirname, join } from "node:path";
 import { promisify } from "node:util";
+import { LabProcess } from "@corosync/lab-process";
 import { vi } from "vitest";
 import type { ClosurePackage } from "../src/package-closure.ts";
+import { freeTcpPort } from "./deployment/free-ports.ts";
 
 const run = promisify(execFile);
 
@@ -26,10 +26,7 @@ export async function startRegistry(folder: string): Promise<LocalRegistry> {
   await run("npm", ["ci", "--prefix", folder, "--prefer-offline", "--ignore-scripts", "--no-audit"], {
     cwd: folder,
   });
-  const probe = createServer().listen(0, "127.0.0.1");
-  await once(probe, "listening");
-  const host = `127.0.0.1:${(probe.address() as AddressInfo).port}`;
-  await once(probe.close(), "close");
+  const host = `127.0.0.1:${await freeTcpPort()}`;
   const url = `http://${host}/`;
   const config = {
     storage: "storage",
@@ -49,18 +46,15 @@ export async function startRegistry(folder: string): Promise<LocalRegistry> {
     npm_config_registry: url,
   };
   const bin = join(folder, "node_modules/.bin");
-  const server = spawn(join(bin, "verdaccio"), ["-c", "config.yaml", "-l", host], {
-    cwd: folder,
-    env,
-    stdio: "ignore",
-  });
+  const command = [join(bin, "verdaccio"), "-c", "config.yaml", "-l", host];
+  const server = new LabProcess(command, { cwd: folder, env, stdio: "ignore" });
   try {
     await vi.waitFor(() => fetch(`${url}-/ping`), { timeout: 60_000, interval: 100 });
   } catch (error) {
-    server.kill();
+    await server.kill();
     throw error;
   }
-  return { url, bin, env, close: () => void server.kill() };
+  return { url, bin, env, close: () => server.signal("SIGTERM") };
 }
 
 /** Copies an installed third-party package to the registry, without running its scripts as `npm publish` would. */

@@ -1,9 +1,8 @@
-import { type ChildProcess, execFileSync, spawn } from "node:child_process";
-import { once } from "node:events";
+import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { createInterface } from "node:readline";
 import { connect } from "@corosync/client";
+import { LabProcess } from "@corosync/lab-process";
 import { service as lockService } from "@corosync/lock";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { buildDistribution } from "./build-distribution.ts";
@@ -82,17 +81,10 @@ describe("the npm tarball, installed offline into a bare prefix", () => {
 
   it("serves the page of a cluster", async () => {
     const args = ["--ui", "--listen", "127.0.0.1:0"];
-    const exporter = spawn(join(prefix, "bin", "corosync-exporter"), args, { env: environment() });
-    try {
-      let address: string | undefined;
-      for await (const line of createInterface({ input: exporter.stderr })) {
-        address = /^The page is at (.*)/.exec(line)?.[1];
-        if (address !== undefined) break;
-      }
-      expect(await (await fetch(new URL("page.js", address))).text()).toContain("quorate");
-    } finally {
-      exporter.kill();
-    }
+    const command = [join(prefix, "bin", "corosync-exporter"), ...args];
+    await using exporter = new LabProcess(command, { env: environment() });
+    const address = (await exporter.errors.waitFor(/^The page is at /)).slice("The page is at ".length);
+    expect(await (await fetch(new URL("page.js", address))).text()).toContain("quorate");
   });
 
   it("accepts the bundled example configuration", () => {
@@ -105,7 +97,7 @@ describe("the npm tarball, installed offline into a bare prefix", () => {
 });
 
 describe("a daemon of the npm tarball", () => {
-  let daemon: ChildProcess;
+  let daemon: LabProcess;
 
   beforeAll(async () => {
     daemon = await startDaemon(join(prefix, "bin/corosync"), folder, 45405, environment());
@@ -122,8 +114,6 @@ describe("a daemon of the npm tarball", () => {
   });
 
   it("exits on a signal", async () => {
-    const ended = once(daemon, "exit");
-    daemon.kill("SIGTERM");
-    expect(await ended).toEqual([0, null]);
+    expect(await daemon.kill("SIGTERM")).toEqual({ code: 0, signal: null });
   });
 });

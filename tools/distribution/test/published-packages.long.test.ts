@@ -1,4 +1,4 @@
-import { type ChildProcess, execFile, spawn } from "node:child_process";
+import { execFile } from "node:child_process";
 import {
   existsSync,
   mkdirSync,
@@ -11,6 +11,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
+import { LabProcess } from "@corosync/lab-process";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { packageClosure, readManifest } from "../src/package-closure.ts";
 import { root } from "./build-distribution.ts";
@@ -37,7 +38,7 @@ const EXAMPLE_OUTPUT: Readonly<Record<string, string>> = {
 
 let folder: string;
 let registry: LocalRegistry;
-let daemon: ChildProcess;
+let daemon: LabProcess;
 
 /** Runs a program with only the local registry in reach. @returns its output @throws with its output */
 async function run(cwd: string, program: string, ...args: string[]): Promise<string> {
@@ -70,24 +71,12 @@ async function compile(project: string, source: string): Promise<void> {
   await run(project, join(root, "node_modules/.bin/tsc"), ...options, ...types, "program.ts");
 }
 
-/** Runs `program.js` until it prints `text` or ends, because some examples wait for events forever. */
+/** Runs `program.js` only until it prints `text`, because some examples wait for events forever. */
 async function outputUntil(project: string, text: string): Promise<string> {
   const env = { ...registry.env, COROSYNC_SOCKET_DIR: folder };
-  const child = spawn(process.execPath, ["program.js"], {
-    cwd: project,
-    env,
-    stdio: ["ignore", "pipe", "inherit"],
-  });
-  let output = "";
-  try {
-    for await (const chunk of child.stdout.iterator({ destroyOnReturn: false })) {
-      output += chunk;
-      if (output.includes(text)) break;
-    }
-    return output;
-  } finally {
-    child.kill();
-  }
+  await using program = new LabProcess([process.execPath, "program.js"], { cwd: project, env });
+  await program.log.waitForText(text);
+  return program.log.text;
 }
 
 beforeAll(async () => {
@@ -105,7 +94,7 @@ beforeAll(async () => {
 }, 240_000);
 
 afterAll(() => {
-  daemon?.kill("SIGKILL");
+  daemon?.signal("SIGKILL");
   registry?.close();
   rmSync(folder, { recursive: true, force: true });
 });

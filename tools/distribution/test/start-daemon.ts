@@ -1,6 +1,6 @@
-import { type ChildProcess, spawn } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { LabProcess } from "@corosync/lab-process";
 
 /** Starts a daemon that loads a service named only in its configuration, and waits for its ring to form. */
 export async function startDaemon(
@@ -8,7 +8,7 @@ export async function startDaemon(
   folder: string,
   port: number,
   env: NodeJS.ProcessEnv,
-): Promise<ChildProcess> {
+): Promise<LabProcess> {
   const configuration = join(folder, "corosync.conf");
   writeFileSync(
     configuration,
@@ -18,18 +18,8 @@ logging {\n to_stderr: yes\n to_syslog: no\n}
 service {\n name: @corosync/lock\n}
 system {\n state_dir: ${folder}\n ipc_socket_dir: ${folder}\n}\n`,
   );
-  const daemon = spawn(program, ["-f", "-c", configuration, "-l", join(folder, "corosync.pid")], {
-    cwd: "/",
-    env,
-    stdio: ["ignore", "ignore", "pipe"],
-  });
-  let log = "";
-  await new Promise<void>((resolve, reject) => {
-    daemon.once("exit", (code) => reject(new Error(`exited with ${code}:\n${log}`)));
-    daemon.stderr.setEncoding("utf8").on("data", (text: string) => {
-      log += text;
-      if (log.includes("Completed service synchronization, ready to provide service.")) resolve();
-    });
-  });
+  const command = [program, "-f", "-c", configuration, "-l", join(folder, "corosync.pid")];
+  const daemon = new LabProcess(command, { cwd: "/", env });
+  await daemon.errors.waitForText("Completed service synchronization, ready to provide service.");
   return daemon;
 }

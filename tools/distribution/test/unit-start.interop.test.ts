@@ -1,8 +1,7 @@
-import { type ChildProcess, execFileSync, spawn } from "node:child_process";
-import { once } from "node:events";
+import { execFileSync } from "node:child_process";
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { createInterface } from "node:readline";
+import { LabProcess } from "@corosync/lab-process";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { buildDistribution } from "./build-distribution.ts";
 
@@ -17,16 +16,9 @@ while (defined recv($s, my $m, 4096, 0)) { $m =~ s/\\n/ /g; print "$m\\n"; }
 
 let folder: string;
 let unit: string;
-const children: ChildProcess[] = [];
 
-function start(program: string, args: readonly string[], env: NodeJS.ProcessEnv = {}): ChildProcess {
-  const child = spawn(program, args, {
-    cwd: "/",
-    env: { PATH: process.env["PATH"], ...env },
-    stdio: ["ignore", "pipe", "ignore"],
-  });
-  children.push(child);
-  return child;
+function start(command: readonly string[], env: NodeJS.ProcessEnv = {}): LabProcess {
+  return new LabProcess(command, { cwd: "/", env: { PATH: process.env["PATH"], ...env } });
 }
 
 beforeAll(async () => {
@@ -37,7 +29,6 @@ beforeAll(async () => {
 });
 
 afterAll(() => {
-  for (const child of children) child.kill("SIGKILL");
   rmSync(folder, { recursive: true, force: true });
 });
 
@@ -60,21 +51,18 @@ system {\n ipc_socket_dir: ${folder}\n}
 service {\n name: @corosync/lock\n}\n`,
     );
     const socket = join(folder, "notify");
-    const receiver = start("perl", ["-e", RECEIVER, socket]);
-    const lines = createInterface({ input: receiver.stdout! })[Symbol.asyncIterator]();
-    expect((await lines.next()).value).toBe("bound");
+    await using receiver = start(["perl", "-e", RECEIVER, socket]);
+    expect(await receiver.waitForLog(/^/)).toBe("bound");
 
     const options = `-c ${configuration} -l ${join(folder, "corosync.pid")}`;
     const args = command!.replace("$COROSYNC_OPTIONS", options).split(" ");
-    const daemon = start(join(folder, "system", args[0]!), args.slice(1), {
+    await using daemon = start([join(folder, "system", args[0]!), ...args.slice(1)], {
       NOTIFY_SOCKET: socket,
       STATE_DIRECTORY: state,
     });
-    const ended = once(daemon, "exit");
-    const first = await Promise.race([lines.next().then(({ value }) => value), ended]);
+    const first = await Promise.race([receiver.waitForLog(/^/, { from: 1 }), daemon.exited]);
     expect(first).toContain("READY=1");
     expect(readdirSync(state)).toContain("ringid_1");
-    daemon.kill("SIGTERM");
-    expect(await ended).toEqual([0, null]);
+    expect(await daemon.kill("SIGTERM")).toEqual({ code: 0, signal: null });
   });
 });

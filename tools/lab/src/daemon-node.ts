@@ -1,6 +1,5 @@
 import { resolve } from "node:path";
-import type { LabProcess, ProcessExit } from "./lab-process.ts";
-import type { LineLog, WaitOptions } from "./line-log.ts";
+import type { LabProcess, LineLog, ProcessExit, WaitOptions } from "@corosync/lab-process";
 import { MembershipLog, type RingView } from "./membership-log.ts";
 
 /** "c": Corosync 3.1.7 as the distribution ships it; "ts": ours. */

@@ -1,10 +1,12 @@
-import { spawn } from "node:child_process";
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { LabProcess } from "@corosync/lab-process";
 import { type DaemonKind, DaemonNode, type DaemonOptions, daemonCommand } from "./daemon-node.ts";
 import { type ExecuteOptions, execute } from "./execute.ts";
 import type { LabIdentity } from "./lab-identity.ts";
-import { LabProcess } from "./lab-process.ts";
+
+/** How long a program in a host may take to print a line that is expected. */
+const WAIT_MS = 15_000;
 
 /** The directories that are private to each host: the mount point, and its source in the host's folder. */
 const MOUNTS: readonly (readonly [string, string])[] = [
@@ -131,8 +133,7 @@ export class Host {
   }
 
   private launch(command: readonly string[], title: string, mergeErrors: boolean): LabProcess {
-    const [file, ...args] = this.enter(command);
-    return new LabProcess(spawn(file!, args, { stdio: "pipe" }), title, mergeErrors);
+    return new LabProcess(this.enter(command), { title, mergeErrors, waitMs: WAIT_MS });
   }
 
   private async iptables(args: readonly string[]): Promise<void> {
@@ -184,10 +185,9 @@ async function plugIn(identity: LabIdentity, number: number): Promise<void> {
 /** @returns the holder's pid, once all mounts are in place. */
 async function startHolder(namespace: string, mounts: readonly string[]): Promise<number> {
   const shell = ["sh", "-c", HOLDER_SCRIPT, "lab-host", ...mounts];
-  const args = ["netns", "exec", namespace, "unshare", "--mount", ...shell];
-  const child = spawn("ip", args, { stdio: "pipe", detached: true });
-  const holder = new LabProcess(child, `${namespace} mounts`, true);
+  const command = ["ip", "netns", "exec", namespace, "unshare", "--mount", ...shell];
+  const holder = new LabProcess(command, { title: `${namespace} mounts`, detached: true });
   await holder.waitForLog(/^mounted$/);
-  child.unref();
+  holder.child.unref();
   return holder.pid;
 }

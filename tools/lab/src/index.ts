@@ -1,3 +1,4 @@
+export { LabProcess, LineLog, type ProcessExit, WaitError, type WaitOptions } from "@corosync/lab-process";
 export { type CProgram, compileCProgram } from "./c-programs.ts";
 export { type ChurnOptions, type ChurnResult, runChurn } from "./churn/churn-run.ts";
 export { type Bounds, checkChurn, type Verdict } from "./churn/verdict.ts";
@@ -13,9 +14,7 @@ export { CommandError, type ExecuteOptions, execute } from "./execute.ts";
 export { type FileSystemLoad, runFileSystemLoad } from "./file-system-load.ts";
 export { Host } from "./host.ts";
 export { createLab, Lab, type LabOptions } from "./lab.ts";
-export { LabProcess, type ProcessExit } from "./lab-process.ts";
 export { integer, labProgram, list, number, oneOf, pair, runProgram } from "./lab-program.ts";
-export { LineLog, WaitError, type WaitOptions } from "./line-log.ts";
 export { loggedAtMs, type RingView } from "./membership-log.ts";
 export { singleTestPrerequisites } from "./prerequisites.ts";
 export { type EndStallWatch, type Stall, stallOf, watchStall } from "./stall-watch.ts";

@@ -1,13 +1,12 @@
-import { spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
+import { LabProcess } from "@corosync/lab-process";
 import { type ConfigOptions, corosyncConf } from "./corosync-conf.ts";
 import type { DaemonNode } from "./daemon-node.ts";
 import { execute } from "./execute.ts";
 import { createHost, Host } from "./host.ts";
 import { LabIdentity, type LabOwner, processOwner } from "./lab-identity.ts";
-import { LabProcess } from "./lab-process.ts";
 import { labDirectory, readLabState, removeDeadLabs, removeLab, writeLabState } from "./lab-state.ts";
 
 const KEY_LENGTH_BYTES = 256;
@@ -122,8 +121,7 @@ export class Lab implements AsyncDisposable {
 
   /** Starts a program that sees the bridge and the ends of the hosts' cables (`identity.portName`). */
   spawnAtSwitch(command: readonly string[], title: string): LabProcess {
-    const args = ["netns", "exec", this.identity.switchNamespace, ...command];
-    return new LabProcess(spawn("ip", args, { stdio: "pipe" }), title, false);
+    return new LabProcess(["ip", "netns", "exec", this.identity.switchNamespace, ...command], { title });
   }
 
   /** Kills everything in the lab and removes it. */

@@ -1,6 +1,6 @@
+import type { LabProcess } from "@corosync/lab-process";
 import { compileCProgram } from "./c-programs.ts";
 import type { Host } from "./host.ts";
-import type { LabProcess } from "./lab-process.ts";
 
 /** The delays that a program measured, in milliseconds. */
 export interface Stall {

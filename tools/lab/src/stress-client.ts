@@ -1,8 +1,8 @@
 import { resolve } from "node:path";
+import type { LabProcess, ProcessExit } from "@corosync/lab-process";
 import { compileCProgram } from "./c-programs.ts";
 import type { DaemonKind } from "./daemon-node.ts";
 import type { Host } from "./host.ts";
-import type { LabProcess, ProcessExit } from "./lab-process.ts";
 import { expectedStressLine, STRESS_MAX_LENGTH_BYTES } from "./stress-content.ts";
 
 export interface StressOptions {

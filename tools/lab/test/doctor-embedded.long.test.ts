@@ -1,10 +1,10 @@
-import { execFile, spawn } from "node:child_process";
+import { execFile } from "node:child_process";
 import { randomInt } from "node:crypto";
 import { createSocket } from "node:dgram";
-import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
+import { LabProcess } from "@corosync/lab-process";
 import { expect, it, onTestFinished } from "vitest";
 
 const DOCTOR = resolve(import.meta.dirname, "../../../apps/tools/bin/corosync-doctor.cjs");
@@ -25,16 +25,12 @@ it("corosync-doctor examines nodes inside a program, which have no file", { time
     const [node] = await Promise.all(${JSON.stringify(options)}.map((one) => openCluster(one)));
     for await (const event of (await node.quorum.track()).events()) if (event.quorate) console.log("quorate");`,
   );
-  const program = spawn(process.execPath, [join(folder, "program.mjs")], {
-    stdio: ["ignore", "pipe", "inherit"],
-  });
-  const exited = once(program, "exit");
+  const program = new LabProcess([process.execPath, join(folder, "program.mjs")]);
   onTestFinished(async () => {
-    program.kill("SIGKILL");
-    await exited;
+    await program.kill();
     rmSync(folder, { recursive: true });
   });
-  await Promise.race([once(program.stdout, "data"), exited]);
+  await program.waitForLog(/^quorate$/);
 
   // This is what the doctor on the third machine sends to a node that it does not hear.
   const socket = createSocket("udp4").bind(0, `${network}.3`);

@@ -1,7 +1,5 @@
-import { type ChildProcess, spawn } from "node:child_process";
-import { once } from "node:events";
 import { resolve } from "node:path";
-import { createInterface } from "node:readline";
+import { LabProcess } from "@corosync/lab-process";
 import { type Browser, chromium, type Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 
@@ -11,7 +9,7 @@ const ARGS = ["apps/local-cluster/dist/main.js", "--run", "examples/store-and-qu
 const TIMEOUT_MS = 20_000;
 
 describe("the store and the job queue on three nodes", () => {
-  let cluster: ChildProcess;
+  let cluster: LabProcess;
   let browser: Browser;
   const pages: Page[] = [];
   const troubles: string[] = [];
@@ -19,27 +17,26 @@ describe("the store and the job queue on three nodes", () => {
     page.getByText(text).first().waitFor({ timeout: TIMEOUT_MS });
 
   beforeAll(async () => {
-    cluster = spawn(process.execPath, ARGS, { cwd: ROOT, stdio: ["pipe", "pipe", "inherit"] });
+    cluster = new LabProcess([process.execPath, ...ARGS], { cwd: ROOT });
     browser = await chromium.launch({ executablePath: "/usr/bin/chromium", chromiumSandbox: false });
-    for await (const line of createInterface({ input: cluster.stdout! })) {
-      const [, node, address] = /node (\d) +program +(http:\S+)/.exec(line) ?? [];
-      if (node === undefined) continue;
+    for (const node of [1, 2, 3]) {
+      const line = await cluster.waitForLog(new RegExp(`node ${node} +program +http:`));
+      const address = /http:\S+/.exec(line)![0];
       const page = await browser.newPage({ viewport: { width: 360, height: 740 } });
       page.on("pageerror", (error) => troubles.push(error.message));
       page.on("request", (request) => {
-        if (!request.url().startsWith(address!) && !request.url().startsWith("data:"))
+        if (!request.url().startsWith(address) && !request.url().startsWith("data:"))
           troubles.push(`asks for ${request.url()}`);
       });
-      await page.goto(address!);
-      pages[Number(node) - 1] = page;
-      if (Object.keys(pages).length === 3) break;
+      await page.goto(address);
+      pages.push(page);
     }
-    cluster.stdout!.resume();
   });
   afterAll(async () => {
     await browser?.close();
-    cluster.stdin!.end("quit\n");
-    await once(cluster, "exit");
+    cluster.write("quit");
+    cluster.endInput();
+    await cluster.exited;
   });
 
   it("shows on every page what is written on one, by keyboard", async () => {
@@ -61,7 +58,7 @@ describe("the store and the job queue on three nodes", () => {
 
   it("reads and does not write on a node that is cut off, until it is back", async () => {
     const [one, , three] = pages;
-    cluster.stdin!.write("partition 3\n");
+    cluster.write("partition 3");
     await shows(three!, /^This node only reads: there is no majority; waiting for nodes 1, 2/);
     await shows(one!, "This node reads and writes.");
     await three!.getByLabel("Job").fill("lost");
@@ -71,7 +68,7 @@ describe("the store and the job queue on three nodes", () => {
     await one!.keyboard.press("Enter");
     await shows(one!, "meanwhile");
     expect(await three!.getByText("meanwhile").count()).toBe(0);
-    cluster.stdin!.write("heal\n");
+    cluster.write("heal");
     await shows(three!, "meanwhile");
     await shows(three!, "This node reads and writes.");
     expect(await one!.locator("li").allTextContents()).toEqual(["meanwhile"]);

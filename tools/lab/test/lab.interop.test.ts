@@ -1,7 +1,5 @@
-import { spawn } from "node:child_process";
-import { once } from "node:events";
 import { resolve } from "node:path";
-import { createInterface } from "node:readline";
+import { LabProcess } from "@corosync/lab-process";
 import { describe, expect, it } from "vitest";
 import { execute } from "../src/execute.ts";
 import { createLab } from "../src/index.ts";
@@ -70,12 +68,11 @@ describe("a lab", () => {
 
   it("of a crashed run is removed when the next one is created", { timeout: LIMIT_MS }, async () => {
     const args = ["--input-type=module", "-e", CRASHING_RUN, BUILT_LAB];
-    const run = spawn(process.execPath, args, { stdio: ["ignore", "pipe", "inherit"] });
-    const [name] = (await once(createInterface(run.stdout), "line")) as [string];
+    const run = new LabProcess([process.execPath, ...args]);
+    const name = await run.waitForLog(/^/);
     const leftNamespace = `cslab-${name}-1`;
     const daemons = (await execute("ip", ["netns", "pids", leftNamespace])).trim().split("\n");
-    run.kill("SIGKILL");
-    await once(run, "close");
+    await run.kill();
     expect(daemons.length).toBeGreaterThanOrEqual(2);
     expect(await execute("ip", ["netns", "list"])).toContain(leftNamespace);
 

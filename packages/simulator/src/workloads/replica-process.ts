@@ -11,7 +11,7 @@ import {
   Replica,
   type ReplicaHost,
   TICK_MS,
-} from "@corosync/replica/testing";
+} from "@corosync/replica/internal";
 import { type CsError, soleConnection } from "@corosync/service";
 import type { ReplicaView } from "../checkers/replica-checker.ts";
 import { Violation } from "../checkers/violation.ts";

@@ -1,4 +1,4 @@
-import { MemoryDisk, type Mode, TICK_MS, VALUES } from "@corosync/replica/testing";
+import { MemoryDisk, type Mode, TICK_MS, VALUES } from "@corosync/replica/internal";
 import { ReplicaChecker, type ReplicaWrite, valueOfWrite } from "../checkers/replica-checker.ts";
 import { Violation } from "../checkers/violation.ts";
 import type { Cluster } from "../cluster.ts";

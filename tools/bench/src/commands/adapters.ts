@@ -34,11 +34,7 @@ export const adaptersCommand = benchCommand(
       const samples: Sample[] = [];
       for (const [call, title] of Object.entries(CALLS))
         for (const callers of [1, 64]) {
-          const from = caller.log.lines.length;
-          caller.write(`${call} ${callers} ${seconds}`);
-          const line = await caller.waitForLog(/^rate /, { from }).catch((cause) => {
-            throw new Error(caller.errors.tail(), { cause });
-          });
+          const line = await caller.ask(`${call} ${callers} ${seconds}`, /^rate /);
           samples.push({ row: `${title}, ${callers} at a time`, column, value: Number(line.split(" ")[1]) });
         }
       return samples;

@@ -16,9 +16,7 @@ function start(lab: Lab, host: number, ...args: string[]): LabProcess {
 }
 
 async function nextFigures(program: LabProcess): Promise<Figures> {
-  const from = program.log.lines.length;
-  program.write("");
-  return JSON.parse(await program.waitForLog(/^\{/, { from, ...LIMIT }));
+  return JSON.parse(await program.ask("", /^\{/, LIMIT));
 }
 
 /** Copies a file from host 3 to host 2, and then lets a program on host 2 join while the one on host 1 writes. */

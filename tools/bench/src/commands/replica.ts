@@ -20,16 +20,12 @@ interface Store {
 
 async function startWriter(host: Host, ...args: string[]): Promise<LabProcess> {
   const writer = host.spawn([process.execPath, BENCH, ...args], args[0]);
-  await writer.waitForLog(/^ready/, LIMIT).catch((cause) => {
-    throw new Error(writer.errors.tail(), { cause });
-  });
+  await writer.waitForLog(/^ready/, LIMIT);
   return writer;
 }
 
 async function measure(writer: LabProcess, call: string, count: number, seconds: number): Promise<CallRate> {
-  const from = writer.log.lines.length;
-  writer.write(`${call} ${count} ${seconds}`);
-  return JSON.parse((await writer.waitForLog(/^rate /, { from, ...LIMIT })).slice("rate ".length));
+  return JSON.parse((await writer.ask(`${call} ${count} ${seconds}`, /^rate /, LIMIT)).slice("rate ".length));
 }
 
 async function startNats(lab: Lab): Promise<Store> {

@@ -17,11 +17,7 @@ const KILL_ROW = "ms of the longest write after kill -9";
 
 /** Stops an instance's writes. @returns the milliseconds of its longest write since they started */
 async function stopWrites(instance: LabProcess): Promise<number> {
-  const from = instance.log.lines.length;
-  instance.write("stop");
-  const line = await instance.waitForLog(/^longest /, { from }).catch((cause) => {
-    throw new Error(instance.errors.tail(), { cause });
-  });
+  const line = await instance.ask("stop", /^longest /);
   return Number(line.split(" ")[1]);
 }
 

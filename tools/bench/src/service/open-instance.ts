@@ -13,9 +13,7 @@ export async function startInstance(
   const file = join(import.meta.dirname, `../../dist/service/${program}.js`);
   const place = [join(host.directory, program), host.address, ...lab.hosts.map(({ address }) => address)];
   const instance = host.spawn([process.execPath, file, argument, ...place], program);
-  await instance.waitForLog(/^ready/, { timeoutMs: 60_000 }).catch((cause) => {
-    throw new Error(instance.errors.tail(), { cause });
-  });
+  await instance.waitForLog(/^ready/, { timeoutMs: 60_000 });
   return instance;
 }
 

@@ -1,14 +1,14 @@
 /** The administrator's tools, and `health`, on nodes that were opened with `self` and `peers`. */
-import { execFile, spawn } from "node:child_process";
-import { once } from "node:events";
+
+import { execFile } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { createInterface } from "node:readline";
 import { promisify } from "node:util";
+import { LabProcess } from "@corosync/lab-process";
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
 import { freePeers } from "./free-ports.ts";
-import { INSTANCE, Instance, kill } from "./start-instance.ts";
+import { INSTANCE, Instance } from "./start-instance.ts";
 
 const PATIENTLY = { timeout: 50_000 };
 const folder = mkdtempSync(join(tmpdir(), "embedded-tools-"));
@@ -37,14 +37,14 @@ function start(list: readonly string[], i: number, name: string, secret: string)
 }
 
 const expectHealth = (instance: Instance, health: object) =>
-  vi.waitFor(async () => expect(await instance.ask("health")).toMatchObject(health), PATIENTLY);
+  vi.waitFor(async () => expect(await instance.call("health")).toMatchObject(health), PATIENTLY);
 
 beforeAll(async () => {
   peers = await freePeers(2);
   await Promise.all(peers.map((_, i) => expectHealth(start(peers, i, `${i}`, "a"), { ready: true })));
 });
 afterAll(async () => {
-  await Promise.all(instances.map(({ child }) => kill(child)));
+  await Promise.all(instances.map((instance) => instance.kill()));
   rmSync(folder, { recursive: true });
 });
 
@@ -67,25 +67,17 @@ it("is examined by corosync-doctor, which looks for no corosync.conf", async () 
 });
 
 it("shows the cluster on the page of corosync-exporter, and in its metrics", async () => {
-  const exporter = spawn(
-    process.execPath,
-    [program("exporter"), "--ui", "--json", "--listen", "127.0.0.1:0"],
-    { env },
-  );
-  try {
-    const [line] = await once(createInterface({ input: exporter.stdout }), "line");
-    const { metricsUrl, pageUrl } = JSON.parse(line);
-    expect(await (await fetch(metricsUrl)).text()).toContain(`node="${peers[1]}"} 1\n`);
-    let feed = "";
-    for await (const chunk of (await fetch(`${pageUrl}live`)).body!) {
-      feed += Buffer.from(chunk);
-      if (peers.every((peer) => feed.includes(peer))) break;
-    }
-    expect(feed).toContain('"quorate":true');
-  } finally {
-    exporter.kill();
-    await once(exporter, "exit");
+  const args = ["--ui", "--json", "--listen", "127.0.0.1:0"];
+  await using exporter = new LabProcess([process.execPath, program("exporter"), ...args], { env });
+  const line = await exporter.waitForLog(/^/);
+  const { metricsUrl, pageUrl } = JSON.parse(line);
+  expect(await (await fetch(metricsUrl)).text()).toContain(`node="${peers[1]}"} 1\n`);
+  let feed = "";
+  for await (const chunk of (await fetch(`${pageUrl}live`)).body!) {
+    feed += Buffer.from(chunk);
+    if (peers.every((peer) => feed.includes(peer))) break;
   }
+  expect(feed).toContain('"quorate":true');
 });
 
 it("names the absent peer and the wrong secret in health, until the node's thread ends", async () => {
@@ -94,6 +86,6 @@ it("names the absent peer and the wrong secret in health, until the node's threa
   start(pair, 1, "c", "c");
   const reasons = [`there is no quorum; waiting for ${pair[1]}`, expect.stringMatching(/^secret: /)];
   await expectHealth(one, { live: true, ready: false, reasons: expect.arrayContaining(reasons) });
-  await one.ask("kill");
+  await one.call("kill");
   await expectHealth(one, { live: false, ready: false });
 });

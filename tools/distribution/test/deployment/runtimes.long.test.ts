@@ -1,7 +1,7 @@
 /** What docs/deployment.md says of bundles, Bun, Deno, pm2 and node:cluster, with the real programs. */
-import { type ChildProcess, execFile, spawn } from "node:child_process";
+
+import { execFile } from "node:child_process";
 import { randomBytes } from "node:crypto";
-import { once } from "node:events";
 import {
   mkdirSync,
   mkdtempSync,
@@ -17,9 +17,10 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
+import { LabProcess } from "@corosync/lab-process";
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from "vitest";
 import { freePeers, freeTcpPort } from "./free-ports.ts";
-import { INSTANCE, Instance, kill } from "./start-instance.ts";
+import { INSTANCE, Instance } from "./start-instance.ts";
 
 const run = promisify(execFile);
 const ROOT = join(import.meta.dirname, "../../../..");
@@ -42,13 +43,13 @@ const env = {
   PM2_DISCRETE_MODE: "true",
   PM2_HOME: join(folder, "pm2"),
 };
-const children: ChildProcess[] = [];
+const children: LabProcess[] = [];
 
 beforeAll(async () => {
   const options = ["--prefer-offline", "--ignore-scripts", "--no-audit", "--no-fund"];
   await run("npm", ["install", "--prefix", join(installed, ".."), ...options, ...PROGRAMS], { cwd: folder });
 }, 300_000);
-afterEach(() => Promise.all(children.splice(0).map(kill)));
+afterEach(() => Promise.all(children.splice(0).map((child) => child.kill())));
 afterAll(() => rmSync(folder, { recursive: true }));
 
 /** The binary for this machine is in an optional dependency. Where there are several, the shortest name is the usual one. */
@@ -59,7 +60,7 @@ function binary(scope: string, path: string): string {
 
 function startInstance(command: readonly string[], self: string, peers: readonly string[]): Instance {
   const instance = new Instance(command, { self, peers, stateDirectory: join(folder, self), env });
-  children.push(instance.child);
+  children.push(instance);
   return instance;
 }
 
@@ -83,10 +84,10 @@ describe("a program that esbuild has bundled", () => {
     ]);
     const start = () => programs.map((program, i) => startInstance(program, peers[i]!, peers));
     const first = start();
-    await Promise.all(first.map((instance, i) => instance.ask("set", `key ${i}`, i)));
-    await Promise.all(first.map((instance) => kill(instance.child)));
+    await Promise.all(first.map((instance, i) => instance.call("set", `key ${i}`, i)));
+    await Promise.all(first.map((instance) => instance.kill()));
     const second = start();
-    expect(await Promise.all(second.map((instance, i) => instance.ask("read", `key ${1 - i}`)))).toEqual([
+    expect(await Promise.all(second.map((instance, i) => instance.call("read", `key ${1 - i}`)))).toEqual([
       1, 0,
     ]);
     await Promise.all(second.map((instance) => instance.close()));
@@ -95,7 +96,7 @@ describe("a program that esbuild has bundled", () => {
   it("says how to bundle the thread when it is missing", async () => {
     const peers = await freePeers(1);
     const program = await bundle("alone", (command) => command.replace(/corosync-thread=\S+ /, ""));
-    await expect(startInstance(program, peers[0]!, peers).ask("health")).rejects.toThrow(
+    await expect(startInstance(program, peers[0]!, peers).call("health")).rejects.toThrow(
       `Bundle it as a second entry point, as in "${/^esbuild .*$/m.exec(DOCUMENT)![0]}"`,
     );
   });
@@ -110,18 +111,18 @@ it("forms one cluster of Node, Bun and Deno, which pass a large state to each ot
   ];
   const start = (i: number) => startInstance([...runtimes[i]!, INSTANCE], peers[i]!, peers);
   const instances = [0, 1, 2].map(start);
-  await Promise.all(instances.map((instance, i) => instance.ask("set", `key ${i}`, i)));
+  await Promise.all(instances.map((instance, i) => instance.call("set", `key ${i}`, i)));
   // Each is killed in turn, and misses more than the first megabyte of a transfer.
   for (const i of [0, 1, 2]) {
-    await kill(instances[i]!.child);
+    await instances[i]!.kill();
     const large = randomBytes(600_000).toString("hex");
-    await instances[(i + 1) % 3]!.ask("set", "large", large);
+    await instances[(i + 1) % 3]!.call("set", "large", large);
     instances[i] = start(i);
-    expect((await instances[i].ask("read", "large")) === large).toBe(true);
+    expect((await instances[i].call("read", "large")) === large).toBe(true);
   }
   for (const [i, instance] of instances.entries()) {
-    expect(await instance.ask("read", `key ${(i + 1) % 3}`)).toBe((i + 1) % 3);
-    expect(await instance.ask("health")).toEqual(READY);
+    expect(await instance.call("read", `key ${(i + 1) % 3}`)).toBe((i + 1) % 3);
+    expect(await instance.call("health")).toEqual(READY);
   }
   await Promise.all(instances.map((instance) => instance.close()));
 }, 300_000);
@@ -206,19 +207,12 @@ describe("the document's workers", () => {
   it("are reloaded by a primary of node:cluster under writes, without a lost write", async () => {
     const { cwd, port } = await project("with-primary");
     // The workers exit when the primary does.
-    const primary = spawn(process.execPath, ["primary.mjs"], { cwd, env });
+    const primary = new LabProcess([process.execPath, "primary.mjs"], { cwd, env, mergeErrors: true });
     children.push(primary);
-    let output = "";
-    for (const stream of [primary.stdout, primary.stderr])
-      stream.on("data", (bytes) => {
-        output += bytes;
-      });
     await expectNothingLost(port, async () => {
-      primary.kill("SIGHUP");
-      await vi.waitFor(() => expect(output).toContain("reloaded"), PATIENTLY);
+      primary.signal("SIGHUP");
+      await vi.waitFor(() => expect(primary.log.text).toContain("reloaded"), PATIENTLY);
     });
-    const closed = once(primary, "close");
-    primary.kill();
-    await closed;
+    await primary.kill("SIGTERM");
   }, 300_000);
 });

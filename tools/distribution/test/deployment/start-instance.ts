@@ -1,9 +1,6 @@
-import { type ChildProcess, type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
-import { once } from "node:events";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { createInterface } from "node:readline";
-import { text } from "node:stream/consumers";
+import { LabProcess } from "@corosync/lab-process";
 import { expect } from "vitest";
 
 export const INSTANCE = join(import.meta.dirname, "instance.mjs");
@@ -16,36 +13,23 @@ interface InstanceOptions {
 }
 
 /** A process that runs `instance.mjs`, or a bundle of it. */
-export class Instance {
-  readonly child: ChildProcessWithoutNullStreams;
-  readonly #errors: Promise<string>;
-  readonly #exited: Promise<unknown>;
-  readonly #answers: AsyncIterator<string>;
+export class Instance extends LabProcess {
+  #asked = 0;
 
-  constructor([file, ...args]: readonly string[], { self, peers, stateDirectory, env }: InstanceOptions) {
+  constructor(command: readonly string[], { self, peers, stateDirectory, env }: InstanceOptions) {
     mkdirSync(stateDirectory, { recursive: true });
-    this.child = spawn(file!, [...args, self, peers.join(), stateDirectory], { cwd: stateDirectory, env });
-    // If the process has ended, `ask` reports why.
-    this.child.stdin.on("error", () => undefined);
-    this.#errors = text(this.child.stderr);
-    this.#exited = once(this.child, "exit");
-    this.#answers = createInterface({ input: this.child.stdout })[Symbol.asyncIterator]();
+    super([...command, self, peers.join(), stateDirectory], { cwd: stateDirectory, env });
   }
 
-  async ask(...command: unknown[]): Promise<unknown> {
-    this.child.stdin.write(`${JSON.stringify(command)}\n`);
-    const { done, value } = await this.#answers.next();
-    if (done) throw new Error(`${this.child.spawnfile} has ended: ${await this.#errors}`);
-    return JSON.parse(value);
+  /** Sends a command. The program answers each with one line, in order. */
+  async call(...command: unknown[]): Promise<unknown> {
+    this.write(JSON.stringify(command));
+    return JSON.parse(await this.waitForLog(/^/, { from: this.#asked++ }));
   }
 
   /** The program closes its cluster, and must then exit by itself. */
   async close(): Promise<void> {
-    this.child.stdin.end();
-    expect(await this.#exited, await this.#errors).toEqual([0, null]);
+    this.endInput();
+    expect(await this.exited, this.errors.text).toEqual({ code: 0, signal: null });
   }
-}
-
-export async function kill(child: ChildProcess): Promise<void> {
-  if (child.kill("SIGKILL")) await once(child, "exit");
 }

@@ -1,8 +1,8 @@
 import { resolve } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
+import type { LabProcess } from "@corosync/lab-process";
 import type { DaemonNode } from "../daemon-node.ts";
 import { createLab, type Lab } from "../lab.ts";
-import type { LabProcess } from "../lab-process.ts";
 import { MemoryWatch, type NodeMemory } from "./memory-watch.ts";
 
 /** Hosts with daemons. */

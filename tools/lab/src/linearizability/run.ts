@@ -1,10 +1,10 @@
 import { rmSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
+import type { LabProcess } from "@corosync/lab-process";
 import { SeededRandom } from "@corosync/simulator";
 import type { DaemonKind } from "../daemon-node.ts";
 import { createLab } from "../lab.ts";
-import type { LabProcess } from "../lab-process.ts";
 import { checkRegister, type Operation } from "./register-checker.ts";
 
 const CLIENT = resolve(import.meta.dirname, "../../dist/linearizability/map-client.js");

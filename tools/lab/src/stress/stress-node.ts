@@ -1,8 +1,8 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import type { LabProcess, ProcessExit } from "@corosync/lab-process";
 import type { DaemonKind, DaemonNode } from "../daemon-node.ts";
 import type { Host } from "../host.ts";
-import type { LabProcess, ProcessExit } from "../lab-process.ts";
 import { joinedStress, launchStress, type StressClient, type StressOptions } from "../stress-client.ts";
 import { expectedStressLine } from "../stress-content.ts";
 import type { ClientRecord } from "./history.ts";

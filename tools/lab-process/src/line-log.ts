@@ -3,7 +3,7 @@ const MAX_LINES = 500_000;
 const TAIL_LINES = 25;
 
 export interface WaitOptions {
-  /** Default 15 s. */
+  /** Default: the log's. */
   readonly timeoutMs?: number;
   /** Index of the first line to look at. Default 0: lines printed before the call count too. */
   readonly from?: number;
@@ -14,40 +14,41 @@ export class WaitError extends Error {
   override readonly name = "WaitError";
 }
 
-interface Waiter {
-  check(): boolean;
-  reject(error: Error): void;
-}
-
 /** Collects a process's output lines, and lets callers wait for future ones. */
 export class LineLog {
-  readonly title: string;
   readonly lines: string[] = [];
+  /** The output exactly as it was printed, including an unfinished line. */
+  text = "";
   /** Lines that were thrown away because the log was full. */
   droppedCount = 0;
-  private partial = "";
-  private endReason: string | undefined;
-  private readonly waiters = new Set<Waiter>();
+  #partial = "";
+  #endReason: string | undefined;
+  /** For each wait, a function that settles it if it can. */
+  readonly #waits = new Set<() => void>();
 
-  constructor(title: string) {
-    this.title = title;
-  }
+  /** @param errors a log whose last lines the errors of this one include too */
+  constructor(
+    readonly title: string,
+    readonly timeoutMs = 15_000,
+    readonly errors?: LineLog,
+  ) {}
 
   append(text: string): void {
-    const parts = (this.partial + text).split("\n");
-    this.partial = parts.pop() ?? "";
+    if (this.droppedCount === 0) this.text += text;
+    const parts = (this.#partial + text).split("\n");
+    this.#partial = parts.pop() ?? "";
     for (const line of parts) {
       if (this.lines.length < MAX_LINES) this.lines.push(line);
       else this.droppedCount++;
     }
-    if (parts.length > 0) this.wake();
+    for (const check of this.#waits) check();
   }
 
   /** No more lines will come; waits that are not satisfied now fail with the reason. */
   end(reason: string): void {
-    if (this.partial !== "") this.append("\n");
-    this.endReason = reason;
-    for (const waiter of [...this.waiters]) waiter.reject(this.failure(reason));
+    if (this.#partial !== "") this.lines.push(this.#partial);
+    this.#endReason = reason;
+    for (const check of this.#waits) check();
   }
 
   /** Resolves with the first line that matches, whether it is there already or still to come. */
@@ -65,48 +66,40 @@ export class LineLog {
 
   /**
    * Resolves with the first result of `condition` that is not undefined. The condition is evaluated now and whenever
-   * lines arrive.
+   * output arrives.
    */
   until<T>(condition: () => T | undefined, what: string, options: WaitOptions = {}): Promise<T> {
-    const now = condition();
-    if (now !== undefined) return Promise.resolve(now);
-    if (this.endReason !== undefined) return Promise.reject(this.failure(`no ${what}: ${this.endReason}`));
-    const timeoutMs = options.timeoutMs ?? 15_000;
+    const { timeoutMs = this.timeoutMs } = options;
     return new Promise<T>((resolve, reject) => {
-      const timer = setTimeout(
-        () => waiter.reject(this.failure(`no ${what} within ${timeoutMs} ms`)),
-        timeoutMs,
-      );
       const finish = () => {
         clearTimeout(timer);
-        this.waiters.delete(waiter);
+        this.#waits.delete(check);
       };
-      const waiter: Waiter = {
-        check: () => {
-          const value = condition();
-          if (value === undefined) return false;
+      const fail = (reason: string) => {
+        finish();
+        const output = [this.tail(), this.errors?.tail() ?? ""].join("\n").trimEnd();
+        reject(new WaitError(`${this.title}: ${reason}\n${output}`));
+      };
+      const check = () => {
+        const value = condition();
+        if (value !== undefined) {
           finish();
           resolve(value);
-          return true;
-        },
-        reject: (error) => {
-          finish();
-          reject(error);
-        },
+        } else if (this.#endReason !== undefined) fail(`no ${what}: ${this.#endReason}`);
       };
-      this.waiters.add(waiter);
+      const timer = setTimeout(() => fail(`no ${what} within ${timeoutMs} ms`), timeoutMs);
+      this.#waits.add(check);
+      check();
     });
+  }
+
+  /** Resolves when the output contains a text, or matches a pattern, which may span several lines. */
+  async waitForText(wanted: string | RegExp): Promise<void> {
+    const isThere = () => (typeof wanted === "string" ? this.text.includes(wanted) : wanted.test(this.text));
+    await this.until(() => isThere() || undefined, `"${wanted}"`);
   }
 
   tail(count = TAIL_LINES): string {
     return this.lines.slice(-count).join("\n");
-  }
-
-  private failure(reason: string): WaitError {
-    return new WaitError(`${this.title}: ${reason}\n${this.tail()}`);
-  }
-
-  private wake(): void {
-    for (const waiter of [...this.waiters]) waiter.check();
   }
 }

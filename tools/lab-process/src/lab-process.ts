@@ -1,4 +1,4 @@
-import type { ChildProcess } from "node:child_process";
+import { type ChildProcess, type SpawnOptions, spawn } from "node:child_process";
 import { LineLog, type WaitOptions } from "./line-log.ts";
 
 const EXIT_LIMIT_MS = 20_000;
@@ -8,24 +8,35 @@ export interface ProcessExit {
   readonly signal: NodeJS.Signals | null;
 }
 
-/** A process in a host, with its output lines, its input and its exit status. */
-export class LabProcess {
+export interface ProcessOptions extends SpawnOptions {
+  /** The name of the process in errors. Default: the program. */
+  readonly title?: string;
+  /** Whether standard error goes to the same log as standard output. Default false. */
+  readonly mergeErrors?: boolean;
+  /** The default time limit of waits for output. Default 60 s. */
+  readonly waitMs?: number;
+}
+
+/** A process that a test or benchmark has started, with its output, its input and its exit status. */
+export class LabProcess implements AsyncDisposable {
+  readonly child: ChildProcess;
   readonly pid: number;
   readonly title: string;
   readonly log: LineLog;
   readonly errors: LineLog;
   readonly exited: Promise<ProcessExit>;
   exit: ProcessExit | undefined;
-  private readonly child: ChildProcess;
 
-  /** @param mergeErrors whether standard error goes to the same log, as a daemon's does. */
-  constructor(child: ChildProcess, title: string, mergeErrors: boolean) {
-    this.child = child;
-    this.title = title;
-    this.log = new LineLog(title);
-    this.errors = mergeErrors ? this.log : new LineLog(`${title} stderr`);
+  constructor([file, ...args]: readonly string[], options: ProcessOptions = {}) {
+    const { title = file!, mergeErrors = false, waitMs = 60_000, ...spawnOptions } = options;
+    const child = spawn(file!, args, spawnOptions);
     if (child.pid === undefined) throw new Error(`${title}: could not be started`);
+    this.child = child;
     this.pid = child.pid;
+    this.title = title;
+    const errors = mergeErrors ? undefined : new LineLog(`${title} stderr`, waitMs);
+    this.log = new LineLog(title, waitMs, errors);
+    this.errors = errors ?? this.log;
     child.stdout?.setEncoding("utf8").on("data", (text: string) => this.log.append(text));
     child.stderr?.setEncoding("utf8").on("data", (text: string) => this.errors.append(text));
     child.stdin?.on("error", () => {});
@@ -33,8 +44,7 @@ export class LabProcess {
     this.exited = new Promise((resolve) => {
       child.on("close", (code, signal) => {
         this.exit = { code, signal };
-        this.log.end(`ended with ${signal ?? `status ${code}`}`);
-        if (this.errors !== this.log) this.errors.end("ended");
+        for (const log of [errors, this.log]) log?.end(`ended with ${signal ?? `status ${code}`}`);
         resolve(this.exit);
       });
     });
@@ -48,6 +58,13 @@ export class LabProcess {
     this.child.stdin?.write(`${line}\n`);
   }
 
+  /** Writes a line, and resolves with the first matching line that the process prints afterwards. */
+  ask(line: string, answer: RegExp, options: WaitOptions = {}): Promise<string> {
+    const from = this.log.lines.length;
+    this.write(line);
+    return this.log.waitFor(answer, { ...options, from });
+  }
+
   /** Ends its standard input. */
   endInput(): void {
     this.child.stdin?.end();
@@ -57,10 +74,15 @@ export class LabProcess {
     return this.log.waitFor(pattern, options);
   }
 
+  /** Sends a signal without waiting for its effect. */
+  signal(signal: NodeJS.Signals): void {
+    this.child.kill(signal);
+  }
+
   /** Sends a signal and resolves with how the process ended. @throws Error when it does not end. */
-  async kill(signal: NodeJS.Signals): Promise<ProcessExit> {
-    if (this.running) this.child.kill(signal);
-    return await this.waitForExit(signal);
+  kill(signal: NodeJS.Signals = "SIGKILL"): Promise<ProcessExit> {
+    this.signal(signal);
+    return this.waitForExit(signal);
   }
 
   /** @throws Error when the process, after `cause`, does not end within 20 s; it is killed then. */
@@ -68,7 +90,7 @@ export class LabProcess {
     let timer: NodeJS.Timeout | undefined;
     const limit = new Promise<never>((_, reject) => {
       timer = setTimeout(() => {
-        this.child.kill("SIGKILL");
+        this.signal("SIGKILL");
         reject(
           new Error(`${this.title}: still running ${EXIT_LIMIT_MS} ms after ${cause}\n${this.log.tail()}`),
         );
@@ -79,5 +101,9 @@ export class LabProcess {
     } finally {
       clearTimeout(timer);
     }
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.kill();
   }
 }

@@ -1,0 +1,2 @@
+export { LabProcess, type ProcessExit } from "./lab-process.ts";
+export { LineLog, WaitError, type WaitOptions } from "./line-log.ts";
