@@ -29,17 +29,11 @@ export function whyNoInterop(lacks, namespaceFault) {
  * Asks the lab, whose hosts the tests run in, what this machine lacks.
  *
  * @param {string} root folder of the built workspace
- * @returns {string[]}
+ * @returns {Promise<string[]>}
  */
-export function labLacks(root) {
-  const check = spawnSync(process.execPath, [join(root, "tools", "lab", "dist", "cli.js"), "check"], {
-    encoding: "utf8",
-  });
-  if (check.status === 0) return [];
-  const lines = (check.stdout ?? "").trim().split("\n").filter(Boolean);
-  return lines.length > 0
-    ? lines
-    : [`the lab does not start: ${(check.stderr || String(check.error)).trim()}`];
+export async function labLacks(root) {
+  const lab = await import(join(root, "tools", "lab", "dist", "index.js"));
+  return [...lab.labPrerequisites(), ...lab.singleTestPrerequisites()];
 }
 
 /**
@@ -51,17 +45,6 @@ export function labLacks(root) {
 export async function distributionLacks(root) {
   const { debianPrerequisites } = await import(join(root, "tools", "distribution", "dist", "index.js"));
   return debianPrerequisites();
-}
-
-/**
- * Asks the lab what this machine lacks for tests of other programs in it.
- *
- * @param {string} root folder of the built workspace
- * @returns {Promise<string[]>}
- */
-export async function singleTestLacks(root) {
-  const { singleTestPrerequisites } = await import(join(root, "tools", "lab", "dist", "index.js"));
-  return singleTestPrerequisites();
 }
 
 /**

@@ -7,13 +7,7 @@ import { tmpdir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { installPackages } from "../start/installation.mjs";
-import {
-  distributionLacks,
-  labLacks,
-  namespaceFault,
-  singleTestLacks,
-  whyNoInterop,
-} from "./interop-needs.mjs";
+import { distributionLacks, labLacks, namespaceFault, whyNoInterop } from "./interop-needs.mjs";
 import { readPart } from "./part.mjs";
 import { countRun, summary } from "./totals.mjs";
 
@@ -107,7 +101,7 @@ function fuzz() {
 
 /** Runs the tests with C Corosync and Debian's tools. Most create their own hosts. */
 async function interop() {
-  const lacks = [...labLacks(root), ...(await distributionLacks(root)), ...(await singleTestLacks(root))];
+  const lacks = [...(await labLacks(root)), ...(await distributionLacks(root))];
   const reason = whyNoInterop(lacks, namespaceFault);
   if (reason === undefined) runs.push(vitest(["vitest"], "vitest.interop.ts"));
   else if (mustRunAll) fail(`the interop tests are required when CI is set, but cannot run: ${reason}`);

@@ -166,7 +166,7 @@ describe("cfg in the daemon", { timeout: 2 * START_MS }, () => {
       writeKey(node, oldKey);
       return `${TOTEM}\ncrypto_cipher: aes256\ncrypto_hash: sha256\nkeyfile: ${node.keyPath}`;
     });
-    const formations = () => daemons.map(({ log }) => log.split("A new membership").length);
+    const formations = () => daemons.map(({ errors }) => errors.text.split("A new membership").length);
     const before = formations();
     for (const node of nodes) {
       edit(node, "crypto_cipher: aes256", "crypto_cipher: aes128");

@@ -1,9 +1,9 @@
-import { createExecutive } from "@corosync/executive";
-import { type MemoryTransport, memoryTransport, type ServerConnection } from "@corosync/ipc";
+import type { ServerConnection } from "@corosync/ipc";
 import { CS_OK, encodeBareRequest, type RequestHandler, writeResponseHeader } from "@corosync/service";
-import { BusNode, TotalOrderBus } from "@corosync/service/testing";
+import type { TotalOrderBus } from "@corosync/service/testing";
 import { expect, it } from "vitest";
-import { silentService } from "./test-cluster.ts";
+import { BusCluster } from "./bus-cluster.ts";
+import { silentService } from "./cpg-cluster.ts";
 
 const HEADER_BYTES = 24;
 const ANSWERED = 0;
@@ -36,25 +36,17 @@ function requestHandlers(bus: TotalOrderBus): RequestHandler[] {
 
 /** The counters behind `stats.ipcs` of a client that made this one request. */
 async function countersAfter(request: number) {
-  const bus = new TotalOrderBus();
+  const cluster = new BusCluster();
   const connections: ServerConnection[] = [];
-  const executive = createExecutive({
-    totem: bus.add(new BusNode(1)),
-    services: [{ ...silentService(9, "counted"), ipcName: "counted", requests: requestHandlers(bus) }],
+  cluster.add(1, {
+    services: [
+      { ...silentService(9, "counted"), ipcName: "counted", requests: requestHandlers(cluster.bus) },
+    ],
     clients: { opened: (_service, connection) => connections.push(connection), closed: () => undefined },
-    log: () => undefined,
-    random: () => 7,
-    nowMs: () => 0,
-    setTimer: () => () => undefined,
   });
-  let transport: MemoryTransport | null = null;
-  await executive.serve((_service, handler) => {
-    transport = memoryTransport(handler);
-    return transport.server;
-  });
-  bus.install([1]);
-  bus.settle();
-  const client = await transport!.connect();
+  await cluster.serve(1);
+  cluster.form([1]);
+  const client = await cluster.transport(1, "counted").connect();
   await client.request(encodeBareRequest(request));
   return connections[0]!.counters;
 }

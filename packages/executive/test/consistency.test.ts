@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { TestCluster } from "./test-cluster.ts";
+import { CpgCluster } from "./cpg-cluster.ts";
 
 const NODES = [1, 2, 3];
 
@@ -32,7 +32,7 @@ const action: fc.Arbitrary<Action> = fc.oneof(
 
 /** Six clients, two per node, that connect and disconnect, each with its own pid. */
 class Run {
-  readonly cluster = new TestCluster();
+  readonly cluster = new CpgCluster();
   #incarnation = 0;
   /** The clients, each with its name, its node and the number of messages it has sent. */
   readonly clients = new Map<number, { name: string; nodeId: number; sent: number }>();

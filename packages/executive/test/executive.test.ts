@@ -1,12 +1,12 @@
 import { createCpgEngine, protocol } from "@corosync/cpg";
-import { accessPolicy, createExecutive } from "@corosync/executive";
+import { accessPolicy } from "@corosync/executive";
 import { CS_OK, encodeBareRequest, requestHeader, type ServiceEngine } from "@corosync/service";
-import { BusNode, TotalOrderBus } from "@corosync/service/testing";
 import { describe, expect, it } from "vitest";
-import { silentService, TestCluster } from "./test-cluster.ts";
+import { BusCluster } from "./bus-cluster.ts";
+import { CpgCluster, silentService } from "./cpg-cluster.ts";
 
-async function running(options?: ConstructorParameters<typeof TestCluster>[0], ...nodes: number[]) {
-  const cluster = new TestCluster(options);
+async function running(options?: ConstructorParameters<typeof CpgCluster>[0], ...nodes: number[]) {
+  const cluster = new CpgCluster(options);
   await cluster.start(...nodes);
   cluster.bus.install(nodes);
   cluster.settle();
@@ -36,16 +36,13 @@ describe("executive", () => {
   });
 
   it("accepts no client before the first synchronization, and only authorized ones after it", async () => {
-    const bus = new TotalOrderBus();
+    const cluster = new BusCluster();
+    const { bus } = cluster;
     const uids = new Set([1000]);
     const log: string[] = [];
-    const executive = createExecutive({
-      totem: bus.add(new BusNode(1)),
+    const executive = cluster.add(1, {
       services: [createCpgEngine()],
       log: (_subsystem, level, text) => log.push(`${level} ${text}`),
-      random: () => 0,
-      nowMs: () => 0,
-      setTimer: () => () => {},
       access: accessPolicy({ daemonUid: 77, uids, gids: new Set([33]), unidentified: "refuse" }),
     });
     let accept = (_uid: number, _gid: number): number => 1;
@@ -117,7 +114,7 @@ describe("executive", () => {
   });
 
   it("defers requests while the send queue is full, and delivers them all", async () => {
-    const cluster = new TestCluster({ queueBytes: 60_000 });
+    const cluster = new CpgCluster({ queueBytes: 60_000 });
     await cluster.start(1);
     cluster.bus.install([1]);
     cluster.settle();
@@ -197,14 +194,7 @@ describe("executive", () => {
     const create =
       (...ids: number[]) =>
       () =>
-        createExecutive({
-          totem: new BusNode(1),
-          services: ids.map((id) => silentService(id, `x${id}`)),
-          log: () => {},
-          random: () => 0,
-          nowMs: () => 0,
-          setTimer: () => () => {},
-        });
+        new BusCluster().add(1, { services: ids.map((id) => silentService(id, `x${id}`)) });
     expect(create(4, 4)).toThrow(/both have id 4/);
     expect(create(64)).toThrow(/between 0 and 63, but has 64/);
   });
@@ -236,15 +226,7 @@ describe("executive", () => {
       name: "corosync_above",
       start: (host) => host.load(below),
     };
-    const create = () =>
-      createExecutive({
-        totem: new BusNode(1),
-        services: [above],
-        log: () => {},
-        random: () => 0,
-        nowMs: () => 0,
-        setTimer: () => () => {},
-      });
+    const create = () => new BusCluster().add(1, { services: [above] });
     expect(create).toThrow(expect.objectContaining({ service: "corosync_above", message: "no votes" }));
   });
 

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
-import { type TestClient, TestCluster } from "./test-cluster.ts";
+import { CpgCluster, type TestClient } from "./cpg-cluster.ts";
 
 const NAMES = ["A", "B", "C", "D"];
 const MESSAGES = 1200;
@@ -45,7 +45,7 @@ const withoutRingIds = (line: string) =>
 
 /** Four nodes with one sender each send before, during and after a partition into two halves. */
 async function run(): Promise<Map<string, string[]>> {
-  const cluster = new TestCluster();
+  const cluster = new CpgCluster();
   await cluster.start(1, 2, 3, 4);
   cluster.bus.install([1, 2, 3, 4]);
   cluster.settle();

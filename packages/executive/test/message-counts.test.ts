@@ -1,10 +1,9 @@
 import { ByteSpan } from "@corosync/codec";
-import { createExecutive } from "@corosync/executive";
 import { Icmap } from "@corosync/icmap";
 import type { ServiceHost } from "@corosync/service";
-import { BusNode, TotalOrderBus } from "@corosync/service/testing";
 import { expect, it } from "vitest";
-import { silentService } from "./test-cluster.ts";
+import { BusCluster } from "./bus-cluster.ts";
+import { silentService } from "./cpg-cluster.ts";
 
 const HEADER_BYTES = 16;
 /** A queue size that holds two messages, since each counts as a full packet. */
@@ -12,7 +11,7 @@ const ROOM_FOR_TWO = 3000;
 
 it("messages of a service are counted by function when sent and when received", () => {
   const map = new Icmap();
-  const bus = new TotalOrderBus();
+  const cluster = new BusCluster();
   let host: ServiceHost | null = null;
   const talking = {
     ...silentService(9, "talking"),
@@ -21,17 +20,8 @@ it("messages of a service are counted by function when sent and when received", 
       host = given;
     },
   };
-  createExecutive({
-    totem: bus.add(new BusNode(1, ROOM_FOR_TWO)),
-    services: [talking],
-    map,
-    log: () => undefined,
-    random: () => 7,
-    nowMs: () => 0,
-    setTimer: () => () => undefined,
-  });
-  bus.install([1]);
-  bus.settle();
+  cluster.add(1, { services: [talking], map, queueBytes: ROOM_FOR_TWO });
+  cluster.form([1]);
   const send = () => host!.multicast(1, new ByteSpan(new Uint8Array(HEADER_BYTES)));
   expect([send(), send(), send()]).toEqual([true, true, false]);
   const counts = () => {
@@ -39,6 +29,6 @@ it("messages of a service are counted by function when sent and when received", 
     return names.map((name) => Number(map.u64(`runtime.services.talking.${name}`)));
   };
   expect(counts()).toEqual([0, 0, 2, 0]);
-  bus.settle();
+  cluster.bus.settle();
   expect(counts()).toEqual([0, 0, 2, 2]);
 });

@@ -1,10 +1,10 @@
 import { CPG_BEHAVIOUR, type CpgBehaviour } from "@corosync/cpg";
 import { describe, expect, it } from "vitest";
-import { TestCluster } from "./test-cluster.ts";
+import { CpgCluster } from "./cpg-cluster.ts";
 
 /** The events that a member sees when the daemon reads its multicast during a synchronization. */
 async function eventsOfSender(behaviour: CpgBehaviour): Promise<string[] | undefined> {
-  const cluster = new TestCluster({ behaviour });
+  const cluster = new CpgCluster({ behaviour });
   await cluster.start(1);
   cluster.bus.install([1]);
   cluster.settle();

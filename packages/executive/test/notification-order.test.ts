@@ -2,19 +2,13 @@ import { readFileSync } from "node:fs";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { ByteSpan } from "@corosync/codec";
 import { protocol as cpg, createCpgEngine } from "@corosync/cpg";
-import { createExecutive, type Executive } from "@corosync/executive";
 import { Icmap } from "@corosync/icmap";
-import {
-  type ConnectionHandler,
-  type MemoryTransport,
-  memoryTransport,
-  type ServerConnection,
-} from "@corosync/ipc";
+import type { ConnectionHandler, ServerConnection } from "@corosync/ipc";
 import { createQuorumEngine, protocol as quorum } from "@corosync/quorum";
 import { encodeRequest, responseHeader } from "@corosync/service";
-import { BusNode, TotalOrderBus } from "@corosync/service/testing";
 import { createVotequorumEngine, protocol as votes } from "@corosync/votequorum";
-import { afterEach, describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished } from "vitest";
+import { BusCluster } from "./bus-cluster.ts";
 
 interface RecordedCallback {
   readonly cb?: string;
@@ -108,21 +102,19 @@ function cpgText(event: Uint8Array): string {
   return id === cpg.EVENT_ID.confchg ? "cpg membership" : "cpg message";
 }
 
-const servers: MemoryTransport["server"][] = [];
-afterEach(() => Promise.all(servers.splice(0).map((server) => server.close())));
-
 /** Nodes of one vote each, and clients of node 1. */
-class QuorumCluster {
-  readonly bus = new TotalOrderBus();
-  readonly handlers = new Map<string, ConnectionHandler>();
-  readonly transports = new Map<string, MemoryTransport>();
-  readonly executives = new Map<number, Executive>();
+class QuorumCluster extends BusCluster {
   #log: (() => string)[] = [];
 
   constructor(
     readonly nodeIds: readonly number[] = [1, 2, 3],
     readonly allowDownscale = false,
-  ) {}
+  ) {
+    super();
+    onTestFinished(() => {
+      for (const nodeId of nodeIds) this.kill(nodeId);
+    });
+  }
 
   async start(nodeId: number): Promise<void> {
     const map = new Icmap();
@@ -131,31 +123,9 @@ class QuorumCluster {
     if (this.allowDownscale) map.setNumber("quorum.allow_downscale", "u8", 1);
     map.setNumber("nodelist.local_node_pos", "u32", nodeId - 1);
     const providers = { corosync_votequorum: () => createVotequorumEngine() };
-    const executive = createExecutive({
-      totem: this.bus.add(new BusNode(nodeId)),
-      services: [createCpgEngine(), createQuorumEngine({ providers })],
-      map,
-      log: () => undefined,
-      random: () => 0,
-      nowMs: () => 0,
-      setTimer: () => () => undefined,
-    });
-    await executive.serve((service, handler) => {
-      const transport = memoryTransport(handler);
-      if (nodeId === 1) {
-        this.handlers.set(service, handler);
-        this.transports.set(service, transport);
-      }
-      servers.push(transport.server);
-      return transport.server;
-    });
-    this.executives.set(nodeId, executive);
+    this.add(nodeId, { services: [createCpgEngine(), createQuorumEngine({ providers })], map });
+    await this.serve(nodeId);
     this.form([nodeId]);
-  }
-
-  kill(nodeId: number): void {
-    this.bus.remove(nodeId);
-    this.executives.delete(nodeId);
   }
 
   /** Shuts a node down cleanly, so that it announces its leave. */
@@ -166,13 +136,8 @@ class QuorumCluster {
     this.kill(nodeId);
   }
 
-  form(...rings: readonly (readonly number[])[]): void {
-    for (const ring of rings) this.bus.install([...ring]);
-    this.bus.settle();
-  }
-
   client(service: string, describe: (event: Uint8Array) => string): LoggingClient {
-    return new LoggingClient(this.handlers.get(service)!, describe, this.#log);
+    return new LoggingClient(this.handler(1, service), describe, this.#log);
   }
 
   /** Returns the events written to all clients since the last call, in order. */
@@ -308,7 +273,7 @@ describe("notifications of one change (spec services-quorum-cmap-cfg 2.5)", () =
     cluster.form([1, 2, 3]);
     const seen: string[] = [];
     const connected = async (service: string, describe: (event: Uint8Array) => string) => {
-      const client = await cluster.transports.get(service)!.connect();
+      const client = await cluster.transport(1, service).connect();
       client.onEvent = (event) => seen.push(describe(event.copy()).split(" ").slice(0, 2).join(" "));
       return client;
     };

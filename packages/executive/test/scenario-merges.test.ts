@@ -1,11 +1,11 @@
 import { C_CPG_BEHAVIOUR, type CpgBehaviour } from "@corosync/cpg";
 import { describe, expect, it } from "vitest";
+import { CpgCluster } from "./cpg-cluster.ts";
 import { RecordedScenario } from "./recorded-scenario.ts";
-import { TestCluster } from "./test-cluster.ts";
 
 /** Nodes 1 and 2 with A, B and X meet node 3 with C; stops at the first services of the synchronization. */
-async function merge(behaviour?: CpgBehaviour): Promise<TestCluster> {
-  const cluster = new TestCluster(behaviour === undefined ? {} : { behaviour });
+async function merge(behaviour?: CpgBehaviour): Promise<CpgCluster> {
+  const cluster = new CpgCluster(behaviour === undefined ? {} : { behaviour });
   await cluster.start(1, 2, 3);
   cluster.bus.install([1, 2]);
   cluster.bus.install([3]);
@@ -55,7 +55,7 @@ describe("a process dies while two partitions merge (8.5)", () => {
 
 describe("a daemon ends while clients are connected (8.1)", () => {
   it("each of them leaves, the newest first, and then the node", async () => {
-    const cluster = new TestCluster();
+    const cluster = new CpgCluster();
     await cluster.start(1, 2, 3);
     cluster.bus.install([1, 2, 3]);
     cluster.settle();
@@ -75,7 +75,7 @@ describe("a daemon ends while clients are connected (8.1)", () => {
   });
 
   it("one that dies and is back within the token timeout: one change of processes, none of nodes", async () => {
-    const cluster = new TestCluster();
+    const cluster = new CpgCluster();
     await cluster.start(1, 2, 3);
     cluster.bus.install([1, 2, 3]);
     cluster.settle();

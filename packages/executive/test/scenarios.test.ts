@@ -1,12 +1,12 @@
 import { C_CPG_BEHAVIOUR } from "@corosync/cpg";
 import { describe, expect, it } from "vitest";
+import { CpgCluster } from "./cpg-cluster.ts";
 import { RecordedScenario } from "./recorded-scenario.ts";
-import { TestCluster } from "./test-cluster.ts";
 
 /** Each process's events of a C cluster, replayed step by step on ours (spec services-cpg-sam 8). */
 const WITH_TOTEM = 1;
 
-function join(cluster: TestCluster, name: string, node: number, group: string, flags = 0, pid?: number) {
+function join(cluster: CpgCluster, name: string, node: number, group: string, flags = 0, pid?: number) {
   const client = cluster.connect(name, node, pid);
   client.join(group, flags);
   return client;
@@ -15,7 +15,7 @@ function join(cluster: TestCluster, name: string, node: number, group: string, f
 describe("recorded scenarios", () => {
   it("processes join, send, leave and die (8.1)", async () => {
     const recorded = new RecordedScenario("scenario-basic.json");
-    const cluster = new TestCluster();
+    const cluster = new CpgCluster();
     await cluster.start(1, 2);
     cluster.bus.install([1, 2]);
     cluster.settle();
@@ -75,7 +75,7 @@ describe("recorded scenarios", () => {
 
   it("a cluster splits, heals, falls apart and merges (8.2)", async () => {
     const recorded = new RecordedScenario("scenario-partition-merge.json");
-    const cluster = new TestCluster();
+    const cluster = new CpgCluster();
     await cluster.start(1, 2, 3, 4);
     cluster.bus.install([1, 2, 3, 4]);
     cluster.settle();
@@ -130,7 +130,7 @@ describe("recorded scenarios", () => {
 
   it("a node changes sides in one step, and another restarts unnoticed by the token (8.3)", async () => {
     const recorded = new RecordedScenario("scenario-shift-and-fast-restart.json");
-    const cluster = new TestCluster();
+    const cluster = new CpgCluster();
     await cluster.start(1, 2, 3);
     cluster.bus.install([1, 2, 3]);
     cluster.settle();
@@ -161,7 +161,7 @@ describe("recorded scenarios", () => {
 
 describe("a process dies while a synchronization runs (8.5)", () => {
   /** Nodes 1 and 2 with A, B and X lose node 3 with C. Stops after the first rotation of the synchronization. */
-  async function lose3(cluster: TestCluster, messages?: () => void) {
+  async function lose3(cluster: CpgCluster, messages?: () => void) {
     await cluster.start(1, 2, 3);
     cluster.bus.install([1, 2, 3]);
     cluster.settle();
@@ -180,7 +180,7 @@ describe("a process dies while a synchronization runs (8.5)", () => {
 
   it("in C the others resurrect it (D3)", async () => {
     const recorded = new RecordedScenario("scenario-during-sync.json");
-    const cluster = new TestCluster({ behaviour: C_CPG_BEHAVIOUR });
+    const cluster = new CpgCluster({ behaviour: C_CPG_BEHAVIOUR });
     await lose3(cluster);
     cluster.client("X").close();
     cluster.settle(2);
@@ -201,7 +201,7 @@ describe("a process dies while a synchronization runs (8.5)", () => {
     const recorded = new RecordedScenario("scenario-during-sync.json");
     recorded.step("nodes {1,2,3}; X dies");
     recorded.step("node 3 returns");
-    const cluster = new TestCluster();
+    const cluster = new CpgCluster();
     await lose3(cluster);
     cluster.client("X").close();
     cluster.settle();
@@ -209,7 +209,7 @@ describe("a process dies while a synchronization runs (8.5)", () => {
   });
 
   it("a C node's early leave does not come back with its joinlist on ours", async () => {
-    const cluster = new TestCluster({
+    const cluster = new CpgCluster({
       behaviour: { ...C_CPG_BEHAVIOUR, leaveDropsJoinlistEntry: true },
     });
     await lose3(cluster);
@@ -221,7 +221,7 @@ describe("a process dies while a synchronization runs (8.5)", () => {
   });
 
   it("messages of a dead process come before its leave (D4)", async () => {
-    const cluster = new TestCluster();
+    const cluster = new CpgCluster();
     await lose3(cluster, () => {
       cluster.client("X").send("m2");
       cluster.client("B").send("b1");
@@ -242,7 +242,7 @@ describe("a process dies while a synchronization runs (8.5)", () => {
   it("in C they come after it", async () => {
     const recorded = new RecordedScenario("scenario-during-sync.json");
     for (const skip of ["nodes", "node 3", "same", "merge", "merge"]) recorded.step(skip);
-    const cluster = new TestCluster({ behaviour: C_CPG_BEHAVIOUR });
+    const cluster = new CpgCluster({ behaviour: C_CPG_BEHAVIOUR });
     await lose3(cluster, () => {
       cluster.client("X").send("m1");
       cluster.bus.rotate(); // m1 got its position in the old ring

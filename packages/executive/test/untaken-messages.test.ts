@@ -1,10 +1,10 @@
 import { requestHeader } from "@corosync/service";
 import { describe, expect, it } from "vitest";
-import { silentService, TestCluster } from "./test-cluster.ts";
+import { CpgCluster, silentService } from "./cpg-cluster.ts";
 
 /** A ring of node 1 alone. */
-async function alone(options?: ConstructorParameters<typeof TestCluster>[0]) {
-  const cluster = new TestCluster(options);
+async function alone(options?: ConstructorParameters<typeof CpgCluster>[0]) {
+  const cluster = new CpgCluster(options);
   await cluster.start(1);
   cluster.bus.install([1]);
   cluster.settle();
@@ -12,7 +12,7 @@ async function alone(options?: ConstructorParameters<typeof TestCluster>[0]) {
 }
 
 /** Puts raw bytes on the ring as a message from node 1 to group `a`, and delivers them. */
-function inject(cluster: TestCluster, bytes: Uint8Array): void {
+function inject(cluster: CpgCluster, bytes: Uint8Array): void {
   const totem = cluster.nodes.get(1)!.totem;
   totem.ring!.log.push({ sender: 1, message: { group: "a", bytes } });
   cluster.settle();

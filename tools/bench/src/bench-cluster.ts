@@ -1,4 +1,3 @@
-import { readFileSync } from "node:fs";
 import {
   type ConfigOptions,
   compileCProgram,
@@ -11,6 +10,7 @@ import {
   runFileSystemLoad,
 } from "@corosync/lab";
 import { clientCommand, REAL_TIME, ratesIn } from "./client-command.ts";
+import { processorMs } from "./processor-time.ts";
 
 const NODE_COUNT = 3;
 const WARMUP_SECONDS = 0.3;
@@ -56,7 +56,7 @@ export class BenchCluster implements AsyncDisposable {
     const clientKind = options.cClient === true ? "c" : kind;
     // Compile the client before the daemons start.
     await clientCommand(clientKind, "cpg-bench");
-    const lab = await createLab(undefined, { hostCount: NODE_COUNT });
+    const lab = await createLab(NODE_COUNT);
     try {
       // Each daemon runs at its default real-time priority: C is much slower without it (docs/performance.md).
       lab.writeConfig({ ...options.network, realTime: true, totem: options.totem ?? {} });
@@ -64,8 +64,7 @@ export class BenchCluster implements AsyncDisposable {
       for (const host of lab.hosts) {
         host.start(kind, { ...everywhere, ...(host.number === SENDER_HOST ? options.sender : {}) });
       }
-      const members = lab.hosts.map((host) => host.number);
-      for (const host of lab.hosts) await host.node.waitForMembers(members);
+      await lab.waitForRing();
       return new BenchCluster(kind, lab, clientKind);
     } catch (error) {
       await lab.teardown();
@@ -83,18 +82,18 @@ export class BenchCluster implements AsyncDisposable {
    */
   async measure(sizeBytes: number, seconds: number, senders = 1): Promise<Measurement> {
     const args = `--size ${sizeBytes} --seconds ${seconds} --warmup ${WARMUP_SECONDS}`.split(" ");
-    const cpuBefore = cpuSeconds(this.sender.pid);
+    const cpuBeforeMs = processorMs([this.sender]);
     const timeoutMs = (seconds + WARMUP_SECONDS) * 1000 + 30_000;
     const hosts = this.lab.hosts.slice(0, senders);
     const client = await clientCommand(this.clientKind, "cpg-bench");
     const outputs = await Promise.all(hosts.map((host) => host.run([...client, ...args], { timeoutMs })));
     const end = monotonicMicroseconds();
-    const cpu = cpuSeconds(this.sender.pid) - cpuBefore;
+    const cpuMs = processorMs([this.sender]) - cpuBeforeMs;
     const messagesPerSecond = outputs.flatMap(ratesIn).reduce((sum, [, rate]) => sum + rate, 0);
     const messageCount = messagesPerSecond * (seconds + WARMUP_SECONDS);
     return {
       messagesPerSecond,
-      senderCpuMicroseconds: (cpu / messageCount) * 1e6,
+      senderCpuMicroseconds: (cpuMs / messageCount) * 1000,
       span: { fromMicroseconds: end - seconds * 1e6, toMicroseconds: end },
     };
   }
@@ -151,15 +150,4 @@ export class BenchCluster implements AsyncDisposable {
 
 function monotonicMicroseconds(): number {
   return Number(process.hrtime.bigint() / 1000n);
-}
-
-/** USER_HZ, which Linux fixes at 100 for the times that it reports to programs. */
-const TICKS_PER_SECOND = 100;
-
-/** CPU time a process has used so far, user and kernel, all threads. @throws Error when it is gone. */
-export function cpuSeconds(pid: number): number {
-  const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
-  // utime and stime are fields 14 and 15; the name in parentheses, field 2, may hold spaces.
-  const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
-  return (Number(fields[11]) + Number(fields[12])) / TICKS_PER_SECOND;
 }

@@ -13,10 +13,10 @@ export {
 export { CommandError, type ExecuteOptions, execute } from "./execute.ts";
 export { type FileSystemLoad, runFileSystemLoad } from "./file-system-load.ts";
 export { Host } from "./host.ts";
-export { createLab, Lab, type LabOptions } from "./lab.ts";
+export { createLab, Lab } from "./lab.ts";
 export { integer, labProgram, list, number, oneOf, pair, runProgram } from "./lab-program.ts";
 export { loggedAtMs, type RingView } from "./membership-log.ts";
-export { singleTestPrerequisites } from "./prerequisites.ts";
+export { labPrerequisites, singleTestPrerequisites } from "./prerequisites.ts";
 export { type EndStallWatch, type Stall, stallOf, watchStall } from "./stall-watch.ts";
 export { runStress, type StressResult, type StressRunOptions } from "./stress/stress-run.ts";
 export {

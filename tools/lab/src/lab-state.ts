@@ -1,23 +1,8 @@
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { replaceFileSync } from "@corosync/ipc";
 import { CommandError, execute } from "./execute.ts";
-import { isAlive, LabIdentity, type LabOwner } from "./lab-identity.ts";
-
-/** The record of a lab, so that another process can use or remove it. */
-export interface LabState {
-  readonly name: string;
-  /** Null for a lab created from the command line, which stays until it is removed by name. */
-  readonly owner: LabOwner | null;
-  readonly hosts: readonly HostState[];
-}
-
-export interface HostState {
-  readonly number: number;
-  /** The process that keeps the host's mounts in place. */
-  readonly holderPid: number;
-}
+import { isAlive, LabIdentity, processOwner } from "./lab-identity.ts";
 
 function labsDirectory(): string {
   return join(tmpdir(), "corosync-labs");
@@ -27,29 +12,21 @@ export function labDirectory(name: string): string {
   return join(labsDirectory(), name);
 }
 
-export function writeLabState(state: LabState): void {
-  const directory = labDirectory(state.name);
-  mkdirSync(directory, { recursive: true });
-  replaceFileSync(join(directory, "lab.json"), JSON.stringify(state), 0o644);
+/** Creates a lab's folder and records this process as its owner, so that others can tell when it is left over. */
+export function claimLab(name: string): void {
+  const owner = processOwner(process.pid);
+  if (owner === undefined) throw new Error("/proc is not mounted");
+  mkdirSync(labDirectory(name), { recursive: true });
+  writeFileSync(join(labDirectory(name), "lab.json"), JSON.stringify({ owner }), { flag: "wx" });
 }
 
-/** @returns undefined when there is no such lab or its file is not readable. */
-export function readLabState(name: string): LabState | undefined {
-  const file = join(labDirectory(name), "lab.json");
-  if (!existsSync(file)) return undefined;
+function isLeftOver(name: string): boolean {
   try {
-    return JSON.parse(readFileSync(file, "utf8")) as LabState;
+    return !isAlive(JSON.parse(readFileSync(join(labDirectory(name), "lab.json"), "utf8")).owner);
   } catch {
-    return undefined;
+    // The lab is being created or removed.
+    return false;
   }
-}
-
-export function listLabNames(): string[] {
-  return existsSync(labsDirectory()) ? readdirSync(labsDirectory()) : [];
-}
-
-function removeLabState(name: string): void {
-  rmSync(labDirectory(name), { recursive: true, force: true });
 }
 
 /** Kills every process in the lab's namespaces and removes the namespaces, the files last. */
@@ -60,19 +37,13 @@ export async function removeLab(name: string): Promise<void> {
     await killProcesses(namespace);
     await ignoreMissing(execute("ip", ["netns", "del", namespace]));
   }
-  removeLabState(name);
+  rmSync(labDirectory(name), { recursive: true, force: true });
 }
 
 /** Removes the labs that crashed or killed processes have left behind. */
-export async function removeDeadLabs(): Promise<string[]> {
-  const removed: string[] = [];
-  for (const name of listLabNames()) {
-    const state = readLabState(name);
-    if (state === undefined || state.owner === null || isAlive(state.owner)) continue;
-    await removeLab(name);
-    removed.push(name);
-  }
-  return removed;
+export async function removeDeadLabs(): Promise<void> {
+  const names = existsSync(labsDirectory()) ? readdirSync(labsDirectory()) : [];
+  for (const name of names.filter(isLeftOver)) await removeLab(name);
 }
 
 async function listNamespaces(): Promise<string[]> {

@@ -5,18 +5,12 @@ import { LabProcess } from "@corosync/lab-process";
 import { type ConfigOptions, corosyncConf } from "./corosync-conf.ts";
 import type { DaemonNode } from "./daemon-node.ts";
 import { execute } from "./execute.ts";
-import { createHost, Host } from "./host.ts";
-import { LabIdentity, type LabOwner, processOwner } from "./lab-identity.ts";
-import { labDirectory, readLabState, removeDeadLabs, removeLab, writeLabState } from "./lab-state.ts";
+import { createHost, type Host } from "./host.ts";
+import { LabIdentity } from "./lab-identity.ts";
+import { claimLab, labDirectory, removeDeadLabs, removeLab } from "./lab-state.ts";
+import type { RingView } from "./membership-log.ts";
 
 const KEY_LENGTH_BYTES = 256;
-
-export interface LabOptions {
-  /** Default 3. */
-  readonly hostCount?: number;
-  /** The lab stays when this process ends, until it is removed by name. Default false. */
-  readonly keep?: boolean;
-}
 
 /** Hosts in network namespaces on one bridge. */
 export class Lab implements AsyncDisposable {
@@ -35,6 +29,10 @@ export class Lab implements AsyncDisposable {
     return [...this.byNumber.values()];
   }
 
+  get numbers(): number[] {
+    return [...this.byNumber.keys()];
+  }
+
   /** @throws RangeError when there is no such host. */
   host(number: number): Host {
     const host = this.byNumber.get(number);
@@ -47,12 +45,17 @@ export class Lab implements AsyncDisposable {
     return this.host(number).node;
   }
 
+  /** Waits until the daemon of each of these hosts has a synchronised ring of exactly these hosts. */
+  waitForRing(numbers: readonly number[] = this.numbers, timeoutMs?: number): Promise<RingView[]> {
+    return Promise.all(numbers.map((number) => this.node(number).waitForMembers(numbers, timeoutMs)));
+  }
+
   /**
    * Writes corosync.conf, and the authkey that all share, into hosts.
    * @param at host numbers. Default all.
    */
   writeConfig(options: ConfigOptions = {}, at?: readonly number[]): void {
-    const numbers = options.hosts ?? this.hosts.map((host) => host.number);
+    const numbers = options.hosts ?? this.numbers;
     const { identity } = this;
     const addressOf = (host: number) =>
       options.family === "ipv6" ? identity.address6(host) : identity.address(host);
@@ -75,12 +78,12 @@ export class Lab implements AsyncDisposable {
 
   /** Cuts the network into parts that do not hear each other: `cut([1], [2, 3])`. */
   async cut(...parts: readonly (readonly number[])[]): Promise<void> {
-    await addCuts(this.identity.switchNamespace, this.ports(parts));
+    await writeCuts(this.identity.switchNamespace, ["--noflush"], this.ports(parts));
   }
 
   /** Replaces all cuts atomically. Unlike with `heal` and `cut`, hosts that stay separated never hear each other. */
   async partition(...parts: readonly (readonly number[])[]): Promise<void> {
-    await replaceCuts(this.identity.switchNamespace, this.ports(parts));
+    await writeCuts(this.identity.switchNamespace, [], this.ports(parts));
   }
 
   /** Ends every cut and every loss. */
@@ -145,59 +148,32 @@ let labCount = 0;
 
 /**
  * Creates a lab. The leftovers of labs whose process is gone are removed first.
- * @param name default: one that no other lab of this machine has.
  * @throws CommandError when the machine refuses (see labPrerequisites).
  */
-export async function createLab(name?: string, options: LabOptions = {}): Promise<Lab> {
+export async function createLab(hostCount = 3): Promise<Lab> {
   await removeDeadLabs();
-  const labName = name ?? `${process.pid.toString(36)}x${(labCount++).toString(36)}`;
-  const identity = new LabIdentity(labName);
-  if (readLabState(labName) !== undefined) throw new Error(`lab ${labName} already exists`);
-  const owner = options.keep === true ? null : ownProcess();
-  writeLabState({ name: labName, owner, hosts: [] });
+  const identity = new LabIdentity(`${process.pid.toString(36)}x${(labCount++).toString(36)}`);
+  claimLab(identity.name);
   try {
-    return await build(identity, owner, options.hostCount ?? 3);
+    return await build(identity, hostCount);
   } catch (error) {
-    await removeLab(labName);
+    await removeLab(identity.name);
     throw error;
   }
 }
 
-/** A lab that another process has created with `keep`. @throws Error when there is none. */
-export function openLab(name: string): Lab {
-  const state = readLabState(name);
-  if (state === undefined) throw new Error(`lab ${name} does not exist; create it with "lab up ${name}"`);
-  const identity = new LabIdentity(name);
-  const hosts = state.hosts.map(
-    ({ number, holderPid }) => new Host(identity, number, hostDirectory(name, number), holderPid),
-  );
-  return new Lab(identity, hosts);
-}
-
-async function build(identity: LabIdentity, owner: LabOwner | null, hostCount: number): Promise<Lab> {
+async function build(identity: LabIdentity, hostCount: number): Promise<Lab> {
   const inSwitch = ["-n", identity.switchNamespace];
   await execute("ip", ["netns", "add", identity.switchNamespace]);
   await execute("ip", [...inSwitch, "link", "add", "bridge", "type", "bridge", "mcast_snooping", "0"]);
   await execute("ip", [...inSwitch, "link", "set", "bridge", "up"]);
   const hosts: Host[] = [];
   for (let number = 1; number <= hostCount; number++) {
-    const directory = hostDirectory(identity.name, number);
+    const directory = join(labDirectory(identity.name), String(number));
     mkdirSync(directory, { recursive: true });
     hosts.push(await createHost(identity, number, directory));
   }
-  const states = hosts.map((host) => ({ number: host.number, holderPid: host.holderPid }));
-  writeLabState({ name: identity.name, owner, hosts: states });
   return new Lab(identity, hosts);
-}
-
-function hostDirectory(name: string, number: number): string {
-  return join(labDirectory(name), String(number));
-}
-
-function ownProcess(): LabOwner {
-  const owner = processOwner(process.pid);
-  if (owner === undefined) throw new Error("/proc is not mounted");
-  return owner;
 }
 
 /*
@@ -205,17 +181,8 @@ function ownProcess(): LabOwner {
  * host by host, two of three nodes could form a ring before the third was let in.
  */
 
-/** Separates the ports of each part from those of all others, in addition to the existing cuts. */
-async function addCuts(namespace: string, parts: readonly (readonly string[])[]): Promise<void> {
-  await restore(namespace, ["--noflush"], parts);
-}
-
-/** Like `addCuts`, but replaces the existing cuts. */
-async function replaceCuts(namespace: string, parts: readonly (readonly string[])[]): Promise<void> {
-  await restore(namespace, [], parts);
-}
-
-async function restore(
+/** Separates the ports of each part from those of all others. Existing cuts end, unless an option keeps them. */
+async function writeCuts(
   namespace: string,
   options: readonly string[],
   parts: readonly (readonly string[])[],

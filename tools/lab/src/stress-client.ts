@@ -3,6 +3,7 @@ import type { LabProcess, ProcessExit } from "@corosync/lab-process";
 import { compileCProgram } from "./c-programs.ts";
 import type { DaemonKind } from "./daemon-node.ts";
 import type { Host } from "./host.ts";
+import { StressHistory } from "./stress/history.ts";
 import { expectedStressLine, STRESS_MAX_LENGTH_BYTES } from "./stress-content.ts";
 
 export interface StressOptions {
@@ -59,9 +60,7 @@ export async function joinedStress(
   options: StressOptions,
 ): Promise<StressClient> {
   const line = (pattern: RegExp) =>
-    client.waitForLog(pattern, { timeoutMs: options.joinTimeoutMs ?? 20_000 }).catch((error: unknown) => {
-      throw new Error(`${String(error)}\n${client.errors.tail()}`);
-    });
+    client.waitForLog(pattern, { timeoutMs: options.joinTimeoutMs ?? 20_000 });
   const [, nodeId, pid] = (await line(/^ready \d+ \d+$/)).split(" ");
   await line(new RegExp(`^confchg members.* ${nodeId}:${pid}\\b.* left`));
   return new StressClient(client, kind, Number(nodeId), Number(pid), options);
@@ -76,6 +75,7 @@ export class StressClient {
   readonly seed: number;
   readonly minLengthBytes: number;
   readonly maxLengthBytes: number;
+  readonly history: StressHistory;
 
   constructor(process: LabProcess, kind: DaemonKind, nodeId: number, pid: number, options: StressOptions) {
     this.process = process;
@@ -85,6 +85,11 @@ export class StressClient {
     this.seed = options.seed;
     this.minLengthBytes = options.minLengthBytes ?? 1;
     this.maxLengthBytes = options.maxLengthBytes ?? STRESS_MAX_LENGTH_BYTES;
+    this.history = new StressHistory(
+      `client ${this.address}, ${process.title}`,
+      this.address,
+      process.log.lines,
+    );
   }
 
   /** "NODEID:PID" as the lines show it. */
@@ -156,48 +161,13 @@ export class StressClient {
   /** Resolves when the last configuration change shows exactly these processes. */
   async waitForGroup(clients: readonly StressClient[], timeoutMs = 20_000): Promise<void> {
     const wanted = clients.map((client) => client.address).sort();
-    const scan = new LineScan(this.process.log.lines);
-    let current = "";
-    await this.process.log.until(
-      () => {
-        scan.forEachNew((line) => {
-          const members = /^confchg members((?: \d+:\d+)*) left/.exec(line)?.[1];
-          if (members !== undefined) current = members.trim().split(" ").sort().join(" ");
-        });
-        return current === wanted.join(" ") ? true : undefined;
-      },
-      `group of ${wanted.join(" ")}`,
-      { timeoutMs },
-    );
+    const isWanted = () => this.history.read().members === wanted.join(" ") || undefined;
+    await this.process.log.until(isWanted, `group of ${wanted.join(" ")}`, { timeoutMs });
   }
 
   /** Resolves when this many messages were delivered to this client in all. */
   async waitForDelivered(count: number, timeoutMs = 60_000): Promise<void> {
-    const scan = new LineScan(this.process.log.lines);
-    let delivered = 0;
-    await this.process.log.until(
-      () => {
-        scan.forEachNew((line) => {
-          if (line.startsWith("message ")) delivered++;
-        });
-        return delivered >= count ? true : undefined;
-      },
-      `${count} deliveries`,
-      { timeoutMs },
-    );
-  }
-}
-
-/** Visits each line of a growing log exactly once. */
-class LineScan {
-  private readonly lines: readonly string[];
-  private next = 0;
-
-  constructor(lines: readonly string[]) {
-    this.lines = lines;
-  }
-
-  forEachNew(visit: (line: string) => void): void {
-    while (this.next < this.lines.length) visit(this.lines[this.next++]!);
+    const hasAll = () => this.history.read().messageCount >= count || undefined;
+    await this.process.log.until(hasAll, `${count} deliveries`, { timeoutMs });
   }
 }

@@ -18,7 +18,7 @@ let lab: Lab;
 let printed: string;
 
 beforeAll(async () => {
-  lab = await createLab(undefined, { hostCount: 4 });
+  lab = await createLab(4);
   await lab.addLink(1);
 });
 afterAll(() => lab?.teardown());

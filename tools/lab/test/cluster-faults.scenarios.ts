@@ -9,7 +9,7 @@ import { toolCommand } from "./node-tools.ts";
 let lab: Lab;
 
 beforeEach(async () => {
-  lab = await createLab(undefined, { hostCount: 4 });
+  lab = await createLab(4);
   await runCluster(lab.host(1), ["init", "shop", ...own(1)]);
 }, 60_000);
 afterEach(() => lab.teardown());

@@ -58,9 +58,7 @@ export class InteropCluster {
 
   /** Waits until each of these nodes has a synchronised ring of exactly these nodes, and one ring id. */
   async waitForRing(numbers: readonly number[], timeoutMs?: number): Promise<void> {
-    const rings = await Promise.all(
-      numbers.map((number) => this.node(number).waitForMembers(numbers, timeoutMs)),
-    );
+    const rings = await this.lab.waitForRing(numbers, timeoutMs);
     const ringIds = new Set(rings.map((ring) => ring.ringId));
     if (ringIds.size > 1) throw new Error(`nodes ${numbers} are on different rings: ${[...ringIds]}`);
   }
@@ -92,7 +90,7 @@ export async function withCluster(
   config: ConfigOptions,
   scenario: (cluster: InteropCluster) => Promise<void>,
 ): Promise<void> {
-  const lab = await createLab(undefined, { hostCount: mix.length });
+  await using lab = await createLab(mix.length);
   try {
     lab.writeConfig(config);
     await scenario(new InteropCluster(lab, mix));
@@ -100,8 +98,6 @@ export async function withCluster(
     throw new Error(`${error instanceof Error ? error.message : String(error)}\n\n${lastLines(lab)}`, {
       cause: error,
     });
-  } finally {
-    await lab.teardown();
   }
 }
 
@@ -119,7 +115,7 @@ function lastLines(lab: Lab): string {
 export function sharedCluster(mix: Mix, config: ConfigOptions): () => InteropCluster {
   let cluster: InteropCluster;
   beforeAll(async () => {
-    cluster = new InteropCluster(await createLab(undefined, { hostCount: mix.length }), mix);
+    cluster = new InteropCluster(await createLab(mix.length), mix);
     cluster.lab.writeConfig(config);
   });
   beforeEach(() => {

@@ -29,7 +29,7 @@ const TRY_TO_CONNECT = `
 
 describe("a lab", () => {
   it("gives hosts a network and directories of their own", { timeout: LIMIT_MS }, async () => {
-    await using lab = await createLab(undefined, { hostCount: 2 });
+    await using lab = await createLab(2);
     lab.host(1).writeEtc("mark", "one");
     expect(await lab.host(1).run(["cat", "/etc/corosync/mark"])).toBe("one");
     await expect(lab.host(2).run(["cat", "/etc/corosync/mark"])).rejects.toThrow(/No such file/);
@@ -39,7 +39,7 @@ describe("a lab", () => {
   });
 
   it("passes arguments as they are", { timeout: LIMIT_MS }, async () => {
-    await using lab = await createLab(undefined, { hostCount: 1 });
+    await using lab = await createLab(1);
     const odd = "$(reboot); `id` \"'";
     expect(await lab.host(1).run(["echo", odd])).toBe(`${odd}\n`);
   });
@@ -76,7 +76,7 @@ describe("a lab", () => {
     expect(daemons.length).toBeGreaterThanOrEqual(2);
     expect(await execute("ip", ["netns", "list"])).toContain(leftNamespace);
 
-    await using _next = await createLab(undefined, { hostCount: 1 });
+    await using _next = await createLab(1);
     expect(await execute("ip", ["netns", "list"])).not.toContain(leftNamespace);
     for (const pid of daemons) expect(processOwner(Number(pid))).toBeUndefined();
   });

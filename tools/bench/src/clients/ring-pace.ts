@@ -30,17 +30,16 @@ export interface RingPace {
   readonly lostRings: number;
 }
 
-const NODES = [1, 2, 3];
 const START_MS = 60_000;
 /** The idle rotations before the token is held: about a second, so that the clients do not set its pace. */
 const ROTATIONS_UNTIL_HOLD = 10_000;
 
 /** Measures the token's pace on three of our daemons at their default priority, with clients on node 1. */
 export async function measurePace(rounds: number, seconds: number): Promise<RingPace> {
-  await using lab = await createLab(undefined, { hostCount: NODES.length });
+  await using lab = await createLab();
   lab.writeConfig({ realTime: true, totem: { seqno_unchanged_const: ROTATIONS_UNTIL_HOLD } });
   for (const host of lab.hosts) host.start("ts");
-  await Promise.all(lab.hosts.map((host) => host.node.waitForMembers(NODES, START_MS)));
+  await lab.waitForRing(lab.numbers, START_MS);
   shareProcessors(lab);
   const formed = () => lab.node(1).ring.formedCount;
   const before = formed();

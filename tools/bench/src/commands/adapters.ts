@@ -18,7 +18,7 @@ export const adaptersCommand = benchCommand(
 )
   .addOption(secondsOption(1, 20))
   .action(async ({ rounds, seconds, markdown }) => {
-    await using lab = await createLab(undefined, { hostCount: 3 });
+    await using lab = await createLab(3);
     const startAll = (backend: string) =>
       Promise.all(lab.hosts.map((host) => startInstance(lab, host, "adapter-caller", backend)));
     const contenders = new Map([["ours", await startAll("ours")]]);

@@ -79,11 +79,9 @@ const ROWS = ["a fourth node is added", "it is removed while it runs"] as const;
 
 /** Returns the stalls of the two rows, in ms. */
 async function measure({ kind, add, remove }: Method): Promise<readonly number[]> {
-  await using lab = await createLab(undefined, { hostCount: FOUR.length });
+  await using lab = await createLab(FOUR.length);
   lab.writeConfig(config(THREE, 1), THREE);
   lab.writeConfig(config(FOUR, 2), [4]);
-  const ring = (members: readonly number[]) =>
-    Promise.all(members.map((one) => lab.node(one).waitForMembers(members)));
   const stallDuring = async (change: () => Promise<unknown>) => {
     const end = await watchStall([lab.host(2)], MESSAGE_INTERVAL_MS, MESSAGE_BYTES);
     await change();
@@ -91,16 +89,16 @@ async function measure({ kind, add, remove }: Method): Promise<readonly number[]
     return (await end()).stallMs;
   };
   for (const number of THREE) lab.host(number).start(kind);
-  await ring(THREE);
+  await lab.waitForRing(THREE);
   await stallDuring(() => pause(WARM_UP_MS));
   const adding = await stallDuring(async () => {
     await add(lab);
     lab.host(4).start(kind);
-    await ring(FOUR);
+    await lab.waitForRing(FOUR);
   });
   const removing = await stallDuring(async () => {
     await remove(lab);
-    await ring(THREE);
+    await lab.waitForRing(THREE);
   });
   return [adding, removing];
 }

@@ -15,7 +15,7 @@ export const cmapCommand = benchCommand("cmap", "requests to the configuration m
   .addOption(secondsOption())
   .addOption(kindsOption())
   .action(async ({ rounds, seconds, kinds, markdown }) => {
-    await using lab = await createLab(undefined, { hostCount: 1 });
+    await using lab = await createLab(1);
     // Neither daemon gets real-time priority: the clients have none, and they wait for the daemons.
     lab.writeConfig({});
     const host = lab.host(1);

@@ -47,7 +47,7 @@ async function measureRing(
   kindOf: (node: number) => DaemonKind,
 ): Promise<Record<Figure, number>> {
   const { nodeCount = 3, senders = { nodes: [1, 2], intervalMs: 10, bytes: 8 } } = fault;
-  await using lab = await createLab(undefined, { hostCount: nodeCount });
+  await using lab = await createLab(nodeCount);
   const config = { ...ENCRYPTED_KNET, ...fault.config };
   if (config.links === 2) await lab.addLink(1);
   if (fault.far !== undefined) await lab.moveAway(fault.far.hosts, fault.far.roundTripMs / 2);

@@ -5,7 +5,6 @@ import { benchCommand } from "../bench-command.ts";
 import { formatTable, type Sample, sampleCells } from "../sample-table.ts";
 
 const BENCH = join(import.meta.dirname, "../../dist/replica/state-bench.js");
-const NODES = [1, 2, 3];
 const LIMIT = { timeoutMs: 300_000 };
 const CALM_MS = 2000;
 
@@ -50,10 +49,10 @@ export const joinCommand = benchCommand(
   .option("--megabytes <count>", "size of the map", number(1, 4000), 1000)
   .option("--c-daemons", "run on C Corosync", false)
   .action(async ({ megabytes, rounds, cDaemons, markdown }) => {
-    await using lab = await createLab(undefined, { hostCount: NODES.length });
+    await using lab = await createLab();
     lab.writeConfig();
     for (const host of lab.hosts) host.start(cDaemons ? "c" : "ts");
-    for (const host of lab.hosts) await host.node.waitForMembers(NODES);
+    await lab.waitForRing();
     const writer = start(lab, 1, "write");
     await start(lab, 3, "fill", `${megabytes}`).waitForLog(/^ready/, LIMIT);
     const samples: Sample[] = [];

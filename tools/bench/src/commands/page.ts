@@ -1,9 +1,9 @@
 import { resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { createLab, type DaemonKind, type Host, integer } from "@corosync/lab";
-import { cpuSeconds } from "../bench-cluster.ts";
 import { benchCommand, inTurns, secondsOption } from "../bench-command.ts";
 import { KIND_NAMES } from "../client-command.ts";
+import { processorMs } from "../processor-time.ts";
 import { formatTable, median, type Sample, sampleCells } from "../sample-table.ts";
 
 const SCRAPES = 50;
@@ -18,18 +18,17 @@ interface Options {
 
 /** Measures the CPU usage of a process over the next `seconds`, as a percentage of one processor. */
 async function cpuPercent(pid: number, seconds: number): Promise<number> {
-  const before = cpuSeconds(pid);
+  const beforeMs = processorMs([{ pid }]);
   await sleep(seconds * 1000);
-  return ((cpuSeconds(pid) - before) / seconds) * 100;
+  return ((processorMs([{ pid }]) - beforeMs) / (seconds * 1000)) * 100;
 }
 
 async function measure(kind: DaemonKind, { nodes, pages, seconds }: Options): Promise<Sample[]> {
-  await using lab = await createLab(undefined, { hostCount: nodes });
+  await using lab = await createLab(nodes);
   await lab.addLink(1);
   lab.writeConfig({ transport: "knet", links: 2, votequorum: true });
   for (const { number } of lab.hosts) lab.host(number).start(kind);
-  const numbers = lab.hosts.map(({ number }) => number);
-  await Promise.all(numbers.map((number) => lab.node(number).waitForMembers(numbers)));
+  await lab.waitForRing();
   const host: Host = lab.host(1);
   const { pid } = host.node.process;
   const alone = await cpuPercent(pid, seconds);

@@ -46,7 +46,7 @@ async function startStores(lab: Lab, storage: boolean): Promise<Map<string, Stor
   const { hosts } = lab;
   lab.writeConfig();
   const daemons = hosts.map((host) => host.start("ts").process);
-  for (const host of hosts) await host.node.waitForMembers(NODES);
+  await lab.waitForRing();
   const startMap = async (servers: LabProcess[], argumentsOf: (host: Host) => string[]): Promise<Store> => ({
     writers: await Promise.all(hosts.map((host) => startWriter(host, ...argumentsOf(host)))),
     servers,
@@ -104,7 +104,7 @@ export const replicaCommand = benchCommand(
   .addOption(secondsOption(1, 50))
   .option("--storage", "also with a map that is kept on disk", false)
   .action(async ({ seconds, rounds, storage, markdown }) => {
-    await using lab = await createLab(undefined, { hostCount: NODES.length });
+    await using lab = await createLab(NODES.length);
     const stores = await startStores(lab, storage);
     // The first round does not count: V8 compiles the daemons and all clients during it.
     await measureRound(stores, 1, seconds);

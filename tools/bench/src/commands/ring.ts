@@ -35,7 +35,7 @@ export const ringCommand = benchCommand(
     const samples: Sample[] = [];
     for (const count of nodes) {
       console.error(`${count} nodes`);
-      await using lab = await createLab(undefined, { hostCount: count });
+      await using lab = await createLab(count);
       for (const column of inTurns(rounds, contenders)) {
         const measured = await measureRound(lab, CONTENDERS[column], settings);
         for (const [what, value] of Object.entries(measured))

@@ -1,12 +1,5 @@
 import { setTimeout as pause } from "node:timers/promises";
-import {
-  compileCProgram,
-  type DaemonKind,
-  type DaemonNode,
-  type Lab,
-  loggedAtMs,
-  type RingView,
-} from "@corosync/lab";
+import { compileCProgram, type DaemonKind, type DaemonNode, type Lab, loggedAtMs } from "@corosync/lab";
 import { clientCommand, REAL_TIME } from "../client-command.ts";
 import { median } from "../sample-table.ts";
 import { rotationTimes, type TokenArrival, tokenArrivals } from "./token-rotations.ts";
@@ -30,7 +23,7 @@ export class RingCluster implements AsyncDisposable {
     private readonly contender: Contender,
     tokenTimeoutMs: number,
   ) {
-    this.members = lab.hosts.map((host) => host.number);
+    this.members = lab.numbers;
     lab.writeConfig({ realTime: true, tokenTimeoutMs });
   }
 
@@ -66,13 +59,13 @@ export class RingCluster implements AsyncDisposable {
 
   /** Waits until these nodes form a ring, and returns the time at which the last of them formed it. */
   async formed(members: readonly number[]): Promise<number> {
-    const rings = await this.rings(members);
+    const rings = await this.lab.waitForRing(members, RING_LIMIT_MS);
     return Math.max(...rings.map(({ formedAtMs }) => formedAtMs));
   }
 
   /** Waits until these nodes have synchronized their ring, and returns how long the slowest of them took. */
   async synchronized(members: readonly number[]): Promise<number> {
-    const rings = await this.rings(members);
+    const rings = await this.lab.waitForRing(members, RING_LIMIT_MS);
     return Math.max(...rings.map(({ formedAtMs, completedAtMs }) => completedAtMs - formedAtMs));
   }
 
@@ -85,11 +78,6 @@ export class RingCluster implements AsyncDisposable {
       const process = host.spawn([...client, "--count", String(share)], `cpg-members on host ${host.number}`);
       await process.waitForLog(/^ready$/, { timeoutMs: RING_LIMIT_MS });
     }
-  }
-
-  private async rings(members: readonly number[]): Promise<RingView[]> {
-    const waits = members.map((number) => this.node(number).waitForMembers(members, RING_LIMIT_MS));
-    return await Promise.all(waits);
   }
 
   /** Rings formed so far, as the watched node knows them. */

@@ -56,12 +56,12 @@ export interface ChurnResult {
  */
 export async function runChurn(options: ChurnOptions): Promise<ChurnResult> {
   const { warmUpChanges, periodMs } = options;
-  await using lab = await createLab(undefined, { hostCount: FLAPPING_HOST });
+  await using lab = await createLab(FLAPPING_HOST);
   // Use real-time priority and locked memory, as a daemon does by default.
   lab.writeConfig({ realTime: true, tokenTimeoutMs: TOKEN_TIMEOUT_MS });
   for (const number of DAEMONS) startDaemon(lab, number, options);
   const daemons = DAEMONS.map((number) => lab.node(number));
-  await Promise.all(daemons.map((daemon) => daemon.waitForMembers(DAEMONS)));
+  await lab.waitForRing(DAEMONS);
   const watch = new MemoryWatch(daemons, options.sampleMs, options.collected, options.note);
   try {
     await Promise.race([watch.failed, pause(options.idleSeconds * 1000)]);

@@ -62,7 +62,7 @@ export class TestCluster implements AsyncDisposable {
    * @param ours the hosts that start with our daemon, whatever the kind
    */
   static async open(name: ClusterName, kind: DaemonKind, ours: readonly number[] = []): Promise<TestCluster> {
-    const lab = await createLab(undefined, { hostCount: name === "pair" ? 2 : 3 });
+    const lab = await createLab(name === "pair" ? 2 : 3);
     const cluster = new TestCluster(lab, name, kind);
     if ((cluster.config.links ?? 1) > 1) await lab.addLink(1);
     cluster.writeConfig();
@@ -74,7 +74,7 @@ export class TestCluster implements AsyncDisposable {
   }
 
   get numbers(): number[] {
-    return this.lab.hosts.map(({ number }) => number);
+    return this.lab.numbers;
   }
 
   start(number: number): void {
@@ -82,7 +82,7 @@ export class TestCluster implements AsyncDisposable {
   }
 
   async waitForRing(numbers: readonly number[]): Promise<void> {
-    await Promise.all(numbers.map((number) => this.lab.node(number).waitForMembers(numbers)));
+    await this.lab.waitForRing(numbers);
   }
 
   /** Waits until the output of `corosync-cfgtool -s` on a host is as wanted. @throws Error after 20 s */

@@ -112,9 +112,7 @@ export async function runLinearizability({
   const allWrite = () =>
     Promise.all(
       [...clients.values()].map((client) =>
-        client.waitForLog(/^written/, { from: client.log.lines.length, ...LIMIT }).catch((cause) => {
-          throw new Error(`${client.title} has stopped writing\n${client.errors.tail()}`, { cause });
-        }),
+        client.waitForLog(/^written/, { from: client.log.lines.length, ...LIMIT }),
       ),
     );
 

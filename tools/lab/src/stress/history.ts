@@ -24,6 +24,7 @@ export class StressHistory {
   readonly epochs: Epoch[] = [{ ring: undefined, nodes: [], events: [] }];
   /** The number of the client's own messages that were delivered back to it. */
   ownCount = 0;
+  messageCount = 0;
   /** The group's members, sorted, as the last change has them: "1:77 2:78". */
   members = "";
   private readonly lines: readonly string[];
@@ -49,6 +50,7 @@ export class StressHistory {
   private readLine(line: string): void {
     if (line.startsWith("message ")) {
       this.epochs.at(-1)!.events.push(line);
+      this.messageCount++;
       if (line.startsWith(this.ownPrefix)) this.ownCount++;
     } else if (line.startsWith("confchg ")) {
       this.epochs.at(-1)!.events.push(line);

@@ -6,7 +6,6 @@ import type { Host } from "../host.ts";
 import { joinedStress, launchStress, type StressClient, type StressOptions } from "../stress-client.ts";
 import { expectedStressLine } from "../stress-content.ts";
 import type { ClientRecord } from "./history.ts";
-import { StressHistory } from "./history.ts";
 
 const FORMED = /\[TOTEM ?\] A new membership \(([0-9a-f.:]+)\) was formed\./;
 /** C installs its signal handlers just before it logs this line. */
@@ -14,19 +13,13 @@ const isOfTransport = (line: string) => line.includes("Initializing transport");
 /** Message lengths range from several per packet to several packets each. */
 const LENGTHS = { minLengthBytes: 4, maxLengthBytes: 20_000 };
 
-/** A client that has joined, and what it has seen so far. */
-export interface Sender {
-  readonly client: StressClient;
-  readonly history: StressHistory;
-}
-
 /** A daemon from start to end, and the client that runs beside it. */
 class Incarnation {
   readonly daemon: DaemonNode;
   /** Set before we stop the daemon. An exit while it is unset is a finding. */
   expectedExit: ProcessExit | undefined;
   client: LabProcess | undefined;
-  sender: Sender | undefined;
+  sender: StressClient | undefined;
   /** Resolves when the client has joined or failed. */
   begun: Promise<void> = Promise.resolve();
 
@@ -59,7 +52,7 @@ export class StressNode {
   }
 
   /** The client of the running daemon, when it has joined. @throws Error when it could not */
-  async sender(): Promise<Sender> {
+  async sender(): Promise<StressClient> {
     const incarnation = this.incarnations.at(-1)!;
     await incarnation.begun;
     if (incarnation.sender === undefined) throw new Error(`host ${this.number} has no client in the group`);
@@ -85,7 +78,7 @@ export class StressNode {
   }
 
   signal(signal: "SIGSTOP" | "SIGCONT"): void {
-    process.kill(this.daemon.pid, signal);
+    this.daemon.process.signal(signal);
   }
 
   /**
@@ -96,12 +89,12 @@ export class StressNode {
     const incarnation = this.incarnations.at(-1)!;
     const { sender } = incarnation;
     if (sender === undefined || incarnation.ending) return;
-    const { client, history } = sender;
+    const { history } = sender;
     const total = history.read().ownCount + count;
     try {
-      client.send(count);
-      await client.waitForSent(total, this.limitMs);
-      await client.process.log.until(
+      sender.send(count);
+      await sender.waitForSent(total, this.limitMs);
+      await sender.process.log.until(
         () => history.read().ownCount >= total || undefined,
         `${total} own messages`,
         { timeoutMs: this.limitMs },
@@ -117,10 +110,9 @@ export class StressNode {
       const { daemon, sender } = incarnation;
       if (sender === undefined) return [];
       const rings = daemon.log.lines.flatMap((line) => FORMED.exec(line)?.[1] ?? []);
-      const { client, history } = sender;
-      const { minLengthBytes } = LENGTHS;
+      const { history, seed, minLengthBytes, maxLengthBytes } = sender;
       const expectedContent = (counter: number) =>
-        expectedStressLine(client.seed, counter, client.maxLengthBytes, minLengthBytes);
+        expectedStressLine(seed, counter, maxLengthBytes, minLengthBytes);
       const { kind } = this;
       return [{ history: history.read(), rings, expectedContent, kind, survived: !incarnation.ending }];
     });
@@ -144,10 +136,7 @@ export class StressNode {
     const options: StressOptions = { group: "stress", seed, ...LENGTHS, joinTimeoutMs: this.limitMs };
     incarnation.client = await launchStress(this.host, this.kind, options);
     if (incarnation.ending) await incarnation.client.kill("SIGKILL");
-    const client = await joinedStress(incarnation.client, this.kind, options);
-    const title = `client ${client.address} on host ${this.number} (${this.kind})`;
-    const history = new StressHistory(title, client.address, client.process.log.lines);
-    incarnation.sender = { client, history };
+    incarnation.sender = await joinedStress(incarnation.client, this.kind, options);
   }
 
   private ended(incarnation: Incarnation, exit: ProcessExit): void {

@@ -57,18 +57,14 @@ const LARGE_BATCH = 120;
  */
 export async function runStress(options: StressRunOptions): Promise<StressResult> {
   const mix = options.mix ?? DEFAULT_MIX;
-  const lab = await createLab(undefined, { hostCount: mix.length });
-  try {
-    await lab.addLink(1);
-    lab.writeConfig({
-      ...NETWORKS[options.transport ?? "knet"],
-      tokenTimeoutMs: options.tokenTimeoutMs ?? TOKEN_MS,
-      debug: options.debug ?? false,
-    });
-    return await new StressRun(lab, mix, options).run();
-  } finally {
-    await lab.teardown();
-  }
+  await using lab = await createLab(mix.length);
+  await lab.addLink(1);
+  lab.writeConfig({
+    ...NETWORKS[options.transport ?? "knet"],
+    tokenTimeoutMs: options.tokenTimeoutMs ?? TOKEN_MS,
+    debug: options.debug ?? false,
+  });
+  return await new StressRun(lab, mix, options).run();
 }
 
 class StressRun {
@@ -109,7 +105,7 @@ class StressRun {
     for (const node of this.nodes) await node.end("SIGTERM");
     if (this.options.keepIn !== undefined) for (const node of this.nodes) node.keep(this.options.keepIn);
     const daemons = this.lab.hosts.flatMap((host) => host.nodes);
-    this.findings.push(...daemons.flatMap(loggedErrors).map(describeError));
+    this.findings.push(...daemons.flatMap(loggedErrors));
     return {
       findings: this.findings,
       journal: this.journal,
@@ -208,20 +204,20 @@ class StressRun {
     const limit = { timeoutMs: SETTLE_MS };
     const senders = await Promise.all(this.nodes.map((node) => node.sender()));
     const addresses = senders.map(({ history }) => history.address).sort();
-    for (const { client, history } of senders) {
-      const whole = () => isComplete(history.read().members.split(" "), addresses, client.kind) || undefined;
-      await client.process.log.until(whole, `group of ${addresses}`, limit);
+    for (const { kind, process, history } of senders) {
+      const whole = () => isComplete(history.read().members.split(" "), addresses, kind) || undefined;
+      await process.log.until(whole, `group of ${addresses}`, limit);
     }
     const lines = await Promise.all(
       this.nodes.map(async (node, index) => {
-        const { client, history } = senders[index]!;
+        const { nodeId, pid, history } = senders[index]!;
         const counter = history.read().ownCount;
         await node.send(1);
-        return new RegExp(`^message ${client.nodeId} ${client.pid} ${counter} `);
+        return new RegExp(`^message ${nodeId} ${pid} ${counter} `);
       }),
     );
     await Promise.all(
-      senders.flatMap(({ client }) => lines.map((line) => client.process.waitForLog(line, limit))),
+      senders.flatMap((client) => lines.map((line) => client.process.waitForLog(line, limit))),
     );
   }
 
@@ -238,18 +234,9 @@ function isComplete(members: readonly string[], clients: readonly string[], kind
   return complete && (kind === "c" || members.length === clients.length);
 }
 
-function describeError({ title, line }: LoggedError): string {
-  return `${title} logged: ${line}`;
-}
-
-export interface LoggedError {
-  readonly title: string;
-  readonly line: string;
-}
-
 const SERIOUS = / (?:error|crit|alert|emerg)\s+\[/;
 
 /** Lines that no daemon should write, whatever the network does. */
-function loggedErrors({ log }: DaemonNode): LoggedError[] {
-  return log.lines.filter((line) => SERIOUS.test(line)).map((line) => ({ title: log.title, line }));
+function loggedErrors({ log }: DaemonNode): string[] {
+  return log.lines.filter((line) => SERIOUS.test(line)).map((line) => `${log.title} logged: ${line}`);
 }

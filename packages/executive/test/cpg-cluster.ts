@@ -1,6 +1,6 @@
 import { ByteSpan } from "@corosync/codec";
 import { type CpgBehaviour, createCpgEngine, protocol } from "@corosync/cpg";
-import { createExecutive, type Executive } from "@corosync/executive";
+import type { Executive } from "@corosync/executive";
 import type { ConnectionHandler, ServerConnection, TransportServer } from "@corosync/ipc";
 import {
   encodeBareRequest,
@@ -9,7 +9,8 @@ import {
   type ServiceEngine,
   type SyncCallbacks,
 } from "@corosync/service";
-import { BusNode, TotalOrderBus } from "@corosync/service/testing";
+import type { BusNode } from "@corosync/service/testing";
+import { BusCluster } from "./bus-cluster.ts";
 
 const { EVENT_ID, REASON, REQUEST_ID } = protocol;
 const REASON_NAMES = Object.fromEntries(
@@ -197,7 +198,7 @@ export function silentService(id: number, name: string, callbacks?: Partial<Sync
   };
 }
 
-export interface TestClusterOptions {
+export interface CpgClusterOptions {
   readonly behaviour?: CpgBehaviour;
   /** More services of a node, besides CPG. */
   readonly services?: (nodeId: number) => readonly ServiceEngine[];
@@ -205,44 +206,43 @@ export interface TestClusterOptions {
   readonly queueBytes?: number;
 }
 
-/** Executives with CPG on a bus. */
-export class TestCluster {
-  readonly bus = new TotalOrderBus();
+/** Executives with CPG, whose clients speak its protocol without a transport. */
+export class CpgCluster extends BusCluster {
   readonly nodes = new Map<number, TestNode>();
   readonly names = new Map<number, string>();
   readonly clients = new Map<string, TestClient>();
   nowMs = 0;
   #nextPid = 1000;
 
-  constructor(readonly options: TestClusterOptions = {}) {}
+  constructor(readonly options: CpgClusterOptions = {}) {
+    super();
+  }
 
   async start(...ids: number[]): Promise<void> {
     for (const id of ids) {
-      const totem = this.bus.add(new BusNode(id, this.options.queueBytes));
-      const { behaviour, services } = this.options;
+      const { behaviour, services, queueBytes } = this.options;
       const log: string[] = [];
-      const executive = createExecutive({
-        totem,
+      const executive = this.add(id, {
+        queueBytes,
         services: [createCpgEngine(behaviour === undefined ? {} : { behaviour }), ...(services?.(id) ?? [])],
         log: (subsystem, level, text) => log.push(`${subsystem} ${level} ${text}`),
         random: () => 0x1234,
         nowMs: () => this.nowMs,
-        setTimer: () => () => {},
       });
       let server: TestServer | null = null;
       await executive.serve((_service, handler) => {
         server = new TestServer(handler);
         return server;
       });
-      this.nodes.set(id, { totem, executive, server: server!, log });
+      this.nodes.set(id, { totem: this.bus.nodes.get(id)!, executive, server: server!, log });
     }
   }
 
   /** The daemon is killed: its clients notice, the ring does not yet. */
-  kill(id: number): void {
+  override kill(id: number): void {
     const node = this.nodes.get(id)!;
     for (const client of node.server.clients) client.open = false;
-    this.bus.remove(id);
+    super.kill(id);
     this.nodes.delete(id);
   }
 

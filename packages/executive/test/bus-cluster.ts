@@ -1,0 +1,74 @@
+import { createExecutive, type Executive, type ExecutiveOptions } from "@corosync/executive";
+import {
+  type ConnectionHandler,
+  type MemoryTransport,
+  type MemoryTransportOptions,
+  memoryTransport,
+} from "@corosync/ipc";
+import { BusNode, TotalOrderBus } from "@corosync/service/testing";
+
+/** The options in which a test's executive differs from one whose log is ignored and whose timers never expire. */
+type NodeOptions = Pick<ExecutiveOptions, "services"> &
+  Partial<Omit<ExecutiveOptions, "totem">> & {
+    /** The size of the node's send queue, in bytes. */
+    readonly queueBytes?: number | undefined;
+  };
+
+interface Served {
+  readonly transport: MemoryTransport;
+  readonly handler: ConnectionHandler;
+}
+
+/** Executives on the ordered bus: everything but the network. */
+export class BusCluster {
+  readonly bus = new TotalOrderBus();
+  readonly executives = new Map<number, Executive>();
+  readonly #transports = new Map<number, Map<string, Served>>();
+
+  /** Starts an executive, which is in no ring and has no clients yet. */
+  add(nodeId: number, { queueBytes, ...options }: NodeOptions): Executive {
+    const executive = createExecutive({
+      totem: this.bus.add(new BusNode(nodeId, queueBytes)),
+      log: () => undefined,
+      random: () => 7,
+      nowMs: () => 0,
+      setTimer: () => () => undefined,
+      ...options,
+    });
+    this.executives.set(nodeId, executive);
+    return executive;
+  }
+
+  /** Offers a node's services to clients in memory. */
+  async serve(nodeId: number, options: MemoryTransportOptions = {}): Promise<void> {
+    const transports = new Map<string, Served>();
+    this.#transports.set(nodeId, transports);
+    await this.executives.get(nodeId)!.serve((service, handler) => {
+      const transport = memoryTransport(handler, options);
+      transports.set(service, { transport, handler });
+      return transport.server;
+    });
+  }
+
+  transport(nodeId: number, service = "cpg"): MemoryTransport {
+    return this.#transports.get(nodeId)!.get(service)!.transport;
+  }
+
+  /** The service's side of its connections, for clients that need no transport. */
+  handler(nodeId: number, service: string): ConnectionHandler {
+    return this.#transports.get(nodeId)!.get(service)!.handler;
+  }
+
+  /** Forms these rings and lets them run until they are idle. */
+  form(...rings: readonly (readonly number[])[]): void {
+    for (const ring of rings) this.bus.install(ring);
+    this.bus.settle();
+  }
+
+  /** The daemon dies: its clients lose their connections, and the others notice when they form their next ring. */
+  kill(nodeId: number): void {
+    this.bus.remove(nodeId);
+    this.executives.delete(nodeId);
+    for (const { transport } of this.#transports.get(nodeId)?.values() ?? []) void transport.server.close();
+  }
+}
