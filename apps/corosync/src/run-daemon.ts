@@ -218,7 +218,10 @@ class Daemon {
       stateDirectory,
       readConfiguration: () => file.read(),
       configurationFile: file,
-      describeFiles: async (running, key) => ({ ...(await compareFiles(running, key)), ...exits.keys }),
+      describeFiles: async (running, key) => ({
+        file: await compareFiles(running, key),
+        exits: exits.earlier,
+      }),
       applyLogging: (next) => this.#targets.reconfigure(next),
       reopenLogFiles: () => this.#targets.reopenFiles(),
       dumpFlightData: () => void flightData.dump(),

@@ -1,4 +1,4 @@
-import { type Cluster, CsError, type CsErrorName, type NodeStatus } from "@corosync/client";
+import { type CfgNodeStatus, type Cluster, CsError, type CsErrorName } from "@corosync/client";
 
 /** The state of a cluster, as far as the tool can see it. */
 export interface Scenario {
@@ -21,7 +21,7 @@ export interface Scenario {
 
 export const KNET: Scenario = { transport: "knet", links: 1, nodes: [1, 2, 3], running: [1, 2, 3] };
 
-function nodeStatus(scenario: Scenario, nodeId: number): NodeStatus {
+function nodeStatus(scenario: Scenario, nodeId: number): CfgNodeStatus {
   const { transport, links, nodes, running } = scenario;
   const reachable = running.includes(nodeId);
   const knet = transport === "knet";

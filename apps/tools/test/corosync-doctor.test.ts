@@ -2,11 +2,12 @@ import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import type { CauseName } from "../src/doctor/cause.ts";
 import { diagnose, needsSecondPass } from "../src/doctor/diagnose.ts";
-import type { DaemonAnswers, Evidence, FileFinding } from "../src/doctor/evidence.ts";
+import type { Evidence, FileFinding } from "../src/doctor/evidence.ts";
 import { reportJson, reportText } from "../src/doctor/report.ts";
 import { runningSettings } from "../src/doctor/settings.ts";
-import { type Difference, evidence, NODELIST, ring, traffic } from "./doctor-evidence.ts";
+import { type Difference, evidence, ring, SHARED, traffic } from "./doctor-evidence.ts";
 import { checkLine } from "./json-lines.ts";
+import { link, node, status, VOTES } from "./node-status.ts";
 
 const withFile = (digest: string, isCommitted: boolean) => ({
   file: { path: "/c", notLoaded: [], error: null, keyError: null, origin: { digest, isCommitted } },
@@ -14,7 +15,9 @@ const withFile = (digest: string, isCommitted: boolean) => ({
 const finding = (severity: FileFinding["severity"], text: string): FileFinding => {
   return { severity, location: "corosync.conf:3", key: null, text, reason: "", suggestion: null };
 };
-const PROVIDER = { provider: "corosync_votequorum" };
+const BANK = { otherClusterName: "bank" };
+const FULL_QUEUE = { "pg.msg_reserved": 900, "pg.msg_queue_avail": 100 };
+const BEHIND_NAT = { 3: { nodes: [node(1), node(2), node(3, {}, ["10.0.0.3"])] } };
 const left = (nodeId: number, kind: string) => ({ left: [{ nodeId, kind, text: kind }] });
 /** The evidence of a ring that was formed again and again. */
 const CHURN = { 1: { rings: Array.from({ length: 21 }, (_, index) => ring(50 - 2 * index)) } };
@@ -60,35 +63,17 @@ const PROBLEMS: readonly (readonly [CauseName, string, Difference])[] = [
     { host: { interfaces: [{ name: "eth0", up: false, mtuBytes: 1500, addresses: ["192.0.2.1"] }] } },
   ],
   ["address-missing", "an address that is gone", { host: { interfaces: [] } }],
+
   [
-    "local-firewall",
-    "a rule that drops, and a node that is missing",
+    "local-packet-drop",
+    "pings that are not answered, and a daemon that can form no ring",
     {
-      ...heard({ pongs: 0 }, { pongs: 0 }),
-      links: { "1-2": { connected: false } },
-      host: { dropRules: [{ direction: "in", port: 5405, rule: "-A INPUT -j DROP" }] },
-    },
-  ],
-  [
-    "local-firewall",
-    "a rule that drops, and a daemon that can form no ring",
-    {
-      daemon: { isWithoutRing: true },
+      daemon: { statistics: { "srp.continuous_gather": 4 } },
       links: { "1-2": { pongs: 0 }, "1-3": { pongs: 0 } },
       peers: { [OF_3]: traffic(3, {}, { pongs: 0 }) },
-      host: { dropRules: [{ direction: "in", port: 5405, rule: "-A INPUT -j DROP" }] },
     },
   ],
-  [
-    "one-way-link",
-    "a firewall rule with a mask that is no prefix",
-    {
-      ...heard({ pongs: 0 }),
-      host: {
-        dropRules: [{ direction: "in", port: 5405, rule: "-A INPUT -s 10.0.0.1/255.0.0.255 -j DROP" }],
-      },
-    },
-  ],
+
   ["local-packet-drop", "pings that the daemon does not get", heard({}, { pongs: 0 })],
   ["one-way-link", "pings without answers", heard({ pongs: 0 })],
   ["unknown", "a non-member that answers pings", heard({})],
@@ -112,28 +97,21 @@ const PROBLEMS: readonly (readonly [CauseName, string, Difference])[] = [
   ],
   ["unlisted-node", "packets of a node that is not listed", { peers: { "192.0.2.4": traffic(4) } }],
   ["peer-daemon-absent", "a machine without a daemon", silent({ isPortClosed: true })],
-  ["peer-silent", "a machine whose daemon is silent", silent({})],
-  ["host-unreachable", "a machine that does not answer", silent({ host: "silent" })],
-  ["partition", "no machine that answers", silent({ host: "silent" }, [2, 3])],
+  ["unknown", "a machine whose daemon is silent", silent({})],
+
+  ["unknown", "no machine that answers", silent({}, [2, 3])],
   ["packet-loss", "pings that are lost", { links: { "1-3": { pongs: 140 } } }],
   ["large-packets", "large packets that are lost", { probes: { [OF_3]: { largePackets: false } } }],
   ["latency", "slow echoes", { daemon: { echoes: { 3: { sent: 150, answered: 150, medianMs: 400 } } } }],
-  [
-    "duplicate-address",
-    "packets of one address from two interfaces",
-    {
-      links: { "1-3": { pongs: 90 } },
-      peers: { [OF_3]: { ...traffic(3), senders: ["02:00:00:00:00:03", "02:00:00:00:00:09"] } },
-    },
-  ],
+
   ["too-many-expected-votes", "more votes than there are", { votes: { expectedVotes: 9, quorum: 5 } }],
   ["two-node-with-more", "two_node in force with three nodes", { votes: { twoNode: true } }],
+  ["two-node-with-more", "two_node in the file of three nodes", { shared: { "quorum.two_node": "1" } }],
   [
-    "two-node-with-more",
-    "two_node in the file of three nodes",
-    { settings: { quorum: { ...PROVIDER, two_node: "1" } } },
+    "too-many-expected-votes",
+    "no votes at all",
+    { daemon: { nodes: [1, 2, 3].map((id) => node(id, { listedVotes: 0 })), others: [] } },
   ],
-  ["too-many-expected-votes", "no votes at all", { settings: { votes: { 1: 0, 2: 0, 3: 0 } } }],
   [
     "wait-for-all",
     "a node that waits for all",
@@ -143,13 +121,9 @@ const PROBLEMS: readonly (readonly [CauseName, string, Difference])[] = [
       votes: { waitForAll: true, totalVotes: 2 },
     },
   ],
-  ["not-quorate", "too few votes", { daemon: { quorate: false }, votes: { totalVotes: 1 } }],
-  [
-    "quorum-device",
-    "a quorum device that does not run",
-    { settings: { quorum: { ...PROVIDER, "device.model": "net", "device.votes": 1 } } },
-  ],
-  ["cluster-name-mismatch", "a member with another name", { daemon: { otherClusterNames: { 3: "bank" } } }],
+  ["unknown", "too few votes", { daemon: { quorate: false }, votes: { totalVotes: 1 } }],
+  ["quorum-device", "a quorum device that does not run", { shared: { "quorum.device.model": "net" } }],
+  ["cluster-name-mismatch", "a member with another name", { nodes: { 3: BANK } }],
   ["config-version-mismatch", "files of two versions", { versions: { 2: 2, 3: 2 } }],
   ["not-loaded", "a file that was not loaded", { file: { notLoaded: ["totem.token"] } }],
   [
@@ -179,18 +153,19 @@ const PROBLEMS: readonly (readonly [CauseName, string, Difference])[] = [
   [
     "settings-mismatch",
     "many rings, and another token timeout",
-    { reports: { ...CHURN, 3: { settings: { "totem.token": "1650" } } } },
+    { reports: { ...CHURN, 3: { settings: { ...SHARED, "totem.token": "1650" } } } },
   ],
   [
     "nodelist-mismatch",
     "a member that lacks a node",
-    { reports: { 2: { nodelist: { 1: NODELIST[1]!, 2: NODELIST[2]! } } } },
+    { reports: { 2: { nodes: [node(1), node(2), node(3, { listedVotes: null })] } } },
   ],
   [
-    "network-interrupted",
-    "links that went down while the daemons ran",
-    { links: { "1-2": CUTS, "3-2": CUTS } },
+    "nodelist-mismatch",
+    "another address on a link that is down",
+    { reports: BEHIND_NAT, links: { "1-3": { connected: false } } },
   ],
+  ["unknown", "links that went down while the daemons ran", { links: { "1-2": CUTS, "3-2": CUTS } }],
   [
     "daemon-paused",
     "links that went down while a daemon did not run",
@@ -222,7 +197,7 @@ const PROBLEMS: readonly (readonly [CauseName, string, Difference])[] = [
   ],
   ["link-mismatch", "pings with another link's number", heard({ links: [1], ports: [5406] })],
   [
-    "outdated-file",
+    "clean-shutdown",
     "a node that left as soon as it had joined with an old version",
     {
       ...silent({ isPortClosed: true }),
@@ -277,16 +252,16 @@ const PROBLEMS: readonly (readonly [CauseName, string, Difference])[] = [
     "a full queue, and a dead member whose link has not timed out",
     {
       daemon: STALLED,
-      reports: { 1: { queueShare: 0.9 }, 3: null },
+      reports: { 1: { statistics: FULL_QUEUE }, 3: null },
       links: { "1-3": { pongs: 0 }, "2-3": { pongs: 0 } },
       peers: { [OF_3]: null },
       probes: { [OF_3]: { isPortClosed: true } },
     },
   ],
   [
-    "overload",
+    "unknown",
     "a full queue in a ring that turns",
-    { reports: { 1: { queueShare: 0.9, packets: { multicasts: 9000, retransmissions: 0 } } } },
+    { reports: { 1: { statistics: FULL_QUEUE, packets: { multicasts: 9000, retransmissions: 0 } } } },
   ],
   [
     "state-directory",
@@ -296,21 +271,14 @@ const PROBLEMS: readonly (readonly [CauseName, string, Difference])[] = [
   [
     "path-broken",
     "a node that only another one reaches",
-    { ...silent({ host: "silent" }), links: { "2-3": { connected: true, pongs: 3 } } },
+    { ...silent({}), links: { "2-3": { connected: true, pongs: 3 } } },
   ],
   [
     "path-broken",
     "two other nodes that do not reach each other",
     { links: { "2-3": { connected: false, pongs: 0 } } },
   ],
-  [
-    "route",
-    "a route through another interface",
-    silent({
-      host: "silent",
-      route: { device: "tun0", text: "", isUnresolved: false, hardwareAddress: null },
-    }),
-  ],
+
   [
     "too-few-expected-votes",
     "expected votes that were lowered",
@@ -321,7 +289,7 @@ const PROBLEMS: readonly (readonly [CauseName, string, Difference])[] = [
     "a program that does not read",
     {
       reports: {
-        2: { clients: [{ name: "app", pid: 9, queuedEvents: 70, isStuck: true, isHeldBack: false }] },
+        2: { clients: [{ name: "app", pid: 9, queuedEvents: 70, sentEvents: 5 }] },
       },
     },
   ],
@@ -335,16 +303,7 @@ const PROBLEMS: readonly (readonly [CauseName, string, Difference])[] = [
     "loss on the way to a busy machine",
     { links: { "1-3": { pongs: 142 } }, reports: { 3: { cpuWaitShare: 0.7 } } },
   ],
-  [
-    "port-in-use",
-    "another program on the port",
-    { silent: { state: "absent", reason: "", exits: [] }, host: { portUsers: ["0.0.0.0:5405 app"] } },
-  ],
-  [
-    "daemon-absent",
-    "the same port at another address",
-    { silent: { state: "absent", reason: "", exits: [] }, host: { portUsers: ["192.0.2.9:5405 app"] } },
-  ],
+
   ["unknown", "many rings, and nothing else", { reports: CHURN }],
   [
     "unknown",
@@ -356,14 +315,6 @@ const PROBLEMS: readonly (readonly [CauseName, string, Difference])[] = [
     "a stalled ring, and a pause that is long over",
     { daemon: STALLED, reports: { 2: { pauses: [{ agoMs: 90_000, ms: 5000 }] } } },
   ],
-  [
-    "peer-daemon-absent",
-    "a dead node, and a firewall rule for another address",
-    {
-      ...silent({ isPortClosed: true }),
-      host: { dropRules: [{ direction: "out", port: 5405, rule: "-A OUTPUT -d 198.51.100.0/24 -j DROP" }] },
-    },
-  ],
 ];
 
 const ADVICE: readonly (readonly [CauseName, string, Difference])[] = [
@@ -373,14 +324,12 @@ const ADVICE: readonly (readonly [CauseName, string, Difference])[] = [
     { file: { findings: [finding("warning", "unknown key totem.tokn")] } },
   ],
   ["key-file", "a key that everybody can read", { file: { keyWarning: "Authkey /a has mode 0644." } }],
-  ["clock", "an unsynchronised clock", { host: { clockSynchronised: false } }],
+
   [
     "daemon-paused",
     "one pause without effect",
     { reports: { 1: { pauses: [{ agoMs: 60_000, ms: 1500 }] } } },
   ],
-  ["network-interrupted", "one link failure without effect", { links: { "1-2": { failuresAgoMs: [9000] } } }],
-  ["unknown", "one lost token some minutes ago", { reports: { 1: { rings: [ring(400)] } } }],
 ];
 
 describe("a diagnosis", () => {
@@ -422,7 +371,7 @@ describe("a diagnosis", () => {
     ["whether this node is quorate", { daemon: { quorate: null } }],
     [
       "when the 3 lost tokens happened",
-      { reports: { 1: { rings: null, failureCounts: ["3 lost tokens"] } } },
+      { reports: { 1: { rings: null, statistics: { "srp.operational_token_lost": 3 } } } },
     ],
   ])("is not healthy without knowing %s", (text, difference) => {
     expect(diagnose(evidence(difference))).toMatchObject({
@@ -431,11 +380,11 @@ describe("a diagnosis", () => {
     });
   });
 
-  it("gives the symptom and what is ruled out when it knows no cause", () => {
+  it("gives the symptom when it knows no cause", () => {
     const seen = evidence({ reports: CHURN });
     const text = reportText(diagnose(seen), seen);
     expect(text).toContain("This node had to form a new ring 21 times in the last 50 s");
-    expect(text).toMatch(/Cause: Unknown\..*\n {2}Ruled out: different timeouts/);
+    expect(text).toContain("Cause: Unknown.");
   });
 
   it("does not blame the key of another node when the key on disk does not open this node's own packets", () => {
@@ -453,7 +402,7 @@ describe("a diagnosis", () => {
       "a node that left the ring although it was reachable",
       ["path-broken"],
       {
-        ...silent({ host: "silent" }),
+        ...silent({}),
         links: { "2-3": { connected: true, pongs: 3 } },
         reports: { 1: { rings: [ring(9, left(2, "partialPartition"))] } },
       },
@@ -464,31 +413,20 @@ describe("a diagnosis", () => {
       {
         missing: [3],
         settings: { links: [{ ...LINK, members: LINK.members.slice(0, 2) }] },
-        reports: { 1: { nodelist: { ...NODELIST, 3: { ...NODELIST[3]!, addresses: { 0: null } } } } },
+        nodes: { 3: node(3, { isMember: false }, [null]) },
       },
     ],
     [
       "the silence and the lost quorum that follow from a missing address",
       ["address-missing"],
       {
-        ...silent({ host: "silent" }, [2, 3]),
+        ...silent({}, [2, 3]),
         host: { interfaces: [] },
         daemon: { quorate: false },
         votes: { totalVotes: 1 },
       },
     ],
-    [
-      "the unanswered pings that follow from a wrong neighbor entry",
-      ["duplicate-address"],
-      {
-        ...heard({ pongs: 0 }),
-        probes: {
-          [OF_3]: {
-            route: { device: "eth0", text: "", isUnresolved: false, hardwareAddress: "02:00:00:00:00:09" },
-          },
-        },
-      },
-    ],
+
     [
       "the configuration when the state directory is missing",
       ["state-directory", "daemon-absent"],
@@ -506,40 +444,62 @@ describe("a diagnosis", () => {
 
   it("lists foreign packets before advice on settings", () => {
     const peers = { "192.0.2.9": traffic(9, { kinds: [{ protocol: "knet", crypto: "none" }] }) };
-    const { causes } = diagnose(evidence({ peers, settings: { quorum: {} } }));
+    const { causes } = diagnose(evidence({ peers, daemon: { settings: {}, others: [] } }));
     expect(causes.map(({ name }) => name)).toEqual(["foreign-packets", "no-quorum-provider"]);
   });
 
+  it("finds nothing when a node behind NAT has its private address in its own file", () => {
+    expect(diagnose(evidence({ reports: BEHIND_NAT }))).toMatchObject({ verdict: "healthy", causes: [] });
+  });
+
   it.each([
-    [null, "accepts connections"],
-    ["ECONNREFUSED", "cannot be reached (ECONNREFUSED): it is not running"],
-    ["EHOSTUNREACH", "cannot be reached (EHOSTUNREACH): a firewall blocks the port"],
-  ])("says whether the server of a quorum device can be reached (%s)", (error, text) => {
-    const seen = {
-      ...evidence({ settings: { quorum: { ...PROVIDER, "device.model": "net" } } }),
-      qnetd: { host: "192.0.2.9", port: 5403, error },
-    };
-    expect(diagnose(seen).causes[0]?.text).toContain(`at 192.0.2.9, TCP port 5403, ${text}`);
-    checkLine("corosync-doctor", reportJson(diagnose(seen), seen).trim());
+    [{ registered: false }, "quorum-device"],
+    [{ alive: false }, "unknown"],
+    [{ castsVote: false }, "unknown"],
+  ])("has a symptom when another node's quorum device is %j", (fault, cause) => {
+    const device = { ...VOTES.device, registered: true, alive: true, castsVote: true };
+    const voting = { votes: { ...VOTES, device } };
+    const seen = (third: typeof voting) => diagnose(evidence({ nodes: { 1: voting, 2: voting, 3: third } }));
+    expect(seen(voting).verdict).toBe("healthy");
+    expect(seen({ votes: { ...VOTES, device: { ...device, ...fault } } })).toMatchObject({
+      symptoms: [{ text: "The quorum device does not vote on node 3 (n3)." }],
+      causes: [{ name: cause }],
+    });
+  });
+
+  it.each([
+    [40, 1, ["slow-link"]],
+    [1, 40, []],
+    [40, 30, []],
+    [3, 0.2, []],
+  ])("with %d ms on the link in use and %d ms on the other has the symptoms %j", (usedMs, otherMs, names) => {
+    const links = [link(3, { latencyMs: usedMs }), link(3, { link: 1, latencyMs: otherMs })];
+    expect(diagnose(evidence({ reports: { 2: { links } } })).symptoms.map(({ name }) => name)).toEqual(names);
   });
 
   it("speaks of no daemon, service or file if the nodes run inside a program", () => {
-    const paused = { 1: { pauses: [{ agoMs: 1000, ms: 5000 }] }, 2: { settings: { "totem.token": "1" } } };
+    const paused = {
+      1: { pauses: [{ agoMs: 1000, ms: 5000 }] },
+      2: { settings: { ...SHARED, "totem.token": "1" } },
+    };
     const seen = { ...evidence({ ...silent({ isPortClosed: true }), reports: paused }), file: null };
     const text = reportText(diagnose(seen), seen, { all: true });
-    expect(text).toContain("The program on this node did not run");
+    expect(text).toContain("This node did not run");
     expect(text).toContain("on node 3: corosync-doctor");
     expect(text).not.toMatch(/daemon|pidof|corosync\.conf/);
   });
 
   it("lists problems before advice", () => {
-    const seen = evidence({ ...silent({ isPortClosed: true }), host: { clockSynchronised: false } });
+    const seen = evidence({
+      ...silent({ isPortClosed: true }),
+      file: { keyWarning: "The key is readable." },
+    });
     const text = reportText(diagnose(seen), seen);
     expect(text).toMatch(
-      /^The cluster is unhealthy\. Node 1 of cluster example sees 2 of 3 nodes\.\n\nSymptoms:\n {2}- Not in the ring: node 3 \(n3\)\.\n\nCause: UDP port 5405 of node 3 \(n3\) is closed\. Why cannot be seen from here: .*\n/,
+      /^The cluster is unhealthy\. Node 1 of cluster example sees 2 of 3 nodes\.\n\nSymptoms:\n {2}- Not in the ring: node 3 \(n3\)\.\n\nCause: UDP port 5405 of node 3 \(n3\) is closed: .*\n/,
     );
     expect(text).toContain("on node 3: corosync-doctor");
-    expect(text).toContain("- This machine's clock is not synchronised.");
+    expect(text).toContain("- The key is readable.");
   });
 
   it.each<[Difference, number, string]>([
@@ -554,7 +514,10 @@ describe("a diagnosis", () => {
   });
 
   it("is printed as one line of JSON that matches the schema", () => {
-    const seen = evidence({ ...silent({ isPortClosed: true }), host: { clockSynchronised: false } });
+    const seen = evidence({
+      ...silent({ isPortClosed: true }),
+      file: { keyWarning: "The key is readable." },
+    });
     const [line, ...rest] = reportJson(diagnose(seen), seen).split("\n");
     expect(rest).toEqual([""]);
     checkLine("corosync-doctor", line!);
@@ -576,9 +539,9 @@ describe("a diagnosis", () => {
   });
 
   it("suggests correcting the cluster name on the node in the minority", () => {
-    const where = (otherClusterNames: Record<string, string>) =>
-      diagnose(evidence({ daemon: { otherClusterNames } })).causes[0]?.commands[0]?.node;
-    expect([where({ 3: "bank" }), where({ 2: "bank", 3: "bank" })]).toEqual([3, null]);
+    const where = (nodes: Record<number, typeof BANK>) =>
+      diagnose(evidence({ nodes })).causes[0]?.commands[0]?.node;
+    expect([where({ 3: BANK }), where({ 2: BANK, 3: BANK })]).toEqual([3, null]);
   });
 
   it("suspects this node's key when no peer's packets can be authenticated", () => {
@@ -597,19 +560,19 @@ describe("evidence recorded in real clusters, with --json", () => {
   );
 
   it.each<[string, readonly CauseName[], string]>([
-    ["partial-partition", ["path-broken"], "node 1 (n1) runs"],
-    ["rejecting-firewall-of-peer", ["peer-daemon-absent"], "or a firewall rejects the port"],
+    ["partial-partition", ["path-broken"], "and node 1 (n1), although both run"],
+    ["rejecting-firewall-of-peer", ["peer-daemon-absent"], "or a firewall rejects it"],
     ["wrong-neighbor-entry-of-peer", ["duplicate-address", "two-node-missing"], "is wrong there"],
-    ["other-node-ids", ["duplicate-node-id", "one-way-link"], "the nodelist there has another id"],
+    ["other-node-ids", ["duplicate-node-id", "one-way-link"], "get no reply"],
     ["lost-address", ["address-missing"], "on link 0"],
     ["small-path-mtu", ["large-packets"], "1500 bytes"],
     ["swapped-cables", ["interface-mismatch"], "probably on this node's side"],
     ["swapped-cables-of-peer", ["interface-mismatch"], "node 3 (n3)"],
-    ["multicast-lost", ["multicast-blocked", "file-setting"], "node 1 (n1) and node 2 (n2)"],
-    ["multicast-lost-stalled-ring", ["multicast-blocked", "file-setting"], "node 3 (n3)"],
+    ["multicast-lost", ["unknown", "file-setting"], "Unknown"],
+    ["multicast-lost-stalled-ring", ["unknown", "file-setting"], "Unknown"],
     ["names-resolve-to-ipv6", ["address-mismatch"], "One uses IPv4 and the other IPv6"],
-    ["cpu-quota", ["scheduling"], "too little CPU time"],
-    ["cpu-quota-of-peer", ["peer-silent"], "answers only now and then"],
+    ["cpu-quota", ["daemon-silent"], "does not respond"],
+    ["cpu-quota-of-peer", ["unknown"], "Unknown"],
     ["file-refused-by-c", ["daemon-absent"], "refused its configuration: crypto_cipher"],
   ])("%s shows %j and nothing else", (fault, names, text) => {
     const { causes } = diagnose(recorded[fault]!);
@@ -618,30 +581,27 @@ describe("evidence recorded in real clusters, with --json", () => {
   });
 });
 
-it.each<[string, Record<number, string>, readonly number[] | undefined]>([
-  ["the same nodes", { 1: "192.0.2.1", 2: "n2", 3: OF_3 }, [1, 2, 3]],
-  ["a node less", { 1: "192.0.2.1", 2: "192.0.2.2" }, [1, 2]],
-  ["another address for a node", { 1: "192.0.2.1", 2: "192.0.2.22", 3: OF_3 }, [1, 3]],
-  ["another address for itself", { 1: "127.0.0.1" }, undefined],
-])("takes from the file only the addresses in use if C runs with %s", (_, loaded, nodeIds) => {
-  const { daemon, settings } = evidence();
-  const keys = Object.entries(loaded).flatMap(([nodeId, address], index): [string, string][] => [
-    [`nodelist.node.${index}.nodeid`, nodeId],
-    [`nodelist.node.${index}.ring0_addr`, address],
+it("takes the addresses from the daemon, and from the file only the ports that C does not tell", () => {
+  const addresses = (configured: string, used: string | null) => [{ link: 0, configured, used, port: null }];
+  const nodes = [
+    node(1, { addresses: addresses("n1", "192.0.2.11") }),
+    node(2, { addresses: addresses("192.0.2.22", null) }),
+    node(3, { addresses: addresses("n3", null) }),
+  ];
+  const file = { ...evidence().settings!, links: [{ ...LINK, port: 5505 }] };
+  const members = [
+    { nodeId: 1, address: "192.0.2.11" },
+    { nodeId: 2, address: "192.0.2.22" },
+  ];
+  expect(runningSettings(status({ nodes }), file).links).toMatchObject([
+    { link: 0, port: 5505, localAddress: "192.0.2.11", members },
   ]);
-  const { links } = runningSettings(daemon as DaemonAnswers, new Map(keys), settings);
-  expect(links[0]?.members.map(({ nodeId }) => nodeId)).toEqual(nodeIds);
 });
 
 it.each<[string, boolean, Difference]>([
   ["a healthy cluster", false, {}],
   ["a clear loss", false, { links: { "1-3": { pongs: 100 } } }],
   ["a node that may be joining", true, heard({})],
-  [
-    "a rule without effect so far",
-    true,
-    { host: { dropRules: [{ direction: "in", port: 5405, rule: "-A INPUT -j DROP" }] } },
-  ],
 ])("needs a second pass for %s: %s", (_, wanted, difference) => {
   expect(needsSecondPass(evidence(difference))).toBe(wanted);
 });

@@ -1,18 +1,18 @@
-import type { VoteInformation } from "@corosync/client";
 import type {
   DaemonAnswers,
   Evidence,
   FileEvidence,
   HostEvidence,
   LinkReport,
-  ListedNode,
   NodeReport,
   Packets,
   PeerTraffic,
   Probe,
   RingChange,
+  SeenNode,
   Settings,
 } from "../src/doctor/evidence.ts";
+import { link, node, status, VOTES } from "./node-status.ts";
 
 const ADDRESSES = ["192.0.2.1", "192.0.2.2", "192.0.2.3"];
 
@@ -38,26 +38,8 @@ export function traffic(
     closedPorts: [],
     isForOtherHost: false,
     arpInterfaces: [],
-    senders: [`02:00:00:00:00:0${nodeId}`],
   };
 }
-
-const VOTES: VoteInformation = {
-  nodeId: 1,
-  state: "member",
-  votes: 1,
-  expectedVotes: 3,
-  highestExpected: 3,
-  totalVotes: 3,
-  quorum: 2,
-  quorate: true,
-  twoNode: false,
-  waitForAll: false,
-  lastManStanding: false,
-  autoTieBreaker: false,
-  allowDownscale: false,
-  device: { name: "", votes: 0, registered: false, alive: false, castsVote: false, masterWins: false },
-};
 
 /** The differences from a healthy cluster of three nodes, as seen from node 1. */
 export interface Difference {
@@ -67,7 +49,11 @@ export interface Difference {
   readonly daemon?: Partial<DaemonAnswers>;
   readonly silent?: Evidence["daemon"];
   /** The vote information of node 1. */
-  readonly votes?: Partial<VoteInformation>;
+  readonly votes?: Partial<typeof VOTES>;
+  /** The nodes as this node sees them, by node id. */
+  readonly nodes?: Readonly<Record<number, Partial<SeenNode>>>;
+  /** Further settings of all nodes. */
+  readonly shared?: Readonly<Record<string, string>>;
   /** The nodes that are not in this node's ring. */
   readonly missing?: readonly number[];
   /** The reports by node id. Null means that the node did not answer, which is the default for a missing one. */
@@ -81,12 +67,7 @@ export interface Difference {
   readonly probes?: Readonly<Record<string, Partial<Probe>>>;
 }
 
-export const NODELIST: Readonly<Record<string, ListedNode>> = Object.fromEntries(
-  ADDRESSES.map((address, index) => [
-    index + 1,
-    { name: `n${index + 1}`, votes: 1, addresses: { 0: `${address} 5405` } },
-  ]),
-);
+export const SHARED = { "totem.token": "3650", "quorum.provider": "corosync_votequorum" };
 
 /** A ring that was formed some seconds ago, by default for a lost token and with the same members. */
 export function ring(agoSeconds: number, change: Partial<RingChange> = {}): RingChange {
@@ -100,53 +81,38 @@ export function ring(agoSeconds: number, change: Partial<RingChange> = {}): Ring
   };
 }
 
-function report(nodeId: number, { missing = [], links, reports }: Difference): NodeReport {
+function report(nodeId: number, difference: Difference): NodeReport {
+  const { missing = [], links, reports, votes, versions, nodes, shared } = difference;
   const isUp = (other: number) => missing.includes(other) === missing.includes(nodeId);
   return {
-    ...{
-      nodeId,
-      settings: { "totem.token": "3650" },
-      nodelist: NODELIST,
-      tokenMs: 3650,
-      members: [1, 2, 3].filter(isUp),
-    },
-    ...{ uptimeMs: 86_400_000, clockOffsetMs: 0, rings: [], failureCounts: [], pauses: [], cpuWaitShare: 0 },
-    ...{ packets: { multicasts: 130, retransmissions: 0 }, queueShare: 0, clients: [], stall: null },
-    ...{ interfaces: [], file: null, exits: [], refusals: [], excluded: {}, problems: [] },
+    ...status({ nodeId, clusterName: "example", settings: { ...SHARED, ...shared }, tokenMs: 3650 }),
+    ...{ uptimeMs: 86_400_000, rings: [], cpuWaitShare: 0, packets: { multicasts: 130, retransmissions: 0 } },
+    nodes: [1, 2, 3].map((id) =>
+      node(id, {
+        isMember: isUp(id),
+        votes: { ...VOTES, ...(id === 1 && votes) },
+        configVersion: versions?.[id] ?? 1,
+        ...(nodeId === 1 && nodes?.[id]),
+      }),
+    ),
     links: [1, 2, 3]
       .filter((other) => other !== nodeId)
       .map((other) => {
         const pings = nodeId === 1 && isUp(other) ? 150 : 3;
-        return {
-          ...{
-            nodeId: other,
-            link: 0,
-            connected: isUp(other),
-            latencyMs: 1,
-            lossPercent: 0,
-            failuresAgoMs: [],
-          },
-          ...{ pings, pongs: isUp(other) ? pings : 0, ...links?.[`${nodeId}-${other}`] },
-        };
+        const connected = isUp(other);
+        return link(other, {
+          connected,
+          pings,
+          pongs: connected ? pings : 0,
+          ...links?.[`${nodeId}-${other}`],
+        });
       }),
     ...reports?.[nodeId],
   };
 }
 
 export function evidence(difference: Difference = {}): Evidence {
-  const {
-    settings,
-    file,
-    host,
-    daemon,
-    silent,
-    votes,
-    missing = [],
-    peers,
-    probes,
-    reports,
-    versions,
-  } = difference;
+  const { settings, file, host, daemon, silent, missing = [], peers, probes, reports } = difference;
   const others = [2, 3].map((nodeId) => [ADDRESSES[nodeId - 1]!, traffic(nodeId)] as const);
   const heard = Object.entries({ ...Object.fromEntries(others), ...peers }).filter(
     ([, peer]) => peer !== null,
@@ -154,7 +120,7 @@ export function evidence(difference: Difference = {}): Evidence {
   const answering = [2, 3].filter((id) =>
     reports?.[id] === undefined ? !missing.includes(id) : reports[id] !== null,
   );
-  const answer: Probe = { host: "answers", largePackets: null, isPortClosed: false, route: null };
+  const answer: Probe = { largePackets: null, isPortClosed: false };
   return {
     windowMs: 600_000,
     file: {
@@ -163,7 +129,6 @@ export function evidence(difference: Difference = {}): Evidence {
       configVersion: 1,
       keyWarning: null,
       notLoaded: [],
-      movedNames: [],
       ...file,
     },
     settings: {
@@ -172,37 +137,26 @@ export function evidence(difference: Difference = {}): Evidence {
         transport: "knet",
         cipher: "aes256",
         hash: "sha256",
-        tokenMs: 3650,
       },
       links: [
         {
           link: 0,
           port: 5405,
           localAddress: ADDRESSES[0]!,
-          members: ADDRESSES.map((address, index) => ({ nodeId: index + 1, name: `n${index + 1}`, address })),
+          members: ADDRESSES.map((address, index) => ({ nodeId: index + 1, address })),
         },
       ],
-      quorum: { provider: "corosync_votequorum" },
-      votes: { 1: 1, 2: 1, 3: 1 },
       ...settings,
     },
     host: {
       interfaces: [{ name: "eth0", up: true, mtuBytes: 1500, addresses: [ADDRESSES[0]!] }],
-      ...{ dropRules: [], directoryFaults: [], portUsers: [], openFilesLimit: null, clockSynchronised: true },
+      directoryFaults: [],
       ...host,
     },
     daemon: silent ?? {
-      ...{ state: "answers", isC: false, localNodeId: 1, quorate: true, isWithoutRing: false },
-      nodes: [1, 2, 3].map((nodeId) => ({
-        nodeId,
-        name: `n${nodeId}`,
-        isMember: !missing.includes(nodeId),
-        votes: { ...VOTES, nodeId, ...(nodeId === 1 && votes) },
-        configVersion: versions?.[nodeId] ?? 1,
-      })),
-      clusterName: "example",
-      otherClusterNames: {},
-      reports: [report(1, difference), ...answering.map((nodeId) => report(nodeId, difference))],
+      state: "answers",
+      ...report(1, difference),
+      others: answering.map((nodeId) => report(nodeId, difference)),
       echoes: Object.fromEntries(
         answering.map((nodeId) => [nodeId, { sent: 150, answered: 150, medianMs: 0.3 }]),
       ),
@@ -217,7 +171,7 @@ export function evidence(difference: Difference = {}): Evidence {
     probes: Object.fromEntries(
       [2, 3].map((nodeId) => [`${nodeId}.0`, { ...answer, ...probes?.[ADDRESSES[nodeId - 1]!] }]),
     ),
-    log: { departures: {}, lastErrors: [], events: null },
+    log: { lastErrors: [], events: null },
     unknown: [],
   };
 }

@@ -60,6 +60,9 @@ describe.concurrent("corosync-doctor with running nodes", { timeout: 120_000 }, 
       doctor(one.socketDirectory),
       doctor(two.socketDirectory, "-c", fileOf(two)),
     ]);
-    expect(found.map(({ causes }) => causes[0]?.name)).toEqual(["outdated-file", "outdated-file"]);
+    expect(found.map(({ causes }) => causes[0]?.name)).toEqual(["clean-shutdown", "outdated-file"]);
+    expect(found[0].causes[0]?.evidence).toContain(
+      "It last ran with config_version 1, and the cluster has 2.",
+    );
   });
 });

@@ -5,7 +5,7 @@ export { type CfgServiceEngine, createCfgEngine } from "./engine/cfg-engine.ts";
 export type { CfgEnvironment, ReloadOutcome } from "./engine/environment.ts";
 export * as protocol from "./protocol/index.ts";
 export type { NodeAddresses } from "./protocol/node-addresses.ts";
-export type { NodeLinkStatus, NodeStatus } from "./protocol/node-status.ts";
+export type { CfgNodeStatus, NodeLinkStatus } from "./protocol/node-status.ts";
 export type { RingStatusEntry } from "./protocol/ring-status.ts";
 export {
   type ConfigurationStore,

@@ -1,7 +1,7 @@
 export type {
   CfgClient,
+  CfgNodeStatus,
   NodeLinkStatus,
-  NodeStatus,
   RingStatusEntry,
   ShutdownKind,
   ShutdownTest,
@@ -17,6 +17,7 @@ export type {
   CmapTrackOptions,
   CmapType,
   CmapValue,
+  NodeStatus,
 } from "@corosync/cmap";
 export type {
   ChangeReason,
@@ -83,16 +84,16 @@ export type { ClusterEvent, OpenConnection } from "./connections.ts";
 export type { Cpg, CpgJoinOptions, GroupListOptions } from "./cpg.ts";
 export type { MembershipEvent } from "./membership/event-order.ts";
 export type { Membership, MembershipOptions } from "./membership/membership.ts";
-export { type MembershipRecord, readMembershipRecord } from "./membership/membership-history.ts";
-export {
-  type ClusterNode,
-  type ClusterState,
-  presentQuorum,
-  type Reloads,
-  readClusterState,
-  readNodelist,
-  type StateServices,
-} from "./monitoring/cluster-state.ts";
+export type { MembershipRecord } from "./membership/membership-history.ts";
 export type { Health, HealthOptions, ReadinessCheck, Unready } from "./monitoring/health.ts";
 export { CLUSTER_METRICS, type MetricDefinition, type MetricSample } from "./monitoring/metrics.ts";
+export {
+  nameOrAddress,
+  presentQuorum,
+  readMaps,
+  readNodeStatus,
+  readNodes,
+  type StatusServices,
+  withServices,
+} from "./monitoring/read-status.ts";
 export { type MetricsRegistry, registerMetrics } from "./monitoring/register-metrics.ts";

@@ -8,3 +8,5 @@ export * as protocol from "./protocol/index.ts";
 export { ClientStatistics } from "./statistics/client-statistics.ts";
 export { ScheduleMisses } from "./statistics/schedule-misses.ts";
 export { type ClearSubject, count, type Statistic, StatisticsMap } from "./statistics/statistics-map.ts";
+export { type NodeStatus, parseExits, parseNodeStatus } from "./status/node-status.ts";
+export { nodesFromMap, STATUS_KEYS, statusFromMaps } from "./status/status-from-maps.ts";

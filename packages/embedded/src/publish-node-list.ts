@@ -1,4 +1,4 @@
-import type { Icmap } from "@corosync/icmap";
+import { type Icmap, NODE_PREFIX, nodeKey } from "@corosync/icmap";
 import { parsePeer } from "./peer-list.ts";
 import type { SavedPeers } from "./state-directory.ts";
 import type { Names } from "./voters.ts";
@@ -25,17 +25,16 @@ export function publishNodeList(
     ["nodelist.local_node_pos", names.indexOf(self)],
   ]);
   for (const [position, peer] of peers.entries()) {
-    const node = `nodelist.node.${position}`;
     keys
-      .set(`${node}.nodeid`, peer.nodeId)
-      .set(`${node}.name`, peer.name)
-      .set(`${node}.ring0_addr`, peer.host);
-    keys.set(`${node}.quorum_votes`, Number(voting.includes(peer)));
+      .set(nodeKey(position, "nodeid"), peer.nodeId)
+      .set(nodeKey(position, "name"), peer.name)
+      .set(nodeKey(position, "ring0_addr"), peer.host);
+    keys.set(nodeKey(position, "quorum_votes"), Number(voting.includes(peer)));
   }
   const changed = [...keys].filter(
     ([key, value]) => value !== (typeof value === "string" ? map.string(key) : map.number(key, "u32")),
   );
-  const removed = [...map.keys("nodelist.node.")].filter((key) => !keys.has(key));
+  const removed = [...map.keys(NODE_PREFIX)].filter((key) => !keys.has(key));
   if (changed.length + removed.length === 0) return;
   map.setNumber(RELOADING, "u8", 1);
   for (const key of removed) map.delete(key);

@@ -8,7 +8,7 @@ import {
   type StopReason,
   systemPlatform,
 } from "@corosync/executive";
-import type { Icmap } from "@corosync/icmap";
+import { type Icmap, nodeKey } from "@corosync/icmap";
 import type { ServiceEngine } from "@corosync/service";
 import {
   type Logger,
@@ -169,11 +169,11 @@ function configurationMap({ nodeId, members }: NodeOptions, settings: TotemSetti
   const map = nodeMap(keys);
   storeConfiguration(map, volatileTotem(keys, members.length, false).published);
   for (const [position, member] of members.entries()) {
-    map.setNumber(`nodelist.node.${position}.nodeid`, "u32", member.nodeId);
+    map.setNumber(nodeKey(position, "nodeid"), "u32", member.nodeId);
     if (member.nodeId === nodeId) map.setNumber("nodelist.local_node_pos", "u32", position);
     for (const [link, numeric] of member.addresses.entries()) {
       const address = member.names?.[link] ?? numeric;
-      if (address !== null) map.setString(`nodelist.node.${position}.ring${link}_addr`, address);
+      if (address !== null) map.setString(nodeKey(position, `ring${link}_addr`), address);
     }
   }
   map.setString("quorum.provider", "corosync_votequorum");

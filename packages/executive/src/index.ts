@@ -17,7 +17,6 @@ export type {
   HostObserver,
   NodePlatform,
   ReloadPlatform,
-  ReportKeys,
   RolloutPlatform,
   StopReason,
   StoreHost,

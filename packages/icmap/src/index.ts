@@ -18,6 +18,7 @@ export {
   stringValue,
   textOf,
 } from "./icmap-value.ts";
+export { NODE_PREFIX, NODE_SECTION, nodeKey, parseNodeKey } from "./node-list.ts";
 export { SortedMap } from "./sorted-map.ts";
 export type { ChangeListener, IcmapChange, TrackedEvents } from "./trackers.ts";
 export { TypedMap } from "./typed-map.ts";

@@ -1,3 +1,4 @@
+import { nodeKey } from "@corosync/icmap";
 import type { ServiceHost } from "@corosync/service";
 import { CLAIMS_MAX, keyOf } from "./lock-table.ts";
 import type { LockMessage } from "./protocol.ts";
@@ -71,9 +72,9 @@ export class LeaseTable {
 
   #hasAllNodes(members: readonly number[]): boolean {
     for (let at = 0; ; at++) {
-      const nodeId = this.host.map.number(`nodelist.node.${at}.nodeid`, "u32");
+      const nodeId = this.host.map.number(nodeKey(at, "nodeid"), "u32");
       // Without a nodelist, or with a listed node that has no id, any node may be away.
-      if (nodeId === undefined) return at > 0 && !this.host.map.has(`nodelist.node.${at}.ring0_addr`);
+      if (nodeId === undefined) return at > 0 && !this.host.map.has(nodeKey(at, "ring0_addr"));
       if (!members.includes(nodeId)) return false;
     }
   }

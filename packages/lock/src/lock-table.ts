@@ -1,4 +1,5 @@
 import { CodecError, invariantViolated } from "@corosync/codec";
+import { nodeKey } from "@corosync/icmap";
 import type { ServiceHost, SyncCallbacks, SyncStart } from "@corosync/service";
 import { multicastAll, type OutgoingMessage } from "@corosync/service";
 import { encode, type LockMessage, MESSAGE } from "./protocol.ts";
@@ -21,7 +22,7 @@ const max = (a: bigint, b: bigint) => (a > b ? a : b);
  */
 function sideOf(members: readonly number[], { map }: ServiceHost): number {
   const first = members[0]!;
-  const [a, b, third] = [0, 1, 2].map((at) => map.number(`nodelist.node.${at}.nodeid`, "u32"));
+  const [a, b, third] = [0, 1, 2].map((at) => map.number(nodeKey(at, "nodeid"), "u32"));
   if (members.length > 1 || a === undefined || b === undefined || third !== undefined)
     return first % FIRST_HALF;
   return first === Math.min(a, b) ? FIRST_HALF : FIRST_HALF + 1;

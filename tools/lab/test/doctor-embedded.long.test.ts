@@ -45,5 +45,5 @@ it("corosync-doctor examines nodes inside a program, which have no file", { time
     name: "peer-daemon-absent",
     text: expect.stringContaining(`${network}.3`),
   });
-  expect(evidence).toMatchObject({ file: null, daemon: { reports: [{ refusals: [], problems: [] }, {}] } });
+  expect(evidence).toMatchObject({ file: null, daemon: { refusals: [], problems: [], others: [{}] } });
 });

@@ -1,6 +1,7 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
-import type { ReportKeys, StateDirectory } from "@corosync/executive";
+import { type NodeStatus, parseExits } from "@corosync/cmap";
+import type { StateDirectory } from "@corosync/executive";
 import { replaceFile } from "@corosync/ipc";
 
 const FILE_NAME = "last_exits";
@@ -27,8 +28,8 @@ export class ExitRecord {
   }
 
   /** The ends of the earlier runs, for the node's report. */
-  get keys(): ReportKeys {
-    return Object.fromEntries(this.#earlier.map((line, index) => [`report.exit.${index}`, line]));
+  get earlier(): NodeStatus["exits"] {
+    return parseExits(this.#earlier, Date.now());
   }
 
   /** Records the end of this run. Resolves when that is done, or the directory is stalled. */

@@ -22,6 +22,7 @@ import {
   readConfigurationFiles,
 } from "@corosync/config";
 import type { StoreHost } from "@corosync/executive";
+import { NODE_PREFIX, nodeKey, parseNodeKey } from "@corosync/icmap";
 import { replaceFile, syncDirectory, writeNewFile } from "@corosync/ipc";
 import { startFaults } from "../config-check/start-faults.ts";
 
@@ -33,7 +34,7 @@ const SAVED = ".saved.";
 const RECORD = ".committed";
 const PROBE = ".probe";
 
-const IDENTITY_KEY = /^nodelist\.node\.(\d+)\.(nodeid|name|ring0_addr)$/;
+const IDENTITY_KEYS = ["nodeid", "name", "ring0_addr"];
 
 /**
  * The corosync.conf of a running daemon. Reloads read it, and the rollout service replaces it. The ring never waits for
@@ -268,9 +269,11 @@ function recordedSequence(record: string, digest: string): number {
 
 /** Whether a nodelist has no node with the id, the name or the first address of the running one. */
 function isRemovedBy(files: ReadonlyConfigMap, { cmap, localNode }: Configuration): boolean {
-  const keys = files.keysUnder("nodelist.node.").filter((key) => IDENTITY_KEY.test(key));
+  const keys = files
+    .keysUnder(NODE_PREFIX)
+    .filter((key) => IDENTITY_KEYS.includes(parseNodeKey(key)?.name ?? ""));
   const isOwn = (key: string) => {
-    const own = key.replace(IDENTITY_KEY, `nodelist.node.${localNode?.position}.$2`);
+    const own = nodeKey(localNode!.position, parseNodeKey(key)!.name);
     return String(files.get(key)!.bytes) === String(cmap.get(own)?.bytes);
   };
   return localNode !== null && keys.length > 0 && !keys.some(isOwn);

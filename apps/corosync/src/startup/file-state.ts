@@ -1,11 +1,13 @@
 import { constants, open } from "node:fs/promises";
 import { resolve } from "node:path";
+import type { NodeStatus } from "@corosync/cmap";
 import { strerror } from "@corosync/codec";
 import { ConfigError, type Configuration, changedKeys, parseConfiguration } from "@corosync/config";
 import { AuthkeyError, authkeyFromBytes, MAX_AUTHKEY_BYTES, suiteFingerprint } from "@corosync/crypto";
-import type { ReportKeys } from "@corosync/executive";
 import { type Icmap, plainValue } from "@corosync/icmap";
 import { fileOrigin } from "./configuration-file.ts";
+
+type FileStatus = NonNullable<NodeStatus["file"]>;
 
 const FILE_BYTES_MAX = 1024 * 1024;
 /** Access rights are not compared, so no name needs to be looked up. */
@@ -18,15 +20,13 @@ const NO_ACCOUNTS = { userId: () => 0, groupId: () => 0 };
 export function fileComparison(
   path: string,
   map: Icmap,
-): (running: Configuration, keyFingerprint: number) => Promise<ReportKeys> {
-  let pending: Promise<ReportKeys> | null = null;
-  const compare = async (running: Configuration, keyFingerprint: number): Promise<ReportKeys> => {
-    const keys = {
-      ...(await compareFile(path, running, map)),
-      ...(await compareKey(running, keyFingerprint)),
-    };
+): (running: Configuration, keyFingerprint: number) => Promise<FileStatus> {
+  let pending: Promise<FileStatus> | null = null;
+  const compare = async (running: Configuration, keyFingerprint: number): Promise<FileStatus> => {
+    const compared = await compareFile(path, running, map);
+    const keyError = await compareKey(running, keyFingerprint);
     pending = null;
-    return { "report.file.path": path, ...keys };
+    return { path, notLoaded: [], error: null, keyError, ...compared };
   };
   return (running, keyFingerprint) => {
     pending ??= compare(running, keyFingerprint);
@@ -34,7 +34,7 @@ export function fileComparison(
   };
 }
 
-async function compareFile(path: string, { cmap }: Configuration, map: Icmap): Promise<ReportKeys> {
+async function compareFile(path: string, { cmap }: Configuration, map: Icmap): Promise<Partial<FileStatus>> {
   try {
     const main = { path, content: await readStart(path, FILE_BYTES_MAX) };
     if (main.content.length === FILE_BYTES_MAX) return {};
@@ -44,20 +44,16 @@ async function compareFile(path: string, { cmap }: Configuration, map: Icmap): P
       cmap.keys().filter((key) => cmap.position(key) !== undefined),
     );
     const { digest, isCommitted } = await fileOrigin(path, Buffer.from(main.content).toString());
-    return {
-      "report.file.changed": changed.slice(0, 20).join(" "),
-      "report.file.digest": digest.slice(0, 8),
-      "report.file.committed": isCommitted ? "yes" : "no",
-    };
+    return { notLoaded: changed.slice(0, 20), origin: { digest: digest.slice(0, 8), isCommitted } };
   } catch (error) {
     // The message of a syntax error may quote a line, which could hold the key.
-    return { "report.file.error": error instanceof ConfigError ? "it has a syntax error" : strerror(error) };
+    return { error: error instanceof ConfigError ? "it has a syntax error" : strerror(error) };
   }
 }
 
-async function compareKey({ crypto, system }: Configuration, fingerprint: number): Promise<ReportKeys> {
+async function compareKey({ crypto, system }: Configuration, fingerprint: number): Promise<string | null> {
   const { keySource, cipher, hash } = crypto;
-  if (keySource.from !== "file") return {};
+  if (keySource.from !== "file") return null;
   const path = resolve(system.stateDirectory, keySource.path);
   let content: Uint8Array | null = null;
   try {
@@ -65,11 +61,9 @@ async function compareKey({ crypto, system }: Configuration, fingerprint: number
     const key = authkeyFromBytes(content, path);
     const isSame = suiteFingerprint({ cipher, hash, key }) === fingerprint;
     key.wipe();
-    return isSame ? {} : { "report.key.error": `${path} is not the key that the daemon runs with` };
+    return isSame ? null : `${path} is not the key that the daemon runs with`;
   } catch (error) {
-    return {
-      "report.key.error": error instanceof AuthkeyError ? error.message : `${path}: ${strerror(error)}`,
-    };
+    return error instanceof AuthkeyError ? error.message : `${path}: ${strerror(error)}`;
   } finally {
     content?.fill(0);
   }

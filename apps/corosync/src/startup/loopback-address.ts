@@ -1,4 +1,5 @@
 import type { Configuration } from "@corosync/config";
+import { nodeKey } from "@corosync/icmap";
 
 /** Describes a node whose address no other machine can reach. */
 export interface LoopbackFault {
@@ -22,7 +23,7 @@ export function loopbackFault({
   const own = members.find((member) => member.nodeId === nodeId);
   const other = members.find(({ address }) => address !== null && !isLoopback(address));
   if (localNode === null || own === undefined || other === undefined || !isLoopback(own.address)) return null;
-  const key = `nodelist.node.${localNode.position}.ring0_addr`;
+  const key = nodeKey(localNode.position, "ring0_addr");
   const name = cmap.string(key);
   const reason =
     name === undefined || name === own.address

@@ -1,8 +1,8 @@
-import { type Cluster, CsError, type NodeLinkStatus, type NodeStatus } from "@corosync/client";
+import { type CfgNodeStatus, type Cluster, CsError, type NodeLinkStatus } from "@corosync/client";
+import { NODE_PREFIX, parseNodeKey } from "@corosync/icmap";
 
 /** The maximum number of links per node. */
 const MAX_LINKS = 8;
-const NODE_ID_KEY = /^nodelist\.node\.[0-9]+\.nodeid$/;
 
 /** A link of a node, with its number and its transport protocol. */
 export interface ToolLink extends NodeLinkStatus {
@@ -12,7 +12,7 @@ export interface ToolLink extends NodeLinkStatus {
 }
 
 /** A node of the nodelist, as this node sees it. */
-export interface ToolNode extends Omit<NodeStatus, "links" | "onwire"> {
+export interface ToolNode extends Omit<CfgNodeStatus, "links" | "onwire"> {
   readonly local: boolean;
   readonly links: readonly ToolLink[];
 }
@@ -35,8 +35,8 @@ export async function readNodes(cluster: Cluster, warn: (text: string) => void):
   const localNodeId = await cluster.cfg.localNodeId();
   const transport = (await textOf(cluster, "totem.transport")) ?? "knet";
   const ids: number[] = [];
-  for await (const [key, value] of cluster.cmap.entries("nodelist.node.")) {
-    if (NODE_ID_KEY.test(key) && value.type === "u32") ids.push(value.value);
+  for await (const [key, value] of cluster.cmap.entries(NODE_PREFIX)) {
+    if (parseNodeKey(key)?.name === "nodeid" && value.type === "u32") ids.push(value.value);
   }
   ids.sort((a, b) => a - b);
   const transports = await linkTransports(cluster, transport);
@@ -55,7 +55,11 @@ export async function readNodes(cluster: Cluster, warn: (text: string) => void):
   return { localNodeId, transport, nodes };
 }
 
-async function statusOf(cluster: Cluster, nodeId: number, warn: (text: string) => void): Promise<NodeStatus> {
+async function statusOf(
+  cluster: Cluster,
+  nodeId: number,
+  warn: (text: string) => void,
+): Promise<CfgNodeStatus> {
   try {
     return await cluster.cfg.nodeStatus(nodeId);
   } catch (error) {

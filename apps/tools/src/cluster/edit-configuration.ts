@@ -1,3 +1,4 @@
+import { NODE_SECTION } from "@corosync/icmap";
 import { ChangeError } from "./change-error.ts";
 
 // Edits of the text of corosync.conf. They keep comments, order and indentation, and change only the lines concerned.
@@ -25,7 +26,7 @@ const RING_ADDRESS = /^ring(\d+)_addr$/;
 
 /** Returns the nodes of the nodelist, in the order of the file. */
 export function listNodes(text: string): readonly ListedNode[] {
-  return new Outline(text).sections("nodelist.node").map(nodeOf);
+  return new Outline(text).sections(NODE_SECTION).map(nodeOf);
 }
 
 /** Returns the names of the nodes, for a message. */
@@ -46,7 +47,7 @@ export function hasNode(text: string, name: string): boolean {
  */
 export function addNode(text: string, node: NewNode): string {
   const file = new Outline(text);
-  const sections = file.sections("nodelist.node");
+  const sections = file.sections(NODE_SECTION);
   const last = sections.at(-1);
   if (last === undefined) throw new ChangeError("invalid", "corosync.conf has no nodelist.");
   const nodes = sections.map(nodeOf);
@@ -77,7 +78,7 @@ export function removeNode(text: string, name: string): string {
   const section = nodeSection(file, name);
   if (section === undefined)
     throw new ChangeError("invalid", `The cluster has no node ${name}. Its nodes are: ${nodeNames(text)}.`);
-  if (file.sections("nodelist.node").length === 1)
+  if (file.sections(NODE_SECTION).length === 1)
     throw new ChangeError("invalid", `${name} is the last node of the cluster. Stop its daemon instead.`);
   const start = file.lines[section.start - 1]?.trim() === "" ? section.start - 1 : section.start;
   return afterNodelistChange(file.spliced(start, section.end + 1 - start, []), -nodeOf(section).votes);
@@ -125,14 +126,14 @@ function afterNodelistChange(text: string, addedVotes: number): string {
 
 /** Two equal nodes need `two_node` to survive a failure, unless the file breaks the tie in another way. */
 function needsTwoNode(file: Outline): boolean {
-  const [first, second, ...more] = file.sections("nodelist.node").map(nodeOf);
+  const [first, second, ...more] = file.sections(NODE_SECTION).map(nodeOf);
   const hasTieBreaker = Number(file.entry("quorum", "auto_tie_breaker")?.value ?? 0) !== 0;
   const hasDevice = file.entry("quorum.device", "model") !== undefined;
   return more.length === 0 && first?.votes === second?.votes && !hasTieBreaker && !hasDevice;
 }
 
 function nodeSection(file: Outline, name: string): Section | undefined {
-  const sections = file.sections("nodelist.node");
+  const sections = file.sections(NODE_SECTION);
   const nodes = sections.map(nodeOf);
   const named = nodes.findIndex((node) => node.name === name);
   const other = nodes.findIndex((node) => node.addresses.includes(name) || String(node.nodeId) === name);

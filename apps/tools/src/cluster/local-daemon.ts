@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, readFileSync, realpathSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
-import { type Cluster, CsError, connect, readClusterState } from "@corosync/client";
+import { type Cluster, CsError, connect, nameOrAddress, readNodeStatus } from "@corosync/client";
 import { ToolFailure } from "../tool-failure.ts";
 import {
   ANSWER_TIMEOUT_MS,
@@ -121,8 +121,16 @@ function noAnswer(): ToolFailure {
   return new ToolFailure("The daemon of this host does not answer. Run corosync-doctor.", "CS_ERR_TIMEOUT");
 }
 
-function status(): Promise<DaemonStatus | null> {
-  return ask(readClusterState);
+async function status(): Promise<DaemonStatus | null> {
+  const found = await ask(readNodeStatus);
+  if (found === null) return null;
+  const nodes = found.nodes.map((node) => ({
+    name: nameOrAddress(node),
+    isLocal: node.nodeId === found.nodeId,
+    isMember: node.isMember,
+    addresses: node.addresses.flatMap(({ used }) => used ?? []),
+  }));
+  return { clusterName: found.clusterName, quorate: found.quorate === true, nodes };
 }
 
 /** Returns the answer to a request, or null if no daemon is running. */

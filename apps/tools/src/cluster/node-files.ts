@@ -1,7 +1,7 @@
 import { existsSync, linkSync, mkdirSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { parseConfiguration, parseIpAddress, type ReadonlyConfigMap } from "@corosync/config";
-import { plainValue } from "@corosync/icmap";
+import { nodeKey, plainValue } from "@corosync/icmap";
 import { replaceFileSync } from "@corosync/ipc";
 import { listNodes, type NewNode } from "./edit-configuration.ts";
 
@@ -15,9 +15,9 @@ const EXAMPLE_SETTINGS: Readonly<Record<string, string>> = {
   "logging.to_logfile": "yes",
   "logging.to_stderr": "yes",
   "logging.to_syslog": "yes",
-  "nodelist.node.0.name": "node1",
-  "nodelist.node.0.nodeid": "1",
-  "nodelist.node.0.ring0_addr": "127.0.0.1",
+  [nodeKey(0, "name")]: "node1",
+  [nodeKey(0, "nodeid")]: "1",
+  [nodeKey(0, "ring0_addr")]: "127.0.0.1",
   "quorum.provider": "corosync_votequorum",
   "totem.cluster_name": "debian",
   "totem.crypto_cipher": "none",

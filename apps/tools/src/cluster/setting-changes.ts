@@ -6,7 +6,7 @@ import {
   parseConfiguration,
   withoutSecret,
 } from "@corosync/config";
-import { plainValue } from "@corosync/icmap";
+import { NODE_PREFIX, nodeKey, parseNodeKey, plainValue } from "@corosync/icmap";
 import { structuredPatch } from "diff";
 import { ChangeError } from "./change-error.ts";
 
@@ -21,7 +21,6 @@ export interface SettingChange {
 }
 
 const CONTEXT_LINES = 2;
-const NODE_KEY = /^nodelist\.node\.(\d+)\.(.+)$/;
 /** The daemons look up users and groups. Here each name only needs a number of its own. */
 const accountIds = new Map<string, number>();
 function accountId(name: string): number {
@@ -81,11 +80,11 @@ function settings(map: ConfigMap): ReadonlyMap<string, string> {
   const found = new Map<string, string>();
   for (const [key, value] of map) {
     const text = String(plainValue(value));
-    const [, position, name] = NODE_KEY.exec(key) ?? [];
+    const { position, name } = parseNodeKey(key) ?? {};
     const [, kind, id] = /^uidgid\.config\.(\w+)\.(\d+)$/.exec(key) ?? [];
     if (position !== undefined) {
-      const own = (one: string) => map.string(`nodelist.node.${position}.${one}`);
-      const node = `nodelist.node.${map.number(`nodelist.node.${position}.nodeid`, "u32") ?? position}`;
+      const own = (one: string) => map.string(nodeKey(position, one));
+      const node = `${NODE_PREFIX}${map.number(nodeKey(position, "nodeid"), "u32") ?? position}`;
       found.set(node, own("name") ?? own("ring0_addr") ?? "").set(`${node}.${name}`, text);
     } else if (kind !== undefined) {
       const account = [...accountIds].find(([, number]) => number === Number(id))?.[0] ?? id;

@@ -1,9 +1,10 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { type Cluster, type CmapClient, CsError, connect } from "@corosync/client";
-import type { DaemonEvidence, Echoes, NodeReport, SeenNode } from "./evidence.ts";
-import { type DaemonProcess, findDaemon } from "./host-evidence.ts";
+import { type Cluster, CsError, connect, readMaps, withServices } from "@corosync/client";
+import { type NodeStatus, parseNodeStatus, STATUS_KEYS, statusFromMaps } from "@corosync/cmap";
+import { nodeKey } from "@corosync/icmap";
+import type { DaemonEvidence, Echoes, NodeReport } from "./evidence.ts";
+import type { DaemonProcess } from "./host-evidence.ts";
 import { measureMessages, median } from "./message-wait.ts";
-import { type Keys, matching, nodelist, nodeReport, reportKeys } from "./node-report.ts";
 
 /** The timeout for the daemon's first answer, which is long enough for an overloaded machine. */
 const FIRST_ANSWER_MS = 15_000;
@@ -15,21 +16,14 @@ const REQUESTS_TIMEOUT_MS = 25_000;
 const VOTES_TIMEOUT_MS = 5000;
 const MEASURE_MS = 3000;
 const POLL_MS = 100;
-
-const MAP_PREFIXES = [
-  "totem.",
-  "nodelist.",
-  "quorum.",
-  "runtime.members.",
-  "runtime.config.totem.",
-  "runtime.state_dir.",
-];
-const STATISTICS_PREFIXES = ["stats.srp.", "stats.knet.node", "stats.schedmiss.", "stats.ipcs.service"];
+/** A refusal counts as current for this long. */
+const REFUSAL_MS = 10_000;
+const QUEUED_EVENTS_MAX = 10_000;
 
 export interface Asked {
   readonly daemon: DaemonEvidence;
-  /** The keys of the daemon's map and of its report, or null if it does not answer. */
-  readonly keys: Keys | null;
+  /** The keys of the daemon's map, to be compared with its file, or null if it does not answer. */
+  readonly keys: ReadonlyMap<string, string | number> | null;
 }
 
 /**
@@ -43,37 +37,33 @@ export async function askDaemon(process: DaemonProcess | null, sinceMs: number):
   try {
     cluster = await connect({ waitUntilReady: false, services: ["cmap"], signal });
     const { cmap } = cluster;
-    const isC = (await cmap.statistics.find("stats.srp.token_retx", signal)) === undefined;
-    signal = AbortSignal.timeout(REQUESTS_TIMEOUT_MS);
     const position = await cmap.find("nodelist.local_node_pos", signal);
-    const listedId = await cmap.find(`nodelist.node.${position?.value ?? "none"}.nodeid`, signal);
-    const localNodeId = Number(listedId?.value ?? (await cluster.cfg.localNodeId(signal)));
+    signal = AbortSignal.timeout(REQUESTS_TIMEOUT_MS);
+    const listedId = position && (await cmap.find(nodeKey(Number(position.value), "nodeid"), signal));
+    const nodeId = Number(listedId?.value ?? (await cluster.cfg.localNodeId(signal)));
+    const read = () =>
+      readMaps(cmap, ["nodelist.", "runtime.members.", ...STATUS_KEYS.otherPrefixes], signal);
 
-    const before = isC ? await read(cmap.statistics, STATISTICS_PREFIXES, signal) : null;
-    const [messages, survey] = await Promise.all([
-      measureMessages(cluster, localNodeId, MEASURE_MS),
-      isC ? new Map<string, string>() : runSurvey(cluster, signal),
+    const before = statusFromMaps(nodeId, await read(), Date.now());
+    const [messages, surveyed] = await Promise.all([
+      measureMessages(cluster, nodeId, MEASURE_MS),
+      before.isC ? [] : runSurvey(cluster, before, signal),
     ]);
-    const map = await read(cmap, MAP_PREFIXES, signal);
-    const own = reportKeys(survey.get(`stats.survey.node${localNodeId}.last`));
-    const keys = new Map([...map, ...(own ?? (await read(cmap.statistics, STATISTICS_PREFIXES, signal)))]);
-    const first = before ?? reportKeys(survey.get(`stats.survey.node${localNodeId}.first`)) ?? keys;
-    const now = Date.parse(keys.get("report.time") ?? "") || Date.now();
-    const { quorate, nodes } = await readMembers(cluster, map);
+    const keys = await read();
+    const own = surveyed.find((one) => one.nodeId === nodeId);
+    const last = own?.last ?? statusFromMaps(nodeId, keys, Date.now());
+    const votesSignal = AbortSignal.timeout(VOTES_TIMEOUT_MS);
+    const status = await withServices(last, cluster, votesSignal).catch((error: unknown) => {
+      if (votesSignal.aborted || error instanceof CsError) return last;
+      throw error;
+    });
+    const windowMs = Date.now() - sinceMs;
+    const others = surveyed.filter((one) => one !== own);
     const daemon: DaemonEvidence = {
-      ...{ state: "answers", isC, localNodeId, quorate, nodes, messages },
-      isWithoutRing: Number(keys.get("stats.srp.continuous_gather") ?? 0) > 0,
-      clusterName: map.get("totem.cluster_name") ?? "",
-      otherClusterNames: Object.fromEntries(
-        matching(map, /^runtime\.members\.(\d+)\.other_cluster_name$/)
-          .filter(([[nodeId]]) => map.get(`runtime.members.${nodeId}.status`) === "joined")
-          .map(([[nodeId], name]) => [nodeId, name]),
-      ),
-      reports: [
-        nodeReport(localNodeId, first, keys, now, now - sinceMs),
-        ...otherReports(survey, localNodeId, now, sinceMs),
-      ],
-      echoes: echoesOf(survey),
+      ...measured(own?.first ?? before, status, windowMs),
+      ...{ state: "answers", messages },
+      others: others.map(({ first, last }) => measured(first, last, windowMs)),
+      echoes: Object.fromEntries(others.map((one) => [one.nodeId, one.echoes])),
     };
     return { daemon, keys };
   } catch (error) {
@@ -88,78 +78,58 @@ export async function askDaemon(process: DaemonProcess | null, sinceMs: number):
   }
 }
 
-async function read(map: CmapClient, prefixes: readonly string[], signal: AbortSignal): Promise<Keys> {
-  const keys = new Map<string, string>();
-  for (const prefix of prefixes)
-    for await (const [key, { value }] of map.entries(prefix, { signal }))
-      if (key !== "totem.key") keys.set(key, String(value));
-  return keys;
-}
-
-/** Has the daemon survey the cluster, and returns the keys of the results. */
-async function runSurvey({ cmap }: Cluster, signal: AbortSignal): Promise<Keys> {
-  const number = async () => (await cmap.statistics.find("stats.survey.number", signal))?.value;
-  const previous = await number();
+/** Has the daemon survey the cluster, and returns the results of the nodes that have sent a status. */
+async function runSurvey({ cmap }: Cluster, { nodes }: NodeStatus, signal: AbortSignal) {
+  const result = async (name: string) =>
+    `${(await cmap.statistics.find(`stats.survey.${name}`, signal))?.value ?? ""}`;
+  const previous = await result("number");
   await cmap.set("runtime.survey", "u8", 1, signal);
-  while ([previous, undefined].includes(await number())) await sleep(POLL_MS, null, { signal });
-  return read(cmap.statistics, ["stats.survey."], signal);
-}
-
-function otherReports(
-  survey: Keys,
-  localNodeId: number,
-  now: number,
-  sinceMs: number,
-): readonly NodeReport[] {
-  return matching(survey, /^(stats\.survey\.node(\d+)\.)echoes$/).flatMap(([[prefix, nodeId]]) => {
-    const first = reportKeys(survey.get(`${prefix}first`));
-    const last = reportKeys(survey.get(`${prefix}last`));
-    const latest = last ?? first;
-    if (Number(nodeId) === localNodeId || latest === null) return [];
-    // A report from the start of the survey has a clock that is behind, and events that are younger, by that much.
-    const time = last === null ? now - MEASURE_MS : now;
-    return [nodeReport(Number(nodeId), first ?? latest, latest, time, time - sinceMs)];
+  while ([previous, ""].includes(await result("number"))) await sleep(POLL_MS, null, { signal });
+  const results = nodes.map(async ({ nodeId }) => {
+    const first = parseNodeStatus(await result(`node${nodeId}.first`));
+    const last = parseNodeStatus(await result(`node${nodeId}.last`)) ?? first;
+    const roundTripsMs = ((await result(`node${nodeId}.round_trips`)).match(/\S+/g) ?? []).map(Number);
+    const sent = Number(await result(`node${nodeId}.echoes`));
+    const echoes: Echoes = { sent, answered: roundTripsMs.length, medianMs: median(roundTripsMs) };
+    // A node may know itself by another id.
+    return last === null ? [] : { nodeId, echoes, first: first ?? last, last: { ...last, nodeId } };
   });
+  return (await Promise.all(results)).flat();
 }
 
-function echoesOf(survey: Keys): Record<string, Echoes> {
-  const echoes: Record<string, Echoes> = {};
-  for (const [[prefix, nodeId], sent] of matching(survey, /^(stats\.survey\.node(\d+)\.)echoes$/)) {
-    const roundTripsMs = (survey.get(`${prefix}round_trips`)?.match(/\S+/g) ?? []).map(Number);
-    if (sent !== "0")
-      echoes[nodeId!] = { sent: Number(sent), answered: roundTripsMs.length, medianMs: median(roundTripsMs) };
-  }
-  return echoes;
-}
-
-async function readMembers(cluster: Cluster, map: Keys) {
-  const signal = AbortSignal.timeout(VOTES_TIMEOUT_MS);
-  const unlessRefused = <T>(answer: Promise<T>) =>
-    answer.catch((error: unknown) => {
-      if (signal.aborted || error instanceof CsError) return null;
-      throw error;
-    });
-  const listed = nodelist(map);
-  const members = matching(map, /^runtime\.members\.(\d+)\.status$/)
-    .filter(([, status]) => status === "joined")
-    .map(([[nodeId]]) => Number(nodeId));
-  const nodeIds = [...new Set([...Object.keys(listed).map(Number), ...members])].sort((a, b) => a - b);
-  const hasVotes = map.get("quorum.provider") === "corosync_votequorum";
-  const asked = nodeIds.map(async (nodeId): Promise<SeenNode> => {
-    const version = map.get(`runtime.members.${nodeId}.config_version`);
-    return {
-      nodeId,
-      name: listed[nodeId]?.name ?? "",
-      isMember: members.includes(nodeId),
-      votes: hasVotes ? await unlessRefused(cluster.votequorum.information(nodeId, signal)) : null,
-      configVersion: version === undefined ? null : Number(version),
-    };
-  });
-  const [quorate, nodes] = await Promise.all([
-    unlessRefused(cluster.quorum.isQuorate(signal)),
-    Promise.all(asked),
-  ]);
-  return { quorate, nodes };
+/** Compares a node's status from the start of the measurement with that from its end. */
+export function measured(first: NodeStatus, last: NodeStatus, windowMs: number): NodeReport {
+  const growth = (key: keyof NodeStatus["statistics"]) =>
+    Math.max(0, (last.statistics[key] ?? 0) - (first.statistics[key] ?? 0));
+  const inWindow = ({ agoMs }: { readonly agoMs: number }) => agoMs <= windowMs;
+  const measuredMs = (last.uptimeMs ?? 0) - (first.uptimeMs ?? 0);
+  const isStuck = ({ pid, queuedEvents, sentEvents }: NodeStatus["clients"][number]) =>
+    queuedEvents >= QUEUED_EVENTS_MAX ||
+    ((last.isC || measuredMs > 0) &&
+      first.clients.some((one) => one.pid === pid && one.sentEvents === sentEvents));
+  return {
+    ...last,
+    links: last.links.map((one) => {
+      const before =
+        first.links.find(({ nodeId, link }) => nodeId === one.nodeId && link === one.link) ?? one;
+      return {
+        ...one,
+        pings: Math.max(0, one.pings - before.pings),
+        pongs: Math.max(0, one.pongs - before.pongs),
+        failuresAgoMs: one.failuresAgoMs.filter((agoMs) => agoMs <= windowMs),
+      };
+    }),
+    clients: last.clients.filter(isStuck),
+    rings: last.rings?.filter(inWindow) ?? null,
+    pauses: last.pauses.filter(inWindow),
+    exits: last.exits.filter(inWindow),
+    refusals: last.refusals.filter(({ agoMs }) => agoMs <= Math.min(windowMs, REFUSAL_MS)),
+    cpuWaitShare: measuredMs > 0 ? (last.cpuWaitMs - first.cpuWaitMs) / measuredMs : 0,
+    packets: {
+      multicasts: growth("srp.mcast_tx") + growth("srp.mcast_rx"),
+      retransmissions: growth("srp.mcast_retx"),
+    },
+  };
 }
 
 function unanswered(
@@ -172,15 +142,5 @@ function unanswered(
   if ((process === null || wasConnected) && error?.code === "CS_ERR_LIBRARY")
     return { state: "absent", reason: error.message, exits: [] };
   if (process === null && error !== null) return { state: "absent", reason: error.message, exits: [] };
-  const later = process === null ? null : findDaemon();
-  const isComparable = process !== null && later?.pid === process.pid && later.uptimeMs > process.uptimeMs;
-  return {
-    state: "silent",
-    pid: process?.pid ?? null,
-    stopped: process?.stopped ?? false,
-    ...(process?.blockedIn && { blockedIn: process.blockedIn }),
-    ...(isComparable && {
-      cpuWaitShare: (later.cpuWaitMs - process.cpuWaitMs) / (later.uptimeMs - process.uptimeMs),
-    }),
-  };
+  return { state: "silent", pid: process?.pid ?? null, stopped: process?.stopped ?? false };
 }

@@ -2,7 +2,7 @@ import type { Evidence } from "./evidence.ts";
 
 /**
  * The causes that a diagnosis names, in the order in which it lists them: earlier causes explain later ones. Each has
- * the symptoms that it can explain: those of the present and the past, only those of the past, or none.
+ * the symptoms that it can explain: all (`present`), only those of the past, only those of the votes, or none.
  */
 export const CAUSES = {
   // Causes on this node.
@@ -13,13 +13,9 @@ export const CAUSES = {
   "interface-down": "present",
   "address-missing": "present",
   "loopback-address": "present",
-  "port-in-use": "present",
   "outdated-file": "present",
   "daemon-absent": "present",
-  "open-files": "present",
   "daemon-silent": "present",
-  "local-firewall": "present",
-  route: "present",
   "interface-mismatch": "present",
   "wrong-option": "present",
   "name-unresolved": "present",
@@ -36,22 +32,19 @@ export const CAUSES = {
   "node-id-mismatch": "present",
   "nodelist-mismatch": "present",
   "duplicate-address": "present",
-  partition: "present",
   "local-packet-drop": "present",
   "one-way-link": "present",
   "packets-refused": "present",
   "path-broken": "present",
   // Causes in the votes.
-  "two-node-with-more": "none",
-  "too-many-expected-votes": "none",
-  "too-few-expected-votes": "none",
-  "wait-for-all": "none",
+  "two-node-with-more": "votes",
+  "too-many-expected-votes": "votes",
+  "too-few-expected-votes": "votes",
+  "wait-for-all": "votes",
   // Causes on other nodes.
   "peer-daemon-absent": "present",
   "clean-shutdown": "present",
-  "peer-silent": "present",
-  "host-unreachable": "present",
-  "quorum-device": "none",
+  "quorum-device": "votes",
   // Causes of a ring that works badly.
   "settings-mismatch": "present",
   "mtu-mismatch": "present",
@@ -60,12 +53,8 @@ export const CAUSES = {
   latency: "present",
   "packet-loss": "present",
   "large-packets": "present",
-  "multicast-blocked": "present",
-  overload: "present",
-  "not-quorate": "none",
   // Causes that are over.
   "daemon-restarted": "past",
-  "network-interrupted": "past",
   "daemon-paused": "past",
   // Faults that have not disturbed the ring.
   "slow-client": "none",
@@ -74,18 +63,14 @@ export const CAUSES = {
   "config-version-mismatch": "none",
   "file-refused": "none",
   "key-not-loaded": "none",
-  "name-moved": "none",
   "not-loaded": "none",
   "file-conflict": "none",
   "votes-changed": "none",
   "foreign-packets": "none",
   "no-quorum-provider": "none",
   "two-node-missing": "none",
-  "uneven-votes": "none",
   "file-setting": "none",
   "key-file": "none",
-  "links-share-interface": "none",
-  clock: "none",
   /** There are symptoms, and none of the above explains them. It is listed first. */
   unknown: "none",
 } as const;
@@ -140,4 +125,11 @@ export function advice(
 /** Returns a command for any node, this one included. */
 export function onNode({ settings }: Evidence, node: number, line: string): Command {
   return node === settings?.nodeId ? here(line) : there(node, line);
+}
+
+/** Returns the command that opens a node's corosync.conf, or none for nodes inside a program, which have no file. */
+export function editFile(evidence: Evidence, change: string, node?: number): readonly Command[] {
+  if (evidence.file === null) return [];
+  const line = `editor ${evidence.file.path}   # ${change}`;
+  return [node === undefined ? here(line) : onNode(evidence, node, line)];
 }

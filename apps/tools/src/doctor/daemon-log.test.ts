@@ -3,16 +3,16 @@ import { logEvidence } from "./daemon-log.ts";
 
 const NOW = new Date(2026, 11, 20, 21, 55, 42);
 
-it("distinguishes nodes that left cleanly from those that failed, until they rejoin", () => {
+it("distinguishes nodes that left cleanly from those that failed", () => {
   const line = (text: string) => `Dec 20 21:55:12 [42] one corosync notice  [TOTEM ] ${text}`;
   const lines = [
     line("A new membership (1.d) was formed. Members left: 3 4"),
     line("Failed to receive the leave message. failed: 4"),
-    line("A new membership (1.11) was formed. Members joined: 5 left: 2"),
   ];
-  expect(logEvidence(lines, NOW).departures).toEqual({ 2: "clean", 3: "clean", 4: "failed" });
-  const back = line("A new membership (1.15) was formed. Members joined: 3 4");
-  expect(logEvidence([...lines, back], NOW).departures).toEqual({ 2: "clean" });
+  expect(logEvidence(lines, NOW).events?.rings[0]?.left.map(({ kind }) => kind)).toEqual([
+    "shutDown",
+    "failed",
+  ]);
 });
 
 it("keeps the last errors since the last start", () => {

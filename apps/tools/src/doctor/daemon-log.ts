@@ -48,7 +48,6 @@ function tail(file: string): readonly string[] {
 export function logEvidence(allLines: readonly string[], now: Date): LogEvidence {
   const start = allLines.findLastIndex((line) => /Corosync Cluster Engine.* starting up/.test(line));
   const lines = allLines.slice(start + 1);
-  const departures: Record<string, "clean" | "failed"> = {};
   const rings: RingChange[] = [];
   const linkFailures: { nodeId: number; link: number; agoMs: number }[] = [];
   const retransmissionsAgoMs: number[] = [];
@@ -62,8 +61,6 @@ export function logEvidence(allLines: readonly string[], now: Date): LogEvidence
     const change = NEW_RING.exec(line);
     if (change !== null) {
       const [joined, left] = [numbers(change[1]), numbers(change[2])];
-      for (const nodeId of left) departures[nodeId] = "clean";
-      for (const nodeId of joined) delete departures[nodeId];
       rings.push({
         ...{ agoMs, joined },
         cause: isTokenLost ? "tokenLost" : "unknown",
@@ -73,7 +70,6 @@ export function logEvidence(allLines: readonly string[], now: Date): LogEvidence
       isTokenLost = false;
     }
     const failed = numbers(/Failed to receive the leave message\. failed:((?: \d+)+)/.exec(line)?.[1]);
-    for (const nodeId of failed) if (nodeId in departures) departures[nodeId] = "failed";
     const ring = failed.length > 0 ? rings.pop() : undefined;
     if (ring !== undefined) {
       const left = ring.left.map((one) =>
@@ -86,7 +82,6 @@ export function logEvidence(allLines: readonly string[], now: Date): LogEvidence
     if (line.includes("Retransmit List:")) retransmissionsAgoMs.push(agoMs);
   }
   return {
-    departures,
     lastErrors: lines
       .filter((line) => ERROR.test(line))
       .map((line) => line.trim())
@@ -104,6 +99,6 @@ function ageOf(line: string, now: Date): number | null {
   return agoMs < -DAY_MS ? inYear(now.getFullYear() - 1) : Math.max(0, agoMs);
 }
 
-function numbers(text: string | undefined): readonly number[] {
+function numbers(text: string | undefined): number[] {
   return text?.trim().split(/\s+/).map(Number) ?? [];
 }

@@ -1,6 +1,7 @@
 import { type Cause, here, onNode, problem } from "./cause.ts";
 import type { Evidence, FileEvidence, FileFinding } from "./evidence.ts";
 import { isReadable } from "./packet-causes.ts";
+import { reportsOf } from "./peer-link.ts";
 import { distinct, nodeName, nodeNames } from "./wording.ts";
 
 const OWN_PACKETS = "The key, cipher and hash on disk do not open the packets that the daemon sends";
@@ -43,13 +44,10 @@ function causesInOwnFile(file: FileEvidence, evidence: Evidence): readonly Cause
     const what = runs
       ? "The daemon is running, but cannot reload or restart because its configuration is invalid."
       : "The daemon cannot start because its configuration is invalid.";
-    causes.push({
-      name: runs ? "file-refused" : "file-error",
-      severity: "problem",
-      text: `${what} ${sentence(errors[0]!)}`,
-      evidence: errors.map(findingText),
-      commands: [here(`corosync -t -c ${file.path}`)],
-    });
+    const [text, seen] = [`${what} ${sentence(errors[0]!)}`, errors.map(findingText)];
+    causes.push(
+      problem(runs ? "file-refused" : "file-error", text, seen, here(`corosync -t -c ${file.path}`)),
+    );
   }
   // The C daemon does use the settings that ours ignores.
   const warnings = file.findings.filter(
@@ -71,15 +69,6 @@ function causesInOwnFile(file: FileEvidence, evidence: Evidence): readonly Cause
       evidence: ["Anyone who can read the key can join the cluster and decrypt its traffic."],
       commands: [here(`chmod 400 ${/^Authkey (\S+)/.exec(file.keyWarning)?.[1] ?? "/etc/corosync/authkey"}`)],
     });
-  for (const { name, used, now } of file.movedNames)
-    causes.push(
-      problem(
-        "name-moved",
-        `The name ${name} ${now === null ? "no longer resolves" : `now resolves to ${now}`} on this machine, but the daemon uses ${used}.`,
-        ["After a restart the daemon will not have that address. Check /etc/hosts and DNS on all nodes."],
-        here(`getent ahosts ${name}`),
-      ),
-    );
   return causes;
 }
 
@@ -88,8 +77,8 @@ function notLoaded(evidence: Evidence): readonly Cause[] {
   const { daemon, file } = evidence;
   if (daemon.state !== "answers") return [];
   const causes: Cause[] = [];
-  for (const { nodeId, file: compared } of daemon.reports) {
-    const isLocal = nodeId === daemon.localNodeId;
+  for (const { nodeId, file: compared } of reportsOf(daemon)) {
+    const isLocal = nodeId === daemon.nodeId;
     const own = isLocal ? file : null;
     const path = own?.path ?? compared?.path;
     const where = `${path} on ${nodeName(evidence, nodeId)}`;
@@ -139,7 +128,7 @@ function notLoaded(evidence: Evidence): readonly Cause[] {
 function conflict(evidence: Evidence): readonly Cause[] {
   const { daemon } = evidence;
   if (daemon.state !== "answers") return [];
-  const files = daemon.reports.flatMap(({ nodeId, file }) =>
+  const files = reportsOf(daemon).flatMap(({ nodeId, file }) =>
     file?.origin ? { nodeId, ...file.origin } : [],
   );
   const digests = distinct(files.map(({ digest }) => digest));

@@ -2,6 +2,7 @@ import { readFileSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { dirname, isAbsolute, join, resolve } from "node:path";
 import { env, geteuid } from "node:process";
+import { parseExits } from "@corosync/cmap";
 import {
   type Configuration,
   changedKeys,
@@ -12,24 +13,15 @@ import {
   readAuthkey,
 } from "@corosync/config";
 import { type Authkey, AuthkeyError, authkeyFromConfig } from "@corosync/crypto";
-import { askDaemon } from "./ask-daemon.ts";
+import { parseNodeKey } from "@corosync/icmap";
+import { type Asked, askDaemon } from "./ask-daemon.ts";
 import { readDaemonLog } from "./daemon-log.ts";
-import type {
-  DaemonAnswers,
-  DaemonEvidence,
-  Evidence,
-  FileEvidence,
-  LogEvidence,
-  Probe,
-  QnetdProbe,
-  Settings,
-} from "./evidence.ts";
-import { type DaemonProcess, findDaemon, readHost, readRoute, unlessStalled } from "./host-evidence.ts";
+import type { DaemonEvidence, Evidence, FileEvidence, LogEvidence, Probe } from "./evidence.ts";
+import { type DaemonProcess, findDaemon, readHost, unlessStalled } from "./host-evidence.ts";
 import { listen } from "./listen.ts";
-import { exitsOf, type Keys } from "./node-report.ts";
-import { isPatchy, isSuspect, type PeerLink, peerLinks } from "./peer-link.ts";
-import { connectionError, isLossless, isPortClosed, probe } from "./probe.ts";
-import { fileSettings, movedNames, runningSettings } from "./settings.ts";
+import { isSuspect, type PeerLink, peerLinks } from "./peer-link.ts";
+import { arrivesWhole, isPortClosed } from "./probe.ts";
+import { fileSettings, runningSettings } from "./settings.ts";
 
 const DEFAULT_FILE = "/etc/corosync/corosync.conf";
 const DENIED = "Permission denied";
@@ -37,11 +29,10 @@ const DEFAULT_STATE_DIRECTORY = "/var/lib/corosync";
 /** The bounds of the capture time. Knet sends a ping every quarter of the token timeout. */
 const LISTEN_MIN_MS = 1500;
 const LISTEN_MAX_MS = 10_000;
-/** Long enough for two "port unreachable", of which Linux sends one a second: the probe of the machine may take one. */
+/** Long enough for two "port unreachable", of which Linux sends one a second. */
 const LISTEN_SUSPECT_MS = 2500;
 /** Longer than the second that Linux may take before it sends the next "port unreachable". */
 const PORT_PROBE_MS = 1400;
-const DEFAULT_QNETD_PORT = 5403;
 
 /**
  * Collects the evidence for a diagnosis: first what the daemons say and measure, then what this machine sees.
@@ -59,15 +50,16 @@ export async function gatherEvidence(
   const process = env["COROSYNC_SOCKET_DIR"] ? null : findDaemon();
   waitFor("the daemon and the reports of the other nodes");
   const { daemon: asked, keys } = await askDaemon(process, sinceMs);
+  const answers = asked.state === "answers" ? asked : null;
   const windowMs = Math.round(Date.now() - sinceMs);
   // Every corosync.conf has this key.
   const isEmbedded = keys !== null && !keys.has("totem.version");
-  const filePath = path ?? keys?.get("report.file.path") ?? configurationFile(process) ?? DEFAULT_FILE;
+  const filePath = path ?? answers?.file?.path ?? configurationFile(process) ?? DEFAULT_FILE;
   const hasFile = path !== null || !(isEmbedded || (keys === null && env["COROSYNC_SOCKET_DIR"]));
 
   waitFor("the addresses of the names in the configuration");
   // Our daemon does not need the other nodes' names to resolve, and reports those that do not.
-  const allowUnresolved = asked.state === "answers" && !asked.isC;
+  const allowUnresolved = answers?.isC === false;
   const [loaded, checked] = hasFile
     ? await Promise.all([loadConfig(filePath, { allowUnresolved }), checkFile(filePath)])
     : [null, []];
@@ -77,8 +69,7 @@ export async function gatherEvidence(
   );
   const configuration = loaded?.configuration ?? null;
   const written = configuration === null ? null : fileSettings(configuration);
-  const settings =
-    asked.state === "answers" && keys !== null ? runningSettings(asked, keys, written) : written;
+  const settings = answers === null ? written : runningSettings(answers, written);
   const { key, warning } =
     configuration === null ? { key: null, warning: null } : keyOf(configuration, unknown);
   const isRoot = geteuid?.() === 0;
@@ -90,24 +81,19 @@ export async function gatherEvidence(
     configVersion: Number(configuration?.configVersion ?? 0),
     keyWarning: warning,
     notLoaded: configuration === null || keys === null ? [] : notLoaded(configuration, keys),
-    movedNames: configuration === null || keys === null ? [] : movedNames(configuration, keys),
   };
 
-  waitFor("this machine's log, disks, firewall rules, interfaces and clock");
+  waitFor("this machine's log, disks and interfaces");
   const logPath = configuration === null ? null : logFile(configuration);
   const stateDirectory = configuration?.system.stateDirectory ?? DEFAULT_STATE_DIRECTORY;
   // A disk that keeps the daemon waiting would keep the doctor waiting, too.
-  const usesStateDirectory = hasFile && (asked.state !== "answers" || asked.reports[0].stall === null);
+  const usesStateDirectory = hasFile && !answers?.stall;
   const directories = [
     ...(usesStateDirectory ? [{ use: "state", path: stateDirectory } as const] : []),
     ...(logPath === null ? [] : [{ use: "log", path: dirname(logPath) } as const]),
     ...(process === null ? [] : [{ use: "shared memory", path: "/dev/shm" } as const]),
   ];
-  const ports = settings?.links.map(({ port }) => port) ?? [];
-  const [host, log] = await Promise.all([
-    readHost(ports, directories, process, (text) => unknown.push(text)),
-    hasFile ? readDaemonLog(logPath) : null,
-  ]);
+  const [host, log] = await Promise.all([readHost(directories), hasFile ? readDaemonLog(logPath) : null]);
   const daemon =
     asked.state === "absent" && hasFile
       ? { ...asked, exits: await readExits(stateDirectory) }
@@ -121,24 +107,28 @@ export async function gatherEvidence(
 
   waitFor("packets from the other nodes");
   const peers = peerLinks(evidence);
-  const wantedMs = peers.some(isSuspect) ? Math.max(LISTEN_SUSPECT_MS, settings.tokenMs * 0.7) : 0;
+  const wantedMs = peers.some(isSuspect) ? Math.max(LISTEN_SUSPECT_MS, daemon.tokenMs * 0.7) : 0;
   const listenMs = Math.min(LISTEN_MAX_MS, Math.max(LISTEN_MIN_MS, wantedMs));
   if (configuration === null)
     unknown.push(
       `the traffic from the other nodes: ${hasFile ? "the key cannot be taken from an invalid file" : "only the program has the key"}`,
     );
-  const [traffic, hosts, qnetd] = await Promise.all([
+  const [traffic, sizes] = await Promise.all([
     configuration === null ? null : listen(settings, key, listenMs, unknown),
-    Promise.all(peers.map((peer) => probeHost(peer, listenMs))),
-    probeQnetd(daemon, settings, listenMs),
-  ]);
-  const probes = await Promise.all(
-    peerLinks({ ...evidence, traffic }).map(
-      async (peer, index) =>
-        [`${peer.nodeId}.${peer.link}`, { ...hosts[index]!, ...(await probePort(peer, daemon)) }] as const,
+    Promise.all(
+      peers.map((peer) =>
+        isSuspect(peer) || !peer.device ? null : arrivesWhole(peer.address, peer.device.mtuBytes, listenMs),
+      ),
     ),
+  ]);
+  const probes: Record<string, Probe> = {};
+  await Promise.all(
+    peerLinks({ ...evidence, traffic }).map(async (peer, index) => {
+      const isPortClosed = await hasClosedPort(peer);
+      probes[`${peer.nodeId}.${peer.link}`] = { largePackets: sizes[index] ?? null, isPortClosed };
+    }),
   );
-  return { ...evidence, traffic, probes: Object.fromEntries(probes), ...(qnetd !== null && { qnetd }) };
+  return { ...evidence, traffic, probes };
 }
 
 /** The configuration file that the daemon was started with: `-c FILE`. */
@@ -195,11 +185,11 @@ function keyOf(
 }
 
 /** Returns the keys that differ between the file and the daemon, except those that the daemon changes itself. */
-function notLoaded({ cmap }: Configuration, keys: Keys): readonly string[] {
-  const fromFile = [...keys.keys()].filter((key) =>
-    /^nodelist\.node\.|^quorum\.(?!cancel_wait_for_all)/.test(key),
+function notLoaded({ cmap }: Configuration, keys: NonNullable<Asked["keys"]>): readonly string[] {
+  const fromFile = [...keys.keys()].filter(
+    (key) => parseNodeKey(key) !== null || /^quorum\.(?!cancel_wait_for_all)/.test(key),
   );
-  return changedKeys(cmap, (key) => keys.get(key), fromFile);
+  return changedKeys(cmap, (key) => keys.get(key)?.toString(), fromFile);
 }
 
 /** Reads how our daemon's last runs ended. */
@@ -208,7 +198,7 @@ async function readExits(stateDirectory: string) {
     readFile(join(stateDirectory, "last_exits"), "utf8").catch(() => ""),
     "",
   );
-  return exitsOf(text.split("\n"), Date.now());
+  return parseExits(text.split("\n"), Date.now());
 }
 
 /** C keeps no times of rings and link failures, so they are taken from its log. */
@@ -218,61 +208,23 @@ function withLogEvents(
   process: DaemonProcess | null,
   windowMs: number,
 ): DaemonEvidence {
-  if (daemon.state !== "answers" || daemon.reports[0].rings !== null) return daemon;
-  const [own, ...others] = daemon.reports;
+  if (daemon.state !== "answers" || daemon.rings !== null) return daemon;
   // A log without the daemon's first ring is not this daemon's, or has been rotated.
   const events = log?.events?.rings.length ? log.events : null;
-  const links = own.links.map((one) => ({
+  const links = daemon.links.map((one) => ({
     ...one,
     failuresAgoMs: (events?.linkFailures ?? [])
       .filter(({ nodeId, link, agoMs }) => nodeId === one.nodeId && link === one.link && agoMs <= windowMs)
       .map(({ agoMs }) => agoMs),
   }));
   const rings = events?.rings.filter(({ agoMs }) => agoMs <= windowMs) ?? null;
-  return { ...daemon, reports: [{ ...own, links, rings, uptimeMs: process?.uptimeMs ?? null }, ...others] };
+  return { ...daemon, links, rings, uptimeMs: process?.uptimeMs ?? null };
 }
 
-/** Tests whether a node's machine is up and, where the link works, whether packets of full size arrive. */
-function probeHost(peer: PeerLink, limitMs: number) {
-  return probe(peer.address, isSuspect(peer) ? null : (peer.device?.mtuBytes ?? null), limitMs);
-}
-
-/** Tests whether the server of a quorum device that does not vote can be reached. */
-async function probeQnetd(
-  { nodes, localNodeId }: DaemonAnswers,
-  { quorum }: Settings,
-  limitMs: number,
-): Promise<QnetdProbe | null> {
-  const host = String(quorum["device.net.host"] ?? "");
-  const port = Number(quorum["device.net.port"] ?? DEFAULT_QNETD_PORT);
-  const isVoting = nodes.find(({ nodeId }) => nodeId === localNodeId)?.votes?.device.castsVote === true;
-  const isPort = Number.isInteger(port) && port > 0 && port <= 65_535;
-  if (quorum["device.model"] !== "net" || host === "" || !isPort || isVoting) return null;
-  return { host, port, error: await connectionError(host, port, limitMs) };
-}
-
-/** Looks at the route of a link that does not work. Its port is probed only if no daemon has been heard there. */
-async function probePort(
-  peer: PeerLink,
-  { reports }: DaemonAnswers,
-): Promise<Pick<Probe, "isPortClosed" | "isLossless" | "route">> {
-  if (!isSuspect(peer)) return { isPortClosed: false, route: null };
-  const { address, port, localAddress, device, traffic } = peer;
-  const isClosed =
-    traffic?.closedPorts.includes(port) === true ||
-    (peer.report === null &&
-      (traffic?.received.total ?? 0) === 0 &&
-      (await isPortClosed(address, port, PORT_PROBE_MS)));
-  // A link-local address cannot be looked up without its interface.
-  const route =
-    device !== undefined && !/^fe80:/.test(address) ? await readRoute(localAddress!, address) : null;
-  // Without the node's report, lost pings may be the fault of its daemon as well as of the network.
-  const isInDoubt =
-    peer.report === null &&
-    !peer.isMember &&
-    !isClosed &&
-    reports.some(({ links }) =>
-      links.some((one) => one.nodeId === peer.nodeId && one.link === peer.link && isPatchy(one)),
-    );
-  return { isPortClosed: isClosed, route, ...(isInDoubt && { isLossless: await isLossless(address) }) };
+/** The port of a link that does not work is probed only if no daemon has been heard there. */
+async function hasClosedPort(peer: PeerLink): Promise<boolean> {
+  const { address, port, traffic, report } = peer;
+  if (!isSuspect(peer)) return false;
+  if (traffic?.closedPorts.includes(port)) return true;
+  return report === null && !traffic?.received.total && isPortClosed(address, port, PORT_PROBE_MS);
 }

@@ -1,5 +1,5 @@
 import type { DaemonAnswers, NodeReport, Pause, RingChange } from "./evidence.ts";
-import { reportOf } from "./peer-link.ts";
+import { reportOf, reportsOf } from "./peer-link.ts";
 
 /** One disturbance makes a cluster unhealthy for this long. */
 const RECENT_MS = 120_000;
@@ -34,8 +34,8 @@ function isFailure({ cause, left }: RingChange): boolean {
  * Returns the rings that show a disturbance, as the node that has seen most of them reports them. A ring with the same
  * members as the one before, and a node's clean shutdown, count only if they repeat.
  */
-export function unplannedRings({ reports }: DaemonAnswers): { nodeId: number; rings: readonly RingChange[] } {
-  const found = reports.map(({ nodeId, rings: all }) => {
+export function unplannedRings(daemon: DaemonAnswers): { nodeId: number; rings: readonly RingChange[] } {
+  const found = reportsOf(daemon).map(({ nodeId, rings: all }) => {
     const rings = all ?? [];
     const isIdle = ({ cause, left, joined }: RingChange) =>
       cause !== "started" && left.length + joined.length === 0;
@@ -51,7 +51,7 @@ export function unplannedRings({ reports }: DaemonAnswers): { nodeId: number; ri
 }
 
 /** The failures of one link between two nodes. */
-export interface LinkFailures {
+interface LinkFailures {
   readonly nodeIds: readonly [number, number];
   readonly link: number;
   readonly agesMs: readonly number[];
@@ -60,7 +60,7 @@ export interface LinkFailures {
 /** Returns the link failures that are over, except those for which a daemon's stop or pause accounts. */
 export function linkFailures(daemon: DaemonAnswers): readonly LinkFailures[] {
   const found = new Map<string, LinkFailures>();
-  for (const report of daemon.reports)
+  for (const report of reportsOf(daemon))
     for (const one of report.links) {
       const nodeIds = [report.nodeId, one.nodeId].sort((a, b) => a - b) as [number, number];
       const over = one.connected ? one.failuresAgoMs : one.failuresAgoMs.slice(0, -1);
@@ -74,8 +74,8 @@ export function linkFailures(daemon: DaemonAnswers): readonly LinkFailures[] {
 }
 
 /** Whether there is evidence that a node's daemon was paused or not running shortly before an event. */
-export function wasAway(daemon: DaemonAnswers, nodeId: number, agoMs: number): boolean {
-  const { tokenMs } = daemon.reports[0];
+function wasAway(daemon: DaemonAnswers, nodeId: number, agoMs: number): boolean {
+  const { tokenMs } = daemon;
   const report = reportOf(daemon, nodeId);
   // A failure is noticed within a token timeout, and the next ring takes a consensus timeout more.
   const isNear = (atMs: number) => Math.abs(atMs - agoMs) <= 2.2 * tokenMs + SLACK_MS;
@@ -89,7 +89,7 @@ export function wasAway(daemon: DaemonAnswers, nodeId: number, agoMs: number): b
     );
   const covers = (pause: Pause) => isDuring(agoMs, pause);
   return (
-    daemon.reports.some(hasEnded) ||
+    reportsOf(daemon).some(hasEnded) ||
     (report !== null &&
       (longPauses(report).some(covers) || agoMs >= (report.uptimeMs ?? Number.POSITIVE_INFINITY) - SLACK_MS))
   );
@@ -108,4 +108,14 @@ export function longPauses({ pauses, tokenMs }: NodeReport): readonly Pause[] {
 /** Whether a link has failed more than once, and so recently or so often that the cluster is unhealthy. */
 export function isFlapping({ agesMs }: LinkFailures): boolean {
   return agesMs.length > 1 && isAlarming(agesMs);
+}
+
+/** Returns what a node's counters show to have failed at some time since it started, such as "3 lost tokens". */
+export function failureCounts({ statistics, links }: NodeReport): readonly string[] {
+  const counts = [
+    [statistics["srp.operational_token_lost"] ?? 0, "lost tokens"],
+    [statistics["srp.consensus_timeouts"] ?? 0, "consensus timeouts"],
+    [links.reduce((sum, { downs }) => sum + Math.max(0, downs - 1), 0), "link failures"],
+  ] as const;
+  return counts.filter(([count]) => count > 0).map(([count, what]) => `${count} ${what}`);
 }

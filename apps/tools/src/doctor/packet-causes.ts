@@ -1,14 +1,14 @@
 import { isIPv6 } from "node:net";
-import { advice, type Cause, type CauseName, type Command, here, problem, there } from "./cause.ts";
-import type { Evidence, PacketKind, Packets, Settings } from "./evidence.ts";
-import { isBroken, type PeerLink, peerLinks } from "./peer-link.ts";
-import { capitalized, distinct, nodeName } from "./wording.ts";
+import { advice, type Cause, type CauseName, type Command, editFile, here, problem, there } from "./cause.ts";
+import type { Evidence, Packets, Settings } from "./evidence.ts";
+import { isBroken, type PeerLink, peerLinks, reportsOf } from "./peer-link.ts";
+import { capitalized, nodeName } from "./wording.ts";
 
 /** A finding about a link that does not work. */
 export interface Found {
   readonly name: CauseName;
-  /** The description of the fault, with `WHO` as a placeholder for the nodes' names. */
-  readonly text: string;
+  /** Describes the fault of the nodes that `who` names. */
+  readonly text: (who: string) => string;
   readonly evidence: readonly string[];
   readonly commands: readonly Command[];
 }
@@ -41,7 +41,8 @@ function rewrittenSource({ traffic, localAddress, address }: PeerLink): Found | 
   if (localAddress === null || sources.length === 0 || sources.includes(localAddress)) return null;
   return {
     name: "address-rewritten",
-    text: `Packets to WHO leave this machine from ${sources[0]} instead of ${localAddress}: a NAT rule rewrites them, and they are refused there.`,
+    text: (who) =>
+      `Packets to ${who} leave this machine from ${sources[0]} instead of ${localAddress}: a NAT rule rewrites them, and they are refused there.`,
     evidence: [`${traffic!.sent.total} packets to ${address} had that source.`],
     commands: [here("nft list ruleset | grep -e snat -e masquerade; iptables-save -t nat")],
   };
@@ -64,7 +65,6 @@ function strangersOf({ traffic }: Evidence, { links, hash }: Settings, isKeyEnou
 
 /** Detects packets with the peer's node id that come from an address that the nodelist does not give it. */
 function otherAddress(peer: PeerLink, evidence: Evidence, settings: Settings): Found | null {
-  const { file } = evidence;
   const other = strangersOf(evidence, settings, true).find(
     ([, { received }]) =>
       received.nodeIds.includes(peer.nodeId) &&
@@ -77,9 +77,9 @@ function otherAddress(peer: PeerLink, evidence: Evidence, settings: Settings): F
       : "One uses IPv4 and the other IPv6: the host names resolve differently, or the nodelists or totem.ip_version differ.";
   return {
     name: "address-mismatch",
-    text: `Packets from WHO come from ${other[0]}, but this node expects ${peer.address}. ${why}`,
+    text: (who) => `Packets from ${who} come from ${other[0]}, but this node expects ${peer.address}. ${why}`,
     evidence: [`${other[1].received.total} packets with node id ${peer.nodeId} came from ${other[0]}.`],
-    commands: [here(`editor ${file?.path}   # ring${peer.link}_addr of node ${peer.nodeId}`)],
+    commands: editFile(evidence, `ring${peer.link}_addr of node ${peer.nodeId}`),
   };
 }
 
@@ -88,27 +88,25 @@ function otherSettings(peer: PeerLink, settings: Settings): Found | null {
   const { total, kinds, ports, nodeIds, links, localAddresses } = peer.traffic!.received;
   const expected = settings.transport === "knet" ? "knet" : "totem";
   const localCrypto = settings.hash === "none" ? "none" : `${settings.cipher}/${settings.hash}`;
-  const found = (name: CauseName, text: string, seen: string, keys: string): Found => {
+  const found = (name: CauseName, text: Found["text"], seen: string, keys: string): Found => {
     const command = there(peer.nodeId, `grep -E '${keys}' /etc/corosync/corosync.conf`);
-    return {
-      name,
-      text,
-      evidence: [`${total} packets came from ${peer.address}${seen}.`],
-      commands: [command],
-    };
+    const evidence = [`${total} packets came from ${peer.address}${seen}.`];
+    return { name, text, evidence, commands: [command] };
   };
-  if (kinds.some((kind) => isAsConfigured(kind, expected))) {
+  if (kinds.some(({ protocol, crypto }) => protocol === expected && crypto === "as-configured")) {
     if (links.length > 0 && !links.includes(peer.link))
       return found(
         "link-mismatch",
-        "The links of WHO are numbered differently: the ringN_addr of the nodes are swapped or shifted between its nodelist and this node's.",
+        (who) =>
+          `The links of ${who} are numbered differently: the ringN_addr of the nodes are swapped or shifted between its nodelist and this node's.`,
         `, which is on link ${peer.link} here. They say that they are on link ${links[0]}`,
         "ring._addr",
       );
     if (!ports.includes(peer.port))
       return found(
         "port-mismatch",
-        `Packets from WHO arrive on UDP port ${ports.join(", ")}, but this node uses port ${peer.port}.`,
+        (who) =>
+          `Packets from ${who} arrive on UDP port ${ports.join(", ")}, but this node uses port ${peer.port}.`,
         ` to port ${ports.join(", ")}`,
         "mcastport",
       );
@@ -116,7 +114,8 @@ function otherSettings(peer: PeerLink, settings: Settings): Found | null {
       const isTaken = nodeIds[0] === settings.nodeId;
       return found(
         isTaken ? "duplicate-node-id" : "node-id-mismatch",
-        `The machine at ${peer.address} uses node id ${nodeIds.join(", ")}${isTaken ? ", as this node does" : ""}, but the local nodelist gives it ${peer.nodeId}.`,
+        () =>
+          `The machine at ${peer.address} uses node id ${nodeIds.join(", ")}${isTaken ? ", as this node does" : ""}, but the local nodelist gives it ${peer.nodeId}.`,
         " with that node id",
         "nodeid|ring._addr",
       );
@@ -128,7 +127,8 @@ function otherSettings(peer: PeerLink, settings: Settings): Found | null {
     )
       return found(
         "address-mismatch",
-        `Packets from WHO are addressed to ${localAddresses[0]}, but this node listens on ${peer.localAddress}. The nodelists or host names differ.`,
+        (who) =>
+          `Packets from ${who} are addressed to ${localAddresses[0]}, but this node listens on ${peer.localAddress}. The nodelists or host names differ.`,
         ` to ${localAddresses[0]}`,
         "ring._addr",
       );
@@ -138,37 +138,36 @@ function otherSettings(peer: PeerLink, settings: Settings): Found | null {
   if (decoded !== undefined && decoded.protocol !== expected)
     return found(
       "transport-mismatch",
-      `The transport of WHO is ${decoded.protocol === "knet" ? "knet" : "udpu or udp"}, but this node uses ${settings.transport}.`,
+      (who) =>
+        `The transport of ${who} is ${decoded.protocol === "knet" ? "knet" : "udpu or udp"}, but this node uses ${settings.transport}.`,
       ` in the ${decoded.protocol === "knet" ? "knet" : "udpu"} format`,
       "transport",
     );
   if (decoded !== undefined)
     return found(
       "crypto-mismatch",
-      `The crypto_cipher and crypto_hash of WHO are ${decoded.crypto}, but this node uses ${localCrypto}.`,
+      (who) =>
+        `The crypto_cipher and crypto_hash of ${who} are ${decoded.crypto}, but this node uses ${localCrypto}.`,
       " and can be decoded with those settings",
       "crypto|secauth",
     );
   if (settings.hash === "none")
     return found(
       "crypto-mismatch",
-      "Packets from WHO are encrypted, but this node does not use encryption. The transport may differ, too.",
+      (who) =>
+        `Packets from ${who} are encrypted, but this node does not use encryption. The transport may differ, too.`,
       ", and none could be decoded",
       "crypto|secauth|transport",
     );
   return {
     ...found(
       "key-mismatch",
-      "The authkey of WHO differs from this node's.",
+      (who) => `The authkey of ${who} differs from this node's.`,
       ", and none could be authenticated with this node's key, using any cipher and hash",
       "",
     ),
     commands: compareKeys(peer),
   };
-}
-
-function isAsConfigured({ protocol, crypto }: PacketKind, expected: string): boolean {
-  return protocol === expected && crypto === "as-configured";
 }
 
 function compareKeys({ nodeId }: PeerLink): readonly Command[] {
@@ -182,19 +181,20 @@ function compareKeys({ nodeId }: PeerLink): readonly Command[] {
 function refusal(peer: PeerLink, { daemon, file }: Evidence): Found | null {
   if (daemon.state !== "answers") return null;
   const senders = [peer.address, `${peer.address}:${peer.port}`, `node ${peer.nodeId}`];
-  const { from, reason } = daemon.reports[0].refusals.find((one) => senders.includes(one.from)) ?? {};
+  const { from, reason } = daemon.refusals.find((one) => senders.includes(one.from)) ?? {};
   if (reason === undefined) return null;
-  const evidence = [`The daemon says of ${from}: ${reason}`];
+  const evidence = [`This node says of ${from}: ${reason}`];
   if (/Unable to decrypt|invalid digest/.test(reason))
     return {
       name: "key-mismatch",
-      text: `The ${file === null ? "secret" : "authkey, cipher or hash"} of WHO differs from what this node runs with.`,
+      text: (who) =>
+        `The ${file === null ? "secret" : "authkey, cipher or hash"} of ${who} differs from what this node runs with.`,
       evidence,
       commands: file === null ? [] : compareKeys(peer),
     };
   return {
     name: "packets-refused",
-    text: `This node refuses the packets of WHO: ${reason}.`,
+    text: (who) => `This node refuses the packets of ${who}: ${reason}.`,
     evidence,
     commands: [there(peer.nodeId, "corosync-doctor")],
   };
@@ -203,16 +203,17 @@ function refusal(peer: PeerLink, { daemon, file }: Evidence): Found | null {
 /** Finds machines outside the nodelist that send to the cluster's ports, and packets of members that are refused. */
 export function causesInOtherPackets(evidence: Evidence, settings: Settings): readonly Cause[] {
   const { links, nodeId: self } = settings;
-  const { file, daemon } = evidence;
+  const { daemon } = evidence;
   const members = links.flatMap((one) => one.members);
   const peers = peerLinks(evidence);
   const causes = new Map<string, Cause>();
   const strangers = strangersOf(evidence, settings);
-  const nodelist = daemon.state === "answers" ? daemon.reports[0].nodelist : null;
+  const nodes = daemon.state === "answers" ? daemon.nodes : [];
   for (const [address, { received }] of strangers) {
     const [nodeId] = received.nodeIds;
     // The address may well be the one that the node's host name should resolve to.
-    if (nodeId !== undefined && Object.values(nodelist?.[nodeId]?.addresses ?? {}).includes(null)) continue;
+    if (nodes.some((node) => node.nodeId === nodeId && node.addresses.some(({ used }) => used === null)))
+      continue;
     const seen = [`${received.total} packets came from ${address}.`];
     if (nodeId === undefined || !received.kinds.some(({ crypto }) => crypto === "as-configured"))
       causes.set(
@@ -222,7 +223,7 @@ export function causesInOtherPackets(evidence: Evidence, settings: Settings): re
           `${address} sends packets to the cluster's port, but is not in the nodelist and does not use the cluster's key.`,
           [
             ...seen,
-            "It may be a node of another cluster, or a former node of this one. The daemon drops its packets.",
+            "It may be a node of another cluster, or a former node of this one. Its packets are dropped.",
           ],
         ),
       );
@@ -236,9 +237,7 @@ export function causesInOtherPackets(evidence: Evidence, settings: Settings): re
             ...seen,
             "They match this cluster's encryption settings. It is a new node, or one that was removed and still runs.",
           ],
-          here(
-            `editor ${file?.path}   # add the node on all nodes, then: corosync-cfgtool -R; or stop its daemon`,
-          ),
+          ...editFile(evidence, "add the node on all nodes, then: corosync-cfgtool -R; or stop its daemon"),
         ),
       );
     // If a link to that node is broken, the packets are the node's own.
@@ -256,7 +255,7 @@ export function causesInOtherPackets(evidence: Evidence, settings: Settings): re
         ),
       );
   }
-  for (const { nodeId, refusals } of daemon.state === "answers" ? daemon.reports : [])
+  for (const { nodeId, refusals } of daemon.state === "answers" ? reportsOf(daemon) : [])
     for (const { from, reason } of refusals) {
       const isMember = from.startsWith("node ") || members.some(({ address }) => address === from);
       const isExplained =
@@ -267,35 +266,4 @@ export function causesInOtherPackets(evidence: Evidence, settings: Settings): re
       causes.set(from, isMember ? problem("packets-refused", text, []) : advice("foreign-packets", text, []));
     }
   return [...causes.values()];
-}
-
-/** Whether packets for a node go to another hardware address than those that its packets come from. */
-export function isMisdirected({ traffic, probe }: PeerLink): boolean {
-  const target = probe?.route?.hardwareAddress ?? null;
-  return (
-    target !== null && traffic !== null && traffic.senders.length > 0 && !traffic.senders.includes(target)
-  );
-}
-
-/** Finds addresses that two machines use. Bonds and hosts with several interfaces also send from several. */
-export function duplicateAddresses(evidence: Evidence, isDisturbed: boolean): readonly Cause[] {
-  const peers = peerLinks(evidence);
-  return peers.flatMap((peer) => {
-    const { address, traffic, probe } = peer;
-    const ofOtherLinks = peers
-      .filter((one) => one.nodeId === peer.nodeId && one !== peer)
-      .flatMap((one) => one.traffic?.senders ?? []);
-    const senders = traffic?.senders ?? [];
-    const target = senders.length > 0 ? probe?.route?.hardwareAddress : null;
-    const all = distinct([...senders, ...(target ? [target] : [])]);
-    if (!isDisturbed || all.filter((one) => !ofOtherLinks.includes(one)).length < 2) return [];
-    return problem(
-      "duplicate-address",
-      `Two machines claim the address ${address} of ${nodeName(evidence, peer.nodeId)}, or this machine's neighbor entry for it is wrong.`,
-      [
-        `Its packets come from the hardware address ${senders.join(" and ")}${target ? `, and packets for it go to ${target}` : ""}.`,
-      ],
-      here(`ip neighbor show ${address}; arping -c 3 ${address}`),
-    );
-  });
 }

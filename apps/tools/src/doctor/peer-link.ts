@@ -17,7 +17,6 @@ export const STALL_MS = 2000;
 /** A node of the list on one link, as it is seen from here. */
 export interface PeerLink {
   readonly nodeId: number;
-  readonly name: string;
   readonly link: number;
   readonly port: number;
   readonly address: string;
@@ -43,19 +42,19 @@ export function peerLinks({ daemon, traffic, probes, settings, host }: Evidence)
   const isStalled = (daemon.messages?.longestMs ?? 0) >= STALL_MS;
   return settings.links.flatMap(({ link, port: linkPort, members, localAddress }) =>
     members
-      .filter(({ nodeId }) => nodeId !== daemon.localNodeId)
-      .map(({ nodeId, name, address, port = linkPort }): PeerLink => {
+      .filter(({ nodeId }) => nodeId !== daemon.nodeId)
+      .map(({ nodeId, address, port = linkPort }): PeerLink => {
         const seen = daemon.nodes.find((node) => node.nodeId === nodeId);
+        const report = reportOf(daemon, nodeId);
         return {
-          ...{ nodeId, name, link, port, address, localAddress, seen, isStalled },
+          ...{ nodeId, link, port, address, localAddress, seen, isStalled, report },
           device: host.interfaces.find(({ addresses }) => addresses.includes(localAddress ?? "")),
           // The member list of a ring that stands still may be out of date.
           isMember:
             seen?.isMember === true &&
-            !daemon.isWithoutRing &&
-            !(isStalled && hasParted(daemon, nodeId, daemon.localNodeId)),
-          knet: daemon.reports[0].links.find((one) => one.nodeId === nodeId && one.link === link) ?? null,
-          report: reportOf(daemon, nodeId),
+            !isWithoutRing(daemon) &&
+            !(isStalled && report !== null && !hasMember(report, daemon.nodeId)),
+          knet: daemon.links.find((one) => one.nodeId === nodeId && one.link === link) ?? null,
           traffic: traffic?.peers[address] ?? null,
           probe: probes[`${nodeId}.${link}`] ?? null,
         };
@@ -63,28 +62,28 @@ export function peerLinks({ daemon, traffic, probes, settings, host }: Evidence)
   );
 }
 
-export function reportOf({ reports }: DaemonAnswers, nodeId: number): NodeReport | null {
-  return reports.find((report) => report.nodeId === nodeId) ?? null;
+/** Returns the reports of all nodes, this node's first. */
+export function reportsOf(daemon: DaemonAnswers): readonly NodeReport[] {
+  return [daemon, ...daemon.others];
+}
+
+export function reportOf(daemon: DaemonAnswers, nodeId: number): NodeReport | null {
+  return reportsOf(daemon).find((report) => report.nodeId === nodeId) ?? null;
+}
+
+/** Whether a node has another in its ring. */
+export function hasMember({ nodes }: NodeReport, nodeId: number): boolean {
+  return nodes.some((node) => node.nodeId === nodeId && node.isMember);
+}
+
+/** Whether a node keeps failing to form a ring. Its members are then those of its last ring. */
+export function isWithoutRing({ statistics }: NodeReport): boolean {
+  return (statistics["srp.continuous_gather"] ?? 0) > 0;
 }
 
 /** Whether a knet link is down. Its pings show that before the daemon gives it up. */
 export function isDown({ connected, pings, pongs }: LinkReport): boolean {
   return !connected || (pings >= PINGS_MIN && pongs === 0);
-}
-
-/** Whether some of a link's pings are answered, but more than a fifth are not. */
-export function isPatchy({ pings, pongs }: LinkReport): boolean {
-  return pongs > 0 && pings - pongs >= PINGS_MIN && pongs < 0.8 * pings;
-}
-
-/** Whether a node says that it is in a ring without another. */
-export function hasParted(daemon: DaemonAnswers, nodeId: number, from: number): boolean {
-  return reportOf(daemon, nodeId)?.members?.includes(from) === false;
-}
-
-/** Whether a node has been in a ring with this daemon, which shows that their settings did fit. */
-export function wasMember({ seen }: PeerLink): boolean {
-  return seen?.configVersion !== null;
 }
 
 /** Whether a link is down, or its node is not in the ring. */

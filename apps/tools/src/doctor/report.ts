@@ -59,7 +59,7 @@ function situation({ daemon }: Evidence): string {
   if (daemon.state !== "answers") return "";
   const members = daemon.nodes.filter(({ isMember }) => isMember);
   const name = daemon.clusterName;
-  const summary = `Node ${daemon.localNodeId}${name === "" ? "" : ` of cluster ${name}`} sees ${members.length} of ${daemon.nodes.length} nodes`;
+  const summary = `Node ${daemon.nodeId}${name === "" ? "" : ` of cluster ${name}`} sees ${members.length} of ${daemon.nodes.length} nodes`;
   return `${summary}${daemon.quorate === false ? " and is not quorate" : ""}.`;
 }
 

@@ -1,17 +1,16 @@
-import { type Cause, here, onNode, problem, there } from "./cause.ts";
+import { advice, type Cause, editFile, onNode, problem } from "./cause.ts";
 import type { DaemonAnswers, Evidence, NodeReport } from "./evidence.ts";
+import { hasMember, isDown, reportsOf } from "./peer-link.ts";
 import { distinct, listed, nodeNames } from "./wording.ts";
 
 /** The shortest advisable token timeout per node. With less, a busy machine is mistaken for a dead one. */
 const TOKEN_MS_PER_NODE = 100;
-/** A token timeout below this is blamed when tokens are lost. */
-const TOKEN_SHORT_MS = 1000;
 /** The settings in which nodes must agree for the ring and for quorum to work, the most important first. */
 const ESSENTIAL = [
   /^totem\.token$/,
   /^quorum\./,
   /^totem\.(consensus|failure_timeout|netmtu|knet_mtu|link_mode|cluster_name)$/,
-  /priority$|mcastaddr$|compression_model$/,
+  /mcastaddr$|compression_model$/,
 ];
 const LINES_MAX = 6;
 
@@ -22,8 +21,8 @@ interface Difference {
   readonly groups: readonly (readonly [value: string, nodeIds: readonly number[]])[];
 }
 
-/** Compares what the nodes run with. */
-export function causesInSettings(evidence: Evidence): readonly Cause[] {
+/** Compares what the nodes run with. @param isDisturbed whether the cluster has symptoms */
+export function causesInSettings(evidence: Evidence, isDisturbed: boolean): readonly Cause[] {
   const { daemon } = evidence;
   if (daemon.state !== "answers") return [];
   const lists = nodelistMismatch(evidence, daemon);
@@ -31,26 +30,25 @@ export function causesInSettings(evidence: Evidence): readonly Cause[] {
     ...lists,
     // The timeouts grow with the nodelist.
     ...(lists[0]?.severity === "problem" ? [] : settingsMismatch(evidence, daemon)),
+    ...mtuMismatch(evidence, daemon, isDisturbed),
     ...otherClusterNames(evidence, daemon),
     ...otherVersions(evidence, daemon),
     ...shortToken(evidence, daemon),
   ];
 }
 
-/** @param value returns a node's value for a key, or undefined if it has none that can be compared */
-function differences(
+/** @param value returns a node's value, or nothing if it has none that can be compared */
+function difference(
   reports: readonly NodeReport[],
-  keys: readonly string[],
-  value: (report: NodeReport, key: string) => string | undefined,
+  key: string,
+  value: (report: NodeReport) => string | number | null | undefined,
 ): readonly Difference[] {
-  return distinct(keys).flatMap((key) => {
-    const groups = new Map<string, number[]>();
-    for (const report of reports) {
-      const found = value(report, key);
-      if (found !== undefined) groups.set(found, [...(groups.get(found) ?? []), report.nodeId]);
-    }
-    return groups.size < 2 ? [] : [{ key, groups: [...groups].sort((a, b) => b[1].length - a[1].length) }];
-  });
+  const groups = new Map<string, number[]>();
+  for (const report of reports) {
+    const found = value(report)?.toString();
+    if (found !== undefined) groups.set(found, [...(groups.get(found) ?? []), report.nodeId]);
+  }
+  return groups.size < 2 ? [] : [{ key, groups: [...groups].sort((a, b) => b[1].length - a[1].length) }];
 }
 
 function describe(evidence: Evidence, { key, groups }: Difference): string {
@@ -68,93 +66,91 @@ function mismatch(
     name,
     `${summary}: ${describe(evidence, first!)}`,
     others.slice(0, LINES_MAX).map((one) => describe(evidence, one)),
-    onNode(
-      evidence,
-      odd,
-      "editor /etc/corosync/corosync.conf   # make it the same on all nodes, then: corosync-cfgtool -R",
-    ),
+    ...editFile(evidence, "make it the same on all nodes, then: corosync-cfgtool -R", odd),
   );
 }
 
-function nodelistMismatch(evidence: Evidence, { reports }: DaemonAnswers): readonly Cause[] {
-  const known = reports.filter(({ nodelist }) => nodelist !== null);
-  const nodeIds = distinct(known.flatMap(({ nodelist }) => Object.keys(nodelist!)));
+function nodelistMismatch(evidence: Evidence, daemon: DaemonAnswers): readonly Cause[] {
+  const reports = reportsOf(daemon);
+  const entry = ({ nodes }: NodeReport, id: number) =>
+    nodes.find((one) => one.nodeId === id && one.listedVotes !== null);
+  const nodeIds = distinct(reports.flatMap(({ nodes }) => nodes.map(({ nodeId }) => nodeId)));
   const found = nodeIds.flatMap((id) => {
-    const entry = ({ nodelist }: NodeReport) => nodelist![id];
-    const links = known.flatMap((report) => Object.keys(entry(report)?.addresses ?? {}));
-    const address = (report: NodeReport, link: string) => {
-      const used = entry(report)?.addresses[link];
-      return entry(report) === undefined || used === null
-        ? undefined
-        : (used?.replace(" ", " port ") ?? "not set");
+    const links = reports.flatMap((report) => entry(report, id)?.addresses.map(({ link }) => link) ?? []);
+    const address = (link: number) => (report: NodeReport) => {
+      const addresses = entry(report, id)?.addresses;
+      const one = addresses?.find((other) => other.link === link);
+      if (one === undefined) return addresses && "not set";
+      return one.used === null ? undefined : `${one.used} port ${one.port}`;
     };
+    // A node behind NAT has another address for itself than the others have for it. That is right if they reach it.
+    const isReached = (link: number) => (report: NodeReport) =>
+      hasMember(report, id) &&
+      address(link)(report) !== "not set" &&
+      !report.links.some((one) => one.nodeId === id && one.link === link && isDown(one));
     return [
-      ...differences(known, [`node ${id}`], (report) =>
-        entry(report) === undefined ? "not listed" : "listed",
-      ),
-      ...differences(known, links, address).map((one) => ({
-        ...one,
-        key: `ring${one.key}_addr of node ${id}`,
-      })),
-      ...differences(known, [`quorum_votes of node ${id}`], (report) => entry(report)?.votes.toString()),
+      ...difference(reports, `node ${id}`, (report) => (entry(report, id) ? "listed" : "not listed")),
+      ...distinct(links)
+        .filter((link) => !reports.every(isReached(link)))
+        .flatMap((link) => difference(reports, `ring${link}_addr of node ${id}`, address(link))),
+      ...difference(reports, `quorum_votes of node ${id}`, (report) => entry(report, id)?.listedVotes),
     ];
   });
   if (found.length > 0)
     return [mismatch(evidence, "nodelist-mismatch", "The nodes run with different nodelists", found)];
   // The ring does not depend on the names, but cluster managers do.
   const names = nodeIds.flatMap((id) =>
-    differences(known, [`the name of node ${id}`], ({ nodelist }) => nodelist![id]?.name),
+    difference(reports, `the name of node ${id}`, (report) => entry(report, id)?.name || undefined),
   );
   if (names.length === 0) return [];
-  return [
-    {
-      ...mismatch(evidence, "nodelist-mismatch", "The nodelists name the nodes differently", names),
-      severity: "advice",
-    },
-  ];
+  const cause = mismatch(evidence, "nodelist-mismatch", "The nodelists name the nodes differently", names);
+  return [{ ...cause, severity: "advice" }];
 }
 
-function settingsMismatch(
-  evidence: Evidence,
-  { reports, otherClusterNames: names }: DaemonAnswers,
-): readonly Cause[] {
+function settingsMismatch(evidence: Evidence, daemon: DaemonAnswers): readonly Cause[] {
+  const reports = reportsOf(daemon);
   const rank = ({ key }: Difference) => {
     const index = ESSENTIAL.findIndex((pattern) => pattern.test(key));
     return index === -1 ? ESSENTIAL.length : index;
   };
   const keys = reports
     .flatMap(({ settings }) => Object.keys(settings))
-    .filter((key) => key !== "totem.cluster_name" || Object.keys(names).length === 0);
-  const found = differences(reports, keys, ({ settings }, key) => settings[key] ?? "not set").toSorted(
-    (a, b) => rank(a) - rank(b),
-  );
+    .filter((key) => key !== "totem.cluster_name" || withOtherName(daemon).length === 0);
+  const found = distinct(keys)
+    .flatMap((key) => difference(reports, key, ({ settings }) => settings[key] ?? "not set"))
+    .toSorted((a, b) => rank(a) - rank(b));
   if (found.length === 0) return [];
   const cause = mismatch(evidence, "settings-mismatch", "The nodes run with different settings", found);
   return [rank(found[0]!) < ESSENTIAL.length ? cause : { ...cause, severity: "advice" }];
 }
 
-function otherClusterNames({ file }: Evidence, daemon: DaemonAnswers): readonly Cause[] {
-  const others = Object.entries(daemon.otherClusterNames);
-  if (others.length === 0) return [];
-  const reports = others.map(
-    ([nodeId, name]) => `Node ${nodeId} has the cluster name ${JSON.stringify(name)}`,
+function mtuMismatch(evidence: Evidence, daemon: DaemonAnswers, isDisturbed: boolean): readonly Cause[] {
+  const found = daemon.interfaces.flatMap(({ link }) =>
+    difference(
+      reportsOf(daemon),
+      `The MTU of link ${link}`,
+      ({ interfaces }) => interfaces.find((one) => one.link === link)?.mtuBytes || null,
+    ),
   );
-  const [nodeId, name] = others[0]!;
-  const memberCount = daemon.nodes.filter(({ isMember }) => isMember).length;
-  const isOutvoted = others.filter(([, other]) => other === name).length > memberCount / 2;
-  const lines = [
-    `editor ${file?.path ?? "corosync.conf"}   # correct totem.cluster_name`,
-    "systemctl restart corosync",
-  ];
+  return found.map((one) => (isDisturbed ? problem : advice)("mtu-mismatch", describe(evidence, one), []));
+}
+
+function withOtherName({ nodes }: DaemonAnswers) {
+  return nodes.filter(({ isMember, otherClusterName }) => isMember && otherClusterName !== null);
+}
+
+function otherClusterNames(evidence: Evidence, daemon: DaemonAnswers): readonly Cause[] {
+  const others = withOtherName(daemon);
+  if (others.length === 0) return [];
+  const { nodeId, otherClusterName: name } = others[0]!;
+  const sharing = others.filter(({ otherClusterName }) => otherClusterName === name).map((one) => one.nodeId);
+  const isOutvoted = sharing.length > daemon.nodes.filter(({ isMember }) => isMember).length / 2;
   return [
     problem(
       "cluster-name-mismatch",
-      `${reports[0]}, but this node has ${JSON.stringify(daemon.clusterName)}. Check that they belong to the same cluster.`,
-      [
-        ...reports.map((text) => `${text} and is a member of this ring.`),
-        "A different name does not keep a node out, and a reload cannot change the name.",
-      ],
-      ...lines.map((line) => (isOutvoted ? here(line) : there(Number(nodeId), line))),
+      `The cluster name is ${JSON.stringify(name)} on ${nodeNames(evidence, sharing)}, but ${JSON.stringify(daemon.clusterName)} on this node. Check that they belong to the same cluster.`,
+      ["A different name does not keep a node out, and a reload cannot change the name."],
+      ...editFile(evidence, "correct totem.cluster_name, then restart", isOutvoted ? undefined : nodeId),
     ),
   ];
 }
@@ -179,22 +175,14 @@ function otherVersions(evidence: Evidence, { nodes }: DaemonAnswers): readonly C
   ];
 }
 
-function shortToken({ file }: Evidence, { nodes, reports }: DaemonAnswers): readonly Cause[] {
-  const [{ tokenMs }] = reports;
-  const lost = reports
-    .flatMap(({ rings }) => rings ?? [])
-    .filter(({ cause }) => cause === "tokenLost").length;
-  const isBlamed = tokenMs < TOKEN_SHORT_MS && lost >= 3;
-  if (tokenMs === 0 || (tokenMs >= TOKEN_MS_PER_NODE * nodes.length && !isBlamed)) return [];
+function shortToken(evidence: Evidence, { nodes, tokenMs }: DaemonAnswers): readonly Cause[] {
+  if (tokenMs === 0 || tokenMs >= TOKEN_MS_PER_NODE * nodes.length) return [];
   return [
     problem(
       "token-short",
       `The token timeout of ${tokenMs} ms is too short for ${nodes.length} nodes: a busy machine is mistaken for a failed one.`,
-      [
-        ...(lost > 0 ? [`The nodes have lost ${lost} tokens.`] : []),
-        "The default is 3000 ms for two nodes, plus 650 ms for each additional node.",
-      ],
-      here(`editor ${file?.path ?? "corosync.conf"}   # remove or increase totem.token`),
+      ["The default is 3000 ms for two nodes, plus 650 ms for each additional node."],
+      ...editFile(evidence, "remove or increase totem.token"),
     ),
   ];
 }

@@ -1,16 +1,19 @@
-import type { DaemonAnswers, Evidence, MessageWaits } from "./evidence.ts";
-import { isAlarming, isFlapping, linkFailures, unplannedRings } from "./history.ts";
-import { isDown, STALL_MS } from "./peer-link.ts";
+import type { DaemonAnswers, Evidence, NodeReport, SeenNode } from "./evidence.ts";
+import { failureCounts, isAlarming, isFlapping, linkFailures, unplannedRings } from "./history.ts";
+import { isDown, isWithoutRing, reportsOf, STALL_MS } from "./peer-link.ts";
 import { capitalized, duration, howOften, listed, nodeName, nodeNames } from "./wording.ts";
 
 /** The share of the send queue from which the daemon holds senders back. */
-export const QUEUE_FULL_SHARE = 0.5;
+const QUEUE_FULL_SHARE = 0.5;
 /** The bounds of the median wait from which messages count as slow. Between them it is a tenth of the token timeout. */
 const SLOW_MIN_MS = 300;
 const SLOW_MAX_MS = 1000;
 const RETRANSMISSIONS_MIN = 10;
 const RETRANSMITTED_SHARE = 0.05;
 const RETRANSMISSIONS_RECENT_MS = 120_000;
+/** A link in use is far slower than another if its round trip takes this long, and this many times the other's. */
+const SLOW_LINK_MS = 20;
+const SLOW_LINK_FACTOR = 5;
 const LINES_MAX = 4;
 
 /** Something that was measured, and that a healthy cluster does not show. */
@@ -19,7 +22,9 @@ export interface Symptom {
     | "no-ring"
     | "missing-members"
     | "not-quorate"
+    | "quorum-device"
     | "link-down"
+    | "slow-link"
     | "stalled"
     | "slow-messages"
     | "queue-full"
@@ -42,12 +47,17 @@ function presentSymptoms(evidence: Evidence, daemon: DaemonAnswers): readonly Sy
   const symptoms: Symptom[] = [];
   const add = (name: Symptom["name"], text: string) =>
     symptoms.push({ name, when: "present", text: capitalized(text) });
-  const { reports, messages } = daemon;
-  const [own] = reports;
-  if (daemon.isWithoutRing) add("no-ring", "This node keeps failing to form a ring.");
+  const { messages } = daemon;
+  const reports = reportsOf(daemon);
+  if (isWithoutRing(daemon)) add("no-ring", "This node keeps failing to form a ring.");
   const missing = daemon.nodes.filter(({ isMember }) => !isMember).map(({ nodeId }) => nodeId);
   if (missing.length > 0) add("missing-members", `Not in the ring: ${nodeNames(evidence, missing)}.`);
-  if (daemon.quorate === false) add("not-quorate", "This node is not quorate.");
+  const votes = daemon.nodes.find(({ nodeId }) => nodeId === daemon.nodeId)?.votes;
+  const count = votes ? `: its ring has ${votes.totalVotes} of ${votes.expectedVotes} votes` : "";
+  if (daemon.quorate === false) add("not-quorate", `This node is not quorate${count}.`);
+  const deviceless = withoutDevice(daemon).map(({ nodeId }) => nodeId);
+  if (deviceless.length > 0)
+    add("quorum-device", `The quorum device does not vote on ${nodeNames(evidence, deviceless)}.`);
 
   const down = new Map<string, string>();
   for (const { nodeId, links } of reports)
@@ -58,26 +68,63 @@ function presentSymptoms(evidence: Evidence, daemon: DaemonAnswers): readonly Sy
         down.set(key, `Link ${one.link} between ${nodeNames(evidence, [nodeId, one.nodeId])} is down.`);
     }
   for (const text of [...down.values()].slice(0, LINES_MAX)) add("link-down", text);
+  for (const text of slowLinks(evidence, daemon).slice(0, LINES_MAX)) add("slow-link", text);
 
+  const slowMs = Math.min(SLOW_MAX_MS, Math.max(SLOW_MIN_MS, daemon.tokenMs / 10));
   if (messages !== null && messages.longestMs >= STALL_MS)
     add(
       "stalled",
       `The ring stands still: a test message waited for at least ${duration(messages.longestMs)}.`,
     );
-  else if (messages !== null && isSlow(messages, own.tokenMs))
+  else if (messages !== null && messages.medianMs >= slowMs)
     add(
       "slow-messages",
       `Messages are slow: test messages took ${duration(messages.medianMs)}, and up to ${duration(messages.longestMs)}.`,
     );
-  const full = reports.filter(({ queueShare }) => queueShare >= QUEUE_FULL_SHARE).map(({ nodeId }) => nodeId);
+  const full = reports.filter(isQueueFull).map(({ nodeId }) => nodeId);
   if (full.length > 0) add("queue-full", `The send queue of ${nodeNames(evidence, full)} is full.`);
   const resent = reports.reduce((sum, { packets }) => sum + packets.retransmissions, 0);
-  if (resent >= RETRANSMISSIONS_MIN && resent >= RETRANSMITTED_SHARE * own.packets.multicasts)
+  if (resent >= RETRANSMISSIONS_MIN && resent >= RETRANSMITTED_SHARE * daemon.packets.multicasts)
     add(
       "retransmissions",
-      `${resent} packets had to be retransmitted while ${own.packets.multicasts} were multicast.`,
+      `${resent} packets had to be retransmitted while ${daemon.packets.multicasts} were multicast.`,
     );
   return symptoms;
+}
+
+/** Returns the members that lack the vote of a quorum device, if one is configured here or registered anywhere. */
+export function withoutDevice({ settings, nodes }: DaemonAnswers): readonly SeenNode[] {
+  const members = nodes.filter(({ isMember, votes }) => isMember && votes !== null);
+  const isExpected =
+    settings["quorum.device.model"] !== undefined || members.some(({ votes }) => votes!.device.registered);
+  const hasVote = ({ votes }: SeenNode) =>
+    votes?.device.registered && votes.device.alive && votes.device.castsVote;
+  return isExpected ? members.filter((node) => !hasVote(node)) : [];
+}
+
+/** Describes each link that carries the traffic between two nodes although another is far faster. */
+function slowLinks(evidence: Evidence, daemon: DaemonAnswers): readonly string[] {
+  const texts = new Map<string, string>();
+  for (const { nodeId, links } of reportsOf(daemon))
+    for (const used of links.filter(({ isInUse }) => isInUse)) {
+      // An average is slow to rise and to fall. An echo shows the present, but includes the delays of a busy machine.
+      const ms =
+        (nodeId === daemon.nodeId ? daemon.echoes[used.nodeId]?.medianMs : undefined) ?? used.latencyMs;
+      const faster = links.find(
+        (one) =>
+          one.nodeId === used.nodeId &&
+          !isDown(one) &&
+          2 * one.latencyMs < used.latencyMs &&
+          SLOW_LINK_FACTOR * one.latencyMs <= ms,
+      );
+      const pair = [nodeId, used.nodeId].sort((a, b) => a - b);
+      if (faster !== undefined && ms >= SLOW_LINK_MS && !texts.has(`${pair}`))
+        texts.set(
+          `${pair}`,
+          `Link ${used.link} between ${nodeNames(evidence, pair)} is in use, and a round trip takes ${duration(ms)}. On link ${faster.link} it takes ${duration(faster.latencyMs)}.`,
+        );
+    }
+  return [...texts.values()];
 }
 
 function pastSymptoms(evidence: Evidence, daemon: DaemonAnswers): readonly Symptom[] {
@@ -101,15 +148,14 @@ function pastSymptoms(evidence: Evidence, daemon: DaemonAnswers): readonly Sympt
         "link-failures",
         `Link ${link} between ${nodeNames(evidence, nodeIds)} went down ${howOften(agesMs)}.`,
       );
-  const [own] = daemon.reports;
   if (
-    own.rings === null &&
-    own.failureCounts.length > 0 &&
-    (own.uptimeMs ?? Number.POSITIVE_INFINITY) <= evidence.windowMs
+    daemon.rings === null &&
+    failureCounts(daemon).length > 0 &&
+    (daemon.uptimeMs ?? Number.POSITIVE_INFINITY) <= evidence.windowMs
   )
     add(
       "ring-changes",
-      `In the ${duration(own.uptimeMs!)} since its start, the daemon has counted ${listed(own.failureCounts)}.`,
+      `In the ${duration(daemon.uptimeMs!)} since its start, the daemon has counted ${listed(failureCounts(daemon))}.`,
     );
   // C tells nothing of the other nodes' retransmissions, but logs the requests for them.
   const recentMs = Math.min(evidence.windowMs, RETRANSMISSIONS_RECENT_MS);
@@ -119,7 +165,8 @@ function pastSymptoms(evidence: Evidence, daemon: DaemonAnswers): readonly Sympt
   return symptoms;
 }
 
-/** Whether messages take much longer than in a healthy ring. */
-export function isSlow({ medianMs }: MessageWaits, tokenMs: number): boolean {
-  return medianMs >= Math.min(SLOW_MAX_MS, Math.max(SLOW_MIN_MS, tokenMs / 10));
+/** C's two counters mean something else. */
+function isQueueFull({ isC, statistics }: NodeReport): boolean {
+  const { "pg.msg_reserved": queued = 0, "pg.msg_queue_avail": free = 0 } = statistics;
+  return !isC && queued > 0 && queued >= QUEUE_FULL_SHARE * (queued + free);
 }

@@ -52,7 +52,6 @@ it("counts the pings and pongs that this node's key decrypts", () => {
   expect(record(packets)["192.0.2.3"]).toMatchObject({
     received: { total: 3, pings: 2, pongs: 1, ports: [5405], nodeIds: [3] },
     sent: { total: 0 },
-    senders: ["02:00:00:00:00:03"],
   });
 });
 

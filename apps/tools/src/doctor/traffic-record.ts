@@ -32,7 +32,6 @@ interface Peer {
   readonly received: Counted;
   readonly sent: Counted;
   readonly closedPorts: Set<number>;
-  readonly senders: Set<string>;
   readonly arpInterfaces: Set<number>;
   hasAddressedThisHost: boolean;
 }
@@ -58,7 +57,7 @@ export class TrafficRecord {
     this.#addresses = new Set(addresses);
   }
 
-  add({ outgoing, isForOtherHost, interfaceIndex, sender, bytes }: Omit<TappedPacket, "lengthBytes">): void {
+  add({ outgoing, isForOtherHost, interfaceIndex, bytes }: Omit<TappedPacket, "lengthBytes">): void {
     const announced = outgoing ? null : arpSender(bytes);
     if (announced !== null && this.#addresses.has(announced))
       this.#peer(announced)?.arpInterfaces.add(interfaceIndex);
@@ -76,7 +75,6 @@ export class TrafficRecord {
     if (!this.#ports.has(port) && packet.nodeId === null) return;
     const peer = this.#peer(address);
     if (peer === null) return;
-    if (!outgoing && sender !== "") peer.senders.add(sender);
     // A bridge's port sees a packet for the bridge as one for another host, before the bridge sees it as its own.
     if (!outgoing && !isForOtherHost) peer.hasAddressedThisHost = true;
     const packets = outgoing ? peer.sent : peer.received;
@@ -98,7 +96,6 @@ export class TrafficRecord {
       received: counted(),
       sent: counted(),
       closedPorts: new Set<number>(),
-      senders: new Set<string>(),
       arpInterfaces: new Set<number>(),
       hasAddressedThisHost: false,
     };
@@ -108,15 +105,11 @@ export class TrafficRecord {
 
   summary(listenedMs: number): Omit<Traffic, "hasKey"> {
     const peers: Record<string, PeerTraffic> = {};
-    for (const [
-      address,
-      { received, sent, closedPorts, senders, arpInterfaces, hasAddressedThisHost },
-    ] of this.#peers)
+    for (const [address, { received, sent, closedPorts, arpInterfaces, hasAddressedThisHost }] of this.#peers)
       peers[address] = {
         received: plain(received),
         sent: plain(sent),
         closedPorts: [...closedPorts],
-        senders: [...senders],
         arpInterfaces: [...arpInterfaces],
         isForOtherHost: received.total > 0 && !hasAddressedThisHost,
       };

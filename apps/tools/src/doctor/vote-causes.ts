@@ -1,29 +1,15 @@
-import { advice, type Cause, type CauseName, here } from "./cause.ts";
-import type { Evidence, QnetdProbe } from "./evidence.ts";
-
-function nodeList(nodeIds: readonly number[]): string {
-  return `${nodeIds.length === 1 ? "node" : "nodes"} ${nodeIds.join(", ")}`;
-}
-
-function qnetdText({ host, port, error }: QnetdProbe): string {
-  const server = `Its server, corosync-qnetd at ${host}, TCP port ${port},`;
-  if (error === null) return `${server} accepts connections.`;
-  const why =
-    error === "ECONNREFUSED"
-      ? "it is not running, or a firewall rejects the port"
-      : error === "ENOTFOUND" || error === "EAI_AGAIN"
-        ? "the name does not resolve"
-        : "a firewall blocks the port, or the machine or the network to it is down";
-  return `${server} cannot be reached (${error}): ${why}.`;
-}
+import { advice, type Cause, type CauseName, here, onNode, problem } from "./cause.ts";
+import type { Evidence } from "./evidence.ts";
+import { withoutDevice } from "./symptoms.ts";
+import { nodeNames } from "./wording.ts";
 
 /** Reasons why the members are not quorate, or why a failure would leave no quorate part or two. */
-export function causesInVotes({ daemon, file, settings, qnetd }: Evidence): readonly Cause[] {
+export function causesInVotes(evidence: Evidence): readonly Cause[] {
+  const { daemon, file } = evidence;
   if (daemon.state !== "answers") return [];
-  const own = daemon.nodes.find(({ nodeId }) => nodeId === daemon.localNodeId)?.votes ?? null;
+  const own = daemon.nodes.find(({ nodeId }) => nodeId === daemon.nodeId)?.votes ?? null;
   const path = file?.path ?? "corosync.conf";
-  if (settings === null) return [];
-  if (settings.quorum["provider"] === undefined && daemon.nodes.length > 1)
+  if (daemon.settings["quorum.provider"] === undefined && daemon.nodes.length > 1)
     return [
       advice(
         "no-quorum-provider",
@@ -35,14 +21,14 @@ export function causesInVotes({ daemon, file, settings, qnetd }: Evidence): read
   if (own === null) return [];
   const causes: Cause[] = [];
   const add = (name: CauseName, severity: Cause["severity"], text: string, seen: string, line: string) =>
-    causes.push({ name, severity, text, evidence: [seen], commands: [here(line)] });
+    causes.push({ name, severity, text, evidence: [seen], commands: file === null ? [] : [here(line)] });
 
-  const listedVotes = Object.values(settings.votes);
+  const listedVotes = daemon.nodes.flatMap((node) => node.listedVotes ?? []);
   const listed = listedVotes.reduce((sum, votes) => sum + votes, 0);
-  const isSet = (key: string) => Number(settings.quorum[key] ?? 0) !== 0;
-  const hasDevice = settings.quorum["device.model"] !== undefined;
+  const isSet = (key: string) => Number(daemon.settings[`quorum.${key}`] ?? 0) !== 0;
+  const hasDevice = daemon.settings["quorum.device.model"] !== undefined;
   const deviceVotes = hasDevice
-    ? Math.max(own.device.votes, Number(settings.quorum["device.votes"] ?? 0))
+    ? Math.max(own.device.votes, Number(daemon.settings["quorum.device.votes"] ?? 0))
     : 0;
   const reachable = Math.max(listed, own.totalVotes) + deviceVotes;
   // Without a nodelist, nothing says how many votes there are.
@@ -69,9 +55,8 @@ export function causesInVotes({ daemon, file, settings, qnetd }: Evidence): read
       `Quorum is ${own.quorum}. ${isSet("expected_votes") ? "quorum.expected_votes is set." : "The value was set at run time, as by corosync-quorumtool -e."}`,
       `corosync-quorumtool -e ${listed}`,
     );
-  for (const { nodeId, isMember, votes } of daemon.nodes) {
-    const written = settings.votes[nodeId];
-    if (isMember && votes !== null && written !== undefined && votes.votes !== written)
+  for (const { nodeId, isMember, votes, listedVotes: written } of daemon.nodes) {
+    if (isMember && votes !== null && written !== null && votes.votes !== written)
       add(
         "votes-changed",
         "problem",
@@ -79,16 +64,8 @@ export function causesInVotes({ daemon, file, settings, qnetd }: Evidence): read
         "Its own nodelist differs, or its votes were set at run time, as by corosync-quorumtool -v.",
         "corosync-quorumtool -s",
       );
-    if (listedVotes.length > 2 && !hasDevice && written !== undefined && written > 0 && 2 * written >= listed)
-      add(
-        "uneven-votes",
-        "advice",
-        `The cluster loses quorum when node ${nodeId} fails, because that node has ${written} of ${listed} votes.`,
-        `${own.quorum} votes are needed.`,
-        `editor ${path}   # check quorum_votes`,
-      );
   }
-  const nodeCount = Math.max(daemon.nodes.length, settings.links[0]?.members.length ?? 0);
+  const nodeCount = daemon.nodes.length;
   if (nodeCount > 2 && (own.twoNode || isSet("two_node")))
     add(
       "two-node-with-more",
@@ -103,39 +80,30 @@ export function causesInVotes({ daemon, file, settings, qnetd }: Evidence): read
     add(
       "wait-for-all",
       "problem",
-      `wait_for_all is set, and this node has not seen ${nodeList(missing)} since it started.`,
+      `wait_for_all is set, and this node has not seen ${nodeNames(evidence, missing)} since it started.`,
       `It is not quorate, although it has enough votes (${own.totalVotes}; quorum is ${own.quorum}).`,
       "corosync-cmapctl -s quorum.cancel_wait_for_all u8 1   # only if you are sure that the other nodes are down",
     );
-  else if (daemon.quorate === false)
-    add(
-      "not-quorate",
-      "problem",
-      `This partition has too few votes: it has ${own.totalVotes}, and quorum is ${own.quorum}.`,
-      missing.length > 0 ? `Missing: ${nodeList(missing)}.` : "All nodes are members.",
-      "corosync-quorumtool -s",
-    );
-  if (hasDevice && !(own.device.registered && own.device.alive && own.device.castsVote))
-    add(
-      "quorum-device",
-      "problem",
-      (own.device.registered
-        ? "The quorum device does not vote for this node."
-        : "A quorum device is configured, but is not registered with the daemon.") +
-        (qnetd === undefined ? "" : ` ${qnetdText(qnetd)}`),
-      `Registered: ${own.device.registered}, alive: ${own.device.alive}, votes for this node: ${own.device.castsVote}.`,
-      own.device.registered
-        ? "corosync-qdevice-tool -sv"
-        : "systemctl start corosync-qdevice; corosync-qdevice-tool -s",
+  const unregistered = withoutDevice(daemon).flatMap(({ nodeId, votes }) =>
+    votes!.device.registered ? [] : nodeId,
+  );
+  if (unregistered.length > 0)
+    causes.push(
+      problem(
+        "quorum-device",
+        `No quorum device is registered on ${nodeNames(evidence, unregistered)}.`,
+        ["corosync-qdevice registers it when it starts."],
+        ...unregistered.map((nodeId) => onNode(evidence, nodeId, "systemctl status corosync-qdevice")),
+      ),
     );
   if (
     nodeCount === 2 &&
-    settings.links[0]?.members.length === 2 &&
+    listedVotes.length === 2 &&
     !own.twoNode &&
     !own.autoTieBreaker &&
     file !== null &&
     !hasDevice &&
-    Number(settings.quorum["expected_votes"] ?? 2) <= 2
+    Number(daemon.settings["quorum.expected_votes"] ?? 2) <= 2
   )
     add(
       "two-node-missing",

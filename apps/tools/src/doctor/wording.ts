@@ -1,10 +1,12 @@
+import { nameOrAddress } from "@corosync/client";
 import type { Evidence } from "./evidence.ts";
 
 /** Returns `node 3 (gamma)`, or `this node`. */
 export function nodeName({ daemon }: Evidence, nodeId: number): string {
   if (daemon.state !== "answers") return `node ${nodeId}`;
-  if (nodeId === daemon.localNodeId) return "this node";
-  const name = daemon.nodes.find((node) => node.nodeId === nodeId)?.name ?? "";
+  if (nodeId === daemon.nodeId) return "this node";
+  const node = daemon.nodes.find((one) => one.nodeId === nodeId);
+  const name = node === undefined ? "" : nameOrAddress(node);
   return name === "" ? `node ${nodeId}` : `node ${nodeId} (${name})`;
 }
 

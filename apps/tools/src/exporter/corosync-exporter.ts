@@ -6,7 +6,7 @@ import {
 } from "node:http";
 import { createServer as createHttpsServer } from "node:https";
 import type { Cluster } from "@corosync/client";
-import { type ClusterState, readClusterState } from "@corosync/client";
+import { type NodeStatus, readNodeStatus } from "@corosync/client";
 import { pageFiles } from "../page-files.ts";
 import { hasToken, namesLoopback } from "./access.ts";
 import { DaemonConnection } from "./daemon-connection.ts";
@@ -51,10 +51,10 @@ export function createExporter(options: ExporterOptions): Server {
   const ring = new RingWatch(Date.now);
   const connected = (cluster: Cluster, signal: AbortSignal) => ring.follow(cluster, signal);
   const connection = new DaemonConnection({ connect, log, timeoutMs, connected });
-  let reading: Promise<ClusterState | null> | null = null;
+  let reading: Promise<NodeStatus | null> | null = null;
   const readState = () => {
     reading ??= connection
-      .ask((cluster, signal) => readClusterState(cluster, signal, ring.present ?? undefined))
+      .ask((cluster, signal) => readNodeStatus(cluster, signal, ring.present ?? undefined))
       .finally(() => {
         reading = null;
       });

@@ -1,8 +1,8 @@
-import { CLUSTER_METRICS, type ClusterState } from "@corosync/client";
+import { CLUSTER_METRICS, type NodeStatus } from "@corosync/client";
 import { Counter, Gauge, Registry } from "prom-client";
 
 /** Writes the metrics in the text format of Prometheus. @param state null when no daemon answers */
-export function metricsText(state: ClusterState | null): Promise<string> {
+export function metricsText(state: NodeStatus | null): Promise<string> {
   const registry = new Registry();
   for (const definition of CLUSTER_METRICS) {
     const samples = definition.samples(state);

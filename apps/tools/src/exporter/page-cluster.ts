@@ -1,4 +1,4 @@
-import type { ClusterNode, ClusterState } from "@corosync/client";
+import { type NodeStatus, nameOrAddress } from "@corosync/client";
 import { ringIdText } from "../quorumtool/report.ts";
 import type { PageCluster, PageLink, Sample } from "./page-state.ts";
 
@@ -6,21 +6,21 @@ import type { PageCluster, PageLink, Sample } from "./page-state.ts";
 const LINKS_MAX = 8;
 
 /** Makes the page's view of a cluster. */
-export function pageCluster(state: ClusterState): PageCluster {
-  const own = state.nodes.find(({ isLocal }) => isLocal)?.votes ?? null;
+export function pageCluster(state: NodeStatus): PageCluster {
+  const own = state.nodes.find(({ nodeId }) => nodeId === state.nodeId)?.votes ?? null;
   const { registered, name, votes, castsVote } = own?.device ?? { registered: false };
   return {
     name: state.clusterName,
     transport: state.transport,
-    quorate: state.quorate,
-    ringId: ringIdText(state.ringId),
+    quorate: state.quorate === true,
+    ringId: state.ringId === null ? "" : ringIdText(state.ringId),
     nodes: state.nodes.map((node) => ({
       nodeId: node.nodeId,
-      name: node.name,
-      isLocal: node.isLocal,
+      name: nameOrAddress(node),
+      isLocal: node.nodeId === state.nodeId,
       isMember: node.isMember,
       votes: node.votes?.votes ?? null,
-      links: node.isLocal ? [] : linksTo(node, state),
+      links: node.nodeId === state.nodeId ? [] : linksTo(node, state),
     })),
     votes: own && {
       present: own.totalVotes,
@@ -31,47 +31,42 @@ export function pageCluster(state: ClusterState): PageCluster {
   };
 }
 
-function linksTo(
-  { nodeId, addresses, status }: ClusterNode,
-  { transport, statistics }: ClusterState,
-): PageLink[] {
-  return addresses.map((address, link) => {
-    const latency = statistics.get(`stats.knet.node${nodeId}.link${link}.latency_ave`);
-    const connected = transport === "knet" ? (status?.links[link]?.connected ?? null) : null;
-    const lossPercent = statistics.get(`stats.knet.node${nodeId}.link${link}.ping_loss`) ?? null;
-    return {
-      link,
-      address,
-      connected,
-      latencyMs: latency === undefined ? null : latency / 1000,
-      lossPercent,
-    };
+function linksTo({ nodeId, addresses }: NodeStatus["nodes"][number], { links }: NodeStatus): PageLink[] {
+  return addresses.map(({ link, used, configured }) => {
+    const {
+      connected = null,
+      latencyMs = null,
+      lossPercent = null,
+    } = links.find((one) => one.nodeId === nodeId && one.link === link) ?? {};
+    return { link, address: used ?? configured, connected, latencyMs, lossPercent };
   });
 }
 
 /** A reading, and when it was made. */
 export interface TimedState {
   readonly timeMs: number;
-  readonly state: ClusterState;
+  readonly state: NodeStatus;
 }
 
 /** Computes the ring's activity between two readings. A rate is null if its counter was reset. */
 export function sampleBetween(before: TimedState, after: TimedState): Sample {
   const seconds = (after.timeMs - before.timeMs) / 1000;
-  const value = (key: string) => after.state.statistics.get(`stats.srp.${key}`) ?? null;
-  const rate = (key: string) => {
+  const value = (key: keyof NodeStatus["statistics"]) => after.state.statistics[key] ?? null;
+  const rate = (key: keyof NodeStatus["statistics"]) => {
     const now = value(key);
-    const then = before.state.statistics.get(`stats.srp.${key}`);
+    const then = before.state.statistics[key];
     return now === null || then === undefined || now < then || seconds <= 0 ? null : (now - then) / seconds;
   };
-  const others = after.state.nodes.filter(({ isLocal, isMember }) => isMember && !isLocal);
+  const others = after.state.nodes.filter(
+    ({ nodeId, isMember }) => isMember && nodeId !== after.state.nodeId,
+  );
   const links = Math.min(LINKS_MAX, Math.max(0, ...others.map(({ addresses }) => addresses.length)));
   return {
     timeMs: after.timeMs,
-    sentPerSecond: rate("mcast_tx"),
-    receivedPerSecond: rate("mcast_rx"),
-    resentPerSecond: rate("mcast_retx"),
-    rotationMs: value("mtt_rx_token"),
+    sentPerSecond: rate("srp.mcast_tx"),
+    receivedPerSecond: rate("srp.mcast_rx"),
+    resentPerSecond: rate("srp.mcast_retx"),
+    rotationMs: value("srp.mtt_rx_token"),
     latencyMs: Array.from({ length: links }, (_, link) => {
       const latencies = others.flatMap((node) => linksTo(node, after.state)[link]?.latencyMs ?? []);
       return latencies.length === 0 ? null : Math.max(...latencies);

@@ -1,5 +1,5 @@
 import type { ServerResponse } from "node:http";
-import type { ClusterState } from "@corosync/client";
+import type { NodeStatus } from "@corosync/client";
 import { Browsers } from "./browsers.ts";
 import type { DaemonConnection } from "./daemon-connection.ts";
 import { readGroups } from "./group-reading.ts";
@@ -14,13 +14,14 @@ const GROUPS_INTERVAL_MS = 5000;
 /** The pause per request, so that a large cluster is polled less often. A request costs the daemon about 10 µs. */
 const PAUSE_PER_REQUEST_MS = 2;
 const REQUESTS_PER_NODE = 6;
+const REQUESTS_PER_LINK = 10;
 const SAMPLES_MAX = 600;
 
 /** Reads the daemon's state, once for all browsers, and sends them what has changed. */
 export class PageFeed {
   readonly #connection: DaemonConnection;
   readonly #ring: RingWatch;
-  readonly #readState: () => Promise<ClusterState | null>;
+  readonly #readState: () => Promise<NodeStatus | null>;
   readonly #browsers = new Browsers();
   #view: Required<PageMessage> = { error: null, cluster: null, samples: [], history: [], groups: null };
   #before: TimedState | null = null;
@@ -29,7 +30,7 @@ export class PageFeed {
   #endPause: (reason: "opened" | "closed") => void = () => undefined;
 
   /** @param readState reads the cluster's state, or returns null if the daemon does not answer */
-  constructor(connection: DaemonConnection, ring: RingWatch, readState: () => Promise<ClusterState | null>) {
+  constructor(connection: DaemonConnection, ring: RingWatch, readState: () => Promise<NodeStatus | null>) {
     this.#connection = connection;
     this.#ring = ring;
     this.#readState = readState;
@@ -85,7 +86,11 @@ export class PageFeed {
     this.#before = now;
     if (this.#ring.rings !== this.#view.history) update.history = this.#ring.rings;
     this.#publish(update);
-    return state === null ? 0 : state.statistics.size + REQUESTS_PER_NODE * state.nodes.length;
+    if (state === null) return 0;
+    const { statistics, nodes, links } = state;
+    return (
+      Object.keys(statistics).length + REQUESTS_PER_NODE * nodes.length + REQUESTS_PER_LINK * links.length
+    );
   }
 
   async #readGroups(): Promise<void> {

@@ -1,4 +1,5 @@
 import { type Cluster, type CmapValue, CsError } from "@corosync/client";
+import { NODE_PREFIX, parseNodeKey } from "@corosync/icmap";
 import type { VoteSituation } from "@corosync/votequorum";
 
 /** Reads the votes and their rules. Returns null unless the provider is votequorum. @throws CsError */
@@ -9,10 +10,10 @@ export async function readVoteSituation(
   const { cmap, votequorum } = cluster;
   const configuration = new Map<string, CmapValue>();
   const nodeIds: number[] = [];
-  for (const prefix of ["quorum.", "nodelist.node."])
+  for (const prefix of ["quorum.", NODE_PREFIX])
     for await (const [key, value] of cmap.entries(prefix, { signal })) {
       configuration.set(key, value);
-      if (/^nodelist\.node\.\d+\.nodeid$/.test(key)) nodeIds.push(Number(value.value));
+      if (parseNodeKey(key)?.name === "nodeid") nodeIds.push(Number(value.value));
     }
   if (configuration.get("quorum.provider")?.value !== "corosync_votequorum") return null;
   const waits = await cmap.find("runtime.votequorum.wait_for_all_status", signal);

@@ -1,4 +1,4 @@
-import { type Cluster, type ConnectOptions, connect, readNodelist } from "@corosync/client";
+import { type Cluster, type ConnectOptions, connect, readNodes } from "@corosync/client";
 import type { QuorumtoolCluster } from "./corosync-quorumtool.ts";
 import type { NodeNaming } from "./node-names.ts";
 
@@ -33,7 +33,10 @@ export async function quorumtoolCluster(
 /** Looks up names in the configuration map, addresses through cfg, and host names with the resolver. */
 function clusterNames(cluster: Pick<Cluster, "cmap" | "cfg">, lookUp: LookUp): NodeNaming {
   return {
-    nodelist: () => readNodelist(cluster.cmap),
+    nodelist: async () => {
+      const listed = (await readNodes(cluster.cmap)).filter(({ listedVotes }) => listedVotes !== null);
+      return new Map(listed.map(({ nodeId, name }) => [nodeId, name || undefined]));
+    },
     addresses: (nodeId) => cluster.cfg.nodeAddresses(nodeId),
     reverse: async (address) => {
       try {

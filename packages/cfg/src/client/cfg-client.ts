@@ -11,7 +11,7 @@ import {
 } from "@corosync/service";
 import { REQUEST_ID, SHUTDOWN_FLAGS } from "../protocol/message-ids.ts";
 import { decodeNodeAddresses } from "../protocol/node-addresses.ts";
-import { decodeNodeStatus, NODE_STATUS_VERSION, type NodeStatus } from "../protocol/node-status.ts";
+import { type CfgNodeStatus, decodeNodeStatus, NODE_STATUS_VERSION } from "../protocol/node-status.ts";
 import {
   killNodeRequest,
   localGetResponse,
@@ -53,7 +53,7 @@ export class CfgClient {
    * Returns the status of a node and of its links.
    * @throws CsError CS_ERR_FAILED_OPERATION for a node that knet does not know
    */
-  async nodeStatus(nodeId: number, signal?: AbortSignal): Promise<NodeStatus> {
+  async nodeStatus(nodeId: number, signal?: AbortSignal): Promise<CfgNodeStatus> {
     const fields = { nodeId, version: NODE_STATUS_VERSION };
     const request = encodeRequest(REQUEST_ID.nodeStatus, nodeStatusRequest, fields);
     return decodeNodeStatus(await this.#ask(request, "cfg node_status_get", signal));

@@ -1,7 +1,7 @@
 import type { RequestOutcome, ServerConnection } from "@corosync/ipc";
 import { CS_OK, type CsErrorName, csErrorCode, responseHeader } from "@corosync/service";
 import type { NodeAddresses } from "../protocol/node-addresses.ts";
-import type { NodeStatus } from "../protocol/node-status.ts";
+import type { CfgNodeStatus } from "../protocol/node-status.ts";
 import type { RingStatusEntry } from "../protocol/ring-status.ts";
 
 /** The result of a reload on this node. */
@@ -20,7 +20,7 @@ export interface CfgEnvironment {
   /** This node's own links, by number. */
   ringStatus(): readonly RingStatusEntry[];
   /** Returns the status of a node, or the error to respond with if the node is unknown. */
-  nodeStatus(nodeId: number): NodeStatus | CsErrorName;
+  nodeStatus(nodeId: number): CfgNodeStatus | CsErrorName;
   /** The configured addresses of a node; null when it is not configured. */
   nodeAddresses(nodeId: number): NodeAddresses | null;
   /** Reopens the log files after a rotation. */

@@ -18,7 +18,7 @@ export interface NodeLinkStatus {
 }
 
 /** The status of a node, as seen from the node that answers the request. */
-export interface NodeStatus {
+export interface CfgNodeStatus {
   readonly nodeId: number;
   readonly reachable: boolean;
   readonly remote: boolean;
@@ -61,7 +61,7 @@ const nodeStatusResponse = struct("cfg node_status_get response", 4200, {
 export const NODE_STATUS_RESPONSE_BYTES = nodeStatusResponse.size;
 
 /** Writes everything but the header, which it clears. @throws CodecError when a text is too long */
-export function writeNodeStatus(response: Uint8Array, status: NodeStatus): void {
+export function writeNodeStatus(response: Uint8Array, status: CfgNodeStatus): void {
   const { onwire, links, ...node } = status;
   const versions = {
     onwireMinimum: onwire.minimum,
@@ -73,7 +73,7 @@ export function writeNodeStatus(response: Uint8Array, status: NodeStatus): void 
 }
 
 /** Decodes a node status, in which unused links are all zero. @throws CodecError if the response is too short */
-export function decodeNodeStatus(response: Uint8Array): NodeStatus {
+export function decodeNodeStatus(response: Uint8Array): CfgNodeStatus {
   const fields = nodeStatusResponse.decode(response);
   const { nodeId, reachable, remote, external, links } = fields;
   return {

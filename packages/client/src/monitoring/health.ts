@@ -1,6 +1,6 @@
 import { abortable } from "@corosync/service";
 import type { Cpg } from "../cpg.ts";
-import { readNodelist, type StateServices } from "./cluster-state.ts";
+import { readNodes, type StatusServices } from "./read-status.ts";
 
 /** The result of `health`. */
 export interface Health {
@@ -30,7 +30,7 @@ export type Unready = string | { readonly live: false; readonly reason: string }
  */
 export type ReadinessCheck = (signal: AbortSignal) => Unready | null | Promise<Unready | null>;
 
-type Services = Pick<StateServices, "cmap" | "quorum"> & { readonly cpg: Cpg };
+type Services = Pick<StatusServices, "cmap" | "quorum"> & { readonly cpg: Cpg };
 
 const TIMEOUT_MS = 800;
 /** A node that is silent for less than this may merely be short of processor time. */
@@ -149,15 +149,10 @@ async function ringReason(
 }
 
 async function noQuorumReason({ cmap }: Services, signal: AbortSignal): Promise<string> {
-  const absentNodes = async () => {
-    const absent: string[] = [];
-    for (const [nodeId, name] of await readNodelist(cmap, signal)) {
-      const status = await cmap.find(`runtime.members.${nodeId}.status`, signal);
-      if (status?.value !== "joined") absent.push(name ?? `node ${nodeId}`);
-    }
-    return absent.sort();
-  };
-  const absent = await abortable(absentNodes(), signal).catch(() => []);
+  const nodes = await abortable(readNodes(cmap, signal), signal).catch(() => []);
+  const absent = nodes
+    .flatMap(({ nodeId, name, isMember }) => (isMember ? [] : name || `node ${nodeId}`))
+    .sort();
   return absent.length === 0 ? "there is no quorum" : `there is no quorum; waiting for ${absent.join(", ")}`;
 }
 

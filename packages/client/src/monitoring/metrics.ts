@@ -1,4 +1,5 @@
-import type { ClusterNode, ClusterState } from "./cluster-state.ts";
+import type { NodeStatus } from "@corosync/cmap";
+import { nameOrAddress } from "./read-status.ts";
 
 /** One value of a metric. */
 export interface MetricSample {
@@ -12,7 +13,7 @@ export interface MetricDefinition {
   readonly name: string;
   readonly help: string;
   /** Computes the samples, of which there may be none. `state` is null when the node does not answer. */
-  samples(state: ClusterState | null): MetricSample[];
+  samples(state: NodeStatus | null): MetricSample[];
 }
 
 type Labels = MetricSample["labels"];
@@ -21,11 +22,8 @@ type Metric = readonly [
   type: MetricDefinition["type"],
   name: string,
   help: string,
-  (state: ClusterState) => Iterable<Sample>,
+  (state: NodeStatus) => Iterable<Sample>,
 ];
-
-/** The value that a minimum has in the statistics before the first measurement. */
-const NO_MINIMUM = 0xffff_ffff;
 
 /**
  * The metrics of a cluster. The first five have the names, labels and meanings that ClusterLabs' ha_cluster_exporter
@@ -42,8 +40,8 @@ const METRICS: readonly Metric[] = [
     "gauge",
     "ha_cluster_corosync_quorum_votes",
     "Cluster votes by type: expected_votes, highest_expected, total_votes, and quorum (the votes needed)",
-    ({ nodes }) => {
-      const own = nodes.find(({ isLocal }) => isLocal)?.votes;
+    (state) => {
+      const own = ownNode(state)?.votes;
       if (!own) return [];
       return [
         [own.expectedVotes, { type: "expected_votes" }],
@@ -57,11 +55,13 @@ const METRICS: readonly Metric[] = [
     "gauge",
     "ha_cluster_corosync_member_votes",
     "Votes of each member; node 0 is the quorum device",
-    ({ nodes }) => {
+    (state) => {
       const samples: Sample[] = [];
-      for (const { nodeId, name, isLocal, isMember, votes } of nodes) {
+      for (const node of state.nodes) {
+        const { isMember, votes } = node;
+        const isLocal = node.nodeId === state.nodeId;
         if (!isMember || votes === null) continue;
-        samples.push([votes.votes, { node_id: nodeId, node: name, local: String(isLocal) }]);
+        samples.push([votes.votes, { ...nodeLabels(node), local: String(isLocal) }]);
         const { registered, castsVote, votes: deviceVotes } = votes.device;
         if (isLocal && registered)
           samples.push([castsVote ? deviceVotes : 0, { node_id: 0, node: "Qdevice", local: "false" }]);
@@ -77,8 +77,8 @@ const METRICS: readonly Metric[] = [
       ownLinks(state).map(({ number, address, isHealthy }) => [
         flag(isHealthy),
         {
-          ring_id: `${state.ringId.representative}/${state.ringId.sequence.toString(16)}`,
-          node_id: state.nodes.find(({ isLocal }) => isLocal)!.nodeId,
+          ring_id: `${state.ringId?.representative}/${state.ringId?.sequence.toString(16)}`,
+          node_id: state.nodeId,
           number,
           address,
         },
@@ -107,7 +107,7 @@ const METRICS: readonly Metric[] = [
     "gauge",
     "corosync_ring_sequence",
     "Ring sequence number, which increases with each membership change",
-    ({ ringId }) => [[Number(ringId.sequence), {}]],
+    ({ ringId }) => (ringId === null ? [] : [[ringId.sequence, {}]]),
   ],
   [
     "counter",
@@ -131,26 +131,26 @@ const METRICS: readonly Metric[] = [
     "gauge",
     "corosync_link_mtu_bytes",
     "Largest payload of a packet on a link (knet)",
-    (state) => linkSamples(state, "mtu"),
+    (state) => linkSamples(state, "mtuBytes"),
   ],
   [
     "gauge",
     "corosync_link_latency_seconds",
     "Mean time from ping to pong on a link (knet)",
-    (state) => linkSamples(state, "latency_ave").map(([value, labels]) => [value / 1e6, labels]),
+    (state) => linkSamples(state, "latencyMs", 1000),
   ],
   [
     "gauge",
     "corosync_link_loss_ratio",
     "Fraction of the last 64 pings on a link that were lost (knet; not on a C daemon)",
-    (state) => linkSamples(state, "ping_loss").map(([value, labels]) => [value / 100, labels]),
+    (state) => linkSamples(state, "lossPercent", 100),
   ],
   ...(
     [
-      ["down_count", "downs", "Times that a link went down"],
-      ["tx_total_bytes", "sent_bytes", "Bytes sent on a link"],
-      ["rx_total_bytes", "received_bytes", "Bytes received on a link"],
-      ["tx_total_errors", "send_errors", "Packets that could not be sent on a link"],
+      ["downs", "downs", "Times that a link went down"],
+      ["sentBytes", "sent_bytes", "Bytes sent on a link"],
+      ["receivedBytes", "received_bytes", "Bytes received on a link"],
+      ["sendErrors", "send_errors", "Packets that could not be sent on a link"],
     ] as const
   ).map(
     ([key, name, help]): Metric => [
@@ -226,48 +226,55 @@ export const CLUSTER_METRICS: readonly MetricDefinition[] = [
 ];
 
 /** Defines a metric from a statistics key. It has no sample if the daemon lacks the key. */
-function statistic(type: Metric[0], name: string, key: string, help: string, factor = 1): Metric {
+function statistic(
+  type: Metric[0],
+  name: string,
+  key: keyof NodeStatus["statistics"],
+  help: string,
+  factor = 1,
+): Metric {
   return [
     type,
     `corosync_${name}`,
     help,
     ({ statistics }) => {
-      const value = statistics.get(`stats.${key}`);
+      const value = statistics[key];
       return value === undefined ? [] : [[value * factor, {}]];
     },
   ];
 }
 
 /** Returns one sample of a statistic for each link to another node. */
-function linkSamples({ nodes, statistics }: ClusterState, key: string): Sample[] {
-  return nodes
-    .filter(({ isLocal }) => !isLocal)
-    .flatMap((node) =>
-      node.addresses.flatMap((_, link): Sample[] => {
-        const value = statistics.get(`stats.knet.node${node.nodeId}.link${link}.${key}`);
-        return value === undefined || value === NO_MINIMUM ? [] : [[value, { ...nodeLabels(node), link }]];
-      }),
-    );
+function linkSamples(
+  { nodes, links }: NodeStatus,
+  key: keyof NodeStatus["links"][number],
+  divisor = 1,
+): Sample[] {
+  return nodes.flatMap((node) =>
+    links
+      .filter((one) => one.nodeId === node.nodeId && one[key] !== null)
+      .map((one): Sample => [Number(one[key]) / divisor, { ...nodeLabels(node), link: one.link }]),
+  );
 }
 
 /** The links of this node. A link is healthy when all members answer there; other nodes need not. */
-function ownLinks({ nodes }: ClusterState) {
-  const own = nodes.find(({ isLocal }) => isLocal);
-  const others = nodes.filter(({ isLocal, isMember }) => isMember && !isLocal);
-  return (own?.addresses ?? []).map((address, number) => ({
-    number,
-    address,
-    isHealthy: others.every(({ status }) => {
-      const link = status?.links[number];
-      return link === undefined || !link.enabled || link.connected;
-    }),
+function ownLinks(state: NodeStatus) {
+  const isMember = (id: number) => state.nodes.some((node) => node.nodeId === id && node.isMember);
+  return (ownNode(state)?.addresses ?? []).map(({ link, used, configured }) => ({
+    number: link,
+    address: used ?? configured,
+    isHealthy: !state.links.some((one) => one.link === link && !one.connected && isMember(one.nodeId)),
   }));
 }
 
-function nodeLabels({ nodeId, name }: ClusterNode): Labels {
-  return { node_id: nodeId, node: name };
+function ownNode({ nodes, nodeId }: NodeStatus) {
+  return nodes.find((node) => node.nodeId === nodeId);
 }
 
-function flag(value: boolean): number {
+function nodeLabels(node: NodeStatus["nodes"][number]): Labels {
+  return { node_id: node.nodeId, node: nameOrAddress(node) };
+}
+
+function flag(value: boolean | null): number {
   return value ? 1 : 0;
 }

@@ -1,7 +1,8 @@
+import type { NodeStatus } from "@corosync/cmap";
 import { abortable } from "@corosync/service";
 import type { Cluster } from "../connect.ts";
-import { type ClusterState, readClusterState } from "./cluster-state.ts";
 import { CLUSTER_METRICS } from "./metrics.ts";
+import { readNodeStatus } from "./read-status.ts";
 
 /** How long a scrape waits for the node. Prometheus gives up after 10 s by default. */
 const TIMEOUT_MS = 2000;
@@ -21,7 +22,7 @@ export interface MetricsRegistry {
  * @throws the registry's error if it has these metrics already
  */
 export function registerMetrics(cluster: Cluster, registry: MetricsRegistry): () => void {
-  let reading: Promise<ClusterState | null> | null = null;
+  let reading: Promise<NodeStatus | null> | null = null;
   // A registry asks all its metrics at once, so they share one reading.
   const read = () => {
     reading ??= readState(cluster).finally(() => {
@@ -50,7 +51,7 @@ export function registerMetrics(cluster: Cluster, registry: MetricsRegistry): ()
 }
 
 /** Never rejects, because that would fail the scrape of the program's own metrics too. */
-function readState(cluster: Cluster): Promise<ClusterState | null> {
+function readState(cluster: Cluster): Promise<NodeStatus | null> {
   const signal = AbortSignal.timeout(TIMEOUT_MS);
-  return abortable(readClusterState(cluster, signal), signal).catch(() => null);
+  return abortable(readNodeStatus(cluster, signal), signal).catch(() => null);
 }

@@ -1,3 +1,4 @@
+import { NODE_PREFIX, nodeKey, parseNodeKey } from "@corosync/icmap";
 import type { ReadonlyConfigMap } from "../config-map.ts";
 
 /** A key of a node in the nodelist. */
@@ -8,14 +9,13 @@ export interface NodeKey {
   readonly name: string;
 }
 
-const NODE_KEY = /^nodelist\.node\.([0-9]+)\.(.+)$/;
 const RING_ADDRESS = /^ring([0-9]+)_addr$/;
 
 /** The keys of all nodes in the order of cmap, in which node 10 comes before node 2 (spec config 1.5). */
 export function* nodeKeys(map: ReadonlyConfigMap): Generator<NodeKey> {
-  for (const key of map.keysUnder("nodelist.node.")) {
-    const match = NODE_KEY.exec(key);
-    if (match !== null) yield { key, position: Number(match[1]), name: match[2]! };
+  for (const key of map.keysUnder(NODE_PREFIX)) {
+    const parsed = parseNodeKey(key);
+    if (parsed !== null) yield { key, ...parsed };
   }
 }
 
@@ -29,7 +29,7 @@ export function* ringAddresses(
   map: ReadonlyConfigMap,
   position: number,
 ): Generator<{ readonly key: string; readonly linkNumber: number; readonly address: string }> {
-  const prefix = `nodelist.node.${position}.`;
+  const prefix = nodeKey(position, "");
   for (const key of map.keysUnder(prefix)) {
     const match = RING_ADDRESS.exec(key.slice(prefix.length));
     const address = map.string(key);

@@ -1,4 +1,4 @@
-import type { NodeAddresses, NodeLinkStatus, NodeStatus, RingStatusEntry } from "@corosync/cfg";
+import type { CfgNodeStatus, NodeAddresses, NodeLinkStatus, RingStatusEntry } from "@corosync/cfg";
 import { type Configuration, parseIpAddress } from "@corosync/config";
 import type { CsErrorName } from "@corosync/service";
 import type { KnetTransport, TotemDriver, Transport } from "@corosync/totem";
@@ -69,7 +69,7 @@ function addressesOf(nodeId: number, { members }: TotemDriver): readonly string[
  * Returns the status of a node and its links. For udp and udpu it reports, as C does, only link 0, with the node's own
  * address as the source. A node that is not configured has no link data.
  */
-export function nodeStatus(nodeId: number, ring: TotemDriver, self: number): NodeStatus | CsErrorName {
+export function nodeStatus(nodeId: number, ring: TotemDriver, self: number): CfgNodeStatus | CsErrorName {
   const [address] = addressesOf(nodeId, ring);
   const known = { nodeId, remote: false, external: false, onwire: { minimum: 0, maximum: 0, current: 0 } };
   if (ring.transport.links !== undefined) {

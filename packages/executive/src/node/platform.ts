@@ -1,4 +1,5 @@
 import type { ConfigurationStore } from "@corosync/cfg";
+import type { NodeStatus } from "@corosync/cmap";
 import type {
   AuthkeyFile,
   ConfigEnvironment,
@@ -29,13 +30,10 @@ import type { StateDirectory } from "../system/state-directory.ts";
  */
 export type StopReason = "shutdown" | "killed" | "loadTest" | Error;
 
-/** Facts for the node's report to `corosync-doctor`, under keys that begin with `report.`. */
-export type ReportKeys = Readonly<Record<string, string | number>>;
-
 /** Watches the machine that a node runs on. */
 export interface HostObserver {
   /** Returns the recent pauses of the node's thread, and the state of the interfaces that have these addresses. */
-  measure(addresses: readonly (string | null)[]): ReportKeys;
+  measure(addresses: readonly (string | null)[]): Pick<NodeStatus, "pauses" | "cpuWaitMs" | "interfaces">;
   /** Stops watching. */
   close(): void;
 }
@@ -135,7 +133,7 @@ export interface NodePlatform {
    * Describes the files on disk for the node's report: how they differ from what the node runs with, and how its
    * earlier runs ended. It must not reject.
    */
-  describeFiles?(running: Configuration, keyFingerprint: number): Promise<ReportKeys>;
+  describeFiles?(running: Configuration, keyFingerprint: number): Promise<Pick<NodeStatus, "file" | "exits">>;
   /** Reopens the log files after a rotation. */
   reopenLogFiles?(): void;
   /** Writes the flight recorder to a file. */

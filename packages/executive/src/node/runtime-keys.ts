@@ -1,5 +1,5 @@
 import { storeConfiguration, volatileTotem } from "@corosync/config";
-import type { Icmap } from "@corosync/icmap";
+import { type Icmap, NODE_PREFIX } from "@corosync/icmap";
 import type { TotemConfig } from "@corosync/totem";
 import { sectionKeys } from "./node-map.ts";
 
@@ -40,7 +40,7 @@ export function followTotemKeys(map: Icmap, ring: ChangingRing): void {
 
 function memberCount(map: Icmap, ring: ChangingRing): number {
   let count = 0;
-  for (const key of map.keys("nodelist.node.")) if (key.endsWith(".ring0_addr")) count++;
+  for (const key of map.keys(NODE_PREFIX)) if (key.endsWith(".ring0_addr")) count++;
   return count === 0 ? ring.memberCount : count;
 }
 

@@ -1,5 +1,5 @@
 import type { Configuration } from "@corosync/config";
-import { plainValue } from "@corosync/icmap";
+import { NODE_PREFIX, plainValue } from "@corosync/icmap";
 
 /** Keys that votequorum reads only at startup (spec quorum 3.3), although the map accepts changes, as in C. */
 const VOTEQUORUM_KEYS: readonly string[] = [
@@ -58,7 +58,7 @@ function givesMoreVotes({ cmap, membersListed }: Configuration): boolean {
   // Without a nodelist, quorum.votes gives the votes of this node.
   if (!membersListed && (cmap.number("quorum.votes", "u32") ?? 0) > 1) return true;
   return cmap
-    .keysUnder("nodelist.node.")
+    .keysUnder(NODE_PREFIX)
     .some((key) => key.endsWith(".quorum_votes") && (cmap.number(key, "u32") ?? 0) > 1);
 }
 

@@ -24,27 +24,22 @@ export function observeHost(): HostObserver {
     close: () => clearInterval(timer),
     measure: (addresses) => {
       tick();
-      const keys: Record<string, string | number> = {
-        "report.pauses": pauses
-          .map(({ endMs, lengthMs }) => `${Math.round(tickedMs - endMs)}:${Math.round(lengthMs)}`)
-          .join(" "),
-      };
-      const waitedNs = kernelFile("/proc/thread-self/schedstat")?.split(" ")[1];
-      if (waitedNs !== undefined) keys["report.cpu_wait_ms"] = Math.round(Number(waitedNs) / 1e6);
-      const interfaces = runningInterfaces();
-      for (const [link, address] of addresses.entries()) {
+      const running = runningInterfaces();
+      const interfaces = addresses.flatMap((address, link) => {
         // All of 127.0.0.0/8 belongs to the loopback interface, although it lists only one address.
-        if (interfaces === null || address === null || address.startsWith("127.")) continue;
-        const name = interfaces
-          .find(([, own]) => own?.some((one) => one.address === address))?.[0]
-          .split(":")[0];
-        const read = (file: string) => Number(kernelFile(`/sys/class/net/${name}/${file}`) ?? 0);
-        keys[`report.interface.${link}`] =
-          name === undefined
-            ? ""
-            : `${name} ${read("mtu")} ${read("statistics/rx_bytes") + read("statistics/tx_bytes")}`;
-      }
-      return keys;
+        if (running === null || address === null || address.startsWith("127.")) return [];
+        const found = running.find(([, own]) => own?.some((one) => one.address === address));
+        const name = found?.[0].split(":")[0] ?? null;
+        return { link, name, mtuBytes: Number(kernelFile(`/sys/class/net/${name}/mtu`)) };
+      });
+      return {
+        interfaces,
+        pauses: pauses.map(({ endMs, lengthMs }) => ({
+          agoMs: Math.round(tickedMs - endMs),
+          ms: Math.round(lengthMs),
+        })),
+        cpuWaitMs: Math.round(Number(kernelFile("/proc/thread-self/schedstat")?.split(" ")[1] ?? 0) / 1e6),
+      };
     },
   };
 }

@@ -1,4 +1,4 @@
-import type { Icmap } from "@corosync/icmap";
+import { type Icmap, NODE_PREFIX, nodeKey, parseNodeKey } from "@corosync/icmap";
 import { DEFAULT_DEVICE_SYNC_TIMEOUT_MS, DEFAULT_DEVICE_TIMEOUT_MS } from "./vote-options.ts";
 
 /** The votes in the list of nodes. */
@@ -26,15 +26,15 @@ export function readNodeListVotes(map: Icmap): NodeListVotes | null {
   let ownVotes = 0;
   let allVotes = 0;
   let last: number | null = null;
-  for (const key of map.keys("nodelist.node.")) {
-    const match = /^nodelist\.node\.(\d+)\../.exec(key);
-    const position = match === null ? null : Number(match[1]) >>> 0;
+  for (const key of map.keys(NODE_PREFIX)) {
+    const parsed = parseNodeKey(key);
+    const position = parsed === null ? null : parsed.position >>> 0;
     // The keys are sorted, so the keys of one node are adjacent.
     if (position === null || position === last) continue;
     last = position;
     nodeCount++;
-    nodeIds.push(map.number(`nodelist.node.${position}.nodeid`, "u32") ?? 0);
-    const votes = map.number(`nodelist.node.${position}.quorum_votes`, "u32") ?? 1;
+    nodeIds.push(map.number(nodeKey(position, "nodeid"), "u32") ?? 0);
+    const votes = map.number(nodeKey(position, "quorum_votes"), "u32") ?? 1;
     allVotes = (allVotes + votes) >>> 0;
     if (position === ownPosition) ownVotes = votes;
   }

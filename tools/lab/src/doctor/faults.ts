@@ -159,25 +159,25 @@ export const FAULTS: readonly Fault[] = [
     heal: async () => undefined,
   },
 
-  firewall("A firewall drops incoming packets", "knet", { 1: "one-way-link", 3: "local-firewall" }, [
+  firewall("A firewall drops incoming packets", "knet", { 1: "one-way-link", 3: "local-packet-drop" }, [
     "-A INPUT -p udp -j DROP",
   ]),
-  firewall("A firewall has a default-deny policy", "knet", { 1: "one-way-link", 3: "local-firewall" }, [
+  firewall("A firewall has a default-deny policy", "knet", { 1: "one-way-link", 3: "local-packet-drop" }, [
     "-A INPUT -i lo -j ACCEPT",
     "-A INPUT -p tcp --dport 22 -j ACCEPT",
     "-P INPUT DROP",
   ]),
-  firewall("A firewall drops outgoing packets", "knet", { 1: "peer-silent", 3: "local-firewall" }, [
+  firewall("A firewall drops outgoing packets", "knet", { 1: "unknown", 3: "local-packet-drop" }, [
     "-A OUTPUT -p udp -j DROP",
   ]),
-  firewall("A firewall drops packets in both directions", "knet", { 1: "peer-silent", 3: "local-firewall" }, [
+  firewall("A firewall drops packets in both directions", "knet", { 1: "unknown", 3: "local-packet-drop" }, [
     "-A OUTPUT -p udp -j DROP",
     "-A INPUT -p udp -j DROP",
   ]),
   {
     title: "A firewall drops the packets of one of two links",
     cluster: "knet",
-    expected: { 1: "one-way-link", 3: "local-firewall" },
+    expected: { 1: "one-way-link", 3: "local-packet-drop" },
     inject: async (cluster) => {
       await cluster.run(3, ..."iptables -w -A INPUT -p udp --dport 5406 -j DROP".split(" "));
       // The ring stays intact, so the fault has taken effect when the link is down.
@@ -202,7 +202,7 @@ export const FAULTS: readonly Fault[] = [
   {
     title: "The network between the nodes is cut",
     cluster: "knet",
-    expected: { 1: "host-unreachable", 3: "partition" },
+    expected: { 1: "unknown", 3: "unknown" },
     remaining: [1, 2],
     inject: ({ lab }) => lab.cut([1, 2], [3]),
     heal: ({ lab }) => lab.heal(),
@@ -210,7 +210,7 @@ export const FAULTS: readonly Fault[] = [
   {
     title: "The interface is down",
     cluster: "knet",
-    expected: { 1: "host-unreachable", 3: "interface-down" },
+    expected: { 1: "unknown", 3: "interface-down" },
     remaining: [1, 2],
     inject: ({ lab }) => lab.host(3).setLink("down"),
     heal: ({ lab }) => lab.host(3).setLink("up"),
@@ -234,7 +234,7 @@ export const FAULTS: readonly Fault[] = [
   {
     title: "The daemon's process is stopped",
     cluster: "knet",
-    expected: { 1: "peer-silent", 3: "daemon-stopped" },
+    expected: { 1: "unknown", 3: "daemon-stopped" },
     remaining: [1, 2],
     inject: async ({ lab }) => process.kill(lab.node(3).pid, "SIGSTOP"),
     heal: async ({ lab }) => process.kill(lab.node(3).pid, "SIGCONT"),
@@ -281,7 +281,7 @@ export const FAULTS: readonly Fault[] = [
   ),
   otherSettings(
     "The nodelist of one node has wrong addresses for the others",
-    { 1: "peer-silent", 3: "address-mismatch" },
+    { 1: "unknown", 3: "address-mismatch" },
     {},
     (text) => text.replace(/(ring[01]_addr: \S+\.)([12])\n/g, "$110$2\n"),
   ),
@@ -315,7 +315,7 @@ export const FAULTS: readonly Fault[] = [
   {
     title: "A new node is only in its own nodelist",
     cluster: "knet",
-    expected: { 1: "unlisted-node", 3: "peer-silent" },
+    expected: { 1: "unlisted-node", 3: "unknown" },
     inject: async (cluster) => {
       await cluster.lab.node(3).stop();
       await cluster.waitForRing([1, 2]);
@@ -392,12 +392,9 @@ export const FAULTS: readonly Fault[] = [
     heal: (cluster) => cluster.reload(),
   },
 
-  firewall(
-    "A firewall drops incoming packets, with udpu",
-    "udpu",
-    { 1: "one-way-link", 3: "local-firewall" },
-    ["-A INPUT -p udp -j DROP"],
-  ),
+  firewall("A firewall drops incoming packets, with udpu", "udpu", { 1: "one-way-link", 3: "unknown" }, [
+    "-A INPUT -p udp -j DROP",
+  ]),
   firewall(
     "Large packets do not arrive, with udpu",
     "udpu",

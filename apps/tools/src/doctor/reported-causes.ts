@@ -1,0 +1,115 @@
+import { type Cause, onNode, problem } from "./cause.ts";
+import type { DaemonAnswers, Evidence, NodeReport } from "./evidence.ts";
+import { isAlarming, isDuring, longPauses, unplannedRings } from "./history.ts";
+import { reportsOf } from "./peer-link.ts";
+import type { Symptom } from "./symptoms.ts";
+import { capitalized, duration, howOften, listed, nodeName, nodeNames } from "./wording.ts";
+
+/** A pause of this age may have disturbed the measurement. */
+const PRESENT_MS = 5000;
+/** The share of its time that a node must wait for a CPU to count as starved. */
+const STARVED_SHARE = 0.6;
+
+/** Passes on the faults that the nodes state themselves. */
+export function reportedCauses(evidence: Evidence, symptoms: readonly Symptom[]): readonly Cause[] {
+  const { daemon } = evidence;
+  if (daemon.state !== "answers") return [];
+  const isSlow = symptoms.some(({ name }) => ["slow-messages", "stalled", "queue-full"].includes(name));
+  return reportsOf(daemon).flatMap((report) => causesOf(report, evidence, daemon, isSlow));
+}
+
+/** Whether a node was paused for so long during the measurement that its answers may have come too late. */
+export function wasPaused({ pauses }: NodeReport): boolean {
+  return pauses.filter(({ agoMs }) => agoMs <= PRESENT_MS).reduce((sum, { ms }) => sum + ms, 0) >= 800;
+}
+
+/** Whether a node ran too little during the measurement for latency to say anything about the network. */
+export function isStarved(report: NodeReport): boolean {
+  return report.cpuWaitShare >= STARVED_SHARE || wasPaused(report);
+}
+
+function causesOf(report: NodeReport, evidence: Evidence, daemon: DaemonAnswers, isSlow: boolean): Cause[] {
+  const { nodeId, stall, clients: stuck } = report;
+  const who = nodeName(evidence, nodeId);
+  const causes = report.problems.map((text) =>
+    problem("wrong-option", `${capitalized(who)} reports: ${text}`, []),
+  );
+  const add = (
+    name: Cause["name"],
+    text: string,
+    seen: readonly string[],
+    line: string,
+    isHarmful = true,
+  ) => {
+    const cause = problem(name, capitalized(text), seen, onNode(evidence, nodeId, line));
+    causes.push(isHarmful ? cause : { ...cause, severity: "advice" });
+  };
+  if (stall !== null)
+    add(
+      "state-directory",
+      `The disk of the state directory on ${who} does not answer: a write of ${stall.path} has waited for ${duration(stall.ms)}.`,
+      ["The node cannot join a new ring until the write has finished."],
+      `findmnt -T ${stall.path}; dmesg | tail`,
+    );
+  const unresolved = report.nodes.flatMap((node) =>
+    node.addresses.some(({ used }) => used === null) ? node.nodeId : [],
+  );
+  if (unresolved.length > 0 && !report.isC)
+    add(
+      "name-unresolved",
+      `On ${who}, a host name of ${nodeNames(evidence, unresolved)} does not resolve. Check DNS and /etc/hosts there.`,
+      ["The node has no address to send to, and keeps looking the name up."],
+      "getent ahosts NAME   # for each ringN_addr",
+    );
+  // This machine's interfaces are examined directly.
+  for (const { link, name } of nodeId === daemon.nodeId ? [] : report.interfaces)
+    if (name === null)
+      add(
+        "interface-down",
+        `On ${who}, the interface of link ${link} is down or has lost its address.`,
+        [],
+        "ip address",
+      );
+  if (stuck.length > 0)
+    add(
+      "slow-client",
+      `On ${who}, ${listed(stuck.map(({ name, pid }) => `${name || "a program"} (process ${pid})`))} does not read its messages, or reads them too slowly.`,
+      stuck.map(({ pid, queuedEvents }) => `${queuedEvents} events wait for process ${pid}.`),
+      `ps -o pid,stat,wchan,args -p ${stuck[0]!.pid}`,
+    );
+
+  const load = "vmstat 1 5   # CPU, steal time, swapping";
+  if (isSlow && isStarved(report))
+    add(
+      "scheduling",
+      `${who} gets too little CPU time.`,
+      [
+        `It waited for a CPU for ${Math.round(100 * report.cpuWaitShare)} % of the time${wasPaused(report) ? ", and was paused" : ""}.`,
+      ],
+      load,
+    );
+  const pauses = longPauses(report);
+  const pausesAgoMs = pauses.map(({ agoMs }) => agoMs);
+  const ringsAgoMs = unplannedRings(daemon).rings.map(({ agoMs }) => agoMs);
+  if (pauses.length > 0)
+    add(
+      "daemon-paused",
+      `${who} did not run for up to ${duration(Math.max(...pauses.map(({ ms }) => ms)))}.`,
+      [`It was not scheduled ${howOften(pausesAgoMs)}. The token timeout is ${report.tokenMs} ms.`],
+      load,
+      pauses.length >= 3 ||
+        isAlarming(ringsAgoMs.filter((agoMs) => pauses.some((one) => isDuring(agoMs, one)))),
+    );
+  // A clean restart counts only if it repeats.
+  const exits = report.exits.filter(({ code }) => code !== 0 || report.exits.length >= 3);
+  const exitsAgoMs = exits.map(({ agoMs }) => agoMs);
+  if (exits.length > 0)
+    add(
+      "daemon-restarted",
+      `The daemon on ${who} ended and was started again ${howOften(exitsAgoMs)}.`,
+      exits.slice(-3).map(({ agoMs, reason }) => `${duration(agoMs)} ago: ${reason}`),
+      "journalctl -u corosync -n 50; journalctl -k | grep -i 'killed process'",
+      isAlarming(exitsAgoMs),
+    );
+  return causes;
+}

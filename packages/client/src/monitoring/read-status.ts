@@ -1,0 +1,130 @@
+import type { CfgClient } from "@corosync/cfg";
+import { type NodeStatus, nodesFromMap, STATUS_KEYS, statusFromMaps } from "@corosync/cmap";
+import type { Quorum, QuorumChange, QuorumEvent } from "@corosync/quorum";
+import { CsError, type Subscription, type SubscriptionEvent } from "@corosync/service";
+import type { Votequorum } from "@corosync/votequorum";
+import type { Cmap } from "../cmap.ts";
+
+/** The services of a `Cluster` that a status is read from. */
+export interface StatusServices {
+  readonly cmap: Cmap;
+  readonly cfg: CfgClient;
+  readonly quorum: Quorum;
+  readonly votequorum: Votequorum;
+}
+
+/**
+ * Reads the status of the node, which may run this daemon or the C daemon. It has no clients, pauses or problems, and
+ * hardly any settings.
+ * @param known the current quorum, if the caller tracks it; otherwise an extra connection is opened to read it
+ * @throws CsError when the daemon does not answer; the signal's reason when it aborts
+ */
+export async function readNodeStatus(
+  cluster: StatusServices,
+  signal: AbortSignal,
+  known?: QuorumChange,
+): Promise<NodeStatus> {
+  const nodeId = await cluster.cfg.localNodeId(signal);
+  const values = await readMaps(cluster.cmap, STATUS_KEYS.nodePrefixes, signal);
+  return withServices(statusFromMaps(nodeId, values, Date.now()), cluster, signal, known);
+}
+
+/** Reads the keys of `STATUS_KEYS` that are known by name, and those that have the prefixes. @throws CsError */
+export async function readMaps(cmap: Cmap, prefixes: readonly string[], signal: AbortSignal) {
+  const listed = await readValues(
+    cmap,
+    [...STATUS_KEYS.single, ...(await listKeys(cmap, prefixes, signal))],
+    signal,
+  );
+  const linkKeys = nodesFromMap(listed).flatMap(({ nodeId, addresses }) =>
+    addresses.flatMap(({ link }) => STATUS_KEYS.ofLink(nodeId, link)),
+  );
+  return new Map([...listed, ...(await readValues(cmap, linkKeys, signal))]);
+}
+
+/** Reads the `nodes` of a status, without their votes and the addresses in use. @throws CsError */
+export async function readNodes(cmap: Cmap, signal?: AbortSignal): Promise<NodeStatus["nodes"]> {
+  return nodesFromMap(await readValues(cmap, await listKeys(cmap, STATUS_KEYS.nodePrefixes, signal), signal));
+}
+
+/**
+ * Adds what the maps do not have: quorum, votes and the addresses in use. C answers none of it while it synchronizes.
+ * @throws CsError when the connection is lost; the signal's reason when it aborts
+ */
+export async function withServices(
+  status: NodeStatus,
+  { cfg, quorum, votequorum }: StatusServices,
+  signal: AbortSignal,
+  known?: QuorumChange,
+): Promise<NodeStatus> {
+  const hasVotes = status.settings["quorum.provider"] === "corosync_votequorum";
+  const asked = status.nodes.map(async (node) => {
+    const [votes, used] = await Promise.all([
+      hasVotes ? unlessRefused(votequorum.information(node.nodeId, signal)) : null,
+      node.addresses.some((one) => one.used !== null)
+        ? []
+        : unlessRefused(cfg.nodeAddresses(node.nodeId, signal)),
+    ]);
+    // The daemon leaves out the links on which the node has no address.
+    const addresses = (used ?? []).map((address, index) => {
+      return { link: index, configured: address, port: null, ...node.addresses[index], used: address };
+    });
+    return { ...node, votes, addresses: [...addresses, ...node.addresses.slice(addresses.length)] };
+  });
+  const [{ quorate, ringId }, nodes] = await Promise.all([
+    known ?? quorum.track({ signal }).then((tracking) => presentQuorum(tracking, signal)),
+    Promise.all(asked),
+  ]);
+  return { ...status, quorate, ringId, nodes };
+}
+
+/** Returns a node's name in the nodelist, or else its first address. */
+export function nameOrAddress({ name, addresses: [first] }: NodeStatus["nodes"][number]): string {
+  return name || (first?.used ?? first?.configured ?? "");
+}
+
+/** Returns the current quorum from a new subscription, and closes it. @throws CsError when the daemon is lost */
+export async function presentQuorum(
+  tracking: Subscription<SubscriptionEvent<QuorumEvent>>,
+  signal?: AbortSignal,
+): Promise<QuorumChange> {
+  try {
+    for await (const event of tracking.events(signal === undefined ? {} : { signal }))
+      if (event.type === "quorum") return event;
+    throw new CsError("CS_ERR_LIBRARY", "quorum dispatch");
+  } finally {
+    await tracking.close();
+  }
+}
+
+function mapOf(cmap: Cmap, key: string) {
+  return key.startsWith("stats.") ? cmap.statistics : cmap;
+}
+
+async function listKeys(cmap: Cmap, prefixes: readonly string[], signal?: AbortSignal): Promise<string[]> {
+  const keys: string[] = [];
+  for (const prefix of prefixes)
+    for await (const { key } of mapOf(cmap, prefix).keys(prefix, signal === undefined ? {} : { signal }))
+      if (key !== "totem.key") keys.push(key);
+  return keys;
+}
+
+/** Sends the requests in parallel, and omits the keys that the daemon does not have. */
+async function readValues(cmap: Cmap, keys: readonly string[], signal?: AbortSignal) {
+  const found = await Promise.all(keys.map((key) => mapOf(cmap, key).find(key, signal)));
+  const values = new Map<string, string | number>();
+  for (const [index, one] of found.entries())
+    if (one !== undefined)
+      values.set(keys[index]!, typeof one.value === "number" ? one.value : `${one.value}`);
+  return values;
+}
+
+/** Returns the answer, or null if the daemon refuses the request. @throws CsError when the connection is lost */
+async function unlessRefused<T>(answer: Promise<T>): Promise<T | null> {
+  try {
+    return await answer;
+  } catch (error) {
+    if (error instanceof CsError && error.code !== "CS_ERR_LIBRARY") return null;
+    throw error;
+  }
+}

@@ -1,0 +1,65 @@
+import { expect, it } from "vitest";
+import { parseNodeStatus } from "./node-status.ts";
+import { statusFromMaps } from "./status-from-maps.ts";
+
+const MAPS = {
+  "totem.key": "secret",
+  "totem.cluster_name": "shop",
+  "quorum.two_node": 0,
+  "runtime.config.totem.token": 3000,
+  "nodelist.node.0.nodeid": 2,
+  "nodelist.node.0.ring1_addr": "beta",
+  "nodelist.node.0.quorum_votes": 3,
+  "nodelist.node.1.ring0_addr": "192.0.2.9",
+  "runtime.members.1.status": "joined",
+  "runtime.members.2.status": "left",
+  "runtime.members.2.config_version": "7",
+  "stats.knet.node1.link0.connected": 1,
+  "stats.knet.node2.link0.connected": 1,
+  "stats.knet.node2.link1.connected": 1,
+  "stats.knet.node2.link1.latency_ave": 250,
+};
+const statusOf = (more = {}) => statusFromMaps(1, new Map(Object.entries({ ...MAPS, ...more })), 0);
+
+it("has the listed nodes and the members, the links to other nodes, and the settings without the key", () => {
+  const status = statusOf();
+  expect(status.nodes).toMatchObject([
+    { nodeId: 1, isMember: true, listedVotes: null, addresses: [] },
+    {
+      nodeId: 2,
+      isMember: false,
+      listedVotes: 3,
+      configVersion: 7,
+      addresses: [{ link: 1, configured: "beta" }],
+    },
+  ]);
+  expect(status.links).toMatchObject([
+    { nodeId: 2, link: 0 },
+    { nodeId: 2, link: 1, latencyMs: 0.25 },
+  ]);
+  expect(status.settings).toEqual({ "totem.cluster_name": "shop", "totem.token": "3000" });
+  expect(JSON.stringify(status)).not.toContain("secret");
+});
+
+it.each([
+  [{}, [true, false]],
+  [{ "totem.interface.1.knet_link_priority": 5 }, [false, true]],
+  [{ "stats.knet.node2.link0.connected": 0 }, [false, true]],
+  [{ "totem.link_mode": "rr" }, [true, true]],
+])("with %j uses the links %j", (keys, used) => {
+  expect(statusOf(keys).links.map(({ isInUse }) => isInUse)).toEqual(used);
+});
+
+it("survives JSON, except for control characters", () => {
+  const sent = statusOf({ "totem.cluster_name": "a\u001b[2J" });
+  expect(parseNodeStatus(JSON.stringify(sent))).toEqual(statusOf({ "totem.cluster_name": "a?[2J" }));
+});
+
+it.each([
+  ["no JSON", "{"],
+  ["another version's report", '{"report.time":1}'],
+  ["a node without its fields", JSON.stringify({ ...statusOf(), nodes: [{}] })],
+  ["an infinite number", JSON.stringify(statusOf()).replace('"tokenMs":3000', '"tokenMs":1e999')],
+])("is not parsed from %s", (_, json) => {
+  expect(parseNodeStatus(json)).toBeNull();
+});

@@ -1,0 +1,165 @@
+import * as v from "valibot";
+
+/** The statistics of a status, by their keys in the stats map without `stats.`. */
+export const STATISTICS = [
+  "srp.mtt_rx_token",
+  "srp.avg_token_workload",
+  "srp.avg_backlog_calc",
+  "srp.mcast_tx",
+  "srp.mcast_rx",
+  "srp.mcast_retx",
+  "srp.orf_token_rx",
+  "srp.token_retx",
+  "srp.operational_token_lost",
+  "srp.operational_entered",
+  "srp.gather_entered",
+  "srp.continuous_gather",
+  "srp.consensus_timeouts",
+  "srp.firewall_enabled_or_nic_failure",
+  "pg.msg_queue_avail",
+  "pg.msg_reserved",
+  "ipcs.global.active",
+  "ipcs.global.closed",
+] as const;
+
+/** A status may come from another machine, and is printed on a terminal. */
+const text = v.pipe(
+  v.string(),
+  v.transform((one) => one.replace(/\p{Cc}/gu, "?")),
+);
+const number = v.pipe(v.number(), v.finite());
+const flag = v.boolean();
+
+const votes = v.object({
+  ...v.entriesFromList(["votes", "expectedVotes", "highestExpected", "totalVotes", "quorum"], number),
+  ...v.entriesFromList(
+    ["twoNode", "waitForAll", "lastManStanding", "autoTieBreaker", "allowDownscale"],
+    flag,
+  ),
+  device: v.object({ name: text, votes: number, registered: flag, alive: flag, castsVote: flag }),
+});
+
+/** A node of the nodelist, or a member that the list does not have. */
+const node = v.object({
+  nodeId: number,
+  /** Empty if the nodelist gives none. */
+  name: text,
+  isMember: flag,
+  /** Its votes in the nodelist, or null if it is not listed. */
+  listedVotes: v.nullable(number),
+  /** Null without votequorum, for a node that votequorum has not met, and in a survey. */
+  votes: v.nullable(votes),
+  /** The `config_version` that it last announced: 0 if it has none, null if it has not been a member. */
+  configVersion: v.nullable(number),
+  /** The name of its cluster, if that differs. C Corosync does not tell. */
+  otherClusterName: v.nullable(text),
+  /** `configured` may be a host name. `used` is null while it does not resolve, and `port` if the daemon does not tell. */
+  addresses: v.array(
+    v.object({ link: number, configured: text, used: v.nullable(text), port: v.nullable(number) }),
+  ),
+});
+
+/** A knet link to another node. */
+const link = v.object({
+  nodeId: number,
+  link: number,
+  connected: flag,
+  /** Whether it carries the ring's packets to that node. */
+  isInUse: flag,
+  /** The long-term average of the round-trip time. */
+  latencyMs: number,
+  /** The loss of the last 64 pings. C Corosync does not measure it. */
+  lossPercent: v.nullable(number),
+  /** `downs` includes the time at which the link was configured. */
+  ...v.entriesFromList(
+    ["mtuBytes", "downs", "pings", "pongs", "sentBytes", "receivedBytes", "sendErrors"],
+    number,
+  ),
+  /** When it went down, the oldest first. */
+  failuresAgoMs: v.array(number),
+});
+
+/** The forming of a ring. `cause` is a `CauseKind`, and `kind` a `LeftKind`. */
+const ring = v.object({
+  agoMs: number,
+  cause: text,
+  text,
+  left: v.array(v.object({ nodeId: number, kind: text, text })),
+  joined: v.array(number),
+});
+
+const schema = v.object({
+  nodeId: number,
+  /** Whether the node runs C Corosync. */
+  isC: flag,
+  clusterName: text,
+  transport: text,
+  /** The settings that should be the same on all nodes, by key. Those with a default value are left out. */
+  settings: v.record(text, text),
+  tokenMs: number,
+  /** Null if the quorum service was not asked, as in a survey. */
+  quorate: v.nullable(flag),
+  ringId: v.nullable(v.object({ representative: number, sequence: number })),
+  /** Sorted by node id, this node included. */
+  nodes: v.array(node),
+  links: v.array(link),
+  statistics: v.object(v.entriesFromList(STATISTICS, v.optional(number))),
+  /** The reloads that were requested on any member, and whether the last one succeeded here or there was none. */
+  reloads: v.object({ count: number, lastSucceeded: flag }),
+  /** The local programs for which events wait. */
+  clients: v.array(v.object({ name: text, pid: number, queuedEvents: number, sentEvents: number })),
+  /** The times during which the node did not run, with the ages of their ends. C records only very long ones. */
+  pauses: v.array(v.object({ agoMs: number, ms: number })),
+  /** The write to the state directory that does not finish. */
+  stall: v.nullable(v.object({ path: text, ms: number })),
+  /** The mistakes in its options that a node inside a program has noticed. */
+  problems: v.array(text),
+
+  // The maps do not have the rest. It is null or empty, unless our daemon has made the status itself.
+  uptimeMs: v.nullable(number),
+  /** How long the node has waited for a CPU. */
+  cpuWaitMs: number,
+  /** The latest rings, the oldest first. */
+  rings: v.nullable(v.array(ring)),
+  /** The senders whose packets it has refused, by address or as `node N`. */
+  refusals: v.array(v.object({ from: text, reason: text, agoMs: number })),
+  /** The nodes that it keeps out of its ring, by node id: `unlisted`, `unheard` or `oneWay`. */
+  excluded: v.record(text, text),
+  /** The interface that has its address on each link. The name is null if no running interface has it. */
+  interfaces: v.array(v.object({ link: number, name: v.nullable(text), mtuBytes: number })),
+  /** Its corosync.conf and its key, compared with what it runs with. */
+  file: v.nullable(
+    v.object({
+      path: text,
+      notLoaded: v.array(text),
+      error: v.nullable(text),
+      keyError: v.nullable(text),
+      /** The start of the file's SHA-256, and whether corosync-cluster has installed it. */
+      origin: v.optional(v.object({ digest: text, isCommitted: flag })),
+    }),
+  ),
+  /** How its last runs ended. The code is null if a run could not record its end. */
+  exits: v.array(v.object({ agoMs: number, code: v.nullable(number), reason: text })),
+});
+
+/**
+ * What a node knows about itself and its cluster: plain data, from which health, metrics, the page and the doctor are
+ * computed. Times are ages in ms, so that the nodes' clocks need not agree.
+ */
+export type NodeStatus = v.InferOutput<typeof schema>;
+
+/** Parses a status in JSON. Returns null for anything else, such as that of another version. */
+export function parseNodeStatus(json: string): NodeStatus | null {
+  const result = v.safeParse(v.pipe(v.string(), v.parseJson(), schema), json);
+  return result.success ? result.output : null;
+}
+
+/** Parses the lines of the daemon's file `last_exits`. @param now the time of day, in ms since 1970 */
+export function parseExits(lines: readonly string[], now: number): NodeStatus["exits"] {
+  return lines.flatMap((line) => {
+    const [, time = "", status = "", reason] = /^(\S+) (\d+|running|lost) (.*)$/.exec(line) ?? [];
+    const agoMs = now - Date.parse(time);
+    if (reason === undefined || Number.isNaN(agoMs)) return [];
+    return { agoMs, code: /^\d/.test(status) ? Number(status) : null, reason };
+  });
+}

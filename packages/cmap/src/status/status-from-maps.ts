@@ -1,0 +1,167 @@
+import { NODE_PREFIX, parseNodeKey } from "@corosync/icmap";
+import { type NodeStatus, STATISTICS } from "./node-status.ts";
+
+/** The values of a daemon's two maps, by key. */
+export type MapValues = ReadonlyMap<string, string | number>;
+
+/** The keys of the two maps that `statusFromMaps` reads. */
+export const STATUS_KEYS = {
+  /** Enough for `nodes`. */
+  nodePrefixes: [NODE_PREFIX, "runtime.members."],
+  /** With these and `ofLink`, enough for the metrics. Listing the stats map costs a daemon much more. */
+  single: [
+    "totem.cluster_name",
+    "totem.transport",
+    "quorum.provider",
+    "runtime.services.cfg.3.rx",
+    "config.reload_status",
+    "config.totemconfig_reload_in_progress",
+    ...STATISTICS.map((name) => `stats.${name}`),
+  ],
+  ofLink: (nodeId: number, link: number) =>
+    "connected mtu latency_ave ping_loss down_count tx_ping_packets rx_pong_packets tx_total_bytes rx_total_bytes tx_total_errors"
+      .split(" ")
+      .map((name) => `stats.knet.node${nodeId}.link${link}.${name}`),
+  otherPrefixes: [
+    "totem.",
+    "quorum.",
+    "runtime.config.totem.",
+    "runtime.state_dir.",
+    "runtime.problems.",
+    "stats.schedmiss.",
+    "stats.ipcs.service",
+  ],
+} as const;
+
+const CS_OK = 1;
+
+/** The keys that should be the same on all nodes, with the values that they have when they are absent. */
+const SHARED_KEYS: readonly (readonly [RegExp, string])[] = [
+  [/^runtime\.config\.totem\./, ""],
+  [/^quorum\.(?!cancel_wait_for_all$|votes$)/, "0"],
+  [/^totem\.(failure_timeout|interface\.\d+\.knet_link_priority)$/, "0"],
+  [/^totem\.link_mode$/, "passive"],
+  [/^totem\.(cluster_name|interface\.\d+\.mcastaddr)$/, ""],
+];
+
+/**
+ * Makes a status from the maps of a daemon, C's or ours. This is the only code that interprets their keys.
+ * @param now the time of day on the daemon's machine, in ms since 1970
+ */
+export function statusFromMaps(nodeId: number, values: MapValues, now: number): NodeStatus {
+  const number = (key: string) => Number(values.get(key)) || 0;
+  const text = (key: string) => values.get(key)?.toString();
+  const shared = [...values].filter(([key, value]) =>
+    SHARED_KEYS.some(([pattern, absent]) => pattern.test(key) && `${value}` !== absent),
+  );
+  const links = linksOf(values).filter((one) => one.nodeId !== nodeId);
+  const stalledPath = text("runtime.state_dir.stalled_path");
+  return {
+    nodeId,
+    isC: !values.has("stats.srp.token_retx"),
+    clusterName: text("totem.cluster_name") ?? "",
+    transport: text("totem.transport") ?? "knet",
+    settings: Object.fromEntries(
+      shared.map(([key, value]) => [key.replace(/^runtime\.config\./, ""), `${value}`]),
+    ),
+    tokenMs: number("runtime.config.totem.token"),
+    nodes: nodesFromMap(values),
+    links,
+    statistics: Object.fromEntries(
+      STATISTICS.filter((name) => values.has(`stats.${name}`)).map((name) => [name, number(`stats.${name}`)]),
+    ),
+    reloads: {
+      // Message 3 of the cfg service instructs every member to reload (spec quorum 6.3).
+      count: number("runtime.services.cfg.3.rx"),
+      // After a file that it cannot parse, the C daemon leaves the second key at 1 and the first as it was.
+      lastSucceeded:
+        (values.get("config.reload_status") ?? CS_OK) === CS_OK &&
+        number("config.totemconfig_reload_in_progress") !== 1,
+    },
+    clients: matching(values, /^(stats\.ipcs\.service\d+\.(\d+)\.[^.]+\.)procname$/)
+      .map(([key, prefix, pid]) => ({
+        name: text(key)!,
+        pid: Number(pid),
+        queuedEvents: number(`${prefix}queued`),
+        sentEvents: number(`${prefix}sent`),
+      }))
+      .filter(({ queuedEvents }) => queuedEvents > 0),
+    pauses: matching(values, /^(stats\.schedmiss\.\d+\.)delay$/).map(([key, prefix]) => ({
+      agoMs: now - number(`${prefix}timestamp`),
+      ms: Math.round(number(key)),
+    })),
+    stall: stalledPath ? { path: stalledPath, ms: now - number("runtime.state_dir.stalled_since") } : null,
+    problems: matching(values, /^runtime\.problems\..*/).map(([key]) => text(key)!),
+    ...{ quorate: null, ringId: null, uptimeMs: null, cpuWaitMs: 0, rings: null, file: null },
+    ...{ refusals: [], excluded: {}, interfaces: [], exits: [] },
+  };
+}
+
+/** Returns the `nodes` of a status. */
+export function nodesFromMap(values: MapValues): NodeStatus["nodes"] {
+  const sections = new Map<number, Map<string, string>>();
+  for (const [key, value] of values) {
+    const { position, name } = parseNodeKey(key) ?? {};
+    if (position !== undefined)
+      sections.set(position, (sections.get(position) ?? new Map()).set(name, `${value}`));
+  }
+  const listed = new Map([...sections.values()].map((one) => [Number(one.get("nodeid")), one]));
+  // With udp and udpu, a node need not have an id in the list.
+  listed.delete(Number.NaN);
+  // Without a quorum provider the quorum service names no members; the map does.
+  const members = matching(values, /^runtime\.members\.(\d+)\.status$/).flatMap(([key, id]) =>
+    values.get(key) === "joined" ? Number(id) : [],
+  );
+  const nodeIds = [...new Set([...listed.keys(), ...members])].sort((a, b) => a - b);
+  return nodeIds.map((nodeId) => {
+    const section = listed.get(nodeId);
+    const announced = (name: string) => values.get(`runtime.members.${nodeId}.${name}`)?.toString() ?? null;
+    const version = announced("config_version");
+    return {
+      nodeId,
+      name: section?.get("name") ?? "",
+      isMember: members.includes(nodeId),
+      listedVotes: section === undefined ? null : Number(section.get("quorum_votes") ?? 1),
+      votes: null,
+      configVersion: version === null ? null : Number(version),
+      otherClusterName: announced("other_cluster_name"),
+      addresses: matching(section ?? new Map(), /^ring(\d)_addr$/).map(([key, link]) => {
+        return { link: Number(link), configured: section!.get(key)!, used: null, port: null };
+      }),
+    };
+  });
+}
+
+function linksOf(values: MapValues): NodeStatus["links"] {
+  const number = (key: string) => Number(values.get(key)) || 0;
+  const links = matching(values, /^(stats\.knet\.node(\d+)\.link(\d+)\.)connected$/).map(
+    ([key, prefix, nodeId, link]) => ({
+      nodeId: Number(nodeId),
+      link: Number(link),
+      connected: number(key) === 1,
+      latencyMs: number(`${prefix}latency_ave`) / 1000,
+      lossPercent: values.has(`${prefix}ping_loss`) ? number(`${prefix}ping_loss`) : null,
+      mtuBytes: number(`${prefix}mtu`),
+      downs: number(`${prefix}down_count`),
+      pings: number(`${prefix}tx_ping_packets`),
+      pongs: number(`${prefix}rx_pong_packets`),
+      sentBytes: number(`${prefix}tx_total_bytes`),
+      receivedBytes: number(`${prefix}rx_total_bytes`),
+      sendErrors: number(`${prefix}tx_total_errors`),
+      failuresAgoMs: [],
+    }),
+  );
+  // In passive mode, knet uses the connected link with the highest priority, and among equals the first.
+  const isPassive = (values.get("totem.link_mode") ?? "passive") === "passive";
+  const rank = (link: number) => number(`totem.interface.${link}.knet_link_priority`) - link / 10;
+  return links.map((one) => {
+    const isBetter = (other: typeof one) =>
+      other.nodeId === one.nodeId && other.connected && rank(other.link) > rank(one.link);
+    return { ...one, isInUse: one.connected && !(isPassive && links.some(isBetter)) };
+  });
+}
+
+/** Returns the keys that match, each followed by the groups that the pattern captured. */
+function matching(values: MapValues, pattern: RegExp): readonly RegExpExecArray[] {
+  return [...values.keys()].map((key) => pattern.exec(key)).filter((match) => match !== null);
+}

@@ -1,0 +1,18 @@
+import { parseNodeStatus, statusFromMaps } from "@corosync/cmap";
+import { expect, it } from "vitest";
+import { encodeStatus } from "./own-status.ts";
+
+const rings = Array.from({ length: 24 }, (_, index) => {
+  return { agoMs: 24 - index, cause: "tokenLost", text: "", left: [], joined: [] };
+});
+const status = { ...statusFromMaps(1, new Map(), 0), clusterName: "zürich", rings };
+const decoded = (bytesMax: number) => parseNodeStatus(String.fromCharCode(...encodeStatus(status, bytesMax)));
+
+it("encodes a status in ASCII", () => {
+  expect(decoded(60_000)).toEqual(status);
+});
+
+it("drops the oldest rings from a status that is too long, and sends none if that is not enough", () => {
+  expect(decoded(1500)).toEqual({ ...status, rings: rings.slice(12) });
+  expect(decoded(100)).toBeNull();
+});

@@ -1,0 +1,100 @@
+import { type NodeStatus, STATUS_KEYS, type StatisticsMap, statusFromMaps } from "@corosync/cmap";
+import type { Configuration } from "@corosync/config";
+import { type Icmap, plainValue } from "@corosync/icmap";
+import type { TotemDriver } from "@corosync/totem";
+import type { MembershipReason } from "@corosync/virtual-synchrony";
+import { isKnet } from "./link-status.ts";
+
+const RINGS_MAX = 24;
+// biome-ignore lint/style/noRestrictedGlobals: parsing reads no clock
+const parseTime = Date.parse;
+
+/** The parts of a node that its status describes. */
+export interface StatusSources {
+  readonly map: Icmap;
+  readonly ring: TotemDriver;
+  readonly file: Configuration | null;
+}
+
+/**
+ * Returns what the maps, the ring and its transport know about this node.
+ * @param nowMs the time of the event loop
+ * @param time the time of day in ISO 8601 format
+ */
+export function ownStatus(
+  nodeId: number,
+  { map, ring, file }: StatusSources,
+  statistics: StatisticsMap,
+  { nowMs, time }: { readonly nowMs: number; readonly time: string },
+): NodeStatus {
+  const now = parseTime(time);
+  const { totem, transport } = ring;
+  const knet = isKnet(transport) ? transport.knet.core : null;
+  const values = new Map<string, string | number>();
+  const prefixes = [...STATUS_KEYS.nodePrefixes, ...STATUS_KEYS.otherPrefixes, "stats.knet.node"];
+  const listed = prefixes.flatMap((prefix) => [...map.keys(prefix), ...keysOf(statistics, prefix)]);
+  for (const key of [...STATUS_KEYS.single, ...listed]) {
+    const found = map.get(key) ?? statistics.get(key);
+    const value = found && plainValue(found);
+    if (value !== undefined) values.set(key, typeof value === "number" ? value : `${value}`);
+  }
+  const status = statusFromMaps(nodeId, values, now);
+  // A node inside a program has no such key.
+  if (!values.has("totem.transport") && knet === null) status.transport = "udpu";
+  for (const node of status.nodes) {
+    const member = ring.members.find((one) => one.nodeId === node.nodeId);
+    node.addresses = (member?.addresses ?? []).flatMap((used, link) => {
+      const configured = node.addresses.find((one) => one.link === link)?.configured ?? used;
+      const linkPort = knet ? file?.links.find((one) => one.linkNumber === link)?.port : undefined;
+      return configured === null
+        ? []
+        : { link, configured, used, port: member?.port ?? linkPort ?? transport.port ?? null };
+    });
+  }
+  for (const one of status.links) {
+    const host = knet?.hosts.get(one.nodeId);
+    // Our knet also avoids a link that loses packets.
+    one.isInUse = host?.active.some(({ number }) => number === one.link) === true;
+    one.failuresAgoMs = host?.links[one.link]?.failuresMs.map((atMs) => Math.round(nowMs - atMs)) ?? [];
+  }
+  const rings = keysOf(statistics, "stats.membership.").slice(-RINGS_MAX);
+  return {
+    ...status,
+    rings: rings.map((key) => ringChange(JSON.parse(`${plainValue(statistics.get(key)!)}`), now)),
+    excluded: Object.fromEntries(totem.excluded),
+    refusals: [...ring.refusals, ...(knet?.refusals ?? [])].map(({ peer, reason, atMs }) => {
+      return { from: peer, reason, agoMs: Math.round(nowMs - atMs) };
+    }),
+  };
+}
+
+function ringChange({ time, reason }: { time: string; reason: MembershipReason }, now: number) {
+  return {
+    agoMs: Math.max(0, now - parseTime(time)),
+    cause: reason.cause.kind,
+    text: reason.cause.text,
+    left: reason.left.flatMap(({ nodeIds, kind, text }) => nodeIds.map((nodeId) => ({ nodeId, kind, text }))),
+    joined: reason.joined.flatMap(({ nodeIds }) => nodeIds),
+  };
+}
+
+/** Encodes a status as JSON in ASCII. One that is too long loses events and links, and as a last resort everything. */
+export function encodeStatus(status: NodeStatus, bytesMax: number): Uint8Array {
+  const escaped = (one: string) => `\\u${one.charCodeAt(0).toString(16).padStart(4, "0")}`;
+  const json = JSON.stringify(status).replace(/[^ -~]/g, escaped);
+  if (json.length <= bytesMax) return new TextEncoder().encode(json);
+  const [longest] = (["rings", "links", "clients", "refusals"] as const).toSorted(
+    (a, b) => JSON.stringify(status[b] ?? []).length - JSON.stringify(status[a] ?? []).length,
+  );
+  const list = status[longest!] ?? [];
+  if (list.length === 0) return new TextEncoder().encode("null");
+  return encodeStatus({ ...status, [longest!]: list.slice(Math.ceil(list.length / 2)) }, bytesMax);
+}
+
+/** Returns the keys of the stats map that have a prefix. */
+export function keysOf(statistics: StatisticsMap, prefix: string): string[] {
+  const keys: string[] = [];
+  for (let key = statistics.nextKey(prefix, null); key !== undefined; key = statistics.nextKey(prefix, key))
+    keys.push(key);
+  return keys;
+}
