@@ -105,6 +105,13 @@ describe("the version of the configuration (spec quorum 4.8)", () => {
     expect(sent()).toEqual(["1 9"]);
   });
 
+  it("is multicast again if an earlier one is delivered last, as after a change of the ring", () => {
+    const node = nodeWith(1n);
+    node.receive(1, 0, version(1, 2n));
+    node.flush();
+    expect([node.map.u64("runtime.members.1.config_version"), node.sent]).toEqual([1n, []]);
+  });
+
   it("waits for space in the send queue", () => {
     const node = nodeWith(1n);
     node.room = 0;

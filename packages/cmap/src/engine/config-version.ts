@@ -81,6 +81,9 @@ export class ConfigVersion implements SyncCallbacks {
     if (version === null) return;
     this.host.map.setU64(`runtime.members.${nodeId}.config_version`, version);
     if (nodeId !== this.host.nodeId && version > this.#highest) this.#highest = version;
+    // A message that was queued before a change of the ring is delivered after those that were sent during it.
+    if (nodeId === this.host.nodeId && version !== (this.host.map.u64(KEY) ?? version))
+      this.#announceChange();
   }
 
   #versionIn(nodeId: number, items: readonly MapItem[]): bigint | null {
