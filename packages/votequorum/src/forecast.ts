@@ -3,7 +3,7 @@
 import { Icmap, type IcmapValue, plainValue } from "@corosync/icmap";
 import type { VoteInformation } from "./client/vote-information.ts";
 import { signedId } from "./engine/cluster-node.ts";
-import { readConfiguration } from "./engine/configuration.ts";
+import { QuorumConfigurationError, readConfiguration } from "./engine/configuration.ts";
 import { SharedVerdict } from "./engine/shared-verdict.ts";
 import { winsTie } from "./engine/tie-breaker.ts";
 import { calculateQuorum } from "./engine/vote-calculation.ts";
@@ -81,7 +81,6 @@ interface Past {
  * Predicts the decisions if the members formed the given rings now. Members in no ring count as dead.
  * @param rings the ids of the members of each ring; no node may be in two
  * @returns null if the rules do not explain the present decision, which can depend on unknown history
- * @throws QuorumConfigurationError when votequorum does not start with the present rules
  */
 export function forecastRings(
   situation: VoteSituation,
@@ -104,7 +103,6 @@ export function forecastRings(
  * counts if it votes on all members that stay, and is taken to go on doing so. With `wait_for_all`, a quorum that
  * is lost in between is taken to return only with all votes.
  * @returns null if the rules do not explain the present decision, or no member is left
- * @throws QuorumConfigurationError when votequorum does not start with the present rules
  */
 export function forecastChange(situation: VoteSituation, next: VoteRules): ChangeForecast | null {
   const listed = listedNodes(next);
@@ -175,7 +173,14 @@ function present({ configuration, members, waits }: VoteSituation, behaviour: Vo
   const [first] = members;
   if (first === undefined) return null;
   const { quorate } = first;
-  const settings = startWith(configuration);
+  let settings: VoteSettings;
+  try {
+    settings = startWith(configuration);
+  } catch (error) {
+    // A reload accepts rules that a start refuses, and what it makes of them depends on the earlier ones.
+    if (error instanceof QuorumConfigurationError) return null;
+    throw error;
+  }
   const reported = Math.max(...members.map((one) => one.expectedVotes));
   const expectedVotes = settings.options.allowDownscale
     ? Math.max(reported, settings.expectedVotesBarrier)

@@ -44,6 +44,24 @@ describe("corosync-cluster apply under faults", { timeout: 300_000 }, () => {
     await lab.heal();
   });
 
+  it("replaces a file that was written by hand on a node that voted for that and was killed", async () => {
+    const edit = (text: string) => text.replace("totem {", "totem {\njoin: 60");
+    const from = cluster().node(3).log.lines.length;
+    const outcome = apply(edit).catch(String);
+    await cluster()
+      .node(3)
+      .waitForLog(/Configuring link 0/, { from });
+    await cluster().node(3).kill();
+    expect(await outcome).toContain("The nodes keep the old file");
+    await cluster().waitForRing([1, 2], 60_000);
+    await apply(edit);
+    await cluster()
+      .start(3)
+      .waitForLog(/Took over corosync.conf/);
+    await cluster().waitForRing(ALL, 60_000);
+    expect(files().size).toBe(1);
+  });
+
   it("rolls back a change to key files that differ", async () => {
     const old = files();
     for (const number of ALL)

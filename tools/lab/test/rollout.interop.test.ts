@@ -10,7 +10,7 @@ const CONFIG: ConfigOptions = {
   transport: "knet",
   crypto: { cipher: "aes256", hash: "sha256" },
   votequorum: true,
-  totem: { config_version: 1 },
+  totem: { config_version: 1, trust_port_unreachable: "yes" },
   hosts: [1, 2, 3],
 };
 const NEW_FILE = "/etc/corosync/new.conf";

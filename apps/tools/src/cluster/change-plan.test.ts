@@ -173,6 +173,14 @@ describe("the plan of a change", () => {
     expect(warnings).toEqual([expect.stringContaining("Copy the new one to gamma")]);
   });
 
+  it("mends rules that a reload has accepted and a start would refuse, without a forecast", () => {
+    const old = setting("quorum", "two_node: 1")(withDevice(2));
+    expect(plan(old, () => withDevice(2), { casting: [1, 2] })).toMatchObject({
+      hazards: [],
+      warnings: [expect.stringContaining("Quorum cannot be predicted")],
+    });
+  });
+
   it("only warns of two quorate parts that the present file allows", () => {
     const { hazards, warnings } = plan(
       setting("quorum", "two_node: 1")(cluster(3)),
