@@ -1,12 +1,13 @@
 import { isIP } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { MAX_AUTHKEY_BYTES } from "@corosync/crypto";
+import { PskListener } from "@corosync/ipc/tls";
 import { ToolFailure } from "../tool-failure.ts";
 import type { ChangeResult } from "./change-configuration.ts";
 import { ChangeError } from "./change-error.ts";
 import { addNode, type NewNode, removeNode } from "./edit-configuration.ts";
 import type { Host } from "./host.ts";
-import { type JoinConnection, JoinListener } from "./join-connection.ts";
+import { acceptJoin, type JoinConnection } from "./join-connection.ts";
 import { type JoinRequest, keyDigest, MESSAGE_TIMEOUT_MS, readRequest, refusal } from "./join-messages.ts";
 import { type DaemonStatus, memberNames, waitForStatus } from "./local-daemon.ts";
 import { isSameNode } from "./new-node.ts";
@@ -37,7 +38,7 @@ export class Invitation {
   readonly linkCount: number;
   readonly #host: Host;
   readonly #options: InvitationOptions;
-  readonly #listener: JoinListener;
+  readonly #listener: PskListener;
   readonly #key: Buffer;
   /** The node that was sent the key, and the address from which it asked. Only it may try again after a failure. */
   #usedBy: string | null = null;
@@ -45,7 +46,7 @@ export class Invitation {
   private constructor(
     host: Host,
     options: InvitationOptions,
-    listener: JoinListener,
+    listener: PskListener,
     key: Buffer,
     token: Token,
     linkCount: number,
@@ -74,9 +75,9 @@ export class Invitation {
   async serve(): Promise<void> {
     const expiry = setTimeout(() => this.close(), this.#options.ttlMs);
     for (
-      let connection = await this.#listener.accept();
+      let connection = await acceptJoin(this.#listener);
       connection;
-      connection = await this.#listener.accept()
+      connection = await acceptJoin(this.#listener)
     ) {
       try {
         await this.#admit(connection);
@@ -240,10 +241,10 @@ async function listenOnFreePort(
   address: string,
   ports: readonly number[],
   secret: Buffer,
-): Promise<JoinListener> {
+): Promise<PskListener> {
   for (const port of ports) {
     try {
-      return await JoinListener.open(address, port, secret);
+      return await PskListener.open(address, port, secret);
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== "EADDRINUSE") throw error;
     }

@@ -3,8 +3,9 @@ import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { connect as connectTls, createServer as createTlsServer } from "node:tls";
+import { PskListener } from "@corosync/ipc/tls";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { connectToInviter, JoinListener } from "./join-connection.ts";
+import { acceptJoin, connectToInviter } from "./join-connection.ts";
 import { newSecret } from "./token.ts";
 
 const address = "127.0.0.1";
@@ -12,7 +13,7 @@ const TIMEOUT_MS = 30_000;
 
 async function listen() {
   const secret = newSecret();
-  const listener = await JoinListener.open(address, 0, secret);
+  const listener = await PskListener.open(address, 0, secret);
   onTestFinished(() => listener.close());
   return { listener, token: { address, port: listener.port, secret } };
 }
@@ -34,7 +35,7 @@ describe("the connection of a join", () => {
     await closed(stranger(token.port).end(randomBytes(2000)));
     const client = await connectToInviter(token);
     client.send({ first: true });
-    expect(await (await listener.accept())?.receive(TIMEOUT_MS)).toEqual({ first: true });
+    expect(await (await acceptJoin(listener))?.receive(TIMEOUT_MS)).toEqual({ first: true });
     client.close();
   });
 
@@ -74,7 +75,7 @@ describe("the connection of a join", () => {
     onTestFinished(() => void proxy.close());
     await once(proxy.listen(0, address), "listening");
     const client = await connectToInviter({ ...token, port: (proxy.address() as AddressInfo).port });
-    expect(await listener.accept()).not.toBeNull();
+    expect(await acceptJoin(listener)).not.toBeNull();
     client.close();
   });
 
@@ -85,7 +86,7 @@ describe("the connection of a join", () => {
     const { listener, token } = await listen();
     const client = await connectToInviter(token);
     if (message !== null) client.send(message);
-    expect(await (await listener.accept())?.receive(timeoutMs)).toBeNull();
+    expect(await (await acceptJoin(listener))?.receive(timeoutMs)).toBeNull();
     expect(await client.receive(TIMEOUT_MS)).toBeNull();
   });
 });

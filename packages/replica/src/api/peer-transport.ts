@@ -93,10 +93,9 @@ export class PeerTransport {
       this.#outgoing.add(socket);
       return socket.on("close", () => this.#outgoing.delete(socket));
     } catch (error) {
-      const { name, message } = error as Error;
-      const reason = name === "AbortError" ? `the receiver did not connect to ${host} by TCP` : message;
+      const { message } = error as Error;
       this.warn(
-        `is sent to a new member through the ring, which is slower: ${reason}. See the option tcpPort.`,
+        `is sent to a new member through the ring, which is slower: ${message}. See the option tcpPort.`,
       );
       return null;
     }

@@ -2,6 +2,7 @@ import { randomInt } from "node:crypto";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import type { Cluster, CpgGroup } from "@corosync/client";
+import { HAS_PRE_SHARED_KEYS } from "@corosync/ipc/tls";
 import {
   abortable,
   CsError,
@@ -22,7 +23,6 @@ import { LogWriter } from "../storage/log-writer.ts";
 import { type NodeList, readNodeList, ringAddress, watchNodeList, withNodeNames } from "./node-list.ts";
 import { PeerTransport } from "./peer-transport.ts";
 import { StateReadiness } from "./readiness.ts";
-import { HAS_PRE_SHARED_KEYS } from "./tls-connection.ts";
 import { onLimit, type WaitOptions } from "./wait-limit.ts";
 
 /** The options of `replicate` and `replicatedMap`. Their `waitMs` is also the default for all later calls. */

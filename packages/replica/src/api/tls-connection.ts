@@ -3,10 +3,9 @@
  * travels through the group, so it is as private as the ring is.
  */
 import { randomBytes } from "node:crypto";
-import { once } from "node:events";
-import type { AddressInfo, Socket } from "node:net";
+import type { Socket } from "node:net";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { connect, createServer } from "node:tls";
+import { connectWithPsk, PskListener } from "@corosync/ipc/tls";
 
 /** Where a member listens, and the key in hexadecimal. */
 export interface Endpoint {
@@ -17,27 +16,21 @@ export interface Endpoint {
 /** Receives a message. The bytes are valid only during the call. */
 export type Receive = (message: Uint8Array) => void;
 
-/** Whether this runtime has TLS 1.3 with pre-shared keys. Bun and Deno accept the option, but fail the handshake. */
-export const HAS_PRE_SHARED_KEYS = !("bun" in process.versions || "deno" in process.versions);
-
 /** How long a member waits for the other to connect. A replica gives up a silent transfer later than that. */
 const CONNECT_MS = 1500;
 /** A connection that carries nothing for this long is closed. */
 const SILENCE_MS = 10_000;
-/** How many connections may be in their handshake. */
-const CONNECTIONS_MAX = 16;
 const KEY_BYTES = 32;
 const LENGTH_BYTES = 4;
 const READ_BYTES = 64 * 1024;
 /** More than the longest part of a transfer and one read. */
 const BUFFER_BYTES_MAX = 1024 * 1024;
-const TLS = { minVersion: "TLSv1.3", ciphers: "TLS_AES_128_GCM_SHA256" } as const;
 
 /**
  * Listens until one member has connected.
  * @param port 0 for any free one
  * @param announce passes the port and the key on to that member
- * @throws the system's error when the port is not free; an AbortError when time runs out
+ * @throws the system's error when the port is not free; an Error when time runs out
  */
 export async function acceptPeer(
   host: string,
@@ -45,21 +38,16 @@ export async function acceptPeer(
   announce: (endpoint: Endpoint) => void,
 ): Promise<Socket> {
   const key = randomBytes(KEY_BYTES);
-  const signal = AbortSignal.timeout(CONNECT_MS);
-  // The server has no certificate, so a handshake can only succeed with the key.
-  const server = createServer({ ...TLS, pskCallback: () => key, handshakeTimeout: CONNECT_MS });
-  server.maxConnections = CONNECTIONS_MAX;
-  server.on("tlsClientError", (_error, socket) => socket.destroy());
+  const listener = await PskListener.open(host, port, key);
+  const timer = setTimeout(() => listener.close(), CONNECT_MS).unref();
   try {
-    await once(server.listen({ host, port, exclusive: true }), "listening", { signal });
-    announce({ port: (server.address() as AddressInfo).port, key: key.toString("hex") });
-    const [socket] = await once(server, "secureConnection", { signal });
+    announce({ port: listener.port, key: key.toString("hex") });
+    const socket = await listener.accept();
+    if (socket === null) throw new Error(`the receiver did not connect to ${host} by TCP`);
     return guarded(socket).resume();
   } finally {
-    server
-      .on("secureConnection", (socket) => socket.destroy())
-      .on("error", () => undefined)
-      .close();
+    clearTimeout(timer);
+    listener.close();
   }
 }
 
@@ -105,25 +93,12 @@ export function connectToPeer(host: string, { port, key }: Endpoint, receive: Re
     read(chunk.subarray(0, count));
     return true;
   };
-  const options = {
-    ...TLS,
-    host,
-    port,
-    pskCallback: () => ({ psk: Buffer.from(key, "hex"), identity: "replica" }),
-    // No authority is trusted, so a server cannot show a certificate in place of the key.
-    ca: [],
-    rejectUnauthorized: true,
-    onread: { buffer: chunk, callback },
-  };
-  const socket = guarded(connect(options));
+  const socket = guarded(connectWithPsk(host, port, Buffer.from(key, "hex"), { buffer: chunk, callback }));
   const read = frameReader(socket, receive);
   return socket;
 }
 
 /** Errors need no handling here: a replica notices by itself that a transfer has stalled. */
 function guarded(socket: Socket): Socket {
-  return socket
-    .setNoDelay()
-    .on("error", () => undefined)
-    .setTimeout(SILENCE_MS, () => socket.destroy());
+  return socket.setTimeout(SILENCE_MS, () => socket.destroy());
 }

@@ -1,0 +1,123 @@
+/**
+ * TLS 1.3 with a pre-shared key and without certificates. The handshake proves to each side that the other has the key,
+ * and its ephemeral key exchange keeps a recording secret from someone who learns the key later.
+ */
+import { once } from "node:events";
+import type { AddressInfo, OnReadOpts, Socket } from "node:net";
+import { connect, createServer, type Server, type TLSSocket } from "node:tls";
+
+/** Whether this runtime has TLS 1.3 with pre-shared keys. Bun and Deno accept the option, but fail the handshake. */
+export const HAS_PRE_SHARED_KEYS = !("bun" in process.versions || "deno" in process.versions);
+export const HANDSHAKE_TIMEOUT_MS = 10_000;
+
+const TLS = { minVersion: "TLSv1.3", ciphers: "TLS_AES_128_GCM_SHA256" } as const;
+/** How many connections may be in their handshake. */
+const MAX_PENDING = 64;
+/** How many authenticated connections may wait for their turn. */
+const MAX_WAITING = 8;
+
+/** Connects to a `PskListener`. The socket emits `secureConnect` once the listener has proved that it has the key. */
+export function connectWithPsk(host: string, port: number, psk: Buffer, onread?: OnReadOpts): TLSSocket {
+  const options = {
+    ...TLS,
+    host,
+    port,
+    pskCallback: () => ({ psk, identity: "corosync" }),
+    // No authority is trusted, so a server cannot show a certificate in place of the key.
+    ca: [],
+    rejectUnauthorized: true,
+    onread,
+  };
+  return connect(options)
+    .setNoDelay()
+    .on("error", () => undefined);
+}
+
+/** An open port. It hands out only connections whose peer has the key. */
+export class PskListener {
+  readonly #server: Server;
+  /** The connections that are in their handshake, oldest first, by the peer's address and port. */
+  readonly #pending = new Map<string, { readonly socket: Socket; readonly timer: NodeJS.Timeout }>();
+  readonly #waiting: TLSSocket[] = [];
+  #wake: () => void = () => undefined;
+
+  private constructor(key: Buffer) {
+    // The server has no certificate, so a handshake can only succeed with the key.
+    this.#server = createServer({ ...TLS, pskCallback: () => key })
+      .on("connection", (socket: Socket) => this.#connected(socket))
+      .on("tlsClientError", (_error, socket) => socket.destroy())
+      .on("secureConnection", (socket) => this.#authenticated(socket))
+      // A connection that cannot be accepted must not close the port.
+      .on("error", () => undefined);
+  }
+
+  /** @throws the system's error, such as EADDRINUSE */
+  static async open(address: string, port: number, key: Buffer): Promise<PskListener> {
+    const listener = new PskListener(key);
+    await once(listener.#server.listen({ host: address, port, exclusive: true }), "listening");
+    return listener;
+  }
+
+  /** The port, also if any free one was asked for. */
+  get port(): number {
+    return (this.#server.address() as AddressInfo).port;
+  }
+
+  /** Waits for the next connection. Returns null once the port is closed. */
+  async accept(): Promise<TLSSocket | null> {
+    while (this.#server.listening && this.#waiting.length === 0)
+      await new Promise<void>((resolve) => {
+        this.#wake = resolve;
+      });
+    return this.#waiting.shift() ?? null;
+  }
+
+  /** Closes the port, and all connections that `accept` has not returned. */
+  close(): void {
+    this.#server.close();
+    for (const peer of this.#pending.keys()) this.#takePending(peer)?.destroy();
+    for (const connection of this.#waiting.splice(0)) connection.destroy();
+    this.#wake();
+  }
+
+  #connected(socket: Socket): void {
+    const peer = peerOf(socket);
+    this.#takePending(peer)?.destroy();
+    const timer = setTimeout(() => this.#takePending(peer)?.destroy(), HANDSHAKE_TIMEOUT_MS);
+    this.#pending.set(peer, { socket, timer });
+    socket.once("close", () => {
+      if (this.#pending.get(peer)?.socket === socket) this.#takePending(peer);
+    });
+    if (this.#pending.size > MAX_PENDING) this.#takePending(this.#oldestOfBusiestAddress())?.destroy();
+  }
+
+  /** A host that floods the port thereby loses its own connections, and not that of the expected peer. */
+  #oldestOfBusiestAddress(): string {
+    const byAddress = new Map<string, string[]>();
+    for (const peer of this.#pending.keys()) {
+      const address = peer.split(" ")[0]!;
+      byAddress.set(address, [...(byAddress.get(address) ?? []), peer]);
+    }
+    return [...byAddress.values()].reduce((most, peers) => (peers.length > most.length ? peers : most))[0]!;
+  }
+
+  #authenticated(socket: TLSSocket): void {
+    // An error shows as the end of the connection.
+    socket.setNoDelay().on("error", () => undefined);
+    const isPending = this.#takePending(peerOf(socket)) !== undefined;
+    if (isPending && this.#waiting.length < MAX_WAITING) this.#waiting.push(socket);
+    else socket.destroy();
+    this.#wake();
+  }
+
+  #takePending(peer: string): Socket | undefined {
+    const pending = this.#pending.get(peer);
+    this.#pending.delete(peer);
+    clearTimeout(pending?.timer);
+    return pending?.socket;
+  }
+}
+
+function peerOf({ remoteAddress, remotePort }: Socket): string {
+  return `${remoteAddress} ${remotePort}`;
+}
