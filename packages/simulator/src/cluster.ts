@@ -40,6 +40,7 @@ export interface ClusterContext {
   readonly firstRingSequence: number;
   /** The engines that a node runs beside Corosync's own. */
   moreEngines(): readonly ServiceEngine[];
+  readonly rollout?: NodeContext["rollout"];
 }
 
 /**
@@ -166,6 +167,7 @@ export class Cluster {
       counts,
       nodeIds,
       moreEngines: () => this.context.moreEngines(),
+      rollout: (node) => this.context.rollout?.(node),
       sequenceOrigin: config.sequenceOrigin ?? 0,
       stopped: (node) => scheduler.queue.after(RESTART_MS, () => this.restart(node)),
       reloaded: (node, configuration) => {

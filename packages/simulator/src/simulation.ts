@@ -126,6 +126,7 @@ export async function runSimulation(options: SimulationOptions): Promise<Simulat
     settings,
     firstRingSequence,
     moreEngines: () => workloads.flatMap((workload) => workload.engines()),
+    rollout: (node) => options.workload?.rollout?.(node),
   });
   if (profile.voting > 0) cluster.event(0, "settings", 0, () => describeQuorum(quorum));
   // The caller's workload ends first: a workload of reloads ends with partitions in which nodes die.

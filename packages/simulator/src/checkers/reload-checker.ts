@@ -34,7 +34,7 @@ export class ReloadChecker {
 function startKeys(node: SimulatedNode): readonly string[] | null {
   try {
     const map = new Icmap();
-    storeConfiguration(map, startConfiguration(node.disk.configuration, node.nodeId).cmap);
+    storeConfiguration(map, startConfiguration(node.loadedText ?? node.disk.configuration, node.nodeId).cmap);
     return configurationKeys(map);
   } catch (error) {
     if (error instanceof ConfigError) return null;

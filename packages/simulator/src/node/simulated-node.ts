@@ -75,6 +75,7 @@ export interface NodeContext {
   readonly nodeIds: readonly number[];
   /** Engines beside Corosync's own. */
   moreEngines(): readonly ServiceEngine[];
+  rollout(node: SimulatedNode): NodePlatform["rollout"];
   /** The value at which the sequence numbers of each ring start. */
   readonly sequenceOrigin: number;
   /** Called when a node has stopped at the request of a service. */
@@ -120,6 +121,8 @@ export class SimulatedNode implements TransportOwner {
   /** Processes of a workload that are in groups, too. */
   workloadProcesses: readonly GroupProcess[] = [];
   alive = true;
+  /** The text that reloads read instead of the file, once the rollout service has loaded one. */
+  loadedText: string | null = null;
   #pausedUntilMs = 0;
   #slowDisk = { writeMs: 0, untilMs: 0 };
   #writeEndMs = 0;
@@ -233,6 +236,7 @@ export class SimulatedNode implements TransportOwner {
     const { nodeId, context, disk, ringLog } = this;
     const { clock, random } = this.parts;
     const loop = this.#makeServiceLoop();
+    const rollout = context.rollout(this);
     let connections = 1;
     return {
       log: (subsystem, level, text) => this.#log(subsystem, level, text),
@@ -267,11 +271,15 @@ export class SimulatedNode implements TransportOwner {
       },
       services: () => context.moreEngines(),
       reload: {
-        readConfiguration: () => ({ files: readFile(disk.configuration), environment: machineOf(nodeId) }),
+        readConfiguration: () => ({
+          files: readFile(this.loadedText ?? disk.configuration),
+          environment: machineOf(nodeId),
+        }),
         readKeyFile,
         applyLogging: () => null,
         reloaded: (configuration) => context.reloaded(this, configuration),
       },
+      ...(rollout && { rollout }),
       stop: (reason) => this.#stop(reason),
       observeGroups: (groups) => ringLog.watch(groups),
     };

@@ -1,10 +1,14 @@
+import type { RolloutPlatform } from "@corosync/executive";
 import type { ServiceEngine } from "@corosync/service";
 import type { Cluster } from "../cluster.ts";
+import type { SimulatedNode } from "../node/simulated-node.ts";
 
 /** A test of services in a simulated cluster. It supplies any extra engines, drives them and checks the results. */
 export interface Workload {
   /** The engines for an incarnation of a node, in the order in which they are started. */
   engines(): readonly ServiceEngine[];
+  /** The store of corosync.conf for an incarnation. With it, a node on encrypted links runs the rollout service. */
+  rollout?(node: SimulatedNode): RolloutPlatform;
   /** Called when the nodes have been started. */
   start(cluster: Cluster): void;
   /** Stops starting new operations. Those under way still finish. */
