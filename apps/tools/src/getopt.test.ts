@@ -66,15 +66,6 @@ describe("getopt", () => {
     expect(operands).toEqual(["a", "-", "-h", "--help"]);
   });
 
-  it("ends the options with the first operand when the syntax begins with +", () => {
-    const args = ["-hk", "a", "b", "-l", "--", "c"];
-    const { options: found, operands } = getopt("tool", args, { short: `+${syntax.short}` });
-    expect(found.map(({ option }) => option)).toEqual(["h", "k"]);
-    expect(operands).toEqual(["b", "-l", "--", "c"]);
-    expect(getopt("tool", ["-l", "--", "-h"], { short: "+lh" }).operands).toEqual(["-h"]);
-    expect(getopt("tool", ["-+"], { short: "+lh" }).options).toMatchObject([{ option: null }]);
-  });
-
   it.each([
     [["-x"], "tool: invalid option -- 'x'"],
     [["-:"], "tool: invalid option -- ':'"],

@@ -12,7 +12,7 @@ export interface LongOption {
 export interface OptionSyntax {
   /**
    * The short options in getopt's syntax: letters, each optionally followed by `:` (argument) or `::` (optional
-   * argument). A leading `+` makes the first operand end the options.
+   * argument).
    */
   readonly short: string;
   readonly long?: readonly LongOption[];
@@ -51,7 +51,6 @@ export function getopt(program: string, args: readonly string[], syntax: OptionS
       options.push(...shortOptions(program, arg.slice(1), rest, syntax.short));
     } else {
       operands.push(arg);
-      if (syntax.short.startsWith("+")) operands.push(...rest.splice(0));
     }
   }
   return { options, operands };
@@ -85,7 +84,7 @@ function shortOptions(program: string, cluster: string, rest: string[], short: s
 
 /** Returns the kind of argument that an option takes, or null if the letter is not an option. */
 function shortArgument(letter: string, short: string): OptionArgument | null {
-  const at = "+:;".includes(letter) ? -1 : short.indexOf(letter);
+  const at = ":;".includes(letter) ? -1 : short.indexOf(letter);
   if (at === -1) return null;
   if (short.startsWith("::", at + 1)) return "optional";
   return short[at + 1] === ":" ? "required" : "none";

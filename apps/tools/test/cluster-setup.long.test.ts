@@ -137,7 +137,7 @@ describe("join", () => {
         text += part;
       };
       const streams = { stdout: print, stderr: print, waitFor: () => undefined };
-      await reportSetup(await join(host, invited), { json: false, "no-invite": true }, streams);
+      await reportSetup(await join(host, invited), { json: false, invite: false }, streams);
       return text;
     };
     expect(await printed(beta, token)).not.toContain("qdevice");

@@ -47,10 +47,16 @@ describe("corosync-sam run", { timeout: LONGEST_MS }, () => {
     expect(performance.now() - startedAt).toBeGreaterThan(600);
   });
 
-  it("accepts bundled short options and abbreviated long ones", async () => {
+  it("accepts bundled short options", async () => {
     expect(
-      await new Run(["run", "-qn", "1", "--restart", "0", ...shell(`echo up >> ${folder}/starts; exit 3`)])
-        .ended,
+      await new Run([
+        "run",
+        "-qn",
+        "1",
+        "--restart-delay",
+        "0",
+        ...shell(`echo up >> ${folder}/starts; exit 3`),
+      ]).ended,
     ).toBe(3);
     expect(written("starts")).toEqual(["up", "up"]);
   });
@@ -95,17 +101,14 @@ describe("corosync-sam run", { timeout: LONGEST_MS }, () => {
 
   it("reports an invalid command line and exits with 125", async () => {
     const wrong: readonly [string[], string][] = [
-      [[], "missing subcommand 'run'"],
-      [["start"], "unknown subcommand 'start'"],
-      [["run"], "missing COMMAND"],
-      [["run", "--policy", "always", "true"], "unknown policy 'always'"],
-      [["run", "--policy", "constructor", "true"], "unknown policy 'constructor'"],
-      [["run", "-i", "0", "true"], "--interval must be at least 1 ms"],
-      [["run", "-i", "1s", "true"], "--interval must be a number from 0 to 2147483647, but is '1s'"],
-      [
-        ["run", "-n", "4294967296", "true"],
-        "--max-restarts must be a number from 0 to 2147483647, but is '4294967296'",
-      ],
+      [[], "Usage: corosync-sam run "],
+      [["start"], "unknown command 'start'"],
+      [["run"], "missing required argument 'command'"],
+      [["run", "--policy", "always", "true"], "'always' is invalid. Allowed choices are quit, restart"],
+      [["run", "--policy", "constructor", "true"], "'constructor' is invalid"],
+      [["run", "-i", "0", "true"], "'0' is invalid. It must be an integer between 1 and 2147483647."],
+      [["run", "-i", "1s", "true"], "'-i, --interval <ms>' argument '1s' is invalid"],
+      [["run", "-n", "4294967296", "true"], "It must be an integer between 0 and 2147483647."],
       [
         ["run", "--check", "ping", "true"],
         "unknown check 'ping'; expected exec:COMMAND, http://…, https://…, tcp:HOST:PORT, pipe or sam",
@@ -123,13 +126,12 @@ describe("corosync-sam run", { timeout: LONGEST_MS }, () => {
         ["run", "--check", "pipe", "--check", "exec:true", "true"],
         "the checks 'sam' and 'pipe' cannot be combined with other checks",
       ],
-      [["run", "--wrong", "true"], "unrecognized option '--wrong'"],
+      [["run", "--wrong", "true"], "unknown option '--wrong'"],
     ];
     for (const [args, reason] of wrong) {
       const tool = new Run(args);
       expect(await tool.ended).toBe(125);
-      expect(tool.lines[0]).toBe(`corosync-sam: ${reason}`);
-      expect(tool.lines[1]).toMatch(/^Usage: corosync-sam run /);
+      expect(tool.lines[0]).toContain(reason);
     }
   });
 

@@ -1,12 +1,14 @@
 /** The command `corosync-map`. It joins a map as a learner, so it never creates one and holds no vote. */
+
 import { once } from "node:events";
 import { createInterface } from "node:readline";
-import { inspect, parseArgs } from "node:util";
+import { inspect } from "node:util";
 import { connect } from "@corosync/client";
+import { Argument, Command } from "commander";
 import { type ReplicatedMap, replicatedMap } from "./api/replicated-map.ts";
 
-const USAGE = `Usage: corosync-map [OPTIONS] MAP COMMAND
-
+const HELP = `
+Commands:
   list [PREFIX]    prints keys and values
   get KEY          prints a value; exits with 1 if there is none
   set KEY VALUE    sets a key to a string
@@ -15,20 +17,9 @@ const USAGE = `Usage: corosync-map [OPTIONS] MAP COMMAND
   dump             writes all entries to standard output
   restore          sets the entries of a dump from standard input
 
-  --json           set reads VALUE as JSON
-  --ttl MS         set gives the key a time to live
-  --wait MS        gives up after this time without an answer (default 5000)
-
 COROSYNC_SOCKET_DIR names the directory with the daemon's sockets, if it is not the usual one.`;
 
-const OPTIONS = {
-  json: { type: "boolean" },
-  ttl: { type: "string" },
-  wait: { type: "string", default: "5000" },
-  help: { type: "boolean", short: "h" },
-} as const;
-
-interface Command {
+interface MapCommand {
   /** The least and the most arguments. */
   readonly counts: readonly [number, number];
   /** @returns false for exit status 1 */
@@ -52,7 +43,7 @@ async function print(line: string): Promise<void> {
   if (!process.stdout.write(`${line}\n`)) await once(process.stdout, "drain");
 }
 
-const COMMANDS: Readonly<Record<string, Command>> = {
+const COMMANDS: Readonly<Record<string, MapCommand>> = {
   list: {
     counts: [0, 1],
     run: async (map, [prefix]) => {
@@ -90,18 +81,22 @@ const COMMANDS: Readonly<Record<string, Command>> = {
 };
 
 async function main(): Promise<number> {
-  const { values, positionals } = parseArgs({ options: OPTIONS, allowPositionals: true });
-  const [name = "", verb = "", ...args] = positionals;
-  const command = Object.hasOwn(COMMANDS, verb) ? COMMANDS[verb] : undefined;
-  if (
-    values.help ||
-    command === undefined ||
-    args.length < command.counts[0] ||
-    args.length > command.counts[1]
-  ) {
-    (values.help ? console.log : console.error)(USAGE);
-    return values.help ? 0 : 2;
-  }
+  const program = new Command("corosync-map")
+    .argument("<map>")
+    .addArgument(new Argument("<command>").choices(Object.keys(COMMANDS)))
+    .argument("[argument...]")
+    .option("--json", "set reads VALUE as JSON")
+    .option("--ttl <ms>", "set gives the key a time to live")
+    .option("--wait <ms>", "gives up after this time without an answer", "5000")
+    .addHelpText("after", HELP)
+    .showHelpAfterError()
+    .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 2))
+    .parse();
+  const [name = "", verb = "", ...args] = program.args;
+  const values = program.opts<{ json?: boolean; ttl?: string; wait: string }>();
+  const command = COMMANDS[verb]!;
+  if (args.length < command.counts[0] || args.length > command.counts[1])
+    program.error(`error: wrong number of arguments for '${verb}'`);
   await using cluster = await connect();
   const map = await replicatedMap(cluster, name, { learner: true, waitMs: Number(values.wait) });
   return (await command.run(map, args, values)) === false ? 1 : 0;

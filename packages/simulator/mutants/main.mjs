@@ -1,19 +1,17 @@
 // @ts-check
 // Mutation testing: applies one mutant at a time to a copy of the sources, and reports whether the runs in
 // budget.mjs kill it.
-// Usage: main.mjs [--only TEXT[,TEXT]...] [--workers COUNT]
-import { parseArgs } from "node:util";
+import { Command } from "@commander-js/extra-typings";
 import { mutants } from "./mutants.mjs";
 import { WorkingCopy } from "./working-copy.mjs";
 
 const NAME_WIDTH = 56;
 
-const { values } = parseArgs({
-  options: {
-    only: { type: "string", default: "" },
-    workers: { type: "string", default: "2" },
-  },
-});
+const values = new Command("simulate:mutants")
+  .option("--only <text,...>", "only the mutants whose name contains one of the texts", "")
+  .option("--workers <count>", "how many mutants run at once", "2")
+  .parse()
+  .opts();
 const chosen = mutants.filter(({ name }) => values.only.split(",").some((text) => name.includes(text)));
 const waiting = [...chosen];
 /** @type {string[]} */

@@ -1,8 +1,12 @@
+import { Command } from "@commander-js/extra-typings";
 import { describe, expect, it } from "vitest";
-import { readCommand, replayCommand, usage } from "../src/cli/command-line.ts";
+import { readCommand as read, replayCommand } from "../src/cli/command-line.ts";
 import { formatSchedule, parseSchedule } from "../src/faults/schedule-file.ts";
 import { PROFILES } from "../src/index.ts";
 import { PROFILE_OPTIONS } from "../src/profile.ts";
+
+const quietParser = () => new Command().exitOverride().configureOutput({ writeErr: () => undefined });
+const readCommand = (args: string[]) => read(args, quietParser());
 
 const FAULTS = `[
   { "kind": "partition", "atMs": 5000, "forMs": 2000, "sides": [[1, 2], [3, 4, 5]] },
@@ -23,7 +27,9 @@ describe("the command line", () => {
     const { profile, profileName } = readCommand(["--profile", "calm", "--loss", "0.05", "--load", "7"]);
     expect(profileName).toBe("calm");
     expect(profile).toEqual({ ...PROFILES.calm, loss: 0.05, load: 7 });
-    for (const { name } of PROFILE_OPTIONS) expect(usage()).toContain(`--${name} `);
+    const parser = quietParser();
+    read([], parser);
+    for (const { name } of PROFILE_OPTIONS) expect(parser.helpInformation()).toContain(`--${name} `);
   });
 
   it("names the invalid option", () => {
@@ -35,7 +41,7 @@ describe("the command line", () => {
       '--nodes must be a decimal integer between 1 and 384, but is "385"',
     );
     expect(() => readCommand(["--seed", "x"])).toThrow("--seed");
-    expect(() => readCommand(["--profile", "mad"])).toThrow("--profile must be one of idle, calm");
+    expect(() => readCommand(["--profile", "mad"])).toThrow("Allowed choices are idle, calm");
     expect(() => readCommand(["--los", "0.1"])).toThrow("--los");
   });
 

@@ -1,5 +1,9 @@
+import { Command } from "@commander-js/extra-typings";
 import { describe, expect, it } from "vitest";
-import { readCommandLine } from "./command-line.ts";
+import { readCommandLine as read } from "./command-line.ts";
+
+const readCommandLine = (args: string[]) =>
+  read(args, new Command().exitOverride().configureOutput({ writeErr: () => undefined }));
 
 describe("the command line of config-fuzz", () => {
   it("has a default for everything", () => {
@@ -13,14 +17,12 @@ describe("the command line of config-fuzz", () => {
 
   it("names the option that is wrong", () => {
     expect(() => readCommandLine(["--bogus"])).toThrow("--bogus");
-    expect(() => readCommandLine(["file"])).toThrow("file");
+    expect(() => readCommandLine(["file"])).toThrow("too many arguments");
     for (const wrong of ["0", "x", "1.5", "0x10", ""])
       expect(() => readCommandLine([`--files=${wrong}`]), wrong).toThrow(
-        "--files must be a whole number from 1",
+        /--files .* an integer between 1 and/,
       );
     for (const wrong of ["-1", "2147483648", ""])
-      expect(() => readCommandLine([`--seed=${wrong}`]), wrong).toThrow(
-        "--seed must be a whole number from 0",
-      );
+      expect(() => readCommandLine([`--seed=${wrong}`]), wrong).toThrow(/--seed .* an integer between 0 and/);
   });
 });

@@ -1,13 +1,8 @@
-import { parseArgs } from "node:util";
+import { Command, InvalidArgumentError } from "@commander-js/extra-typings";
 
 const FILES_DEFAULT = 200;
 const FILES_MAX = 10_000_000;
 export const SEED_MAX = 2 ** 31 - 1;
-
-export const USAGE = `usage: config-fuzz [--files N] [--seed S] [--messages]
-  --files N    generated files, 1 to ${FILES_MAX} (${FILES_DEFAULT})
-  --seed S     0 to ${SEED_MAX}; random by default
-  --messages   print how often the C daemon gave each message`;
 
 export interface CommandLine {
   readonly files: number;
@@ -16,26 +11,23 @@ export interface CommandLine {
   readonly messages: boolean;
 }
 
-/** @throws Error that says what is wrong with the arguments */
-export function readCommandLine(args: readonly string[]): CommandLine {
-  const { values } = parseArgs({
-    args: [...args],
-    options: {
-      files: { type: "string", default: String(FILES_DEFAULT) },
-      seed: { type: "string" },
-      messages: { type: "boolean", default: false },
-    },
-  });
-  return {
-    files: whole("--files", values.files, 1, FILES_MAX),
-    seed: values.seed === undefined ? null : whole("--seed", values.seed, 0, SEED_MAX),
-    messages: values.messages,
-  };
+/** Exits after printing the help, or with 2 after an error. */
+export function readCommandLine(
+  args: readonly string[],
+  parser = new Command("config-fuzz").exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 2)),
+): CommandLine {
+  const options = parser
+    .option("--files <n>", "how many files to generate", integer(1, FILES_MAX), FILES_DEFAULT)
+    .option("--seed <s>", "the seed (default: random)", integer(0, SEED_MAX))
+    .option("--messages", "print how often the C daemon gave each message", false)
+    .parse(args, { from: "user" })
+    .opts();
+  return { seed: null, ...options };
 }
 
-function whole(option: string, text: string, least: number, most: number): number {
-  const value = Number(text);
-  if (!/^\d+$/.test(text) || value < least || value > most)
-    throw new Error(`${option} must be a whole number from ${least} to ${most}, not ${text || "nothing"}`);
-  return value;
+function integer(min: number, max: number): (text: string) => number {
+  return (text) => {
+    if (/^\d+$/.test(text) && Number(text) >= min && Number(text) <= max) return Number(text);
+    throw new InvalidArgumentError(`It must be an integer between ${min} and ${max}.`);
+  };
 }

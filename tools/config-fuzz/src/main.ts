@@ -1,7 +1,7 @@
 import { randomInt } from "node:crypto";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { type CommandLine, readCommandLine, SEED_MAX, USAGE } from "./command-line.ts";
+import { type CommandLine, readCommandLine, SEED_MAX } from "./command-line.ts";
 import { ConfigFuzz, type Unexplained } from "./fuzz.ts";
 import { insideFolder, runInside } from "./sandbox.ts";
 
@@ -29,17 +29,8 @@ async function fuzz(folder: string, { files, seed: given, messages }: CommandLin
   return summary.unexplained.length === 0 ? 0 : 1;
 }
 
-function commandLineOrUsage(args: readonly string[]): CommandLine {
-  try {
-    return readCommandLine(args);
-  } catch (error) {
-    process.stderr.write(`${(error as Error).message}\n${USAGE}\n`);
-    process.exit(2);
-  }
-}
-
 const args = process.argv.slice(2);
-const commandLine = commandLineOrUsage(args);
+const commandLine = readCommandLine(args);
 const folder = insideFolder();
 process.exitCode =
   folder === null ? await runInside(fileURLToPath(import.meta.url), args) : await fuzz(folder, commandLine);

@@ -1,15 +1,17 @@
 import { fileURLToPath } from "node:url";
-import { parseArgs } from "node:util";
+import { Command } from "commander";
 import { createService } from "./index.ts";
 
-const USAGE = "usage: npm run create-service -- NAME [--id 8..63]";
 const root = fileURLToPath(new URL("../../..", import.meta.url));
 
+const program = new Command("create-service")
+  .argument("<name>", "the name of the service and of its package")
+  .option("--id <id>", "the service id, 8 to 63", Number)
+  .parse();
+const name = program.args[0]!;
+
 try {
-  const { values, positionals } = parseArgs({ allowPositionals: true, options: { id: { type: "string" } } });
-  const [name, more] = positionals;
-  if (name === undefined || more !== undefined) throw new Error(USAGE);
-  const folder = createService(root, { name, ...(values.id !== undefined && { id: Number(values.id) }) });
+  const folder = createService(root, { name, ...program.opts<{ id?: number }>() });
   console.log(
     `Created ${folder}. Next: npm install && npm run build && npx vitest run --config vitest.workspace.ts --project ${name}`,
   );

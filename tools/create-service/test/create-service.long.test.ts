@@ -177,10 +177,9 @@ describe("npm run create-service", { timeout: 120_000 }, () => {
     expect(engine).toContain("readonly id = 40;");
   });
 
-  const usage = "usage: npm run create-service -- NAME [--id 8..63]\n";
   it.each([
-    ["no name", [], usage],
-    ["two names", ["one", "two"], usage],
+    ["no name", [], "error: missing required argument 'name'\n"],
+    ["two names", ["one", "two"], "error: too many arguments. Expected 1 argument but got 2.\n"],
     [
       "an invalid name",
       ["Upper"],

@@ -1,15 +1,14 @@
 import { resolve } from "node:path";
 import { fileURLToPath } from "node:url";
+import { Command } from "commander";
 import { installInto } from "./install-into.ts";
 
 const root = fileURLToPath(new URL("../../..", import.meta.url));
-const [project, ...names] = process.argv.slice(2);
+const [project, ...names] = new Command("install-into").arguments("<project> <package...>").parse().args;
 
 try {
-  if (project === undefined || names.length === 0)
-    throw new Error("usage: npm run install-into -- PROJECT PACKAGE...");
   // npm runs scripts in the workspace's root; INIT_CWD is where the user typed the command.
-  installInto(root, resolve(process.env["INIT_CWD"] ?? ".", project), names);
+  installInto(root, resolve(process.env["INIT_CWD"] ?? ".", project!), names);
 } catch (error) {
   console.error(error instanceof Error ? error.message : error);
   process.exitCode = 1;

@@ -2,16 +2,15 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
-import { parseArgs } from "node:util";
+import { Command } from "commander";
 import { makeDistribution } from "./index.ts";
 
 const root = fileURLToPath(new URL("../../..", import.meta.url));
-const { values } = parseArgs({
-  options: {
-    out: { type: "string", default: join(root, "tools/distribution/dist/packages") },
-    "npm-only": { type: "boolean", default: false },
-  },
-});
+const values = new Command("package")
+  .option("--out <directory>", "where to put the packages", join(root, "tools/distribution/dist/packages"))
+  .option("--npm-only", "make no Debian package")
+  .parse()
+  .opts<{ out: string; npmOnly?: true }>();
 
 /** SOURCE_DATE_EPOCH if it is set, or else the time of the last commit (reproducible-builds.org). */
 function sourceDateEpoch(): number {
@@ -26,7 +25,7 @@ const { tarball, debianPackage } = await makeDistribution({
   root,
   out,
   epoch: sourceDateEpoch(),
-  debian: !values["npm-only"],
+  debian: !values.npmOnly,
 });
 console.log(tarball);
 if (debianPackage !== null) console.log(debianPackage);

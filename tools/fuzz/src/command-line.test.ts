@@ -12,10 +12,12 @@ describe("fuzz --replay", () => {
   it("rejects input that is not base64", async () => {
     for (const broken of ["!!!", "AAA", "AAAA!", "AA=", "A A="]) {
       const { code, printed } = await run("--target", "wire-join", "--replay", broken);
-      expect(printed, broken).toMatch(/^--replay must be base64, .*\nusage: fuzz /);
+      expect(printed, broken).toMatch(/^--replay must be base64, /);
       expect(code, broken).toBe(2);
     }
-    expect(readCommandLine(["--target", "wire-join", "--replay", "AAECAw=="]).replay).toBe("AAECAw==");
+    expect(readCommandLine(["--target", "wire-join", "--replay", "AAECAw=="], console.log).replay).toBe(
+      "AAECAw==",
+    );
   });
 
   it("needs the full name of a target, not a prefix", async () => {

@@ -1,7 +1,4 @@
-import { parseArgs } from "node:util";
-
-export const USAGE =
-  "fuzz [--target NAME]... [--seconds N] [--executions N] [--seed S] [--uncovered] [--replay BASE64]";
+import { Command, InvalidArgumentError } from "@commander-js/extra-typings";
 
 export interface CommandLine {
   /** Prefixes of target names. An empty list selects all targets. */
@@ -15,40 +12,32 @@ export interface CommandLine {
   readonly replay: string | null;
 }
 
-/** @throws Error that says what is wrong with the arguments */
-export function readCommandLine(args: readonly string[]): CommandLine {
-  const { values } = parseArgs({
-    args: [...args],
-    options: {
-      target: { type: "string", multiple: true, default: [] },
-      seconds: { type: "string", default: "60" },
-      executions: { type: "string", default: "Infinity" },
-      seed: { type: "string" },
-      uncovered: { type: "boolean", default: false },
-      replay: { type: "string" },
-    },
-  });
-  const positive = (name: "seconds" | "executions"): number => {
-    const value = Number(values[name]);
-    if (!(value > 0)) throw new Error(`--${name} must be a positive number`);
-    return value;
-  };
-  const seed = values.seed === undefined ? Math.floor(Math.random() * 2 ** 32) : Number(values.seed);
-  if (!(Number.isInteger(seed) && seed >= 0 && seed < 2 ** 32))
-    throw new Error("--seed must be an integer between 0 and 4294967295");
-  if (values.replay !== undefined && values.target.length !== 1)
-    throw new Error("--replay needs exactly one --target");
-  if (
-    values.replay !== undefined &&
-    Buffer.from(values.replay, "base64").toString("base64") !== values.replay
-  )
-    throw new Error("--replay must be base64, exactly as printed with the finding");
-  return {
-    targets: values.target,
-    seconds: positive("seconds"),
-    executions: positive("executions"),
-    seed,
-    uncovered: values.uncovered,
-    replay: values.replay ?? null,
-  };
+/** @throws CommanderError after printing the help or what is wrong */
+export function readCommandLine(args: readonly string[], print: (text: string) => void): CommandLine {
+  const write = (text: string) => print(text.trimEnd());
+  const parser = new Command("fuzz")
+    .exitOverride()
+    .configureOutput({ writeOut: write, writeErr: write })
+    .option("--target <name...>", "only the targets whose names begin so")
+    .option("--seconds <n>", "the time for all targets together", positive, 60)
+    .option("--executions <n>", "the most executions of each target", positive)
+    .option("--seed <s>", "the seed (default: random)", readSeed)
+    .option("--uncovered", "list the branches that were not taken", false)
+    .option("--replay <base64>", "run one input, as it was printed with a finding")
+    .parse(args, { from: "user" });
+  const { target: targets = [], replay = null, ...values } = parser.opts();
+  if (replay !== null && targets.length !== 1) parser.error("--replay needs exactly one --target");
+  if (replay !== null && Buffer.from(replay, "base64").toString("base64") !== replay)
+    parser.error("--replay must be base64, exactly as printed with the finding");
+  return { executions: Infinity, seed: Math.floor(Math.random() * 2 ** 32), ...values, targets, replay };
+}
+
+function positive(text: string): number {
+  if (Number(text) > 0) return Number(text);
+  throw new InvalidArgumentError("It must be a positive number.");
+}
+
+function readSeed(text: string): number {
+  if (/^\d+$/.test(text) && Number(text) < 2 ** 32) return Number(text);
+  throw new InvalidArgumentError("It must be an integer between 0 and 4294967295.");
 }

@@ -1,4 +1,5 @@
-import { type CommandLine, readCommandLine, USAGE } from "./command-line.ts";
+import type { CommanderError } from "@commander-js/extra-typings";
+import { type CommandLine, readCommandLine } from "./command-line.ts";
 import { branchCounters } from "./engine/branch-counters.ts";
 import { Campaign, type CampaignResult, kindOf } from "./engine/campaign.ts";
 import { shrink } from "./engine/shrink.ts";
@@ -13,10 +14,9 @@ type Print = (line: string) => void;
 export async function runCommand(args: readonly string[], print: Print): Promise<number> {
   let commandLine: CommandLine;
   try {
-    commandLine = readCommandLine(args);
+    commandLine = readCommandLine(args, print);
   } catch (error) {
-    print(`${(error as Error).message}\nusage: ${USAGE}`);
-    return 2;
+    return (error as CommanderError).exitCode === 0 ? 0 : 2;
   }
   const { targets: names, replay } = commandLine;
   const chosen = targets.filter(({ name }) => names.length === 0 || names.some((n) => name.startsWith(n)));

@@ -6,18 +6,7 @@ import type { ChangeContext, ChangeFlags } from "./change-command.ts";
 import { ChangeError, type ChangeErrorCode } from "./change-error.ts";
 import { connectToDaemon } from "./local-daemon.ts";
 import { remove as removeNode } from "./remove.ts";
-import { parseArguments, type Subcommand, usageFailure } from "./subcommand.ts";
-
-const OPTIONS = {
-  yes: { type: "boolean", short: "y", default: false },
-  "dry-run": { type: "boolean", default: false },
-  force: { type: "boolean", default: false },
-} as const;
-
-const OPTIONS_HELP = `  -y, --yes              do not ask
-      --dry-run          only show what would change
-      --force            make the change even if it endangers quorum or may undo another change
-`;
+import type { Subcommand } from "./subcommand.ts";
 
 /** The error of the JSON output. */
 const ERROR_NAMES: Readonly<Record<ChangeErrorCode, CsErrorName>> = {
@@ -32,42 +21,42 @@ const ERROR_NAMES: Readonly<Record<ChangeErrorCode, CsErrorName>> = {
   unknown: "CS_ERR_TIMEOUT",
 };
 
-export const apply = subcommand("FILE", "make FILE the corosync.conf of all nodes, or of none", applyFile);
+export const apply = subcommand(
+  "<file>",
+  "make a file the corosync.conf of all nodes, or of none",
+  applyFile,
+);
 export const remove = subcommand(
-  "NAME",
+  "<name>",
   "take a node out of the cluster, whether it runs or not",
   removeNode,
 );
 
 function subcommand(
-  operand: string,
+  operand: "<file>" | "<name>",
   summary: string,
   change: (operand: string, flags: ChangeFlags, context: ChangeContext) => Promise<void>,
 ): Subcommand {
-  return {
-    synopsis: `${operand} [OPTION]...`,
-    summary,
-    options: OPTIONS_HELP,
-    async run(args, streams) {
-      const { values, positionals } = parseArguments(args, OPTIONS);
-      if (positionals.length !== 1) throw usageFailure(`Give exactly one ${operand}.`);
-      const flags = { yes: values.yes, force: values.force, dryRun: values["dry-run"], json: values.json };
-      const stdout = (text: string) => streams.stdout(text);
-      const cluster = await connectToDaemon();
-      try {
-        await change(positionals[0]!, flags, {
-          cluster,
-          stdout,
-          confirm: process.stdin.isTTY ? confirm : null,
-        });
-        return 0;
-      } catch (error) {
-        throw error instanceof ChangeError ? new ToolFailure(error.message, ERROR_NAMES[error.code]) : error;
-      } finally {
-        await cluster.close();
-      }
-    },
-  };
+  return (command, streams) =>
+    command
+      .description(summary)
+      .argument(operand)
+      .option("-y, --yes", "do not ask", false)
+      .option("--dry-run", "only show what would change", false)
+      .option("--force", "make the change even if it endangers quorum or may undo another change", false)
+      .action(async (given, flags) => {
+        const stdout = (text: string) => streams.stdout(text);
+        const cluster = await connectToDaemon();
+        try {
+          await change(given, flags, { cluster, stdout, confirm: process.stdin.isTTY ? confirm : null });
+        } catch (error) {
+          throw error instanceof ChangeError
+            ? new ToolFailure(error.message, ERROR_NAMES[error.code])
+            : error;
+        } finally {
+          await cluster.close();
+        }
+      });
 }
 
 /** The end of the input, and Ctrl-C, count as no. */

@@ -1,25 +1,16 @@
+import { CommanderError } from "@commander-js/extra-typings";
 import { CsError } from "@corosync/client";
+import { toolCommand, usageExitCode } from "../tool-command.ts";
 import { failureJson, ToolFailure } from "../tool-failure.ts";
 import type { ToolStreams } from "../tool-streams.ts";
 import { apply, remove } from "./change-subcommands.ts";
 import { init } from "./init.ts";
 import { invite } from "./invite.ts";
 import { join } from "./join.ts";
-import { type Subcommand, usageFailure } from "./subcommand.ts";
+import { usageFailure } from "./subcommand.ts";
 
 const PROGRAM = "corosync-cluster";
-
-const SUBCOMMANDS: ReadonlyMap<string, Subcommand> = new Map([
-  ["init", init],
-  ["join", join],
-  ["invite", invite],
-  ["apply", apply],
-  ["remove", remove],
-]);
-
-const COMMON_OPTIONS = `      --json             print the result as JSON
-  -h, --help             print this help
-`;
+const SUBCOMMANDS = { init, join, invite, apply, remove };
 
 /**
  * corosync-cluster: sets up a cluster and changes it.
@@ -27,22 +18,25 @@ const COMMON_OPTIONS = `      --json             print the result as JSON
  * @returns the exit code
  */
 export async function runCluster(args: readonly string[], streams: ToolStreams): Promise<number> {
+  const program = toolCommand(PROGRAM, streams)
+    .helpCommand(false)
+    .description("Sets up a cluster and changes it.")
+    .hook("preAction", () => {
+      if (process.geteuid?.() !== 0) throw new ToolFailure("Run this command as root.", "CS_ERR_ACCESS");
+    });
+  for (const [name, define] of Object.entries(SUBCOMMANDS))
+    define(program.command(name).option("--json", "print the result as JSON", false), streams);
+  // Options may come before the subcommand's name.
   const at = args.findIndex((arg) => !arg.startsWith("-"));
-  const name = args[at] ?? "";
-  const subcommand = SUBCOMMANDS.get(name);
-  if (args.includes("--help") || args.includes("-h")) {
-    streams.stdout(usage(subcommand === undefined ? SUBCOMMANDS : new Map([[name, subcommand]])));
-    return 0;
-  }
   try {
-    if (subcommand === undefined)
-      throw usageFailure(`The first operand must be one of ${[...SUBCOMMANDS.keys()].join(", ")}.`);
-    if (process.geteuid?.() !== 0) throw new ToolFailure("Run this command as root.", "CS_ERR_ACCESS");
-    return await subcommand.run(
-      args.filter((_, index) => index !== at),
-      streams,
-    );
+    // The parser's own message would repeat the operand, which may be a token.
+    if (at >= 0 && !Object.hasOwn(SUBCOMMANDS, args[at]!))
+      throw usageFailure(`The first operand must be one of ${Object.keys(SUBCOMMANDS).join(", ")}.`);
+    await program.parseAsync(at < 0 ? args : [args[at]!, ...args.toSpliced(at, 1)], { from: "user" });
+    return 0;
   } catch (error) {
+    if (error instanceof CommanderError)
+      return usageExitCode(error, 2, args.includes("--json") ? streams : null);
     const { message, code, exitCode, reason } = asFailure(error);
     streams.stderr(`${PROGRAM}: ${message}\n`);
     if (exitCode === 2) streams.stderr(`Run "${PROGRAM} --help" for the usage.\n`);
@@ -59,11 +53,4 @@ function asFailure(error: unknown): ToolFailure {
   if (error instanceof CsError) return new ToolFailure(error.message, error.code);
   if (error instanceof Error && "syscall" in error) return new ToolFailure(error.message, "CS_ERR_LIBRARY");
   throw error;
-}
-
-function usage(subcommands: ReadonlyMap<string, Subcommand>): string {
-  const sections = [...subcommands].map(
-    ([name, { synopsis, summary, options }]) => `${PROGRAM} ${name} ${synopsis}\n  ${summary}\n${options}`,
-  );
-  return `Usage:\n\n${sections.join("\n")}\nWith every subcommand:\n${COMMON_OPTIONS}`;
 }

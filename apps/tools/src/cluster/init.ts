@@ -4,35 +4,29 @@ import { ToolFailure } from "../tool-failure.ts";
 import type { NewNode } from "./edit-configuration.ts";
 import { type Host, thisHost, withHostLock } from "./host.ts";
 import { type DaemonStatus, memberNames } from "./local-daemon.ts";
-import { checkName, isSameNode, NODE_OPTIONS, NODE_OPTIONS_HELP, nodeFromOptions } from "./new-node.ts";
+import { checkName, isSameNode, nodeFromOptions, withNodeOptions } from "./new-node.ts";
 import { type ConfigurationSummary, NodeFiles, summarize } from "./node-files.ts";
 import { checkReplaceable, finishSetup, reportSetup, type SetupResult, undoSetup } from "./setup.ts";
-import { parseArguments, type Subcommand, usageFailure } from "./subcommand.ts";
+import type { Subcommand } from "./subcommand.ts";
 
 const FAST_FAILOVER = "trust_port_unreachable: yes";
 
-export const init: Subcommand = {
-  synopsis: "CLUSTER --link ADDRESS",
-  summary: "create an encrypted cluster with this host as its first node, and start the daemon",
-  options: `${NODE_OPTIONS_HELP}      --fast-failover    exclude a killed daemon at once; not for clusters that fence by watchdog (sbd)\n`,
-  async run(args, streams) {
-    const { values, positionals } = parseArguments(args, {
-      ...NODE_OPTIONS,
-      "fast-failover": { type: "boolean", default: false },
+export const init: Subcommand = (command, streams) =>
+  withNodeOptions(command)
+    .description("create an encrypted cluster with this host as its first node, and start the daemon")
+    .argument("<cluster>", "the name of the cluster")
+    .option(
+      "--fast-failover",
+      "exclude a killed daemon at once; not for clusters that fence by watchdog (sbd)",
+    )
+    .action(async (clusterName, values) => {
+      checkName("cluster", clusterName);
+      const host = thisHost();
+      const node = nodeFromOptions(values, host);
+      streams.waitFor("the daemon");
+      const result = await withHostLock(() => initCluster(host, clusterName, node, values));
+      await reportSetup(result, values, streams);
     });
-    const [clusterName] = positionals;
-    if (clusterName === undefined || positionals.length > 1)
-      throw usageFailure("init takes one operand, the name of the cluster.");
-    checkName("cluster", clusterName);
-    const host = thisHost();
-    const node = nodeFromOptions(values, host);
-    streams.waitFor("the daemon");
-    const { force, "fast-failover": fastFailover } = values;
-    const result = await withHostLock(() => initCluster(host, clusterName, node, { force, fastFailover }));
-    await reportSetup(result, values, streams);
-    return 0;
-  },
-};
 
 /**
  * Makes a host the first node of a new cluster. A second call completes an interrupted one, or changes nothing.

@@ -2,12 +2,13 @@ import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { readdirSync, rmSync } from "node:fs";
 import { connect, createServer } from "node:net";
+import { integer } from "../tool-command.ts";
 import { ToolFailure } from "../tool-failure.ts";
 import { runDirectory, thisHost } from "./host.ts";
 import { Invitation } from "./invitation.ts";
 import type { Message } from "./join-connection.ts";
 import { readRefusal, refusal } from "./join-messages.ts";
-import { parseArguments, type Subcommand, usageFailure } from "./subcommand.ts";
+import type { Subcommand } from "./subcommand.ts";
 import { formatToken } from "./token.ts";
 
 /** Each open invitation takes the first of these TCP ports that is free. */
@@ -35,43 +36,36 @@ interface OpenInvitation {
   readonly linkCount: number;
 }
 
-export const invite: Subcommand = {
-  synopsis: "[--ttl SECONDS] [--port PORT] | --cancel",
-  summary: "print a token with which one host can join, and wait for that host in the background",
-  options: `      --ttl SECONDS      how long the token is valid (default: ${DEFAULT_TTL_SECONDS})
-      --port PORT        the TCP port to open (default: the first free one from ${DEFAULT_PORTS[0]})
-      --cancel           close all invitations of this host instead
-`,
-  async run(args, streams) {
-    const settings = process.env[BACKGROUND_VARIABLE];
-    if (settings !== undefined && process.send !== undefined) return serveInBackground(JSON.parse(settings));
-    const { values, positionals } = parseArguments(args, {
-      ttl: { type: "string" },
-      port: { type: "string" },
-      cancel: { type: "boolean", default: false },
+export const invite: Subcommand = (command, streams) =>
+  command
+    .description("print a token with which one host can join, and wait for that host in the background")
+    .option(
+      "--ttl <seconds>",
+      "how long the token is valid",
+      integer(1, MAX_TTL_SECONDS),
+      DEFAULT_TTL_SECONDS,
+    )
+    .option(
+      "--port <port>",
+      `the TCP port (default: the first free one from ${DEFAULT_PORTS[0]})`,
+      integer(1, 65_535),
+    )
+    .option("--cancel", "close all invitations of this host instead")
+    .action(async (values) => {
+      const settings = process.env[BACKGROUND_VARIABLE];
+      if (settings !== undefined && process.send !== undefined)
+        return serveInBackground(JSON.parse(settings));
+      const print = (json: object, text: string) =>
+        streams.stdout(values.json ? `${JSON.stringify({ ok: true, ...json })}\n` : text);
+      if (values.cancel) {
+        const cancelled = await cancelInvitations();
+        print({ cancelled }, `Closed ${cancelled} ${cancelled === 1 ? "invitation" : "invitations"}.\n`);
+        return;
+      }
+      const ports = values.port === undefined ? DEFAULT_PORTS : [values.port];
+      const invitation = await openInvitation({ ports, ttlSeconds: values.ttl });
+      print({ invitation }, invitationText(invitation));
     });
-    if (positionals.length > 0) throw usageFailure("invite takes no operand.");
-    const print = (json: object, text: string) =>
-      streams.stdout(values.json ? `${JSON.stringify({ ok: true, ...json })}\n` : text);
-    if (values.cancel) {
-      const cancelled = await cancelInvitations();
-      print({ cancelled }, `Closed ${cancelled} ${cancelled === 1 ? "invitation" : "invitations"}.\n`);
-      return 0;
-    }
-    const invitation = await openInvitation({
-      ports: values.port === undefined ? DEFAULT_PORTS : [integer("--port", values.port, 65_535)],
-      ttlSeconds:
-        values.ttl === undefined ? DEFAULT_TTL_SECONDS : integer("--ttl", values.ttl, MAX_TTL_SECONDS),
-    });
-    print({ invitation }, invitationText(invitation));
-    return 0;
-  },
-};
-
-function integer(option: string, text: string, max: number): number {
-  if (/^\d+$/.test(text) && Number(text) >= 1 && Number(text) <= max) return Number(text);
-  throw usageFailure(`${option} must be between 1 and ${max}, but is ${text}.`);
-}
 
 export function invitationText({ token, expires, port, linkCount }: OpenInvitation): string {
   const links =
@@ -112,7 +106,7 @@ export async function openInvitation(
   throw readRefusal(message) ?? new ToolFailure("The process of the invitation has ended.", "CS_ERR_LIBRARY");
 }
 
-async function serveInBackground({ ports, ttlSeconds }: InvitationSettings): Promise<number> {
+async function serveInBackground({ ports, ttlSeconds }: InvitationSettings): Promise<void> {
   process.title = "corosync-cluster invite";
   let invitation: Invitation;
   try {
@@ -120,7 +114,7 @@ async function serveInBackground({ ports, ttlSeconds }: InvitationSettings): Pro
     invitation = await Invitation.open(thisHost(), options);
   } catch (error) {
     process.send?.(refusal(error), () => undefined);
-    return 1;
+    return;
   }
   const close = () => invitation.close();
   const control = createServer((socket) => {
@@ -139,7 +133,6 @@ async function serveInBackground({ ports, ttlSeconds }: InvitationSettings): Pro
     // If the command was interrupted, nobody will ever see the token.
     process.send?.({ type: "open", invitation: open }, (error: Error | null) => error && close());
     await invitation.serve();
-    return 0;
   } finally {
     close();
     control.close();

@@ -6,42 +6,36 @@ import { type Host, thisHost, withHostLock } from "./host.ts";
 import { connectToInviter } from "./join-connection.ts";
 import { type JoinRequest, keyDigest, MESSAGE_TIMEOUT_MS, readFiles, readRefusal } from "./join-messages.ts";
 import { type DaemonStatus, memberNames, waitForStatus } from "./local-daemon.ts";
-import { isSameNode, NODE_OPTIONS, NODE_OPTIONS_HELP, nodeFromOptions } from "./new-node.ts";
+import { isSameNode, nodeFromOptions, withNodeOptions } from "./new-node.ts";
 import { NodeFiles } from "./node-files.ts";
 import { checkReplaceable, finishSetup, reportSetup, type SetupResult, undoSetup } from "./setup.ts";
-import { parseArguments, type Subcommand, usageFailure } from "./subcommand.ts";
+import { type Subcommand, usageFailure } from "./subcommand.ts";
 import { parseToken, type Token } from "./token.ts";
 
 const MAX_TOKEN_CHARACTERS = 1024;
 const MEMBER_TIMEOUT_MS = 15_000;
 const NEW_TOKEN = 'Run "corosync-cluster invite" on a node for a new token.';
 
-export const join: Subcommand = {
-  synopsis: "TOKEN --link ADDRESS",
-  summary: "add this host to the cluster that made the token, and start the daemon",
-  options: `      --token-file FILE  read the token from a file; the TOKEN "-" reads it from standard input
-${NODE_OPTIONS_HELP}`,
-  async run(args, streams) {
-    const { values, positionals } = parseArguments(args, {
-      ...NODE_OPTIONS,
-      "token-file": { type: "string" },
+export const join: Subcommand = (command, streams) =>
+  withNodeOptions(command)
+    .description("add this host to the cluster that made the token, and start the daemon")
+    .argument("[token]", 'the token, or "-" to read it from standard input')
+    .option("--token-file <file>", "read the token from a file")
+    .action(async (given, values) => {
+      const file = values.tokenFile;
+      if ((given === undefined) === (file === undefined))
+        throw usageFailure(
+          'join takes one token: as its operand, from standard input with "-", or with --token-file.',
+        );
+      const host = thisHost();
+      const node = nodeFromOptions(values, host);
+      const operand = file === undefined ? given! : await firstLine(createReadStream(file));
+      const token = parseToken(operand === "-" ? await firstLine(process.stdin) : operand);
+      if (token === null) throw usageFailure("The token is not valid. Check that all of it was copied.");
+      streams.waitFor("the cluster");
+      const result = await withHostLock(() => joinCluster(host, token, node, { force: values.force }));
+      await reportSetup(result, values, streams);
     });
-    const file = values["token-file"];
-    if (positionals.length !== (file === undefined ? 1 : 0))
-      throw usageFailure(
-        'join takes one token: as its operand, from standard input with "-", or with --token-file.',
-      );
-    const host = thisHost();
-    const node = nodeFromOptions(values, host);
-    const operand = file === undefined ? positionals[0]! : await firstLine(createReadStream(file));
-    const token = parseToken(operand === "-" ? await firstLine(process.stdin) : operand);
-    if (token === null) throw usageFailure("The token is not valid. Check that all of it was copied.");
-    streams.waitFor("the cluster");
-    const result = await withHostLock(() => joinCluster(host, token, node, { force: values.force }));
-    await reportSetup(result, values, streams);
-    return 0;
-  },
-};
 
 async function firstLine(input: Readable): Promise<string> {
   let text = "";

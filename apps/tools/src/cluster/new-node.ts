@@ -1,25 +1,21 @@
 import { parseIpAddress } from "@corosync/config";
+import { repeated } from "../tool-command.ts";
 import { ToolFailure } from "../tool-failure.ts";
 import type { NewNode } from "./edit-configuration.ts";
 import type { Host } from "./host.ts";
-import { usageFailure } from "./subcommand.ts";
+import { type JsonCommand, usageFailure } from "./subcommand.ts";
 
 /** The most links that knet supports. */
 const MAX_LINKS = 8;
 
-/** The options that `init` and `join` share. */
-export const NODE_OPTIONS = {
-  link: { type: "string", short: "l", multiple: true },
-  name: { type: "string", short: "n" },
-  force: { type: "boolean", default: false },
-  "no-invite": { type: "boolean", default: false },
-} as const;
-
-export const NODE_OPTIONS_HELP = `  -l, --link ADDRESS     this host's IP address; repeat the option for further links
-  -n, --name NAME        this node's name (default: the host name)
-      --force            replace an existing corosync.conf and authkey, and keep copies
-      --no-invite        do not open an invitation for the next host
-`;
+/** Adds the options that `init` and `join` share. */
+export function withNodeOptions(command: JsonCommand) {
+  return command
+    .option("-l, --link <address>", "this host's IP address; repeat the option for further links", repeated)
+    .option("-n, --name <name>", "this node's name (default: the host name)")
+    .option("--force", "replace an existing corosync.conf and authkey, and keep copies", false)
+    .option("--no-invite", "do not open an invitation for the next host");
+}
 
 /** Whether a text can be the name of a node or a cluster. Nothing that passes has a meaning in corosync.conf. */
 export function isValidName(name: string): boolean {

@@ -89,11 +89,11 @@ export async function finishSetup(
 /** Opens the invitation for the next host, and prints it with the result. The setup has succeeded even without it. */
 export async function reportSetup(
   result: SetupResult,
-  options: { readonly json: boolean; readonly "no-invite": boolean },
+  options: { readonly json: boolean; readonly invite: boolean },
   streams: ToolStreams,
 ): Promise<void> {
   if (!options.json) streams.stdout(setupText(result));
-  const invitation = options["no-invite"]
+  const invitation = !options.invite
     ? null
     : await openInvitation().catch((error: Error) => {
         streams.stderr(`No invitation is open for the next host: ${error.message}\n`);

@@ -1,8 +1,11 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { Command } from "@commander-js/extra-typings";
 import { afterAll, describe, expect, it } from "vitest";
 import { readExporterOptions } from "./exporter-options.ts";
+
+const read = (args: string[]) => readExporterOptions(new Command().exitOverride(), args);
 
 const folder = mkdtempSync(join(tmpdir(), "exporter-options-"));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -14,16 +17,15 @@ function file(name: string, text: string): string {
 
 describe("the exporter's command line", () => {
   it("listens on loopback by default", () => {
-    expect(readExporterOptions(["--ui"])).toEqual({
+    expect(read(["--ui"])).toEqual({
       host: "127.0.0.1",
       port: 9665,
       page: true,
       remote: null,
     });
-    expect(readExporterOptions(["-l", "[::]:80"])).toMatchObject({ host: "::", port: 80, page: false });
-    expect(readExporterOptions(["--help"])).toBeNull();
+    expect(read(["-l", "[::]:80"])).toMatchObject({ host: "::", port: 80, page: false });
     for (const address of ["9665", "localhost", "::1:80", "a b:80"])
-      expect(() => readExporterOptions(["-l", address])).toThrow("must be ADDRESS:PORT");
+      expect(() => read(["-l", address])).toThrow("must be ADDRESS:PORT");
   });
 
   it("serves the page to other machines with certificate, key and token only", () => {
@@ -33,7 +35,7 @@ describe("the exporter's command line", () => {
       "--token-file": file("token", "correct horse battery\n"),
     };
     const args = ["--ui", "-l", "192.0.2.1:443", ...Object.entries(secrets).flat()];
-    expect(readExporterOptions(args)).toEqual({
+    expect(read(args)).toEqual({
       host: "192.0.2.1",
       port: 443,
       page: true,
@@ -43,12 +45,10 @@ describe("the exporter's command line", () => {
         token: "correct horse battery",
       },
     });
-    expect(() => readExporterOptions(args.slice(0, 3))).toThrow(
-      "192.0.2.1:443 is reachable from other machines",
-    );
-    expect(() => readExporterOptions(args.slice(0, 7))).toThrow("must be given together");
+    expect(() => read(args.slice(0, 3))).toThrow("192.0.2.1:443 is reachable from other machines");
+    expect(() => read(args.slice(0, 7))).toThrow("must be given together");
     file("token", "short\n");
-    expect(() => readExporterOptions(args)).toThrow(
+    expect(() => read(args)).toThrow(
       `${secrets["--token-file"]}: the token must have at least 16 characters`,
     );
   });

@@ -1,23 +1,7 @@
 import { readFileSync } from "node:fs";
-import { parseArgs } from "node:util";
+import type { Command } from "@commander-js/extra-typings";
 import { isLoopback } from "./access.ts";
 import type { RemoteAccess } from "./corosync-exporter.ts";
-
-export const USAGE = `Usage: corosync-exporter [--listen ADDRESS:PORT] [--ui] [--json]
-
-Serves the state of this node's Corosync daemon to Prometheus, at /metrics, and
-with --ui as a web page.
-
-  -l, --listen ADDRESS:PORT  where to listen (default: 127.0.0.1:9665; all addresses: [::]:9665)
-      --ui                   also serve the cluster's web page at /
-      --tls-cert FILE        certificate for HTTPS, as PEM
-      --tls-key FILE         private key for HTTPS, as PEM
-      --token-file FILE      file with the token that every request must present
-      --json                 print the URLs as one line of JSON
-  -h, --help                 print this help
-
-Serving the page to other machines requires --tls-cert, --tls-key and --token-file.
-`;
 
 /** Shorter tokens can be guessed. */
 const TOKEN_MIN_LENGTH = 16;
@@ -32,24 +16,25 @@ export interface ExporterSettings {
 
 /**
  * Reads the command line, and the files that it names.
- * @returns null for `--help`
  * @throws Error that says what is wrong
  */
-export function readExporterOptions(args: readonly string[]): ExporterSettings | null {
-  const { values } = parseArgs({
-    args: [...args],
-    options: {
-      listen: { type: "string", short: "l", default: "127.0.0.1:9665" },
-      ui: { type: "boolean", default: false },
-      "tls-cert": { type: "string" },
-      "tls-key": { type: "string" },
-      "token-file": { type: "string" },
-      json: { type: "boolean" },
-      help: { type: "boolean", short: "h" },
-    },
-  });
-  if (values.help) return null;
-  const { listen, ui: page, "tls-cert": cert, "tls-key": key, "token-file": tokenFile } = values;
+export function readExporterOptions(command: Command, args: readonly string[]): ExporterSettings {
+  const {
+    listen,
+    ui: page = false,
+    tlsCert: cert,
+    tlsKey: key,
+    tokenFile,
+  } = command
+    .description("Serves the state of this node's Corosync daemon to Prometheus, at /metrics.")
+    .option("-l, --listen <address:port>", "where to listen; [::]:9665 is all addresses", "127.0.0.1:9665")
+    .option("--ui", "also serve the cluster's web page at /; to other machines only with the next three")
+    .option("--tls-cert <file>", "certificate for HTTPS, as PEM")
+    .option("--tls-key <file>", "private key for HTTPS, as PEM")
+    .option("--token-file <file>", "file with the token that every request must present")
+    .option("--json", "print the URLs as one line of JSON")
+    .parse(args, { from: "user" })
+    .opts();
   if (!/^(\[[^\]]+\]|[^:]+):\d+$/.test(listen) || !URL.canParse(`http://${listen}`))
     throw new Error(`--listen must be ADDRESS:PORT, but is "${listen}"`);
   const address = new URL(`http://${listen}`);

@@ -1,22 +1,31 @@
 import { isIPv6 } from "node:net";
-import { connect } from "@corosync/client";
+import { CommanderError } from "@commander-js/extra-typings";
+import { type CsErrorName, connect } from "@corosync/client";
+import { toolCommand, usageExitCode } from "../tool-command.ts";
 import { failureJson } from "../tool-failure.ts";
-import { type ExporterSettings, readExporterOptions, USAGE } from "./exporter-options.ts";
+import { type ExporterSettings, readExporterOptions } from "./exporter-options.ts";
 
 // This is read before the other options, so that a wrong command line is reported as JSON too.
 const json = process.argv.includes("--json");
 const log = (line: string) => process.stderr.write(`${line}\n`);
+const output = {
+  stdout: (text: string) => process.stdout.write(text),
+  stderr: (text: string) => process.stderr.write(text),
+};
 
 run().catch((error: Error) => {
-  log(`corosync-exporter: ${error.message}\n\n${USAGE}`);
-  if (json) process.stdout.write(failureJson("CS_ERR_INVALID_PARAM", error.message));
-  process.exitCode = 1;
+  if (error instanceof CommanderError) process.exitCode = usageExitCode(error, 1, json ? output : null);
+  else fail("CS_ERR_INVALID_PARAM", error);
 });
 
 async function run(): Promise<void> {
-  const settings = readExporterOptions(process.argv.slice(2));
-  if (settings === null) process.stdout.write(USAGE);
-  else await serve(settings);
+  await serve(readExporterOptions(toolCommand("corosync-exporter", output), process.argv.slice(2)));
+}
+
+function fail(code: CsErrorName, { message }: Error): void {
+  log(`corosync-exporter: ${message}`);
+  if (json) process.stdout.write(failureJson(code, message));
+  process.exitCode = 1;
 }
 
 /** @throws Error when the certificate and the key do not match */
@@ -29,11 +38,7 @@ async function serve({ host, port, page, remote }: ExporterSettings): Promise<vo
     page,
     remote,
   });
-  server.on("error", (error) => {
-    log(`corosync-exporter: ${error.message}`);
-    if (json) process.stdout.write(failureJson("CS_ERR_LIBRARY", error.message));
-    process.exitCode = 1;
-  });
+  server.on("error", (error) => fail("CS_ERR_LIBRARY", error));
   server.listen(port, host, () => {
     const { port } = server.address() as { port: number };
     const address = `${remote === null ? "http" : "https"}://${isIPv6(host) ? `[${host}]` : host}:${port}/`;

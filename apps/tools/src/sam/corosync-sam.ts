@@ -1,4 +1,5 @@
 import { constants } from "node:os";
+import { Option } from "@commander-js/extra-typings";
 import { CsError } from "@corosync/client";
 import { strerror } from "@corosync/codec";
 import {
@@ -8,7 +9,7 @@ import {
   type Supervisor,
   supervise,
 } from "@corosync/sam";
-import { getopt, type LongOption, type OptionArgument } from "../getopt.ts";
+import { integer, repeated, toolCommand, usageExitCode } from "../tool-command.ts";
 import { CheckError, type ProgramHealth, readChecks } from "./checks.ts";
 
 const PROGRAM = "corosync-sam";
@@ -18,55 +19,11 @@ const EXIT_OWN_FAILURE = 125;
 const EXIT_NOT_EXECUTABLE = 126;
 const EXIT_NOT_FOUND = 127;
 
-const USAGE = `Usage: corosync-sam run [OPTION]... [--] COMMAND [ARGUMENT]...
-Runs COMMAND, checks its health, and restarts it when it fails. Defaults are in parentheses.
-  -p, --policy=POLICY       quit, restart, quorum-quit or quorum-restart (restart)
-  -C, --cmap                show the state in cmap, under resources.process.
-  -i, --interval=MS         longest time without a sign of health (10000)
-  -c, --check=CHECK         exec:COMMAND, http://..., https://..., tcp:HOST:PORT, pipe or sam
-  -s, --start-timeout=MS    time for the first sign of health (the interval)
-  -k, --kill-after=MS       time between the warning, SIGTERM, and SIGKILL (the interval)
-  -d, --restart-delay=MS    pause before a restart (100)
-  -n, --max-restarts=N      restarts after which a failure is final (unlimited)
-  -q, --quiet               do not report events
-      --json                report each event as one line of JSON
-  -h, --help                print this help
-`;
-
-const LONG: readonly LongOption[] = (
-  [
-    ["policy", "required", "p"],
-    ["cmap", "none", "C"],
-    ["interval", "required", "i"],
-    ["check", "required", "c"],
-    ["start-timeout", "required", "s"],
-    ["kill-after", "required", "k"],
-    ["restart-delay", "required", "d"],
-    ["max-restarts", "required", "n"],
-    ["quiet", "none", "q"],
-    ["json", "none", "json"],
-    ["help", "none", "h"],
-  ] as const satisfies readonly (readonly [string, OptionArgument, string])[]
-).map(([name, argument, result]) => ({ name, argument, result }));
-
-const SYNTAX = { short: "+p:Ci:c:s:k:d:n:qh", long: LONG };
-
 const POLICIES: Readonly<Record<string, Pick<SuperviseOptions, "recovery" | "quorum">>> = {
   quit: { recovery: "quit" },
   restart: { recovery: "restart" },
   "quorum-quit": { recovery: "quit", quorum: true },
   "quorum-restart": { recovery: "restart", quorum: true },
-};
-
-type NumberOption = "intervalMs" | "startTimeoutMs" | "killAfterMs" | "restartDelayMs" | "maxRestarts";
-
-/** Options of `supervise` that take a number, by their letters. */
-const NUMBERS: Readonly<Record<string, NumberOption>> = {
-  i: "intervalMs",
-  s: "startTimeoutMs",
-  k: "killAfterMs",
-  d: "restartDelayMs",
-  n: "maxRestarts",
 };
 
 const MAX_NUMBER = 0x7fff_ffff;
@@ -98,17 +55,13 @@ interface Invocation {
  * @returns the command's exit code, 128 plus the number of the signal that ended it, or 125 to 127
  */
 export async function runSam(args: readonly string[], io: SamToolIo): Promise<number> {
-  let invocation: Invocation | "help";
+  let invocation: Invocation;
   try {
-    invocation = readInvocation(args);
+    invocation = readInvocation(args, io);
   } catch (error) {
-    if (!(error instanceof CheckError)) throw error;
-    io.stderr(`${PROGRAM}: ${error.message}\n${USAGE}`);
+    if (!(error instanceof CheckError)) return usageExitCode(error, EXIT_OWN_FAILURE, null);
+    io.stderr(`${PROGRAM}: ${error.message}\n`);
     return EXIT_OWN_FAILURE;
-  }
-  if (invocation === "help") {
-    io.stdout(USAGE);
-    return 0;
   }
   const { command, options, quiet, json } = invocation;
   const text = (event: SupervisionEvent) =>
@@ -134,59 +87,56 @@ export async function runSam(args: readonly string[], io: SamToolIo): Promise<nu
   }
 }
 
-/** @throws CheckError when the command line is invalid */
-function readInvocation(args: readonly string[]): Invocation | "help" {
-  const named = args[0] === "run";
-  const { options: found, operands } = getopt(PROGRAM, named ? args.slice(1) : args, SYNTAX);
-  const numbers: Partial<Record<NumberOption, number>> = {};
-  const checks: string[] = [];
-  let policy = "restart";
-  let [cmap, quiet, json] = [false, false, false];
-  for (const { option, argument, error } of found) {
-    if (error !== null) throw new CheckError(error.replace(`${PROGRAM}: `, ""));
-    if (option === "h") return "help";
-    if (option === "C") cmap = true;
-    else if (option === "q") quiet = true;
-    else if (option === "json") json = true;
-    else if (option === "p") policy = argument ?? "";
-    else if (option === "c") checks.push(argument ?? "");
-    else numbers[NUMBERS[option]!] = readNumber(option, argument ?? "");
-  }
-  const [program, ...rest] = operands;
-  if (!named)
-    throw new CheckError(
-      program === undefined ? "missing subcommand 'run'" : `unknown subcommand '${program}'`,
-    );
-  if (program === undefined) throw new CheckError("missing COMMAND");
-  if (!Object.hasOwn(POLICIES, policy)) throw new CheckError(`unknown policy '${policy}'`);
-  const intervalMs = numbers.intervalMs ?? 10_000;
-  if (intervalMs === 0) throw new CheckError("--interval must be at least 1 ms");
+/** @throws CheckError for an invalid check; the parser's error for the help and for other mistakes */
+function readInvocation(args: readonly string[], io: SamToolIo): Invocation {
+  const number = integer(0, MAX_NUMBER);
+  const program = toolCommand(PROGRAM, io).enablePositionalOptions().helpCommand(false);
+  const run = program
+    .command("run")
+    .description("Runs a command, checks its health, and restarts it when it fails.")
+    .passThroughOptions()
+    .argument("<command>")
+    .argument("[argument...]")
+    .addOption(
+      new Option("-p, --policy <policy>", "what to do on a failure")
+        .choices(Object.keys(POLICIES))
+        .default("restart"),
+    )
+    .option("-C, --cmap", "show the state in cmap, under resources.process.")
+    .option("-i, --interval <ms>", "longest time without a sign of health", integer(1, MAX_NUMBER), 10_000)
+    .option(
+      "-c, --check <check>",
+      "exec:COMMAND, http://..., https://..., tcp:HOST:PORT, pipe or sam",
+      repeated,
+    )
+    .option("-s, --start-timeout <ms>", "time for the first sign of health (default: the interval)", number)
+    .option("-k, --kill-after <ms>", "time between SIGTERM and SIGKILL (default: the interval)", number)
+    .option("-d, --restart-delay <ms>", "pause before a restart", number, 100)
+    .option("-n, --max-restarts <n>", "restarts after which a failure is final (default: unlimited)", number)
+    .option("-q, --quiet", "do not report events")
+    .option("--json", "report each event as one line of JSON");
+  // The help of the only subcommand is the program's.
+  program.configureHelp({ formatHelp: () => run.helpInformation() }).parse(args, { from: "user" });
+  const { policy, check = [], startTimeout, killAfter, maxRestarts, ...given } = run.opts();
   const options = {
-    restartDelayMs: 100,
-    ...numbers,
+    intervalMs: given.interval,
+    restartDelayMs: given.restartDelay,
+    ...(startTimeout !== undefined && { startTimeoutMs: startTimeout }),
+    ...(killAfter !== undefined && { killAfterMs: killAfter }),
+    ...(maxRestarts !== undefined && { maxRestarts }),
     ...POLICIES[policy]!,
-    ...programOptions(readChecks(checks)),
+    ...programOptions(readChecks(check)),
+    cmap: given.cmap === true,
+    signalExitCode: true,
   };
-  return {
-    command: program,
-    args: rest,
-    quiet,
-    json,
-    options: { ...options, intervalMs, cmap, signalExitCode: true },
-  };
+  const [command, rest] = run.processedArgs;
+  return { command, args: rest, quiet: given.quiet === true, json: given.json === true, options };
 }
 
 function programOptions(health: ProgramHealth): Pick<SuperviseOptions, "program" | "probe"> {
   if (health.kind === "sam") return { program: "sam" };
   if (health.kind === "lines") return { program: "plain", probe: "lines" };
   return { program: "plain", ...(health.probe && { probe: health.probe }) };
-}
-
-function readNumber(letter: string, text: string): number {
-  const number = /^\d{1,10}$/.test(text) ? Number(text) : Number.NaN;
-  if (number <= MAX_NUMBER) return number;
-  const name = LONG.find(({ result }) => result === letter)!.name;
-  throw new CheckError(`--${name} must be a number from 0 to ${MAX_NUMBER}, but is '${text}'`);
 }
 
 function eventText(event: SupervisionEvent, command: string): string {

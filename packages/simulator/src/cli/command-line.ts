@@ -1,8 +1,8 @@
 import { readFileSync } from "node:fs";
-import { parseArgs } from "node:util";
+import { Option, Command as Parser } from "@commander-js/extra-typings";
 import type { Fault } from "../faults/fault.ts";
 import { parseSchedule } from "../faults/schedule-file.ts";
-import { isProfileName, PROFILE_OPTIONS, PROFILES, type Profile, type ProfileName } from "../profile.ts";
+import { PROFILE_OPTIONS, PROFILES, type Profile, type ProfileName } from "../profile.ts";
 
 const HOUR_MS = 3_600_000;
 const SEED_MAX = 0xffffffff;
@@ -26,98 +26,79 @@ export interface Command {
   readonly trace: boolean;
   readonly tracePackets: boolean;
   readonly shrink: boolean;
-  readonly help: boolean;
 }
 
-const text = (value: string) => ({ type: "string", default: value }) as const;
-const flag = (value = false) => ({ type: "boolean", default: value }) as const;
-
-const OPTIONS = {
-  seed: text("1"),
-  seeds: text("1"),
-  noise: text("0"),
-  nodes: text("5"),
-  hours: text("0.005"),
-  profile: text("chaos"),
-  schedule: { type: "string" },
-  trace: flag(),
-  "trace-packets": flag(),
-  shrink: flag(true),
-  help: flag(),
-} as const;
-
-const profileOptions = Object.fromEntries(
-  PROFILE_OPTIONS.map(({ name }) => [name, { type: "string" } as const]),
-);
-
-const optionTypes: Readonly<Record<string, { readonly type: "string" | "boolean" }>> = {
-  ...profileOptions,
-  ...OPTIONS,
-};
-
 /**
- * @throws Error that names the option that is wrong
+ * Exits after printing the help, or with 2 for an unknown option.
+ * @throws Error that names the option whose value is wrong
  */
-export function readCommand(args: readonly string[]): Command {
-  const { values, tokens } = parseArgs({
-    args: joinValues(args),
-    allowNegative: true,
-    tokens: true,
-    options: { ...profileOptions, ...OPTIONS },
-  });
-  const number = (name: "seed" | "seeds" | "noise" | "nodes", min: number, max: number): number =>
-    readNumber(name, values[name], { min, max, isInteger: true });
-  const profileName = values.profile;
-  if (!isProfileName(profileName))
-    throw new Error(`--profile must be one of ${Object.keys(PROFILES).join(", ")}, but is "${profileName}"`);
-  let profile: Profile = PROFILES[profileName];
+export function readCommand(args: readonly string[], parser = newParser("simulate")): Command {
   const changes: string[] = [];
-  for (const token of tokens) {
-    const option = PROFILE_OPTIONS.find(({ name }) => token.kind === "option" && token.name === name);
-    if (option === undefined || token.kind !== "option") continue;
-    const isInteger = option.unit === "COUNT" || option.unit === "BYTES";
-    profile = {
-      ...profile,
-      [option.key]: readNumber(option.name, token.value ?? "", { ...option, isInteger }),
-    };
-    changes.push(`--${option.name} ${token.value}`);
+  const changed: Record<string, number> = {};
+  const duration = (text: string) =>
+    readNumber("hours", text, { min: 0.0001, max: 100_000, isInteger: false });
+  const parsed = parser
+    .option("--seed <S>", "seed of all random choices", integer("seed", 0, SEED_MAX), 1)
+    .option("--seeds <COUNT>", "run this many seeds, starting at S", integer("seeds", 1, 1_000_000), 1)
+    .option(
+      "--noise <COUNT>",
+      "vary the timing of the same faults and operations",
+      integer("noise", 0, NOISE_MAX),
+      0,
+    )
+    .option("--nodes <N>", `number of nodes, 1 to ${NODES_MAX}`, integer("nodes", 1, NODES_MAX), 5)
+    .option("--hours <H>", "virtual time", duration, 0.005)
+    .addOption(
+      new Option("--profile <NAME>", "preset for the options below")
+        .choices(Object.keys(PROFILES))
+        .default("chaos"),
+    )
+    .option("--schedule <FILE>", "inject only the faults in this JSON file or inline JSON array")
+    .option("--trace", "print every event", false)
+    .option("--trace-packets", "also print every packet that arrives", false)
+    .option("--no-shrink", "do not shrink the schedule of a failing seed")
+    .addHelpText("after", "\nP is a probability. RATE is per virtual second of the whole cluster.");
+  for (const option of PROFILE_OPTIONS) {
+    const { name, unit, key } = option;
+    parser.option(`--${name} <${unit}>`, option.text, (text) => {
+      changed[key] = readNumber(name, text, { ...option, isInteger: unit === "COUNT" || unit === "BYTES" });
+      changes.push(`--${name} ${text}`);
+    });
   }
-  const nodes = number("nodes", 1, NODES_MAX);
+  const values = parsed.parse(args, { from: "user" }).opts();
+  const { seed, seeds, noise, nodes, hours, trace, tracePackets, shrink } = values;
+  const profileName = values.profile as ProfileName;
+  const profile = { ...PROFILES[profileName], ...changed };
   if (profile.cNodes > nodes)
     throw new Error(`--c-nodes must be at most --nodes (${nodes}), but is ${profile.cNodes}`);
-  const seed = number("seed", 0, SEED_MAX);
-  const seeds = number("seeds", 1, 1_000_000);
   if (seed + seeds - 1 > SEED_MAX)
     throw new Error(`--seeds must be at most ${SEED_MAX - seed + 1} with --seed ${seed}, but is ${seeds}`);
-  const hours = readNumber("hours", values.hours, { min: 0.0001, max: 100_000, isInteger: false });
-  const { schedule } = values;
+  const schedule =
+    values.schedule === undefined ? null : readSchedule(values.schedule, nodes, hours * HOUR_MS);
   return {
     seed,
     seeds,
-    noise: number("noise", 0, NOISE_MAX),
+    noise,
     nodes,
     hours,
     profileName,
     profile,
     changes,
-    schedule: schedule === undefined ? null : readSchedule(schedule, nodes, hours * HOUR_MS),
-    trace: values.trace,
-    tracePackets: values["trace-packets"],
-    shrink: values.shrink,
-    help: values.help,
+    schedule,
+    trace,
+    tracePackets,
+    shrink,
   };
 }
 
-/** Joins each value to its option with `=`, so that a value may begin with a dash. */
-function joinValues(args: readonly string[]): string[] {
-  const joined: string[] = [];
-  for (let i = 0; i < args.length; i++) {
-    const arg = args[i]!;
-    const name = arg.startsWith("--") ? arg.slice(2) : "";
-    const takesValue = Object.hasOwn(optionTypes, name) && optionTypes[name]!.type === "string";
-    joined.push(takesValue && i + 1 < args.length ? `${arg}=${args[++i]}` : arg);
-  }
-  return joined;
+/** Returns a parser whose errors have the exit code 2, because 1 means that a run has failed. */
+export function newParser(name: string): Parser {
+  return new Parser(name).exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 2));
+}
+
+/** Returns a parser for the integer value of an option. */
+export function integer(option: string, min: number, max: number): (text: string) => number {
+  return (text) => readNumber(option, text, { min, max, isInteger: true });
 }
 
 /** Reads a schedule. `source` is either a file name or the JSON itself. */
@@ -131,28 +112,6 @@ function readSchedule(source: string, nodes: number, durationMs: number): Fault[
     throw new Error(`--schedule: ${source} cannot be read: ${(error as Error).message}`, { cause: error });
   }
   return parseSchedule(text, `--schedule: ${source}`, nodes, durationMs);
-}
-
-export function usage(): string {
-  const rows: (readonly [string, string])[] = [
-    ["--seed S", "seed of all random choices (default: 1)"],
-    ["--seeds COUNT", "run this many seeds, starting at S (default: 1)"],
-    ["--noise COUNT", "vary the timing, keeping the seed's faults and operations (default: 0)"],
-    ["--nodes N", `number of nodes, 1 to ${NODES_MAX} (default: 5)`],
-    ["--hours H", "virtual time (default: 0.005)"],
-    ["--profile NAME", "preset for the options below (default: chaos)"],
-    ["--schedule FILE", "inject only the faults in this JSON file or inline JSON array"],
-    ["--trace", "print every event"],
-    ["--trace-packets", "also print every packet that arrives"],
-    ["--no-shrink", "do not shrink the schedule of a failing seed"],
-    ...PROFILE_OPTIONS.map(({ name, unit, text }) => [`--${name} ${unit}`, text] as const),
-  ];
-  return [
-    "usage: simulate [OPTION]...",
-    ...rows.map(([option, text]) => `  ${option.padEnd(22)}  ${text}`),
-    "P is a probability. RATE is per virtual second of the whole cluster.",
-    `Profiles: ${Object.keys(PROFILES).join(", ")}`,
-  ].join("\n");
 }
 
 /** The parts of a run that may differ from the command that found it. */
@@ -180,7 +139,7 @@ export function replayCommand(
 const DECIMAL = /^(\d+(\.\d+)?|\.\d+)$/;
 
 /** @throws Error that names the option if its value is not a plain decimal number within the limits */
-export function readNumber(
+function readNumber(
   option: string,
   value: string,
   { min, max, isInteger }: { readonly min: number; readonly max: number; readonly isInteger: boolean },

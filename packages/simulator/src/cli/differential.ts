@@ -1,40 +1,30 @@
-import { parseArgs } from "node:util";
+import { Option } from "@commander-js/extra-typings";
 import { compareWithC, describeComparison, ReferenceViolation } from "../differential/compare.ts";
 import { KNOWN_CASES } from "../differential/known-cases.ts";
 import { randomCase } from "../differential/random-case.ts";
 import { runScenario, type Scenario } from "../faults/scenario.ts";
-import { readNumber } from "./command-line.ts";
-
-const USAGE = `usage: simulate:differential [OPTION]...
-Compares a ring of our nodes with one that has the timing of C. Figures are shown as "ours : C".
-  --seed S         the first random case (default: 1)
-  --seeds COUNT    the number of random cases (default: 1)
-  --known TEXT     instead, the known cases whose title contains TEXT
-  --timings COUNT  the least number of timings of each case (default: 1)
-  --trace ours|c   print the case, and the events of one timing instead of comparing
-  --noise N        the timing to trace (default: 0)`;
-
-const text = (value: string) => ({ type: "string", default: value }) as const;
+import { integer, newParser } from "./command-line.ts";
 
 async function main(): Promise<void> {
-  const { values } = parseArgs({
-    options: {
-      seed: text("1"),
-      seeds: text("1"),
-      timings: text("1"),
-      noise: text("0"),
-      known: { type: "string" },
-      trace: { type: "string" },
-      help: { type: "boolean" },
-    },
-  });
-  if (values.help) return console.log(USAGE);
-  const { known, trace } = values;
-  if (trace !== undefined && trace !== "ours" && trace !== "c")
-    throw new Error(`--trace must be "ours" or "c", but is "${trace}"`);
-  const [first, count, timings, noise] = (["seed", "seeds", "timings", "noise"] as const).map((name) =>
-    readNumber(name, values[name], { min: name === "noise" ? 0 : 1, max: 1e6, isInteger: true }),
-  ) as [number, number, number, number];
+  const {
+    seed: first,
+    seeds: count,
+    known,
+    timings,
+    trace,
+    noise,
+  } = newParser("simulate:differential")
+    .description(
+      'Compares a ring of our nodes with one that has the timing of C. Figures are shown as "ours : C".',
+    )
+    .option("--seed <S>", "the first random case", integer("seed", 1, 1e6), 1)
+    .option("--seeds <COUNT>", "the number of random cases", integer("seeds", 1, 1e6), 1)
+    .option("--known <TEXT>", "instead, the known cases whose title contains TEXT")
+    .option("--timings <COUNT>", "the least number of timings of each case", integer("timings", 1, 1e6), 1)
+    .addOption(new Option("--trace <RING>", "print the case and one timing's events").choices(["ours", "c"]))
+    .option("--noise <N>", "the timing to trace", integer("noise", 0, 1e6), 0)
+    .parse()
+    .opts();
   const cases: [string, Scenario][] =
     known === undefined
       ? Array.from({ length: count }, (_, i) => [`seed ${first + i}`, randomCase(first + i)])

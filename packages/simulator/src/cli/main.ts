@@ -2,7 +2,7 @@ import { describeFault } from "../faults/fault.ts";
 import { formatSchedule } from "../faults/schedule-file.ts";
 import { shrinkFailure } from "../faults/shrink.ts";
 import { runSimulation, type SimulationOptions, type SimulationResult } from "../simulation.ts";
-import { type Command, readCommand, replayCommand, usage } from "./command-line.ts";
+import { type Command, readCommand, replayCommand } from "./command-line.ts";
 
 const HOUR_MS = 3_600_000;
 
@@ -61,10 +61,8 @@ function describeResult(seed: number, result: SimulationResult, cpuSeconds: numb
 process.stdout.on("error", () => process.exit());
 try {
   const command = readCommand(process.argv.slice(2));
-  if (command.help) console.log(usage());
-  else
-    for (let i = 0; i < command.seeds; i++)
-      if (!(await runSeed(command, command.seed + i))) process.exitCode = 1;
+  for (let i = 0; i < command.seeds; i++)
+    if (!(await runSeed(command, command.seed + i))) process.exitCode = 1;
 } catch (error) {
   console.error(`${(error as Error).message}\nUse --help to list the options.`);
   process.exitCode = 2;

@@ -5,13 +5,15 @@
  * seconds it closes them, scrapes the metrics repeatedly, and prints `scrape MS` for each scrape.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import { parseArgs } from "node:util";
+import { Command } from "@commander-js/extra-typings";
 
-const { values, positionals } = parseArgs({
-  allowPositionals: true,
-  options: { pages: { type: "string" }, seconds: { type: "string" }, scrapes: { type: "string" } },
-});
-const address = positionals[0]!;
+const program = new Command("page-load")
+  .argument("<address>")
+  .option("--pages <n>")
+  .option("--seconds <s>")
+  .option("--scrapes <n>")
+  .parse();
+const [values, [address]] = [program.opts(), program.processedArgs];
 
 const closing = new AbortController();
 const pages = Array.from({ length: Number(values.pages) }, async () => {

@@ -1,28 +1,21 @@
 #!/usr/bin/env node
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { resolve } from "node:path";
-import { parseArgs } from "node:util";
+import { Command, Option } from "@commander-js/extra-typings";
 import type { DaemonKind } from "../daemon-node.ts";
 import { labPrerequisites } from "../prerequisites.ts";
 import { faultPage } from "./fault-table.ts";
 import { FAULTS, HEALTHY } from "./faults.ts";
 import { detectable, runFaults } from "./run-faults.ts";
 
-const USAGE = `usage: npm run test:doctor -- [options]
-  --kind ts|c     test only our daemon, or only C's
-  --only PATTERN  test only faults whose "cluster: title" matches, for example "^knet: .*firewall"
-`;
 const PAGE = resolve(import.meta.dirname, "../../../../docs/doctor.md");
 
-const { values } = parseArgs({
-  options: {
-    kind: { type: "string" },
-    only: { type: "string", default: "" },
-    help: { type: "boolean", default: false },
-  },
-});
-if (values.help) console.log(USAGE);
-else await run(values.kind === undefined ? ["ts", "c"] : [values.kind === "c" ? "c" : "ts"]);
+const values = new Command("test:doctor")
+  .addOption(new Option("--kind <kind>", "test only our daemon, or only C's").choices(["ts", "c"] as const))
+  .option("--only <pattern>", 'test only faults whose "cluster: title" matches, such as "^knet: .*key"', "")
+  .parse()
+  .opts();
+await run(values.kind === undefined ? ["ts", "c"] : [values.kind]);
 
 async function run(kinds: readonly DaemonKind[]): Promise<void> {
   const missing = labPrerequisites();
