@@ -15,7 +15,7 @@ export interface ClientContext {
   readonly sent: SentMessages;
   event(kind: string, value: number, text: () => string): void;
   failed(error: unknown): void;
-  /** Called when a process has ended. Its messages may still be under mode. */
+  /** Called when a process has ended. Its messages may still be in flight. */
   departed(nodeId: number, pid: number): void;
 }
 
