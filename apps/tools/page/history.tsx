@@ -1,3 +1,4 @@
+import { describeCause, describeLeft, type LeftKind, type Reason } from "@corosync/virtual-synchrony";
 import type { NodesChange, PageNode, PageRing } from "../src/exporter/page-state.ts";
 
 interface Props {
@@ -8,13 +9,14 @@ interface Props {
 /** The rings that the node has been in, newest first, with the reason each one formed. */
 export function History({ rings, nodes }: Props) {
   const name = (id: number) => nodes.find(({ nodeId }) => nodeId === id)?.name ?? `node ${id}`;
-  const named = (text: string) => text.replace(/\bnode (\d+)/g, (_, id: string) => name(Number(id)));
   const change = ({ what, nodeIds, why }: NodesChange) => (
-    <p key={what + why}>
+    <p key={what + why?.kind}>
       <bdi>
         {nodeIds.map(name).join(", ")} {what}
       </bdi>
-      {why !== null && <small> ({named(why)})</small>}
+      {why !== null && (
+        <small> ({what === "left" ? describeLeft(why as Reason<LeftKind>, name) : why.text})</small>
+      )}
     </p>
   );
   return (
@@ -32,7 +34,7 @@ export function History({ rings, nodes }: Props) {
                   <bdi>{ring.members.map(name).join(", ")}</bdi>
                 </p>
               )}
-              {ring.cause !== null && <p class="quiet">because {named(ring.cause)}</p>}
+              {ring.cause !== null && <p class="quiet">because {describeCause(ring.cause, name)}</p>}
               <p class="quiet">{ringText(ring)}</p>
             </div>
           </li>

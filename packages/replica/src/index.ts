@@ -8,5 +8,6 @@ export {
 } from "./api/replicated-map.ts";
 export type { WaitOptions } from "./api/wait-limit.ts";
 export type { ReplicaEvent } from "./protocol/host.ts";
+export type { ReadOnlyReason } from "./protocol/read-only-reason.ts";
 export type { Serializer } from "./protocol/serializer.ts";
 export type { CommandContext, StateMachine } from "./protocol/state-machine.ts";

@@ -75,7 +75,7 @@ describe("an acknowledged write is on a majority of the nodes", () => {
   it("takes no write from programs on one node, however many they are", async () => {
     await begin(3, [1, 1, 1]);
     expect(await writes(on(1))).toBe(false);
-    expect(on(1).replica.readOnlyReason).toBe("there is no majority; waiting for a program on nodes 2, 3");
+    expect(on(1).replica.readOnlyReason).toEqual({ code: "noProgram", nodes: [2, 3] });
   });
 
   it.each(["kill", "close"] as const)(
@@ -89,7 +89,7 @@ describe("an acknowledged write is on a majority of the nodes", () => {
       expect(await writes(on(1))).toBe(false);
       expect(on(1).events.at(-1)).toEqual({
         type: "readOnly",
-        reason: expect.stringMatching(/waiting for nodes 2, 3$/),
+        reason: { code: "noMajority", nodes: [2, 3] },
       });
     },
   );
@@ -349,10 +349,10 @@ describe("writable", () => {
     await begin(3, [1, 2, 3]);
     group.stopped.add(node(2)).add(node(3));
     await group.run(3000);
-    expect(on(1).replica.readOnlyReason).toBe("there is no majority; waiting for nodes 2, 3");
+    expect(on(1).replica.readOnlyReason).toEqual({ code: "noMajority", nodes: [2, 3] });
     node(1).ring = null;
     await group.run(3000);
-    expect(on(1).replica.readOnlyReason).toBe("the ring delivers no messages to this node");
+    expect(on(1).replica.readOnlyReason).toEqual({ code: "stalled", nodes: [] });
   });
 
   it("stays true while a minority hangs and members come and go", async () => {
@@ -413,8 +413,7 @@ describe("an upgrade", () => {
       await group.run(1000);
       expect(upgraded.replica.isReady).toBe(true);
       expect(upgraded.replica.state[0]).toBe(-1);
-      if (nodeId === 2)
-        expect(upgraded.replica.readOnlyReason).toBe("a program on node 3 runs an older version");
+      if (nodeId === 2) expect(upgraded.replica.readOnlyReason).toEqual({ code: "olderVersion", nodes: [3] });
     }
     expect(await writes(on(1))).toBe(true);
     expectMigrated();

@@ -165,7 +165,11 @@ describe("every wait can be ended", () => {
     await two.close();
     await expect
       .poll(() => one.replicated.readOnlyReason)
-      .toBe("there is no majority; waiting for nodes 2, 3");
+      .toEqual({
+        code: "noMajority",
+        nodes: [2, 3],
+        message: "there is no majority; waiting for nodes 2, 3",
+      });
     const stop = new AbortController();
     const aborted = one.set("a", 1, { signal: stop.signal });
     stop.abort(new Error("enough"));

@@ -41,7 +41,7 @@ export interface Program {
   readonly node: Node;
   readonly pid: number;
   readonly replica: Replica<number[]>;
-  readonly events: ReplicaEvent[];
+  readonly events: Pick<ReplicaEvent, "type">[];
   writer: LogWriter | null;
   isMember: boolean;
   isClosing: boolean;

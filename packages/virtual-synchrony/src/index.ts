@@ -1,3 +1,4 @@
+export { describeCause, describeLeft } from "./describe-reason.ts";
 export type {
   CauseKind,
   JoinedKind,

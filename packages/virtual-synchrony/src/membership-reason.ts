@@ -5,9 +5,14 @@ export interface Reason<Kind extends string> {
   readonly by: readonly number[];
   /** How long the condition had lasted, in whole milliseconds; 0 when no duration applies. */
   readonly ms: number;
+  /** With `noAnswer`: what is known of each node in `by`, in the same order. */
+  readonly evidence?: readonly Evidence[] | undefined;
   /** The reason as readable text. It names other nodes as `node 3`, but not the nodes that it is about. */
   readonly text: string;
 }
+
+/** Why a node that did not answer counts as failed. The words are explained under `LeftKind`. */
+type Evidence = "refused" | "restarted" | "silent";
 
 /** The reason why one or more nodes left or joined. */
 export interface NodesReason<Kind extends string> extends Reason<Kind> {

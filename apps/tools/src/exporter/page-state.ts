@@ -1,3 +1,5 @@
+import type { CauseKind, Reason } from "@corosync/virtual-synchrony";
+
 // The JSON messages for the cluster's page. Their strings come from configurations and other people's programs, so the
 // page must show them as text, never as markup.
 
@@ -64,8 +66,8 @@ export interface Sample {
 export interface NodesChange {
   readonly what: "left" | "joined";
   readonly nodeIds: readonly number[];
-  /** The reason, in which nodes appear as `node 3`, or null if the daemon gives none. */
-  readonly why: string | null;
+  /** The reason, or null if the daemon gives none. */
+  readonly why: Reason<string> | null;
 }
 
 /** A ring in the membership history. */
@@ -74,8 +76,8 @@ export interface PageRing {
   readonly ringId: string;
   readonly members: readonly number[];
   readonly changes: readonly NodesChange[];
-  /** The reason why the node began to form this ring, in the same form as `why`. */
-  readonly cause: string | null;
+  /** The reason why the node began to form this ring. */
+  readonly cause: Reason<CauseKind> | null;
   /** Whether the ring was quorate, or null if the exporter did not observe it. */
   readonly quorate: boolean | null;
 }

@@ -41,7 +41,10 @@ describe("the rings of a node", () => {
     const next = { ringId: ringId(20), members: [1], joined: [], left: [2], reason: REASON };
     const events: QuorumEvent[] = [quorum(16, true), { type: "members", ...next }, quorum(20, false, [1])];
     const { rings, isC } = await watched([before], events);
-    const reported = { changes: [{ what: "left", nodeIds: [3], why: lost.text }], cause: tokenLost.text };
+    const reported = {
+      changes: [{ what: "left", nodeIds: [3], why: { ...lost, nodeIds: undefined } }],
+      cause: tokenLost,
+    };
     expect([isC, rings]).toEqual([
       false,
       [

@@ -68,7 +68,7 @@ export class RingWatch {
     const ringId = ringIdText(identity);
     if (this.rings.some((ring) => ring.ringId === ringId)) return;
     const changes = reason === null ? observedChanges(joined, left) : reportedChanges(reason);
-    this.#add({ timeMs, ringId, members, changes, cause: reason?.cause.text ?? null, quorate: null });
+    this.#add({ timeMs, ringId, members, changes, cause: reason?.cause ?? null, quorate: null });
   }
 
   #decided(present: QuorumChange): void {
@@ -91,8 +91,8 @@ export class RingWatch {
 
 function reportedChanges({ left, joined }: MembershipReason): NodesChange[] {
   return [
-    ...left.map(({ nodeIds, text }) => ({ what: "left", nodeIds, why: text }) as const),
-    ...joined.map(({ nodeIds, text }) => ({ what: "joined", nodeIds, why: text }) as const),
+    ...left.map(({ nodeIds, ...why }) => ({ what: "left", nodeIds, why }) as const),
+    ...joined.map(({ nodeIds, ...why }) => ({ what: "joined", nodeIds, why }) as const),
   ];
 }
 

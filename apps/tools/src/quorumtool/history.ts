@@ -1,36 +1,23 @@
-import type { MembershipRecord, NodesReason } from "@corosync/client";
+import type { MembershipRecord } from "@corosync/client";
+import { describeCause, describeLeft } from "@corosync/virtual-synchrony";
 import type { NodeNaming } from "./node-names.ts";
 import { ringIdText } from "./report.ts";
-
-const NODE = /\bnode (\d+)/g;
 
 /** Formats the membership changes and their reasons, oldest first, in local time and with nodelist names. */
 export async function historyText(
   history: readonly MembershipRecord[],
   naming: Pick<NodeNaming, "nodelist">,
 ): Promise<string> {
-  const text = history.map(changeText).join("");
   const names = await naming.nodelist();
-  return text.replace(NODE, (node, nodeId) => names.get(Number(nodeId)) ?? node);
-}
-
-function changeText({ time, ringId, members, reason }: MembershipRecord): string {
-  const { cause, left, joined } = reason;
-  const lines = [
-    `${localTime(time)}  ${nodes(members)}  (ring ${ringIdText(ringId)})`,
-    ...left.map((one) => nodesText("left", one)),
-    ...joined.map((one) => nodesText("joined", one)),
-    `    because ${cause.text}`,
-  ];
-  return `${lines.join("\n")}\n`;
-}
-
-function nodesText(what: string, { nodeIds, text }: NodesReason<string>): string {
-  return `    ${what}: ${nodes(nodeIds)} (${text})`;
-}
-
-function nodes(nodeIds: readonly number[]): string {
-  return nodeIds.map((nodeId) => `node ${nodeId}`).join(", ");
+  const name = (nodeId: number) => names.get(nodeId) ?? `node ${nodeId}`;
+  const nodes = (nodeIds: readonly number[]) => nodeIds.map(name).join(", ");
+  const lines = history.flatMap(({ time, ringId, members, reason }) => [
+    `${localTime(time)}  ${nodes(members)}  (ring ${ringIdText(ringId)})\n`,
+    ...reason.left.map((one) => `    left: ${nodes(one.nodeIds)} (${describeLeft(one, name)})\n`),
+    ...reason.joined.map((one) => `    joined: ${nodes(one.nodeIds)} (${one.text})\n`),
+    `    because ${describeCause(reason.cause, name)}\n`,
+  ]);
+  return lines.join("");
 }
 
 /** Formats a time with the year first, so that it sorts, and with milliseconds, for comparing nodes' logs. */

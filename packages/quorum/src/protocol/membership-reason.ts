@@ -4,14 +4,15 @@ import * as v from "valibot";
 const IDS = v.array(v.number());
 
 /** Any kind is accepted, because a newer daemon may know more of them. */
+const anyKind = <Kind extends string>() => v.custom<Kind>((value) => typeof value === "string");
+
 function reasonFields<Kind extends string>() {
-  const kind = v.custom<Kind>((value) => typeof value === "string");
-  return { kind, by: IDS, ms: v.number(), text: v.string() };
+  return { kind: anyKind<Kind>(), by: IDS, ms: v.number(), text: v.string() };
 }
 
 /** The valibot schema of a reason. Clients receive reasons as JSON, since they are rare and meant for people. */
 export const MEMBERSHIP_REASON: v.GenericSchema<MembershipReason> = v.object({
-  cause: v.object(reasonFields<CauseKind>()),
+  cause: v.object({ ...reasonFields<CauseKind>(), evidence: v.optional(v.array(anyKind<"silent">())) }),
   left: v.array(v.object({ ...reasonFields<LeftKind>(), nodeIds: IDS })),
   joined: v.array(v.object({ ...reasonFields<JoinedKind>(), nodeIds: IDS })),
 });

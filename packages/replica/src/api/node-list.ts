@@ -33,12 +33,6 @@ export async function readNodeList({ cmap }: Cluster, signal: AbortSignal): Prom
   return { addresses: nodes, voters, isSettled: keys.get(`${PREFIX}voters_settled`) !== "0", names };
 }
 
-/** Replaces the ids in each "node 7" or "nodes 7, 8" of a message with the names that the list has for them. */
-export function withNodeNames(text: string, { names }: NodeList): string {
-  if (names.size === 0) return text;
-  return text.replace(/(?<=\bnodes? (\d+, )*)\d+(?![\d.])/g, (id) => names.get(Number(id)) ?? id);
-}
-
 /**
  * Returns the numeric address that the ring uses for a member, or undefined if the engine does not say. A lookup of the
  * member's name could give another: one of the other family, or one from before the member moved.

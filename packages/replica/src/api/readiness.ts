@@ -2,7 +2,7 @@ import type { Cluster, CsError, Unready } from "@corosync/client";
 
 /** What the check needs of a replicated state. */
 interface Member {
-  readonly readOnlyReason: string | null;
+  readonly readOnlyReason: { readonly message: string } | null;
   readonly ended: Promise<CsError>;
   sync(options: { readonly signal: AbortSignal; readonly waitMs: number }): Promise<void>;
 }
@@ -56,15 +56,15 @@ export class StateReadiness {
     const member = this.#member;
     const subject = `the replicated state "${this.#name}"`;
     if (member === null || !this.#isJoined)
-      return `${subject} is still joining${member?.readOnlyReason ? `: ${member.readOnlyReason}` : ""}`;
+      return `${subject} is still joining${member?.readOnlyReason ? `: ${member.readOnlyReason.message}` : ""}`;
     if (this.#error?.code === "CS_ERR_FAILED_OPERATION")
       return { live: false, reason: `${subject} has stopped: ${this.#error.message}` };
-    let reason = member.readOnlyReason;
+    let reason = member.readOnlyReason?.message ?? null;
     // `readOnlyReason` takes up to 2 s to notice a silent majority, so a read barrier asks it now.
     if (reason === null)
       reason = await member.sync({ signal, waitMs: Number.POSITIVE_INFINITY }).then(
-        () => member.readOnlyReason,
-        () => member.readOnlyReason ?? "a majority did not answer in time",
+        () => member.readOnlyReason?.message ?? null,
+        () => member.readOnlyReason?.message ?? "a majority did not answer in time",
       );
     return reason === null || this.#isRemoved ? null : `${subject} is read-only: ${reason}`;
   }

@@ -15,12 +15,13 @@ import {
 import type { Outcome } from "../protocol/application.ts";
 import type { Process, ReplicaEvent, ReplicaHost } from "../protocol/host.ts";
 import type { Proposal } from "../protocol/proposals.ts";
+import { because, describe, type ReadOnlyReason, type Reason } from "../protocol/read-only-reason.ts";
 import { Replica, TICK_MS } from "../protocol/replica.ts";
 import { type Serializer, VALUES } from "../protocol/serializer.ts";
 import type { StateMachine } from "../protocol/state-machine.ts";
 import { LogFile } from "../storage/log-file.ts";
 import { LogWriter } from "../storage/log-writer.ts";
-import { type NodeList, readNodeList, ringAddress, watchNodeList, withNodeNames } from "./node-list.ts";
+import { type NodeList, readNodeList, ringAddress, watchNodeList } from "./node-list.ts";
 import { PeerTransport } from "./peer-transport.ts";
 import { StateReadiness } from "./readiness.ts";
 import { onLimit, type WaitOptions } from "./wait-limit.ts";
@@ -160,7 +161,8 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
     let disk: LogFile | null = null;
     const limit = new AbortController();
     const { signal } = limit;
-    const timeout = () => timeoutError(name, replicated?.readOnlyReason ?? "the engine does not answer");
+    const timeout = () =>
+      timeoutError(name, replicated?.readOnlyReason?.message ?? "the engine does not answer");
     const forget = onLimit(options.signal, options.waitMs, timeout, (reason) => limit.abort(reason));
     const readiness = new StateReadiness(cluster, name);
     try {
@@ -206,9 +208,10 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
   }
 
   /** Why commands have to wait, with the nodes that are missing; null while `writable`. */
-  get readOnlyReason(): string | null {
-    const reason = this.#refusal === null ? this.#replica.readOnlyReason : this.#refusal.message;
-    return reason && withNodeNames(reason, this.#nodeList);
+  get readOnlyReason(): ReadOnlyReason | null {
+    if (this.#refusal !== null) return { ...because("stopped"), message: this.#refusal.message };
+    const reason = this.#replica.readOnlyReason;
+    return reason && describe(reason, this.#nodeList.names);
   }
 
   /** Whether this program was among those that began the state as `initial()`, because nobody had one. */
@@ -317,7 +320,7 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
       TICK_MS,
     );
     const warning = setTimeout(
-      () => this.#warn(`is waiting: ${this.readOnlyReason ?? "no answer yet"}`),
+      () => this.#warn(`is waiting: ${this.readOnlyReason?.message ?? "no answer yet"}`),
       WARNING_MS,
     );
     const removeHook = cluster.beforeClose(() => this.close());
@@ -375,12 +378,15 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
     };
   }
 
-  #notify(event: ReplicaEvent): void {
+  #notify(facts: ReplicaEvent<Reason>): void {
+    const { names } = this.#nodeList;
+    const event = "reason" in facts ? { ...facts, reason: describe(facts.reason, names) } : facts;
     // These may mean lost writes, so they are reported even if the program does not listen.
-    if (event.type === "majorityLost") this.#warn(`has lost its majority: ${event.reason}`);
+    if (event.type === "majorityLost") this.#warn(`has lost its majority: ${event.reason.message}`);
     if (event.type === "recovered")
       this.#warn("continues without its majority, and may be missing acknowledged writes");
-    if (event.type === "conflict") this.#warn(`lacks writes that a program on node ${event.nodeId} has`);
+    if (event.type === "conflict")
+      this.#warn(`lacks writes that a program on node ${names.get(event.nodeId) ?? event.nodeId} has`);
     if (event.type === "unserializable")
       this.#warn(`cannot be copied to other members until a command corrects its state: ${event.error}`);
     this.#listeners.emit(event);
@@ -401,7 +407,7 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
       else resolve(outcome.value as never);
     };
     const proposal: Proposal = { text, settle };
-    const timeout = () => timeoutError(this.#name, this.readOnlyReason, text !== null);
+    const timeout = () => timeoutError(this.#name, this.readOnlyReason?.message, text !== null);
     const forget = onLimit(signal, waitMs, timeout, (reason) => this.#giveUp(proposal, reason));
     this.#replica.propose(proposal);
     this.#flushSoon();
@@ -415,7 +421,7 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
   #unknownOutcome(): CsError {
     const { readOnlyReason } = this;
     return new CsError("CS_ERR_LIBRARY", `propose to ${this.#name}`, {
-      advice: `The command was sent, and may or may not be applied${readOnlyReason === null ? "" : `: ${readOnlyReason}`}.`,
+      advice: `The command was sent, and may or may not be applied${readOnlyReason === null ? "" : `: ${readOnlyReason.message}`}.`,
       ...(this.#refusal === null ? {} : { cause: this.#refusal }),
     });
   }
@@ -434,7 +440,7 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
         if (stopped.aborted) end(() => reject(stopped.reason));
         else if (holds()) end(resolve);
       };
-      const timeout = () => timeoutError(this.#name, this.readOnlyReason);
+      const timeout = () => timeoutError(this.#name, this.readOnlyReason?.message);
       const forget = onLimit(signal, waitMs, timeout, (reason) => end(() => reject(reason)));
       this.#conditions.add(check);
       check();
@@ -494,7 +500,7 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
     this.#stopped.abort(this.#refusal);
     for (const proposal of this.#replica.unsettled.reverse()) this.#giveUp(proposal, this.#refusal);
     for (const check of this.#conditions) check();
-    if (wasWritable) this.#listeners.emit({ type: "readOnly", reason: this.#refusal.message });
+    if (wasWritable) this.#listeners.emit({ type: "readOnly", reason: this.readOnlyReason! });
     this.#released = this.#release();
   }
 
@@ -508,7 +514,7 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
   }
 
   #warn(text: string): void {
-    process.emitWarning(`${this.#name} ${withNodeNames(text, this.#nodeList)}`, "ReplicaWarning");
+    process.emitWarning(`${this.#name} ${text}`, "ReplicaWarning");
   }
 }
 
@@ -521,7 +527,7 @@ function defaultStorage({ stateDirectory }: Cluster, name: string): string | fal
   return join(stateDirectory, `replica-${escaped}`);
 }
 
-function timeoutError(name: string, reason: string | null, isCommand = false): CsError {
+function timeoutError(name: string, reason: string | undefined, isCommand = false): CsError {
   const advice = `${isCommand ? "The command was not applied" : "Timed out after waitMs"}: ${reason ?? "no answer yet"}.`;
   return new CsError("CS_ERR_TRY_AGAIN", name, { advice });
 }

@@ -1,23 +1,23 @@
 import type { ReplicaHost } from "./host.ts";
 import type { Membership } from "./membership.ts";
 import type { Phase } from "./phase.ts";
+import { because, type Reason } from "./read-only-reason.ts";
 
 /** A member that was writable stays so for this long during an election, which normally takes milliseconds. */
 const GRACE_MS = 1000;
-const STALLED = "the ring delivers no messages to this node";
 
 /** Why commands have to wait, and whether that is normally over in a moment. */
-type Delay = readonly [reason: string, isBrief: boolean];
+type Delay = readonly [reason: Reason, isBrief: boolean];
 
 /** Tracks whether a member is writable, and reports each change. */
 export class Availability {
-  readOnlyReason: string | null = "it has not joined its group yet";
+  readOnlyReason: Reason | null = because("joining");
   #writableMs = 0;
 
   constructor(readonly host: ReplicaHost) {}
 
   /** @param ownReason why this member could not write even in a working term, or null */
-  update(phase: Phase, group: Membership, ownReason: string | null): void {
+  update(phase: Phase, group: Membership, ownReason: Reason | null): void {
     const nowMs = this.host.monotonicMs();
     const [delay, isBrief] = delayOf(phase, group) ?? [null, false];
     const reason = delay ?? ownReason;
@@ -33,18 +33,18 @@ export class Availability {
 function delayOf(phase: Phase, group: Membership): Delay | null {
   switch (phase.name) {
     case "stopped":
-      return ["this member has stopped", false];
+      return [because("stopped"), false];
     case "disconnected":
-      return ["the engine of this node is unreachable", false];
+      return [because("disconnected"), false];
     case "election":
       if (phase.result !== null && "reason" in phase.result) return [phase.result.reason, false];
-      return [group.self.status === null ? STALLED : "an election is in progress", true];
+      return [group.self.status === null ? because("stalled") : because("election"), true];
     case "recovery":
-      return ["this member is catching up", true];
+      return [because("catchingUp"), true];
     case "normal":
-      if (!group.isResponsive(group.self)) return [STALLED, group.self.status === null];
+      if (!group.isResponsive(group.self)) return [because("stalled"), group.self.status === null];
       if (!phase.progress.isEnough(group.members, group.isResponsive))
-        return [`there is no majority; waiting for ${group.nameSilentNodes(phase.term)}`, false];
-      return phase.isOpen ? null : ["a majority is catching up", true];
+        return [because("noMajority", group.silentNodes(phase.term)), false];
+      return phase.isOpen ? null : [because("majorityCatchingUp"), true];
   }
 }

@@ -2,9 +2,11 @@
  * The rules by which a view chooses the log to go on with. Every member gets the same statuses in the same order, so
  * all reach the same result without a leader. Section 4 of docs/protocol/replica.md says why the rules are safe.
  */
+
 import type { Mode, TermEntry } from "./log.ts";
 import type { Status } from "./messages.ts";
-import { allVotes, firstVoters, isQuorum, nameNodes, type Voters } from "./voters.ts";
+import { because, type Reason } from "./read-only-reason.ts";
+import { allVotes, firstVoters, isQuorum, type Voters } from "./voters.ts";
 
 /** A status, and the node that it came from. */
 export interface Report extends Status {
@@ -34,7 +36,7 @@ export interface Plan {
 
 /** Why there is no plan. */
 export interface Blocked {
-  readonly reason: string;
+  readonly reason: Reason;
   /** "majority" if waiting may not help, since the copies of a majority seem gone; "state" if all copies do. */
   readonly lost: "majority" | "state" | null;
 }
@@ -130,26 +132,24 @@ function lackOfQuorum({ reports }: ElectionInput, base: Report): Blocked {
   const isReplaced = (node: number) => others.some(({ nodeId }) => nodeId === node);
   const isRemoved = (node: number) => others.length > 0 && !others.some(({ nodes }) => nodes.includes(node));
   const gone = absent.filter(([node, id]) => id !== "" && (isReplaced(node) || isRemoved(node)));
-  const nodesOf = (votes: typeof absent) => nameNodes(votes.map(([nodeId]) => nodeId));
-  if (absent.length === 0)
-    return { reason: "the logs of the voters conflict; see recover()", lost: "majority" };
+  const nodesOf = (votes: typeof absent) => votes.map(([nodeId]) => nodeId);
+  if (absent.length === 0) return { reason: because("logsConflict"), lost: "majority" };
   if (isQuorum(voters, (id) => !gone.some((vote) => vote[1] === id)))
-    return { reason: `there is no majority; waiting for ${nodesOf(absent)}`, lost: null };
-  const reason = `the copies on ${nodesOf(gone)} are gone, and may have had later writes; see recover()`;
-  return { reason, lost: "majority" };
+    return { reason: because("noMajority", nodesOf(absent)), lost: null };
+  return { reason: because("copiesGone", nodesOf(gone)), lost: "majority" };
 }
 
 function create(input: ElectionInput): Plan | Blocked {
   const { reports, isComplete, isForced, ringNodes } = input;
   const base = reports.find(({ mode }) => mode === "disk") ?? reports.find(({ mode }) => mode !== null);
-  if (base === undefined) return { reason: "no program has the state", lost: null };
+  if (base === undefined) return { reason: because("noState"), lost: null };
   if (base.mode === "merge") return beginEpoch(input, base, "merge");
-  if (!isComplete) return { reason: "a member that may have the state does not answer", lost: null };
+  if (!isComplete) return { reason: because("memberSilent"), lost: null };
   if (isForced || !reports.some(({ knowsOfState }) => knowsOfState))
     return beginEpoch(input, base, base.mode!);
   const away = base.nodes.filter((nodeId) => !ringNodes.includes(nodeId));
-  if (away.length > 0) return { reason: `the state exists; waiting for ${nameNodes(away)}`, lost: null };
-  return { reason: "all programs that had the state ended before another one had a copy", lost: "state" };
+  if (away.length > 0) return { reason: because("stateElsewhere", away), lost: null };
+  return { reason: because("stateLost"), lost: "state" };
 }
 
 /** Plans a term that no quorum of earlier voters vouches for. Only with `merge` does it not need a majority of nodes. */
@@ -165,15 +165,10 @@ function beginEpoch(input: ElectionInput, base: Report, mode: Mode): Plan | Bloc
       : candidates.find((report) => hasMajority(report.nodes))?.nodes;
   if (nodes === undefined || nodes.length === 0) {
     const wanted = (candidates[0] ?? base).nodes;
-    if (wanted.length === 0)
-      return { reason: "there is no majority; waiting for the peers to agree on their list", lost: null };
+    if (wanted.length === 0) return { reason: because("noVoters"), lost: null };
     const missing = wanted.filter((node) => !supportersOf(wanted).some(({ nodeId }) => nodeId === node));
     const differ = missing.some((node) => input.reports.some(({ nodeId }) => nodeId === node));
-    const advice = differ ? ", with the same options nodes and storage" : "";
-    return {
-      reason: `there is no majority; waiting for a program on ${nameNodes(missing)}${advice}`,
-      lost: null,
-    };
+    return { reason: because(differ ? "otherOptions" : "noProgram", missing), lost: null };
   }
   const voters = firstVoters(nodes, candidates);
   const entry = termEntry(input, base, base.nonce, mode, voters);

@@ -1,5 +1,6 @@
 import type { CsError } from "@corosync/service";
 import type { Offer, Status } from "./messages.ts";
+import type { ReadOnlyReason, Reason } from "./read-only-reason.ts";
 
 /** A process in the group. */
 export interface Process {
@@ -28,10 +29,10 @@ export interface Member extends Process {
  * `unserializable`: `apply` has put something into the state that the serializer refuses. Until a command removes it,
  * no member can get a snapshot.
  */
-export type ReplicaEvent =
+export type ReplicaEvent<Why extends Reason = ReadOnlyReason> =
   | { readonly type: "writable" }
-  | { readonly type: "readOnly"; readonly reason: string }
-  | { readonly type: "majorityLost"; readonly reason: string }
+  | { readonly type: "readOnly"; readonly reason: Why }
+  | { readonly type: "majorityLost"; readonly reason: Why }
   | { readonly type: "recovered" }
   | { readonly type: "replaced" }
   | { readonly type: "unserializable"; readonly error: unknown }
@@ -49,7 +50,7 @@ export interface ReplicaHost {
   /** Called when the rest of a transfer is offered over TCP. Pass the messages from there to `Replica.message`. */
   offered?(sender: Process, offer: Offer): void;
   /** Reports an event. */
-  notify(event: ReplicaEvent): void;
+  notify(event: ReplicaEvent<Reason>): void;
   /** Reports that this replica has stopped for good. */
   failed(error: CsError): void;
   /** A monotonic clock, in milliseconds. */

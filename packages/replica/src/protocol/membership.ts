@@ -1,7 +1,7 @@
 import type { Report } from "./election.ts";
 import type { Member, Process } from "./host.ts";
 import type { TermEntry } from "./log.ts";
-import { allVotes, type Candidate, isQuorum, nameNodes, nextVoters, type Voters } from "./voters.ts";
+import { allVotes, type Candidate, isQuorum, nextVoters, type Voters } from "./voters.ts";
 
 /** A member sends at least one message in this time, and counts as silent after twice as long. */
 export const HEARTBEAT_MS = 1000;
@@ -49,13 +49,13 @@ export class Membership {
   readonly isResponsive = (member: Member): boolean =>
     member.status !== null && this.monotonicMs() - member.heardMs < SILENCE_MS;
 
-  /** Names the voting nodes from which a term lacks an answer. */
-  nameSilentNodes({ voters, mode }: TermEntry): string {
+  /** The voting nodes from which a term lacks an answer. */
+  silentNodes({ voters, mode }: TermEntry): number[] {
     const responsive = this.members.filter(this.isResponsive);
     const isThere = (nodeId: number, id: string) =>
       responsive.some(({ status }) => status!.id === id) &&
       responsive.some((member) => member.nodeId === nodeId && member.status!.mode === mode);
-    return nameNodes(allVotes(voters).flatMap(([nodeId, id]) => (isThere(nodeId, id) ? [] : nodeId)));
+    return allVotes(voters).flatMap(([nodeId, id]) => (isThere(nodeId, id) ? [] : nodeId));
   }
 
   /** Whether a member other than this one might take over its votes. */

@@ -18,11 +18,12 @@ import {
 import { type HardState, Persistence, type Saved } from "./persistence.ts";
 import { type Election, type Normal, type Phase, planOf, type Recovery } from "./phase.ts";
 import { type Proposal, Proposals } from "./proposals.ts";
+import { because, describe, type Reason } from "./read-only-reason.ts";
 import { answer, fetchRequest, IncomingTransfer, transferHead } from "./recovery.ts";
 import { SharedClock } from "./shared-clock.ts";
 import { StateComparison } from "./state-comparison.ts";
 import type { StateMachine } from "./state-machine.ts";
-import { holdsVote, isQuorum, nameNodes, type Voters } from "./voters.ts";
+import { holdsVote, isQuorum, type Voters } from "./voters.ts";
 
 /** The interval between calls of `Replica.tick`. */
 export const TICK_MS = 100;
@@ -136,7 +137,7 @@ export class Replica<State> {
   }
 
   /** Why commands have to wait, or null if they do not. */
-  get readOnlyReason(): string | null {
+  get readOnlyReason(): Reason | null {
     return this.#availability.readOnlyReason;
   }
 
@@ -444,7 +445,7 @@ export class Replica<State> {
       done.add("reportLoss");
       this.#wantsRecovery = this.#options.recover === true;
       if (result.lost === "state" && !this.#wantsRecovery) {
-        const advice = `The state is lost: ${result.reason}. Opening it again creates an empty state.`;
+        const advice = `The state is lost: ${describe(result.reason).message}. Opening it again creates an empty state.`;
         throw new CsError("CS_ERR_NOT_EXIST", "replica", { advice });
       }
       this.#host.notify({ type: "majorityLost", reason: result.reason });
@@ -725,11 +726,11 @@ export class Replica<State> {
   }
 
   /** Why this member cannot write although the others can. */
-  #ownReason(): string | null {
-    if (this.#proposals.hasSide) return "the state of this side is being merged";
-    if (this.#differs) return "this copy differs from the others, and is being replaced";
+  #ownReason(): Reason | null {
+    if (this.#proposals.hasSide) return because("merging");
+    if (this.#differs) return because("replacing");
     const older = this.#olderNodes;
-    return older.length === 0 ? null : `a program on ${nameNodes(older)} runs an older version`;
+    return older.length === 0 ? null : because("olderVersion", older);
   }
 
   /** Runs a step unless the replica has stopped, and stops it if the step throws. */

@@ -77,9 +77,3 @@ export function nextVoters(
   const isReady = isMajority(next, ([, holder]) => candidates.some(({ id }) => id === holder));
   return isReady ? { current: next, previous: current } : null;
 }
-
-/** Formats a list of nodes for a message: "node 2", "nodes 2, 3". */
-export function nameNodes(nodes: Iterable<number>): string {
-  const sorted = [...new Set(nodes)].sort((a, b) => a - b);
-  return `${sorted.length === 1 ? "node" : "nodes"} ${sorted.join(", ")}`;
-}

@@ -164,7 +164,7 @@ export class ReplicaProcess implements ReplicaHost, ReplicaView {
     for (const message of messages) this.send(message);
   }
 
-  notify({ type }: ReplicaEvent): void {
+  notify({ type }: Pick<ReplicaEvent, "type">): void {
     if (type === "replaced" || (type === "conflict" && this.context.mode !== "memory"))
       this.context.failed(new Violation("replica", `member ${this.pid} reports "${type}"`));
   }

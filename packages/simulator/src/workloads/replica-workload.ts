@@ -92,7 +92,7 @@ export class ReplicaWorkload implements Workload, ReplicaContext {
       if (replica.readOnlyReason !== null)
         throw new Violation(
           "replica",
-          `member ${pid} is read-only after the cluster has settled: ${replica.readOnlyReason}`,
+          `member ${pid} is read-only after the cluster has settled: ${JSON.stringify(replica.readOnlyReason)}`,
         );
       if (replica.unsettled.length > 0)
         throw new Violation("replica", `a call at member ${pid} still waits after the cluster has settled`);

@@ -1,10 +1,12 @@
-import type {
-  CauseKind,
-  JoinedKind,
-  LeftKind,
-  MembershipReason,
-  NodesReason,
-  Reason,
+import {
+  type CauseKind,
+  describeCause,
+  describeLeft,
+  type JoinedKind,
+  type LeftKind,
+  type MembershipReason,
+  type NodesReason,
+  type Reason,
 } from "@corosync/virtual-synchrony";
 import { formatRingId } from "../wire/ring-id-field.ts";
 import type { Failure } from "./failure-detector.ts";
@@ -19,55 +21,41 @@ import { GatherReason, type RingCore } from "./ring-core.ts";
 
 /** Returns why this node is forming a new ring. @param by the node that caused it */
 export function causeOf(core: RingCore, reason: GatherReason, by: number): Reason<CauseKind> {
-  if (core.members.length === 0) return cause("started", "this node has started");
+  if (core.members.length === 0) return cause("started");
   const pausedMs = pauseSinceToken(core);
-  if (pausedMs > 0) return cause("paused", `this process was paused for ${seconds(pausedMs)}`, [], pausedMs);
+  if (pausedMs > 0) return cause("paused", [], pausedMs);
   const silentMs = core.nowMs - core.rotation.lastReceivedMs;
   switch (reason) {
-    case GatherReason.tokenLostInOperational: {
-      const from = predecessor(core);
-      const source = from === core.nodeId ? "" : ` from node ${from}`;
-      return cause("tokenLost", `no token was received${source} for ${seconds(silentMs)}`, [from], silentMs);
-    }
+    case GatherReason.tokenLostInOperational:
+      return cause("tokenLost", core.members.length === 1 ? [] : [predecessor(core)], silentMs);
     case GatherReason.failedToReceive:
-      return core.gather.failedToReceive
-        ? cause("failedToReceive", "this node failed to receive a message that the others had")
-        : cause("messageLost", "no member could retransmit a missing message");
+      return cause(core.gather.failedToReceive ? "failedToReceive" : "messageLost");
     case GatherReason.interfaceChange:
-      return cause("interfaceChanged", "the network interface went down or came up");
+      return cause("interfaceChanged");
   }
-  if (core.gather.leavers.has(by)) return cause("shutDown", `node ${by} shut down`, [by]);
-  if (!core.members.includes(by))
-    return cause("foreignNode", `node ${by} was detected outside the ring`, [by]);
-  const when = `${seconds(silentMs)} after the last token`;
-  return cause("joinReceived", `node ${by} started a membership change ${when}`, [by], silentMs);
+  if (core.gather.leavers.has(by)) return cause("shutDown", [by]);
+  return core.members.includes(by) ? cause("joinReceived", [by], silentMs) : cause("foreignNode", [by]);
 }
 
 /** The cause when this node's failure detector has found failed nodes. */
 export function failureCause(failures: readonly Failure[]): Reason<CauseKind> {
-  const kinds = [...new Set(failures.map(({ kind }) => kind))];
-  const texts = kinds.map((kind) => {
-    const who = nodes(failures.filter((failure) => failure.kind === kind).map(({ nodeId }) => nodeId));
-    return `${who} did not answer (${kind === "silent" ? "failure_timeout expired" : EVIDENCE_TEXTS[kind]})`;
-  });
-  return cause("noAnswer", texts.join(" and "), ascending(failures.map(({ nodeId }) => nodeId)));
+  const by = ascending(failures.map(({ nodeId }) => nodeId));
+  const evidence = by.map((id) => failures.find(({ nodeId }) => nodeId === id)!.kind);
+  const facts = { kind: "noAnswer", by, ms: 0, evidence } as const;
+  return { ...facts, text: describeCause(facts) };
 }
 
-const EVIDENCE_TEXTS = {
-  refused: "its host reports that the port is closed",
-  restarted: "its daemon has restarted",
-} as const;
-
 /** The cause when a new ring was explicitly requested. */
-export const FORCED = cause("forced", "a new ring was requested");
+export const FORCED = cause("forced");
 
 /** The cause when members have been removed from the member list. */
 export function unlistedCause(ids: readonly number[]): Reason<CauseKind> {
-  return cause("forced", `the nodelist no longer has ${nodes(ids)}`, ascending(ids));
+  return cause("forced", ascending(ids));
 }
 
-function cause(kind: CauseKind, text: string, by: readonly number[] = [], ms = 0): Reason<CauseKind> {
-  return { kind, by, ms: Math.round(ms), text };
+function cause(kind: CauseKind, by: readonly number[] = [], ms = 0): Reason<CauseKind> {
+  const facts = { kind, by, ms: Math.round(ms) };
+  return { ...facts, text: describeCause(facts) };
 }
 
 /** The member that has the token before this node. */
@@ -100,11 +88,11 @@ export function membershipReason(
 ): MembershipReason {
   return {
     cause: core.gather.cause!,
-    left: groupByKind(left, (id) => whyLeft(core, id), leftText),
+    left: groupByKind(left, (id) => whyLeft(core, id), describeLeft),
     joined: groupByKind(
       joined,
       (id) => howJoined(core, id),
-      (kind, { nodeIds }) => joinedText(core, kind, nodeIds),
+      ({ kind, nodeIds }) => joinedText(core, kind, nodeIds),
     ),
   };
 }
@@ -115,7 +103,7 @@ type Finding<Kind extends string> = Omit<Reason<Kind>, "text">;
 function groupByKind<Kind extends string>(
   ids: readonly number[],
   find: (id: number) => Finding<Kind>,
-  describe: (kind: Kind, group: Omit<NodesReason<Kind>, "text">) => string,
+  describe: (group: Omit<NodesReason<Kind>, "text">) => string,
 ): NodesReason<Kind>[] {
   const groups = new Map<Kind, Omit<NodesReason<Kind>, "text">>();
   for (const id of ids) {
@@ -128,7 +116,7 @@ function groupByKind<Kind extends string>(
       ms: Math.round(Math.min(ms, known?.ms ?? ms)),
     });
   }
-  return [...groups.values()].map((group) => ({ ...group, text: describe(group.kind, group) }));
+  return [...groups.values()].map((group) => ({ ...group, text: describe(group) }));
 }
 
 function whyLeft(core: RingCore, id: number): Finding<LeftKind> {
@@ -164,32 +152,6 @@ function cannotReach({ reachability: { peers } }: RingCore, id: number, other: n
   return peer !== undefined && (peer.unheard.includes(other) || peer.unlisted?.includes(other) === true);
 }
 
-function leftText(kind: LeftKind, { ms, by }: Finding<LeftKind>): string {
-  switch (kind) {
-    case "shutDown":
-      return "shut down";
-    case "refused":
-    case "restarted":
-      return EVIDENCE_TEXTS[kind];
-    case "silent":
-      return `not heard for ${seconds(ms)}`;
-    case "oneWayLink":
-      return "one-way link: it does not receive from this node";
-    case "partialPartition":
-      return by.length === 0
-        ? "reachable, but no consensus with this node"
-        : `partial partition: cut off from ${nodes(by)}`;
-    case "unlisted":
-      return "no longer in the nodelist of this node";
-    case "otherRing":
-      return "was in another ring, or restarted";
-    case "failedToReceive":
-      return "failed to receive a message that the others had";
-    case "leftBehind":
-      return "this node left the ring after failing to receive a message";
-  }
-}
-
 function howJoined(core: RingCore, id: number): Finding<JoinedKind> {
   return { kind: id === core.nodeId ? "started" : "merged", by: [], ms: 0 };
 }
@@ -202,10 +164,6 @@ function joinedText({ newMembers, recovery }: RingCore, kind: JoinedKind, ids: r
 
 function nodes(ids: readonly number[]): string {
   return ids.map((id) => `node ${id}`).join(", ");
-}
-
-function seconds(ms: number): string {
-  return `${(ms / 1000).toFixed(1)} s`;
 }
 
 /** The reason as a line of the log. */

@@ -1,0 +1,47 @@
+/** The sentence for each code, given the reason's nodes as text. */
+const SENTENCES = {
+  joining: () => "it has not joined its group yet",
+  stopped: () => "this member has stopped",
+  disconnected: () => "the engine of this node is unreachable",
+  stalled: () => "the ring delivers no messages to this node",
+  election: () => "an election is in progress",
+  catchingUp: () => "this member is catching up",
+  majorityCatchingUp: () => "a majority is catching up",
+  noMajority: (nodes) => `there is no majority; waiting for ${nodes}`,
+  noVoters: () => "there is no majority; waiting for the peers to agree on their list",
+  noProgram: (nodes) => `there is no majority; waiting for a program on ${nodes}`,
+  otherOptions: (nodes) =>
+    `there is no majority; waiting for a program on ${nodes}, with the same options nodes and storage`,
+  logsConflict: () => "the logs of the voters conflict; see recover()",
+  copiesGone: (nodes) => `the copies on ${nodes} are gone, and may have had later writes; see recover()`,
+  noState: () => "no program has the state",
+  memberSilent: () => "a member that may have the state does not answer",
+  stateElsewhere: (nodes) => `the state exists; waiting for ${nodes}`,
+  stateLost: () => "all programs that had the state ended before another one had a copy",
+  merging: () => "the state of this side is being merged",
+  replacing: () => "this copy differs from the others, and is being replaced",
+  olderVersion: (nodes) => `a program on ${nodes} runs an older version`,
+} satisfies Record<string, (nodes: string) => string>;
+
+/** Why commands have to wait. */
+export interface Reason {
+  readonly code: keyof typeof SENTENCES;
+  /** The ids of the nodes that are waited for or at fault, in ascending order. Empty if the code concerns none. */
+  readonly nodes: readonly number[];
+}
+
+/** Why commands have to wait: a code and nodes for programs, and a message for people. */
+export interface ReadOnlyReason extends Reason {
+  readonly message: string;
+}
+
+export function because(code: Reason["code"], nodes: Iterable<number> = []): Reason {
+  return { code, nodes: [...new Set(nodes)].sort((a, b) => a - b) };
+}
+
+/** Adds the message. A node without a name is shown by its id. */
+export function describe(reason: Reason, names?: ReadonlyMap<number, string>): ReadOnlyReason {
+  const list = reason.nodes.map((nodeId) => names?.get(nodeId) ?? nodeId);
+  const nodes = `${list.length === 1 ? "node" : "nodes"} ${list.join(", ")}`;
+  return { ...reason, message: SENTENCES[reason.code](nodes) };
+}

@@ -1,0 +1,59 @@
+/** The words for membership reasons. A tool that knows the names of the nodes makes its sentences from the data. */
+import type { CauseKind, LeftKind, Reason } from "./membership-reason.ts";
+
+/** A reason that may not have a text yet. The text is used for a kind that only a newer daemon knows. */
+type Facts<Kind extends string> = Omit<Reason<Kind>, "text"> & { readonly text?: string };
+
+/** The name of a node as it is to be shown. */
+type NodeName = (nodeId: number) => string;
+
+const byId: NodeName = (nodeId) => `node ${nodeId}`;
+const seconds = (ms: number) => `${(ms / 1000).toFixed(1)} s`;
+
+const EVIDENCE = {
+  refused: "its host reports that the port is closed",
+  restarted: "its daemon has restarted",
+  silent: "failure_timeout expired",
+} as const;
+
+/** Says why a node started to form a new ring. */
+export function describeCause({ kind, by, ms, evidence = [], text }: Facts<CauseKind>, name = byId): string {
+  const nodes = by.map(name).join(", ");
+  const unanswered = [...new Set(evidence)].map((one) => {
+    const who = by.filter((_, index) => evidence[index] === one);
+    return `${who.map(name).join(", ")} did not answer (${EVIDENCE[one] ?? one})`;
+  });
+  const texts: Record<CauseKind, string> = {
+    started: "this node has started",
+    tokenLost: `no token was received${nodes && ` from ${nodes}`} for ${seconds(ms)}`,
+    noAnswer: unanswered.join(" and ") || `${nodes} did not answer`,
+    paused: `this process was paused for ${seconds(ms)}`,
+    shutDown: `${nodes} shut down`,
+    foreignNode: `${nodes} was detected outside the ring`,
+    joinReceived: `${nodes} started a membership change ${seconds(ms)} after the last token`,
+    failedToReceive: "this node failed to receive a message that the others had",
+    messageLost: "no member could retransmit a missing message",
+    interfaceChanged: "the network interface went down or came up",
+    forced: nodes ? `the nodelist no longer has ${nodes}` : "a new ring was requested",
+  };
+  return texts[kind] ?? text;
+}
+
+/** Says why nodes have left, without naming those nodes. */
+export function describeLeft({ kind, by, ms, text }: Facts<LeftKind>, name = byId): string {
+  const nodes = by.map(name).join(", ");
+  const texts: Record<LeftKind, string> = {
+    ...EVIDENCE,
+    shutDown: "shut down",
+    silent: `not heard for ${seconds(ms)}`,
+    oneWayLink: "one-way link: it does not receive from this node",
+    partialPartition: nodes
+      ? `partial partition: cut off from ${nodes}`
+      : "reachable, but no consensus with this node",
+    unlisted: "no longer in the nodelist of this node",
+    otherRing: "was in another ring, or restarted",
+    failedToReceive: "failed to receive a message that the others had",
+    leftBehind: "this node left the ring after failing to receive a message",
+  };
+  return texts[kind] ?? text;
+}
