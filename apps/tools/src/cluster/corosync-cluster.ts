@@ -26,6 +26,7 @@ export async function runCluster(args: readonly string[], streams: ToolStreams):
     });
   for (const [name, define] of Object.entries(SUBCOMMANDS))
     define(program.command(name).option("--json", "print the result as JSON", false), streams);
+  program.addHelpText("after", () => program.commands.map((one) => `\n${one.helpInformation()}`).join(""));
   // Options may come before the subcommand's name.
   const at = args.findIndex((arg) => !arg.startsWith("-"));
   try {
