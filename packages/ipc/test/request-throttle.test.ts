@@ -1,12 +1,15 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { type ConnectionHandler, memoryTransport } from "@corosync/ipc";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 
 const EVENT_BYTES = 50_000;
 const LIMIT_BYTES = 1_000_000;
 
 describe("a client whose requests cause events faster than it reads them", () => {
   it("is slowed down, not disconnected", async () => {
+    // A client that reads nothing for a second is no longer slowed down, and a busy machine can take that long.
+    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+    onTestFinished(() => void vi.useRealTimers());
     let handled = 0;
     const handler: ConnectionHandler = {
       accept: () => 0,
