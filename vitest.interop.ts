@@ -5,6 +5,8 @@ const ALL = "{packages,apps,tools}/*/{src,test}/**/*.interop.test.ts";
 /** These do not depend on how quickly a token comes round, so two of them run at a time. */
 const TOLERANT =
   "{packages,tools}/*/test/{stress,debian-package,unit-start,config-fuzz,libqb,example-page,chat-example,replicas}.interop.test.ts";
+/** These compare speeds, so nothing may run beside them, not even in the background. */
+const SPEED = "tools/bench/test/*.interop.test.ts";
 
 /** The stress test lasts for minutes and is mostly idle, so other files should run beside it. */
 class StressFirst extends BaseSequencer {
@@ -37,10 +39,14 @@ export default defineConfig({
         test: {
           name: "interop",
           include: [ALL],
-          exclude: [TOLERANT],
+          exclude: [TOLERANT, SPEED],
           maxWorkers: 1,
           sequence: { groupOrder: 2 },
         },
+      },
+      {
+        extends: true,
+        test: { name: "speed", include: [SPEED], maxWorkers: 1, sequence: { groupOrder: 3 } },
       },
     ],
   },

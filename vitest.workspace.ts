@@ -1,18 +1,52 @@
 import { readdirSync } from "node:fs";
 import { availableParallelism } from "node:os";
-import { defineConfig } from "vitest/config";
+import { defineConfig, type TestProjectInlineConfiguration } from "vitest/config";
 
-const folders = ["packages", "apps", "tools"].flatMap((parent) =>
-  readdirSync(parent, { withFileTypes: true })
-    .filter((entry) => entry.isDirectory())
-    .map(({ name }) => ({ name, root: `${parent}/${name}` })),
-);
+const PARENTS = ["packages", "apps", "tools"];
+const ALL = `{${PARENTS}}/*/**/*.test.ts`;
+/** These replace modules with `vi.mock` or `vi.doMock`, which other files must not see. */
+const MOCKING =
+  "**/{openssl-lacking,datagram-watch,cluster-setup.long,peer-lists.long,peers-restart}.test.ts";
+/** These run in virtual time and only compute, so CI gives them the processor time that other tests leave. */
+const SIMULATIONS = "packages/simulator/test/*.long.test.ts";
 
 /** What `npm test` leaves out; set by tools/test-run. */
 const leftOut = process.env["TESTS_LEFT_OUT"] ?? "";
 
+function project(name: string, include: string, exclude: string[] = []): TestProjectInlineConfiguration {
+  return {
+    ssr: { resolve: { conditions: ["@corosync/source"] } },
+    test: {
+      name,
+      include: [include],
+      exclude: ["**/*.interop.test.ts", "**/{dist,node_modules,template}/**", leftOut, ...exclude],
+      // Loading all modules anew for each file took more than half of the time. A test leaves nothing behind in one.
+      isolate: include === MOCKING,
+      setupFiles: "tools/test-run/setup.ts",
+      // Generous, because the only thing that a slow machine should change is how long it takes. Simulations may
+      // have to wait for a processor, too.
+      testTimeout: name === "simulations" || name === "simulator" ? 600_000 : 60_000,
+      hookTimeout: 60_000,
+    },
+  };
+}
+
+/** Projects share neither workers nor transformed modules, so a run of everything has as few as possible. */
+const byKind = () => [
+  project("shared", ALL, [MOCKING, SIMULATIONS]),
+  project("isolated", MOCKING),
+  project("simulations", SIMULATIONS),
+];
+
+const byFolder = () =>
+  PARENTS.flatMap((parent) =>
+    readdirSync(parent, { withFileTypes: true })
+      .filter((entry) => entry.isDirectory())
+      .map(({ name }) => project(name, `${parent}/${name}/**/*.test.ts`)),
+  );
+
 /**
- * The unit tests. Every package, app and tool is a vitest project of its own, named after its folder:
+ * The unit tests. With `--project`, every package, app and tool is a project, named after its folder:
  * `npx vitest run --config vitest.workspace.ts --project totem`. Workspace packages resolve to their sources, by the
  * "@corosync/source" export condition; tests that start programs take them from the build, which is brought up to date.
  */
@@ -21,19 +55,6 @@ export default defineConfig({
     globalSetup: "tools/test-run/build.ts",
     // One less than there are processors, which is the default, leaves one of two idle: many tests wait for daemons.
     maxWorkers: Math.max(2, availableParallelism() - 1),
-    projects: folders.map(({ name, root }) => ({
-      root,
-      ssr: { resolve: { conditions: ["@corosync/source"] } },
-      test: {
-        name,
-        include: ["**/*.test.ts"],
-        exclude: ["**/*.interop.test.ts", "dist/**", "node_modules/**", "template/**", leftOut],
-        // Loading all modules anew for each file took more than half of the time. A test leaves nothing behind in one.
-        isolate: false,
-        // Generous, because the only thing that a slow machine should change is how long it takes.
-        testTimeout: 60_000,
-        hookTimeout: 60_000,
-      },
-    })),
+    projects: process.argv.some((arg) => arg.startsWith("--project")) ? byFolder() : byKind(),
   },
 });

@@ -26,25 +26,15 @@ export function whyNoInterop(lacks, namespaceFault) {
 }
 
 /**
- * Asks the lab, whose hosts the tests run in, what this machine lacks.
+ * Asks the lab and the distribution, whose packages are tried out too, what this machine lacks for the interop tests.
  *
  * @param {string} root folder of the built workspace
  * @returns {Promise<string[]>}
  */
-export async function labLacks(root) {
-  const lab = await import(join(root, "tools", "lab", "dist", "index.js"));
-  return [...lab.labPrerequisites(), ...lab.singleTestPrerequisites()];
-}
-
-/**
- * Asks the distribution, whose packages are tried out in the interop tests too, what this machine lacks.
- *
- * @param {string} root folder of the built workspace
- * @returns {Promise<string[]>}
- */
-export async function distributionLacks(root) {
+export async function interopLacks(root) {
   const { debianPrerequisites } = await import(join(root, "tools", "distribution", "dist", "index.js"));
-  return debianPrerequisites();
+  const lab = await import(join(root, "tools", "lab", "dist", "index.js"));
+  return [...lab.labPrerequisites(), ...debianPrerequisites(), ...lab.singleTestPrerequisites()];
 }
 
 /**

@@ -1,7 +1,7 @@
 // @ts-check
 
 const USAGE = `usage: test-run.mjs [--unit | --interop]
-  without an option: the build, every check, the unit tests; with CI=true also long ones and those with C Corosync
+  without an option: the build, the checks, the unit tests; with CI=true also long ones and those with C Corosync
   --unit      the build and the unit tests
   --interop   the build and the tests with C Corosync`;
 

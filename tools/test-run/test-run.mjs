@@ -1,52 +1,48 @@
 // @ts-check
 // The script behind `npm test`: it builds, runs the checks and tests, and prints a summary.
 // It is plain JavaScript, because nothing is installed or built yet.
-import { spawnSync } from "node:child_process";
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { delimiter, dirname, join } from "node:path";
-import { fileURLToPath } from "node:url";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { availableParallelism, tmpdir } from "node:os";
+import { join } from "node:path";
 import { installPackages } from "../start/installation.mjs";
-import { distributionLacks, labLacks, namespaceFault, whyNoInterop } from "./interop-needs.mjs";
+import { root, run } from "./commands.mjs";
+import { interopLacks, namespaceFault, whyNoInterop } from "./interop-needs.mjs";
 import { readPart } from "./part.mjs";
 import { countRun, summary } from "./totals.mjs";
 
+/** @import { RunOptions } from "./commands.mjs" */
 /** @import { Totals } from "./totals.mjs" */
 
-const root = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
 /** With CI set, nothing may be skipped. Without it, the run is quick enough to repeat after every change. */
 const mustRunAll = /^(1|true)$/i.test(process.env["CI"] ?? "");
 
 /** The other versions of Node on which the tests of all packages must pass. */
 const OTHER_NODES = [24, 26];
 
-/** @type {NodeJS.ProcessEnv} */
-const environment = {
-  ...process.env,
-  PATH: `${join(root, "node_modules", ".bin")}${delimiter}${process.env["PATH"]}`,
-  TURBO_TELEMETRY_DISABLED: "1",
-};
-
-/** The checks that turbo runs side by side, between the build and the tests. */
-const CHECKS = ["docs", "check:unused", "lint", "check:types"];
+const UNIT = "vitest.workspace.ts";
+const INTEROP = "vitest.interop.ts";
+/** Files named `*.long.test.ts` take several seconds or more, and run with CI set. */
+const WITHOUT_LONG = { env: { TESTS_LEFT_OUT: "**/*.long.test.ts" } };
+const SIMULATIONS = "packages/simulator/test/*.long.test.ts";
+const WHEN_IDLE = { background: true, idle: true };
 
 /** @type {Totals[]} */
 const runs = [];
 const part = partOrUsage();
 installPackages(root);
-if (step("build", "turbo", "run", "build")) {
-  if (part === "all") {
-    step("checks", "turbo", "run", ...CHECKS, "--continue");
-    step("layers", "turbo", "boundaries");
+if (await step("build", ["turbo", "run", "build"])) {
+  if (part === "--unit") await (mustRunAll ? unit().then(() => simulations({})) : unit());
+  else if (part === "--interop") await interop();
+  else if (mustRunAll) await everything();
+  else {
+    await Promise.all([unit(), checks([], { background: true })]);
+    console.log(
+      "skipping the long tests, the interop tests, fuzzing, typedoc and knip; CI=true includes them",
+    );
   }
-  if (part !== "--interop") unit();
-  if (part === "all") runs.push(fuzz());
-  if (part === "--interop" || (part === "all" && mustRunAll)) await interop();
-  if (!mustRunAll && part === "all")
-    console.log("skipping the long tests and the interop tests; run CI=true npm test to include them");
 }
 console.log(summary(runs));
-process.exitCode = runs.some((run) => run.failures.length > 0) ? 1 : 0;
+process.exitCode = runs.some((totals) => totals.failures.length > 0) ? 1 : 0;
 
 /** Reads the arguments, and exits with 2 if they are wrong. */
 function partOrUsage() {
@@ -58,86 +54,96 @@ function partOrUsage() {
   }
 }
 
-/**
- * Runs one command; its failure counts as a failed test.
- *
- * @param {string} what
- * @param {string} command
- * @param {string[]} args
- * @returns {boolean} whether it succeeded
- */
-function step(what, command, ...args) {
-  console.log(`--- ${what}`);
-  if (run(command, args) === 0) return true;
-  fail(`${what} failed`);
-  return false;
+/** The interop tests mostly wait for timeouts, so all that only computes runs meanwhile, on one processor. */
+async function everything() {
+  await unit();
+  await interop(async () => {
+    await checks(["docs", "check:unused"], WHEN_IDLE);
+    await simulations(WHEN_IDLE);
+    // The fuzzer prints its random seed, and how to replay what it finds.
+    const fuzzer = ["node", "tools/fuzz/dist/main.js", "--seconds", "60"];
+    if (await step("fuzzing", fuzzer, WHEN_IDLE)) runs.push({ passed: 1, failures: [], skipped: 0 });
+  });
 }
 
-/** Files named `*.long.test.ts` take several seconds or more, and run with CI set. */
-function unit() {
-  if (mustRunAll) runs.push(vitest(["vitest"], "vitest.workspace.ts"));
-  environment["TESTS_LEFT_OUT"] = "**/*.long.test.ts";
-  if (!mustRunAll) runs.push(vitest(["vitest"], "vitest.workspace.ts"));
-  if (!mustRunAll) return;
-  const packages = readdirSync(join(root, "packages")).flatMap((name) => ["--project", name]);
+/** @param {string[]} more tasks of turbo @param {RunOptions} options */
+async function checks(more, options) {
+  const tasks = ["check:types", "lint", ...more];
+  await step("checks", ["turbo", "run", ...tasks, "--continue", "--concurrency=1"], options);
+  await step("layers", ["turbo", "boundaries"], options);
+}
+
+async function unit() {
+  if (!mustRunAll) return vitest("unit tests", [UNIT], WITHOUT_LONG);
+  // Most long tests wait for daemons, so there is one worker more than there are processors.
+  const workers = `--maxWorkers=${availableParallelism() + 1}`;
+  await vitest("unit tests and long tests", [UNIT, workers], { env: { TESTS_LEFT_OUT: SIMULATIONS } });
   for (const version of OTHER_NODES) {
     const node = `node-${process.platform}-${process.arch}@${version}`;
     const program = join(root, "node_modules", "vitest", "vitest.mjs");
-    const command = ["npm", "exec", "--yes", `--package=${node}`, "--", "node", program];
-    runs.push(vitest(command, "vitest.workspace.ts", ...packages));
+    const starter = ["npm", "exec", "--yes", `--package=${node}`, "--", "node", program];
+    await vitest(`unit tests on Node ${version}`, [UNIT, join(root, "packages/")], WITHOUT_LONG, starter);
   }
 }
 
+/** @param {RunOptions} options */
+function simulations(options) {
+  const workers = options.background ? ["--maxWorkers=1"] : [];
+  return vitest("simulations", [UNIT, "--project=simulator", ".long.test.ts", ...workers], options);
+}
+
 /**
- * Runs the fuzzer with a random seed. It prints the seed, and how to replay what it finds.
+ * Runs the tests with C Corosync and Debian's tools. Most create their own hosts.
  *
- * @returns {Totals} one test
+ * @param {() => Promise<void>} [meanwhile] runs beside those that measure no speed
  */
-function fuzz() {
-  const seconds = mustRunAll ? "60" : "5";
-  const passed = step("fuzzing", "node", "tools/fuzz/dist/main.js", "--seconds", seconds);
-  return { passed: passed ? 1 : 0, failures: [], skipped: 0 };
-}
-
-/** Runs the tests with C Corosync and Debian's tools. Most create their own hosts. */
-async function interop() {
-  const lacks = [...(await labLacks(root)), ...(await distributionLacks(root))];
-  const reason = whyNoInterop(lacks, namespaceFault);
-  if (reason === undefined) runs.push(vitest(["vitest"], "vitest.interop.ts"));
-  else if (mustRunAll) fail(`the interop tests are required when CI is set, but cannot run: ${reason}`);
-  else console.log(`skipping the interop tests: ${reason}`);
+async function interop(meanwhile = async () => {}) {
+  const reason = whyNoInterop(await interopLacks(root), namespaceFault);
+  if (reason !== undefined) {
+    if (mustRunAll) fail(`the interop tests are required when CI is set, but cannot run: ${reason}`);
+    else console.log(`skipping the interop tests: ${reason}`);
+    return meanwhile();
+  }
+  await Promise.all([vitest("interop tests", [INTEROP, "--project=!speed"]), meanwhile()]);
+  await vitest("interop tests of speed", [INTEROP, "--project=speed"]);
 }
 
 /**
- * @param {string[]} command that starts vitest
- * @param {string} config
- * @param {string[]} options
- * @returns {Totals}
+ * Runs one command; its failure counts as a failed test.
+ *
+ * @param {string} title
+ * @param {string[]} command
+ * @param {RunOptions} [options]
+ * @returns {Promise<boolean>} whether it succeeded
  */
-function vitest([program = "vitest", ...args], config, ...options) {
-  console.log(`--- ${[program, ...args.slice(0, 3)].join(" ")} ${config}`);
+async function step(title, command, options) {
+  if ((await run(title, command, options)) === 0) return true;
+  fail(`${title} failed`);
+  return false;
+}
+
+/**
+ * Runs vitest, and counts its tests.
+ *
+ * @param {string} title
+ * @param {string[]} args the configuration file, and further arguments
+ * @param {RunOptions} [options]
+ * @param {string[]} [starter] the command that starts vitest
+ */
+async function vitest(title, args, options = {}, starter = ["vitest"]) {
   const folder = mkdtempSync(join(tmpdir(), "test-run-"));
   const report = join(folder, "report.json");
   try {
     const reporters = ["--reporter=default", "--reporter=json", `--outputFile.json=${report}`];
-    const exitCode = run(program, [...args, "run", "--config", config, ...options, ...reporters]);
+    const command = [...starter, "run", "--config", ...args, ...reporters];
+    // Other tests may be running the built programs, so the build must not be touched again.
+    const exitCode = await run(title, command, { ...options, env: { ...options.env, TESTS_BUILT: "1" } });
     const totals = countRun(readText(report), exitCode);
     if (mustRunAll && totals.skipped > 0) fail(`${totals.skipped} tests were skipped although CI is set`);
-    return totals;
+    runs.push(totals);
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
-}
-
-/**
- * @param {string} command
- * @param {string[]} args
- * @returns {number} the exit code; 1 when the command did not end by itself
- */
-function run(command, args) {
-  const result = spawnSync(command, args, { cwd: root, env: environment, stdio: "inherit" });
-  if (result.error) console.error(`${command}: ${result.error.message}`);
-  return result.status ?? 1;
 }
 
 /** @param {string} message */

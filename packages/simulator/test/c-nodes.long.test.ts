@@ -12,7 +12,7 @@ async function chaos(seed: number, cNodes: number): Promise<Error | null> {
 }
 
 /** Nodes of `--c-nodes` behave as corosync 3.1.7 does, defects included. */
-describe("nodes with the defects of C", { timeout: 60_000 }, () => {
+describe("nodes with the defects of C", () => {
   it("interoperate with the others when there are no faults", async () => {
     await expectPasses({ change: { cNodes: 3 } });
   });

@@ -16,7 +16,7 @@ async function expectNotWorse(scenario: Scenario): Promise<void> {
 }
 
 /** `npm run simulate:differential -- --seeds 1000` runs many more. */
-describe("our nodes do no worse than nodes with the timing of C", { timeout: 240_000 }, () => {
+describe("our nodes do no worse than nodes with the timing of C", () => {
   it.each(Object.entries(KNOWN_CASES))("%s", (_, scenario) => expectNotWorse(scenario));
 
   it.each([1, 2, 3, 4, ...KNOWN_SEEDS])("in the random case %i", (seed) => expectNotWorse(randomCase(seed)));

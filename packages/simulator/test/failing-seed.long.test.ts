@@ -25,7 +25,7 @@ function simulate(args: readonly string[]): string {
   return spawnSync(process.execPath, [PROGRAM, ...args], { encoding: "utf8" }).stdout;
 }
 
-describe("a seed that fails", { timeout: 120_000 }, () => {
+describe("a seed that fails", () => {
   it("is shrunk to one or two faults that still fail the same checker", async () => {
     const options: SimulationOptions = {
       seed: 1,

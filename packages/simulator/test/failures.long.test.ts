@@ -8,7 +8,7 @@ import {
   runSimulation,
 } from "../src/index.ts";
 
-describe("failures (spec totem 19)", { timeout: 240_000 }, () => {
+describe("failures (spec totem 19)", () => {
   it.each(FAILURE_SCENARIOS.map((scenario) => [scenario.title, scenario] as const))(
     "%s",
     async (_, scenario) => {

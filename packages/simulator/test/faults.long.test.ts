@@ -9,7 +9,7 @@ type Counted = Exclude<keyof Counts, "faults">;
 const NODES = [1, 2, 3, 4, 5];
 const others = NODES.filter((id) => id !== 2);
 
-describe("per-packet faults occur, and all properties hold", { timeout: 60_000 }, () => {
+describe("per-packet faults occur, and all properties hold", () => {
   const cases: readonly (readonly [string, Partial<Profile>, Counted])[] = [
     ["loss", { loss: 0.05 }, "lost"],
     ["duplication", { duplication: 0.1 }, "duplicated"],
@@ -41,7 +41,7 @@ describe("per-packet faults occur, and all properties hold", { timeout: 60_000 }
   });
 });
 
-describe("a scheduled fault occurs, and all properties hold", { timeout: 60_000 }, () => {
+describe("a scheduled fault occurs, and all properties hold", () => {
   const at = 3000;
   const cases: readonly (readonly [string, Fault, Counted | null])[] = [
     ["a partition", { kind: "partition", atMs: at, sides: [[1, 2]], forMs: 1500 }, "separated"],
@@ -151,7 +151,7 @@ describe("a scheduled fault occurs, and all properties hold", { timeout: 60_000 
   });
 });
 
-describe("sequence numbers close to 2^32", { timeout: 60_000 }, () => {
+describe("sequence numbers close to 2^32", () => {
   it("wrap for messages, tokens and rings without loss", async () => {
     const { counts } = await expectPasses({ change: { wrapWithin: 200 } });
     expect(counts.sequenceWraps).toBeGreaterThan(0);
@@ -172,7 +172,7 @@ describe("sequence numbers close to 2^32", { timeout: 60_000 }, () => {
   });
 });
 
-describe("processes", { timeout: 60_000 }, () => {
+describe("processes", () => {
   it("join, leave and die in many groups", async () => {
     const { counts } = await expectPasses({ change: { churn: 0.6, groups: 30, processes: 8 } });
     expect(counts.joins).toBeGreaterThan(50);

@@ -25,7 +25,7 @@ function longestGap(deliveries: readonly number[], fromMs: number, toMs: number)
   return Math.max(...within.map((ms, i) => ms - (within[i - 1] ?? fromMs)));
 }
 
-describe("a ring over two links of knet", { timeout: 120_000 }, () => {
+describe("a ring over two links of knet", () => {
   it.each([600, 1500, 4000, 9000])("survives when one is cut after %d ms", async (atMs) => {
     for (const link of [0, 1])
       await ringStays({ kind: "link", atMs, link, nodes: ALL, loss: 1, forMs: 4000 }, atMs);

@@ -18,7 +18,7 @@ async function run(seed: number, nodeCount: number, change: Partial<Profile>, se
   return { result, checker: workload.checker };
 }
 
-describe("locks in the simulator", { timeout: 120_000 }, () => {
+describe("locks in the simulator", () => {
   it("have one holder in a quorate ring, growing tokens and an order, under every fault", async () => {
     let grants = 0;
     let losses = 0;

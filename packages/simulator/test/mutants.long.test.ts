@@ -12,7 +12,7 @@ const MUTANTS = [
 ];
 
 /** The whole list takes a quarter of an hour: `npm run simulate:mutants`. */
-it("kills a mutant of each kind within its budget", { timeout: 300_000 }, () => {
+it("kills a mutant of each kind within its budget", () => {
   const { status, stdout, stderr } = spawnSync(process.execPath, [program, "--only", MUTANTS.join()], {
     encoding: "utf8",
   });

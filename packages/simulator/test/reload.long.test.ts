@@ -5,7 +5,7 @@ import { expectSeedPasses } from "./run-cluster.ts";
 
 const seconds = (count: number) => count * 1000;
 
-describe("configurations that change", { timeout: 120_000 }, () => {
+describe("configurations that change", () => {
   it("are applied atomically under partitions, crashes and restarts", async () => {
     let reloads = 0;
     let refused = 0;

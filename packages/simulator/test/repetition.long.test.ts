@@ -21,7 +21,7 @@ function simulate(...args: string[]): string {
 
 const hashIn = (output: string): string => /trace ([0-9a-f]{8})/.exec(output)![1]!;
 
-describe("the same seed", { timeout: 120_000 }, () => {
+describe("the same seed", () => {
   it("gives the same trace, unlike a different seed or profile", async () => {
     const first = await run(7, "chaos", 6);
     expect((await run(7, "chaos", 6)).traceHash).toBe(first.traceHash);

@@ -13,7 +13,7 @@ async function run(seed: number, nodeCount: number, name: ProfileName, seconds: 
   return { result, checker: workload.checker, restores: workload.restores };
 }
 
-describe("replicas in the simulator", { timeout: 300_000 }, () => {
+describe("replicas in the simulator", () => {
   it.each(Object.keys(PROFILES) as ProfileName[])(
     "are equal, and keep what a majority has, under the profile %s",
     async (name) => {

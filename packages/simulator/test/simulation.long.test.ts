@@ -14,7 +14,7 @@ const FRESH: readonly (readonly [count: number, profile: ProfileName])[] = [
   [8, "knet"],
 ];
 
-describe("whole clusters under a seeded scheduler", { timeout: 120_000 }, () => {
+describe("whole clusters under a seeded scheduler", () => {
   it("keep order, virtual synchrony and liveness under every fault", async () => {
     for (let seed = 1; seed <= 8; seed++) await expectSeedPasses(seed, "chaos", 15, 2 + (seed % 5));
   });

@@ -15,7 +15,7 @@ function calibration(): number {
   return hash === 0.5 ? 0 : user / 1e6;
 }
 
-describe("speed", { timeout: 240_000 }, () => {
+describe("speed", () => {
   it("needs few events when idle, because the ring holds its token", async () => {
     const perSecond = async (profile: "idle" | "calm", seconds: number) => {
       const { counts, virtualMs, events } = await expectSeedPasses(1, profile, seconds);

@@ -1,0 +1,45 @@
+// @ts-check
+import { spawn } from "node:child_process";
+import { delimiter, join } from "node:path";
+import { fileURLToPath } from "node:url";
+
+export const root = fileURLToPath(new URL("../..", import.meta.url));
+
+/**
+ * @typedef {object} RunOptions
+ * @property {NodeJS.ProcessEnv} [env] further environment variables
+ * @property {boolean} [background] whether it runs beside another command; its output is then printed when it ends
+ * @property {boolean} [idle] whether it gets only the processor time that others leave
+ */
+
+/**
+ * Runs a command in the workspace's folder, with the programs of the installed packages on its path.
+ *
+ * @param {string} title
+ * @param {string[]} command
+ * @param {RunOptions} [options]
+ * @returns {Promise<number>} the exit code; 1 when the command did not end by itself
+ */
+export function run(title, command, { env, background = false, idle = false } = {}) {
+  const [program = "", ...args] = idle ? ["nice", "-n", "19", ...command] : command;
+  const PATH = `${join(root, "node_modules", ".bin")}${delimiter}${process.env["PATH"]}`;
+  const startMs = performance.now();
+  let output = background ? `--- ${title}\n` : "";
+  if (!background) console.log(`--- ${title}`);
+  const child = spawn(program, args, {
+    cwd: root,
+    env: { ...process.env, PATH, TURBO_TELEMETRY_DISABLED: "1", ...env },
+    stdio: background ? ["ignore", "pipe", "pipe"] : "inherit",
+  });
+  for (const stream of [child.stdout, child.stderr])
+    stream?.setEncoding("utf8").on("data", (text) => {
+      output += text;
+    });
+  child.on("error", (error) => console.error(`${program}: ${error.message}`));
+  return new Promise((resolve) =>
+    child.on("close", (code) => {
+      console.log(`${output}--- ${title}: ${Math.round((performance.now() - startMs) / 1000)} s`);
+      resolve(code ?? 1);
+    }),
+  );
+}

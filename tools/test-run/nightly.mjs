@@ -1,0 +1,50 @@
+// @ts-check
+// The script behind `npm run test:nightly`: it runs the suites that CI does not, one after the other, and prints a table.
+import { existsSync } from "node:fs";
+import { delimiter, join } from "node:path";
+import { installPackages } from "../start/installation.mjs";
+import { root, run } from "./commands.mjs";
+import { interopLacks, namespaceFault, whyNoInterop } from "./interop-needs.mjs";
+import { nightlySuites, selectSuites } from "./nightly-suites.mjs";
+
+const suites = suitesOrUsage();
+installPackages(root);
+if ((await run("build", ["turbo", "run", "build"])) !== 0) process.exit(1);
+
+// What is missing is said at once, and not hours later.
+const labLacks = suites.some(({ needsLab }) => needsLab) ? await interopLacks(root) : [];
+const plan = suites.map((suite) => ({ ...suite, obstacle: whyNot(suite) }));
+for (const { name, obstacle } of plan) if (obstacle) console.error(`${name} cannot run: ${obstacle}`);
+
+const rows = [];
+for (const { name, command, obstacle } of plan) {
+  const startMs = performance.now();
+  const passed = obstacle === undefined && (await run(name, command)) === 0;
+  if (!passed) process.exitCode = 1;
+  const result = passed ? "passed" : obstacle ? `not run: ${obstacle}` : "FAILED";
+  rows.push(row(name, ((performance.now() - startMs) / 60_000).toFixed(1), result));
+}
+console.log(["", row("suite", "minutes", "result"), ...rows].join("\n"));
+
+/** Reads the arguments, and exits with 2 if they are wrong. */
+function suitesOrUsage() {
+  try {
+    return selectSuites(nightlySuites(root), process.argv.slice(2));
+  } catch (error) {
+    console.error(/** @type {Error} */ (error).message);
+    process.exit(2);
+  }
+}
+
+/** @param {import("./nightly-suites.mjs").Suite} suite @returns {string | undefined} what to provide for it */
+function whyNot({ needsLab, programs = [] }) {
+  if (!needsLab) return undefined;
+  const folders = (process.env["PATH"] ?? "").split(delimiter);
+  const missing = programs.filter((program) => !folders.some((folder) => existsSync(join(folder, program))));
+  return whyNoInterop([...labLacks, ...missing.map((name) => `apt-get install ${name}`)], namespaceFault);
+}
+
+/** @param {string} name @param {string} minutes @param {string} result */
+function row(name, minutes, result) {
+  return `${name.padEnd(24)}${minutes.padStart(7)}  ${result}`;
+}

@@ -1,0 +1,8 @@
+import { expect, it } from "vitest";
+
+it("the quick comparison of bytes accepts only what vitest's own accepts", () => {
+  expect({ bytes: Uint8Array.of(0, 1, 2).subarray(1) }).toEqual({ bytes: Uint8Array.of(1, 2) });
+  expect(Uint8Array.of(1, 2)).not.toEqual(Uint8Array.of(1, 3));
+  expect(Uint8Array.of(1, 2)).not.toEqual(Uint8Array.of(1, 2, 0));
+  expect(Uint8Array.of(1, 2)).not.toStrictEqual(Buffer.of(1, 2));
+});

@@ -1,0 +1,21 @@
+// Runs before each file of unit tests.
+import { afterAll, expect, vi } from "vitest";
+
+/** Recognizes equal bytes at once; vitest takes microseconds for each. It still compares, and shows, those that differ. */
+function equalBytes(a: unknown, b: unknown): true | undefined {
+  const comparable = a instanceof Uint8Array && b instanceof Uint8Array && a.constructor === b.constructor;
+  return (comparable && Buffer.compare(a, b) === 0) || undefined;
+}
+
+// Files share a worker, and the testers of a worker add up.
+const worker = globalThis as { comparesBytes?: true };
+if (!worker.comparesBytes) expect.addEqualityTesters([equalBytes]);
+worker.comparesBytes = true;
+
+// For the same reason, a file that fails halfway must not leave its fakes to the next one.
+afterAll(() => {
+  vi.useRealTimers();
+  vi.restoreAllMocks();
+  vi.unstubAllEnvs();
+  vi.unstubAllGlobals();
+});
