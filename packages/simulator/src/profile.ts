@@ -280,7 +280,3 @@ export const PROFILES = {
 
 /** One of `PROFILES`. */
 export type ProfileName = keyof typeof PROFILES;
-
-export function isProfileName(name: string): name is ProfileName {
-  return Object.hasOwn(PROFILES, name);
-}
