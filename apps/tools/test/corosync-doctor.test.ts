@@ -1,5 +1,6 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
+import { measured } from "../src/doctor/ask-daemon.ts";
 import type { CauseName } from "../src/doctor/cause.ts";
 import { diagnose, needsSecondPass } from "../src/doctor/diagnose.ts";
 import type { Evidence, FileFinding } from "../src/doctor/evidence.ts";
@@ -317,7 +318,9 @@ const PROBLEMS: readonly (readonly [CauseName, string, Difference])[] = [
   ],
 ];
 
+const withMtu = (mtuBytes: number) => ({ interfaces: [{ link: 0, name: "eth0", mtuBytes }] });
 const ADVICE: readonly (readonly [CauseName, string, Difference])[] = [
+  ["mtu-mismatch", "different MTUs", { reports: { 1: withMtu(1500), 2: withMtu(9000) } }],
   [
     "file-setting",
     "a key without effect",
@@ -604,4 +607,20 @@ it.each<[string, boolean, Difference]>([
   ["a node that may be joining", true, heard({})],
 ])("needs a second pass for %s: %s", (_, wanted, difference) => {
   expect(needsSecondPass(evidence(difference))).toBe(wanted);
+});
+
+it("keeps the pings of the measurement, the events of the window, and the clients that read nothing", () => {
+  const client = (pid: number, sentEvents: number) => ({ name: "app", pid, queuedEvents: 70, sentEvents });
+  const first = status({ uptimeMs: 1000, links: [link(2)], clients: [client(8, 5), client(9, 5)] });
+  const last = status({
+    ...{ uptimeMs: 4000, cpuWaitMs: 1500, rings: [ring(70), ring(50)] },
+    links: [link(2, { pings: 300, pongs: 250, failuresAgoMs: [70_000, 50_000] })],
+    clients: [client(8, 6), client(9, 5)],
+  });
+  expect(measured(first, last, 60_000)).toMatchObject({
+    ...{ cpuWaitShare: 0.5, rings: [ring(50)], clients: [{ pid: 9 }] },
+    links: [{ pings: 150, pongs: 100, failuresAgoMs: [50_000] }],
+  });
+  // A node that has answered only once shows no lack of progress.
+  expect(measured(last, last, 60_000).clients).toEqual([]);
 });

@@ -8,8 +8,6 @@ export interface TappedPacket {
   readonly isForOtherHost: boolean;
   /** The index of the interface that received or sent it. */
   readonly interfaceIndex: number;
-  /** Address of the interface that sent it, six bytes in hexadecimal with colons; "" where there is none. */
-  readonly sender: string;
   /** The packet from its IP or ARP header on, truncated to the tap's buffer. It is valid until the next packet is read. */
   readonly bytes: Uint8Array;
   /** The length of the whole packet. */
@@ -118,7 +116,6 @@ export function openPacketTap(library: ReturnType<typeof koffi.load>): PacketTap
           outgoing: address[10] === PACKET_OUTGOING,
           isForOtherHost: address[10] === PACKET_OTHERHOST,
           interfaceIndex: fields.getInt32(4, true),
-          sender: hardwareAddress(address.subarray(12, 12 + Math.min(8, address[11]!))),
           bytes: packet.subarray(0, Math.min(lengthBytes, PACKET_BYTES)),
           lengthBytes,
         };
@@ -137,8 +134,4 @@ function filterProgram(): Uint8Array {
     program.setUint32(index * 8 + 4, operand, true);
   }
   return new Uint8Array(program.buffer);
-}
-
-function hardwareAddress(bytes: Uint8Array): string {
-  return [...bytes].map((byte) => byte.toString(16).padStart(2, "0")).join(":");
 }

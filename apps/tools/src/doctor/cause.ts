@@ -47,7 +47,6 @@ export const CAUSES = {
   "quorum-device": "votes",
   // Causes of a ring that works badly.
   "settings-mismatch": "present",
-  "mtu-mismatch": "present",
   "token-short": "past",
   scheduling: "present",
   latency: "present",
@@ -66,6 +65,7 @@ export const CAUSES = {
   "key-not-loaded": "none",
   "not-loaded": "none",
   "votes-changed": "none",
+  "mtu-mismatch": "none",
   "foreign-packets": "none",
   "no-quorum-provider": "none",
   "two-node-missing": "none",

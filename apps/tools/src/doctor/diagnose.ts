@@ -45,7 +45,7 @@ export function diagnose(evidence: Evidence): Diagnosis {
     ...causesOnHost(evidence),
     ...reportedCauses(evidence, symptoms),
     ...causesBetweenNodes(evidence),
-    ...causesInSettings(evidence, symptoms.length > 0),
+    ...causesInSettings(evidence),
     ...causesInVotes(evidence),
     ...causesOnPaths(evidence, symptoms),
   ];

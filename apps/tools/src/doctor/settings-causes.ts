@@ -21,8 +21,8 @@ interface Difference {
   readonly groups: readonly (readonly [value: string, nodeIds: readonly number[]])[];
 }
 
-/** Compares what the nodes run with. @param isDisturbed whether the cluster has symptoms */
-export function causesInSettings(evidence: Evidence, isDisturbed: boolean): readonly Cause[] {
+/** Compares what the nodes run with. */
+export function causesInSettings(evidence: Evidence): readonly Cause[] {
   const { daemon } = evidence;
   if (daemon.state !== "answers") return [];
   const lists = nodelistMismatch(evidence, daemon);
@@ -30,7 +30,7 @@ export function causesInSettings(evidence: Evidence, isDisturbed: boolean): read
     ...lists,
     // The timeouts grow with the nodelist.
     ...(lists[0]?.severity === "problem" ? [] : settingsMismatch(evidence, daemon)),
-    ...mtuMismatch(evidence, daemon, isDisturbed),
+    ...mtuMismatch(evidence, daemon),
     ...otherClusterNames(evidence, daemon),
     ...otherVersions(evidence, daemon),
     ...shortToken(evidence, daemon),
@@ -124,15 +124,16 @@ function settingsMismatch(evidence: Evidence, daemon: DaemonAnswers): readonly C
   return [rank(found[0]!) < ESSENTIAL.length ? cause : { ...cause, severity: "advice" }];
 }
 
-function mtuMismatch(evidence: Evidence, daemon: DaemonAnswers, isDisturbed: boolean): readonly Cause[] {
+/** This is only advice, since knet adapts to the path. Large packets that are lost are measured. */
+function mtuMismatch(evidence: Evidence, daemon: DaemonAnswers): readonly Cause[] {
   const found = daemon.interfaces.flatMap(({ link }) =>
     difference(
       reportsOf(daemon),
       `The MTU of link ${link}`,
-      ({ interfaces }) => interfaces.find((one) => one.link === link)?.mtuBytes || null,
+      ({ interfaces }) => interfaces.find((one) => one.link === link && one.name !== "lo")?.mtuBytes || null,
     ),
   );
-  return found.map((one) => (isDisturbed ? problem : advice)("mtu-mismatch", describe(evidence, one), []));
+  return found.map((one) => advice("mtu-mismatch", describe(evidence, one), []));
 }
 
 function withOtherName({ nodes }: DaemonAnswers) {

@@ -42,7 +42,7 @@ function record(packets: readonly Uint8Array[], forOtherHost: readonly number[] 
   const traffic = new TrafficRecord((payload, sender) => reader.read(payload, sender), [5405], ["192.0.2.3"]);
   for (const [at, bytes] of packets.entries()) {
     const isForOtherHost = forOtherHost.includes(at);
-    traffic.add({ outgoing: false, isForOtherHost, interfaceIndex: 7, sender: "02:00:00:00:00:03", bytes });
+    traffic.add({ outgoing: false, isForOtherHost, interfaceIndex: 7, bytes });
   }
   return traffic.summary(1000).peers;
 }

@@ -34,7 +34,7 @@ export async function readMembershipHistory(
 }
 
 /** Parses the value of a key `stats.membership.*`. Returns null if it cannot be read, as from another version. */
-export function readMembershipRecord(text: string): MembershipRecord | null {
+function readMembershipRecord(text: string): MembershipRecord | null {
   const { success, output } = v.safeParse(v.pipe(v.string(), v.parseJson(), RECORD), text);
   return success ? output : null;
 }

@@ -4,6 +4,7 @@ import type { Fault } from "./run-faults.ts";
 import type { TestCluster } from "./test-cluster.ts";
 
 const NOBODY = 65_534;
+const PRIVATE_ADDRESS = "198.51.100.2";
 
 /** A fault in the configuration file of a node whose daemon is not running. */
 function inFile(
@@ -392,9 +393,12 @@ export const FAULTS: readonly Fault[] = [
     heal: (cluster) => cluster.reload(),
   },
 
-  firewall("A firewall drops incoming packets, with udpu", "udpu", { 1: "one-way-link", 3: "unknown" }, [
-    "-A INPUT -p udp -j DROP",
-  ]),
+  {
+    ...firewall("A firewall drops incoming packets, with udpu", "udpu", { 1: "one-way-link", 3: "unknown" }, [
+      "-A INPUT -p udp -j DROP",
+    ]),
+    expectedWithC: { 1: "unknown", 3: "unknown" },
+  },
   firewall(
     "Large packets do not arrive, with udpu",
     "udpu",
@@ -453,4 +457,24 @@ export const HEALTHY: readonly Fault[] = [
     ["-A INPUT -p udp --dport 5405:5406 -j ACCEPT", "-A INPUT -i lo -j ACCEPT", "-P INPUT DROP"],
     null,
   ),
+  {
+    title: "A node behind 1:1 NAT has its private address in its own file",
+    cluster: "nat",
+    expected: { 1: "healthy", 2: "healthy" },
+    remaining: [1, 2, 3],
+    inject: async (cluster) => {
+      const { address } = cluster.lab.host(2);
+      await cluster.lab.node(2).stop();
+      await cluster.run(2, "ip", "address", "add", `${PRIVATE_ADDRESS}/32`, "dev", "lo");
+      for (const rule of [
+        `PREROUTING -p udp -d ${address} -j DNAT --to ${PRIVATE_ADDRESS}`,
+        `POSTROUTING -s ${PRIVATE_ADDRESS} -j SNAT --to ${address}`,
+      ])
+        await cluster.run(2, ...`iptables -w -t nat -A ${rule}`.split(" "));
+      cluster.edit(2, (text) => text.replace(`ring0_addr: ${address}\n`, `ring0_addr: ${PRIVATE_ADDRESS}\n`));
+      cluster.start(2);
+    },
+    // Nothing else uses this cluster.
+    heal: async () => undefined,
+  },
 ];

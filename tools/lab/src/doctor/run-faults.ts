@@ -7,9 +7,12 @@ export interface FaultResult {
   readonly passed: boolean;
 }
 
-/** Returns the faults that can be noticed with daemons of the given kind. */
+/** Returns the faults that can be noticed with daemons of the given kind, each with the answers for that kind. */
 export function detectable(faults: readonly Fault[], kind: DaemonKind): readonly Fault[] {
-  return faults.filter(({ needsOurDaemon }) => kind === "ts" || needsOurDaemon !== true);
+  if (kind === "ts") return faults;
+  return faults
+    .filter(({ needsOurDaemon }) => needsOurDaemon !== true)
+    .map((fault) => ({ ...fault, expected: fault.expectedWithC ?? fault.expected }));
 }
 
 /** Tests faults, grouped by the cluster that they need. @param log called with one line for each fault */
@@ -72,6 +75,8 @@ export interface Fault {
   readonly cluster: ClusterName;
   /** The expected diagnosis on each node where the doctor runs. */
   readonly expected: Readonly<Record<number, Answer>>;
+  /** Replaces `expected` where C Corosync tells less than our daemon. */
+  readonly expectedWithC?: Fault["expected"];
   /** Matches the text of the first cause, where its name alone could mean something else. */
   readonly pattern?: RegExp;
   /** The nodes that have to be in a ring without the others before the doctor runs. */

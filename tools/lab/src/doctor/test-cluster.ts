@@ -7,7 +7,7 @@ import { CommandError } from "../execute.ts";
 import { createLab, type Lab } from "../lab.ts";
 
 /** The names of the test clusters. Each is reused for many faults. */
-export type ClusterName = "files" | "knet" | "udpu" | "pair";
+export type ClusterName = "files" | "knet" | "udpu" | "pair" | "nat";
 
 const DOCTOR = resolve(import.meta.dirname, "../../../../apps/tools/bin/corosync-doctor.cjs");
 const CFGTOOL = resolve(DOCTOR, "../corosync-cfgtool.cjs");
@@ -24,6 +24,7 @@ const CONFIG: Readonly<Record<ClusterName, ConfigOptions>> = {
     tokenTimeoutMs: 1000,
     votequorum: true,
   },
+  nat: { transport: "knet", tokenTimeoutMs: 1000, votequorum: true },
   udpu: { transport: "udpu", tokenTimeoutMs: 1000, votequorum: true },
   pair: {
     transport: "knet",
