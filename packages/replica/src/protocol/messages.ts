@@ -59,6 +59,7 @@ const STATUS = v.object({
 /** What a member reports at the start of each view. */
 export type Status = Readonly<v.InferOutput<typeof STATUS>>;
 
+/** Ends the view `after` and begins `view`. With `after` null it ends any view. */
 const VIEW_CHANGE = v.object({
   kind: v.literal("viewChange"),
   view: TEXT,
@@ -66,8 +67,6 @@ const VIEW_CHANGE = v.object({
   /** The voters that the next term should have, if they are to change. */
   voters: v.nullable(VOTERS),
 });
-/** Ends the view `after` and begins `view`. With `after` null it ends any view. */
-export type ViewChange = Readonly<v.InferOutput<typeof VIEW_CHANGE>>;
 
 const FETCH = v.object({
   kind: v.literal("fetch"),
