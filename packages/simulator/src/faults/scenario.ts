@@ -44,7 +44,7 @@ export interface ScenarioOutcome {
   readonly medianDelayMs: number;
   /** The messages that the programs received, summed over all programs. */
   readonly deliveries: number;
-  /** For how long a node was quorate although a later quorate ring had excluded it. */
+  /** For how long a running node was quorate although a later quorate ring had excluded it. */
   readonly bothQuorateMs: number;
   /** The rings that nodes installed, in order. */
   readonly rings: readonly { readonly atMs: number; readonly nodeId: number; readonly members: string }[];
@@ -147,7 +147,9 @@ class Observer implements Workload {
 
   #sampleQuorum(): void {
     const { nodes, context } = this.#cluster;
-    const quorate = nodes.filter(({ alive, executive }) => alive && executive.quorum.quorate);
+    const quorate = nodes.filter(
+      ({ alive, paused, executive }) => alive && !paused && executive.quorum.quorate,
+    );
     const excludes = ({ executive: { quorum } }: SimulatedNode, other: SimulatedNode): boolean =>
       quorum.ringId.sequence > other.executive.quorum.ringId.sequence && !quorum.view.includes(other.nodeId);
     if (quorate.some((one) => quorate.some((other) => excludes(one, other))))

@@ -130,7 +130,11 @@ export function receiveJoin(core: RingCore, packet: ByteSpan): void {
       if (core.members.includes(join.systemFrom)) {
         if (older) return;
         noteJoinDuringHold(core, join);
-      } else if (isKeptOut(core, join.systemFrom) || isFutile(core, join) || isBeingInstalled(core)) return;
+      } else if (isKeptOut(core, join.systemFrom) || isBeingInstalled(core)) return;
+      else if (isFutile(core, join)) {
+        refuse(core, join.systemFrom);
+        return;
+      }
       noteProposal(core, join);
       processJoin(core, join);
       return;
@@ -154,6 +158,23 @@ export function receiveJoin(core: RingCore, packet: ByteSpan): void {
       core.transitions.gather(GatherReason.joinInRecovery);
       return;
   }
+}
+
+/**
+ * Tells a node that this ring goes on without it, as a new GATHER would, but without ending the ring. The node may still
+ * be quorate in its old ring, and would otherwise stay so until its consensus timeout.
+ */
+function refuse(core: RingCore, nodeId: number): void {
+  const join = encodeJoin({
+    systemFrom: core.nodeId,
+    leave: false,
+    processors: [...core.members, nodeId],
+    failed: [nodeId],
+    ringSequence: core.ringId.sequence,
+    ...reportUnreachable(core),
+  });
+  core.counters.memb_join_tx++;
+  core.environment.sendToken(nodeId, join, join.length);
 }
 
 /**

@@ -188,8 +188,9 @@ export function candidatesToExclude(core: RingCore): readonly number[] {
   const found: number[] = [];
   while (pairs.length > 0) {
     const count = (id: number) => new Set(pairs.filter((pair) => pair.includes(id)).flat()).size;
+    // A member that has restarted is in a later ring.
     const ringOf = (id: number) =>
-      members.includes(id) ? core.ringId.sequence : peers.get(id)?.ringSequence;
+      Math.max(members.includes(id) ? core.ringId.sequence : 0, peers.get(id)?.ringSequence ?? 0);
     const ringSize = (id: number) => candidates.filter((other) => ringOf(other) === ringOf(id)).length;
     const order = (a: number, b: number) =>
       Number(isResponsive(core, a)) - Number(isResponsive(core, b)) ||
@@ -231,7 +232,7 @@ function unreachableFrom(peer: Peer | undefined): readonly number[] {
   return peer === undefined ? [] : [...(peer.unlisted ?? []), ...peer.unheard];
 }
 
-/** Whether a join from outside the ring excludes a member or its own sender. Answering it would give the same ring again. */
+/** Whether a join from outside the ring excludes a member or its own sender. A GATHER would give the same ring again. */
 export function isFutile({ behaviour, members }: RingCore, { systemFrom, failed }: Join): boolean {
   return behaviour.handlePartialPartitions && failed.some((id) => id === systemFrom || members.includes(id));
 }
