@@ -3,13 +3,13 @@ import { createServer } from "node:net";
 import { fileURLToPath } from "node:url";
 import { LabProcess } from "@corosync/lab-process";
 import { afterEach, expect, it } from "vitest";
-import { MemoryCluster, type MemoryNode } from "./memory-cluster.ts";
+import { InProcessDaemons, type MemoryNode } from "./in-process-daemons.ts";
 
 const EXAMPLE = fileURLToPath(
   new URL("../../../examples/store-and-queue/store-and-queue.mjs", import.meta.url),
 );
 const programs: LabProcess[] = [];
-const ring = new MemoryCluster(3);
+const ring = new InProcessDaemons(3);
 
 afterEach(async () => {
   await Promise.all(programs.splice(0).map((program) => program.kill()));

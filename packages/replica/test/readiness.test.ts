@@ -1,9 +1,9 @@
 import { afterEach, expect, it, vi } from "vitest";
 import { replicatedMap } from "../src/index.ts";
-import { MemoryCluster } from "./memory-cluster.ts";
+import { InProcessDaemons } from "./in-process-daemons.ts";
 
 // These nodes have no quorum provider and so are always quorate: only the state can keep them from being ready.
-let nodes: MemoryCluster;
+let nodes: InProcessDaemons;
 afterEach(() => nodes.stop());
 
 const READY = { live: true, ready: true, reasons: [] };
@@ -11,7 +11,7 @@ const patiently = { timeoutMs: 20_000 };
 const notReady = (reason: RegExp) => ({ live: true, ready: false, reasons: [expect.stringMatching(reason)] });
 
 it("is ready only while a replicated state is writable, or once it is closed", async () => {
-  nodes = new MemoryCluster(2);
+  nodes = new InProcessDaemons(2);
   const [{ cluster }, two] = await Promise.all([nodes.start(1), nodes.start(2)]);
   const opening = replicatedMap(cluster, "orders");
   expect(await cluster.health(patiently)).toEqual(
@@ -27,7 +27,7 @@ it("is ready only while a replicated state is writable, or once it is closed", a
 });
 
 it("is not ready as soon as the majority is silent, before the state has turned read-only", async () => {
-  nodes = new MemoryCluster(2);
+  nodes = new InProcessDaemons(2);
   const [{ cluster }, two] = await Promise.all([nodes.start(1), nodes.start(2)]);
   const joining = vi.spyOn(two.cluster.cpg, "join");
   const [map] = await Promise.all([replicatedMap(cluster, "orders"), replicatedMap(two.cluster, "orders")]);
@@ -39,14 +39,14 @@ it("is not ready as soon as the majority is silent, before the state has turned 
 });
 
 it("forgets a state that could not be opened", async () => {
-  nodes = new MemoryCluster(2);
+  nodes = new InProcessDaemons(2);
   const { cluster } = await nodes.start(1);
   await expect(replicatedMap(cluster, "orders", { waitMs: 20 })).rejects.toThrow();
   expect(await cluster.health(patiently)).toEqual(READY);
 });
 
 it("is not ready after a member has failed, until the state is opened again", async () => {
-  nodes = new MemoryCluster(1);
+  nodes = new InProcessDaemons(1);
   const { cluster } = await nodes.start(1);
   const joining = vi.spyOn(cluster.cpg, "join");
   const map = await replicatedMap(cluster, "orders");

@@ -10,7 +10,7 @@ import {
   replicatedMap,
   type StateMachine,
 } from "../src/index.ts";
-import { MemoryCluster, type MemoryNode } from "./memory-cluster.ts";
+import { InProcessDaemons, type MemoryNode } from "./in-process-daemons.ts";
 
 const counter: StateMachine<{ sum: number }, number, number> = {
   initial: () => ({ sum: 0 }),
@@ -21,10 +21,10 @@ const counter: StateMachine<{ sum: number }, number, number> = {
   },
 };
 
-let ring: MemoryCluster;
+let ring: InProcessDaemons;
 let nodes: MemoryNode[];
 beforeEach(async () => {
-  ring = new MemoryCluster(3);
+  ring = new InProcessDaemons(3);
   nodes = await Promise.all([1, 2, 3].map((nodeId) => ring.start(nodeId)));
 });
 afterEach(() => {
@@ -81,7 +81,7 @@ describe("a replicated state", () => {
 
   it("takes a large state from another member when the first one dies half-way", async () => {
     await ring.stop();
-    ring = new MemoryCluster(4);
+    ring = new InProcessDaemons(4);
     nodes = await Promise.all([1, 2, 3].map((nodeId) => ring.start(nodeId)));
     const voters = { nodes: [1, 2, 3] };
     const item = "x".repeat(100_000);

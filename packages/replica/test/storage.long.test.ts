@@ -16,13 +16,13 @@ import type { Cluster } from "@corosync/client";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { replicate, replicatedMap, type StateMachine } from "../src/index.ts";
 import { LogFile } from "../src/storage/log-file.ts";
-import { MemoryCluster, type MemoryNode } from "./memory-cluster.ts";
+import { InProcessDaemons, type MemoryNode } from "./in-process-daemons.ts";
 
-let ring: MemoryCluster;
+let ring: InProcessDaemons;
 let folder: string;
 let nodes: MemoryNode[];
 beforeEach(async () => {
-  ring = new MemoryCluster(3);
+  ring = new InProcessDaemons(3);
   folder = mkdtempSync(join(tmpdir(), "storage-"));
   nodes = await Promise.all([1, 2, 3].map((nodeId) => ring.start(nodeId)));
 });

@@ -1,10 +1,10 @@
 import { randomInt } from "node:crypto";
 import { SeededRandom } from "@corosync/simulator/seeded-random";
 import { expect, it } from "vitest";
+import { FaultCluster } from "../src/doctor/fault-cluster.ts";
 import { FAULTS } from "../src/doctor/faults.ts";
 import type { Fault } from "../src/doctor/run-faults.ts";
 import { detectable, runFaults } from "../src/doctor/run-faults.ts";
-import { TestCluster } from "../src/doctor/test-cluster.ts";
 
 /** Five faults in a running cluster and five in files. `npm run test:doctor` tests all of them. */
 const DRAWN = { knet: 5, files: 5 } as const;
@@ -25,7 +25,7 @@ it("corosync-doctor diagnoses ten random faults", { timeout: 120_000 }, async ()
 it.concurrent.for(["knet", "udpu"] as const)(
   "a survey does not disturb C members, with %s",
   async (name, { expect }) => {
-    await using cluster = await TestCluster.open(name, "c", [1]);
+    await using cluster = await FaultCluster.open(name, "c", [1]);
     const logs = [2, 3].map((number) => cluster.lab.node(number).log);
     const before = logs.map(({ lines }) => lines.length);
     const rings = () => cluster.numbers.map((number) => cluster.lab.node(number).ring);

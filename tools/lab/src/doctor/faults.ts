@@ -1,7 +1,7 @@
 import { hostname } from "node:os";
 import type { ConfigOptions } from "../corosync-conf.ts";
+import type { FaultCluster } from "./fault-cluster.ts";
 import type { Fault } from "./run-faults.ts";
-import type { TestCluster } from "./test-cluster.ts";
 
 const NOBODY = 65_534;
 const PRIVATE_ADDRESS = "198.51.100.2";
@@ -10,7 +10,7 @@ const PRIVATE_ADDRESS = "198.51.100.2";
 function inFile(
   title: string,
   pattern: RegExp,
-  change: (text: string, cluster: TestCluster) => string,
+  change: (text: string, cluster: FaultCluster) => string,
 ): Fault {
   return {
     title,

@@ -1,5 +1,5 @@
 import type { DaemonKind } from "../daemon-node.ts";
-import { type ClusterName, type Diagnosis, TestCluster } from "./test-cluster.ts";
+import { type ClusterName, type Diagnosis, FaultCluster } from "./fault-cluster.ts";
 
 export interface FaultResult {
   readonly fault: Fault;
@@ -23,7 +23,7 @@ export async function runFaults(
 ): Promise<readonly FaultResult[]> {
   const results: FaultResult[] = [];
   for (const name of new Set(faults.map(({ cluster }) => cluster))) {
-    await using cluster = await TestCluster.open(name, kind);
+    await using cluster = await FaultCluster.open(name, kind);
     for (const fault of faults.filter((one) => one.cluster === name)) {
       const startedMs = performance.now();
       const diagnoses = await runFault(cluster, fault);
@@ -41,7 +41,7 @@ export async function runFaults(
 }
 
 /** Injects a fault, runs the doctor on each node that it names, and heals it. */
-async function runFault(cluster: TestCluster, fault: Fault): Promise<ReadonlyMap<number, Diagnosis>> {
+async function runFault(cluster: FaultCluster, fault: Fault): Promise<ReadonlyMap<number, Diagnosis>> {
   // The cluster remembers the earlier faults.
   const sinceMs = performance.now();
   await fault.inject(cluster);
@@ -83,8 +83,8 @@ export interface Fault {
   readonly remaining?: readonly number[];
   /** Whether only our daemon can notice the fault. It is then not tested with C Corosync. */
   readonly needsOurDaemon?: boolean;
-  inject(cluster: TestCluster): Promise<unknown>;
-  heal(cluster: TestCluster): Promise<unknown>;
+  inject(cluster: FaultCluster): Promise<unknown>;
+  heal(cluster: FaultCluster): Promise<unknown>;
   /** The user who runs the doctor. Default root. */
   readonly userId?: number;
 }

@@ -21,7 +21,7 @@ export interface MemoryNode {
 }
 
 /** Nodes on a network in memory. */
-export class MemoryCluster {
+export class InProcessDaemons {
   readonly #network = createMemoryNetwork();
   readonly #members: readonly Member[];
   readonly #sequences = new Map<number, number>();

@@ -45,7 +45,7 @@ export interface Diagnosis {
 }
 
 /** A cluster in which faults are injected and healed one at a time. */
-export class TestCluster implements AsyncDisposable {
+export class FaultCluster implements AsyncDisposable {
   readonly lab: Lab;
   readonly name: ClusterName;
   readonly kind: DaemonKind;
@@ -62,9 +62,13 @@ export class TestCluster implements AsyncDisposable {
    * Creates the cluster and waits for its ring. The `files` cluster has no daemons.
    * @param ours the hosts that start with our daemon, whatever the kind
    */
-  static async open(name: ClusterName, kind: DaemonKind, ours: readonly number[] = []): Promise<TestCluster> {
+  static async open(
+    name: ClusterName,
+    kind: DaemonKind,
+    ours: readonly number[] = [],
+  ): Promise<FaultCluster> {
     const lab = await createLab(name === "pair" ? 2 : 3);
-    const cluster = new TestCluster(lab, name, kind);
+    const cluster = new FaultCluster(lab, name, kind);
     if ((cluster.config.links ?? 1) > 1) await lab.addLink(1);
     cluster.writeConfig();
     if (name !== "files") {
