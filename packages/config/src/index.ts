@@ -1,3 +1,4 @@
+export type { LogLevel } from "@corosync/codec";
 export type { CatalogueKey, IntegerType, KeyType, KeyUse } from "./catalogue/catalogue-key.ts";
 export { catalogueKey, filePath, KEY_CATALOGUE } from "./catalogue/key-catalogue.ts";
 export {
@@ -17,7 +18,12 @@ export {
   parseIpAddress,
 } from "./evaluation/addresses/ip-address.ts";
 export { type IpVersion, namesToResolve } from "./evaluation/addresses/name-resolution.ts";
-export type { Configuration, LinkSettings, Member, MulticastSettings } from "./evaluation/configuration.ts";
+export type {
+  Configuration,
+  ConfiguredMember,
+  LinkSettings,
+  MulticastSettings,
+} from "./evaluation/configuration.ts";
 export { knetLinks, ringMembers } from "./evaluation/configuration.ts";
 export type {
   ConfigEnvironment,
@@ -26,12 +32,7 @@ export type {
   LogFileFailure,
 } from "./evaluation/environment.ts";
 export { type Evaluation, type EvaluationOptions, evaluate } from "./evaluation/evaluate.ts";
-export {
-  LOG_LEVELS,
-  type LogLevel,
-  type LogSettings,
-  type SubsystemLogSettings,
-} from "./evaluation/logging.ts";
+export type { LogSettings, SubsystemLogSettings } from "./evaluation/logging.ts";
 export type { SystemSettings } from "./evaluation/system-settings.ts";
 export {
   type CipherName,

@@ -1,12 +1,5 @@
-import {
-  ConfigError,
-  type ConfigMap,
-  evaluate,
-  LOG_LEVELS,
-  type LogLevel,
-  type LogSettings,
-  parseConfiguration,
-} from "../src/index.ts";
+import { LOG_LEVELS, type LogLevel } from "@corosync/codec";
+import { ConfigError, type ConfigMap, evaluate, type LogSettings, parseConfiguration } from "../src/index.ts";
 import { caseEnvironment } from "./case-environment.ts";
 import { type ConfigCase, caseAccounts, caseFiles } from "./config-cases.ts";
 

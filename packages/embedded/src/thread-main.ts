@@ -4,7 +4,7 @@ import type { Listen } from "@corosync/executive";
 import { type PortServer, servePorts } from "@corosync/ipc";
 import type { Logger } from "@corosync/totem";
 import { type PeerNode, startPeerNode } from "./peer-node.ts";
-import type { FromThread, LogLevel, ThreadData, ToThread } from "./thread-messages.ts";
+import type { FromThread, LoggerMethod, ThreadData, ToThread } from "./thread-messages.ts";
 
 /** The most log lines that wait for a busy program. Any more are dropped. */
 const QUEUED_LINES_MAX = 10_000;
@@ -22,7 +22,7 @@ const listen: Listen = (service, handler) => {
 
 /** A logger that sends its lines to the program. */
 function programLogger(queuedLines: Int32Array, subsys = "MAIN"): Logger {
-  const at = (level: LogLevel) => (text: string) => {
+  const at = (level: LoggerMethod) => (text: string) => {
     if (Atomics.load(queuedLines, 0) >= QUEUED_LINES_MAX) return;
     Atomics.add(queuedLines, 0, 1);
     post({ type: "log", subsys, level, text });

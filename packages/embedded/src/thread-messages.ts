@@ -16,9 +16,9 @@ export type ToThread =
   | { readonly type: "setPeers"; readonly peers: readonly Peer[]; readonly port: MessagePort }
   | { readonly type: "end" };
 
-export type LogLevel = Exclude<keyof Logger, "child">;
+export type LoggerMethod = Exclude<keyof Logger, "child">;
 
 export type FromThread =
   | { readonly type: "ready" }
   | { readonly type: "warning"; readonly text: string }
-  | { readonly type: "log"; readonly subsys: string; readonly level: LogLevel; readonly text: string };
+  | { readonly type: "log"; readonly subsys: string; readonly level: LoggerMethod; readonly text: string };

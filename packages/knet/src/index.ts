@@ -1,3 +1,4 @@
+export type { LogLevel } from "@corosync/codec";
 export type { LinkPolicy } from "./host.ts";
 export {
   type Datagrams,
@@ -7,7 +8,6 @@ export {
   type KnetHost,
   type KnetTopology,
   type LinkSettings,
-  type LogLevel,
 } from "./knet-core.ts";
 export type { KnetCounters, WorkTimes } from "./knet-counters.ts";
 export { type Link, type LinkCounters, type LinkTimes, TICK_MS, type Traffic } from "./link.ts";

@@ -1,4 +1,4 @@
-import { ByteSpan, LogLimiter, type PeerError } from "@corosync/codec";
+import { ByteSpan, type LogLevel, LogLimiter, type PeerError } from "@corosync/codec";
 import type { PacketEnvelope } from "@corosync/crypto";
 import {
   DATA_HEADER_BYTES,
@@ -69,9 +69,6 @@ export interface Datagrams {
   readonly lengths: Uint32Array;
   count: number;
 }
-
-/** Level of a log line, the most urgent first. */
-export type LogLevel = "error" | "warning" | "notice" | "info" | "debug";
 
 /** What the links show about a host, for a user that detects failures or retransmits. */
 export interface HostEvents {

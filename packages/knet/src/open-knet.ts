@@ -1,5 +1,5 @@
 import { SocketAddress } from "node:net";
-import type { ByteSpan } from "@corosync/codec";
+import type { ByteSpan, LogLevel } from "@corosync/codec";
 import { BARE_ENVELOPE, type PacketEnvelope } from "@corosync/crypto";
 import type { LinkPolicy } from "./host.ts";
 import {
@@ -8,7 +8,6 @@ import {
   type KnetEnvironment,
   type KnetHost,
   type KnetTopology,
-  type LogLevel,
 } from "./knet-core.ts";
 import { type LinkTimes, TICK_MS } from "./link.ts";
 import { interfaceMtuBytes, type LinkSocket, type OpenBatchSocket, openLinkSocket } from "./link-socket.ts";

@@ -1,20 +1,8 @@
-import type { ByteSpan } from "@corosync/codec";
+import type { ByteSpan, LogLevel } from "@corosync/codec";
 import type { Icmap } from "@corosync/icmap";
 import type { RequestOutcome, ServerConnection } from "@corosync/ipc";
 import type { ConfigurationChange, RingId } from "@corosync/virtual-synchrony";
 import type { QuorumState } from "./quorum-state.ts";
-
-/** The level of a log line: those of syslog, the most urgent first, and `trace`. */
-export type LogLevel =
-  | "emerg"
-  | "alert"
-  | "crit"
-  | "error"
-  | "warning"
-  | "notice"
-  | "info"
-  | "debug"
-  | "trace";
 
 /** Handles one kind of request. The bytes of the request are valid during the call only. */
 export interface RequestHandler {

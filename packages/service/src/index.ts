@@ -1,3 +1,4 @@
+export type { LogLevel } from "@corosync/codec";
 export {
   CS_OK,
   CsError,
@@ -8,7 +9,6 @@ export {
 } from "@corosync/ipc";
 export * from "./client/index.ts";
 export type {
-  LogLevel,
   MessageHandler,
   RequestHandler,
   ServiceEngine,

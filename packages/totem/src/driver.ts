@@ -1,9 +1,9 @@
 import { randomInt } from "node:crypto";
-import { ByteSpan, LogLimiter, type PeerError } from "@corosync/codec";
+import { ByteSpan, type LogLevel, LogLimiter, type PeerError } from "@corosync/codec";
 import { OutOfBandChannel } from "@corosync/virtual-synchrony";
 import type { TransitionPolicy } from "./group/totem-groups.ts";
 import { memberList, withSender } from "./member-list.ts";
-import type { LogLevel, PacketBatch, RingEnvironment } from "./ring/environment.ts";
+import type { PacketBatch, RingEnvironment } from "./ring/environment.ts";
 import type { Evidence } from "./ring/failure-detector.ts";
 import type { TotemConfig } from "./ring/totem-config.ts";
 import { Totem } from "./totem.ts";

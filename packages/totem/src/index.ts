@@ -1,3 +1,4 @@
+export type { LogLevel } from "@corosync/codec";
 export type {
   CauseKind,
   ConfigurationChange,
@@ -28,7 +29,7 @@ export {
 export type { GroupCounters } from "./group/totem-groups.ts";
 export { type Logger, subsystemLogs } from "./logger.ts";
 export type { RingCounters } from "./ring/counters.ts";
-export type { LogLevel, PacketBatch, RingEnvironment } from "./ring/environment.ts";
+export type { PacketBatch, RingEnvironment } from "./ring/environment.ts";
 export type { MembershipState } from "./ring/ring-core.ts";
 export {
   type TotemConfig,

@@ -2,12 +2,12 @@
 // arithmetic and its rules. test/forecast.test.ts compares them with running engines.
 import { Icmap, type IcmapValue, plainValue } from "@corosync/icmap";
 import type { VoteInformation } from "./client/vote-information.ts";
-import { signedId } from "./engine/cluster-node.ts";
 import { QuorumConfigurationError, readConfiguration } from "./engine/configuration.ts";
 import { SharedVerdict } from "./engine/shared-verdict.ts";
 import { winsTie } from "./engine/tie-breaker.ts";
 import { calculateQuorum } from "./engine/vote-calculation.ts";
 import { VoteSettings } from "./engine/vote-settings.ts";
+import { signedId } from "./engine/voter-record.ts";
 import { VOTEQUORUM_BEHAVIOUR, type VotequorumBehaviour } from "./votequorum-behaviour.ts";
 
 /** The keys below `quorum.` and `nodelist.node.` of a configuration. */

@@ -10,7 +10,7 @@ import type { Transport } from "./totem/totem-draft.ts";
 import type { TotemConfig } from "./totem/totem-timers.ts";
 
 /** A node and its address on one link. */
-export interface Member {
+export interface ConfiguredMember {
   readonly nodeId: number;
   /** The node's `name`, or null. */
   readonly name: string | null;
@@ -31,7 +31,7 @@ export interface LinkSettings {
   readonly localAddress: string | null;
   readonly port: number;
   /** The nodes on the link, in cmap order (spec config 1.5). */
-  readonly members: readonly Member[];
+  readonly members: readonly ConfiguredMember[];
   readonly knet: {
     readonly transport: "udp" | "sctp";
     readonly priority: number;
@@ -64,7 +64,7 @@ export interface Configuration {
     readonly name: string | null;
   } | null;
   /** The nodes on the first link, this one included, in the order of cmap. */
-  readonly members: readonly Member[];
+  readonly members: readonly ConfiguredMember[];
   /**
    * Whether a nodelist names all members. Without one, the ring may contain other nodes, and the ids in `members` are
    * provisional until those nodes are heard.
@@ -116,7 +116,7 @@ export interface RingMember {
 /** The members of a ring, each with an address for each link. */
 export function ringMembers({ transport, members, links }: Configuration): readonly RingMember[] {
   if (transport !== "knet") return members.map((member) => ringMember(member.nodeId, [member]));
-  const byNode = new Map<number, (Member | undefined)[]>();
+  const byNode = new Map<number, (ConfiguredMember | undefined)[]>();
   for (const { linkNumber, members: onLink } of links) {
     for (const member of onLink) {
       const byLink = byNode.get(member.nodeId) ?? [];
@@ -127,7 +127,7 @@ export function ringMembers({ transport, members, links }: Configuration): reado
   return [...byNode].map(([nodeId, byLink]) => ringMember(nodeId, byLink));
 }
 
-function ringMember(nodeId: number, byLink: readonly (Member | undefined)[]): RingMember {
+function ringMember(nodeId: number, byLink: readonly (ConfiguredMember | undefined)[]): RingMember {
   const addresses = Array.from(byLink, (member) => member?.address ?? null);
   const names = Array.from(byLink, (member) => member?.hostName ?? null);
   return { nodeId, addresses, ...(names.some((name) => name !== null) && { names }) };

@@ -4,7 +4,7 @@ import { ineffectiveSettingWarnings } from "../warnings/ineffective-settings.ts"
 import { riskySettings } from "../warnings/risky-settings.ts";
 import { unusedKeys, unusedKeyWarnings } from "../warnings/unused-keys.ts";
 import { findBindAddress } from "./addresses/bind-address.ts";
-import type { Configuration, LinkSettings, Member, MulticastSettings } from "./configuration.ts";
+import type { Configuration, ConfiguredMember, LinkSettings, MulticastSettings } from "./configuration.ts";
 import type { ConfigEnvironment } from "./environment.ts";
 import { type LogSettings, readLogging } from "./logging.ts";
 import {
@@ -118,7 +118,7 @@ function linkSettings(map: ConfigMap, link: Link): LinkSettings {
     localAddress: link.localAddress?.text ?? null,
     port: link.port,
     members: link.members.map(
-      ({ nodeId, position, hostName = null, address }): Member => ({
+      ({ nodeId, position, hostName = null, address }): ConfiguredMember => ({
         nodeId,
         name: nodeName(map, position),
         hostName,

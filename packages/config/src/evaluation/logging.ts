@@ -1,3 +1,4 @@
+import { LOG_LEVELS, type LogLevel } from "@corosync/codec";
 import { ON_OFF } from "../catalogue/catalogue-key.ts";
 import { keyName } from "../catalogue/key-catalogue.ts";
 import { PRIORITIES, SWITCH, SYSLOG_FACILITIES } from "../catalogue/other-keys.ts";
@@ -9,22 +10,6 @@ import {
 } from "../config-error.ts";
 import type { ReadonlyConfigMap } from "../config-map.ts";
 import type { LogFiles } from "./environment.ts";
-
-/** Levels from the most severe to the least (spec config 9.1). */
-export const LOG_LEVELS = [
-  "emerg",
-  "alert",
-  "crit",
-  "error",
-  "warning",
-  "notice",
-  "info",
-  "debug",
-  "trace",
-] as const;
-
-/** Level of a log line, the most urgent first in `LOG_LEVELS`. */
-export type LogLevel = (typeof LOG_LEVELS)[number];
 
 /** The destinations of one subsystem's log, and the priority of each (spec config 9.1, 9.5). */
 export interface SubsystemLogSettings {

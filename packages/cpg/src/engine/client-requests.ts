@@ -29,7 +29,7 @@ import { procChange } from "../protocol/ring-messages.ts";
 import type { Departures } from "./departures.ts";
 import type { GroupConnection } from "./group.ts";
 import { Iterations } from "./iteration.ts";
-import type { Membership } from "./membership.ts";
+import type { GroupMembership } from "./membership.ts";
 import type { Multicast } from "./multicast.ts";
 import { Snapshots } from "./process-list.ts";
 
@@ -58,7 +58,7 @@ export class ClientRequests {
   readonly #snapshots: Snapshots;
 
   constructor(
-    readonly membership: Membership,
+    readonly membership: GroupMembership,
     readonly departures: Departures,
     readonly multicast: Multicast,
     readonly removeBuffer: ((path: string, client: PeerCredentials) => void) | undefined,

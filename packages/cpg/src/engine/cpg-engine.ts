@@ -7,7 +7,7 @@ import { procChange } from "../protocol/ring-messages.ts";
 import { ClientRequests } from "./client-requests.ts";
 import { Departures } from "./departures.ts";
 import { GroupConnection } from "./group.ts";
-import { Membership } from "./membership.ts";
+import { GroupMembership } from "./membership.ts";
 import { Multicast } from "./multicast.ts";
 import { RingState } from "./ring-state.ts";
 
@@ -57,7 +57,7 @@ class CpgEngine implements CpgServiceEngine {
   requests: readonly RequestHandler[] = [];
   messages: readonly MessageHandler[] = [];
   sync: RingState | null = null;
-  #membership: Membership | null = null;
+  #membership: GroupMembership | null = null;
   #departures: Departures | null = null;
 
   readonly behaviour: CpgBehaviour;
@@ -77,7 +77,7 @@ class CpgEngine implements CpgServiceEngine {
   }
 
   start(host: ServiceHost): void {
-    const membership = new Membership(host, this.behaviour);
+    const membership = new GroupMembership(host, this.behaviour);
     const departures = new Departures(membership);
     const multicast = new Multicast(membership);
     const ringState = new RingState(membership);
@@ -127,13 +127,13 @@ class CpgEngine implements CpgServiceEngine {
   }
 }
 
-function procJoinDelivered(membership: Membership, nodeId: number, message: ByteSpan): void {
+function procJoinDelivered(membership: GroupMembership, nodeId: number, message: ByteSpan): void {
   const change = readChange(membership, nodeId, message);
   if (change !== null) membership.processJoined(nodeId, change.pid, change.name);
 }
 
 function procLeaveDelivered(
-  membership: Membership,
+  membership: GroupMembership,
   departures: Departures,
   ringState: RingState,
   nodeId: number,
@@ -152,7 +152,7 @@ function procLeaveDelivered(
   if (nodeId === membership.host.nodeId) departures.delivered(change.pid, change.name);
 }
 
-function readChange(membership: Membership, nodeId: number, message: ByteSpan) {
+function readChange(membership: GroupMembership, nodeId: number, message: ByteSpan) {
   try {
     return procChange.decodeSpan(message);
   } catch (error) {

@@ -2,7 +2,7 @@ import { ByteSpan } from "@corosync/codec";
 import { REASON, RING_FN } from "../protocol/message-ids.ts";
 import { procChange } from "../protocol/ring-messages.ts";
 import type { Group } from "./group.ts";
-import type { Membership } from "./membership.ts";
+import type { GroupMembership } from "./membership.ts";
 
 interface Departure {
   readonly pid: number;
@@ -19,7 +19,7 @@ export class Departures {
   readonly #inFlight: Departure[] = [];
   #retrying = false;
 
-  constructor(readonly membership: Membership) {}
+  constructor(readonly membership: GroupMembership) {}
 
   get length(): number {
     return this.#unsent.length + this.#inFlight.length;

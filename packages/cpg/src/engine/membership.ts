@@ -21,7 +21,7 @@ const MAX_EVENT_ENTRIES = 14_000;
 const MAX_LIBCPG_ENTRIES = 128;
 
 /** Knows the members of each group, and notifies local connections of changes. */
-export class Membership {
+export class GroupMembership {
   readonly groups = new GroupTable();
   readonly processes = new ProcessList();
   readonly connections = new Map<number, GroupConnection>();

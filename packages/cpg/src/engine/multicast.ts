@@ -10,7 +10,7 @@ import {
   RING_FN,
 } from "../protocol/message-ids.ts";
 import type { Group, GroupConnection } from "./group.ts";
-import type { Membership } from "./membership.ts";
+import type { GroupMembership } from "./membership.ts";
 
 // Offsets of spec services-cpg-sam 4.2, 4.3, 5.1 and 5.3, spelled out because this is the hot path: no
 // object, string or view is made for a message. The tests compare with the declared layouts.
@@ -28,7 +28,7 @@ export class Multicast {
   /** A reusable span that passes each payload to the host. */
   readonly #payload = new ByteSpan(new Uint8Array(0));
 
-  constructor(readonly membership: Membership) {}
+  constructor(readonly membership: GroupMembership) {}
 
   /** Handles an mcast request. It has no response, so an invalid message is logged and dropped, as in C. */
   request(connection: GroupConnection, request: ByteSpan): RequestOutcome {

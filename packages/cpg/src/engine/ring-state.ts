@@ -9,7 +9,7 @@ import {
 } from "../protocol/ring-messages.ts";
 import type { Process } from "./group.ts";
 import { Joinlists } from "./joinlists.ts";
-import type { Membership } from "./membership.ts";
+import type { GroupMembership } from "./membership.ts";
 
 /**
  * Exchanges the members of all groups between the nodes in a synchronization, and applies the result (spec
@@ -24,7 +24,7 @@ export class RingState implements SyncCallbacks {
   /** Messages of this node's state that are not multicast yet; null before they are made. */
   #unsent: OutgoingMessage[] | null = null;
 
-  constructor(readonly membership: Membership) {}
+  constructor(readonly membership: GroupMembership) {}
 
   get joinlistLength(): number {
     return this.#joinlists.length;

@@ -15,7 +15,7 @@ import {
 import type { Outcome } from "../protocol/application.ts";
 import type { Process, ReplicaEvent, ReplicaHost } from "../protocol/host.ts";
 import type { Proposal } from "../protocol/proposals.ts";
-import { because, describe, type ReadOnlyReason, type Reason } from "../protocol/read-only-reason.ts";
+import { because, describe, type ReadOnlyCause, type ReadOnlyReason } from "../protocol/read-only-reason.ts";
 import { Replica, TICK_MS } from "../protocol/replica.ts";
 import { type Serializer, VALUES } from "../protocol/serializer.ts";
 import type { StateMachine } from "../protocol/state-machine.ts";
@@ -378,7 +378,7 @@ export class Replicated<State, Command, Result> implements AsyncDisposable {
     };
   }
 
-  #notify(facts: ReplicaEvent<Reason>): void {
+  #notify(facts: ReplicaEvent<ReadOnlyCause>): void {
     const { names } = this.#nodeList;
     const event = "reason" in facts ? { ...facts, reason: describe(facts.reason, names) } : facts;
     // These may mean lost writes, so they are reported even if the program does not listen.

@@ -1,23 +1,23 @@
 import type { ReplicaHost } from "./host.ts";
-import type { Membership } from "./membership.ts";
+import type { ReplicaMembership } from "./membership.ts";
 import type { Phase } from "./phase.ts";
-import { because, type Reason } from "./read-only-reason.ts";
+import { because, type ReadOnlyCause } from "./read-only-reason.ts";
 
 /** A member that was writable stays so for this long during an election, which normally takes milliseconds. */
 const GRACE_MS = 1000;
 
 /** Why commands have to wait, and whether that is normally over in a moment. */
-type Delay = readonly [reason: Reason, isBrief: boolean];
+type Delay = readonly [reason: ReadOnlyCause, isBrief: boolean];
 
 /** Tracks whether a member is writable, and reports each change. */
 export class Availability {
-  readOnlyReason: Reason | null = because("joining");
+  readOnlyReason: ReadOnlyCause | null = because("joining");
   #writableMs = 0;
 
   constructor(readonly host: ReplicaHost) {}
 
   /** @param ownReason why this member could not write even in a working term, or null */
-  update(phase: Phase, group: Membership, ownReason: Reason | null): void {
+  update(phase: Phase, group: ReplicaMembership, ownReason: ReadOnlyCause | null): void {
     const nowMs = this.host.monotonicMs();
     const [delay, isBrief] = delayOf(phase, group) ?? [null, false];
     const reason = delay ?? ownReason;
@@ -30,7 +30,7 @@ export class Availability {
   }
 }
 
-function delayOf(phase: Phase, group: Membership): Delay | null {
+function delayOf(phase: Phase, group: ReplicaMembership): Delay | null {
   switch (phase.name) {
     case "stopped":
       return [because("stopped"), false];

@@ -1,4 +1,4 @@
-import type { Member } from "./host.ts";
+import type { GroupMember } from "./host.ts";
 import type { Log, TermStart } from "./log.ts";
 import { isMajorityOfNodes, isQuorum } from "./voters.ts";
 
@@ -19,7 +19,7 @@ export class Progress {
   constructor(
     readonly term: TermStart,
     readonly log: Log,
-    readonly self: Member,
+    readonly self: GroupMember,
     readonly session: number,
     readonly hasDisk: boolean,
   ) {}
@@ -49,18 +49,18 @@ export class Progress {
   }
 
   /** Notes that this member's own acknowledgement has been delivered. */
-  ownAckDelivered(index: number, members: readonly Member[]): void {
+  ownAckDelivered(index: number, members: readonly GroupMember[]): void {
     const entry = index > this.log.startIndex ? this.log.at(index) : null;
     const proposer = entry?.kind === "commands" ? entry.session : this.session;
-    const has = (member: Member) =>
+    const has = (member: GroupMember) =>
       member !== this.self && (member.matchIndex >= index || member.status?.session === proposer);
     this.#isSpare = proposer !== this.session && this.isEnough(members, has);
   }
 
   /** Returns the highest index that enough members have. */
-  commitIndex(members: readonly Member[]): number {
+  commitIndex(members: readonly GroupMember[]): number {
     // This member need not wait for its own acknowledgement, since it never discards entries that are certain.
-    const matchOf = (member: Member) =>
+    const matchOf = (member: GroupMember) =>
       Math.min(member === this.self ? this.#ackIndex : member.matchIndex, this.log.certainIndex);
     this.isEstablished ||= this.#isQuorum(members, (member) => matchOf(member) >= this.term.index);
     let committed = this.log.commitIndex;
@@ -80,14 +80,14 @@ export class Progress {
    * Whether these members can commit. A quorum makes an entry survive elections. Since a member can hold the votes of
    * several nodes, that alone does not put the entry on a majority of the nodes.
    */
-  isEnough(members: readonly Member[], has: (member: Member) => boolean): boolean {
+  isEnough(members: readonly GroupMember[], has: (member: GroupMember) => boolean): boolean {
     const { voters, mode } = this.term;
     const hasCopy = (nodeId: number) =>
       members.some((member) => member.nodeId === nodeId && member.status?.mode === mode && has(member));
     return this.#isQuorum(members, has) && isMajorityOfNodes(voters, hasCopy);
   }
 
-  #isQuorum(members: readonly Member[], has: (member: Member) => boolean): boolean {
+  #isQuorum(members: readonly GroupMember[], has: (member: GroupMember) => boolean): boolean {
     return isQuorum(this.term.voters, (id) =>
       members.some((member) => member.status?.id === id && has(member)),
     );

@@ -5,7 +5,7 @@
 
 import type { Mode, TermEntry } from "./log.ts";
 import type { Status } from "./messages.ts";
-import { because, type Reason } from "./read-only-reason.ts";
+import { because, type ReadOnlyCause } from "./read-only-reason.ts";
 import { allVotes, firstVoters, isQuorum, type Voters } from "./voters.ts";
 
 /** A status, and the node that it came from. */
@@ -36,7 +36,7 @@ export interface Plan {
 
 /** Why there is no plan. */
 export interface Blocked {
-  readonly reason: Reason;
+  readonly reason: ReadOnlyCause;
   /** "majority" if waiting may not help, since the copies of a majority seem gone; "state" if all copies do. */
   readonly lost: "majority" | "state" | null;
 }

@@ -1,6 +1,6 @@
 import type { CsError } from "@corosync/service";
 import type { Offer, Status } from "./messages.ts";
-import type { ReadOnlyReason, Reason } from "./read-only-reason.ts";
+import type { ReadOnlyCause, ReadOnlyReason } from "./read-only-reason.ts";
 
 /** A process in the group. */
 export interface Process {
@@ -9,7 +9,7 @@ export interface Process {
 }
 
 /** What a replica knows about a process in the group. */
-export interface Member extends Process {
+export interface GroupMember extends Process {
   /** Its status in the current view, once it has sent one. */
   status: Status | null;
   /** Its latest status in any view. */
@@ -29,7 +29,7 @@ export interface Member extends Process {
  * `unserializable`: `apply` has put something into the state that the serializer refuses. Until a command removes it,
  * no member can get a snapshot.
  */
-export type ReplicaEvent<Why extends Reason = ReadOnlyReason> =
+export type ReplicaEvent<Why extends ReadOnlyCause = ReadOnlyReason> =
   | { readonly type: "writable" }
   | { readonly type: "readOnly"; readonly reason: Why }
   | { readonly type: "majorityLost"; readonly reason: Why }
@@ -50,7 +50,7 @@ export interface ReplicaHost {
   /** Called when the rest of a transfer is offered over TCP. Pass the messages from there to `Replica.message`. */
   offered?(sender: Process, offer: Offer): void;
   /** Reports an event. */
-  notify(event: ReplicaEvent<Reason>): void;
+  notify(event: ReplicaEvent<ReadOnlyCause>): void;
   /** Reports that this replica has stopped for good. */
   failed(error: CsError): void;
   /** A monotonic clock, in milliseconds. */

@@ -1,5 +1,5 @@
 import type { Report } from "./election.ts";
-import type { Member, Process } from "./host.ts";
+import type { GroupMember, Process } from "./host.ts";
 import type { TermEntry } from "./log.ts";
 import { allVotes, type Candidate, isQuorum, nextVoters, type Voters } from "./voters.ts";
 
@@ -8,15 +8,15 @@ export const HEARTBEAT_MS = 1000;
 const SILENCE_MS = 2 * HEARTBEAT_MS;
 
 /** The processes in the group, what each has reported, and what follows from that for the votes. */
-export class Membership {
-  members: readonly Member[] = [];
+export class ReplicaMembership {
+  members: readonly GroupMember[] = [];
 
   constructor(
     readonly process: Process,
     readonly monotonicMs: () => number,
   ) {}
 
-  get self(): Member {
+  get self(): GroupMember {
     return this.find(this.process.nodeId, this.process.pid)!;
   }
 
@@ -25,7 +25,7 @@ export class Membership {
     return this.members.flatMap(({ status, nodeId }) => (status === null ? [] : { ...status, nodeId }));
   }
 
-  find(nodeId: number, pid: number): Member | undefined {
+  find(nodeId: number, pid: number): GroupMember | undefined {
     return this.members.find((member) => member.nodeId === nodeId && member.pid === pid);
   }
 
@@ -46,7 +46,7 @@ export class Membership {
     for (const member of this.members) member.heardMs = Math.min(member.heardMs + ms, this.monotonicMs());
   }
 
-  readonly isResponsive = (member: Member): boolean =>
+  readonly isResponsive = (member: GroupMember): boolean =>
     member.status !== null && this.monotonicMs() - member.heardMs < SILENCE_MS;
 
   /** The voting nodes from which a term lacks an answer. */
@@ -60,7 +60,7 @@ export class Membership {
 
   /** Whether a member other than this one might take over its votes. */
   hasSuccessor({ mode }: TermEntry): boolean {
-    const mayTakeOver = ({ lastStatus }: Member) =>
+    const mayTakeOver = ({ lastStatus }: GroupMember) =>
       lastStatus === null || (lastStatus.mode === mode && !lastStatus.isLeaving);
     return this.members.some((member) => member !== this.self && mayTakeOver(member));
   }

@@ -1,7 +1,7 @@
 /** The phases of a member, each with the data that exists only during it. */
 import type { Progress } from "./commit.ts";
 import type { Blocked, Plan } from "./election.ts";
-import type { Member } from "./host.ts";
+import type { GroupMember } from "./host.ts";
 import type { TermStart } from "./log.ts";
 import type { Status } from "./messages.ts";
 import type { Voters } from "./voters.ts";
@@ -26,7 +26,7 @@ export interface Recovery {
   readonly term: TermStart;
   readonly base: Status;
   /** The members that were asked for a transfer in vain. */
-  readonly failedSources: Set<Member>;
+  readonly failedSources: Set<GroupMember>;
 }
 
 /** This member is in sync: it appends each message of the term. */

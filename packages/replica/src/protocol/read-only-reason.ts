@@ -24,23 +24,23 @@ const SENTENCES = {
 } satisfies Record<string, (nodes: string) => string>;
 
 /** Why commands have to wait. */
-export interface Reason {
+export interface ReadOnlyCause {
   readonly code: keyof typeof SENTENCES;
   /** The ids of the nodes that are waited for or at fault, in ascending order. Empty if the code concerns none. */
   readonly nodes: readonly number[];
 }
 
 /** Why commands have to wait: a code and nodes for programs, and a message for people. */
-export interface ReadOnlyReason extends Reason {
+export interface ReadOnlyReason extends ReadOnlyCause {
   readonly message: string;
 }
 
-export function because(code: Reason["code"], nodes: Iterable<number> = []): Reason {
+export function because(code: ReadOnlyCause["code"], nodes: Iterable<number> = []): ReadOnlyCause {
   return { code, nodes: [...new Set(nodes)].sort((a, b) => a - b) };
 }
 
 /** Adds the message. A node without a name is shown by its id. */
-export function describe(reason: Reason, names?: ReadonlyMap<number, string>): ReadOnlyReason {
+export function describe(reason: ReadOnlyCause, names?: ReadonlyMap<number, string>): ReadOnlyReason {
   const list = reason.nodes.map((nodeId) => names?.get(nodeId) ?? nodeId);
   const nodes = `${list.length === 1 ? "node" : "nodes"} ${list.join(", ")}`;
   return { ...reason, message: SENTENCES[reason.code](nodes) };

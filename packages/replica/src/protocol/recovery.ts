@@ -1,7 +1,7 @@
 /** State transfer: how a member that is behind, or has lost its copy, gets what it lacks from one that is in sync. */
 import type { Application, IncomingSnapshot } from "./application.ts";
 import type { Copy } from "./copy.ts";
-import type { Member } from "./host.ts";
+import type { GroupMember } from "./host.ts";
 import { type Entry, isWrite, type TermEntry } from "./log.ts";
 import {
   bytesOf,
@@ -98,7 +98,7 @@ export class IncomingTransfer {
   readonly entries: Entry[] = [];
   isComplete = false;
   /** The messages that the group delivered after the request. Null until then, and when they cannot be used. */
-  held: { readonly sender: Member; readonly message: Message }[] | null = null;
+  held: { readonly sender: GroupMember; readonly message: Message }[] | null = null;
   #heldBytes = 0;
   #nextPart = 0;
   #unfinished: Uint8Array[] = [];
@@ -106,13 +106,13 @@ export class IncomingTransfer {
   /** @param movedMs the time of the latest progress: first the request, then each part */
   constructor(
     readonly id: number,
-    readonly source: Member,
+    readonly source: GroupMember,
     readonly termId: number,
     readonly index: number,
     public movedMs: number,
   ) {}
 
-  hold(sender: Member, message: Message, length: number): void {
+  hold(sender: GroupMember, message: Message, length: number): void {
     this.#heldBytes += length;
     if (this.#heldBytes > HELD_BYTES || this.head?.holds === "snapshot") this.held = null;
     this.held?.push({ sender, message });

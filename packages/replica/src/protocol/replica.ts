@@ -4,9 +4,9 @@ import { Availability } from "./availability.ts";
 import { Progress } from "./commit.ts";
 import { Copy } from "./copy.ts";
 import { elect, isSameLog, type Plan } from "./election.ts";
-import type { Member, Process, ReplicaHost } from "./host.ts";
+import type { GroupMember, Process, ReplicaHost } from "./host.ts";
 import { KEPT_ENTRIES, type Mode, type TermStart } from "./log.ts";
-import { HEARTBEAT_MS, Membership } from "./membership.ts";
+import { HEARTBEAT_MS, ReplicaMembership } from "./membership.ts";
 import {
   type Commands,
   decodeMessage,
@@ -18,7 +18,7 @@ import {
 import { type HardState, Persistence, type Saved } from "./persistence.ts";
 import { type Election, type Normal, type Phase, planOf, type Recovery } from "./phase.ts";
 import { type Proposal, Proposals } from "./proposals.ts";
-import { because, describe, type Reason } from "./read-only-reason.ts";
+import { because, describe, type ReadOnlyCause } from "./read-only-reason.ts";
 import { answer, fetchRequest, IncomingTransfer, transferHead } from "./recovery.ts";
 import { SharedClock } from "./shared-clock.ts";
 import { StateComparison } from "./state-comparison.ts";
@@ -62,7 +62,7 @@ export class Replica<State> {
   readonly #hardState: HardState;
   readonly #proposals = new Proposals();
   readonly #copy: Copy<State>;
-  readonly #group: Membership;
+  readonly #group: ReplicaMembership;
   readonly #availability: Availability;
   readonly #clock: SharedClock;
   readonly #comparison: StateComparison;
@@ -103,7 +103,7 @@ export class Replica<State> {
       promised: 0,
       clockOffsetMs: 0,
     };
-    this.#group = new Membership(process, monotonicMs);
+    this.#group = new ReplicaMembership(process, monotonicMs);
     this.#availability = new Availability(host);
     this.#clock = new SharedClock(monotonicMs);
     this.#comparison = new StateComparison(monotonicMs);
@@ -137,7 +137,7 @@ export class Replica<State> {
   }
 
   /** Why commands have to wait, or null if they do not. */
-  get readOnlyReason(): Reason | null {
+  get readOnlyReason(): ReadOnlyCause | null {
     return this.#availability.readOnlyReason;
   }
 
@@ -294,7 +294,7 @@ export class Replica<State> {
     });
   }
 
-  #receive(sender: Member, message: Message, length: number): void {
+  #receive(sender: GroupMember, message: Message, length: number): void {
     const phase = this.#phase;
     if (message.kind === "viewChange") {
       if (message.after === null || message.after === this.#view)
@@ -379,7 +379,7 @@ export class Replica<State> {
     };
   }
 
-  #receiveInView(sender: Member, message: Extract<Message, { view: string }>): void {
+  #receiveInView(sender: GroupMember, message: Extract<Message, { view: string }>): void {
     if (message.kind === "status" && sender.status === null) {
       sender.status = sender.lastStatus = message;
       this.#knowsOfState ||= message.lastTerm !== null;
@@ -488,7 +488,7 @@ export class Replica<State> {
   }
 
   /** All members that are in sync do the same with each message, at the same point of the order. */
-  #receiveInSync(phase: Normal, sender: Member, message: Message): void {
+  #receiveInSync(phase: Normal, sender: GroupMember, message: Message): void {
     const { log } = this.#copy;
     const isOwn = sender === this.#group.self;
     if (message.kind === "ack") {
@@ -515,7 +515,7 @@ export class Replica<State> {
     }
   }
 
-  #acknowledge(phase: Normal, sender: Member, index: number): void {
+  #acknowledge(phase: Normal, sender: GroupMember, index: number): void {
     if (index < phase.term.index || index > this.#copy.log.lastIndex) return;
     const isFirst = sender.matchIndex === 0;
     sender.matchIndex = Math.max(sender.matchIndex, index);
@@ -628,7 +628,7 @@ export class Replica<State> {
 
   // ---- Recovery: state transfer to members that are behind ----
 
-  #receiveBehind(sender: Member, message: Message, length: number): void {
+  #receiveBehind(sender: GroupMember, message: Message, length: number): void {
     const transfer = this.#transfer;
     if ("ackIndex" in message) sender.matchIndex = Math.max(sender.matchIndex, message.ackIndex);
     if (message.kind !== "fetch") transfer?.hold(sender, message, length);
@@ -637,7 +637,7 @@ export class Replica<State> {
 
   #fetch(phase: Normal | Recovery): void {
     const { members, self, isResponsive } = this.#group;
-    const hasLog = (member: Member) =>
+    const hasLog = (member: GroupMember) =>
       phase.name === "normal"
         ? member.matchIndex > 0
         : !phase.failedSources.has(member) &&
@@ -663,7 +663,7 @@ export class Replica<State> {
     if (phase.name === "recovery" || this.#differs) this.#fetch(phase);
   }
 
-  #serve({ term }: Normal, receiver: Member, request: Fetch): void {
+  #serve({ term }: Normal, receiver: GroupMember, request: Fetch): void {
     const copy = this.#copy;
     const head = transferHead(copy, request);
     receiver.transfer = request.transfer;
@@ -726,7 +726,7 @@ export class Replica<State> {
   }
 
   /** Why this member cannot write although the others can. */
-  #ownReason(): Reason | null {
+  #ownReason(): ReadOnlyCause | null {
     if (this.#proposals.hasSide) return because("merging");
     if (this.#differs) return because("replacing");
     const older = this.#olderNodes;

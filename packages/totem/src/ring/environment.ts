@@ -1,4 +1,4 @@
-import type { ByteSpan } from "@corosync/codec";
+import type { ByteSpan, LogLevel } from "@corosync/codec";
 import type { ConfigurationChange } from "@corosync/virtual-synchrony";
 
 /** Packets that are sent together, as slices of one buffer. A batch is reused, so it is valid only during a call. */
@@ -29,18 +29,6 @@ export class PacketBatch {
     this.count++;
   }
 }
-
-/** Level of a log line, the most urgent first. */
-export type LogLevel =
-  | "emerg"
-  | "alert"
-  | "crit"
-  | "error"
-  | "warning"
-  | "notice"
-  | "info"
-  | "debug"
-  | "trace";
 
 /**
  * A ring's interface to the outside world. All calls are synchronous, and arguments are valid only during the call.

@@ -1,6 +1,6 @@
-import { ByteSpan } from "@corosync/codec";
+import { ByteSpan, type LogLevel } from "@corosync/codec";
 import type { ConfigurationChange, MembershipReason } from "@corosync/virtual-synchrony";
-import type { LogLevel, PacketBatch, RingEnvironment } from "../ring/environment.ts";
+import type { PacketBatch, RingEnvironment } from "../ring/environment.ts";
 import { type TotemConfig, type TotemSettings, totemConfig } from "../ring/totem-config.ts";
 import { Totem } from "../totem.ts";
 import { TOTEM_BEHAVIOUR, type TotemBehaviour } from "../totem-behaviour.ts";

@@ -1,7 +1,7 @@
-import type { ByteSpan } from "@corosync/codec";
+import type { ByteSpan, LogLevel } from "@corosync/codec";
 import { ChangingEnvelope } from "@corosync/crypto";
 import { type HostEvents, type Knet, type KnetNetwork, type KnetOptions, openKnet } from "@corosync/knet";
-import type { LogLevel, PacketBatch } from "../ring/environment.ts";
+import type { PacketBatch } from "../ring/environment.ts";
 import { HEADER_BYTES, TARGET_NODE_ID_AT } from "../wire/header.ts";
 import { PendingDiscard } from "./packet-receiver.ts";
 import type { LinkStatus, Member, Transport, TransportInput, TransportReceiver } from "./transport.ts";

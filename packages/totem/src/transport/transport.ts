@@ -1,5 +1,5 @@
-import type { ByteSpan } from "@corosync/codec";
-import type { LogLevel, PacketBatch } from "../ring/environment.ts";
+import type { ByteSpan, LogLevel } from "@corosync/codec";
+import type { PacketBatch } from "../ring/environment.ts";
 import type { TotemConfig } from "../ring/totem-config.ts";
 
 /** A node that packets can be sent to. */

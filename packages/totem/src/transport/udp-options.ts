@@ -1,6 +1,7 @@
 import { isIP, isIPv6 } from "node:net";
+import type { LogLevel } from "@corosync/codec";
 import type { PacketEnvelope } from "@corosync/crypto";
-import type { LogLevel, PacketBatch } from "../ring/environment.ts";
+import type { PacketBatch } from "../ring/environment.ts";
 import type { Member, TransportInput } from "./transport.ts";
 
 /** IP and UDP headers, which C counts against netmtu only with encryption (spec totem 16). */

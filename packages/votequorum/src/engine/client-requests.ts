@@ -21,13 +21,13 @@ import {
   setVotesRequest,
   trackStartRequest,
 } from "../protocol/requests.ts";
-import type { ClusterNode } from "./cluster-node.ts";
 import type { Notifications } from "./notifications.ts";
 import type { QuorumDevice } from "./quorum-device.ts";
 import type { RingSender } from "./ring-sender.ts";
 import { TIE_BREAKER } from "./tie-breaker.ts";
 import { calculateQuorum } from "./vote-calculation.ts";
 import type { VoteState } from "./vote-state.ts";
+import type { VoterRecord } from "./voter-record.ts";
 
 /** The parts of the engine that requests use. */
 export interface RequestParts {
@@ -161,7 +161,7 @@ export function respondStatus(server: ServerConnection, error: CsErrorName | nul
 }
 
 /** The answer of `getinfo` about a node (spec services-quorum-cmap-cfg 3.11). */
-function nodeInformation(state: VoteState, node: ClusterNode): GetInfoResponse {
+function nodeInformation(state: VoteState, node: VoterRecord): GetInfoResponse {
   const members = state.nodes.members();
   const castVotes = node.has(NODE_FLAG.deviceCastsVote) ? state.device.votes : 0;
   return {
@@ -191,7 +191,7 @@ function clusterFlags({ options, reportedQuorate }: VoteState): number {
 }
 
 /** The state of the node's device, as flags. */
-function deviceFlags(node: ClusterNode): number {
+function deviceFlags(node: VoterRecord): number {
   let flags = 0;
   if (node.has(NODE_FLAG.deviceRegistered)) flags |= INFO_FLAG.deviceRegistered;
   if (node.has(NODE_FLAG.deviceAlive)) flags |= INFO_FLAG.deviceAlive;

@@ -1,10 +1,10 @@
 import { invariantViolated } from "@corosync/codec";
 import { NODE_FLAG } from "../protocol/message-ids.ts";
-import { signedId } from "./cluster-node.ts";
 import type { Notifications } from "./notifications.ts";
 import { winsTie } from "./tie-breaker.ts";
 import { calculateQuorum, possibleVotes } from "./vote-calculation.ts";
 import type { VoteState } from "./vote-state.ts";
+import { signedId } from "./voter-record.ts";
 
 /** The options of a recalculation. */
 export interface Recalculation {

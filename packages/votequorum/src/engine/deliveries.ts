@@ -17,12 +17,12 @@ import {
   reconfigure,
 } from "../protocol/ring-messages.ts";
 import type { VotequorumBehaviour } from "../votequorum-behaviour.ts";
-import type { ClusterNode } from "./cluster-node.ts";
 import type { Decision } from "./decision.ts";
 import type { Notifications } from "./notifications.ts";
 import type { QuorumDevice } from "./quorum-device.ts";
 import type { Synchronization } from "./synchronization.ts";
 import type { VoteState } from "./vote-state.ts";
+import type { VoterRecord } from "./voter-record.ts";
 
 /** The parts of the engine that deliveries use. */
 export interface DeliveryParts {
@@ -136,7 +136,7 @@ export class Deliveries {
   }
 
   /** @returns whether the node is leaving */
-  #take(node: ClusterNode, info: NodeInfo): boolean {
+  #take(node: VoterRecord, info: NodeInfo): boolean {
     const { state, behaviour } = this.#parts;
     const keptFlags = node === state.us && behaviour.keepOwnDeviceFlags ? DEVICE_FLAGS : 0;
     node.flags = ((info.flags & ~keptFlags) | (node.flags & keptFlags)) >>> 0;
@@ -154,7 +154,7 @@ export class Deliveries {
     return true;
   }
 
-  #checkLastManStanding({ votes }: ClusterNode): void {
+  #checkLastManStanding({ votes }: VoterRecord): void {
     const { state, synchronization } = this.#parts;
     if (!state.options.lastManStanding || votes <= 1) return;
     state.host.log("warning", LAST_MAN_STANDING_OFF);

@@ -1,8 +1,8 @@
 import { invariantViolated } from "@corosync/codec";
 import type { NodeInfo, QuorumHistory, RememberedRing } from "../protocol/ring-messages.ts";
-import { signedId } from "./cluster-node.ts";
 import { TIE_BREAKER, type TieBreaker } from "./tie-breaker.ts";
 import type { VoteOptions } from "./vote-options.ts";
+import { signedId } from "./voter-record.ts";
 
 /** The latest statement of a member in this ring. */
 interface Statement {

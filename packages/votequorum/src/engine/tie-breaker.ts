@@ -1,4 +1,4 @@
-import { signedId } from "./cluster-node.ts";
+import { signedId } from "./voter-record.ts";
 
 /** Kinds of tie breakers; the numbers are those of `runtime.votequorum.atb_type`. */
 export const TIE_BREAKER = { none: 0, lowest: 1, highest: 2, list: 3 } as const;

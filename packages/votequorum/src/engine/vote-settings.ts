@@ -1,7 +1,7 @@
 import type { ServiceHost } from "@corosync/service";
 import { NODE_FLAG, NODE_STATE } from "../protocol/message-ids.ts";
-import { ClusterNode } from "./cluster-node.ts";
 import { VoteOptions } from "./vote-options.ts";
+import { VoterRecord } from "./voter-record.ts";
 
 /** Keeps the expected votes across restarts (spec services-quorum-cmap-cfg 3.12). */
 export interface ExpectedVotesStore {
@@ -16,9 +16,9 @@ const RUNTIME = "runtime.votequorum.";
 /** The part of a node's state that its configuration sets. It needs no ring. */
 export class VoteSettings {
   readonly options = new VoteOptions();
-  readonly us: ClusterNode;
+  readonly us: VoterRecord;
   /** The quorum device. Only its votes are used: it has no state and no flags. */
-  readonly device = new ClusterNode(0, NODE_STATE.none);
+  readonly device = new VoterRecord(0, NODE_STATE.none);
   waitForAllStatus = false;
   /** Expected votes that a downscale does not go below. */
   expectedVotesBarrier = 0;
@@ -30,7 +30,7 @@ export class VoteSettings {
     readonly host: Pick<ServiceHost, "nodeId" | "map" | "log">,
     readonly store: ExpectedVotesStore,
   ) {
-    this.us = new ClusterNode(host.nodeId, NODE_STATE.member);
+    this.us = new VoterRecord(host.nodeId, NODE_STATE.member);
     this.us.votes = 1;
   }
 

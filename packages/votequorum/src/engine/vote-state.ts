@@ -1,11 +1,11 @@
 import type { ServiceHost } from "@corosync/service";
 import { NODE_FLAG } from "../protocol/message-ids.ts";
 import type { QuorumHistory, RememberedRing } from "../protocol/ring-messages.ts";
-import { type ClusterNode, NodeList } from "./cluster-node.ts";
 import { FormingRing } from "./forming-ring.ts";
 import { SharedVerdict } from "./shared-verdict.ts";
 import type { VoteCount } from "./vote-calculation.ts";
 import { type ExpectedVotesStore, VoteSettings } from "./vote-settings.ts";
+import { NodeList, type VoterRecord } from "./voter-record.ts";
 
 /** A node's knowledge of the cluster's votes (spec services-quorum-cmap-cfg 3.2). */
 export class VoteState extends VoteSettings {
@@ -42,7 +42,7 @@ export class VoteState extends VoteSettings {
   }
 
   /** Finds a node by id. Id 0 is the device. */
-  find(nodeId: number): ClusterNode | null {
+  find(nodeId: number): VoterRecord | null {
     if (nodeId === this.us.id) return this.us;
     return nodeId === 0 ? this.device : this.nodes.find(nodeId);
   }

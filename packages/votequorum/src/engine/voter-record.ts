@@ -4,7 +4,7 @@ import { DEVICE_FLAGS, NODE_STATE } from "../protocol/message-ids.ts";
 export type NodeStateNumber = (typeof NODE_STATE)[keyof typeof NODE_STATE];
 
 /** The state of a node, as this one knows it (spec services-quorum-cmap-cfg 3.2). */
-export class ClusterNode {
+export class VoterRecord {
   state: NodeStateNumber;
   votes = 0;
   expectedVotes = 0;
@@ -47,10 +47,10 @@ const MAX_NODES = 385;
  * All nodes that were ever seen, in the same order as in C, because clients see the order in events. A new node goes
  * before the first one with a larger id or, if there is none, before the last one.
  */
-export class NodeList implements Iterable<ClusterNode> {
-  readonly #nodes: ClusterNode[];
+export class NodeList implements Iterable<VoterRecord> {
+  readonly #nodes: VoterRecord[];
 
-  constructor(own: ClusterNode) {
+  constructor(own: VoterRecord) {
     this.#nodes = [own];
   }
 
@@ -58,25 +58,25 @@ export class NodeList implements Iterable<ClusterNode> {
     return this.#nodes.length;
   }
 
-  [Symbol.iterator](): Iterator<ClusterNode> {
+  [Symbol.iterator](): Iterator<VoterRecord> {
     return this.#nodes[Symbol.iterator]();
   }
 
-  find(nodeId: number): ClusterNode | null {
+  find(nodeId: number): VoterRecord | null {
     return this.#nodes.find(({ id }) => id === nodeId) ?? null;
   }
 
   /** Adds a node. Returns null when the list is full and has no dead node to replace. */
-  add(nodeId: number): ClusterNode | null {
+  add(nodeId: number): VoterRecord | null {
     if (this.#nodes.length >= MAX_NODES && !this.#removeDead()) return null;
-    const node = new ClusterNode(nodeId);
+    const node = new VoterRecord(nodeId);
     const larger = this.#nodes.findIndex(({ id }) => signedId(nodeId) < signedId(id));
     this.#nodes.splice(larger === -1 ? Math.max(0, this.#nodes.length - 1) : larger, 0, node);
     return node;
   }
 
   /** The nodes whose state is `member`. */
-  members(): ClusterNode[] {
+  members(): VoterRecord[] {
     return this.#nodes.filter((node) => node.isMember);
   }
 

@@ -1,0 +1,15 @@
+/** The levels of syslog, the most urgent first, and `trace` (spec config 9.1). */
+export const LOG_LEVELS = [
+  "emerg",
+  "alert",
+  "crit",
+  "error",
+  "warning",
+  "notice",
+  "info",
+  "debug",
+  "trace",
+] as const;
+
+/** The level of a log line: one of syslog's, or `trace`. */
+export type LogLevel = (typeof LOG_LEVELS)[number];
