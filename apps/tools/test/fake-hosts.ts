@@ -27,12 +27,14 @@ export class FakeHost implements Host, LocalDaemon {
   hazards: string[] = [];
   /** Called before each change to a daemon. */
   onStep: () => void = () => undefined;
+  readonly #network: readonly FakeHost[];
 
   constructor(
     readonly name: string,
     readonly addresses: readonly string[],
-    private readonly network: readonly FakeHost[],
+    network: readonly FakeHost[],
   ) {
+    this.#network = network;
     onTestFinished(() => rmSync(this.configDirectory, { recursive: true, force: true }));
   }
 
@@ -101,7 +103,7 @@ export class FakeHost implements Host, LocalDaemon {
       !this.isFirewalled &&
       !other.isFirewalled &&
       JSON.stringify(other.loaded) === JSON.stringify(this.loaded);
-    return this.network.filter((other) => other === this || hears(other));
+    return this.#network.filter((other) => other === this || hears(other));
   }
 }
 

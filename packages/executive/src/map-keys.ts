@@ -27,11 +27,14 @@ function keyWord(name: string): string {
 
 /** Maintains the map keys for each member of the ring (spec quorum 5.1): its status, join count and addresses. */
 export class MemberKeys {
+  readonly #map: Icmap;
+  readonly #interfaces: (nodeId: number) => string;
+
   /** @param interfaces addresses of a node, as C prints them: `r(0) ip(192.0.2.1) ` */
-  constructor(
-    private readonly map: Icmap,
-    private readonly interfaces: (nodeId: number) => string,
-  ) {}
+  constructor(map: Icmap, interfaces: (nodeId: number) => string) {
+    this.#map = map;
+    this.#interfaces = interfaces;
+  }
 
   configurationChanged({ left, joined }: ConfigurationChange): void {
     for (const nodeId of left) this.#left(nodeId);
@@ -40,15 +43,15 @@ export class MemberKeys {
 
   #left(nodeId: number): void {
     const key = `runtime.members.${nodeId}.status`;
-    if (this.map.has(key)) this.map.setString(key, "left");
+    if (this.#map.has(key)) this.#map.setString(key, "left");
   }
 
   #joined(nodeId: number): void {
     const prefix = `runtime.members.${nodeId}.`;
-    const known = this.map.has(`${prefix}ip`);
-    if (!known) this.map.setString(`${prefix}ip`, this.interfaces(nodeId));
-    const joins = known ? (this.map.number(`${prefix}join_count`, "u32") ?? 0) : 0;
-    this.map.setNumber(`${prefix}join_count`, "u32", joins + 1);
-    this.map.setString(`${prefix}status`, "joined");
+    const known = this.#map.has(`${prefix}ip`);
+    if (!known) this.#map.setString(`${prefix}ip`, this.#interfaces(nodeId));
+    const joins = known ? (this.#map.number(`${prefix}join_count`, "u32") ?? 0) : 0;
+    this.#map.setNumber(`${prefix}join_count`, "u32", joins + 1);
+    this.#map.setString(`${prefix}status`, "joined");
   }
 }

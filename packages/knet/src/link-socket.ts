@@ -102,12 +102,15 @@ class NodeLinkSocket implements LinkSocket {
   #addresses: ReadonlyMap<number, string> = new Map();
   /** The connected sockets by host id. */
   readonly #connected = new Map<number, { address: string; socket: Socket; isConnected: boolean }>();
+  readonly #socket: Socket;
+  readonly #end: LinkEnd;
+  readonly #zone: string;
 
-  private constructor(
-    private readonly socket: Socket,
-    private readonly end: LinkEnd,
-    private readonly zone: string,
-  ) {}
+  private constructor(socket: Socket, end: LinkEnd, zone: string) {
+    this.#socket = socket;
+    this.#end = end;
+    this.#zone = zone;
+  }
 
   static async open(end: LinkEnd, zone: string): Promise<NodeLinkSocket> {
     const socket = newSocket(end.address);
@@ -128,11 +131,11 @@ class NodeLinkSocket implements LinkSocket {
 
   get congested(): boolean {
     // Deno lacks this method, and `getSendQueueSize` too.
-    return (this.socket.getSendQueueCount?.() ?? 0) > 0;
+    return (this.#socket.getSendQueueCount?.() ?? 0) > 0;
   }
 
   setAddresses(addresses: ReadonlyMap<number, string>): void {
-    this.#addresses = new Map([...addresses].map(([hostId, address]) => [hostId, address + this.zone]));
+    this.#addresses = new Map([...addresses].map(([hostId, address]) => [hostId, address + this.#zone]));
     for (const [hostId, { address, socket }] of this.#connected) {
       if (address === addresses.get(hostId)) continue;
       this.#connected.delete(hostId);
@@ -144,7 +147,8 @@ class NodeLinkSocket implements LinkSocket {
 
   /** If this fails, as it does without a route, only the host's ICMP errors are missed. */
   #connect(hostId: number, address: string): void {
-    const { end, zone } = this;
+    const end = this.#end;
+    const zone = this.#zone;
     const socket = newSocket(end.address);
     const entry = { address, socket, isConnected: false };
     this.#connected.set(hostId, entry);
@@ -164,23 +168,23 @@ class NodeLinkSocket implements LinkSocket {
 
   /** The kernel reports an ICMP error once, to the next read or send. */
   #noteError(address: string, error: NodeJS.ErrnoException | null): void {
-    if (error?.code === "ECONNREFUSED") this.end.portUnreachable(address);
+    if (error?.code === "ECONNREFUSED") this.#end.portUnreachable(address);
   }
 
   send(hostIds: readonly number[], { bytes, offsets, lengths, count }: Datagrams): boolean {
-    if ((this.socket.getSendQueueSize?.() ?? 0) > WAITING_BYTES_MAX) return false;
+    if ((this.#socket.getSendQueueSize?.() ?? 0) > WAITING_BYTES_MAX) return false;
     for (const hostId of hostIds) {
       const address = this.#addresses.get(hostId);
       if (address === undefined) continue;
       for (let i = 0; i < count; i++)
-        this.socket.send(bytes, offsets[i]!, lengths[i]!, this.end.port, address);
+        this.#socket.send(bytes, offsets[i]!, lengths[i]!, this.#end.port, address);
     }
     return this.congested;
   }
 
   async close(): Promise<void> {
     const connected = [...this.#connected.values()].map(({ socket }) => socket);
-    await Promise.all([this.socket, ...connected].map(closeSocket));
+    await Promise.all([this.#socket, ...connected].map(closeSocket));
   }
 }
 
@@ -210,12 +214,14 @@ class BatchLinkSocket implements LinkSocket {
   /** The hosts that a multicast reaches. They come first among the destinations. */
   #group: readonly number[] = [];
   #order: readonly number[] = [];
+  readonly #zone: string;
 
   constructor(
     { address, port, received, portUnreachable, log }: LinkEnd,
-    private readonly zone: string,
+    zone: string,
     open: OpenBatchSocket,
   ) {
+    this.#zone = zone;
     this.#socket = open({
       address: address + zone,
       port,
@@ -244,7 +250,7 @@ class BatchLinkSocket implements LinkSocket {
     const others = [...this.#addresses.keys()].filter((hostId) => !group.includes(hostId));
     this.#order = [...group.filter((hostId) => this.#addresses.has(hostId)), ...others];
     this.#socket.setDestinations(
-      this.#order.map((hostId) => this.#addresses.get(hostId)! + this.zone),
+      this.#order.map((hostId) => this.#addresses.get(hostId)! + this.#zone),
       this.#port,
     );
   }

@@ -143,32 +143,34 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
   readonly totem: Totem;
   /** Carries messages to other configured nodes, in whichever ring they are. */
   readonly channel: OutOfBandChannel;
-  private readonly loop: EventLoop;
-  private readonly errorLimiter = new LogLimiter();
-  private listed: readonly Member[];
-  private wakeAtMs = Number.POSITIVE_INFINITY;
-  private cancelWake: () => void = () => undefined;
-  private toSelf: Uint8Array[] = [];
+  readonly #loop: EventLoop;
+  readonly #errorLimiter = new LogLimiter();
+  #listed: readonly Member[];
+  #wakeAtMs = Number.POSITIVE_INFINITY;
+  #cancelWake: () => void = () => undefined;
+  #toSelf: Uint8Array[] = [];
   /** A token was let through in this turn, or the transport is congested. */
-  private tokensWait = false;
-  private hasPaused = false;
-  private readonly tokens: WaitingPacket[] = [];
+  #tokensWait = false;
+  #hasPaused = false;
+  readonly #tokens: WaitingPacket[] = [];
   /** Null unless the ring sequence is being written. */
-  private held: Held | null = null;
+  #held: Held | null = null;
   /** Settles when the latest write of the ring sequence has ended. */
-  private storing: Promise<void> | undefined;
+  #storing: Promise<void> | undefined;
   /** The packets that arrived during the last such write, while they are handed to the ring. */
-  private backlog: WaitingPacket[] = [];
-  private closed = false;
+  #backlog: WaitingPacket[] = [];
+  #closed = false;
+  readonly #options: TotemDriverOptions;
 
   /** @param transport opened for the same members */
   constructor(
-    private readonly options: TotemDriverOptions,
+    options: TotemDriverOptions,
     readonly transport: Transport,
   ) {
+    this.#options = options;
     const { nodeId, config, loop = SYSTEM_LOOP, transitions, behaviour } = options;
-    this.loop = loop;
-    this.listed = options.members;
+    this.#loop = loop;
+    this.#listed = options.members;
     const { packetBytes } = transport;
     this.totem = new Totem(nodeId, config, this, { packetBytes, transitions, behaviour });
     this.channel = new OutOfBandChannel({
@@ -176,7 +178,7 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
       now: () => loop.now(),
       setTimer: (delayMs, task) => loop.setTimer(delayMs, task),
       random: (limit) => loop.random(limit),
-      isPeer: (id) => id !== nodeId && this.listed.some((member) => member.nodeId === id),
+      isPeer: (id) => id !== nodeId && this.#listed.some((member) => member.nodeId === id),
       send: (to, datagram) => {
         const packet = encodeOutOfBand(nodeId, datagram);
         if (to === null) transport.multicastControl(packet);
@@ -187,14 +189,14 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
 
   /** Loads the ring id and starts looking for other nodes. @throws the error of the ring id store */
   start(): void {
-    const storedSequence = this.options.ringIds.load();
+    const storedSequence = this.#options.ringIds.load();
     this.transport.start(this);
     this.totem.start(storedSequence);
   }
 
   /** The present member list. */
   get members(): readonly Member[] {
-    return this.listed;
+    return this.#listed;
   }
 
   /**
@@ -207,17 +209,17 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
    * @throws RangeError for an invalid list; the system's error when a socket cannot be opened
    */
   async setMemberList(members: readonly Member[]): Promise<void> {
-    const before = this.listed;
-    this.listed = memberList(this.options.nodeId, members);
+    const before = this.#listed;
+    this.#listed = memberList(this.#options.nodeId, members);
     // Deferred, because a reload changes the list during a delivery.
     if (before.some(({ nodeId }) => !this.isListed(nodeId)))
-      this.loop.schedule(() => this.totem.memberListChanged());
-    await this.transport.setMemberList(this.listed);
+      this.#loop.schedule(() => this.totem.memberListChanged());
+    await this.transport.setMemberList(this.#listed);
   }
 
   /** The senders whose packets were dropped as malformed most recently, and why. */
   get refusals(): readonly PeerError[] {
-    return this.errorLimiter.latest;
+    return this.#errorLimiter.latest;
   }
 
   /** Sends a leave message, so that the others need not wait for a timeout, and closes the transport. */
@@ -228,23 +230,23 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
 
   /** Stops without notifying the others, as if the process had died, and closes the transport. */
   async close(): Promise<void> {
-    this.closed = true;
+    this.#closed = true;
     this.totem.stop();
     this.channel.close();
-    this.cancelWake();
+    this.#cancelWake();
     await this.transport.close();
-    if (this.held === null) return;
+    if (this.#held === null) return;
     // The caller may go on to use the directory, but must not hang with it.
     await new Promise<void>((resolve) => {
-      const cancel = this.loop.setTimer(STORE_AT_CLOSE_MS, resolve);
-      void this.storing?.then(cancel).then(resolve);
+      const cancel = this.#loop.setTimer(STORE_AT_CLOSE_MS, resolve);
+      void this.#storing?.then(cancel).then(resolve);
     });
   }
 
   // Calls from the transport
 
   receive(packet: ByteSpan, from: string): void {
-    const { nodeId } = this.options;
+    const { nodeId } = this.#options;
     if (introduces(packet, nodeId)) {
       // Two nodes with the same id ignore each other. Without this warning each would silently run alone.
       this.refused(from, `the sender has the same node id as this node (${nodeId}); node ids must be unique`);
@@ -255,8 +257,8 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
       this.channel.receive(outOfBand.sender, outOfBand.payload, from);
       return;
     }
-    if (this.options.discoverMembers) this.discover(packet, from);
-    this.take(packet, from);
+    if (this.#options.discoverMembers) this.#discover(packet, from);
+    this.#take(packet, from);
   }
 
   refused(from: string, reason: string): void {
@@ -276,30 +278,30 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
   }
 
   unlisted(address: string): void {
-    this.options.onUnlisted?.(address);
+    this.#options.onUnlisted?.(address);
   }
 
   /** Deferred, because a reload changes the links during a delivery. */
   pathChanged(nodeId: number): void {
-    this.loop.schedule(() => this.totem.pathChanged(nodeId));
+    this.#loop.schedule(() => this.totem.pathChanged(nodeId));
   }
 
   // Calls from the ring
 
   now(): number {
-    return this.loop.now();
+    return this.#loop.now();
   }
 
   random(limit: number): number {
-    return this.loop.random(limit);
+    return this.#loop.random(limit);
   }
 
   portOf(nodeId: number): number | undefined {
-    return this.listed.find((member) => member.nodeId === nodeId)?.port ?? this.transport.port;
+    return this.#listed.find((member) => member.nodeId === nodeId)?.port ?? this.transport.port;
   }
 
   isListed(nodeId: number): boolean {
-    return this.options.discoverMembers === true || this.listed.some((member) => member.nodeId === nodeId);
+    return this.#options.discoverMembers === true || this.#listed.some((member) => member.nodeId === nodeId);
   }
 
   isOneWay(nodeId: number): boolean {
@@ -316,79 +318,79 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
 
   multicastControl(packet: Uint8Array): void {
     this.transport.multicastControl(packet);
-    this.sendToSelf(packet);
+    this.#sendToSelf(packet);
   }
 
   sendToken(nodeId: number, token: Uint8Array, length: number): boolean {
-    if (this.held !== null) {
-      const { outgoing } = this.held;
+    if (this.#held !== null) {
+      const { outgoing } = this.#held;
       if (outgoing.length < HELD_PACKETS_MAX) outgoing.push({ nodeId, token: token.slice(0, length) });
       return this.isListed(nodeId);
     }
-    if (nodeId !== this.options.nodeId) return this.transport.sendToken(nodeId, token, length);
-    this.sendToSelf(token.slice(0, length));
+    if (nodeId !== this.#options.nodeId) return this.transport.sendToken(nodeId, token, length);
+    this.#sendToSelf(token.slice(0, length));
     return true;
   }
 
   wakeAt(deadlineMs: number): void {
-    if (this.wakeAtMs <= deadlineMs) return;
-    this.cancelWake();
-    this.wakeAtMs = deadlineMs;
-    this.cancelWake = this.loop.setTimer(deadlineMs - this.loop.now(), this.wake);
+    if (this.#wakeAtMs <= deadlineMs) return;
+    this.#cancelWake();
+    this.#wakeAtMs = deadlineMs;
+    this.#cancelWake = this.#loop.setTimer(deadlineMs - this.#loop.now(), this.wake);
   }
 
   persistRingSequence(sequence: number): void {
     try {
-      const write = this.options.ringIds.store(sequence);
-      if (write instanceof Promise) this.storing = this.pauseFor(write, sequence);
+      const write = this.#options.ringIds.store(sequence);
+      if (write instanceof Promise) this.#storing = this.#pauseFor(write, sequence);
     } catch (error) {
-      this.storeFailed(error);
+      this.#storeFailed(error);
     }
   }
 
   discardPending(): void {
-    this.backlog.length = 0;
+    this.#backlog.length = 0;
     this.transport.discardPending();
   }
 
   log(level: LogLevel, text: string): void {
-    this.options.log(level, text);
+    this.#options.log(level, text);
   }
 
   malformed(from: string, reason: string): void {
-    const line = this.errorLimiter.admit(from, `${reason} (from ${from})`, this.loop.now(), reason);
+    const line = this.#errorLimiter.admit(from, `${reason} (from ${from})`, this.#loop.now(), reason);
     if (line !== null) this.log("warning", line);
   }
 
   /** Runs the timers that are due. Called at a deadline, or after the clock has been changed. */
   readonly wake = (): void => {
-    this.cancelWake();
-    this.wakeAtMs = Number.POSITIVE_INFINITY;
-    if (this.held === null) this.totem.wake();
+    this.#cancelWake();
+    this.#wakeAtMs = Number.POSITIVE_INFINITY;
+    if (this.#held === null) this.totem.wake();
   };
 
-  private async pauseFor(write: Promise<void>, sequence: number): Promise<void> {
+  async #pauseFor(write: Promise<void>, sequence: number): Promise<void> {
     const held: Held = { incoming: [], outgoing: [] };
-    this.held = held;
+    this.#held = held;
     try {
-      let isInTime = await this.awaitWrite(write);
+      let isInTime = await this.#awaitWrite(write);
       // A node whose every write is too slow would stop the others each time it rejoins. It waits for a fast one.
-      while (!isInTime && !this.closed && this.listed.length > 1)
-        isInTime = await this.awaitWrite(this.options.ringIds.store(sequence));
+      while (!isInTime && !this.#closed && this.#listed.length > 1)
+        isInTime = await this.#awaitWrite(this.#options.ringIds.store(sequence));
     } catch (error) {
-      if (!this.closed) this.storeFailed(error);
+      if (!this.#closed) this.#storeFailed(error);
       return;
     }
     // An error of the ring must be an uncaught exception, as with any other packet, not a rejection.
-    this.loop.schedule(() => this.resume(held));
+    this.#loop.schedule(() => this.#resume(held));
   }
 
   /** @returns whether the write ended before the other nodes could exclude this one */
-  private async awaitWrite(write: void | Promise<void>): Promise<boolean> {
+  async #awaitWrite(write: void | Promise<void>): Promise<boolean> {
     let isInTime = true;
-    const cancel = this.loop.setTimer(this.totem.silenceLimitMs, () => {
+    const cancel = this.#loop.setTimer(this.totem.silenceLimitMs, () => {
       isInTime = false;
-      if (!this.closed) this.options.onStalled?.();
+      if (!this.#closed) this.#options.onStalled?.();
     });
     try {
       await write;
@@ -398,70 +400,70 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
     return isInTime;
   }
 
-  private resume({ incoming, outgoing }: Held): void {
-    if (this.closed) return;
-    this.held = null;
+  #resume({ incoming, outgoing }: Held): void {
+    if (this.#closed) return;
+    this.#held = null;
     for (const { nodeId, token } of outgoing) this.sendToken(nodeId, token, token.length);
     // Timers come first, as after a pause of the process: they decide whether the packets are too old.
-    this.backlog = incoming;
+    this.#backlog = incoming;
     this.wake();
     for (let next = incoming.shift(); next !== undefined; next = incoming.shift())
-      this.take(next.packet, next.from);
+      this.#take(next.packet, next.from);
   }
 
-  private storeFailed(error: unknown): void {
+  #storeFailed(error: unknown): void {
     this.totem.stop();
-    this.options.onFatal(error as Error);
+    this.#options.onFatal(error as Error);
   }
 
-  private sendToSelf(packet: Uint8Array): void {
-    this.toSelf.push(packet);
-    if (this.toSelf.length === 1) this.loop.schedule(this.takeOwn);
+  #sendToSelf(packet: Uint8Array): void {
+    this.#toSelf.push(packet);
+    if (this.#toSelf.length === 1) this.#loop.schedule(this.#takeOwn);
   }
 
-  private readonly takeOwn = (): void => {
-    const packets = this.toSelf;
-    this.toSelf = [];
-    for (const packet of packets) this.take(new ByteSpan(packet), "this node");
+  readonly #takeOwn = (): void => {
+    const packets = this.#toSelf;
+    this.#toSelf = [];
+    for (const packet of packets) this.#take(new ByteSpan(packet), "this node");
   };
 
-  private take(packet: ByteSpan, from: string): void {
-    if (this.held !== null) {
-      const { incoming } = this.held;
+  #take(packet: ByteSpan, from: string): void {
+    if (this.#held !== null) {
+      const { incoming } = this.#held;
       if (incoming.length < HELD_PACKETS_MAX) incoming.push({ packet: new ByteSpan(packet.copy()), from });
       return;
     }
     const isToken =
       packet.length > TYPE_AT && packet.view.getInt8(packet.offset + TYPE_AT) === PacketType.orfToken;
-    if (isToken && !this.letThrough()) {
-      if (this.tokens.length < WAITING_TOKENS_MAX)
-        this.tokens.push({ packet: new ByteSpan(packet.copy()), from });
+    if (isToken && !this.#letThrough()) {
+      if (this.#tokens.length < WAITING_TOKENS_MAX)
+        this.#tokens.push({ packet: new ByteSpan(packet.copy()), from });
     } else this.handOver(packet, from);
   }
 
   /** Whether a token may be handled now. If not, `nextToken` tries again later. */
-  private letThrough(): boolean {
-    if (this.tokensWait) return false;
-    this.tokensWait = true;
+  #letThrough(): boolean {
+    if (this.#tokensWait) return false;
+    this.#tokensWait = true;
     if (this.transport.congested) {
-      this.loop.setTimer(CONGESTION_POLL_MS, this.nextToken);
+      this.#loop.setTimer(CONGESTION_POLL_MS, this.#nextToken);
       return false;
     }
-    this.hasPaused = !this.hasPaused && this.options.sleep !== undefined && this.totem.couldSendMore;
-    if (this.hasPaused) {
-      this.options.sleep!(BATCHING_PAUSE_MS);
+    this.#hasPaused = !this.#hasPaused && this.#options.sleep !== undefined && this.totem.couldSendMore;
+    if (this.#hasPaused) {
+      this.#options.sleep!(BATCHING_PAUSE_MS);
       // Wait two turns: the first reads the messages that programs sent during the pause.
-      this.loop.schedule(() => this.loop.schedule(this.nextToken));
-    } else this.loop.schedule(this.nextToken);
-    return !this.hasPaused;
+      this.#loop.schedule(() => this.#loop.schedule(this.#nextToken));
+    } else this.#loop.schedule(this.#nextToken);
+    return !this.#hasPaused;
   }
 
-  private readonly nextToken = (): void => {
-    this.tokensWait = false;
+  readonly #nextToken = (): void => {
+    this.#tokensWait = false;
     // These tokens belong to the ring that the node has left for COMMIT.
-    if (this.held !== null) this.tokens.length = 0;
-    if (this.tokens.length === 0 || !this.letThrough()) return;
-    const { packet, from } = this.tokens.shift()!;
+    if (this.#held !== null) this.#tokens.length = 0;
+    if (this.#tokens.length === 0 || !this.#letThrough()) return;
+    const { packet, from } = this.#tokens.shift()!;
     this.handOver(packet, from);
   };
 
@@ -470,8 +472,8 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
     this.totem.receive(packet, from);
   }
 
-  private discover(packet: ByteSpan, from: string): void {
-    const found = withSender(this.listed, this.options.nodeId, packet, from);
+  #discover(packet: ByteSpan, from: string): void {
+    const found = withSender(this.#listed, this.#options.nodeId, packet, from);
     if (found === null) return;
     this.setMemberList(found).catch((error: Error) =>
       this.log("error", `Could not add the discovered member: ${error.message}`),

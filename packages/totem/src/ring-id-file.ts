@@ -33,7 +33,7 @@ export class RingIdFileError extends Error {
 export class RingIdFile {
   /** The path of the file. */
   readonly path: string;
-  private readonly mustGrow: boolean;
+  readonly #mustGrow: boolean;
 
   /**
    * @param mustGrow whether sequences must grow even after a power cut or the loss of the file. Each one is then synced,
@@ -41,7 +41,7 @@ export class RingIdFile {
    *   of day, which suffices if the cluster has averaged fewer than four new rings a second.
    */
   constructor(directory: string, nodeId: number, mustGrow = false) {
-    this.mustGrow = mustGrow;
+    this.#mustGrow = mustGrow;
     this.path = join(directory, `ringid_${nodeId}`);
   }
 
@@ -51,11 +51,11 @@ export class RingIdFile {
    */
   load(): number {
     const nowMs = Date.now();
-    const isUsable = this.mustGrow && nowMs < CLOCK_MAX_MS;
-    return Math.max(this.read(), isUsable ? 4 * Math.floor((nowMs - CLOCK_ORIGIN_MS) / 250) : 0);
+    const isUsable = this.#mustGrow && nowMs < CLOCK_MAX_MS;
+    return Math.max(this.#read(), isUsable ? 4 * Math.floor((nowMs - CLOCK_ORIGIN_MS) / 250) : 0);
   }
 
-  private read(): number {
+  #read(): number {
     try {
       const bytes = readFileSync(this.path);
       if (bytes.length >= FILE_BYTES) {
@@ -66,13 +66,13 @@ export class RingIdFile {
     } catch {
       // An unreadable file counts as missing: C starts from 0 as well.
     }
-    this.create();
-    if (this.mustGrow) this.syncDirectory();
+    this.#create();
+    if (this.#mustGrow) this.#syncDirectory();
     return 0;
   }
 
   /** Makes the name of a new file survive a power cut, where the system lets a directory be synced. */
-  private syncDirectory(): void {
+  #syncDirectory(): void {
     let fd: number | undefined;
     try {
       fd = openSync(dirname(this.path), "r");
@@ -95,7 +95,7 @@ export class RingIdFile {
       const file = await open(this.path, WRITE_IN_PLACE, FILE_MODE);
       try {
         if ((await file.write(bytes)).bytesWritten !== FILE_BYTES) throw new Error("short write");
-        if (this.mustGrow) await file.datasync();
+        if (this.#mustGrow) await file.datasync();
       } finally {
         await file.close();
       }
@@ -104,13 +104,13 @@ export class RingIdFile {
     }
   }
 
-  private create(): void {
+  #create(): void {
     try {
       const fd = openSync(this.path, WRITE_IN_PLACE, FILE_MODE);
       try {
         if (writeSync(fd, new Uint8Array(FILE_BYTES)) !== FILE_BYTES) throw new Error("short write");
         ftruncateSync(fd, FILE_BYTES);
-        if (this.mustGrow) fdatasyncSync(fd);
+        if (this.#mustGrow) fdatasyncSync(fd);
       } finally {
         closeSync(fd);
       }

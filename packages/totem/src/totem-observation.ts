@@ -23,15 +23,15 @@ export interface GroupSizes {
 
 /** A live view of both layers. */
 export class TotemView extends RingView implements TotemObservation {
-  constructor(
-    core: RingCore,
-    private readonly groups: { readonly sizes: GroupSizes },
-  ) {
+  readonly #groups: { readonly sizes: GroupSizes };
+
+  constructor(core: RingCore, groups: { readonly sizes: GroupSizes }) {
     super(core);
+    this.#groups = groups;
   }
 
   override get sizes(): TotemSizes {
     // Spreading both objects is ten times slower, and simulations call this often.
-    return Object.assign(super.sizes, this.groups.sizes);
+    return Object.assign(super.sizes, this.#groups.sizes);
   }
 }

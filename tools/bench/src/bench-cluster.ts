@@ -45,12 +45,18 @@ export interface Measurement {
 
 /** Three daemons of one kind in three namespaces and the client that loads them. */
 export class BenchCluster implements AsyncDisposable {
+  readonly #lab: Lab;
+  /** The kind of the clients that load it. */
+  readonly #clientKind: DaemonKind;
+
   private constructor(
     readonly kind: DaemonKind,
-    private readonly lab: Lab,
-    /** The kind of the clients that load it. */
-    private readonly clientKind: DaemonKind,
-  ) {}
+    lab: Lab,
+    clientKind: DaemonKind,
+  ) {
+    this.#lab = lab;
+    this.#clientKind = clientKind;
+  }
 
   static async start(kind: DaemonKind, options: BenchClusterOptions = {}): Promise<BenchCluster> {
     const clientKind = options.cClient === true ? "c" : kind;
@@ -73,7 +79,7 @@ export class BenchCluster implements AsyncDisposable {
   }
 
   get sender(): DaemonNode {
-    return this.lab.node(SENDER_HOST);
+    return this.#lab.node(SENDER_HOST);
   }
 
   /**
@@ -84,8 +90,8 @@ export class BenchCluster implements AsyncDisposable {
     const args = `--size ${sizeBytes} --seconds ${seconds} --warmup ${WARMUP_SECONDS}`.split(" ");
     const cpuBeforeMs = processorMs([this.sender]);
     const timeoutMs = (seconds + WARMUP_SECONDS) * 1000 + 30_000;
-    const hosts = this.lab.hosts.slice(0, senders);
-    const client = await clientCommand(this.clientKind, "cpg-bench");
+    const hosts = this.#lab.hosts.slice(0, senders);
+    const client = await clientCommand(this.#clientKind, "cpg-bench");
     const outputs = await Promise.all(hosts.map((host) => host.run([...client, ...args], { timeoutMs })));
     const end = monotonicMicroseconds();
     const cpuMs = processorMs([this.sender]) - cpuBeforeMs;
@@ -115,7 +121,7 @@ export class BenchCluster implements AsyncDisposable {
     const args = ["--count", String(count), "--interval", String(1000 / rate)];
     // A message that takes longer than the interval holds up the next one.
     const timeoutMs = (count / rate) * 1000 + 30_000;
-    const output = await this.lab.host(host).run([...client, ...args], { timeoutMs });
+    const output = await this.#lab.host(host).run([...client, ...args], { timeoutMs });
     const line = /^latency (.+)$/m.exec(output);
     if (line === null) throw new Error(`the latency client printed no result: ${output}`);
     return line[1]!.split(" ").slice(warmupCount).map(Number);
@@ -126,7 +132,7 @@ export class BenchCluster implements AsyncDisposable {
     host: number,
     load: FileSystemLoad,
   ): Promise<{ filesPerSecond: number; writesPerSecond: number }> {
-    const { written } = await runFileSystemLoad(this.lab.hosts, this.lab.host(host), load);
+    const { written } = await runFileSystemLoad(this.#lab.hosts, this.#lab.host(host), load);
     const rates = new Map(ratesIn(written));
     return { filesPerSecond: rates.get("files")!, writesPerSecond: rates.get("writes")! };
   }
@@ -135,7 +141,7 @@ export class BenchCluster implements AsyncDisposable {
   async measureCmap(seconds: number): Promise<string> {
     const program = await compileCProgram("cmap-bench");
     const args = ["--seconds", String(seconds), "--warmup", String(WARMUP_SECONDS)];
-    return this.lab.host(SENDER_HOST).run([program, ...args]);
+    return this.#lab.host(SENDER_HOST).run([program, ...args]);
   }
 
   /** Shuts the sending daemon down cleanly, so that it writes its exit output, such as a CPU profile. */
@@ -144,7 +150,7 @@ export class BenchCluster implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.lab.teardown();
+    await this.#lab.teardown();
   }
 }
 

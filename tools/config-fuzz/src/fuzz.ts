@@ -32,7 +32,7 @@ export interface FuzzSummary {
 
 /** Compares both daemons' verdicts on files generated from consecutive seeds. */
 export class ConfigFuzz {
-  private readonly path: string;
+  readonly #path: string;
 
   /**
    * @param folder the sandbox's folder, which holds the file that both daemons read
@@ -40,7 +40,7 @@ export class ConfigFuzz {
    */
   constructor(folder: string) {
     assertInside(folder);
-    this.path = join(folder, "corosync.conf");
+    this.#path = join(folder, "corosync.conf");
   }
 
   async run(firstSeed: number, files: number, found: (one: Unexplained) => void): Promise<FuzzSummary> {
@@ -50,7 +50,7 @@ export class ConfigFuzz {
     const unexplained: Unexplained[] = [];
     for (let seed = firstSeed; seed < firstSeed + files; seed++) {
       const file = generateFile(new SeededRandom(seed));
-      const comparison = await this.compare(file);
+      const comparison = await this.#compare(file);
       // Skip the file if C Corosync gave no verdict.
       if (comparison.c.exit === null) continue;
       if (comparison.c.exit === 0) accepted++;
@@ -60,7 +60,7 @@ export class ConfigFuzz {
       if (difference === null) continue;
       if (difference !== "") known.set(difference, (known.get(difference) ?? 0) + 1);
       else {
-        const one = await this.smallest(seed, file);
+        const one = await this.#smallest(seed, file);
         unexplained.push(one);
         found(one);
       }
@@ -68,16 +68,16 @@ export class ConfigFuzz {
     return { files, accepted, messages, known, unexplained };
   }
 
-  private async smallest(seed: number, file: Uint8Array): Promise<Unexplained> {
-    const small = await shrunk(file, async (one) => (await this.compare(one)).difference === "");
-    return { seed, file: small, ...(await this.compare(small)) };
+  async #smallest(seed: number, file: Uint8Array): Promise<Unexplained> {
+    const small = await shrunk(file, async (one) => (await this.#compare(one)).difference === "");
+    return { seed, file: small, ...(await this.#compare(small)) };
   }
 
-  private async compare(file: Uint8Array): Promise<Comparison> {
-    writeFileSync(this.path, file);
+  async #compare(file: Uint8Array): Promise<Comparison> {
+    writeFileSync(this.#path, file);
     const text = new TextDecoder("latin1").decode(file);
-    const c = verdictOfC(this.path, text);
-    const ours = await verdictOfOurs(this.path, text);
+    const c = verdictOfC(this.#path, text);
+    const ours = await verdictOfOurs(this.#path, text);
     if (c.exit === null || (ours.exit === c.exit && ours.stderr === c.stderr))
       return { ours, c, difference: null };
     const known = KNOWN_DIFFERENCES.find((one) => one.applies(ours, c, text));

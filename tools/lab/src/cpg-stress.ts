@@ -73,27 +73,27 @@ async function printEvents(group: CpgGroup): Promise<void> {
 
 /** Sends messages as fast as the daemon takes them. */
 class Sending {
-  private readonly group: CpgGroup;
-  private readonly content: Arguments;
-  private readonly outgoing = new Uint8Array(STRESS_LENGTH_LIMIT_BYTES);
-  private nextCounter = 0;
+  readonly #group: CpgGroup;
+  readonly #content: Arguments;
+  readonly #outgoing = new Uint8Array(STRESS_LENGTH_LIMIT_BYTES);
+  #nextCounter = 0;
 
   constructor(group: CpgGroup, content: Arguments) {
-    this.group = group;
-    this.content = content;
+    this.#group = group;
+    this.#content = content;
   }
 
   async send(count: number): Promise<void> {
-    const { seed, minLengthBytes, maxLengthBytes } = this.content;
-    const end = this.nextCounter + count;
-    while (this.nextCounter < end) {
-      const length = stressLengthBytes(seed, this.nextCounter, maxLengthBytes, minLengthBytes);
-      const message = this.outgoing.subarray(0, length);
-      fillStressMessage(message, seed, this.nextCounter);
-      await this.group.multicast(message);
-      this.nextCounter++;
+    const { seed, minLengthBytes, maxLengthBytes } = this.#content;
+    const end = this.#nextCounter + count;
+    while (this.#nextCounter < end) {
+      const length = stressLengthBytes(seed, this.#nextCounter, maxLengthBytes, minLengthBytes);
+      const message = this.#outgoing.subarray(0, length);
+      fillStressMessage(message, seed, this.#nextCounter);
+      await this.#group.multicast(message);
+      this.#nextCounter++;
     }
-    print(`sent ${this.nextCounter}`);
+    print(`sent ${this.#nextCounter}`);
   }
 }
 

@@ -49,13 +49,13 @@ export class DaemonNode {
   readonly kind: DaemonKind;
   readonly nodeId: number;
   readonly process: LabProcess;
-  private readonly membership: MembershipLog;
+  readonly #membership: MembershipLog;
 
   constructor(process: LabProcess, kind: DaemonKind, nodeId: number) {
     this.process = process;
     this.kind = kind;
     this.nodeId = nodeId;
-    this.membership = new MembershipLog(process.log.lines);
+    this.#membership = new MembershipLog(process.log.lines);
   }
 
   get log(): LineLog {
@@ -68,7 +68,7 @@ export class DaemonNode {
 
   /** The ring as of the last line of the log. */
   get ring(): RingView {
-    return this.membership.read();
+    return this.#membership.read();
   }
 
   waitForLog(pattern: RegExp, options: WaitOptions = {}): Promise<string> {

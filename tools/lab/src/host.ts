@@ -39,10 +39,10 @@ export class Host {
   readonly holderPid: number;
   readonly nodes: DaemonNode[] = [];
 
-  private readonly identity: LabIdentity;
+  readonly #identity: LabIdentity;
 
   constructor(identity: LabIdentity, number: number, directory: string, holderPid: number) {
-    this.identity = identity;
+    this.#identity = identity;
     this.number = number;
     this.address = identity.address(number);
     this.address6 = identity.address6(number);
@@ -59,13 +59,13 @@ export class Host {
 
   /** Starts a program in the host. Its standard error is a log of its own. */
   spawn(command: readonly string[], title = command[0] ?? ""): LabProcess {
-    return this.launch(command, title, false);
+    return this.#launch(command, title, false);
   }
 
   /** Starts a daemon with the host's corosync.conf. Await `node.waitForMembers` for readiness. */
   start(kind: DaemonKind, options: DaemonOptions = {}): DaemonNode {
     const command = daemonCommand(kind, options);
-    const child = this.launch(command, `host ${this.number} (${kind})`, true);
+    const child = this.#launch(command, `host ${this.number} (${kind})`, true);
     const node = new DaemonNode(child, kind, this.number);
     this.nodes.push(node);
     return node;
@@ -93,17 +93,17 @@ export class Host {
     if (!(fraction > 0 && fraction <= 1))
       throw new RangeError(`loss must be above 0 and at most 1, but is ${fraction}`);
     const random = ["-m", "statistic", "--mode", "random", "--probability", String(fraction)];
-    await this.iptables(["-A", "INPUT", "-i", "eth0", ...match, ...random, "-j", "DROP"]);
+    await this.#iptables(["-A", "INPUT", "-i", "eth0", ...match, ...random, "-j", "DROP"]);
   }
 
   /** Drops all packets from a network, given in CIDR notation. */
   async loseFrom(network: string): Promise<void> {
-    await this.iptables(["-A", "INPUT", "-s", network, "-j", "DROP"]);
+    await this.#iptables(["-A", "INPUT", "-s", network, "-j", "DROP"]);
   }
 
   /** Undoes `lose` and `loseFrom`. */
   async loseNothing(): Promise<void> {
-    await this.iptables(["-F", "INPUT"]);
+    await this.#iptables(["-F", "INPUT"]);
   }
 
   /** Takes the network interface down, or up with the addresses and routes that it had. */
@@ -123,7 +123,7 @@ export class Host {
 
   /** Undoes `unplug` by creating a new interface with the same name and addresses. */
   async plugIn(): Promise<void> {
-    await plugIn(this.identity, this.number);
+    await plugIn(this.#identity, this.number);
   }
 
   /** Wraps a command so that it runs inside the host. The wrapper execs it, so both have the same pid. */
@@ -132,11 +132,11 @@ export class Host {
     return ["nsenter", `--net=${target}/net`, `--mount=${target}/mnt`, "--", ...command];
   }
 
-  private launch(command: readonly string[], title: string, mergeErrors: boolean): LabProcess {
+  #launch(command: readonly string[], title: string, mergeErrors: boolean): LabProcess {
     return new LabProcess(this.enter(command), { title, mergeErrors, waitMs: WAIT_MS });
   }
 
-  private async iptables(args: readonly string[]): Promise<void> {
+  async #iptables(args: readonly string[]): Promise<void> {
     await execute("ip", ["netns", "exec", this.namespace, "iptables", "-w", ...args]);
   }
 }

@@ -16,26 +16,26 @@ const KEY_LENGTH_BYTES = 256;
 export class Lab implements AsyncDisposable {
   readonly name: string;
   readonly identity: LabIdentity;
-  private readonly byNumber: Map<number, Host>;
-  private readonly key = randomBytes(KEY_LENGTH_BYTES);
+  readonly #byNumber: Map<number, Host>;
+  readonly #key = randomBytes(KEY_LENGTH_BYTES);
 
   constructor(identity: LabIdentity, hosts: readonly Host[]) {
     this.identity = identity;
     this.name = identity.name;
-    this.byNumber = new Map(hosts.map((host) => [host.number, host]));
+    this.#byNumber = new Map(hosts.map((host) => [host.number, host]));
   }
 
   get hosts(): Host[] {
-    return [...this.byNumber.values()];
+    return [...this.#byNumber.values()];
   }
 
   get numbers(): number[] {
-    return [...this.byNumber.keys()];
+    return [...this.#byNumber.keys()];
   }
 
   /** @throws RangeError when there is no such host. */
   host(number: number): Host {
-    const host = this.byNumber.get(number);
+    const host = this.#byNumber.get(number);
     if (host === undefined) throw new RangeError(`lab ${this.name} has no host ${number}`);
     return host;
   }
@@ -64,7 +64,7 @@ export class Lab implements AsyncDisposable {
     const text = corosyncConf(this.name, addressOf, numbers, options, further);
     for (const host of at?.map((number) => this.host(number)) ?? this.hosts) {
       host.writeEtc("corosync.conf", text);
-      host.writeEtc("authkey", this.key, 0o400);
+      host.writeEtc("authkey", this.#key, 0o400);
     }
   }
 
@@ -78,12 +78,12 @@ export class Lab implements AsyncDisposable {
 
   /** Cuts the network into parts that do not hear each other: `cut([1], [2, 3])`. */
   async cut(...parts: readonly (readonly number[])[]): Promise<void> {
-    await writeCuts(this.identity.switchNamespace, ["--noflush"], this.ports(parts));
+    await writeCuts(this.identity.switchNamespace, ["--noflush"], this.#ports(parts));
   }
 
   /** Replaces all cuts atomically. Unlike with `heal` and `cut`, hosts that stay separated never hear each other. */
   async partition(...parts: readonly (readonly number[])[]): Promise<void> {
-    await writeCuts(this.identity.switchNamespace, [], this.ports(parts));
+    await writeCuts(this.identity.switchNamespace, [], this.#ports(parts));
   }
 
   /** Ends every cut and every loss. */
@@ -113,7 +113,7 @@ export class Lab implements AsyncDisposable {
     const socket = join(labDirectory(this.name), "line");
     const script = `
       ip link add site up type bridge
-      for port in ${this.ports([hosts]).flat().join(" ")}; do ip link set $port master site; done
+      for port in ${this.#ports([hosts]).flat().join(" ")}; do ip link set $port master site; done
       ip tuntap add near mode tap; ip link set near master bridge txqueuelen 10000 up
       ip tuntap add far mode tap; ip link set far master site txqueuelen 10000 up
       vde_switch --daemon --hub --tap near --sock ${socket}
@@ -139,7 +139,7 @@ export class Lab implements AsyncDisposable {
   }
 
   /** The switch's ports of hosts. */
-  private ports(parts: readonly (readonly number[])[]): string[][] {
+  #ports(parts: readonly (readonly number[])[]): string[][] {
     return parts.map((part) => part.map((number) => this.identity.portName(this.host(number).number)));
   }
 }

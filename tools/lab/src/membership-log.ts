@@ -26,20 +26,20 @@ export class MembershipLog {
     formedAtMs: Number.NaN,
     completedAtMs: Number.NaN,
   };
-  private readonly lines: readonly string[];
-  private next = 0;
+  readonly #lines: readonly string[];
+  #next = 0;
 
   constructor(lines: readonly string[]) {
-    this.lines = lines;
+    this.#lines = lines;
   }
 
   /** Reads the lines that came since the last call. */
   read(): RingView {
-    while (this.next < this.lines.length) this.readLine(this.lines[this.next++]!);
+    while (this.#next < this.#lines.length) this.#readLine(this.#lines[this.#next++]!);
     return this.view;
   }
 
-  private readLine(line: string): void {
+  #readLine(line: string): void {
     const formed = FORMED.exec(line);
     if (formed !== null) {
       this.view.ringId = formed[1]!;

@@ -39,30 +39,30 @@ describe.each(TRANSPORTS)("bindnetaddr, %s", (transport) => {
 
 /** Counts multicasts from another host that arrive with this ttl, and those that do not. */
 class TtlCount {
-  private readonly host: Host;
-  private readonly ttl: number;
-  private readonly ipv6: boolean;
+  readonly #host: Host;
+  readonly #ttl: number;
+  readonly #ipv6: boolean;
 
   constructor(host: Host, ttl: number, family: "ipv4" | "ipv6" = "ipv4") {
-    this.host = host;
-    this.ttl = ttl;
-    this.ipv6 = family === "ipv6";
+    this.#host = host;
+    this.#ttl = ttl;
+    this.#ipv6 = family === "ipv6";
   }
 
-  private iptables(args: readonly string[]): Promise<string> {
-    return this.host.run([this.ipv6 ? "ip6tables" : "iptables", "-w", ...args]);
+  #iptables(args: readonly string[]): Promise<string> {
+    return this.#host.run([this.#ipv6 ? "ip6tables" : "iptables", "-w", ...args]);
   }
 
   async start(): Promise<void> {
-    const match = this.ipv6 ? "hl" : "ttl";
-    const packets = ["-d", this.ipv6 ? "ff15::/16" : "224.0.0.0/4", "-p", "udp", "-m", match];
+    const match = this.#ipv6 ? "hl" : "ttl";
+    const packets = ["-d", this.#ipv6 ? "ff15::/16" : "224.0.0.0/4", "-p", "udp", "-m", match];
     for (const relation of ["eq", "gt", "lt"]) {
-      await this.iptables(["-A", "INPUT", ...packets, `--${match}-${relation}`, String(this.ttl)]);
+      await this.#iptables(["-A", "INPUT", ...packets, `--${match}-${relation}`, String(this.#ttl)]);
     }
   }
 
   async read(): Promise<{ equal: number; other: number }> {
-    const rules = await this.iptables(["-L", "INPUT", "-v", "-x", "-n"]);
+    const rules = await this.#iptables(["-L", "INPUT", "-v", "-x", "-n"]);
     const counts = rules
       .split("\n")
       .flatMap((line) => (/TTL match|HL match/.test(line) ? [Number.parseInt(line, 10)] : []));

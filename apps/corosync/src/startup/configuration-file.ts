@@ -49,12 +49,15 @@ export class ConfigurationFile implements ConfigurationStore {
   /** The text that the reload under way has read from the disk. */
   #read: string | null = null;
   #writes: Promise<unknown> = Promise.resolve();
+  readonly #options: LoadConfigOptions;
 
   /** @param path absolute, because the daemon changes into its state directory */
   constructor(
     readonly path: string,
-    private readonly options: LoadConfigOptions,
-  ) {}
+    options: LoadConfigOptions,
+  ) {
+    this.#options = options;
+  }
 
   /** Begins to serve as the store of a node, which has just started with the file. */
   open(host: StoreHost): this {
@@ -71,7 +74,7 @@ export class ConfigurationFile implements ConfigurationStore {
     const loaded = this.#loaded;
     const content = loaded === null ? readConfigurationFiles(this.path).main.content : Buffer.from(loaded);
     this.#read = loaded === null ? Buffer.from(content).toString() : null;
-    return readConfiguration(this.path, { ...this.options, content });
+    return readConfiguration(this.path, { ...this.#options, content });
   }
 
   /** Called after each reload, with null if it failed. */
@@ -219,7 +222,7 @@ export class ConfigurationFile implements ConfigurationStore {
       dependents: host.dependents(),
     };
     // A mistyped name must not reach all nodes, although a daemon would start with it.
-    const options = { ...this.options, allowUnresolved: false, content: Buffer.from(text) };
+    const options = { ...this.#options, allowUnresolved: false, content: Buffer.from(text) };
     let reading: ConfigurationReading;
     try {
       reading = readConfiguration(this.path, options);

@@ -94,18 +94,20 @@ class Change {
   #agreed = "";
   /** The digest of the cluster's file when this change began. */
   #firstDigest: string | null = null;
+  readonly #cluster: Cluster;
+  readonly #options: ChangeOptions;
 
-  constructor(
-    private readonly cluster: Cluster,
-    private readonly options: ChangeOptions,
-  ) {
+  constructor(cluster: Cluster, options: ChangeOptions) {
+    this.#cluster = cluster;
+    this.#options = options;
     this.signal = options.signal ?? new AbortController().signal;
     this.#service = cluster.service(rollout);
   }
 
   /** Plans the change and makes it. Returns a text that says why, if it has to be planned again. */
   async attempt(): Promise<(ChangeResult & { readonly plan: ChangePlan }) | string> {
-    const { cluster, options } = this;
+    const cluster = this.#cluster;
+    const options = this.#options;
     const state = await this.#whileAnswering((signal) => this.#state(signal));
     this.#firstDigest ??= state.stamp.digest;
     if (state.ring === 0) return "another change is in progress, or the members keep changing";
@@ -195,7 +197,7 @@ class Change {
       try {
         for (;;) {
           await sleep(PING_INTERVAL_MS, undefined, { signal });
-          await this.cluster.cmap.find("totem.version", signal);
+          await this.#cluster.cmap.find("totem.version", signal);
           timer.refresh();
         }
       } finally {
@@ -213,7 +215,7 @@ class Change {
 
   /** @throws ChangeError unless the change may be made */
   async #review(plan: ChangePlan, checked: RolloutOutcome): Promise<void> {
-    const { show, confirm, force, dryRun } = this.options;
+    const { show, confirm, force, dryRun } = this.#options;
     if (JSON.stringify(plan) === this.#agreed) return;
     show?.(plan);
     if (checked.result === "refused") throw refusal(checked, plan);
@@ -232,14 +234,14 @@ class Change {
   async #copyTo({ nodes, text }: ChangePlan, signal: AbortSignal): Promise<readonly string[]> {
     const names: string[] = [];
     for (const { name, nodeId } of nodes.filter(({ state }) => state === "by-hand")) {
-      const version = await this.cluster.cmap.find(`runtime.members.${nodeId}.config_version`, signal);
+      const version = await this.#cluster.cmap.find(`runtime.members.${nodeId}.config_version`, signal);
       if (version?.value !== configVersion(text)) names.push(name);
     }
     return names;
   }
 
   async #state(signal: AbortSignal): Promise<RolloutState> {
-    const { cluster } = this;
+    const cluster = this.#cluster;
     try {
       return await this.#service.state(signal);
     } catch (cause) {

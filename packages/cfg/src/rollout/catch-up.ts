@@ -45,13 +45,15 @@ export class CatchUp {
   #isAdopting = false;
   /** Makes the node exit if its `config_version` is still lower than a member's. */
   #exitIfOutdated: (() => void) | null = null;
+  readonly #host: ServiceHost;
+  readonly #environment: RolloutEnvironment;
+  readonly #isChanging: () => boolean;
 
   /** @param isChanging whether the node takes part in a change, during which it ignores offers */
-  constructor(
-    private readonly host: ServiceHost,
-    private readonly environment: RolloutEnvironment,
-    private readonly isChanging: () => boolean,
-  ) {
+  constructor(host: ServiceHost, environment: RolloutEnvironment, isChanging: () => boolean) {
+    this.#host = host;
+    this.#environment = environment;
+    this.#isChanging = isChanging;
     this.#channel = environment.channel();
     this.#on("offer", (nodeId, json) => this.#offered(nodeId, decodeJson(0, json, STAMP)));
     this.#on("decline", (nodeId, json) => {
@@ -74,12 +76,12 @@ export class CatchUp {
   /** Takes over the exit of a node that has met members with a higher `config_version`. */
   deferExit(exitIfOutdated: () => void): void {
     this.#exitIfOutdated = exitIfOutdated;
-    this.host.setTimer(WAIT_MS, () => this.#endWait());
+    this.#host.setTimer(WAIT_MS, () => this.#endWait());
   }
 
   /** Called when a ring has synchronized, with the status of each member that runs this service. */
   synchronized(members: readonly number[], statuses: ReadonlyMap<number, MemberStatus>): void {
-    const own = this.environment.store.running.stamp;
+    const own = this.#environment.store.running.stamp;
     this.#members = members;
     this.#others = members.filter((id) => !statuses.has(id));
     const current = [...statuses].filter(([, { running }]) => !needsOffer(running, own)).map(([id]) => id);
@@ -103,7 +105,7 @@ export class CatchUp {
     // A transfer that has begun must not go on if the reload weakens the ring's protection.
     this.#serve();
     this.#cancelOffers();
-    this.#cancelOffers = this.host.setTimer(OFFER_INTERVAL_MS, () => this.committed());
+    this.#cancelOffers = this.#host.setTimer(OFFER_INTERVAL_MS, () => this.committed());
   }
 
   #on(kind: "offer" | "decline", handle: (nodeId: number, json: Uint8Array) => void): void {
@@ -112,7 +114,7 @@ export class CatchUp {
         if (this.#mayTransfer) handle(nodeId, json);
       } catch (error) {
         if (!(error instanceof CodecError)) throw error;
-        this.host.logRarely("warning", `datagram ${nodeId}`, `from node ${nodeId}: ${error.message}`);
+        this.#host.logRarely("warning", `datagram ${nodeId}`, `from node ${nodeId}: ${error.message}`);
       }
     });
   }
@@ -125,18 +127,18 @@ export class CatchUp {
   }
 
   get #mayTransfer(): boolean {
-    return !this.#isStopped && this.environment.protection() !== "none";
+    return !this.#isStopped && this.#environment.protection() !== "none";
   }
 
   get #offeredFile(): StampedFile | null {
     if (this.#isStopped) return null;
-    const file = this.environment.store.running;
-    return file.stamp.sequence > 0 && refusalToTransfer(this.environment, file.text) === null ? file : null;
+    const file = this.#environment.store.running;
+    return file.stamp.sequence > 0 && refusalToTransfer(this.#environment, file.text) === null ? file : null;
   }
 
   /** The digests of the files on this node's disk that another node's file may replace. */
   #replaceable(theirs: FileStamp): readonly string[] {
-    const { running, staged } = this.environment.store;
+    const { running, staged } = this.#environment.store;
     if (theirs.sequence === 0 || theirs.digest === running.stamp.digest) return [];
     return [
       ...(supersedes(theirs, running.stamp) ? [running.stamp.digest, theirs.digest] : []),
@@ -150,35 +152,35 @@ export class CatchUp {
 
   /** Nodes that have never committed a file may differ, as in C. */
   #isConflict(theirs: FileStamp): boolean {
-    const own = this.environment.store.running.stamp;
+    const own = this.#environment.store.running.stamp;
     if (own.digest === theirs.digest || own.sequence + theirs.sequence === 0) return false;
     return !this.#wants(theirs) && !supersedes(own, theirs);
   }
 
-  #logConflict(nodeId: number, theirs: FileStamp, own = this.environment.store.running.stamp): void {
+  #logConflict(nodeId: number, theirs: FileStamp, own = this.#environment.store.running.stamp): void {
     if (this.#conflicts.get(nodeId) === own.digest + theirs.digest) return;
     this.#conflicts.set(nodeId, own.digest + theirs.digest);
     const origin = ({ sequence }: FileStamp) => (sequence > 0 ? "by corosync-cluster" : "in another way");
-    this.host.log(
+    this.#host.log(
       "warning",
-      `Conflict: ${this.environment.store.path} was written ${origin(own)}, and differs from the file of node ` +
+      `Conflict: ${this.#environment.store.path} was written ${origin(own)}, and differs from the file of node ` +
         `${nodeId}, which was written ${origin(theirs)}. It is not replaced. Copy the right file to all nodes, and reload`,
     );
   }
 
   #offer(): void {
     this.#cancelOffers();
-    if (this.environment.store.running.stamp.sequence === 0) return;
-    const peers = this.environment.peers().filter((id) => !this.#settled.has(id));
+    if (this.#environment.store.running.stamp.sequence === 0) return;
+    const peers = this.#environment.peers().filter((id) => !this.#settled.has(id));
     if (peers.length === 0) return;
     const file = this.#offeredFile;
     if (file !== null) for (const id of peers) this.#channel.send(id, "offer", encodeJson(0, file.stamp));
-    this.#cancelOffers = this.host.setTimer(OFFER_INTERVAL_MS, () => this.#offer());
+    this.#cancelOffers = this.#host.setTimer(OFFER_INTERVAL_MS, () => this.#offer());
   }
 
   #offered(nodeId: number, stamp: FileStamp): void {
-    if (this.#isAdopting || this.isChanging()) return;
-    const { store } = this.environment;
+    if (this.#isAdopting || this.#isChanging()) return;
+    const { store } = this.#environment;
     const own = store.running.stamp;
     const { digest } = stamp;
     if (!this.#wants(stamp)) {
@@ -202,14 +204,14 @@ export class CatchUp {
   }
 
   #mayAdopt(stamp: FileStamp): boolean {
-    if (this.#refused?.digest === stamp.digest && this.host.nowMs() - this.#refused.atMs < RETRY_MS)
+    if (this.#refused?.digest === stamp.digest && this.#host.nowMs() - this.#refused.atMs < RETRY_MS)
       return false;
-    return this.#mayTransfer && !this.#isAdopting && !this.isChanging() && this.#wants(stamp);
+    return this.#mayTransfer && !this.#isAdopting && !this.#isChanging() && this.#wants(stamp);
   }
 
   #adopt(nodeId: number, { text, stamp }: StampedFile): void {
-    const { host } = this;
-    const { store } = this.environment;
+    const host = this.#host;
+    const { store } = this.#environment;
     const what = `corosync.conf with config_version ${stamp.version} from node ${nodeId}`;
     const giveUp = () => {
       this.#isAdopting = false;

@@ -69,7 +69,7 @@ class RolloutEngine implements RolloutServiceEngine {
       this.#forming = { members, sequence: ringId.sequence, statuses: new Map() };
     },
     process: () => {
-      const running = this.environment.store.running.stamp;
+      const running = this.#environment.store.running.stamp;
       const status: RingMessage = { type: "status", running, change: this.#rollout.changeId };
       return this.host.multicast(0, new ByteSpan(encodeJson(requestHeader.size, status)));
     },
@@ -84,14 +84,16 @@ class RolloutEngine implements RolloutServiceEngine {
   /** The clients that wait for an outcome. */
   readonly #waiting = new Set<ServerConnection>();
   #isRunning = false;
+  readonly #environment: RolloutEnvironment;
+  readonly #daemonUid: number;
 
-  constructor(
-    private readonly environment: RolloutEnvironment,
-    private readonly daemonUid: number,
-  ) {}
+  constructor(environment: RolloutEnvironment, daemonUid: number) {
+    this.#environment = environment;
+    this.#daemonUid = daemonUid;
+  }
 
   start(host: ServiceHost): void {
-    const { environment } = this;
+    const environment = this.#environment;
     this.host = host;
     this.#isRunning = true;
     this.#outbox = new Outbox(host);
@@ -134,12 +136,12 @@ class RolloutEngine implements RolloutServiceEngine {
   /** A client that cannot be identified has been admitted only through the daemon's private socket folder. */
   #admit(connection: ServerConnection): RequestResult | null {
     if (this.#waiting.has(connection)) return "later";
-    const uid = connection.credentials?.uid ?? this.daemonUid;
-    return uid === 0 || uid === this.daemonUid ? null : "CS_ERR_ACCESS";
+    const uid = connection.credentials?.uid ?? this.#daemonUid;
+    return uid === 0 || uid === this.#daemonUid ? null : "CS_ERR_ACCESS";
   }
 
   #state(): RequestResult {
-    const { path, running } = this.environment.store;
+    const { path, running } = this.#environment.store;
     if (running.text.length > FILE_LENGTH_MAX) return "CS_ERR_TOO_BIG";
     const { view } = this.#rollout;
     let highest = BigInt(running.stamp.version);

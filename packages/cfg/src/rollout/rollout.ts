@@ -77,17 +77,26 @@ export class Rollout {
   #ring = 0;
   #members: readonly number[] = [];
   #participants: readonly number[] = [];
+  readonly #host: ServiceHost;
+  readonly #environment: RolloutEnvironment;
+  readonly #send: (message: RingMessage) => void;
+  readonly #catchUp: { readonly isBusy: boolean; committed(): void };
 
   /**
    * @param send multicasts a message, as soon as the ring allows it
    * @param catchUp is notified of each committed file, and no change begins while it is busy
    */
   constructor(
-    private readonly host: ServiceHost,
-    private readonly environment: RolloutEnvironment,
-    private readonly send: (message: RingMessage) => void,
-    private readonly catchUp: { readonly isBusy: boolean; committed(): void },
-  ) {}
+    host: ServiceHost,
+    environment: RolloutEnvironment,
+    send: (message: RingMessage) => void,
+    catchUp: { readonly isBusy: boolean; committed(): void },
+  ) {
+    this.#host = host;
+    this.#environment = environment;
+    this.#send = send;
+    this.#catchUp = catchUp;
+  }
 
   /** The id of the change that this node takes part in, or null. */
   get changeId(): string | null {
@@ -96,22 +105,22 @@ export class Rollout {
 
   /** The ring for which a change can be proposed now. Its sequence is 0 if none can. */
   get view() {
-    const isBusy = this.#change !== null || this.#request !== null || this.catchUp.isBusy;
+    const isBusy = this.#change !== null || this.#request !== null || this.#catchUp.isBusy;
     return { ring: isBusy ? 0 : this.#ring, members: this.#members, participants: this.#participants };
   }
 
   /** Proposes a change. It goes on to its end whether or not anybody still waits for `report`. */
   propose(proposal: Proposal, report: Report): void {
-    const refusal = refusalToTransfer(this.environment, proposal.text);
+    const refusal = refusalToTransfer(this.#environment, proposal.text);
     if (refusal !== null) report({ result: "refused", reasons: [refusal], votes: [] });
     else if (proposal.ring === 0 || proposal.ring !== this.view.ring) report(busy({ code: "overtaken" }));
     else {
-      const id = `${this.#ring}.${this.host.nodeId}.${++this.#requestCount}`;
-      const cancelTimer = this.host.setTimer(STEP_TIMEOUT_MS, () =>
+      const id = `${this.#ring}.${this.#host.nodeId}.${++this.#requestCount}`;
+      const cancelTimer = this.#host.setTimer(STEP_TIMEOUT_MS, () =>
         this.#takeRequest(id)?.(busy({ code: "ringStalled" })),
       );
       this.#request = { id, report, cancelTimer };
-      this.send({ type: "propose", id, ...proposal });
+      this.#send({ type: "propose", id, ...proposal });
     }
   }
 
@@ -124,7 +133,7 @@ export class Rollout {
     if (change?.id !== message.id || !change.participants.includes(nodeId)) return;
     if (message.type === "abort") this.#aborted(change, message.result, message.reason);
     else if (message.type === "vote") {
-      const isOwn = nodeId === this.host.nodeId;
+      const isOwn = nodeId === this.#host.nodeId;
       const vote = isOwn ? change.ownVote : { ...message.check, nodeId, running: message.running };
       if (vote !== null) change.votes.set(nodeId, vote);
     } else if (message.type === "installed") change.installed.set(nodeId, message.error);
@@ -164,18 +173,19 @@ export class Rollout {
   }
 
   #proposed(proposer: number, id: string, proposal: Proposal): void {
-    const { host, environment } = this;
+    const host = this.#host;
+    const environment = this.#environment;
     const isOwn = proposer === host.nodeId;
     const report = isOwn ? this.#takeRequest(id) : null;
     const { stamp } = environment.store.running;
     let busyReason: RolloutReason | null = null;
     if (proposal.ring !== this.#ring || this.#ring === 0) busyReason = { code: "membersChanged" };
-    else if (this.#change !== null || this.catchUp.isBusy) busyReason = { code: "inProgress" };
+    else if (this.#change !== null || this.#catchUp.isBusy) busyReason = { code: "inProgress" };
     else if (isOwn && report === null) busyReason = { code: "timedOut" };
     else if (isOwn ? stamp.digest !== proposal.base.digest : supersedes(stamp, proposal.base))
       busyReason = { code: "newerFile", nodeIds: [host.nodeId] };
     if (busyReason !== null) {
-      this.send({ type: "abort", id, result: "busy", reason: busyReason });
+      this.#send({ type: "abort", id, result: "busy", reason: busyReason });
       report?.(busy(busyReason));
       return;
     }
@@ -203,13 +213,13 @@ export class Rollout {
   }
 
   #vote(change: Change): void {
-    const running = this.environment.store.running.stamp;
+    const running = this.#environment.store.running.stamp;
     const isVoting = () => change.phase === "voting";
-    prepareVote(this.environment, change.proposal, isVoting, (found) => {
+    prepareVote(this.#environment, change.proposal, isVoting, (found) => {
       if (!isVoting()) return;
       const check = boundedCheck(found);
-      change.ownVote = { ...check, nodeId: this.host.nodeId, running };
-      this.send({ type: "vote", id: change.id, check, running });
+      change.ownVote = { ...check, nodeId: this.#host.nodeId, running };
+      this.#send({ type: "vote", id: change.id, check, running });
     });
   }
 
@@ -230,7 +240,7 @@ export class Rollout {
       return installed.size > 0 ? [] : participants.filter((id) => !confirmed.has(id));
     if (phase !== "committed") return participants.filter((id) => !held.has(id));
     if (this.#ring === 0) return participants;
-    const stays = !removed.includes(this.host.nodeId);
+    const stays = !removed.includes(this.#host.nodeId);
     const present = participants.filter((id) => this.#members.includes(id));
     return present.filter((id) => !installed.has(id) || (stays && removed.includes(id)));
   }
@@ -247,34 +257,34 @@ export class Rollout {
   #try(change: Change): void {
     this.#enter(change, "trial");
     change.isLoaded = true;
-    this.environment.store.load(change.proposal.text, (error) => {
+    this.#environment.store.load(change.proposal.text, (error) => {
       if (change.phase !== "trial") return;
       if (error === null) this.#hold(change, change.proposal.holdMs);
-      else this.#giveUp(change, { code: "loadFailed", nodeIds: [this.host.nodeId], error });
+      else this.#giveUp(change, { code: "loadFailed", nodeIds: [this.#host.nodeId], error });
     });
   }
 
   #hold(change: Change, ms: number): void {
-    const { host } = this;
+    const host = this.#host;
     change.cancelHold = host.setTimer(ms, () => {
-      if (host.synchronizing || this.environment.isKeyChanging()) this.#hold(change, SETTLE_POLL_MS);
+      if (host.synchronizing || this.#environment.isKeyChanging()) this.#hold(change, SETTLE_POLL_MS);
       else if (change.proposal.needsQuorum && !host.quorum.quorate)
         this.#giveUp(change, { code: "notQuorate", nodeIds: [host.nodeId] });
       else {
         // The deadline of the trial goes on.
         change.phase = "held";
-        this.send({ type: "held", id: change.id });
+        this.#send({ type: "held", id: change.id });
       }
     });
   }
 
   #confirm(change: Change): void {
     this.#enter(change, "confirmed");
-    this.send({ type: "confirm", id: change.id });
+    this.#send({ type: "confirm", id: change.id });
   }
 
   #commit(change: Change): void {
-    const { store } = this.environment;
+    const { store } = this.#environment;
     const { text, base, ring } = change.proposal;
     const own = change.ownVote;
     if (own?.error !== null)
@@ -284,18 +294,19 @@ export class Rollout {
     const stamp = { version: own.version, digest: store.digest(text), sequence };
     store.install({ text, stamp }, base.digest, (error) => {
       if (error === null)
-        this.host.log("notice", `Installed ${store.path} with config_version ${stamp.version}`);
+        this.#host.log("notice", `Installed ${store.path} with config_version ${stamp.version}`);
       else
-        this.host.log(
+        this.#host.log(
           "error",
           `Could not install ${store.path} with config_version ${stamp.version}: ${error}`,
         );
-      this.send({ type: "installed", id: change.id, error });
+      this.#send({ type: "installed", id: change.id, error });
     });
   }
 
   #finish(change: Change): void {
-    const { host, environment } = this;
+    const host = this.#host;
+    const environment = this.#environment;
     const failures = change.participants.flatMap((id): RolloutReason[] => {
       const error = change.installed.get(id);
       if (error === undefined) return [{ code: "writeUnconfirmed", nodeIds: [id] }];
@@ -314,7 +325,7 @@ export class Rollout {
     }
     if (change.isLoaded) done(null);
     else environment.store.load(change.proposal.text, done);
-    this.catchUp.committed();
+    this.#catchUp.committed();
   }
 
   #enter(change: Change, phase: Phase): void {
@@ -323,9 +334,9 @@ export class Rollout {
     change.cancelHold();
     if (phase === "finishing") return;
     const timeoutMs = STEP_TIMEOUT_MS + (phase === "trial" ? change.proposal.holdMs : 0);
-    change.cancelDeadline = this.host.setTimer(timeoutMs, () => {
+    change.cancelDeadline = this.#host.setTimer(timeoutMs, () => {
       if (change.phase === "committed") this.#finish(change);
-      else if (change.phase === "trial" && this.environment.isKeyChanging())
+      else if (change.phase === "trial" && this.#environment.isKeyChanging())
         this.#giveUp(change, { code: "keysDiffer" });
       else this.#giveUp(change, { code: "noAnswer", nodeIds: this.#awaited(change), ms: timeoutMs });
     });
@@ -334,7 +345,7 @@ export class Rollout {
   #giveUp(change: Change, reason: RolloutReason): void {
     if (isDecided(change)) return;
     const result = change.phase === "confirmed" ? "unknown" : "rolled-back";
-    this.send({ type: "abort", id: change.id, result, reason });
+    this.#send({ type: "abort", id: change.id, result, reason });
     this.#end(change, result, [reason]);
   }
 
@@ -352,20 +363,20 @@ export class Rollout {
       invariantViolated(`change ${change.id} ends as ${result} in phase ${change.phase}`);
     this.#enter(change, "finishing");
     if (!change.proposal.isDryRun) {
-      this.host.log(
+      this.#host.log(
         "warning",
         `The new corosync.conf is not installed, because ${describeRolloutReasons(reasons)}`,
       );
       // The staged file is this node's consent to take the file from a node that has committed it.
-      if (result !== "unknown") this.environment.store.discard();
+      if (result !== "unknown") this.#environment.store.discard();
     }
     if (change.isLoaded) this.#restore(RESTORE_ATTEMPTS, () => this.#release(change, result, reasons));
     else this.#release(change, result, reasons);
   }
 
   #restore(attempts: number, done: () => void): void {
-    const { host } = this;
-    const { store } = this.environment;
+    const host = this.#host;
+    const { store } = this.#environment;
     store.load(store.running.text, (error) => {
       if (error !== null && attempts > 1) {
         host.setTimer(RESTORE_INTERVAL_MS, () => this.#restore(attempts - 1, done));

@@ -40,6 +40,8 @@ export class MemoryStore implements ConfigurationStore {
   /** The text that the ring runs with. */
   loaded: string;
   digest = digestOf;
+  readonly #inspect: (text: string) => Pick<FileCheck, "version" | "nodeIds">;
+  readonly #reload;
 
   /**
    * @param inspect says what the node finds in a text
@@ -48,9 +50,11 @@ export class MemoryStore implements ConfigurationStore {
   constructor(
     /** The files. */
     readonly disk: MemoryDisk,
-    private readonly inspect: (text: string) => Pick<FileCheck, "version" | "nodeIds">,
-    private readonly reload = (done: Done) => done(null),
+    inspect: (text: string) => Pick<FileCheck, "version" | "nodeIds">,
+    reload = (done: Done) => done(null),
   ) {
+    this.#inspect = inspect;
+    this.#reload = reload;
     const { text, record, staged } = disk;
     const digest = digestOf(text);
     const sequence = record?.digest === digest ? record.sequence : 0;
@@ -61,7 +65,7 @@ export class MemoryStore implements ConfigurationStore {
 
   check(text: string, done: (check: FileCheck) => void): void {
     const rest = { warnings: [], restartKeys: [], diskDigest: digestOf(this.disk.text), dependents: [] };
-    this.work.push(() => done({ error: this.faults.check ?? null, ...this.inspect(text), ...rest }));
+    this.work.push(() => done({ error: this.faults.check ?? null, ...this.#inspect(text), ...rest }));
   }
 
   stage(text: string, replaces: string, done: Done): void {
@@ -83,7 +87,7 @@ export class MemoryStore implements ConfigurationStore {
     this.work.push(() => {
       if (this.faults.load !== undefined && text !== this.running.text) return done(this.faults.load);
       this.loaded = text;
-      this.reload(done);
+      this.#reload(done);
     });
   }
 

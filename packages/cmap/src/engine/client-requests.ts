@@ -30,11 +30,14 @@ type Handle<T> = (connection: MapConnection, fields: T, request: ByteSpan) => vo
 
 /** Handles the requests of clients (spec quorum 4.7). All are answered at once, even during a synchronization. */
 export class ClientRequests {
+  readonly #connections: ReadonlyMap<number, MapConnection>;
+  readonly #maps: readonly ClientMap[];
+
   /** @param maps the maps, indexed by map number */
-  constructor(
-    private readonly connections: ReadonlyMap<number, MapConnection>,
-    private readonly maps: readonly ClientMap[],
-  ) {}
+  constructor(connections: ReadonlyMap<number, MapConnection>, maps: readonly ClientMap[]) {
+    this.#connections = connections;
+    this.#maps = maps;
+  }
 
   /** Handlers by request id. */
   handlers(): readonly RequestHandler[] {
@@ -90,7 +93,7 @@ export class ClientRequests {
     return {
       flowControl: false,
       handle: (server: ServerConnection, request: ByteSpan): RequestOutcome => {
-        if (last?.server !== server) last = this.connections.get(server.id) ?? null;
+        if (last?.server !== server) last = this.#connections.get(server.id) ?? null;
         if (last === null) return "done";
         const fields = tryDecode(layout, request);
         if (fields === null) respond(last, id, size, "CS_ERR_INVALID_PARAM");
@@ -156,7 +159,7 @@ export class ClientRequests {
 
   #setCurrentMap(connection: MapConnection, number: number): CsErrorName | null {
     if (connection.usesMap) return "CS_ERR_BUSY";
-    const map = this.maps[number];
+    const map = this.#maps[number];
     if (map === undefined) return "CS_ERR_NOT_EXIST";
     connection.map = map;
     return null;

@@ -43,19 +43,28 @@ class CmapEngine implements ServiceEngine {
   sync: ConfigVersion | null = null;
   readonly #connections = new Map<number, MapConnection>();
   #open: ((server: ServerConnection) => MapConnection) | null = null;
+  readonly #statistics: StatisticsMap;
+  readonly #history: MembershipHistory | null;
+  readonly #outdated: (reason: string) => void;
+  readonly #deferExit: CmapEngineOptions["deferExit"];
 
   constructor(
-    private readonly statistics: StatisticsMap,
-    private readonly history: MembershipHistory | null,
-    private readonly outdated: (reason: string) => void,
-    private readonly deferExit: CmapEngineOptions["deferExit"],
-  ) {}
+    statistics: StatisticsMap,
+    history: MembershipHistory | null,
+    outdated: (reason: string) => void,
+    deferExit: CmapEngineOptions["deferExit"],
+  ) {
+    this.#statistics = statistics;
+    this.#history = history;
+    this.#outdated = outdated;
+    this.#deferExit = deferExit;
+  }
 
   start(host: ServiceHost): void {
     markReadOnlyKeys(host.map);
-    this.statistics.start((ms, expired) => host.setTimer(ms, expired));
-    const maps = [new ConfigurationMap(host.map), this.statistics];
-    const version = new ConfigVersion(host, this.outdated, this.deferExit);
+    this.#statistics.start((ms, expired) => host.setTimer(ms, expired));
+    const maps = [new ConfigurationMap(host.map), this.#statistics];
+    const version = new ConfigVersion(host, this.#outdated, this.#deferExit);
     this.sync = version;
     this.requests = new ClientRequests(this.#connections, maps).handlers();
     this.messages = [(nodeId, message) => version.delivered(nodeId, message)];
@@ -63,7 +72,7 @@ class CmapEngine implements ServiceEngine {
   }
 
   configurationChanged(change: ConfigurationChange): void {
-    if (change.kind === "regular") this.history?.add(change);
+    if (change.kind === "regular") this.#history?.add(change);
   }
 
   connectionOpened(server: ServerConnection): void {

@@ -19,16 +19,22 @@ export class ConfigVersion implements SyncCallbacks {
   /** No synchronization with other nodes has been completed yet. */
   #first = true;
   #cancelRepeat: (() => void) | null = null;
+  readonly #host: ServiceHost;
+  readonly #outdated: (reason: string) => void;
+  readonly #deferExit: ((exitIfOutdated: () => void) => void) | undefined;
 
   /**
    * @param outdated called when this node must leave
    * @param deferExit lets the node wait for the newer configuration, after which the versions are compared again
    */
   constructor(
-    private readonly host: ServiceHost,
-    private readonly outdated: (reason: string) => void,
-    private readonly deferExit?: (exitIfOutdated: () => void) => void,
+    host: ServiceHost,
+    outdated: (reason: string) => void,
+    deferExit?: (exitIfOutdated: () => void) => void,
   ) {
+    this.#host = host;
+    this.#outdated = outdated;
+    this.#deferExit = deferExit;
     const all = { add: true, modify: true, delete: true };
     // Trackers run before a deleted key is removed, so other nodes then receive the old version, as in C.
     host.map.track(KEY, all, () => this.#announceChange());
@@ -37,7 +43,7 @@ export class ConfigVersion implements SyncCallbacks {
   init({ transitional, members }: SyncStart): void {
     this.#members = members;
     this.#alone = transitional.length === 0;
-    this.#own = versionOf(this.host.map.get(KEY) ?? null) ?? 0n;
+    this.#own = versionOf(this.#host.map.get(KEY) ?? null) ?? 0n;
     this.#highest = this.#own;
   }
 
@@ -49,12 +55,12 @@ export class ConfigVersion implements SyncCallbacks {
     if (this.#alone || !this.#first) return;
     this.#first = false;
     if (this.#own === 0n || this.#highest === this.#own) return;
-    if (this.deferExit === undefined) this.#exit(this.#highest, this.#own);
-    else this.deferExit(() => this.#exitIfOutdated());
+    if (this.#deferExit === undefined) this.#exit(this.#highest, this.#own);
+    else this.#deferExit(() => this.#exitIfOutdated());
   }
 
   #exitIfOutdated(): void {
-    const { map, nodeId } = this.host;
+    const { map, nodeId } = this.#host;
     const own = versionOf(map.get(KEY) ?? null) ?? 0n;
     let highest = own;
     for (const id of this.#members) {
@@ -66,8 +72,8 @@ export class ConfigVersion implements SyncCallbacks {
 
   #exit(highest: bigint, own: bigint): void {
     const text = `Received config version (${highest}) is different than my config version (${own})! Exiting`;
-    this.host.log("error", text);
-    this.outdated(text);
+    this.#host.log("error", text);
+    this.#outdated(text);
   }
 
   abort(): void {}
@@ -76,13 +82,13 @@ export class ConfigVersion implements SyncCallbacks {
   delivered(nodeId: number, message: ByteSpan): void {
     const items = this.#itemsIn(nodeId, message);
     if (items === null) return;
-    compareClusterName(this.host, nodeId, items);
+    compareClusterName(this.#host, nodeId, items);
     const version = this.#versionIn(nodeId, items);
     if (version === null) return;
-    this.host.map.setU64(`runtime.members.${nodeId}.config_version`, version);
-    if (nodeId !== this.host.nodeId && version > this.#highest) this.#highest = version;
+    this.#host.map.setU64(`runtime.members.${nodeId}.config_version`, version);
+    if (nodeId !== this.#host.nodeId && version > this.#highest) this.#highest = version;
     // A message that was queued before a change of the ring is delivered after those that were sent during it.
-    if (nodeId === this.host.nodeId && version !== (this.host.map.u64(KEY) ?? version))
+    if (nodeId === this.#host.nodeId && version !== (this.#host.map.u64(KEY) ?? version))
       this.#announceChange();
   }
 
@@ -105,20 +111,20 @@ export class ConfigVersion implements SyncCallbacks {
   }
 
   #warnMalformed(nodeId: number, reason: string): void {
-    this.host.logRarely("warning", `version ${nodeId}`, `from node ${nodeId}: ${reason}`);
+    this.#host.logRarely("warning", `version ${nodeId}`, `from node ${nodeId}: ${reason}`);
   }
 
   #announceChange(): void {
     this.#cancelRepeat?.();
     this.#cancelRepeat = null;
     if (this.#multicast(VERSION_REASON.change)) return;
-    this.#cancelRepeat = this.host.afterToken(() => this.#multicast(VERSION_REASON.change));
+    this.#cancelRepeat = this.#host.afterToken(() => this.#multicast(VERSION_REASON.change));
   }
 
   #multicast(reason: number): boolean {
-    const value = this.host.map.get(KEY) ?? null;
-    const message = encodeMapMessage({ reason, items: [{ key: KEY, value }, clusterNameItem(this.host)] });
-    return this.host.multicast(RING_FN.mcast, new ByteSpan(message));
+    const value = this.#host.map.get(KEY) ?? null;
+    const message = encodeMapMessage({ reason, items: [{ key: KEY, value }, clusterNameItem(this.#host)] });
+    return this.#host.multicast(RING_FN.mcast, new ByteSpan(message));
   }
 }
 

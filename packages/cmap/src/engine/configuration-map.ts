@@ -15,38 +15,41 @@ const MAP_BOUNDS: MapBounds = { keys: 262_144, bytes: 64 * 1024 * 1024 };
 
 /** The node's map as clients see it, in which some keys are read-only (spec quorum 4.6). */
 export class ConfigurationMap implements ClientMap {
-  constructor(
-    private readonly map: Icmap,
-    private readonly bounds: MapBounds = MAP_BOUNDS,
-  ) {}
+  readonly #map: Icmap;
+  readonly #bounds: MapBounds;
+
+  constructor(map: Icmap, bounds: MapBounds = MAP_BOUNDS) {
+    this.#map = map;
+    this.#bounds = bounds;
+  }
 
   get(key: string): IcmapValue | undefined {
-    return this.map.get(key);
+    return this.#map.get(key);
   }
 
   shape(key: string): KeyShape | undefined {
-    const value = this.map.get(key);
+    const value = this.#map.get(key);
     return value === undefined ? undefined : { type: value.type, length: value.bytes.length };
   }
 
   set(key: string, value: IcmapValue): CsErrorName | null {
-    if (this.map.isReadOnly(key)) return "CS_ERR_ACCESS";
+    if (this.#map.isReadOnly(key)) return "CS_ERR_ACCESS";
     if (!this.#hasRoom(key, value)) return "CS_ERR_NO_RESOURCES";
-    return errorOf(() => this.map.set(key, value));
+    return errorOf(() => this.#map.set(key, value));
   }
 
   delete(key: string): CsErrorName | null {
-    if (this.map.isReadOnly(key)) return "CS_ERR_ACCESS";
-    return this.map.delete(key) ? null : "CS_ERR_NOT_EXIST";
+    if (this.#map.isReadOnly(key)) return "CS_ERR_ACCESS";
+    return this.#map.delete(key) ? null : "CS_ERR_NOT_EXIST";
   }
 
   adjust(key: string, step: number): CsErrorName | null {
-    if (this.map.isReadOnly(key)) return "CS_ERR_ACCESS";
-    return errorOf(() => this.map.adjust(key, step));
+    if (this.#map.isReadOnly(key)) return "CS_ERR_ACCESS";
+    return errorOf(() => this.#map.adjust(key, step));
   }
 
   nextKey(prefix: string, after: string | null): string | undefined {
-    return this.map.nextKey(prefix, after);
+    return this.#map.nextKey(prefix, after);
   }
 
   track(
@@ -64,12 +67,13 @@ export class ConfigurationMap implements ClientMap {
       delete: (type & TRACK.delete) !== 0,
       prefix,
     };
-    return this.map.track(key ?? "", events, listener);
+    return this.#map.track(key ?? "", events, listener);
   }
 
   /** Whether the value fits within the limits. Replacing a value by one of at most the same length always does. */
   #hasRoom(key: string, { bytes }: IcmapValue): boolean {
-    const { map, bounds } = this;
+    const map = this.#map;
+    const bounds = this.#bounds;
     const old = map.get(key);
     if (old === undefined && map.size >= bounds.keys) return false;
     const growth = old === undefined ? key.length + bytes.length : bytes.length - old.bytes.length;

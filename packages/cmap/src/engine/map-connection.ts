@@ -26,13 +26,16 @@ export class MapConnection {
   readonly iterations = new Map<bigint, Iteration>();
   readonly #trackers = new Map<bigint, Tracker>();
   #handles = 0n;
+  readonly #random: () => number;
 
   /** @param random returns 32 random bits, which make the handles of other clients invalid here */
   constructor(
     readonly server: ServerConnection,
     public map: ClientMap,
-    private readonly random: () => number,
-  ) {}
+    random: () => number,
+  ) {
+    this.#random = random;
+  }
 
   /** Whether an iteration or a tracker is open on the current map. */
   get usesMap(): boolean {
@@ -85,6 +88,6 @@ export class MapConnection {
   }
 
   #nextHandle(): bigint {
-    return (BigInt(this.random() >>> 0) << 32n) | this.#handles++;
+    return (BigInt(this.#random() >>> 0) << 32n) | this.#handles++;
   }
 }

@@ -86,11 +86,12 @@ function skippedFileFinding({ path, reason }: SkippedFile): Finding {
 /** Turns the errors and warnings of one set of files into findings. */
 class Checker {
   readonly #lines: SourceLines;
+  readonly #files: ConfigurationFiles;
+  readonly #environment: ConfigEnvironment;
 
-  constructor(
-    private readonly files: ConfigurationFiles,
-    private readonly environment: ConfigEnvironment,
-  ) {
+  constructor(files: ConfigurationFiles, environment: ConfigEnvironment) {
+    this.#files = files;
+    this.#environment = environment;
     this.#lines = new SourceLines(files);
   }
 
@@ -101,7 +102,7 @@ class Checker {
     const findings: Finding[] = [];
     const seen = new Set<string>();
     while (findings.length < MAX_FINDINGS) {
-      const { configuration, error } = evaluate(map.copy(), this.environment);
+      const { configuration, error } = evaluate(map.copy(), this.#environment);
       if (error === null) return [...findings, ...this.#warnings(map, configuration)];
       const { dependsOn = [], recover } = EXPLANATIONS[error.code];
       if (ignored.some((line) => dependsOn.some((name) => line.includes(name)))) break;
@@ -127,7 +128,7 @@ class Checker {
     return {
       ...details,
       map,
-      environment: this.environment,
+      environment: this.#environment,
       code: error.code,
       summary: error.summary,
       name: keyName(details.key ?? ""),
@@ -156,7 +157,7 @@ class Checker {
   }
 
   locate(position: FilePosition | undefined, mark: Mark): Location {
-    if (position === undefined) return { file: this.files.main.path, ...NO_LINE };
+    if (position === undefined) return { file: this.#files.main.path, ...NO_LINE };
     const source = this.#lines.line(position);
     return { ...position, ...markedPart(source, mark), source };
   }
@@ -175,7 +176,7 @@ class Checker {
   }
 
   #warnings(map: ConfigMap, { cmap, system }: Configuration): readonly Finding[] {
-    const { draft } = readTotem(map.copy(), this.environment, system.stateDirectory);
+    const { draft } = readTotem(map.copy(), this.#environment, system.stateDirectory);
     const reason = "Since Corosync 3, the nodelist replaces bindnetaddr, member sections and totem.nodeid.";
     const outdated = totemWarnings(draft).map((warning) => ({ ...warning, reason }));
     return [...outdated, ...riskySettings(cmap)].map((warning) => ({

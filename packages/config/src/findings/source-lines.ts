@@ -14,47 +14,47 @@ const LONG_PIECE_CHARACTERS = 8;
 
 /** The original lines of the files for display, with encryption keys hidden. */
 export class SourceLines {
-  private readonly files: readonly FileContent[];
-  private readonly lines = new Map<string, readonly Uint8Array[]>();
+  readonly #files: readonly FileContent[];
+  readonly #lines = new Map<string, readonly Uint8Array[]>();
 
-  private secrets: readonly string[] | null = null;
+  #secrets: readonly string[] | null = null;
 
   constructor(files: ConfigurationFiles) {
-    this.files = [files.main, ...files.uidgid];
+    this.#files = [files.main, ...files.uidgid];
   }
 
   /** The text of a line, "" when there is none. */
   line(position: FilePosition | undefined): string {
-    return withoutSecret(this.raw(position));
+    return withoutSecret(this.#raw(position));
   }
 
   /** Removes the secrets of this line and of all others from a message. */
   redact(position: FilePosition | undefined, text: string): string {
-    this.secrets ??= this.longSecrets();
-    const pieces = [...secretPieces(this.raw(position)), ...this.secrets];
+    this.#secrets ??= this.#longSecrets();
+    const pieces = [...secretPieces(this.#raw(position)), ...this.#secrets];
     return pieces.reduce((shown, piece) => shown.replaceAll(piece, HIDDEN), text);
   }
 
   /** Secrets of all lines: after a stray `{`, messages about later lines quote the key as the name of a section. */
-  private longSecrets(): readonly string[] {
+  #longSecrets(): readonly string[] {
     const pieces = new Set<string>();
-    for (const { path, content } of this.files) {
+    for (const { path, content } of this.#files) {
       let line = 0;
       for (const _ of cutLines(content)) {
         line++;
-        for (const piece of secretPieces(this.raw({ file: path, line }))) pieces.add(piece);
+        for (const piece of secretPieces(this.#raw({ file: path, line }))) pieces.add(piece);
       }
     }
     return [...pieces].filter((piece) => piece.length >= LONG_PIECE_CHARACTERS);
   }
 
-  private raw(position: FilePosition | undefined): string {
+  #raw(position: FilePosition | undefined): string {
     if (position === undefined) return "";
-    let lines = this.lines.get(position.file);
+    let lines = this.#lines.get(position.file);
     if (lines === undefined) {
-      const content = this.files.find(({ path }) => path === position.file)?.content;
+      const content = this.#files.find(({ path }) => path === position.file)?.content;
       lines = content === undefined ? [] : [...cutLines(content)];
-      this.lines.set(position.file, lines);
+      this.#lines.set(position.file, lines);
     }
     const bytes = lines[position.line - 1] ?? new Uint8Array(0);
     return utf8.decode(bytes.subarray(0, SHOWN_BYTES + 1));

@@ -65,53 +65,55 @@ export function readSections<S>(
 
 /** The sections that are open at the current line. The content of a section that failed to open is skipped. */
 class OpenSections<S> {
-  private readonly open: OpenSection<S>[];
+  readonly #open: OpenSection<S>[];
+  readonly #reader: SectionReader<S>;
 
-  constructor(private readonly reader: SectionReader<S>) {
-    this.open = [{ path: "", state: reader.topLevel, line: 0, skipped: false }];
+  constructor(reader: SectionReader<S>) {
+    this.#reader = reader;
+    this.#open = [{ path: "", state: reader.topLevel, line: 0, skipped: false }];
   }
 
   readLine(text: string, position: FilePosition): void {
     const line = trimBlanks(text);
     if (line === "" || line.startsWith("#")) return;
-    const section = this.open.at(-1)!;
+    const section = this.#open.at(-1)!;
     const brace = line.indexOf("{");
     const colon = line.indexOf(":");
-    if (brace !== -1) this.enter(section, line.slice(0, brace), line.slice(brace + 1), position.line);
+    if (brace !== -1) this.#enter(section, line.slice(0, brace), line.slice(brace + 1), position.line);
     else if (colon !== -1) {
       const path = keyPath(section.path, line.slice(0, colon));
       if (!section.skipped)
-        this.reader.item(path, trimBlanks(line.slice(colon + 1)), section.state, position);
-    } else if (line.includes("}")) this.leave(section, line);
+        this.#reader.item(path, trimBlanks(line.slice(colon + 1)), section.state, position);
+    } else if (line.includes("}")) this.#leave(section, line);
     else throw new LineError("invalid-line", "Line is not opening or closing section or key value");
   }
 
   end(): void {
-    const section = this.open.at(-1)!;
-    if (this.open.length === 1) return;
+    const section = this.#open.at(-1)!;
+    if (this.#open.length === 1) return;
     const details = { key: section.path, sectionLine: section.line };
     throw new LineError("missing-closing-brace", "Missing closing brace", details);
   }
 
-  private enter(outer: OpenSection<S>, left: string, right: string, line: number): void {
+  #enter(outer: OpenSection<S>, left: string, right: string, line: number): void {
     // A section that is closed on the same line does not contain the lines that follow.
     const closed = right.includes("}");
-    if (!closed) this.open.push({ ...outer, line, skipped: true });
+    if (!closed) this.#open.push({ ...outer, line, skipped: true });
     const path = sectionPath(outer.path, left, right);
-    const state = this.reader.enter(path, outer.state);
-    this.open[this.open.length - 1] = { path, state, line, skipped: outer.skipped };
+    const state = this.#reader.enter(path, outer.state);
+    this.#open[this.#open.length - 1] = { path, state, line, skipped: outer.skipped };
   }
 
-  private leave(section: OpenSection<S>, line: string): void {
-    const nested = this.open.length > 1;
-    if (nested) this.open.pop();
+  #leave(section: OpenSection<S>, line: string): void {
+    const nested = this.#open.length > 1;
+    if (nested) this.#open.pop();
     if (line !== "}")
       throw new LineError(
         "text-around-closing-brace",
         "Extra characters before or after closing bracket '}'",
       );
     if (!nested) throw new LineError("unexpected-closing-brace", "Unexpected closing brace");
-    if (!section.skipped) this.reader.leave(section.path, section.state);
+    if (!section.skipped) this.#reader.leave(section.path, section.state);
   }
 }
 

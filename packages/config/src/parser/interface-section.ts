@@ -11,13 +11,16 @@ const SECTION = "totem.interface.";
  * come last (spec config 2.2).
  */
 export class InterfaceSection {
-  private linkNumber: number | null = null;
-  private ringNumber = 0;
-  private readonly values = new Map<string, { value: IcmapValue; position: FilePosition }>();
-  private readonly members: { address: string; position: FilePosition }[] = [];
+  #linkNumber: number | null = null;
+  #ringNumber = 0;
+  readonly #values = new Map<string, { value: IcmapValue; position: FilePosition }>();
+  readonly #members: { address: string; position: FilePosition }[] = [];
+  readonly #ringNumbers: boolean;
 
   /** @param ringNumbers whether `ringnumber` tells the sections apart, as in 2.x */
-  constructor(private readonly ringNumbers: boolean) {}
+  constructor(ringNumbers: boolean) {
+    this.#ringNumbers = ringNumbers;
+  }
 
   /**
    * Takes a key that belongs to the link.
@@ -29,28 +32,28 @@ export class InterfaceSection {
     const number = INTERFACE_NUMBERS.get(name);
     if (number !== undefined) {
       const value = parseInteger(path, text, number.type, number.maximum);
-      if (name === "linknumber") this.linkNumber = value;
-      else this.values.set(name, { value: numberValue(number.type, value), position });
+      if (name === "linknumber") this.#linkNumber = value;
+      else this.#values.set(name, { value: numberValue(number.type, value), position });
       return true;
     }
-    if (this.ringNumbers && name === "ringnumber" && /^[0-7]$/.test(text)) {
-      this.ringNumber = Number(text);
+    if (this.#ringNumbers && name === "ringnumber" && /^[0-7]$/.test(text)) {
+      this.#ringNumber = Number(text);
       return true;
     }
     if (!INTERFACE_TEXTS.has(name)) return false;
-    this.values.set(name, { value: rawString(text), position });
+    this.#values.set(name, { value: rawString(text), position });
     return true;
   }
 
   addMember(address: string, position: FilePosition): void {
-    this.members.push({ address, position });
+    this.#members.push({ address, position });
   }
 
   /** Stores the collected keys. Members are numbered from the last one, as C does. */
   store(map: ConfigMap): void {
-    const link = `${SECTION}${this.linkNumber ?? this.ringNumber}.`;
-    for (const [name, { value, position }] of this.values) map.set(link + name, value, position);
-    this.members.reverse().forEach(({ address, position }, index) => {
+    const link = `${SECTION}${this.#linkNumber ?? this.#ringNumber}.`;
+    for (const [name, { value, position }] of this.#values) map.set(link + name, value, position);
+    this.#members.reverse().forEach(({ address, position }, index) => {
       map.set(`${link}member.${index}`, rawString(address), position);
     });
   }

@@ -19,46 +19,50 @@ interface StoredSection {
  * section. If a key appears twice, the first value wins (spec config 2.4).
  */
 export class LoggerSection {
-  private readonly keys: LoggerKey[] = [];
-  private subsystem: LoggerKey | null = null;
-  private daemon: LoggerKey | null = null;
+  readonly #keys: LoggerKey[] = [];
+  #subsystem: LoggerKey | null = null;
+  #daemon: LoggerKey | null = null;
+  readonly #kind: "logger_subsys" | "logging_daemon";
 
-  constructor(private readonly kind: "logger_subsys" | "logging_daemon") {}
+  constructor(kind: "logger_subsys" | "logging_daemon") {
+    this.#kind = kind;
+  }
 
   take(path: string, value: string, position: FilePosition): void {
-    const name = path.slice(`logging.${this.kind}.`.length);
+    const name = path.slice(`logging.${this.#kind}.`.length);
     const key = { name, value, position };
-    if (name === "subsys") this.subsystem = key;
-    else if (name === "name" && this.kind === "logging_daemon") this.daemon = key;
-    else this.keys.push(key);
+    if (name === "subsys") this.#subsystem = key;
+    else if (name === "name" && this.#kind === "logging_daemon") this.#daemon = key;
+    else this.#keys.push(key);
   }
 
   /** @throws LineError when the section does not name itself, or a key cannot be stored */
   store(map: ConfigMap): void {
-    const { prefix, names } = this.kind === "logger_subsys" ? this.subsystemKeys() : this.daemonKeys();
+    const { prefix, names } = this.#kind === "logger_subsys" ? this.#subsystemKeys() : this.#daemonKeys();
     // Keys are stored in reverse, so the first one wins. The order also decides which error is found first.
-    for (const { name, value, position } of [...this.keys.reverse(), ...names]) {
+    for (const { name, value, position } of [...this.#keys.reverse(), ...names]) {
       const key = `${prefix}.${name}`.slice(0, MAX_KEY_CHARACTERS);
       map.store(key, rawString(value), position);
     }
   }
 
-  private subsystemKeys(): StoredSection {
-    if (this.subsystem === null)
+  #subsystemKeys(): StoredSection {
+    if (this.#subsystem === null)
       throw new LineError("missing-key", "No subsys key in logger_subsys directive", {
         key: "logging.logger_subsys.subsys",
       });
-    return { prefix: `logging.logger_subsys.${this.subsystem.value}`, names: [this.subsystem] };
+    return { prefix: `logging.logger_subsys.${this.#subsystem.value}`, names: [this.#subsystem] };
   }
 
-  private daemonKeys(): StoredSection {
-    const { daemon, subsystem } = this;
+  #daemonKeys(): StoredSection {
+    const daemon = this.#daemon;
+    const subsystem = this.#subsystem;
     if (daemon === null)
       throw new LineError("missing-key", "No name key in logging_daemon directive", {
         key: "logging.logging_daemon.name",
       });
     if (daemon.value === "corosync") {
-      return subsystem === null ? { prefix: "logging", names: [] } : this.subsystemKeys();
+      return subsystem === null ? { prefix: "logging", names: [] } : this.#subsystemKeys();
     }
     const prefix = `logging.logging_daemon.${daemon.value}`;
     if (subsystem === null) return { prefix, names: [daemon] };

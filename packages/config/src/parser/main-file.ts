@@ -37,17 +37,19 @@ type FileState = SpecialSection | null;
 /** Reads corosync.conf into a map. */
 export class MainFileReader implements SectionReader<FileState> {
   readonly topLevel = null;
-  private nodeNumber = 0;
-  private link: InterfaceSection;
-  private logger = new LoggerSection("logger_subsys");
-  private service = new ServiceSectionReader();
+  #nodeNumber = 0;
+  #link: InterfaceSection;
+  #logger = new LoggerSection("logger_subsys");
+  #service = new ServiceSectionReader();
+  readonly #map: ConfigMap;
+  readonly #accounts: AccountLookup;
+  readonly #outline: FileOutline;
 
-  constructor(
-    private readonly map: ConfigMap,
-    private readonly accounts: AccountLookup,
-    private readonly outline: FileOutline,
-  ) {
-    this.link = new InterfaceSection(outline.ringNumbers);
+  constructor(map: ConfigMap, accounts: AccountLookup, outline: FileOutline) {
+    this.#map = map;
+    this.#accounts = accounts;
+    this.#outline = outline;
+    this.#link = new InterfaceSection(outline.ringNumbers);
   }
 
   enter(path: string, outer: FileState): FileState {
@@ -60,73 +62,73 @@ export class MainFileReader implements SectionReader<FileState> {
       }
       return outer;
     }
-    if (special === "totem.interface") this.link = new InterfaceSection(this.outline.ringNumbers);
-    else if (special === "nodelist") this.nodeNumber = 0;
-    else if (special === "logging.logger_subsys") this.logger = new LoggerSection("logger_subsys");
-    else if (special === "logging.logging_daemon") this.logger = new LoggerSection("logging_daemon");
-    else if (special === "service") this.service = new ServiceSectionReader();
+    if (special === "totem.interface") this.#link = new InterfaceSection(this.#outline.ringNumbers);
+    else if (special === "nodelist") this.#nodeNumber = 0;
+    else if (special === "logging.logger_subsys") this.#logger = new LoggerSection("logger_subsys");
+    else if (special === "logging.logging_daemon") this.#logger = new LoggerSection("logging_daemon");
+    else if (special === "service") this.#service = new ServiceSectionReader();
     return special;
   }
 
   leave(path: string, state: FileState): void {
     // A section nested in a special one has its state, but does not end it.
     if (path !== state) return;
-    if (state === "totem.interface") this.link.store(this.map);
-    else if (state === "nodelist.node") this.nodeNumber++;
+    if (state === "totem.interface") this.#link.store(this.#map);
+    else if (state === "nodelist.node") this.#nodeNumber++;
     else if (state === "logging.logger_subsys" || state === "logging.logging_daemon") {
-      this.logger.store(this.map);
+      this.#logger.store(this.#map);
     } else if (state === "service") {
-      const section = this.service.section();
-      if (section !== null) this.map.addService(section);
+      const section = this.#service.section();
+      if (section !== null) this.#map.addService(section);
     }
   }
 
   item(path: string, value: string, state: FileState, position: FilePosition): void {
     switch (state) {
       case "totem.interface":
-        if (!this.link.take(path, value, position)) this.store(path, value, "str", position);
+        if (!this.#link.take(path, value, position)) this.#store(path, value, "str", position);
         break;
       case "totem.interface.member":
-        this.addMember(path, value, position);
+        this.#addMember(path, value, position);
         break;
       case "logging.logger_subsys":
       case "logging.logging_daemon":
-        this.logger.take(path, value, position);
+        this.#logger.take(path, value, position);
         break;
       case "uidgid":
-        storeAccount(this.map, this.accounts, path, value, position);
+        storeAccount(this.#map, this.#accounts, path, value, position);
         break;
       case "nodelist.node":
-        this.addNodeKey(path, value, position);
+        this.#addNodeKey(path, value, position);
         break;
       case "service":
-        this.service.take(path, value, position);
-        this.store(path, value, "str", position);
+        this.#service.take(path, value, position);
+        this.#store(path, value, "str", position);
         break;
       default:
-        if (state === "totem" || state === "system") checkChoice(path, value, this.outline.legacyCiphers);
-        this.store(path, value, keyType(path, state), position);
+        if (state === "totem" || state === "system") checkChoice(path, value, this.#outline.legacyCiphers);
+        this.#store(path, value, keyType(path, state), position);
     }
   }
 
-  private store(path: string, value: string, type: KeyType, position: FilePosition): void {
-    this.map.store(path, typedValue(path, value, type), position);
+  #store(path: string, value: string, type: KeyType, position: FilePosition): void {
+    this.#map.store(path, typedValue(path, value, type), position);
   }
 
-  private addMember(path: string, value: string, position: FilePosition): void {
+  #addMember(path: string, value: string, position: FilePosition): void {
     if (path !== "totem.interface.member.memberaddr") {
       throw new LineError("unexpected-key", "Only memberaddr is allowed in member section", {
         key: path,
         allowed: ["memberaddr"],
       });
     }
-    this.link.addMember(value, position);
+    this.#link.addMember(value, position);
   }
 
-  private addNodeKey(path: string, value: string, position: FilePosition): void {
+  #addNodeKey(path: string, value: string, position: FilePosition): void {
     const name = path.slice("nodelist.node.".length);
-    const key = `nodelist.node.${this.nodeNumber}.${name}`.slice(0, MAX_KEY_CHARACTERS);
-    this.map.store(key, typedValue(key, value, NUMBER_KEYS.get(path) ?? "str"), position);
+    const key = `nodelist.node.${this.#nodeNumber}.${name}`.slice(0, MAX_KEY_CHARACTERS);
+    this.#map.store(key, typedValue(key, value, NUMBER_KEYS.get(path) ?? "str"), position);
   }
 }
 

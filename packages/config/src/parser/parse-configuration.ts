@@ -42,11 +42,13 @@ export function parseConfiguration(
 /** Reads a file of `uidgid.d` (spec config 1.9). */
 class UidgidFileReader implements SectionReader<null> {
   readonly topLevel = null;
+  readonly #map: ConfigMap;
+  readonly #accounts: AccountLookup;
 
-  constructor(
-    private readonly map: ConfigMap,
-    private readonly accounts: AccountLookup,
-  ) {}
+  constructor(map: ConfigMap, accounts: AccountLookup) {
+    this.#map = map;
+    this.#accounts = accounts;
+  }
 
   enter(path: string): null {
     if (path !== "uidgid")
@@ -58,7 +60,7 @@ class UidgidFileReader implements SectionReader<null> {
   }
 
   item(path: string, value: string, _state: null, position: FilePosition): void {
-    storeAccount(this.map, this.accounts, path, value, position);
+    storeAccount(this.#map, this.#accounts, path, value, position);
   }
 
   leave(): void {

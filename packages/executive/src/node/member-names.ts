@@ -57,19 +57,28 @@ export class MemberNames {
   #hasFailed = false;
   #hasReportedLoopback = false;
   #isClosed = false;
+  readonly #self: number;
+  readonly #ring: NamedRing;
+  readonly #platform: Pick<NodePlatform, "loop" | "log" | "lookup" | "warn">;
+  readonly #changed: (nodeId: number) => void;
 
   /** @param changed called when a member with a host name may have another address */
   constructor(
-    private readonly self: number,
-    private readonly ring: NamedRing,
-    private readonly platform: Pick<NodePlatform, "loop" | "log" | "lookup" | "warn">,
-    private readonly changed: (nodeId: number) => void,
-  ) {}
+    self: number,
+    ring: NamedRing,
+    platform: Pick<NodePlatform, "loop" | "log" | "lookup" | "warn">,
+    changed: (nodeId: number) => void,
+  ) {
+    this.#self = self;
+    this.#ring = ring;
+    this.#platform = platform;
+    this.#changed = changed;
+  }
 
   /** Begins the lookups for the ring's present member list. */
   start(): void {
-    if (this.platform.lookup === undefined || this.#isClosed) return;
-    const others = this.ring.members.filter(({ nodeId }) => nodeId !== this.self);
+    if (this.#platform.lookup === undefined || this.#isClosed) return;
+    const others = this.#ring.members.filter(({ nodeId }) => nodeId !== this.#self);
     this.#names = others.flatMap(({ nodeId, names = [] }) =>
       names.flatMap((text, link) => {
         if (text === null) return [];
@@ -83,8 +92,8 @@ export class MemberNames {
 
   /** Replaces the member list. A name that is already listed keeps the address that it has. */
   async setMemberList(members: readonly Member[]): Promise<void> {
-    const applied = this.ring.setMemberList(members.map((member) => this.#withKnownAddresses(member)));
-    for (const { nodeId, names } of this.ring.members) if (names !== undefined) this.changed(nodeId);
+    const applied = this.#ring.setMemberList(members.map((member) => this.#withKnownAddresses(member)));
+    for (const { nodeId, names } of this.#ring.members) if (names !== undefined) this.#changed(nodeId);
     this.start();
     await applied;
   }
@@ -114,13 +123,13 @@ export class MemberNames {
   }
 
   #check(): void {
-    const { loop } = this.platform;
+    const { loop } = this.#platform;
     for (const name of this.#names) {
       name.awaySinceMs = this.#isAway(name) ? (name.awaySinceMs ?? loop.now()) : null;
       if (name.awaySinceMs === null || this.#heardUnlisted) name.dueMs = Math.min(name.dueMs, loop.now());
     }
     this.#heardUnlisted = false;
-    if (this.#hasFailed) this.#apply(this.ring.members);
+    if (this.#hasFailed) this.#apply(this.#ring.members);
     this.#startLookups();
     this.#cancelCheck = loop.setTimer(CHECK_MS, () => this.#check());
   }
@@ -128,12 +137,12 @@ export class MemberNames {
   #isAway({ nodeId, link }: HostName): boolean {
     if (this.#addressOf(nodeId, link) === null) return true;
     // With several links, a member may be in the ring although its name on one of them has moved.
-    const links = this.ring.transport.links?.(nodeId);
-    return links === undefined ? !this.ring.totem.members.includes(nodeId) : links[link]?.connected !== true;
+    const links = this.#ring.transport.links?.(nodeId);
+    return links === undefined ? !this.#ring.totem.members.includes(nodeId) : links[link]?.connected !== true;
   }
 
   #startLookups(): void {
-    const nowMs = this.platform.loop.now();
+    const nowMs = this.#platform.loop.now();
     const due = this.#names.filter((name) => name.awaySinceMs !== null && name.dueMs <= nowMs);
     for (const name of due.sort((a, b) => a.dueMs - b.dueMs)) {
       if (this.#pending.size >= LOOKUPS_MAX) return;
@@ -144,10 +153,10 @@ export class MemberNames {
   }
 
   async #lookUp(name: HostName): Promise<void> {
-    const { loop } = this.platform;
+    const { loop } = this.#platform;
     const startMs = loop.now();
     this.#pending.add(name);
-    name.answers = await this.platform.lookup!(name.text).then(
+    name.answers = await this.#platform.lookup!(name.text).then(
       (answers) => [...new Set(answers)],
       () => [],
     );
@@ -163,7 +172,7 @@ export class MemberNames {
   #takeAnswers(name: HostName, answers: readonly string[]): void {
     const { nodeId, link, text } = name;
     const current = this.#addressOf(nodeId, link);
-    const own = this.#addressOf(this.self, link);
+    const own = this.#addressOf(this.#self, link);
     // A socket serves one address family, and a name such as "localhost" has addresses of both.
     const usable = answers.filter((address) => own === null || familyOf(address) === familyOf(own));
     const free = usable.filter((address) => this.#holderOf(address, name) === undefined);
@@ -189,7 +198,7 @@ export class MemberNames {
     );
     if (!address || address === current) return;
     const before = current === null ? "" : ` instead of ${current}`;
-    this.platform.log(
+    this.#platform.log(
       "TOTEM",
       "notice",
       `The name ${text} of node ${nodeId} resolves to ${address}${before}`,
@@ -200,18 +209,18 @@ export class MemberNames {
 
   /** Debian's installer maps the machine's own name to 127.0.1.1. */
   #reportLoopback(own: string, { link, text }: HostName): void {
-    const name = this.#member(this.self)?.names?.[link] ?? null;
+    const name = this.#member(this.#self)?.names?.[link] ?? null;
     if (name === null || this.#hasReportedLoopback) return;
     this.#hasReportedLoopback = true;
     const message = `The name ${name} of this node resolves to ${own}, which ${text} cannot reach from another machine. Correct it, usually in /etc/hosts, and restart this node.`;
-    this.platform.log("TOTEM", "warning", message);
-    this.platform.warn?.(message);
+    this.#platform.log("TOTEM", "warning", message);
+    this.#platform.warn?.(message);
   }
 
   /** The other members that are listed with this address and the port of the name's member. */
   #listedAt(address: string, { nodeId, link }: HostName): readonly Member[] {
     const port = this.#portOf(nodeId);
-    return this.ring.members.filter(
+    return this.#ring.members.filter(
       (other) =>
         other.nodeId !== nodeId && other.addresses[link] === address && this.#portOf(other.nodeId) === port,
     );
@@ -230,7 +239,7 @@ export class MemberNames {
     const other = this.#nameOf(nodeId, name.link);
     if (other !== undefined && name.conflicts === 1) other.dueMs = 0;
     if (name.conflicts < CONFLICTS_BEFORE_WARNING) return;
-    const holder = `${nodeId === this.self ? "this node" : `node ${nodeId}`} (${names?.[name.link] ?? address})`;
+    const holder = `${nodeId === this.#self ? "this node" : `node ${nodeId}`} (${names?.[name.link] ?? address})`;
     const advice = "Correct the name, or give each node its own address or port.";
     this.#report(name, "conflict", `resolves to ${address}, where ${holder} has the same port. ${advice}`);
     other?.reported.add("conflict");
@@ -240,9 +249,9 @@ export class MemberNames {
     if (reported.has(fault)) return;
     reported.add(fault);
     const message = `The name ${text} of node ${nodeId} ${problem}`;
-    this.platform.log("TOTEM", "warning", message);
+    this.#platform.log("TOTEM", "warning", message);
     // In a container, a name usually resolves only while its node runs.
-    if (fault !== "unresolved") this.platform.warn?.(message);
+    if (fault !== "unresolved") this.#platform.warn?.(message);
   }
 
   /** Gives a member an address, and takes it from those that had it before. */
@@ -253,26 +262,26 @@ export class MemberNames {
       addresses: member.addresses.with(name.link, next),
     });
     this.#apply(
-      this.ring.members.map((member) => {
+      this.#ring.members.map((member) => {
         if (member.nodeId === name.nodeId) return withAddress(member, address);
         return former.includes(member) ? withAddress(member, null) : member;
       }),
     );
-    for (const { nodeId } of [name, ...former]) this.changed(nodeId);
+    for (const { nodeId } of [name, ...former]) this.#changed(nodeId);
   }
 
   #apply(members: readonly Member[]): void {
     const isRepeat = this.#hasFailed;
     this.#hasFailed = false;
-    this.ring.setMemberList(members).catch(({ message }: Error) => {
+    this.#ring.setMemberList(members).catch(({ message }: Error) => {
       if (!isRepeat)
-        this.platform.log("TOTEM", "error", `A new address could not be applied yet: ${message}`);
+        this.#platform.log("TOTEM", "error", `A new address could not be applied yet: ${message}`);
       this.#hasFailed = true;
     });
   }
 
   #member(nodeId: number): Member | undefined {
-    return this.ring.members.find((member) => member.nodeId === nodeId);
+    return this.#ring.members.find((member) => member.nodeId === nodeId);
   }
 
   #addressOf(nodeId: number, link: number): string | null {
@@ -280,7 +289,7 @@ export class MemberNames {
   }
 
   #portOf(nodeId: number): number | undefined {
-    return this.#member(nodeId)?.port ?? this.ring.transport.port;
+    return this.#member(nodeId)?.port ?? this.#ring.transport.port;
   }
 
   #nameOf(nodeId: number, link: number): HostName | undefined {

@@ -35,6 +35,8 @@ export class RingCrypto {
   /** The second suite accepted for incoming packets: the new one before activation, the old one afterwards. */
   #other: SuiteId | null = null;
   #activated = false;
+  readonly #options: Omit<EnvelopeOptions, keyof CryptoSuite>;
+  readonly #log: (text: string) => void;
 
   /**
    * @param suite the caller may wipe its key afterwards
@@ -43,9 +45,11 @@ export class RingCrypto {
    */
   constructor(
     suite: CryptoSuite,
-    private readonly options: Omit<EnvelopeOptions, keyof CryptoSuite>,
-    private readonly log: (text: string) => void,
+    options: Omit<EnvelopeOptions, keyof CryptoSuite>,
+    log: (text: string) => void,
   ) {
+    this.#options = options;
+    this.#log = log;
     this.envelope = new ChangingEnvelope(this.#createEnvelope(suite));
     this.#sending = idOf(suite);
   }
@@ -75,7 +79,7 @@ export class RingCrypto {
   prepare(suite: CryptoSuite): () => void {
     const id = idOf(suite);
     // Only knet can turn encryption off at run time.
-    if (suite.key === null && this.options.format !== "knet") return () => undefined;
+    if (suite.key === null && this.#options.format !== "knet") return () => undefined;
     if (this.pending === id.fingerprint) return () => undefined;
     if (this.#activated && this.#other !== null) {
       throw new ReloadRefusal("crypto", "the previous change of key, cipher or hash is still in progress");
@@ -97,7 +101,7 @@ export class RingCrypto {
     this.#other = this.#sending;
     this.#sending = next;
     this.#activated = true;
-    this.log(`crypto reconfigured: ${next.name}`);
+    this.#log(`crypto reconfigured: ${next.name}`);
   }
 
   /** Wipes the key that is not used for sending. Called once all members send with the new suite. */
@@ -108,7 +112,7 @@ export class RingCrypto {
   }
 
   #createEnvelope({ cipher, hash, key }: CryptoSuite): PacketEnvelope {
-    return (key && createEnvelope({ ...this.options, cipher, hash, key })) ?? BARE_ENVELOPE;
+    return (key && createEnvelope({ ...this.#options, cipher, hash, key })) ?? BARE_ENVELOPE;
   }
 }
 

@@ -22,16 +22,20 @@ export class ErrorQueue {
   readonly #header = new MessageHeaders(1);
   readonly #destination = new DataView(fixedMemory(ADDRESS_BYTES));
   readonly #control = new DataView(fixedMemory(CONTROL_BYTES));
+  readonly #calls: Calls;
+  readonly #descriptor: number;
+  readonly #texts: AddressTexts;
 
-  constructor(
-    private readonly calls: Calls,
-    private readonly descriptor: number,
-    private readonly texts: AddressTexts,
-  ) {}
+  constructor(calls: Calls, descriptor: number, texts: AddressTexts) {
+    this.#calls = calls;
+    this.#descriptor = descriptor;
+    this.#texts = texts;
+  }
 
   /** Reads the queued errors, and returns how many there were. Only "port unreachable" is reported. */
   read(portUnreachable: (address: string, port: number) => void): number {
-    const { calls, descriptor } = this;
+    const calls = this.#calls;
+    const descriptor = this.#descriptor;
     for (let count = 0; count < READ_MAX; count++) {
       // Every call overwrites the two lengths.
       this.#header.setName(0, Number(calls.addressOf(this.#destination)), ADDRESS_BYTES);
@@ -39,7 +43,7 @@ export class ErrorQueue {
       if (calls.receiveMessages(descriptor, this.#header.memory, 1, MSG_ERRQUEUE | MSG_DONTWAIT) < 1)
         return count;
       if (this.#header.controlBytes(0) > ERRNO_AT && this.#control.getUint32(ERRNO_AT, true) === ECONNREFUSED)
-        portUnreachable(this.texts.text(this.#destination, 0), this.#destination.getUint16(PORT_AT, false));
+        portUnreachable(this.#texts.text(this.#destination, 0), this.#destination.getUint16(PORT_AT, false));
     }
     return READ_MAX;
   }

@@ -102,15 +102,24 @@ class Observer implements Workload {
   readonly #delaysMs: number[] = [];
   #pids = 0;
   #cluster!: Cluster;
+  readonly #scenario: Scenario;
 
-  constructor(private readonly scenario: Scenario) {}
+  constructor(scenario: Scenario) {
+    this.#scenario = scenario;
+  }
 
   engines(): [] {
     return [];
   }
 
   start(cluster: Cluster): void {
-    const { senders = [1], receivers = [], sendIntervalMs = 10, messageBytes = 8, noise = 0 } = this.scenario;
+    const {
+      senders = [1],
+      receivers = [],
+      sendIntervalMs = 10,
+      messageBytes = 8,
+      noise = 0,
+    } = this.#scenario;
     const { scheduler } = cluster.context;
     this.#cluster = cluster;
     const every = (firstMs: number, intervalMs: number, work: () => void): void =>

@@ -399,12 +399,14 @@ export class SimulatedNode implements TransportOwner {
 /** This is a class so that all nodes have the same object shape, which keeps the checks on every token fast. */
 class TotemRingState implements RingState {
   readonly observation: TotemObservation;
+  readonly #totem: Totem;
 
-  constructor(private readonly totem: Totem) {
+  constructor(totem: Totem) {
+    this.#totem = totem;
     this.observation = totem.observe();
   }
 
   get state(): string {
-    return this.totem.state;
+    return this.#totem.state;
   }
 }

@@ -26,18 +26,21 @@ export function totempgFault(view: DataView, offset: number, length: number): st
  * and all nodes must leave out the same messages.
  */
 export class Assembly {
-  private bytes = new Uint8Array(0);
-  private view = new DataView(this.bytes.buffer);
-  private keptBytes = 0;
-  private lastFragment = 0;
-  private throwAway = false;
+  #bytes = new Uint8Array(0);
+  #view = new DataView(this.#bytes.buffer);
+  #keptBytes = 0;
+  #lastFragment = 0;
+  #throwAway = false;
+  readonly #skipToWholePacket: boolean;
 
   /** @param skipToWholePacket whether to avoid C's corner case, spec totem Q13 */
-  constructor(private readonly skipToWholePacket: boolean) {}
+  constructor(skipToWholePacket: boolean) {
+    this.#skipToWholePacket = skipToWholePacket;
+  }
 
   /** Bytes of the message that is not complete yet. */
   get unfinishedBytes(): number {
-    return this.keptBytes;
+    return this.#keptBytes;
   }
 
   /** Handles a packet that `totempgFault` has accepted; calls `deliver` for each message that is complete. */
@@ -45,41 +48,41 @@ export class Assembly {
     const { view, offset } = packet;
     const fragmented = view.getUint8(offset + TotempgHeader.fragmentedAt);
     const continuation = view.getUint8(offset + TotempgHeader.continuationAt);
-    if (!this.throwAway && continuation === this.lastFragment) {
-      this.lastFragment = fragmented;
-      this.deliverWhole(packet, fragmented, message, deliver);
+    if (!this.#throwAway && continuation === this.#lastFragment) {
+      this.#lastFragment = fragmented;
+      this.#deliverWhole(packet, fragmented, message, deliver);
     } else if (fragmented === 0) {
-      this.release();
+      this.#release();
     } else {
-      if (!this.skipToWholePacket) this.skipAsC(packet, fragmented);
-      else this.throwAway = true;
+      if (!this.#skipToWholePacket) this.#skipAsC(packet, fragmented);
+      else this.#throwAway = true;
     }
   }
 
   /** Keeps the last piece although its beginning is unknown, and assumes that fragment 1 begins a message. */
-  private skipAsC({ bytes, view, offset, length }: ByteSpan, fragmented: number): void {
-    this.throwAway = !(this.throwAway && fragmented === 1);
+  #skipAsC({ bytes, view, offset, length }: ByteSpan, fragmented: number): void {
+    this.#throwAway = !(this.#throwAway && fragmented === 1);
     const count = view.getUint16(offset + TotempgHeader.countAt, true);
     const lastBytes = view.getUint16(offset + TotempgHeader.lengthsAt + 2 * (count - 1), true);
-    if (count > 1) this.keptBytes = 0;
-    this.keep(bytes, offset + length - lastBytes, lastBytes);
+    if (count > 1) this.#keptBytes = 0;
+    this.#keep(bytes, offset + length - lastBytes, lastBytes);
   }
 
-  private deliverWhole(packet: ByteSpan, fragmented: number, message: ByteSpan, deliver: () => void): void {
+  #deliverWhole(packet: ByteSpan, fragmented: number, message: ByteSpan, deliver: () => void): void {
     const { bytes, view, offset } = packet;
     const count = view.getUint16(offset + TotempgHeader.countAt, true);
     let at = offset + TotempgHeader.lengthsAt + 2 * count;
     for (let i = 0; i < count; i++) {
       const length = view.getUint16(offset + TotempgHeader.lengthsAt + 2 * i, true);
       const whole = i < count - 1 || fragmented === 0;
-      if (whole && this.keptBytes === 0) {
+      if (whole && this.#keptBytes === 0) {
         message.pointAt(bytes, view, at, length);
         deliver();
       } else {
-        if (!this.keep(bytes, at, length)) return;
+        if (!this.#keep(bytes, at, length)) return;
         if (whole) {
-          message.pointAt(this.bytes, this.view, 0, this.keptBytes);
-          this.keptBytes = 0;
+          message.pointAt(this.#bytes, this.#view, 0, this.#keptBytes);
+          this.#keptBytes = 0;
           deliver();
         }
       }
@@ -88,29 +91,29 @@ export class Assembly {
   }
 
   /** Appends a piece. Discards the message and returns false when it exceeds the maximum length. */
-  private keep(source: Uint8Array, offset: number, length: number): boolean {
-    const needed = this.keptBytes + length;
+  #keep(source: Uint8Array, offset: number, length: number): boolean {
+    const needed = this.#keptBytes + length;
     if (needed > ASSEMBLY_BYTES_MAX) {
-      this.keptBytes = 0;
-      this.throwAway = true;
+      this.#keptBytes = 0;
+      this.#throwAway = true;
       return false;
     }
-    if (needed > this.bytes.length) {
-      let size = Math.max(FIRST_BYTES, this.bytes.length);
+    if (needed > this.#bytes.length) {
+      let size = Math.max(FIRST_BYTES, this.#bytes.length);
       while (size < needed) size *= 2;
       const bytes = new Uint8Array(Math.min(size, ASSEMBLY_BYTES_MAX));
-      bytes.set(this.bytes.subarray(0, this.keptBytes));
-      this.bytes = bytes;
-      this.view = new DataView(bytes.buffer);
+      bytes.set(this.#bytes.subarray(0, this.#keptBytes));
+      this.#bytes = bytes;
+      this.#view = new DataView(bytes.buffer);
     }
-    this.bytes.set(source.subarray(offset, offset + length), this.keptBytes);
-    this.keptBytes = needed;
+    this.#bytes.set(source.subarray(offset, offset + length), this.#keptBytes);
+    this.#keptBytes = needed;
     return true;
   }
 
-  private release(): void {
-    this.keptBytes = 0;
-    this.lastFragment = 0;
-    this.throwAway = false;
+  #release(): void {
+    this.#keptBytes = 0;
+    this.#lastFragment = 0;
+    this.#throwAway = false;
   }
 }

@@ -29,13 +29,13 @@ const always: MayBegin = () => true;
 export class Packer {
   readonly fifo = new MessageFifo();
   /** Number of the fragment that the next packet continues, 0 if none. */
-  private continuation = 0;
+  #continuation = 0;
   /** The message being continued was begun before the last configuration change. */
-  private continuesOldMessage = false;
+  #continuesOldMessage = false;
 
   /** Whether the first message of the FIFO is partly sent. */
   get midMessage(): boolean {
-    return this.continuation !== 0;
+    return this.#continuation !== 0;
   }
 
   /**
@@ -44,7 +44,7 @@ export class Packer {
    * would lose further messages.
    */
   configurationChanged(): void {
-    this.continuesOldMessage = this.midMessage;
+    this.#continuesOldMessage = this.midMessage;
   }
 
   /** Removes and returns the rest of a partly sent message. */
@@ -52,23 +52,23 @@ export class Packer {
     if (!this.midMessage) return null;
     const bytes = new Uint8Array(this.fifo.lengthOf(0));
     this.fifo.take(bytes, 0, bytes.length);
-    const remainder = { bytes, continuation: this.continuation };
-    this.continuation = 0;
-    this.continuesOldMessage = false;
+    const remainder = { bytes, continuation: this.#continuation };
+    this.#continuation = 0;
+    this.#continuesOldMessage = false;
     return remainder;
   }
 
   /** Sends the rest of a message next. Must not be called while a message of this queue is partly sent. */
   sendRemainder({ bytes, continuation }: MessageRemainder): void {
     this.fifo.insertAt(0, [{ bytes, whole: false }]);
-    this.continuation = continuation;
+    this.#continuation = continuation;
   }
 
   /** Sends the partly sent message again from its beginning. */
   beginAgain(): void {
     this.fifo.restoreFirst();
-    this.continuation = 0;
-    this.continuesOldMessage = false;
+    this.#continuation = 0;
+    this.#continuesOldMessage = false;
   }
 
   /**
@@ -100,22 +100,22 @@ export class Packer {
       if (length > room && !(count === 0 && this.midMessage) && !canBegin(length, room)) break;
       const piece = Math.min(length, room);
       view.setUint16(offset + TotempgHeader.lengthsAt + 2 * count, piece, true);
-      if (piece < length) fragmented = (this.continuation % FRAGMENT_MAX) + 1;
+      if (piece < length) fragmented = (this.#continuation % FRAGMENT_MAX) + 1;
       count++;
       used += 2 + piece;
       dataBytes += piece;
-      if (this.continuesOldMessage && count === 1) break;
+      if (this.#continuesOldMessage && count === 1) break;
     }
     if (count === 0) return 0;
     view.setInt16(offset, 0, true);
     view.setInt16(offset + 2, 0, true);
     view.setUint8(offset + TotempgHeader.fragmentedAt, fragmented);
-    view.setUint8(offset + TotempgHeader.continuationAt, this.continuation);
+    view.setUint8(offset + TotempgHeader.continuationAt, this.#continuation);
     view.setUint16(offset + TotempgHeader.countAt, count, true);
     const headerBytes = TotempgHeader.lengthsAt + 2 * count;
     fifo.take(target, offset + headerBytes, dataBytes);
-    this.continuation = fragmented;
-    if (fragmented === 0) this.continuesOldMessage = false;
+    this.#continuation = fragmented;
+    if (fragmented === 0) this.#continuesOldMessage = false;
     return headerBytes + dataBytes;
   }
 }
@@ -138,85 +138,85 @@ export interface WaitingMessage {
  * and both grow as needed. A packet is therefore cut out with a single copy, however many messages it holds.
  */
 export class MessageFifo {
-  private bytes = new Uint8Array(FIRST_BYTES);
-  private lengths = new Uint32Array(FIRST_MESSAGES);
-  private byteHead = 0;
-  private usedBytes = 0;
-  private messageHead = 0;
-  private messageCount = 0;
+  #bytes = new Uint8Array(FIRST_BYTES);
+  #lengths = new Uint32Array(FIRST_MESSAGES);
+  #byteHead = 0;
+  #usedBytes = 0;
+  #messageHead = 0;
+  #messageCount = 0;
   /** Bytes of the first message that are taken but kept, right before `byteHead`. */
-  private takenBytes = 0;
+  #takenBytes = 0;
 
   /** The number of queued bytes. */
   get byteLength(): number {
-    return this.usedBytes;
+    return this.#usedBytes;
   }
 
   /** The number of queued messages, including a partly taken one. */
   get count(): number {
-    return this.messageCount;
+    return this.#messageCount;
   }
 
   /** The remaining length of the `index`-th message. */
   lengthOf(index: number): number {
-    return this.entry(index) & LENGTH;
+    return this.#entry(index) & LENGTH;
   }
 
   /** Whether the `index`-th message is not to be split. */
   isWhole(index: number): boolean {
-    return this.entry(index) >= WHOLE;
+    return this.#entry(index) >= WHOLE;
   }
 
-  private entry(index: number): number {
-    return this.lengths[(this.messageHead + index) & (this.lengths.length - 1)]!;
+  #entry(index: number): number {
+    return this.#lengths[(this.#messageHead + index) & (this.#lengths.length - 1)]!;
   }
 
   /** Appends one message that consists of up to three pieces. */
   push(prefix: Uint8Array, header: ByteSpan, payload: ByteSpan | undefined, whole = false): void {
     const length = prefix.length + header.length + (payload?.length ?? 0);
-    this.makeRoom(length);
-    this.addEntry(length, whole);
-    this.append(prefix, 0, prefix.length);
-    this.append(header.bytes, header.offset, header.length);
-    if (payload) this.append(payload.bytes, payload.offset, payload.length);
+    this.#makeRoom(length);
+    this.#addEntry(length, whole);
+    this.#append(prefix, 0, prefix.length);
+    this.#append(header.bytes, header.offset, header.length);
+    if (payload) this.#append(payload.bytes, payload.offset, payload.length);
   }
 
   /** Moves the first `length` bytes to `target`, and removes the messages that are now completely taken. */
   take(target: Uint8Array, offset: number, length: number): void {
-    const first = Math.min(length, this.bytes.length - this.byteHead);
-    target.set(this.bytes.subarray(this.byteHead, this.byteHead + first), offset);
-    if (first < length) target.set(this.bytes.subarray(0, length - first), offset + first);
-    this.byteHead = (this.byteHead + length) & (this.bytes.length - 1);
-    this.usedBytes -= length;
-    this.forget(length);
+    const first = Math.min(length, this.#bytes.length - this.#byteHead);
+    target.set(this.#bytes.subarray(this.#byteHead, this.#byteHead + first), offset);
+    if (first < length) target.set(this.#bytes.subarray(0, length - first), offset + first);
+    this.#byteHead = (this.#byteHead + length) & (this.#bytes.length - 1);
+    this.#usedBytes -= length;
+    this.#forget(length);
   }
 
   /** Makes a partly taken first message whole again. Does not work after `removeFrom` or `insertAt`. */
   restoreFirst(): void {
-    const { takenBytes } = this;
+    const takenBytes = this.#takenBytes;
     if (takenBytes === 0) return;
-    this.byteHead = (this.byteHead - takenBytes) & (this.bytes.length - 1);
-    this.usedBytes += takenBytes;
-    this.lengths[this.messageHead] = this.lengths[this.messageHead]! + takenBytes;
-    this.takenBytes = 0;
+    this.#byteHead = (this.#byteHead - takenBytes) & (this.#bytes.length - 1);
+    this.#usedBytes += takenBytes;
+    this.#lengths[this.#messageHead] = this.#lengths[this.#messageHead]! + takenBytes;
+    this.#takenBytes = 0;
   }
 
   /** Removes the messages from the `index`-th on and returns them, in order. */
   removeFrom(index: number): WaitingMessage[] {
-    const all = this.takeMessages(this.messageCount);
-    for (const message of all.slice(0, index)) this.putBack(message);
+    const all = this.#takeMessages(this.#messageCount);
+    for (const message of all.slice(0, index)) this.#putBack(message);
     return all.slice(index);
   }
 
   /** Puts messages in front of the `index`-th. */
   insertAt(index: number, messages: readonly WaitingMessage[]): void {
     const behind = this.removeFrom(index);
-    for (const message of [...messages, ...behind]) this.putBack(message);
+    for (const message of [...messages, ...behind]) this.#putBack(message);
   }
 
-  private takeMessages(count: number): WaitingMessage[] {
+  #takeMessages(count: number): WaitingMessage[] {
     const messages: WaitingMessage[] = [];
-    this.takenBytes = 0;
+    this.#takenBytes = 0;
     for (let i = 0; i < count; i++) {
       const bytes = new Uint8Array(this.lengthOf(0));
       const whole = this.isWhole(0);
@@ -226,67 +226,67 @@ export class MessageFifo {
     return messages;
   }
 
-  private putBack({ bytes, whole }: WaitingMessage): void {
-    this.makeRoom(bytes.length);
-    this.addEntry(bytes.length, whole);
-    this.append(bytes, 0, bytes.length);
+  #putBack({ bytes, whole }: WaitingMessage): void {
+    this.#makeRoom(bytes.length);
+    this.#addEntry(bytes.length, whole);
+    this.#append(bytes, 0, bytes.length);
   }
 
-  private addEntry(length: number, whole: boolean): void {
-    this.lengths[(this.messageHead + this.messageCount) & (this.lengths.length - 1)] =
+  #addEntry(length: number, whole: boolean): void {
+    this.#lengths[(this.#messageHead + this.#messageCount) & (this.#lengths.length - 1)] =
       length + (whole ? WHOLE : 0);
-    this.messageCount++;
+    this.#messageCount++;
   }
 
-  private append(source: Uint8Array, offset: number, length: number): void {
-    const mask = this.bytes.length - 1;
-    let at = (this.byteHead + this.usedBytes) & mask;
-    this.usedBytes += length;
-    if (length <= 16 && at + length <= this.bytes.length) {
+  #append(source: Uint8Array, offset: number, length: number): void {
+    const mask = this.#bytes.length - 1;
+    let at = (this.#byteHead + this.#usedBytes) & mask;
+    this.#usedBytes += length;
+    if (length <= 16 && at + length <= this.#bytes.length) {
       // Prefixes are a few bytes: a loop beats the call and the view that set() needs.
-      for (let i = 0; i < length; i++) this.bytes[at++] = source[offset + i]!;
+      for (let i = 0; i < length; i++) this.#bytes[at++] = source[offset + i]!;
       return;
     }
-    const first = Math.min(length, this.bytes.length - at);
-    this.bytes.set(source.subarray(offset, offset + first), at);
-    if (first < length) this.bytes.set(source.subarray(offset + first, offset + length), 0);
+    const first = Math.min(length, this.#bytes.length - at);
+    this.#bytes.set(source.subarray(offset, offset + first), at);
+    if (first < length) this.#bytes.set(source.subarray(offset + first, offset + length), 0);
   }
 
-  private forget(length: number): void {
-    const mask = this.lengths.length - 1;
+  #forget(length: number): void {
+    const mask = this.#lengths.length - 1;
     let remainder = length;
     while (remainder > 0) {
       const head = this.lengthOf(0);
       if (head > remainder) {
-        this.lengths[this.messageHead] = this.entry(0) - remainder;
-        this.takenBytes += remainder;
+        this.#lengths[this.#messageHead] = this.#entry(0) - remainder;
+        this.#takenBytes += remainder;
         return;
       }
       remainder -= head;
-      this.takenBytes = 0;
-      this.messageHead = (this.messageHead + 1) & mask;
-      this.messageCount--;
+      this.#takenBytes = 0;
+      this.#messageHead = (this.#messageHead + 1) & mask;
+      this.#messageCount--;
     }
   }
 
-  private makeRoom(length: number): void {
-    const keptBytes = this.takenBytes + this.usedBytes;
-    if (keptBytes + length > this.bytes.length) {
-      let size = this.bytes.length;
+  #makeRoom(length: number): void {
+    const keptBytes = this.#takenBytes + this.#usedBytes;
+    if (keptBytes + length > this.#bytes.length) {
+      let size = this.#bytes.length;
       while (size < keptBytes + length) size *= 2;
       const bytes = new Uint8Array(size);
-      const from = (this.byteHead - this.takenBytes) & (this.bytes.length - 1);
-      const first = Math.min(keptBytes, this.bytes.length - from);
-      bytes.set(this.bytes.subarray(from, from + first));
-      bytes.set(this.bytes.subarray(0, keptBytes - first), first);
-      this.bytes = bytes;
-      this.byteHead = this.takenBytes;
+      const from = (this.#byteHead - this.#takenBytes) & (this.#bytes.length - 1);
+      const first = Math.min(keptBytes, this.#bytes.length - from);
+      bytes.set(this.#bytes.subarray(from, from + first));
+      bytes.set(this.#bytes.subarray(0, keptBytes - first), first);
+      this.#bytes = bytes;
+      this.#byteHead = this.#takenBytes;
     }
-    if (this.messageCount === this.lengths.length) {
-      const lengths = new Uint32Array(this.lengths.length * 2);
-      for (let i = 0; i < this.messageCount; i++) lengths[i] = this.entry(i);
-      this.lengths = lengths;
-      this.messageHead = 0;
+    if (this.#messageCount === this.#lengths.length) {
+      const lengths = new Uint32Array(this.#lengths.length * 2);
+      for (let i = 0; i < this.#messageCount; i++) lengths[i] = this.#entry(i);
+      this.#lengths = lengths;
+      this.#messageHead = 0;
     }
   }
 }

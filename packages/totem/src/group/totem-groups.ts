@@ -73,35 +73,40 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
   /** Must be set before the groups are used. */
   ring!: RingPort;
   readonly maxMessageBytes = MESSAGE_BYTES_MAX;
-  private level: QueueLevel = "good";
-  private readonly levelListeners: ((level: QueueLevel) => void)[] = [];
-  private readonly joined: JoinedGroup[] = [];
-  private readonly normal = new Packer();
-  private readonly transitional = new Packer();
-  private normalAssemblies = new Map<number, Assembly>();
-  private transitionalAssemblies = new Map<number, Assembly>();
+  #level: QueueLevel = "good";
+  readonly #levelListeners: ((level: QueueLevel) => void)[] = [];
+  readonly #joined: JoinedGroup[] = [];
+  readonly #normal = new Packer();
+  readonly #transitional = new Packer();
+  #normalAssemblies = new Map<number, Assembly>();
+  #transitionalAssemblies = new Map<number, Assembly>();
   /** Which family of assemblies is in use; switches later than the queues (spec totem section 9 step 8). */
-  private assemblingTransitional = true;
-  private packetsLeft = 0;
-  private firstOfVisit = false;
-  private packetBytes = 0;
-  private readonly message = new ByteSpan(new Uint8Array(0));
-  private sender = 0;
-  private readonly deliverToSender = (): void => this.deliverMessage(this.sender);
+  #assemblingTransitional = true;
+  #packetsLeft = 0;
+  #firstOfVisit = false;
+  #packetBytes = 0;
+  readonly #message = new ByteSpan(new Uint8Array(0));
+  #sender = 0;
+  readonly #deliverToSender = (): void => this.#deliverMessage(this.#sender);
+  readonly #transitions: TransitionPolicy;
+  readonly #behaviour: TotemBehaviour;
 
   constructor(
     readonly nodeId: number,
-    private readonly transitions: TransitionPolicy,
-    private readonly behaviour: TotemBehaviour,
-  ) {}
+    transitions: TransitionPolicy,
+    behaviour: TotemBehaviour,
+  ) {
+    this.#transitions = transitions;
+    this.#behaviour = behaviour;
+  }
 
   get queueLevel(): QueueLevel {
-    return this.level;
+    return this.#level;
   }
 
   /** How full the queue in use is, in packets. */
   get counters(): GroupCounters {
-    const { fifo } = this.queueInUse;
+    const { fifo } = this.#queueInUse;
     const perPacket = this.ring.netMtuBytes - PACKET_OVERHEAD_BYTES;
     return {
       msg_reserved: Math.ceil((fifo.byteLength + 2 * fifo.count) / perPacket),
@@ -110,7 +115,10 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
   }
 
   get sizes(): GroupSizes {
-    const { normal, transitional, normalAssemblies, transitionalAssemblies } = this;
+    const normal = this.#normal;
+    const transitional = this.#transitional;
+    const normalAssemblies = this.#normalAssemblies;
+    const transitionalAssemblies = this.#transitionalAssemblies;
     return {
       normalQueueBytes: normal.fifo.byteLength,
       transitionalQueueBytes: transitional.fifo.byteLength,
@@ -122,16 +130,16 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
 
   join(group: string, receiver: GroupReceiver): TotemGroup {
     const prefix = groupPrefix(group);
-    this.joined.push({ prefix, receiver });
-    return { multicast: (header, payload) => this.multicast(prefix, header, payload) };
+    this.#joined.push({ prefix, receiver });
+    return { multicast: (header, payload) => this.#multicast(prefix, header, payload) };
   }
 
   acknowledgeTransition(): void {
     this.ring.acknowledgeTransition();
-    this.assemblingTransitional = false;
-    if (this.behaviour.sendLeftoversAfterSync) this.sendLeftovers();
-    this.updateLevel();
-    if (this.normal.fifo.count > 0) this.ring.wakeHeldToken();
+    this.#assemblingTransitional = false;
+    if (this.#behaviour.sendLeftoversAfterSync) this.#sendLeftovers();
+    this.#updateLevel();
+    if (this.#normal.fifo.count > 0) this.ring.wakeHeldToken();
   }
 
   /**
@@ -139,9 +147,9 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
    * (spec totem Q10). A partly sent message must stay in its queue, because receivers hold its beginning in the
    * assemblies of the synchronization.
    */
-  private sendLeftovers(): void {
-    const left = this.transitional.fifo.removeFrom(this.transitional.midMessage ? 1 : 0);
-    if (left.length > 0) this.normal.fifo.insertAt(this.normal.midMessage ? 1 : 0, left);
+  #sendLeftovers(): void {
+    const left = this.#transitional.fifo.removeFrom(this.#transitional.midMessage ? 1 : 0);
+    if (left.length > 0) this.#normal.fifo.insertAt(this.#normal.midMessage ? 1 : 0, left);
   }
 
   afterToken(work: () => boolean): () => void {
@@ -153,75 +161,75 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
   }
 
   onQueueLevel(listener: (level: QueueLevel) => void): void {
-    this.levelListeners.push(listener);
+    this.#levelListeners.push(listener);
   }
 
-  private multicast(prefix: Uint8Array, header: ByteSpan, payload: ByteSpan | undefined): boolean {
+  #multicast(prefix: Uint8Array, header: ByteSpan, payload: ByteSpan | undefined): boolean {
     const length = header.length + (payload?.length ?? 0);
-    const { fifo } = this.queueInUse;
+    const { fifo } = this.#queueInUse;
     if (length > MESSAGE_BYTES_MAX || fifo.byteLength + prefix.length + length > QUEUE_BYTES) return false;
-    fifo.push(prefix, header, payload, payload === undefined && this.transitions === "synchronized");
-    this.updateLevel();
+    fifo.push(prefix, header, payload, payload === undefined && this.#transitions === "synchronized");
+    this.#updateLevel();
     this.ring.wakeHeldToken();
     return true;
   }
 
   /** Ends the transition at the regular configuration, before any packet of the new ring is packed or delivered. */
-  private endTransition(): void {
-    this.normal.beginAgain();
-    this.normalAssemblies.clear();
+  #endTransition(): void {
+    this.#normal.beginAgain();
+    this.#normalAssemblies.clear();
     this.acknowledgeTransition();
   }
 
-  private get queueInUse(): Packer {
-    return this.ring.waitingTransAck ? this.transitional : this.normal;
+  get #queueInUse(): Packer {
+    return this.ring.waitingTransAck ? this.#transitional : this.#normal;
   }
 
-  private updateLevel(): void {
-    const usedPercent = Math.floor((this.queueInUse.fifo.byteLength * 100) / QUEUE_BYTES);
-    const level = nextQueueLevel(this.level, usedPercent);
-    if (level === this.level) return;
-    this.level = level;
-    for (const listener of this.levelListeners) listener(level);
+  #updateLevel(): void {
+    const usedPercent = Math.floor((this.#queueInUse.fifo.byteLength * 100) / QUEUE_BYTES);
+    const level = nextQueueLevel(this.#level, usedPercent);
+    if (level === this.#level) return;
+    this.#level = level;
+    for (const listener of this.#levelListeners) listener(level);
   }
 
   // Calls from the token visit
 
   /** A fast path: this is checked at every token visit, and is usually true. */
   get nothingQueued(): boolean {
-    return this.normal.fifo.count + this.transitional.fifo.count === 0;
+    return this.#normal.fifo.count + this.#transitional.fifo.count === 0;
   }
 
   /** The number of messages available to the next visit; 0 while services synchronize. */
   get queuedMessages(): number {
-    return this.ring.waitingTransAck ? 0 : this.normal.fifo.count;
+    return this.ring.waitingTransAck ? 0 : this.#normal.fifo.count;
   }
 
   backlogPackets(): number {
     if (this.nothingQueued) return 0;
-    const { fifo } = this.queueInUse;
+    const { fifo } = this.#queueInUse;
     if (fifo.count === 0) return 0;
-    const perPacket = Math.max(1, this.packetBytes - PACKET_OVERHEAD_BYTES);
+    const perPacket = Math.max(1, this.#packetBytes - PACKET_OVERHEAD_BYTES);
     return Math.ceil((fifo.byteLength + 2 * fifo.count) / perPacket);
   }
 
   beginVisit(packets: number): void {
-    this.packetsLeft = packets;
-    this.firstOfVisit = true;
+    this.#packetsLeft = packets;
+    this.#firstOfVisit = true;
   }
 
   nextPacket(target: Uint8Array, view: DataView, offset: number, limitBytes: number): number {
-    this.packetBytes = limitBytes;
+    this.#packetBytes = limitBytes;
     if (this.nothingQueued) return 0;
-    const packer = this.queueInUse;
+    const packer = this.#queueInUse;
     if (packer.fifo.count === 0) return 0;
-    this.packetsLeft--;
+    this.#packetsLeft--;
     const length =
-      packer === this.normal
+      packer === this.#normal
         ? packer.nextPacket(target, view, offset, limitBytes)
-        : packer.nextPacket(target, view, offset, limitBytes, this.mayBeginInTransition);
-    this.firstOfVisit = false;
-    if (packer.fifo.count === 0 || this.packetsLeft === 0) this.updateLevel();
+        : packer.nextPacket(target, view, offset, limitBytes, this.#mayBeginInTransition);
+    this.#firstOfVisit = false;
+    if (packer.fifo.count === 0 || this.#packetsLeft === 0) this.#updateLevel();
     return length;
   }
 
@@ -229,9 +237,9 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
    * Begins a message only if this visit can finish it, or if it is too long for any visit. If the synchronization ended
    * with the message half sent, its tail would go to the other family of assemblies.
    */
-  private readonly mayBeginInTransition = (messageBytes: number, roomBytes: number): boolean =>
-    this.firstOfVisit ||
-    messageBytes <= roomBytes + this.packetsLeft * (this.packetBytes - PACKET_OVERHEAD_BYTES);
+  readonly #mayBeginInTransition = (messageBytes: number, roomBytes: number): boolean =>
+    this.#firstOfVisit ||
+    messageBytes <= roomBytes + this.#packetsLeft * (this.#packetBytes - PACKET_OVERHEAD_BYTES);
 
   // Calls from the ring's delivery
 
@@ -242,20 +250,21 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
   receive(nodeId: number, packet: ByteSpan): string | null {
     const fault = totempgFault(packet.view, packet.offset, packet.length);
     if (fault !== null) return fault;
-    const family = this.assemblingTransitional ? this.transitionalAssemblies : this.normalAssemblies;
+    const family = this.#assemblingTransitional ? this.#transitionalAssemblies : this.#normalAssemblies;
     let assembly = family.get(nodeId);
     if (!assembly) {
       if (family.size >= SENDERS_MAX) return `totempg: more than ${SENDERS_MAX} senders`;
-      assembly = new Assembly(this.behaviour.skipToWholePacket);
+      assembly = new Assembly(this.#behaviour.skipToWholePacket);
       family.set(nodeId, assembly);
     }
-    this.sender = nodeId;
-    assembly.receive(packet, this.message, this.deliverToSender);
+    this.#sender = nodeId;
+    assembly.receive(packet, this.#message, this.#deliverToSender);
     return null;
   }
 
-  private deliverMessage(nodeId: number): void {
-    const { message, joined } = this;
+  #deliverMessage(nodeId: number): void {
+    const message = this.#message;
+    const joined = this.#joined;
     for (let i = 0; i < joined.length; i++) {
       const { prefix, receiver } = joined[i]!;
       if (!startsWithPrefix(message, prefix)) continue;
@@ -264,13 +273,13 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
       receiver.deliver(nodeId, message);
       return;
     }
-    this.deliverToNamedGroups(nodeId);
+    this.#deliverToNamedGroups(nodeId);
   }
 
   /** Handles a message to several groups, or to none that was joined here; both are rare. */
-  private deliverToNamedGroups(nodeId: number): void {
-    const { bytes, view, offset, length } = this.message;
-    const listLength = groupListLength(this.message);
+  #deliverToNamedGroups(nodeId: number): void {
+    const { bytes, view, offset, length } = this.#message;
+    const listLength = groupListLength(this.#message);
     if (listLength < 0) {
       this.ring.malformed(
         `node ${nodeId}`,
@@ -278,36 +287,36 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
       );
       return;
     }
-    const receivers = this.joined.filter(({ prefix }) => namesGroup(this.message, prefix));
+    const receivers = this.#joined.filter(({ prefix }) => namesGroup(this.#message, prefix));
     for (const { receiver } of receivers) {
-      this.message.pointAt(bytes, view, offset + listLength, length - listLength);
-      receiver.deliver(nodeId, this.message);
+      this.#message.pointAt(bytes, view, offset + listLength, length - listLength);
+      receiver.deliver(nodeId, this.#message);
     }
   }
 
   /** Moves the rest of a partly sent message to the wrong queue, as C does at a change (spec totem Q14). */
-  private misplaceRemainder(): void {
-    if (this.transitional.midMessage) return;
-    const remainder = this.normal.takeRemainder();
-    if (remainder !== null) this.transitional.sendRemainder(remainder);
+  #misplaceRemainder(): void {
+    if (this.#transitional.midMessage) return;
+    const remainder = this.#normal.takeRemainder();
+    if (remainder !== null) this.#transitional.sendRemainder(remainder);
   }
 
   configurationChanged(change: ConfigurationChange): void {
     for (const nodeId of change.left) {
-      this.normalAssemblies.delete(nodeId);
-      this.transitionalAssemblies.delete(nodeId);
+      this.#normalAssemblies.delete(nodeId);
+      this.#transitionalAssemblies.delete(nodeId);
     }
     if (change.kind === "transitional") {
-      this.normal.configurationChanged();
-      this.transitional.configurationChanged();
-      if (!this.behaviour.keepMessageInItsQueue) this.misplaceRemainder();
-    } else if (this.transitions === "immediate") {
-      this.endTransition();
+      this.#normal.configurationChanged();
+      this.#transitional.configurationChanged();
+      if (!this.#behaviour.keepMessageInItsQueue) this.#misplaceRemainder();
+    } else if (this.#transitions === "immediate") {
+      this.#endTransition();
     } else {
-      this.assemblingTransitional = true;
+      this.#assemblingTransitional = true;
     }
-    for (const { receiver } of this.joined) receiver.configurationChanged?.(change);
-    this.updateLevel();
+    for (const { receiver } of this.#joined) receiver.configurationChanged?.(change);
+    this.#updateLevel();
   }
 }
 

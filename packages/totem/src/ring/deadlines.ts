@@ -22,50 +22,53 @@ const TIMER_COUNT = 12;
  * token visit. The environment provides a single wake-up, at or before the earliest deadline.
  */
 export class Deadlines {
-  private readonly at = new Float64Array(TIMER_COUNT).fill(Number.POSITIVE_INFINITY);
+  readonly #at = new Float64Array(TIMER_COUNT).fill(Number.POSITIVE_INFINITY);
   /** The time of the wake-up that was requested from the environment. */
-  private wakeAtMs = Number.POSITIVE_INFINITY;
+  #wakeAtMs = Number.POSITIVE_INFINITY;
+  readonly #requestWake: (deadlineMs: number) => void;
 
-  constructor(private readonly requestWake: (deadlineMs: number) => void) {}
+  constructor(requestWake: (deadlineMs: number) => void) {
+    this.#requestWake = requestWake;
+  }
 
   arm(timer: TimerId, deadlineMs: number): void {
-    this.at[timer] = deadlineMs;
-    if (deadlineMs < this.wakeAtMs) {
-      this.wakeAtMs = deadlineMs;
-      this.requestWake(deadlineMs);
+    this.#at[timer] = deadlineMs;
+    if (deadlineMs < this.#wakeAtMs) {
+      this.#wakeAtMs = deadlineMs;
+      this.#requestWake(deadlineMs);
     }
   }
 
   isArmed(timer: TimerId): boolean {
-    return this.at[timer]! !== Number.POSITIVE_INFINITY;
+    return this.#at[timer]! !== Number.POSITIVE_INFINITY;
   }
 
   cancel(timer: TimerId): void {
-    this.at[timer] = Number.POSITIVE_INFINITY;
+    this.#at[timer] = Number.POSITIVE_INFINITY;
   }
 
   cancelAll(): void {
-    this.at.fill(Number.POSITIVE_INFINITY);
+    this.#at.fill(Number.POSITIVE_INFINITY);
   }
 
   /** Runs `expired` for every timer that is due, earliest first, and asks for the next wake-up. */
   wake(nowMs: number, expired: (timer: TimerId) => void): void {
-    this.wakeAtMs = Number.POSITIVE_INFINITY;
-    for (let timer = this.earliest(); this.at[timer]! <= nowMs; timer = this.earliest()) {
+    this.#wakeAtMs = Number.POSITIVE_INFINITY;
+    for (let timer = this.#earliest(); this.#at[timer]! <= nowMs; timer = this.#earliest()) {
       this.cancel(timer);
       expired(timer);
     }
-    const next = this.at[this.earliest()]!;
-    if (next < this.wakeAtMs) {
-      this.wakeAtMs = next;
-      this.requestWake(next);
+    const next = this.#at[this.#earliest()]!;
+    if (next < this.#wakeAtMs) {
+      this.#wakeAtMs = next;
+      this.#requestWake(next);
     }
   }
 
-  private earliest(): TimerId {
+  #earliest(): TimerId {
     let earliest = 0;
     for (let timer = 1; timer < TIMER_COUNT; timer++)
-      if (this.at[timer]! < this.at[earliest]!) earliest = timer;
+      if (this.#at[timer]! < this.#at[earliest]!) earliest = timer;
     return earliest as TimerId;
   }
 }

@@ -16,207 +16,209 @@ export class PacketStore {
   readonly packet = new ByteSpan(new Uint8Array(0));
 
   readonly strideBytes: number;
-  private readonly firstSlots: number;
-  private slots = 0;
-  private slabBytes!: Uint8Array;
-  private slabView!: DataView;
-  private seqColumn!: Uint32Array;
+  readonly #firstSlots: number;
+  #slots = 0;
+  #slabBytes!: Uint8Array;
+  #slabView!: DataView;
+  #seqColumn!: Uint32Array;
   /** Packet length, 0 for an empty slot. */
-  private lengthColumn!: Uint32Array;
-  private missSeqColumn!: Uint32Array;
-  private missColumn!: Uint16Array;
-  private readonly oversize = new Map<number, ByteSpan>();
+  #lengthColumn!: Uint32Array;
+  #missSeqColumn!: Uint32Array;
+  #missColumn!: Uint16Array;
+  readonly #oversize = new Map<number, ByteSpan>();
   /** Lowest sequence that can be held. */
-  private head: number;
+  #head: number;
+  readonly #origin;
 
   /**
    * @param strideBytes longest packet that goes into the slab
    * @param origin the sequence before the first
    */
-  constructor(
-    strideBytes: number,
-    private readonly origin = 0,
-  ) {
+  constructor(strideBytes: number, origin = 0) {
+    this.#origin = origin;
     this.strideBytes = strideBytes;
-    this.head = origin;
+    this.#head = origin;
     let slots = FIRST_SLOTS_MAX;
     while (slots * strideBytes > FIRST_BYTES) slots /= 2;
-    this.firstSlots = slots;
-    this.allocate(slots);
+    this.#firstSlots = slots;
+    this.#allocate(slots);
   }
 
   /** The slab, replaced when the store grows: fetch it after `ensure`. */
   get slab(): Uint8Array {
-    return this.slabBytes;
+    return this.#slabBytes;
   }
 
   get view(): DataView {
-    return this.slabView;
+    return this.#slabView;
   }
 
   /** The number of allocated slots; at most `SORT_QUEUE_SLOTS`. */
   get slotCount(): number {
-    return this.slots;
+    return this.#slots;
   }
 
   /** The number of packets that are allocated separately. */
   get oversizeCount(): number {
-    return this.oversize.size;
+    return this.#oversize.size;
   }
 
   /** Empties the store, restarts at the first sequence, and shrinks it to its initial size. */
   reset(): void {
-    if (this.slots !== this.firstSlots) this.allocate(this.firstSlots);
-    this.seqColumn.fill(0);
-    this.lengthColumn.fill(0);
-    this.missSeqColumn.fill(0);
-    this.missColumn.fill(0);
-    this.oversize.clear();
-    this.head = this.origin;
+    if (this.#slots !== this.#firstSlots) this.#allocate(this.#firstSlots);
+    this.#seqColumn.fill(0);
+    this.#lengthColumn.fill(0);
+    this.#missSeqColumn.fill(0);
+    this.#missColumn.fill(0);
+    this.#oversize.clear();
+    this.#head = this.#origin;
   }
 
   has(seq: number): boolean {
-    const slot = seq & (this.slots - 1);
-    return this.seqColumn[slot] === seq && this.lengthColumn[slot] !== 0 && this.distance(seq) < this.slots;
+    const slot = seq & (this.#slots - 1);
+    return (
+      this.#seqColumn[slot] === seq && this.#lengthColumn[slot] !== 0 && this.#distance(seq) < this.#slots
+    );
   }
 
   /** Points `packet` at the packet of `seq`; false when it is not there. */
   locate(seq: number): boolean {
     if (!this.has(seq)) return false;
-    const slot = seq & (this.slots - 1);
-    const length = this.lengthColumn[slot]!;
+    const slot = seq & (this.#slots - 1);
+    const length = this.#lengthColumn[slot]!;
     if (length > this.strideBytes) {
       const large =
-        this.oversize.get(seq) ?? invariantViolated(`packet ${seq} of ${length} bytes has no buffer`);
+        this.#oversize.get(seq) ?? invariantViolated(`packet ${seq} of ${length} bytes has no buffer`);
       this.packet.pointAt(large.bytes, large.view, 0, length);
-    } else this.packet.pointAt(this.slabBytes, this.slabView, slot * this.strideBytes, length);
+    } else this.packet.pointAt(this.#slabBytes, this.#slabView, slot * this.strideBytes, length);
     return true;
   }
 
   /** Whether `seq` lies in the window of the sort queue, without making room for it. */
   inRange(seq: number): boolean {
-    return this.distance(seq) < SORT_QUEUE_SLOTS;
+    return this.#distance(seq) < SORT_QUEUE_SLOTS;
   }
 
   /** Makes room for `seq`; false when it is out of the window. May move the slab. */
   ensure(seq: number): boolean {
-    const distance = this.distance(seq);
-    if (distance < this.slots) return true;
+    const distance = this.#distance(seq);
+    if (distance < this.#slots) return true;
     if (distance >= SORT_QUEUE_SLOTS) return false;
-    let slots = this.slots;
+    let slots = this.#slots;
     while (slots <= distance) slots *= 2;
-    this.grow(slots);
+    this.#grow(slots);
     return true;
   }
 
   /** Offset in the slab of the slot of `seq`, for writing at most `strideBytes`; call `ensure` before. */
   slotOffset(seq: number): number {
-    return (seq & (this.slots - 1)) * this.strideBytes;
+    return (seq & (this.#slots - 1)) * this.strideBytes;
   }
 
   /** Declares the slot of `seq` filled with a packet of `length` bytes written at `slotOffset`. */
   occupy(seq: number, length: number): void {
     if (length > this.strideBytes)
       invariantViolated(`packet ${seq} of ${length} bytes overflows its slot of ${this.strideBytes}`);
-    this.record(seq, length);
+    this.#record(seq, length);
   }
 
-  private record(seq: number, length: number): void {
-    const slot = seq & (this.slots - 1);
-    this.seqColumn[slot] = seq;
-    this.lengthColumn[slot] = length;
-    this.missColumn[slot] = 0;
+  #record(seq: number, length: number): void {
+    const slot = seq & (this.#slots - 1);
+    this.#seqColumn[slot] = seq;
+    this.#lengthColumn[slot] = length;
+    this.#missColumn[slot] = 0;
   }
 
   /** Stores a copy of a packet. False when it is out of the window or already there. */
   add(seq: number, bytes: Uint8Array, offset: number, length: number): boolean {
     if (!this.ensure(seq) || this.has(seq)) return false;
     if (length > this.strideBytes) {
-      this.oversize.set(seq, new ByteSpan(bytes.slice(offset, offset + length)));
+      this.#oversize.set(seq, new ByteSpan(bytes.slice(offset, offset + length)));
     } else {
       // A packet from a Node socket fills its whole buffer, so it needs no subarray.
       const alone = offset === 0 && length === bytes.length;
-      this.slabBytes.set(alone ? bytes : bytes.subarray(offset, offset + length), this.slotOffset(seq));
+      this.#slabBytes.set(alone ? bytes : bytes.subarray(offset, offset + length), this.slotOffset(seq));
     }
-    this.record(seq, length);
+    this.#record(seq, length);
     return true;
   }
 
   /** Frees all packets up to and including `seq`, which must be the last freed sequence or have a slot. */
   release(seq: number): void {
-    const count = (seq + 1 - this.head) >>> 0;
-    if (count > this.slots)
-      invariantViolated(`freeing packets up to ${seq}, outside the ${this.slots} slots from ${this.head} on`);
-    if (this.oversize.size > 0) {
-      for (const large of this.oversize.keys()) if (this.distance(large) < count) this.oversize.delete(large);
+    const count = (seq + 1 - this.#head) >>> 0;
+    if (count > this.#slots)
+      invariantViolated(
+        `freeing packets up to ${seq}, outside the ${this.#slots} slots from ${this.#head} on`,
+      );
+    if (this.#oversize.size > 0) {
+      for (const large of this.#oversize.keys())
+        if (this.#distance(large) < count) this.#oversize.delete(large);
     }
-    this.head = (seq + 1) >>> 0;
+    this.#head = (seq + 1) >>> 0;
   }
 
   /** Removes every packet after `seq`. */
   forgetBehind(seq: number): void {
-    const kept = this.distance(seq);
+    const kept = this.#distance(seq);
     // A sequence before the window has a huge distance. That includes `seq` itself, if it was just released.
     const isBehind = (other: number): boolean => {
-      const distance = this.distance(other);
+      const distance = this.#distance(other);
       return distance < SORT_QUEUE_SLOTS && (kept >= SORT_QUEUE_SLOTS || distance > kept);
     };
-    for (let slot = 0; slot < this.slots; slot++)
-      if (isBehind(this.seqColumn[slot]!)) this.lengthColumn[slot] = 0;
-    for (const large of this.oversize.keys()) if (isBehind(large)) this.oversize.delete(large);
+    for (let slot = 0; slot < this.#slots; slot++)
+      if (isBehind(this.#seqColumn[slot]!)) this.#lengthColumn[slot] = 0;
+    for (const large of this.#oversize.keys()) if (isBehind(large)) this.#oversize.delete(large);
   }
 
   /** Counts one more token visit that missed `seq`, and returns the count. */
   missed(seq: number): number {
-    const slot = seq & (this.slots - 1);
-    if (this.missSeqColumn[slot] !== seq) {
-      this.missSeqColumn[slot] = seq;
-      this.missColumn[slot] = 0;
+    const slot = seq & (this.#slots - 1);
+    if (this.#missSeqColumn[slot] !== seq) {
+      this.#missSeqColumn[slot] = seq;
+      this.#missColumn[slot] = 0;
     }
-    const count = this.missColumn[slot]!;
-    if (count < 0xffff) this.missColumn[slot] = count + 1;
-    return this.missColumn[slot]!;
+    const count = this.#missColumn[slot]!;
+    if (count < 0xffff) this.#missColumn[slot] = count + 1;
+    return this.#missColumn[slot]!;
   }
 
   /** How far `seq` lies beyond the lowest sequence that can be held; huge when it lies before it. */
-  private distance(seq: number): number {
-    return (seq - this.head) >>> 0;
+  #distance(seq: number): number {
+    return (seq - this.#head) >>> 0;
   }
 
-  private allocate(slots: number): void {
-    this.slots = slots;
-    this.slabBytes = new Uint8Array(slots * this.strideBytes);
-    this.slabView = new DataView(this.slabBytes.buffer);
-    this.seqColumn = new Uint32Array(slots);
-    this.lengthColumn = new Uint32Array(slots);
-    this.missSeqColumn = new Uint32Array(slots);
-    this.missColumn = new Uint16Array(slots);
+  #allocate(slots: number): void {
+    this.#slots = slots;
+    this.#slabBytes = new Uint8Array(slots * this.strideBytes);
+    this.#slabView = new DataView(this.#slabBytes.buffer);
+    this.#seqColumn = new Uint32Array(slots);
+    this.#lengthColumn = new Uint32Array(slots);
+    this.#missSeqColumn = new Uint32Array(slots);
+    this.#missColumn = new Uint16Array(slots);
   }
 
-  private grow(slots: number): void {
-    const {
-      slots: oldSlots,
-      slabBytes,
-      seqColumn,
-      lengthColumn,
-      missSeqColumn,
-      missColumn,
-      strideBytes,
-    } = this;
-    this.allocate(slots);
+  #grow(slots: number): void {
+    const { strideBytes } = this;
+    const oldSlots = this.#slots;
+    const slabBytes = this.#slabBytes;
+    const seqColumn = this.#seqColumn;
+    const lengthColumn = this.#lengthColumn;
+    const missSeqColumn = this.#missSeqColumn;
+    const missColumn = this.#missColumn;
+    this.#allocate(slots);
     for (let old = 0; old < oldSlots; old++) {
       const seq = seqColumn[old]!;
       const length = lengthColumn[old]!;
-      if (length !== 0 && this.distance(seq) < oldSlots) {
-        this.seqColumn[seq & (slots - 1)] = seq;
-        this.lengthColumn[seq & (slots - 1)] = length;
+      if (length !== 0 && this.#distance(seq) < oldSlots) {
+        this.#seqColumn[seq & (slots - 1)] = seq;
+        this.#lengthColumn[seq & (slots - 1)] = length;
         const at = old * strideBytes;
         if (length <= strideBytes)
-          this.slabBytes.set(slabBytes.subarray(at, at + length), this.slotOffset(seq));
+          this.#slabBytes.set(slabBytes.subarray(at, at + length), this.slotOffset(seq));
       }
       const missSeq = missSeqColumn[old]!;
-      this.missSeqColumn[missSeq & (slots - 1)] = missSeq;
-      this.missColumn[missSeq & (slots - 1)] = missColumn[old]!;
+      this.#missSeqColumn[missSeq & (slots - 1)] = missSeq;
+      this.#missColumn[missSeq & (slots - 1)] = missColumn[old]!;
     }
   }
 }

@@ -34,27 +34,31 @@ export interface RingSizes {
 
 /** A live view. It is a class so that all views have the same shape, which keeps frequent reads fast. */
 export class RingView implements RingObservation {
-  constructor(private readonly core: RingCore) {}
+  readonly #core: RingCore;
+
+  constructor(core: RingCore) {
+    this.#core = core;
+  }
 
   get ring(): RingId {
-    const { core } = this;
+    const core = this.#core;
     return core.state === "recovery" ? core.ringId : core.messages.regularRingId;
   }
 
   get aru(): number {
-    return this.core.messages.aru;
+    return this.#core.messages.aru;
   }
 
   get freedTo(): number {
-    return this.core.messages.lastReleased;
+    return this.#core.messages.lastReleased;
   }
 
   undeliveredOldPackets(): number[] {
-    return undeliveredOldPackets(this.core);
+    return undeliveredOldPackets(this.#core);
   }
 
   get sizes(): RingSizes {
-    return ringSizes(this.core);
+    return ringSizes(this.#core);
   }
 }
 

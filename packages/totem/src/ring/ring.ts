@@ -231,12 +231,12 @@ export class Ring {
     core.nowMs = core.environment.now();
     const type = checkHeader(packet.view, packet.offset, packet.length);
     if (type < 0) {
-      this.refuse(type, packet, from);
+      this.#refuse(type, packet, from);
       return;
     }
     let fault: string | null;
     try {
-      fault = this.dispatch(type, packet);
+      fault = this.#dispatch(type, packet);
     } catch (error) {
       if (!(error instanceof CodecError)) throw error;
       fault = error.message;
@@ -250,7 +250,7 @@ export class Ring {
     this.core.environment.malformed(from, reason);
   }
 
-  private dispatch(type: number, packet: ByteSpan): string | null {
+  #dispatch(type: number, packet: ByteSpan): string | null {
     const { core } = this;
     switch (type) {
       case PacketType.orfToken:
@@ -279,19 +279,19 @@ export class Ring {
           return null;
         }
         core.counters.token_hold_cancel_rx++;
-        this.receiveHoldCancel(decodeHoldCancel(packet));
+        this.#receiveHoldCancel(decodeHoldCancel(packet));
         return null;
     }
   }
 
-  private refuse(fault: number, packet: ByteSpan, from: string): void {
+  #refuse(fault: number, packet: ByteSpan, from: string): void {
     const { core } = this;
     if (fault === HeaderFault.badType) core.counters.rx_msg_dropped++;
     this.malformed(from, describeHeaderFault(fault, packet));
   }
 
   /** Restarts the idle token, because a member has something to send (spec totem 10.2). */
-  private receiveHoldCancel(ringId: RingId): void {
+  #receiveHoldCancel(ringId: RingId): void {
     const { core } = this;
     if (!sameRing(ringId, core.ringId)) return;
     core.rotation.seqUnchanged = 0;

@@ -58,10 +58,10 @@ export class VirtualNetwork {
   filter: (packet: SentPacket) => boolean = () => true;
   /** How many events have run: packets that arrived, and timers. */
   events = 0;
-  private readonly queue: Event[] = [];
-  private second = 0;
-  private eventsInSecond = 0;
-  private partition: readonly (readonly number[])[] | null = null;
+  readonly #queue: Event[] = [];
+  #second = 0;
+  #eventsInSecond = 0;
+  #partition: readonly (readonly number[])[] | null = null;
   readonly random: () => number;
 
   constructor(seed = 1) {
@@ -80,27 +80,28 @@ export class VirtualNetwork {
 
   /** Only nodes in the same list hear each other. */
   split(...sides: readonly (readonly number[])[]): void {
-    this.partition = sides;
+    this.#partition = sides;
   }
 
   heal(): void {
-    this.partition = null;
+    this.#partition = null;
   }
 
   schedule(atMs: number, run: () => void): void {
     let low = 0;
-    let high = this.queue.length;
+    let high = this.#queue.length;
     while (low < high) {
       const middle = (low + high) >> 1;
-      if (this.queue[middle]!.atMs <= atMs) low = middle + 1;
+      if (this.#queue[middle]!.atMs <= atMs) low = middle + 1;
       else high = middle;
     }
-    this.queue.splice(low, 0, { atMs, run });
+    this.#queue.splice(low, 0, { atMs, run });
   }
 
   send(from: number, to: number, bytes: Uint8Array): void {
     if (from !== to) {
-      if (this.partition && !this.partition.some((side) => side.includes(from) && side.includes(to))) return;
+      if (this.#partition && !this.#partition.some((side) => side.includes(from) && side.includes(to)))
+        return;
       if (!this.filter({ from, to, bytes })) return;
       if (this.random() < this.loss) return;
     }
@@ -114,10 +115,10 @@ export class VirtualNetwork {
 
   /** Runs the next event if it is due by `untilMs`. */
   step(untilMs = Number.POSITIVE_INFINITY): boolean {
-    const [event] = this.queue;
+    const [event] = this.#queue;
     if (event === undefined || event.atMs > untilMs) return false;
-    this.queue.shift();
-    this.countEvent(event.atMs);
+    this.#queue.shift();
+    this.#countEvent(event.atMs);
     this.nowMs = Math.max(this.nowMs, event.atMs);
     event.run();
     return true;
@@ -131,14 +132,14 @@ export class VirtualNetwork {
   }
 
   /** A packet storm fails a test instead of making it last forever. */
-  private countEvent(atMs: number): void {
+  #countEvent(atMs: number): void {
     this.events++;
     const second = Math.floor(atMs / 1000);
-    if (second !== this.second) {
-      this.second = second;
-      this.eventsInSecond = 0;
+    if (second !== this.#second) {
+      this.#second = second;
+      this.#eventsInSecond = 0;
     }
-    if (++this.eventsInSecond > EVENTS_A_SECOND_MAX)
+    if (++this.#eventsInSecond > EVENTS_A_SECOND_MAX)
       throw new Error(`packet storm at ${atMs} ms: more than ${EVENTS_A_SECOND_MAX} events in one second`);
   }
 
@@ -174,8 +175,8 @@ export class VirtualNode implements RingEnvironment {
   /** Acknowledges each regular configuration at once, as a service layer without services would. */
   acknowledge = true;
   alive = true;
-  private wakeAtMs = Number.POSITIVE_INFINITY;
-  private readonly group;
+  #wakeAtMs = Number.POSITIVE_INFINITY;
+  readonly #group;
 
   constructor(
     readonly network: VirtualNetwork,
@@ -188,7 +189,7 @@ export class VirtualNode implements RingEnvironment {
     network.nodes.set(nodeId, this);
     this.config = totemConfig(memberIds.length, settings);
     this.totem = new Totem(nodeId, this.config, this, { behaviour: network.behaviourOf(nodeId) });
-    this.group = this.totem.groups.join("a", {
+    this.#group = this.totem.groups.join("a", {
       deliver: (from, message) => {
         this.seen.push({ kind: "message", from, text: Buffer.from(message.copy()).toString("latin1") });
       },
@@ -211,7 +212,7 @@ export class VirtualNode implements RingEnvironment {
   }
 
   wake(): void {
-    this.wakeAtMs = Number.POSITIVE_INFINITY;
+    this.#wakeAtMs = Number.POSITIVE_INFINITY;
     this.totem.wake();
   }
 
@@ -223,7 +224,7 @@ export class VirtualNode implements RingEnvironment {
 
   /** Multicasts a text; false when the queue is full. */
   send(text: string): boolean {
-    return this.group.multicast(new ByteSpan(Buffer.from(text, "latin1")));
+    return this.#group.multicast(new ByteSpan(Buffer.from(text, "latin1")));
   }
 
   get messages(): string[] {
@@ -245,11 +246,11 @@ export class VirtualNode implements RingEnvironment {
   }
 
   multicast({ bytes, offsets, lengths, count }: PacketBatch): void {
-    for (let i = 0; i < count; i++) this.sendToOthers(bytes.slice(offsets[i]!, offsets[i]! + lengths[i]!));
+    for (let i = 0; i < count; i++) this.#sendToOthers(bytes.slice(offsets[i]!, offsets[i]! + lengths[i]!));
   }
 
   multicastControl(packet: Uint8Array): void {
-    this.sendToOthers(packet.slice());
+    this.#sendToOthers(packet.slice());
     this.network.send(this.nodeId, this.nodeId, packet.slice());
   }
 
@@ -264,10 +265,10 @@ export class VirtualNode implements RingEnvironment {
   }
 
   wakeAt(deadlineMs: number): void {
-    if (deadlineMs >= this.wakeAtMs) return;
-    this.wakeAtMs = deadlineMs;
+    if (deadlineMs >= this.#wakeAtMs) return;
+    this.#wakeAtMs = deadlineMs;
     this.network.schedule(deadlineMs, () => {
-      if (this.alive && this.wakeAtMs === deadlineMs) this.wake();
+      if (this.alive && this.#wakeAtMs === deadlineMs) this.wake();
     });
   }
 
@@ -285,7 +286,7 @@ export class VirtualNode implements RingEnvironment {
     this.refused.push(`${from}: ${reason}`);
   }
 
-  private sendToOthers(packet: Uint8Array): void {
+  #sendToOthers(packet: Uint8Array): void {
     for (const id of this.memberIds) if (id !== this.nodeId) this.network.send(this.nodeId, id, packet);
   }
 }

@@ -40,21 +40,25 @@ export type OpenDatagramSocket = (options: {
 
 /** One socket for all members. */
 export class BatchedMemberSockets implements MemberSockets {
-  private readonly socket: DatagramSocket;
-  private peers: readonly Peer[] = [];
-  private blocked: readonly number[] = [];
+  readonly #socket: DatagramSocket;
+  #peers: readonly Peer[] = [];
+  #blocked: readonly number[] = [];
   /** Members that are sent to, in the order of the socket's destinations. */
-  private reached: readonly Peer[] = [];
+  #reached: readonly Peer[] = [];
+  readonly #local: LocalEnd;
+  readonly #options: UdpOptions;
 
   constructor(
     open: OpenDatagramSocket,
-    private readonly local: LocalEnd,
-    private readonly options: UdpOptions,
+    local: LocalEnd,
+    options: UdpOptions,
     take: DatagramReceiver,
     portUnreachable: PortUnreachable,
   ) {
+    this.#local = local;
+    this.#options = options;
     const { port, log, peers } = options;
-    this.socket = open({
+    this.#socket = open({
       address: local.address,
       port,
       bufferBytes: SOCKET_BUFFER_BYTES,
@@ -65,51 +69,51 @@ export class BatchedMemberSockets implements MemberSockets {
         log("info", `No UDP segmentation offload on this interface (${reason})`),
     });
     try {
-      this.list(peers);
+      this.#list(peers);
     } catch (error) {
-      this.socket.close();
+      this.#socket.close();
       throw error;
     }
   }
 
   get congested(): boolean {
-    return this.socket.congested;
+    return this.#socket.congested;
   }
 
   multicast(batch: PacketBatch): void {
-    this.socket.multicast(batch);
+    this.#socket.multicast(batch);
   }
 
   multicastReporting(packet: Uint8Array, outcomes: (sends: number) => SendOutcome): void {
-    const outcome = outcomes(this.reached.length);
-    for (let i = 0; i < this.reached.length; i++) outcome(this.socket.send(i, packet));
+    const outcome = outcomes(this.#reached.length);
+    for (let i = 0; i < this.#reached.length; i++) outcome(this.#socket.send(i, packet));
   }
 
   send(nodeId: number, packet: Uint8Array): void {
-    const index = this.reached.findIndex((peer) => peer.nodeId === nodeId);
-    if (index >= 0) this.socket.send(index, packet);
+    const index = this.#reached.findIndex((peer) => peer.nodeId === nodeId);
+    if (index >= 0) this.#socket.send(index, packet);
   }
 
   async setPeers(peers: readonly Peer[]): Promise<void> {
-    this.list(peers);
+    this.#list(peers);
   }
 
   block(nodeIds: readonly number[]): void {
-    this.blocked = nodeIds;
-    this.list(this.peers);
+    this.#blocked = nodeIds;
+    this.#list(this.#peers);
   }
 
   async close(): Promise<void> {
-    this.socket.close();
+    this.#socket.close();
   }
 
-  private list(peers: readonly Peer[]): void {
-    const { nodeId: self } = this.options;
-    this.peers = peers.filter(({ nodeId }) => nodeId !== self);
-    this.reached = this.peers.filter(({ nodeId }) => !this.blocked.includes(nodeId));
-    this.socket.setDestinations(
-      this.reached.map(({ address }) => this.local.zoned(address)),
-      this.reached.map(({ port }) => port),
+  #list(peers: readonly Peer[]): void {
+    const { nodeId: self } = this.#options;
+    this.#peers = peers.filter(({ nodeId }) => nodeId !== self);
+    this.#reached = this.#peers.filter(({ nodeId }) => !this.#blocked.includes(nodeId));
+    this.#socket.setDestinations(
+      this.#reached.map(({ address }) => this.#local.zoned(address)),
+      this.#reached.map(({ port }) => port),
     );
   }
 }

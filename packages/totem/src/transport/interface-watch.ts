@@ -20,7 +20,11 @@ const ANSWER_CODES: ReadonlySet<string> = new Set(["ECONNREFUSED", "EHOSTUNREACH
  * ring counts them (spec totem 15.2).
  */
 export class InterfaceWatch {
-  private up = true;
+  #up = true;
+  readonly #address: string;
+  readonly #log: (level: LogLevel, text: string) => void;
+  readonly #multicastSent: (ok: boolean) => void;
+  readonly #refresh: () => void;
 
   /**
    * @param address the address of the interface, for the log
@@ -28,11 +32,16 @@ export class InterfaceWatch {
    * @param refresh sets the sockets up again, in case the interface was recreated
    */
   constructor(
-    private readonly address: string,
-    private readonly log: (level: LogLevel, text: string) => void,
-    private readonly multicastSent: (ok: boolean) => void,
-    private readonly refresh: () => void = () => undefined,
-  ) {}
+    address: string,
+    log: (level: LogLevel, text: string) => void,
+    multicastSent: (ok: boolean) => void,
+    refresh: () => void = () => undefined,
+  ) {
+    this.#address = address;
+    this.#log = log;
+    this.#multicastSent = multicastSent;
+    this.#refresh = refresh;
+  }
 
   /** Returns a callback for the results of `sends` packets. The interface is down if every result says so. */
   round(sends: number): SendOutcome {
@@ -45,17 +54,17 @@ export class InterfaceWatch {
       sent ||= error === null || ANSWER_CODES.has(code);
       up ||= error === null || !DOWN_CODES.has(code);
       if (waiting > 0) return;
-      this.judge(up, error);
-      if (up) this.multicastSent(sent);
+      this.#judge(up, error);
+      if (up) this.#multicastSent(sent);
     };
   }
 
-  private judge(up: boolean, error: NodeJS.ErrnoException | null): void {
-    if (this.up !== up) {
-      this.up = up;
-      if (up) this.log("notice", `The network interface [${this.address}] is now up.`);
-      else this.log("notice", `The network interface is down. (${error?.message})`);
-      this.refresh();
-    } else if (!up) this.refresh();
+  #judge(up: boolean, error: NodeJS.ErrnoException | null): void {
+    if (this.#up !== up) {
+      this.#up = up;
+      if (up) this.#log("notice", `The network interface [${this.#address}] is now up.`);
+      else this.#log("notice", `The network interface is down. (${error?.message})`);
+      this.#refresh();
+    } else if (!up) this.#refresh();
   }
 }

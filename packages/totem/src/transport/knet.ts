@@ -69,8 +69,12 @@ export class KnetTransport implements Transport {
       ...settings,
       hostId: input.nodeId,
       hosts: hostsOf(input.members),
-      received: (message, from) => transport?.receive(message, from),
-      oneWay: (nodeId, link, isOneWay) => transport?.logOneWay(nodeId, link, isOneWay),
+      received: (message, from) => {
+        if (transport !== null) transport.#receive(message, from);
+      },
+      oneWay: (nodeId, link, isOneWay) => {
+        if (transport !== null) transport.#logOneWay(nodeId, link, isOneWay);
+      },
       suspect: (nodeId, evidence) => receiver()?.suspect(nodeId, evidence),
       heard: (nodeId) => receiver()?.heard(nodeId),
       pathChanged: (nodeId) => receiver()?.pathChanged(nodeId),
@@ -114,7 +118,7 @@ export class KnetTransport implements Transport {
     return this.#members.some((member) => member.nodeId === nodeId);
   }
 
-  private receive(packet: ByteSpan, from: number): void {
+  #receive(packet: ByteSpan, from: number): void {
     if (this.#receiver === null || this.#discard.takes()) return;
     const target = packet.length < HEADER_BYTES ? 0 : packet.u32(TARGET_NODE_ID_AT);
     if (target !== 0 && target !== this.#nodeId) return;
@@ -122,7 +126,7 @@ export class KnetTransport implements Transport {
   }
 
   /** Logs a one-way link with the same wording as the ring uses over udpu, where it detects such links itself. */
-  private logOneWay(nodeId: number, link: number, isOneWay: boolean): void {
+  #logOneWay(nodeId: number, link: number, isOneWay: boolean): void {
     const { links } = this.#links;
     const where = links.filter((one) => one !== null).length > 1 ? ` on link ${link}` : "";
     const advice =

@@ -11,35 +11,38 @@ const WAITING_MAX = 8;
  * is bounded, because it only saves retransmissions.
  */
 export class MulticastFirst {
-  private waiting: { bytes: Uint8Array; from: RemoteInfo }[] = [];
-  private turnsLeft = 0;
-  private multicastSeen = false;
+  #waiting: { bytes: Uint8Array; from: RemoteInfo }[] = [];
+  #turnsLeft = 0;
+  #multicastSeen = false;
+  readonly #deliver: (token: Uint8Array, from: RemoteInfo) => void;
 
-  constructor(private readonly deliver: (token: Uint8Array, from: RemoteInfo) => void) {}
+  constructor(deliver: (token: Uint8Array, from: RemoteInfo) => void) {
+    this.#deliver = deliver;
+  }
 
   multicastArrived(): void {
-    this.multicastSeen = true;
+    this.#multicastSeen = true;
   }
 
   /** @param token must not be modified after the call */
   hold(token: Uint8Array, from: RemoteInfo): void {
-    if (this.waiting.length === WAITING_MAX) return;
-    this.waiting.push({ bytes: token, from });
-    if (this.waiting.length > 1) return;
-    this.turnsLeft = TURNS_MAX;
-    setImmediate(() => this.turnEnded());
+    if (this.#waiting.length === WAITING_MAX) return;
+    this.#waiting.push({ bytes: token, from });
+    if (this.#waiting.length > 1) return;
+    this.#turnsLeft = TURNS_MAX;
+    setImmediate(() => this.#turnEnded());
   }
 
-  private turnEnded(): void {
-    this.turnsLeft--;
-    const quiet = !this.multicastSeen;
-    this.multicastSeen = false;
-    if (!quiet && this.turnsLeft > 0) {
-      setImmediate(() => this.turnEnded());
+  #turnEnded(): void {
+    this.#turnsLeft--;
+    const quiet = !this.#multicastSeen;
+    this.#multicastSeen = false;
+    if (!quiet && this.#turnsLeft > 0) {
+      setImmediate(() => this.#turnEnded());
       return;
     }
-    const { waiting } = this;
-    this.waiting = [];
-    for (const { bytes, from } of waiting) this.deliver(bytes, from);
+    const waiting = this.#waiting;
+    this.#waiting = [];
+    for (const { bytes, from } of waiting) this.#deliver(bytes, from);
   }
 }

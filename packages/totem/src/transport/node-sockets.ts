@@ -14,10 +14,13 @@ import {
 
 /** Node's own sockets, which make one system call per datagram. */
 export class NodeMemberSockets implements MemberSockets {
-  private constructor(
-    private readonly receiver: Socket,
-    private readonly peers: PeerSockets,
-  ) {}
+  readonly #receiver: Socket;
+  readonly #peers: PeerSockets;
+
+  private constructor(receiver: Socket, peers: PeerSockets) {
+    this.#receiver = receiver;
+    this.#peers = peers;
+  }
 
   /** Binds the sockets. @throws the system's error when the address or port cannot be bound */
   static async open(
@@ -46,36 +49,36 @@ export class NodeMemberSockets implements MemberSockets {
   }
 
   get congested(): boolean {
-    return this.peers.congested;
+    return this.#peers.congested;
   }
 
   multicast({ bytes, offsets, lengths, count }: PacketBatch): void {
-    const { sockets } = this.peers;
+    const { sockets } = this.#peers;
     for (let i = 0; i < count; i++) {
       for (let p = 0; p < sockets.length; p++) sockets[p]!.send(bytes, offsets[i]!, lengths[i]!);
     }
   }
 
   multicastReporting(packet: Uint8Array, outcomes: (sends: number) => SendOutcome): void {
-    const { sockets } = this.peers;
+    const { sockets } = this.#peers;
     const outcome = outcomes(sockets.length);
     for (const socket of sockets) socket.sendReporting(packet, outcome);
   }
 
   send(nodeId: number, packet: Uint8Array): void {
-    this.peers.get(nodeId)?.send(packet, 0, packet.length);
+    this.#peers.get(nodeId)?.send(packet, 0, packet.length);
   }
 
   setPeers(peers: readonly Peer[]): Promise<void> {
-    return this.peers.setPeers(peers);
+    return this.#peers.setPeers(peers);
   }
 
   block(nodeIds: readonly number[]): void {
-    this.peers.block(nodeIds);
+    this.#peers.block(nodeIds);
   }
 
   async close(): Promise<void> {
-    await Promise.all([closeSockets([this.receiver]), this.peers.close()]);
+    await Promise.all([closeSockets([this.#receiver]), this.#peers.close()]);
   }
 }
 
@@ -88,20 +91,22 @@ interface Reached {
 export class PeerSockets {
   /** The sockets as an array, for the hot loops over all peers. */
   sockets: readonly ConnectedSocket[] = [];
-  private reached: ReadonlyMap<number, Reached> = new Map();
-  private peers: readonly Peer[] = [];
-  private blocked: readonly number[] = [];
-  private changes: Promise<void> = Promise.resolve();
-  private closed = false;
+  #reached: ReadonlyMap<number, Reached> = new Map();
+  #peers: readonly Peer[] = [];
+  #blocked: readonly number[] = [];
+  #changes: Promise<void> = Promise.resolve();
+  #closed = false;
+  readonly #self: number;
+  readonly #open: (peer: Peer) => Promise<ConnectedSocket>;
 
   /** @param open makes a socket to a peer */
-  constructor(
-    private readonly self: number,
-    private readonly open: (peer: Peer) => Promise<ConnectedSocket>,
-  ) {}
+  constructor(self: number, open: (peer: Peer) => Promise<ConnectedSocket>) {
+    this.#self = self;
+    this.#open = open;
+  }
 
   get(nodeId: number): ConnectedSocket | undefined {
-    return this.reached.get(nodeId)?.socket;
+    return this.#reached.get(nodeId)?.socket;
   }
 
   /** Whether any of the sockets is congested. */
@@ -115,33 +120,33 @@ export class PeerSockets {
    * @throws the system's first error when some sockets cannot be opened; the others are still opened
    */
   async setPeers(peers: readonly Peer[]): Promise<void> {
-    this.peers = peers;
-    const gone = [...this.reached.values()].filter(({ peer }) => !this.wants(peer));
-    const kept = [...this.reached].filter(([, { peer }]) => this.wants(peer));
-    this.keep(new Map(kept));
-    const opened = this.changes.then(() => this.openMissing());
-    this.changes = opened.catch(() => {});
+    this.#peers = peers;
+    const gone = [...this.#reached.values()].filter(({ peer }) => !this.#wants(peer));
+    const kept = [...this.#reached].filter(([, { peer }]) => this.#wants(peer));
+    this.#keep(new Map(kept));
+    const opened = this.#changes.then(() => this.#openMissing());
+    this.#changes = opened.catch(() => {});
     await Promise.all([opened, ...gone.map(({ socket }) => socket.close())]);
   }
 
   /** Stops sending to these nodes. Each call replaces the previous list. */
   block(nodeIds: readonly number[]): void {
-    this.blocked = nodeIds;
-    for (const { peer, socket } of this.reached.values()) socket.blocked = nodeIds.includes(peer.nodeId);
+    this.#blocked = nodeIds;
+    for (const { peer, socket } of this.#reached.values()) socket.blocked = nodeIds.includes(peer.nodeId);
   }
 
   async close(): Promise<void> {
-    this.closed = true;
+    this.#closed = true;
     await Promise.all(this.sockets.map((socket) => socket.close()));
   }
 
   /** Calls must not overlap, or they could open two sockets to one peer. */
-  private async openMissing(): Promise<void> {
+  async #openMissing(): Promise<void> {
     const errors: unknown[] = [];
-    for (const peer of this.peers) {
-      if (!this.wants(peer) || this.reached.has(peer.nodeId)) continue;
+    for (const peer of this.#peers) {
+      if (!this.#wants(peer) || this.#reached.has(peer.nodeId)) continue;
       try {
-        await this.add(peer, await this.open(peer));
+        await this.#add(peer, await this.#open(peer));
       } catch (error) {
         errors.push(error);
       }
@@ -150,20 +155,20 @@ export class PeerSockets {
   }
 
   /** Adds the socket, or closes it if the peer was removed while it was being opened. */
-  private async add(peer: Peer, socket: ConnectedSocket): Promise<void> {
-    if (!this.wants(peer)) return socket.close();
-    socket.blocked = this.blocked.includes(peer.nodeId);
-    this.keep(new Map([...this.reached, [peer.nodeId, { peer, socket }]]));
+  async #add(peer: Peer, socket: ConnectedSocket): Promise<void> {
+    if (!this.#wants(peer)) return socket.close();
+    socket.blocked = this.#blocked.includes(peer.nodeId);
+    this.#keep(new Map([...this.#reached, [peer.nodeId, { peer, socket }]]));
   }
 
-  private keep(reached: ReadonlyMap<number, Reached>): void {
-    this.reached = reached;
+  #keep(reached: ReadonlyMap<number, Reached>): void {
+    this.#reached = reached;
     this.sockets = [...reached.values()].map(({ socket }) => socket);
   }
 
-  private wants(peer: Peer): boolean {
-    if (this.closed || peer.nodeId === this.self) return false;
-    return this.peers.some((one) => isSamePeer(one, peer));
+  #wants(peer: Peer): boolean {
+    if (this.#closed || peer.nodeId === this.#self) return false;
+    return this.#peers.some((one) => isSamePeer(one, peer));
   }
 }
 
@@ -175,22 +180,28 @@ export class PeerSockets {
 export class ConnectedSocket {
   /** Whether outgoing packets are dropped. */
   blocked = false;
-  private closed = false;
-  private state: "idle" | "connecting" | "connected" = "idle";
+  #closed = false;
+  #state: "idle" | "connecting" | "connected" = "idle";
+  readonly #address: string;
+  readonly #port: number;
+  readonly #portUnreachable: () => void;
 
   private constructor(
     readonly socket: Socket,
-    private readonly address: string,
-    private readonly port: number,
-    private readonly portUnreachable: () => void,
+    address: string,
+    port: number,
+    portUnreachable: () => void,
   ) {
+    this.#address = address;
+    this.#port = port;
+    this.#portUnreachable = portUnreachable;
     socket.setSendBufferSize(SOCKET_BUFFER_BYTES);
-    socket.on("error", this.noteError);
+    socket.on("error", this.#noteError);
   }
 
   /** The kernel reports an ICMP error once, to the next read or send. Other errors are left to the ring's timers. */
-  private readonly noteError: SendOutcome = (error) => {
-    if (error?.code === "ECONNREFUSED") this.portUnreachable();
+  readonly #noteError: SendOutcome = (error) => {
+    if (error?.code === "ECONNREFUSED") this.#portUnreachable();
   };
 
   /**
@@ -210,21 +221,21 @@ export class ConnectedSocket {
 
   /** Sends a slice of `bytes`. A packet that cannot be sent is dropped. */
   send(bytes: Uint8Array, offset: number, length: number): void {
-    if (this.blocked || this.state !== "connected") return;
-    this.socket.send(bytes, offset, length, this.noteError);
+    if (this.blocked || this.#state !== "connected") return;
+    this.socket.send(bytes, offset, length, this.#noteError);
   }
 
   /** Sends a packet and reports the result to `outcome`. */
   sendReporting(bytes: Uint8Array, outcome: SendOutcome): void {
     const sent: SendOutcome = (error) => {
-      this.noteError(error);
+      this.#noteError(error);
       outcome(error);
     };
     if (this.blocked) outcome(null);
-    else if (this.state === "connected") this.socket.send(bytes, sent);
+    else if (this.#state === "connected") this.socket.send(bytes, sent);
     else
       this.connect((error) => {
-        if (error !== null || this.state !== "connected") outcome(error);
+        if (error !== null || this.#state !== "connected") outcome(error);
         else this.socket.send(bytes, sent);
       });
   }
@@ -232,26 +243,26 @@ export class ConnectedSocket {
   /** Whether sent packets are still waiting for the kernel to accept them. */
   get congested(): boolean {
     // Deno lacks this method. There the ring's flow control alone bounds what is waiting.
-    return !this.closed && (this.socket.getSendQueueCount?.() ?? 0) > 0;
+    return !this.#closed && (this.socket.getSendQueueCount?.() ?? 0) > 0;
   }
 
   /** Closes the socket. Packets that are sent from now on are lost. */
   close(): Promise<void> {
-    this.closed = true;
+    this.#closed = true;
     this.blocked = true;
     return new Promise((resolve) => this.socket.close(() => resolve()));
   }
 
   /** Tries to connect, unless already connected or connecting. This fails while there is no route. */
   connect(outcome: SendOutcome = () => {}): void {
-    if (this.state !== "idle") {
+    if (this.#state !== "idle") {
       outcome(null);
       return;
     }
-    this.state = "connecting";
+    this.#state = "connecting";
     // Node passes an error to the callback, although its types do not declare one.
-    this.socket.connect(this.port, this.address, (...[error]: (NodeJS.ErrnoException | undefined)[]) => {
-      this.state = error ? "idle" : "connected";
+    this.socket.connect(this.#port, this.#address, (...[error]: (NodeJS.ErrnoException | undefined)[]) => {
+      this.#state = error ? "idle" : "connected";
       outcome(error ?? null);
     });
   }

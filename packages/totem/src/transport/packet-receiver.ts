@@ -15,60 +15,73 @@ const REMOVED_MAX = 1024;
  * member has the same address, by the node id in their header: senders do not send from the port that they listen on.
  */
 export class PacketReceiver {
-  private readonly span = new ByteSpan(new Uint8Array(0));
-  private readonly opened: ByteSpan | null;
-  private blocked: readonly number[] = [];
-  private readonly removed = new Set<string>();
+  readonly #span = new ByteSpan(new Uint8Array(0));
+  readonly #opened: ByteSpan | null;
+  #blocked: readonly number[] = [];
+  readonly #removed = new Set<string>();
   /** The last address of each former member. */
-  private readonly removedNodes = new Map<number, string>();
-  private unheard: ReadonlySet<string> = new Set();
-  private unheardNodes: ReadonlyMap<number, string> = new Map();
-  private closed = false;
+  readonly #removedNodes = new Map<number, string>();
+  #unheard: ReadonlySet<string> = new Set();
+  #unheardNodes: ReadonlyMap<number, string> = new Map();
+  #closed = false;
   /** The receiver of the packets. Packets that arrive before it is set are lost. */
   receiver: TransportReceiver | null = null;
+  #peers: readonly Peer[];
+  readonly #envelope: PacketEnvelope | null;
+  readonly #blocksRemoved;
+  readonly #onRefused: ((from: string, reason: string) => void) | undefined;
 
   constructor(
-    private peers: readonly Peer[],
-    private readonly envelope: PacketEnvelope | null,
-    private readonly blocksRemoved = true,
-    private readonly onRefused?: (from: string, reason: string) => void,
+    peers: readonly Peer[],
+    envelope: PacketEnvelope | null,
+    blocksRemoved = true,
+    onRefused?: (from: string, reason: string) => void,
   ) {
-    this.opened = envelope ? new ByteSpan(new Uint8Array(FRAME_BYTES_MAX)) : null;
+    this.#peers = peers;
+    this.#envelope = envelope;
+    this.#blocksRemoved = blocksRemoved;
+    this.#onRefused = onRefused;
+    this.#opened = envelope ? new ByteSpan(new Uint8Array(FRAME_BYTES_MAX)) : null;
   }
 
   /** Drops packets from these nodes. Each call replaces the previous list. */
   block(nodeIds: readonly number[]): void {
-    this.blocked = nodeIds;
-    this.refilter();
+    this.#blocked = nodeIds;
+    this.#refilter();
   }
 
   /** Replaces the peers. Packets from former members are dropped until they are listed again. */
   setPeers(peers: readonly Peer[]): void {
-    for (const { nodeId, address } of this.blocksRemoved ? this.peers : []) {
-      this.removed.add(address);
-      this.removedNodes.set(nodeId, address);
+    for (const { nodeId, address } of this.#blocksRemoved ? this.#peers : []) {
+      this.#removed.add(address);
+      this.#removedNodes.set(nodeId, address);
     }
     for (const { nodeId, address } of peers) {
-      this.removed.delete(address);
-      this.removedNodes.delete(nodeId);
+      this.#removed.delete(address);
+      this.#removedNodes.delete(nodeId);
     }
-    forgetOldest(this.removed);
-    forgetOldest(this.removedNodes);
-    this.peers = peers;
-    this.refilter();
+    forgetOldest(this.#removed);
+    forgetOldest(this.#removedNodes);
+    this.#peers = peers;
+    this.#refilter();
   }
 
-  private refilter(): void {
-    const blocked = this.peers.filter(({ nodeId }) => this.blocked.includes(nodeId));
-    const heard = new Set(this.peers.filter((peer) => !blocked.includes(peer)).map(({ address }) => address));
-    const nodes = [...this.removedNodes, ...blocked.map(({ nodeId, address }) => [nodeId, address] as const)];
-    const addresses = [...this.removed, ...blocked.map(({ address }) => address)];
-    this.unheard = new Set(addresses.filter((address) => !heard.has(address)));
-    this.unheardNodes = new Map(nodes.filter(([, address]) => heard.has(address)));
+  #refilter(): void {
+    const blocked = this.#peers.filter(({ nodeId }) => this.#blocked.includes(nodeId));
+    const heard = new Set(
+      this.#peers.filter((peer) => !blocked.includes(peer)).map(({ address }) => address),
+    );
+    const nodes = [
+      ...this.#removedNodes,
+      ...blocked.map(({ nodeId, address }) => [nodeId, address] as const),
+    ];
+    const addresses = [...this.#removed, ...blocked.map(({ address }) => address)];
+    this.#unheard = new Set(addresses.filter((address) => !heard.has(address)));
+    this.#unheardNodes = new Map(nodes.filter(([, address]) => heard.has(address)));
   }
 
   close(): void {
-    this.closed = true;
+    this.#closed = true;
   }
 
   /**
@@ -79,27 +92,27 @@ export class PacketReceiver {
     // An empty datagram only tests whether the port is open.
     if (length === 0) return;
     const { receiver } = this;
-    if (receiver === null || this.closed || (this.unheard.size > 0 && this.unheard.has(from))) return;
-    if (this.envelope === null || this.opened === null) {
-      if (bytes !== this.span.bytes)
-        this.span.pointAt(bytes, new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength), 0, 0);
-      this.pass(receiver, this.span.pointAt(bytes, this.span.view, offset, length), from, reachesRing);
+    if (receiver === null || this.#closed || (this.#unheard.size > 0 && this.#unheard.has(from))) return;
+    if (this.#envelope === null || this.#opened === null) {
+      if (bytes !== this.#span.bytes)
+        this.#span.pointAt(bytes, new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength), 0, 0);
+      this.#pass(receiver, this.#span.pointAt(bytes, this.#span.view, offset, length), from, reachesRing);
       return;
     }
-    const openedLength = this.envelope.open(bytes, offset, length, this.opened.bytes, 0);
+    const openedLength = this.#envelope.open(bytes, offset, length, this.#opened.bytes, 0);
     if (openedLength < 0) {
       const reason = openFailureReason(openedLength, bytes, offset, length);
-      this.onRefused?.(from, reason);
+      this.#onRefused?.(from, reason);
       if (reachesRing) receiver.refused(from, reason);
       return;
     }
-    this.opened.length = openedLength;
-    this.pass(receiver, this.opened, from, reachesRing);
+    this.#opened.length = openedLength;
+    this.#pass(receiver, this.#opened, from, reachesRing);
   }
 
-  private pass(receiver: TransportReceiver, packet: ByteSpan, from: string, reachesRing: boolean): void {
-    const mayBeUnheard = this.unheardNodes.size > 0 && packet.length >= HEADER_BYTES;
-    if (mayBeUnheard && this.unheardNodes.get(packet.u32(NODE_ID_AT)) === from) return;
+  #pass(receiver: TransportReceiver, packet: ByteSpan, from: string, reachesRing: boolean): void {
+    const mayBeUnheard = this.#unheardNodes.size > 0 && packet.length >= HEADER_BYTES;
+    if (mayBeUnheard && this.#unheardNodes.get(packet.u32(NODE_ID_AT)) === from) return;
     if (reachesRing || decodeOutOfBand(packet) !== null) receiver.receive(packet, from);
   }
 }
@@ -121,24 +134,24 @@ const TURNS_MAX = 256;
  * the packets are dropped as they are read over the next turns of the event loop.
  */
 export class PendingDiscard {
-  private turnsLeft = 0;
-  private quiet = 0;
+  #turnsLeft = 0;
+  #quiet = 0;
 
   start(): void {
-    if (this.turnsLeft === 0) setImmediate(() => this.nextTurn());
-    this.turnsLeft = TURNS_MAX;
-    this.quiet = 0;
+    if (this.#turnsLeft === 0) setImmediate(() => this.#nextTurn());
+    this.#turnsLeft = TURNS_MAX;
+    this.#quiet = 0;
   }
 
   /** Whether a packet that comes in now is to be thrown away. */
   takes(): boolean {
-    this.quiet = 0;
-    return this.turnsLeft > 0;
+    this.#quiet = 0;
+    return this.#turnsLeft > 0;
   }
 
-  private nextTurn(): void {
-    this.turnsLeft = this.quiet === QUIET_TURNS ? 0 : this.turnsLeft - 1;
-    this.quiet++;
-    if (this.turnsLeft > 0) setImmediate(() => this.nextTurn());
+  #nextTurn(): void {
+    this.#turnsLeft = this.#quiet === QUIET_TURNS ? 0 : this.#turnsLeft - 1;
+    this.#quiet++;
+    if (this.#turnsLeft > 0) setImmediate(() => this.#nextTurn());
   }
 }

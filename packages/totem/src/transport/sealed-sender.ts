@@ -29,60 +29,60 @@ export function packetSeal(
  * rotate through a few buffers, because a socket may still read one after the call that sent it.
  */
 class SealedSender implements PacketSeal {
-  private readonly buffers: PacketBatch[];
-  private next = 0;
+  readonly #buffers: PacketBatch[];
+  #next = 0;
   /** The room for one sealed packet. It changes with the cipher or hash. */
-  private slotBytes: number;
+  #slotBytes: number;
+  readonly #envelope: PacketEnvelope;
+  readonly #packetBytes: number;
 
   /**
    * @param capacity packets of the largest batch
    * @param packetBytes longest plaintext that goes through the slots; longer ones get memory of their own
    */
-  constructor(
-    private readonly envelope: PacketEnvelope,
-    capacity: number,
-    private readonly packetBytes: number,
-  ) {
-    this.slotBytes = envelope.sealedLength(packetBytes);
-    this.buffers = Array.from({ length: 4 }, () => this.newBuffer(capacity));
+  constructor(envelope: PacketEnvelope, capacity: number, packetBytes: number) {
+    this.#envelope = envelope;
+    this.#packetBytes = packetBytes;
+    this.#slotBytes = envelope.sealedLength(packetBytes);
+    this.#buffers = Array.from({ length: 4 }, () => this.#newBuffer(capacity));
   }
 
-  private newBuffer(capacity: number): PacketBatch {
+  #newBuffer(capacity: number): PacketBatch {
     const batch = new PacketBatch(capacity);
-    batch.bytes = new Uint8Array(capacity * this.slotBytes);
+    batch.bytes = new Uint8Array(capacity * this.#slotBytes);
     return batch;
   }
 
   sealBatch(plain: PacketBatch): PacketBatch {
-    this.slotBytes = this.envelope.sealedLength(this.packetBytes);
-    let sealed = this.buffers[this.next]!;
+    this.#slotBytes = this.#envelope.sealedLength(this.#packetBytes);
+    let sealed = this.#buffers[this.#next]!;
     const capacity = sealed.offsets.length;
-    if (plain.count > capacity || sealed.bytes.length < capacity * this.slotBytes) {
+    if (plain.count > capacity || sealed.bytes.length < capacity * this.#slotBytes) {
       // The ring's max_messages was raised while it runs, or its cipher or hash takes more room.
-      sealed = this.newBuffer(Math.max(plain.count, capacity));
-      this.buffers[this.next] = sealed;
+      sealed = this.#newBuffer(Math.max(plain.count, capacity));
+      this.#buffers[this.#next] = sealed;
     }
-    this.next = (this.next + 1) % this.buffers.length;
-    const slots = plain.count === 1 ? this.roomFor(plain.lengths[0]!, sealed) : sealed;
+    this.#next = (this.#next + 1) % this.#buffers.length;
+    const slots = plain.count === 1 ? this.#roomFor(plain.lengths[0]!, sealed) : sealed;
     slots.count = 0;
     for (let i = 0; i < plain.count; i++) {
-      const at = i * this.slotBytes;
-      slots.add(at, this.envelope.seal(plain.bytes, plain.offsets[i]!, plain.lengths[i]!, slots.bytes, at));
+      const at = i * this.#slotBytes;
+      slots.add(at, this.#envelope.seal(plain.bytes, plain.offsets[i]!, plain.lengths[i]!, slots.bytes, at));
     }
     return slots;
   }
 
   /** Makes room for a packet from a peer with a larger netmtu. Retransmission and recovery send those singly. */
-  private roomFor(plainLength: number, sealed: PacketBatch): PacketBatch {
-    const length = this.envelope.sealedLength(plainLength);
-    if (length <= this.slotBytes) return sealed;
+  #roomFor(plainLength: number, sealed: PacketBatch): PacketBatch {
+    const length = this.#envelope.sealedLength(plainLength);
+    if (length <= this.#slotBytes) return sealed;
     const batch = new PacketBatch(1);
     batch.bytes = new Uint8Array(length);
     return batch;
   }
 
   seal(packet: Uint8Array, length: number): Uint8Array {
-    const sealed = new Uint8Array(this.envelope.sealedLength(length));
-    return sealed.subarray(0, this.envelope.seal(packet, 0, length, sealed, 0));
+    const sealed = new Uint8Array(this.#envelope.sealedLength(length));
+    return sealed.subarray(0, this.#envelope.seal(packet, 0, length, sealed, 0));
   }
 }

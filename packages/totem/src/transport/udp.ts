@@ -90,32 +90,32 @@ interface UdpSockets {
 class UdpTransport implements Transport {
   readonly port: number;
   readonly packetBytes: number;
-  private readonly packets: PacketReceiver;
-  private readonly seal: PacketSeal;
-  private readonly interfaceWatch: InterfaceWatch;
-  private readonly discard = new PendingDiscard();
-  private readonly multicastFirst: MulticastFirst;
-  private closed = false;
+  readonly #packets: PacketReceiver;
+  readonly #seal: PacketSeal;
+  readonly #interfaceWatch: InterfaceWatch;
+  readonly #discard = new PendingDiscard();
+  readonly #multicastFirst: MulticastFirst;
+  #closed = false;
+  readonly #options: GroupOptions;
+  readonly #sockets: UdpSockets;
 
-  private constructor(
-    private readonly options: GroupOptions,
-    private readonly sockets: UdpSockets,
-    refresh: () => void,
-  ) {
+  private constructor(options: GroupOptions, sockets: UdpSockets, refresh: () => void) {
+    this.#options = options;
+    this.#sockets = sockets;
     const { envelope, bindAddress, log } = options;
     this.port = options.port;
     this.packetBytes = options.packetBytes;
-    this.packets = new PacketReceiver(options.peers, envelope);
-    this.seal = packetSeal(envelope, options.batchPackets, options.packetBytes);
-    const sent = (ok: boolean) => this.packets.receiver?.multicastSent(ok);
-    this.interfaceWatch = new InterfaceWatch(bindAddress, log, sent, refresh);
-    this.multicastFirst = new MulticastFirst((token, from) =>
-      this.packets.take(token, 0, token.length, withoutZone(from.address)),
+    this.#packets = new PacketReceiver(options.peers, envelope);
+    this.#seal = packetSeal(envelope, options.batchPackets, options.packetBytes);
+    const sent = (ok: boolean) => this.#packets.receiver?.multicastSent(ok);
+    this.#interfaceWatch = new InterfaceWatch(bindAddress, log, sent, refresh);
+    this.#multicastFirst = new MulticastFirst((token, from) =>
+      this.#packets.take(token, 0, token.length, withoutZone(from.address)),
     );
     const { group, token } = sockets;
-    group.on("message", (bytes, from) => this.groupDatagram(bytes, from));
+    group.on("message", (bytes, from) => this.#groupDatagram(bytes, from));
     group.on("error", (error) => log("error", `UDP multicast socket: ${error.message}`));
-    token.on("message", (bytes, from) => this.multicastFirst.hold(bytes, from));
+    token.on("message", (bytes, from) => this.#multicastFirst.hold(bytes, from));
     token.on("error", (error) => log("error", `UDP token socket: ${error.message}`));
   }
 
@@ -133,100 +133,102 @@ class UdpTransport implements Transport {
   }
 
   get congested(): boolean {
-    return this.sockets.toGroup.congested || this.sockets.toPeers.congested;
+    return this.#sockets.toGroup.congested || this.#sockets.toPeers.congested;
   }
 
   start(receiver: TransportReceiver): void {
-    this.packets.receiver = receiver;
+    this.#packets.receiver = receiver;
   }
 
   multicast(batch: PacketBatch): void {
-    if (this.closed) return;
-    const { bytes, offsets, lengths, count } = this.seal.sealBatch(batch);
-    for (let i = 0; i < count; i++) this.sockets.toGroup.send(bytes, offsets[i]!, lengths[i]!);
+    if (this.#closed) return;
+    const { bytes, offsets, lengths, count } = this.#seal.sealBatch(batch);
+    for (let i = 0; i < count; i++) this.#sockets.toGroup.send(bytes, offsets[i]!, lengths[i]!);
   }
 
   multicastControl(packet: Uint8Array): void {
-    if (this.closed) return;
-    const bytes = this.seal.seal(packet, packet.length);
-    const { toGroup, toPeers } = this.sockets;
-    toGroup.sendReporting(bytes, this.interfaceWatch.round(1));
+    if (this.#closed) return;
+    const bytes = this.#seal.seal(packet, packet.length);
+    const { toGroup, toPeers } = this.#sockets;
+    toGroup.sendReporting(bytes, this.#interfaceWatch.round(1));
     for (const peer of toPeers.sockets) peer.connect();
   }
 
   sendToken(nodeId: number, token: Uint8Array, length: number): boolean {
-    const peer = this.sockets.toPeers.get(nodeId);
+    const peer = this.#sockets.toPeers.get(nodeId);
     if (!peer) return false;
-    if (this.closed) return true;
+    if (this.#closed) return true;
     // The caller patches the token next, and the socket may still hold it: send a copy.
-    const bytes = this.seal.seal(token, length);
+    const bytes = this.#seal.seal(token, length);
     peer.send(bytes, 0, bytes.length);
     return true;
   }
 
   /** A removed node still receives this node's multicasts. It should stop, or remove this node too. */
   async setMemberList(members: readonly Member[]): Promise<void> {
-    if (this.closed) return;
+    if (this.#closed) return;
     refuseMemberPorts(members, "udp");
-    const peers = nextPeers(this.options, members);
-    this.packets.setPeers(peers);
-    await this.sockets.toPeers.setPeers(peers);
+    const peers = nextPeers(this.#options, members);
+    this.#packets.setPeers(peers);
+    await this.#sockets.toPeers.setPeers(peers);
   }
 
   /** Blocked nodes still receive this node's multicasts, so they must block this node too. */
   block(nodeIds: readonly number[]): void {
-    this.sockets.toPeers.block(nodeIds);
-    this.packets.block(nodeIds);
+    this.#sockets.toPeers.block(nodeIds);
+    this.#packets.block(nodeIds);
   }
 
   /** Discards multicasts only, not tokens (spec totem 13.3). */
   discardPending(): void {
-    this.discard.start();
+    this.#discard.start();
   }
 
   async close(): Promise<void> {
-    if (this.closed) return;
-    this.closed = true;
-    this.packets.close();
-    const { group, token, toGroup, toPeers } = this.sockets;
+    if (this.#closed) return;
+    this.#closed = true;
+    this.#packets.close();
+    const { group, token, toGroup, toPeers } = this.#sockets;
     await Promise.all([closeSockets([group, token]), toGroup.close(), toPeers.close()]);
   }
 
-  private groupDatagram(bytes: Buffer, from: RemoteInfo): void {
-    this.multicastFirst.multicastArrived();
-    if (this.discard.takes()) return;
+  #groupDatagram(bytes: Buffer, from: RemoteInfo): void {
+    this.#multicastFirst.multicastArrived();
+    if (this.#discard.takes()) return;
     const address = withoutZone(from.address);
     // Broadcasts, and multicasts on the loopback interface, come back whatever IP_MULTICAST_LOOP says.
-    if (address !== this.options.bindAddress) this.packets.take(bytes, 0, bytes.length, address);
+    if (address !== this.#options.bindAddress) this.#packets.take(bytes, 0, bytes.length, address);
   }
 }
 
 /** How the sockets of one transport are laid out (spec totem 15.2). */
 class UdpLayout {
-  private readonly local: LocalEnd;
-  private readonly groupAddress: string;
+  readonly #local: LocalEnd;
+  readonly #groupAddress: string;
+  readonly #options: GroupOptions;
 
-  constructor(private readonly options: GroupOptions) {
-    this.local = localEnd(options.bindAddress);
-    this.groupAddress = this.local.zoned(options.group);
+  constructor(options: GroupOptions) {
+    this.#options = options;
+    this.#local = localEnd(options.bindAddress);
+    this.#groupAddress = this.#local.zoned(options.group);
   }
 
   /** Leaves nothing open when it throws. */
   async open(): Promise<UdpSockets> {
-    const { peers, nodeId, port } = this.options;
-    const toPeers = new PeerSockets(nodeId, ({ address }) => this.sender(this.local.zoned(address)));
+    const { peers, nodeId, port } = this.#options;
+    const toPeers = new PeerSockets(nodeId, ({ address }) => this.#sender(this.#local.zoned(address)));
     const opened: Socket[] = [];
     try {
-      const token = await boundSocket(this.local, this.local.address, port, true);
+      const token = await boundSocket(this.#local, this.#local.address, port, true);
       opened.push(token);
       token.setRecvBufferSize(SOCKET_BUFFER_BYTES);
-      const toGroup = await this.sender(this.groupAddress);
+      const toGroup = await this.#sender(this.#groupAddress);
       opened.push(toGroup.socket);
       await toPeers.setPeers(peers);
-      const group = await boundSocket(this.local, this.groupAddress, port, true);
+      const group = await boundSocket(this.#local, this.#groupAddress, port, true);
       opened.push(group);
       group.setRecvBufferSize(SOCKET_BUFFER_BYTES);
-      this.joinGroup(group);
+      this.#joinGroup(group);
       return { group, token, toGroup, toPeers };
     } catch (error) {
       await Promise.all([closeSockets(opened), toPeers.close()]);
@@ -236,8 +238,8 @@ class UdpLayout {
 
   /** Joins the group again, because an interface that was down may have been recreated without the membership. */
   refresh({ group, toGroup }: UdpSockets): void {
-    if (this.options.broadcast) return;
-    for (const apply of [() => this.joinGroup(group), () => this.selectInterface(toGroup.socket)]) {
+    if (this.#options.broadcast) return;
+    for (const apply of [() => this.#joinGroup(group), () => this.#selectInterface(toGroup.socket)]) {
       try {
         apply();
       } catch {
@@ -247,29 +249,29 @@ class UdpLayout {
   }
 
   /** Opens a socket that sends from the ring's port minus 1, as C does. It is connected to keep packets in order. */
-  private async sender(address: string): Promise<ConnectedSocket> {
-    const socket = await boundSocket(this.local, this.local.address, this.options.port - 1, true);
-    const { broadcast, ttl } = this.options;
+  async #sender(address: string): Promise<ConnectedSocket> {
+    const socket = await boundSocket(this.#local, this.#local.address, this.#options.port - 1, true);
+    const { broadcast, ttl } = this.#options;
     try {
       if (broadcast) socket.setBroadcast(true);
       else {
         socket.setMulticastLoopback(false);
         socket.setMulticastTTL(ttl);
-        this.selectInterface(socket);
+        this.#selectInterface(socket);
       }
     } catch (error) {
       socket.close();
       throw error;
     }
-    return ConnectedSocket.open(socket, address, this.options.port);
+    return ConnectedSocket.open(socket, address, this.#options.port);
   }
 
-  private joinGroup(group: Socket): void {
-    if (this.options.broadcast) group.setBroadcast(true);
-    else group.addMembership(this.groupAddress, this.local.multicastInterface);
+  #joinGroup(group: Socket): void {
+    if (this.#options.broadcast) group.setBroadcast(true);
+    else group.addMembership(this.#groupAddress, this.#local.multicastInterface);
   }
 
-  private selectInterface(socket: Socket): void {
-    socket.setMulticastInterface(this.local.multicastInterface);
+  #selectInterface(socket: Socket): void {
+    socket.setMulticastInterface(this.#local.multicastInterface);
   }
 }

@@ -65,27 +65,29 @@ interface UdpuOptions extends UdpOptions {
 class UdpuTransport implements Transport {
   readonly port: number;
   readonly packetBytes: number;
-  private readonly packets: PacketReceiver;
-  private readonly seal: PacketSeal;
-  private readonly interfaceWatch: InterfaceWatch;
-  private readonly discard = new PendingDiscard();
-  private sockets: MemberSockets | null = null;
-  private members: readonly Member[];
-  private peers: readonly Peer[];
-  private listedAddresses: ReadonlySet<string>;
-  private closed = false;
+  readonly #packets: PacketReceiver;
+  readonly #seal: PacketSeal;
+  readonly #interfaceWatch: InterfaceWatch;
+  readonly #discard = new PendingDiscard();
+  #sockets: MemberSockets | null = null;
+  #members: readonly Member[];
+  #peers: readonly Peer[];
+  #listedAddresses: ReadonlySet<string>;
+  #closed = false;
+  readonly #options: UdpuOptions;
 
-  private constructor(private readonly options: UdpuOptions) {
+  private constructor(options: UdpuOptions) {
+    this.#options = options;
     const { peers, bindAddress, envelope, log } = options;
     this.port = options.defaultPort;
     this.packetBytes = options.packetBytes;
-    this.members = options.members;
-    this.peers = peers;
-    this.listedAddresses = addressesOf(peers);
-    this.packets = new PacketReceiver(peers, envelope, !options.hearsAll, options.onRefused);
-    this.seal = packetSeal(envelope, options.batchPackets, options.packetBytes);
-    this.interfaceWatch = new InterfaceWatch(bindAddress, log, (ok) =>
-      this.packets.receiver?.multicastSent(ok),
+    this.#members = options.members;
+    this.#peers = peers;
+    this.#listedAddresses = addressesOf(peers);
+    this.#packets = new PacketReceiver(peers, envelope, !options.hearsAll, options.onRefused);
+    this.#seal = packetSeal(envelope, options.batchPackets, options.packetBytes);
+    this.#interfaceWatch = new InterfaceWatch(bindAddress, log, (ok) =>
+      this.#packets.receiver?.multicastSent(ok),
     );
   }
 
@@ -94,89 +96,89 @@ class UdpuTransport implements Transport {
     const transport = new UdpuTransport(options);
     const local = localEnd(options.bindAddress);
     const { openDatagramSocket } = options;
-    transport.sockets =
+    transport.#sockets =
       openDatagramSocket === null
-        ? await NodeMemberSockets.open(local, options, transport.datagram, transport.portUnreachable)
+        ? await NodeMemberSockets.open(local, options, transport.#datagram, transport.#portUnreachable)
         : new BatchedMemberSockets(
             openDatagramSocket,
             local,
             options,
-            transport.datagram,
-            transport.portUnreachable,
+            transport.#datagram,
+            transport.#portUnreachable,
           );
     return transport;
   }
 
   get congested(): boolean {
-    return this.sockets!.congested;
+    return this.#sockets!.congested;
   }
 
   start(receiver: TransportReceiver): void {
-    this.logPeers("adding new", this.peers);
-    this.packets.receiver = receiver;
+    this.#logPeers("adding new", this.#peers);
+    this.#packets.receiver = receiver;
   }
 
   multicast(batch: PacketBatch): void {
-    if (!this.closed) this.sockets!.multicast(this.seal.sealBatch(batch));
+    if (!this.#closed) this.#sockets!.multicast(this.#seal.sealBatch(batch));
   }
 
   multicastControl(packet: Uint8Array): void {
-    if (this.closed) return;
-    const bytes = this.seal.seal(packet, packet.length);
-    this.sockets!.multicastReporting(bytes, (sends) => this.interfaceWatch.round(sends));
+    if (this.#closed) return;
+    const bytes = this.#seal.seal(packet, packet.length);
+    this.#sockets!.multicastReporting(bytes, (sends) => this.#interfaceWatch.round(sends));
   }
 
   sendToken(nodeId: number, token: Uint8Array, length: number): boolean {
-    if (this.closed) return true;
+    if (this.#closed) return true;
     // The caller patches the token next, and the socket may still hold it: send a copy.
-    this.sockets!.send(nodeId, this.seal.seal(token, length));
-    return this.members.some((member) => member.nodeId === nodeId);
+    this.#sockets!.send(nodeId, this.#seal.seal(token, length));
+    return this.#members.some((member) => member.nodeId === nodeId);
   }
 
   async setMemberList(members: readonly Member[]): Promise<void> {
-    if (this.closed) return;
-    const peers = nextPeers(this.options, members);
-    this.logPeers("removing", unlisted(this.peers, peers));
-    this.logPeers("adding new", unlisted(peers, this.peers));
-    this.members = members;
-    this.peers = peers;
-    this.listedAddresses = addressesOf(peers);
-    this.packets.setPeers(peers);
-    await this.sockets!.setPeers(peers);
+    if (this.#closed) return;
+    const peers = nextPeers(this.#options, members);
+    this.#logPeers("removing", unlisted(this.#peers, peers));
+    this.#logPeers("adding new", unlisted(peers, this.#peers));
+    this.#members = members;
+    this.#peers = peers;
+    this.#listedAddresses = addressesOf(peers);
+    this.#packets.setPeers(peers);
+    await this.#sockets!.setPeers(peers);
   }
 
   block(nodeIds: readonly number[]): void {
-    this.sockets!.block(nodeIds);
-    this.packets.block(nodeIds);
+    this.#sockets!.block(nodeIds);
+    this.#packets.block(nodeIds);
   }
 
   discardPending(): void {
-    this.discard.start();
+    this.#discard.start();
   }
 
   async close(): Promise<void> {
-    if (this.closed) return;
-    this.closed = true;
-    this.packets.close();
-    await this.sockets!.close();
+    if (this.#closed) return;
+    this.#closed = true;
+    this.#packets.close();
+    await this.#sockets!.close();
   }
 
-  private logPeers(action: string, peers: readonly Peer[]): void {
+  #logPeers(action: string, peers: readonly Peer[]): void {
     for (const peer of peers)
-      this.options.log("notice", `${action} UDPU member {${peerText(peer, this.port)}}`);
+      this.#options.log("notice", `${action} UDPU member {${peerText(peer, this.port)}}`);
   }
 
-  private readonly portUnreachable = (address: string, port: number): void => {
-    const peer = this.peers.find((one) => one.address === address && one.port === port);
-    if (peer !== undefined && !this.closed) this.packets.receiver?.suspect(peer.nodeId, "refused");
+  readonly #portUnreachable = (address: string, port: number): void => {
+    const peer = this.#peers.find((one) => one.address === address && one.port === port);
+    if (peer !== undefined && !this.#closed) this.#packets.receiver?.suspect(peer.nodeId, "refused");
   };
 
-  private readonly datagram = (bytes: Uint8Array, offset: number, length: number, from: string): void => {
-    if (this.discard.takes()) return;
-    const isListed = this.listedAddresses.has(from);
-    if (!isListed) this.packets.receiver?.unlisted?.(from);
-    if (isListed || this.options.hearsAll) this.packets.take(bytes, offset, length, from, isListed);
-    else if (!this.options.blockUnlistedIps) this.packets.take(bytes, offset, length, from);
+  readonly #datagram = (bytes: Uint8Array, offset: number, length: number, from: string): void => {
+    if (this.#discard.takes()) return;
+    const isListed = this.#listedAddresses.has(from);
+    if (!isListed) this.#packets.receiver?.unlisted?.(from);
+    if (isListed || this.#options.hearsAll) this.#packets.take(bytes, offset, length, from, isListed);
+    else if (!this.#options.blockUnlistedIps) this.#packets.take(bytes, offset, length, from);
   };
 }
 

@@ -19,100 +19,100 @@ const IDLE_VISITS = 40;
 
 /** Plays the part of a C node in a capture with our ring. */
 export class CapturedNode {
-  private readonly capture: Capture;
-  private readonly packets: readonly CapturedPacket[];
-  private readonly address: string;
-  private readonly sends: CapturedSends;
-  private readonly ring: ScriptedRing;
-  private readonly toSelf: { readonly atMs: number; readonly bytes: Uint8Array }[] = [];
-  private readonly ours: Sent[] = [];
-  private readonly fromMs: number;
-  private lastTokenSeq = -1;
-  private highest = 0;
-  private seqSent = 0;
+  readonly #capture: Capture;
+  readonly #packets: readonly CapturedPacket[];
+  readonly #address: string;
+  readonly #sends: CapturedSends;
+  readonly #ring: ScriptedRing;
+  readonly #toSelf: { readonly atMs: number; readonly bytes: Uint8Array }[] = [];
+  readonly #ours: Sent[] = [];
+  readonly #fromMs: number;
+  #lastTokenSeq = -1;
+  #highest = 0;
+  #seqSent = 0;
   /** Every mcast of the capture, encapsulated ones included, by ring and sequence. */
-  private readonly known: Map<string, Uint8Array>;
+  readonly #known: Map<string, Uint8Array>;
+  readonly #options: ReplayOptions;
 
-  constructor(
-    name: string,
-    private readonly options: ReplayOptions,
-    behaviour: TotemBehaviour = C_TOTEM_BEHAVIOUR,
-  ) {
+  constructor(name: string, options: ReplayOptions, behaviour: TotemBehaviour = C_TOTEM_BEHAVIOUR) {
+    this.#options = options;
     const { node } = options;
-    this.capture = readCapture(name);
-    this.address = this.capture.nodes[String(node)]!;
-    this.known = messagesOf(this.capture);
+    this.#capture = readCapture(name);
+    this.#address = this.#capture.nodes[String(node)]!;
+    this.#known = messagesOf(this.#capture);
     const from = options.fromMs ?? Number.NEGATIVE_INFINITY;
     const to = options.toMs ?? Number.POSITIVE_INFINITY;
-    this.packets = inOrder(this.capture.packets).filter(({ t_ms }) => t_ms >= from && t_ms <= to);
-    this.sends = new CapturedSends({ ...this.capture, packets: this.packets }, node);
-    this.fromMs = options.ring ? this.packets[0]!.t_ms : this.packets.find((p) => this.isMine(p))!.t_ms;
-    this.ring = new ScriptedRing({
+    this.#packets = inOrder(this.#capture.packets).filter(({ t_ms }) => t_ms >= from && t_ms <= to);
+    this.#sends = new CapturedSends({ ...this.#capture, packets: this.#packets }, node);
+    this.#fromMs = options.ring ? this.#packets[0]!.t_ms : this.#packets.find((p) => this.#isMine(p))!.t_ms;
+    this.#ring = new ScriptedRing({
       nodeId: node,
-      nodeCount: Object.keys(this.capture.nodes).length,
+      nodeCount: Object.keys(this.#capture.nodes).length,
       settings: options.settings ?? {},
       behaviour,
-      source: this.sends,
+      source: this.#sends,
     });
   }
 
-  private isMine(packet: CapturedPacket): boolean {
-    return packet.src === this.address;
+  #isMine(packet: CapturedPacket): boolean {
+    return packet.src === this.#address;
   }
 
   /** Returns the packets that the C node sent and those that our ring sent in its place, as comparable texts. */
   replay(): { theirs: string[]; ours: string[] } {
-    this.prepare();
-    const lost = lossesOf({ ...this.capture, packets: this.packets }, this.options.node);
-    this.packets.forEach((packet, index) => {
-      if (packet.t_ms < this.fromMs) return;
-      if (this.isMine(packet)) {
-        this.cause(packet, index);
-      } else if (this.hears(packet) && !lost.has(packet)) {
-        this.settle(packet.t_ms);
-        this.receive(packetBytes(packet));
+    this.#prepare();
+    const lost = lossesOf({ ...this.#capture, packets: this.#packets }, this.#options.node);
+    this.#packets.forEach((packet, index) => {
+      if (packet.t_ms < this.#fromMs) return;
+      if (this.#isMine(packet)) {
+        this.#cause(packet, index);
+      } else if (this.#hears(packet) && !lost.has(packet)) {
+        this.#settle(packet.t_ms);
+        this.#receive(packetBytes(packet));
       }
     });
-    this.settle(this.packets.at(-1)!.t_ms + LATE_MS);
-    const theirs = this.packets.filter((packet) => this.isMine(packet) && packet.t_ms >= this.fromMs);
-    const { leftOut, node } = this.options;
+    this.#settle(this.#packets.at(-1)!.t_ms + LATE_MS);
+    const theirs = this.#packets.filter((packet) => this.#isMine(packet) && packet.t_ms >= this.#fromMs);
+    const { leftOut, node } = this.#options;
     const captured = theirs.map(packetBytes);
-    const shown = this.ours.map(({ bytes }) => bytes).filter(shownBy(captured, leftOut));
+    const shown = this.#ours.map(({ bytes }) => bytes).filter(shownBy(captured, leftOut));
     return { theirs: comparable(captured, node), ours: comparable(shown, node) };
   }
 
-  private hears({ src, dst, t_ms }: CapturedPacket): boolean {
-    const { cut = [], dropFromMs = Number.POSITIVE_INFINITY } = this.options;
-    if (t_ms >= dropFromMs || cut.some((id) => this.capture.nodes[String(id)] === src)) return false;
-    return dst.includes(this.address) || !dst.some((to) => Object.values(this.capture.nodes).includes(to));
+  #hears({ src, dst, t_ms }: CapturedPacket): boolean {
+    const { cut = [], dropFromMs = Number.POSITIVE_INFINITY } = this.#options;
+    if (t_ms >= dropFromMs || cut.some((id) => this.#capture.nodes[String(id)] === src)) return false;
+    return dst.includes(this.#address) || !dst.some((to) => Object.values(this.#capture.nodes).includes(to));
   }
 
   /** Brings the ring into its state at the start of the replay. */
-  private prepare(): void {
-    const { ring, options, packets } = this;
+  #prepare(): void {
+    const ring = this.#ring;
+    const options = this.#options;
+    const packets = this.#packets;
     if (!options.ring) {
-      const first = packets.find((packet) => this.isMine(packet))!;
+      const first = packets.find((packet) => this.#isMine(packet))!;
       ring.nowMs = first.t_ms;
       ring.start((first.decoded["ring_seq"] as number) - 1);
-      this.collect();
+      this.#collect();
       return;
     }
     const { sequence, members, messages } = options.ring;
     const { node } = options;
-    const lastVisitMs = options.lastVisitMs ?? this.fromMs - 1;
+    const lastVisitMs = options.lastVisitMs ?? this.#fromMs - 1;
     ring.nowMs = lastVisitMs - IDLE_MS;
     ring.start(sequence - 5);
     if (members.length > 1) ring.agree(members).commit().recover();
     else ring.agree(members).loopBack().recover();
     ring.install();
-    this.hearMessages(1, messages);
+    this.#hearMessages(1, messages);
     for (let i = 0; i < IDLE_VISITS - 1; i++) ring.token({ seq: messages });
-    this.settle(lastVisitMs);
-    this.lastTokenSeq = this.tokenBefore(members.length) ?? 0;
+    this.#settle(lastVisitMs);
+    this.#lastTokenSeq = this.#tokenBefore(members.length) ?? 0;
     const visits = options.recent ?? [messages];
     visits.forEach((seq, i) => {
-      this.hearMessages(this.highest + 1, seq);
-      const tokenSeq = this.lastTokenSeq - (visits.length - 1 - i) * members.length;
+      this.#hearMessages(this.#highest + 1, seq);
+      const tokenSeq = this.#lastTokenSeq - (visits.length - 1 - i) * members.length;
       ring.receive(orfToken({ ringId: ring.ring.ringId, seq, tokenSeq, aru: messages, aruAddr: node }));
     });
     if (options.gatherSinceMs !== undefined) {
@@ -124,148 +124,151 @@ export class CapturedNode {
     }
     ring.sent.length = 0;
     ring.looped.length = 0;
-    this.settle(this.fromMs - 0.001);
-    this.ours.length = 0;
+    this.#settle(this.#fromMs - 0.001);
+    this.#ours.length = 0;
   }
 
   /** Feeds in the messages from before the replay, with their captured bytes if a later packet repeats them. */
-  private hearMessages(from: number, to: number): void {
-    const { ringId } = this.ring.ring;
+  #hearMessages(from: number, to: number): void {
+    const { ringId } = this.#ring.ring;
     for (let seq = from; seq <= to; seq++) {
-      if (this.options.missing?.includes(seq)) continue;
+      if (this.#options.missing?.includes(seq)) continue;
       const name = `${ringId.representative}.${ringId.sequence}/${seq}`;
-      this.ring.receive(this.known.get(name) ?? mcast(99, ringId, seq, ""));
+      this.#ring.receive(this.#known.get(name) ?? mcast(99, ringId, seq, ""));
     }
-    this.highest = Math.max(this.highest, to);
+    this.#highest = Math.max(this.#highest, to);
   }
 
   /** Derives from the capture the token_seq of the last visit before the replay. */
-  private tokenBefore(memberCount: number): number | undefined {
-    const { ringId } = this.ring.ring;
+  #tokenBefore(memberCount: number): number | undefined {
+    const { ringId } = this.#ring.ring;
     const name = `${ringId.representative}.${ringId.sequence}`;
     const isToken = (packet: CapturedPacket): boolean =>
       packet.decoded.msg === "orf_token" && ringName(packet) === name;
-    const token = this.packets.find(
-      (packet) => isToken(packet) && (this.isMine(packet) || this.hears(packet)),
+    const token = this.#packets.find(
+      (packet) => isToken(packet) && (this.#isMine(packet) || this.#hears(packet)),
     );
     if (!token) return undefined;
     const tokenSeq = token.decoded["token_seq"] as number;
     // If the first token is outgoing, its visit has already begun. If it is incoming, the visit is still to come.
-    if (!this.isMine(token)) return tokenSeq - memberCount;
-    return this.options.leftOut === "idle tokens" ? tokenSeq - 1 - memberCount : tokenSeq - 1;
+    if (!this.#isMine(token)) return tokenSeq - memberCount;
+    return this.#options.leftOut === "idle tokens" ? tokenSeq - 1 - memberCount : tokenSeq - 1;
   }
 
   /** Reproduces the action of the application or operator, if any, that made the C node send this packet. */
-  private cause({ t_ms, decoded }: CapturedPacket, index: number): void {
-    const { ring } = this.ring;
+  #cause({ t_ms, decoded }: CapturedPacket, index: number): void {
+    const { ring } = this.#ring;
     if (decoded.msg === "token_hold_cancel") {
-      this.settle(t_ms);
-      this.fillIdleRotations(this.nextVisit(index) - 1);
+      this.#settle(t_ms);
+      this.#fillIdleRotations(this.#nextVisit(index) - 1);
       ring.wakeHeldToken();
     } else if (decoded.msg === "memb_join" && decoded.header.nodeid === 0) {
-      this.settle(t_ms);
+      this.#settle(t_ms);
       ring.leave();
     } else if (decoded.msg === "orf_token") {
-      this.fillIdleRotations((decoded["token_seq"] as number) - 1);
+      this.#fillIdleRotations((decoded["token_seq"] as number) - 1);
     }
-    this.collect();
+    this.#collect();
   }
 
   /** The token_seq of the first visit after a packet. */
-  private nextVisit(index: number): number {
-    for (const packet of this.packets.slice(index + 1)) {
+  #nextVisit(index: number): number {
+    for (const packet of this.#packets.slice(index + 1)) {
       if (packet.decoded.msg !== "orf_token") continue;
       const tokenSeq = packet.decoded["token_seq"] as number;
-      if (this.isMine(packet)) return tokenSeq - 1;
-      if (this.hears(packet)) return tokenSeq;
+      if (this.#isMine(packet)) return tokenSeq - 1;
+      if (this.#hears(packet)) return tokenSeq;
     }
     return 0;
   }
 
-  private receive(bytes: Uint8Array): void {
-    if (bytes[TYPE_AT] === PacketType.orfToken) this.receiveToken(bytes);
-    else this.ring.receive(bytes);
-    this.collect();
+  #receive(bytes: Uint8Array): void {
+    if (bytes[TYPE_AT] === PacketType.orfToken) this.#receiveToken(bytes);
+    else this.#ring.receive(bytes);
+    this.#collect();
   }
 
-  private receiveToken(bytes: Uint8Array): void {
-    const { ringId } = this.ring.ring;
+  #receiveToken(bytes: Uint8Array): void {
+    const { ringId } = this.#ring.ring;
     const token = readToken(bytes);
-    this.fillIdleRotations(token.tokenSeq - 1);
-    if (this.options.leftOut === "mcasts") {
-      for (; this.highest < token.seq; this.highest++) {
-        if (!this.asksLater(this.highest + 1)) {
-          this.ring.receive(mcast(99, ringId, this.highest + 1, ""));
+    this.#fillIdleRotations(token.tokenSeq - 1);
+    if (this.#options.leftOut === "mcasts") {
+      for (; this.#highest < token.seq; this.#highest++) {
+        if (!this.#asksLater(this.#highest + 1)) {
+          this.#ring.receive(mcast(99, ringId, this.#highest + 1, ""));
         }
       }
     }
-    this.lastTokenSeq = Math.max(this.lastTokenSeq, token.tokenSeq);
-    this.sends.tokenArrives(
+    this.#lastTokenSeq = Math.max(this.#lastTokenSeq, token.tokenSeq);
+    this.#sends.tokenArrives(
       `${ringId.representative}.${ringId.sequence}`,
       token.seq,
       token.tokenSeq,
       token.backlog,
     );
-    this.ring.receive(bytes);
+    this.#ring.receive(bytes);
   }
 
-  private asksLater(seq: number): boolean {
-    return this.packets.some(
+  #asksLater(seq: number): boolean {
+    return this.#packets.some(
       (packet) =>
-        this.isMine(packet) &&
+        this.#isMine(packet) &&
         packet.decoded.msg === "orf_token" &&
         (packet.decoded["rtr_list"] as readonly { seq: number }[]).some((entry) => entry.seq === seq),
     );
   }
 
   /** Plays the visits up to `lastTokenSeq` that the capture omits because their tokens carried nothing new. */
-  private fillIdleRotations(lastTokenSeq: number): void {
-    const { options, ring } = this;
+  #fillIdleRotations(lastTokenSeq: number): void {
+    const options = this.#options;
+    const ring = this.#ring;
     if (options.leftOut !== "idle tokens") return;
     const { ringId } = ring.ring;
     const step = options.ring!.members.length;
-    while (this.lastTokenSeq + step <= lastTokenSeq) {
-      this.lastTokenSeq += step;
-      const [seq, tokenSeq] = [this.seqSent, this.lastTokenSeq];
-      this.sends.tokenArrives(`${ringId.representative}.${ringId.sequence}`, seq, tokenSeq, 0);
+    while (this.#lastTokenSeq + step <= lastTokenSeq) {
+      this.#lastTokenSeq += step;
+      const [seq, tokenSeq] = [this.#seqSent, this.#lastTokenSeq];
+      this.#sends.tokenArrives(`${ringId.representative}.${ringId.sequence}`, seq, tokenSeq, 0);
       ring.receive(orfToken({ ringId, seq, tokenSeq }));
-      this.collect();
+      this.#collect();
     }
   }
 
   /** Handles own packets and timers in the order in which they are due. */
-  private settle(untilMs: number): void {
+  #settle(untilMs: number): void {
     for (;;) {
-      const self = this.toSelf[0];
+      const self = this.#toSelf[0];
       const selfMs = self ? self.atMs : Number.POSITIVE_INFINITY;
-      const dueMs = Math.min(selfMs, this.ring.nextWakeMs);
+      const dueMs = Math.min(selfMs, this.#ring.nextWakeMs);
       if (dueMs > untilMs) break;
-      if (selfMs <= this.ring.nextWakeMs) {
-        this.toSelf.shift();
-        this.ring.nowMs = Math.max(this.ring.nowMs, selfMs);
-        this.receive(self!.bytes);
+      if (selfMs <= this.#ring.nextWakeMs) {
+        this.#toSelf.shift();
+        this.#ring.nowMs = Math.max(this.#ring.nowMs, selfMs);
+        this.#receive(self!.bytes);
       } else {
-        this.ring.wakeNext();
-        this.collect();
+        this.#ring.wakeNext();
+        this.#collect();
       }
     }
-    this.ring.nowMs = Math.max(this.ring.nowMs, untilMs);
+    this.#ring.nowMs = Math.max(this.#ring.nowMs, untilMs);
   }
 
   /** Collects the packets that the ring has just sent. */
-  private collect(): void {
-    const { ring, toSelf, options } = this;
+  #collect(): void {
+    const ring = this.#ring;
+    const toSelf = this.#toSelf;
+    const options = this.#options;
     const atMs = ring.nowMs + SELF_MS;
     for (const bytes of ring.looped.splice(0)) toSelf.push({ atMs, bytes });
     for (const sent of ring.sent.splice(0)) {
-      if (sent.bytes[TYPE_AT] === PacketType.orfToken) this.seqSent = readToken(sent.bytes).seq;
+      if (sent.bytes[TYPE_AT] === PacketType.orfToken) this.#seqSent = readToken(sent.bytes).seq;
       if (sent.to === options.node) toSelf.push({ atMs, bytes: sent.bytes });
-      if (sent.to !== options.node || this.capturesSelf) this.ours.push(sent);
+      if (sent.to !== options.node || this.#capturesSelf) this.#ours.push(sent);
     }
   }
 
-  private get capturesSelf(): boolean {
-    return this.packets.some((packet) => this.isMine(packet) && packet.dst.includes(this.address));
+  get #capturesSelf(): boolean {
+    return this.#packets.some((packet) => this.#isMine(packet) && packet.dst.includes(this.#address));
   }
 }
 

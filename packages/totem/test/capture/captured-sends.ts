@@ -47,19 +47,19 @@ const UNKNOWN_PAYLOAD = new Uint8Array([0]);
  */
 export class CapturedSends implements PacketSource {
   /** Payloads by ring and sequence. */
-  private readonly payloads = new Map<string, Uint8Array>();
+  readonly #payloads = new Map<string, Uint8Array>();
   /** The token this node sent, by ring and token_seq. */
-  private readonly tokens = new Map<string, { backlog: number }>();
-  private readonly lastSent = new Map<string, number>();
+  readonly #tokens = new Map<string, { backlog: number }>();
+  readonly #lastSent = new Map<string, number>();
   /** Single-node rings, of which no token was captured. */
-  private readonly tokenless = new Map<string, number>();
-  private previousBacklog = 0;
-  private ringNow = "";
-  private seqNow = 0;
-  private available = 0;
-  private taken = 0;
+  readonly #tokenless = new Map<string, number>();
+  #previousBacklog = 0;
+  #ringNow = "";
+  #seqNow = 0;
+  #available = 0;
+  #taken = 0;
   /** The token of the visit: ring, seq, token_seq and backlog as received. */
-  private arrived = { ring: "", seq: 0, tokenSeq: 0, backlog: 0 };
+  #arrived = { ring: "", seq: 0, tokenSeq: 0, backlog: 0 };
 
   constructor(capture: Capture, node: number) {
     const address = capture.nodes[String(node)]!;
@@ -68,53 +68,54 @@ export class CapturedSends implements PacketSource {
       const { msg, seq, token_seq, backlog, system_from } = fields(packet);
       const ring = ringName(packet);
       if (msg === "mcast" && system_from === node && packet.decoded.header.encapsulated === 2) {
-        this.payloads.set(`${ring}/${seq}`, packetBytes(packet).slice(Mcast.payloadAt));
-        if (!this.tokenless.has(ring)) this.tokenless.set(ring, 0);
+        this.#payloads.set(`${ring}/${seq}`, packetBytes(packet).slice(Mcast.payloadAt));
+        if (!this.#tokenless.has(ring)) this.#tokenless.set(ring, 0);
       } else if (msg === "orf_token") {
-        this.tokens.set(`${ring}/${token_seq}`, { backlog });
-        this.lastSent.set(ring, token_seq);
+        this.#tokens.set(`${ring}/${token_seq}`, { backlog });
+        this.#lastSent.set(ring, token_seq);
       }
     }
-    for (const name of this.tokens.keys()) this.tokenless.delete(name.split("/")[0]!);
+    for (const name of this.#tokens.keys()) this.#tokenless.delete(name.split("/")[0]!);
   }
 
   /** The token that is about to be handed to the ring. */
   tokenArrives(ring: string, seq: number, tokenSeq: number, backlog: number): void {
-    this.arrived = { ring, seq, tokenSeq, backlog };
-    if (ring === this.ringNow) return;
-    this.ringNow = ring;
-    this.previousBacklog = 0;
+    this.#arrived = { ring, seq, tokenSeq, backlog };
+    if (ring === this.#ringNow) return;
+    this.#ringNow = ring;
+    this.#previousBacklog = 0;
   }
 
   backlogPackets(): number {
-    const { ring, seq, tokenSeq, backlog } = this.arrived;
-    this.seqNow = seq;
-    this.taken = 0;
-    const sentToken = this.tokens.get(`${ring}/${tokenSeq + 1}`);
-    if (this.tokenless.has(ring)) this.available = this.payloads.has(`${ring}/${seq + 1}`) ? 1 : 0;
-    else if (!sentToken) this.available = this.isBehindLast(ring, tokenSeq) ? this.payloadsFrom(seq + 1) : 0;
-    else this.available = Math.max(0, sentToken.backlog - backlog + this.previousBacklog);
-    this.previousBacklog = this.available;
-    return this.available;
+    const { ring, seq, tokenSeq, backlog } = this.#arrived;
+    this.#seqNow = seq;
+    this.#taken = 0;
+    const sentToken = this.#tokens.get(`${ring}/${tokenSeq + 1}`);
+    if (this.#tokenless.has(ring)) this.#available = this.#payloads.has(`${ring}/${seq + 1}`) ? 1 : 0;
+    else if (!sentToken)
+      this.#available = this.#isBehindLast(ring, tokenSeq) ? this.#payloadsFrom(seq + 1) : 0;
+    else this.#available = Math.max(0, sentToken.backlog - backlog + this.#previousBacklog);
+    this.#previousBacklog = this.#available;
+    return this.#available;
   }
 
-  private isBehindLast(ring: string, tokenSeq: number): boolean {
-    return tokenSeq >= (this.lastSent.get(ring) ?? Number.POSITIVE_INFINITY);
+  #isBehindLast(ring: string, tokenSeq: number): boolean {
+    return tokenSeq >= (this.#lastSent.get(ring) ?? Number.POSITIVE_INFINITY);
   }
 
   /** Counts the captured payloads of a visit during which the capture ends. */
-  private payloadsFrom(first: number): number {
+  #payloadsFrom(first: number): number {
     let seq = first;
-    while (this.payloads.has(`${this.arrived.ring}/${seq}`)) seq++;
+    while (this.#payloads.has(`${this.#arrived.ring}/${seq}`)) seq++;
     return seq - first;
   }
 
   beginVisit(): void {}
 
   nextPacket(target: Uint8Array, _view: DataView, offset: number): number {
-    if (this.taken >= this.available) return 0;
-    this.taken++;
-    const payload = this.payloads.get(`${this.ringNow}/${this.seqNow + this.taken}`) ?? UNKNOWN_PAYLOAD;
+    if (this.#taken >= this.#available) return 0;
+    this.#taken++;
+    const payload = this.#payloads.get(`${this.#ringNow}/${this.#seqNow + this.#taken}`) ?? UNKNOWN_PAYLOAD;
     target.set(payload, offset);
     return payload.length;
   }

@@ -11,8 +11,8 @@ export class GroupEnd {
   readonly delivered: string[] = [];
   readonly malformed: string[] = [];
   woken = 0;
-  private waitingTransAck = true;
-  private readonly group;
+  #waitingTransAck = true;
+  readonly #group;
 
   constructor(nodeId: number, behaviour: TotemBehaviour = TOTEM_BEHAVIOUR, group = "a") {
     const end = this;
@@ -31,13 +31,13 @@ export class GroupEnd {
       onTokenSent: () => () => undefined,
       malformed: (_, reason) => end.malformed.push(reason),
     };
-    this.group = this.groups.join(group, {
+    this.#group = this.groups.join(group, {
       deliver: (_, message) => this.delivered.push(Buffer.from(message.copy()).toString("latin1")),
     });
   }
 
   send(text: string): boolean {
-    return this.group.multicast(new ByteSpan(Buffer.from(text, "latin1")));
+    return this.#group.multicast(new ByteSpan(Buffer.from(text, "latin1")));
   }
 
   /** A configuration change as the ring reports it: queues switch at the transitional one. */
@@ -49,7 +49,7 @@ export class GroupEnd {
       joined: [],
       ringId: { representative: 1, sequence: 5 },
     });
-    if (kind === "transitional") this.waitingTransAck = true;
+    if (kind === "transitional") this.#waitingTransAck = true;
     return this;
   }
 

@@ -63,10 +63,10 @@ export class ScriptedRing implements PacketSource {
   discarded = 0;
   /** Payloads to be multicast, one per packet. */
   readonly waiting: string[] = [];
-  private wakeAtMs = Number.POSITIVE_INFINITY;
-  private lastTokenSeq = -1;
-  private lastSeq = 0;
-  private members: readonly number[] = [];
+  #wakeAtMs = Number.POSITIVE_INFINITY;
+  #lastTokenSeq = -1;
+  #lastSeq = 0;
+  #members: readonly number[] = [];
 
   constructor(options: ScriptedRingOptions = {}) {
     const { nodeId = 1, nodeCount = 3, settings = {}, configured, source } = options;
@@ -78,21 +78,21 @@ export class ScriptedRing implements PacketSource {
       {
         multicast: ({ bytes, offsets, lengths, count }) => {
           for (let i = 0; i < count; i++)
-            this.record("all", bytes.slice(offsets[i], offsets[i]! + lengths[i]!));
+            this.#record("all", bytes.slice(offsets[i], offsets[i]! + lengths[i]!));
         },
         multicastControl: (packet) => {
-          this.record("all", packet.slice());
+          this.#record("all", packet.slice());
           this.looped.push(packet.slice());
         },
         isListed: () => true,
         sendToken: (to, token, length) => {
           if (configured && !configured.includes(to)) return false;
-          this.record(to, token.slice(0, length));
+          this.#record(to, token.slice(0, length));
           return true;
         },
         now: () => this.nowMs,
         wakeAt: (deadlineMs) => {
-          this.wakeAtMs = Math.min(this.wakeAtMs, deadlineMs);
+          this.#wakeAtMs = Math.min(this.#wakeAtMs, deadlineMs);
         },
         persistRingSequence: (sequence) => this.trace.push(`persist ${sequence}`),
         discardPending: () => {
@@ -102,13 +102,13 @@ export class ScriptedRing implements PacketSource {
         log: (level, text) => this.logs.push(`${level} ${text}`),
         malformed: (_, reason) => this.malformed.push(reason),
       },
-      this.upperLayer(source ?? this),
+      this.#upperLayer(source ?? this),
       undefined,
       behaviour,
     );
   }
 
-  private upperLayer(source: PacketSource): UpperLayer {
+  #upperLayer(source: PacketSource): UpperLayer {
     return {
       backlogPackets: () => source.backlogPackets(),
       beginVisit: (packets) => source.beginVisit(packets),
@@ -125,9 +125,9 @@ export class ScriptedRing implements PacketSource {
     };
   }
 
-  private record(to: number | "all", bytes: Uint8Array): void {
+  #record(to: number | "all", bytes: Uint8Array): void {
     this.sent.push({ to, bytes });
-    if (bytes[TYPE_AT] === PacketType.orfToken) this.lastSeq = readToken(bytes).seq;
+    if (bytes[TYPE_AT] === PacketType.orfToken) this.#lastSeq = readToken(bytes).seq;
     const names = ["orf_token", "mcast", "merge_detect", "join", "commit_token", "hold_cancel"];
     this.trace.push(names[bytes[TYPE_AT]!]!);
   }
@@ -163,31 +163,32 @@ export class ScriptedRing implements PacketSource {
   /** Advances the clock and runs the timers that become due. */
   pass(ms: number): this {
     const end = this.nowMs + ms;
-    while (this.wakeAtMs <= end) this.wakeNext();
+    while (this.#wakeAtMs <= end) this.wakeNext();
     this.nowMs = end;
     return this;
   }
 
   /** When a timer fires next. */
   get nextWakeMs(): number {
-    return this.wakeAtMs;
+    return this.#wakeAtMs;
   }
 
   wakeNext(): void {
-    this.nowMs = Math.max(this.nowMs, this.wakeAtMs);
-    this.wakeAtMs = Number.POSITIVE_INFINITY;
+    this.nowMs = Math.max(this.nowMs, this.#wakeAtMs);
+    this.#wakeAtMs = Number.POSITIVE_INFINITY;
     this.ring.wake();
   }
 
   /** Delivers the next token. By default it shows that all members have everything that this node sent. */
   token(fields: Partial<TokenFields> = {}): this {
-    this.lastTokenSeq += this.members.length;
+    this.#lastTokenSeq += this.#members.length;
     return this.duplicateToken(fields);
   }
 
   /** Delivers the last accepted token again. */
   duplicateToken(fields: Partial<TokenFields> = {}): this {
-    const { lastSeq: seq, lastTokenSeq: tokenSeq } = this;
+    const seq = this.#lastSeq;
+    const tokenSeq = this.#lastTokenSeq;
     return this.receive(orfToken({ ringId: this.ring.ringId, seq, tokenSeq, ...fields }));
   }
 
@@ -208,13 +209,13 @@ export class ScriptedRing implements PacketSource {
       }
     }
     this.loopBack();
-    this.members = members.filter((id) => !failed.includes(id));
+    this.#members = members.filter((id) => !failed.includes(id));
     return this;
   }
 
   /** The commit token comes round for the first time. */
   commit(entry?: (nodeId: number) => Partial<CommitEntry>): this {
-    const { members } = this;
+    const members = this.#members;
     const index = members.indexOf(this.nodeId);
     if (index > 0) {
       const sequence = this.ring.ringId.sequence + 4;
@@ -226,20 +227,20 @@ export class ScriptedRing implements PacketSource {
 
   /** The commit token comes round a second time, and a third time if this node is the representative. */
   recover(entry?: (nodeId: number) => Partial<CommitEntry>): this {
-    const { members } = this;
+    const members = this.#members;
     const index = members.indexOf(this.nodeId);
     const { ringId } = this.ring;
     const count = members.length;
     this.receive(commitToken(ringId, members, count, count + index, entry));
     if (index === 0) this.receive(commitToken(ringId, members, count, 2 * count, entry));
-    this.lastSeq = 0;
-    this.lastTokenSeq = index === 0 ? -1 : index - 1 - count;
+    this.#lastSeq = 0;
+    this.#lastTokenSeq = index === 0 ? -1 : index - 1 - count;
     return this;
   }
 
   /** The four visits after which there is nothing left to recover. */
   install(): this {
-    this.token({ aru: 0xffffffff, aruAddr: this.members[0]! });
+    this.token({ aru: 0xffffffff, aruAddr: this.#members[0]! });
     for (let i = 0; i < 3; i++) this.token();
     return this;
   }

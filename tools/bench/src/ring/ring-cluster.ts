@@ -16,38 +16,38 @@ export interface Contender {
 
 /** One kind of daemon on the hosts of a lab; times in milliseconds. */
 export class RingCluster implements AsyncDisposable {
-  private readonly members: readonly number[];
+  readonly #members: readonly number[];
+  readonly #lab: Lab;
+  readonly #contender: Contender;
 
-  constructor(
-    private readonly lab: Lab,
-    private readonly contender: Contender,
-    tokenTimeoutMs: number,
-  ) {
-    this.members = lab.numbers;
+  constructor(lab: Lab, contender: Contender, tokenTimeoutMs: number) {
+    this.#lab = lab;
+    this.#contender = contender;
+    this.#members = lab.numbers;
     lab.writeConfig({ realTime: true, tokenTimeoutMs });
   }
 
   /** Host of the node that fails, leaves and comes back. */
   get last(): number {
-    return this.members.length;
+    return this.#members.length;
   }
 
   get others(): readonly number[] {
-    return this.members.slice(0, -1);
+    return this.#members.slice(0, -1);
   }
 
   /** @returns when the daemons were started, when the last of them was up, when the last had the ring */
   async startAll(): Promise<{ startedMs: number; upMs: number; formedMs: number }> {
     const startedMs = Date.now();
-    for (const number of this.members) this.start(number);
-    const formedMs = await this.formed(this.members);
-    return { startedMs, upMs: Math.max(...this.members.map((number) => this.upMs(number))), formedMs };
+    for (const number of this.#members) this.start(number);
+    const formedMs = await this.formed(this.#members);
+    return { startedMs, upMs: Math.max(...this.#members.map((number) => this.upMs(number))), formedMs };
   }
 
   start(number: number): void {
-    const { kind, realTime } = this.contender;
+    const { kind, realTime } = this.#contender;
     const priority = realTime && kind === "ts" ? REAL_TIME : {};
-    this.lab.host(number).start(kind, priority);
+    this.#lab.host(number).start(kind, priority);
   }
 
   /** The time at which the daemon logged that its network interface is up, just before its first packet. */
@@ -59,21 +59,21 @@ export class RingCluster implements AsyncDisposable {
 
   /** Waits until these nodes form a ring, and returns the time at which the last of them formed it. */
   async formed(members: readonly number[]): Promise<number> {
-    const rings = await this.lab.waitForRing(members, RING_LIMIT_MS);
+    const rings = await this.#lab.waitForRing(members, RING_LIMIT_MS);
     return Math.max(...rings.map(({ formedAtMs }) => formedAtMs));
   }
 
   /** Waits until these nodes have synchronized their ring, and returns how long the slowest of them took. */
   async synchronized(members: readonly number[]): Promise<number> {
-    const rings = await this.lab.waitForRing(members, RING_LIMIT_MS);
+    const rings = await this.#lab.waitForRing(members, RING_LIMIT_MS);
     return Math.max(...rings.map(({ formedAtMs, completedAtMs }) => completedAtMs - formedAtMs));
   }
 
   /** Starts a process on each host. Together they have `count` members, each host's in groups of their own. */
   async joinMembers(count: number): Promise<void> {
-    const client = await clientCommand(this.contender.kind, "cpg-members");
-    const hosts = this.lab.hosts.length;
-    for (const [index, host] of this.lab.hosts.entries()) {
+    const client = await clientCommand(this.#contender.kind, "cpg-members");
+    const hosts = this.#lab.hosts.length;
+    for (const [index, host] of this.#lab.hosts.entries()) {
       const share = Math.floor(count / hosts) + (index < count % hosts ? 1 : 0);
       const process = host.spawn([...client, "--count", String(share)], `cpg-members on host ${host.number}`);
       await process.waitForLog(/^ready$/, { timeoutMs: RING_LIMIT_MS });
@@ -86,7 +86,7 @@ export class RingCluster implements AsyncDisposable {
   }
 
   node(number: number): DaemonNode {
-    return this.lab.node(number);
+    return this.#lab.node(number);
   }
 
   /** Measures the median latency of single messages on an idle ring, with the same C client for both daemons. */
@@ -94,7 +94,7 @@ export class RingCluster implements AsyncDisposable {
     const client = await clientCommand("c", "cpg-latency");
     const args = ["--count", String(count), "--interval", String(pauseMs)];
     const timeoutMs = count * pauseMs + RING_LIMIT_MS;
-    const output = await this.lab.host(WATCHED_HOST).run([...client, ...args], { timeoutMs });
+    const output = await this.#lab.host(WATCHED_HOST).run([...client, ...args], { timeoutMs });
     return median(/^latency (.*)$/m.exec(output)?.[1]?.split(" ").map(Number) ?? []) / 1000;
   }
 
@@ -103,15 +103,15 @@ export class RingCluster implements AsyncDisposable {
    * was lost for all that time.
    */
   async loaded(senders: number, sizeBytes: number, seconds: number): Promise<number | undefined> {
-    const client = await clientCommand(this.contender.kind, "cpg-bench");
+    const client = await clientCommand(this.#contender.kind, "cpg-bench");
     // Allow time for the clients to start, so that all of them are sending in the last second.
     const totalSeconds = seconds + (senders - 1) * 0.5;
     const args = ["--size", String(sizeBytes), "--seconds", String(totalSeconds)];
     const timeoutMs = totalSeconds * 1000 + RING_LIMIT_MS;
     let firstEndMs = Number.POSITIVE_INFINITY;
-    const arrivals = await this.watchTokens(async () => {
-      const runs = this.members.slice(0, senders).map(async (number) => {
-        await this.lab.host(number).run([...client, ...args], { timeoutMs });
+    const arrivals = await this.#watchTokens(async () => {
+      const runs = this.#members.slice(0, senders).map(async (number) => {
+        await this.#lab.host(number).run([...client, ...args], { timeoutMs });
         firstEndMs = Math.min(firstEndMs, Date.now());
       });
       await Promise.all(runs);
@@ -122,9 +122,9 @@ export class RingCluster implements AsyncDisposable {
   }
 
   /** Runs something while the tokens that arrive at the watched host are recorded. */
-  private async watchTokens(action: () => Promise<void>): Promise<TokenArrival[]> {
-    const { identity } = this.lab;
-    const watch = this.lab.spawnAtSwitch(
+  async #watchTokens(action: () => Promise<void>): Promise<TokenArrival[]> {
+    const { identity } = this.#lab;
+    const watch = this.#lab.spawnAtSwitch(
       [
         await compileCProgram("token-watch"),
         ...["--interface", identity.portName(WATCHED_HOST)],
@@ -151,8 +151,8 @@ export class RingCluster implements AsyncDisposable {
 
   /** Kills the daemons and removes what killed daemons leave behind. */
   async [Symbol.asyncDispose](): Promise<void> {
-    const nodes = this.lab.hosts.flatMap((host) => host.nodes).filter((node) => node.process.running);
+    const nodes = this.#lab.hosts.flatMap((host) => host.nodes).filter((node) => node.process.running);
     await Promise.all(nodes.map((node) => node.kill("SIGKILL")));
-    for (const host of this.lab.hosts) await host.run(["find", "/dev/shm", "-mindepth", "1", "-delete"]);
+    for (const host of this.#lab.hosts) await host.run(["find", "/dev/shm", "-mindepth", "1", "-delete"]);
   }
 }

@@ -27,9 +27,9 @@ export class StressHistory {
   messageCount = 0;
   /** The group's members, sorted, as the last change has them: "1:77 2:78". */
   members = "";
-  private readonly lines: readonly string[];
-  private readonly ownPrefix: string;
-  private next = 0;
+  readonly #lines: readonly string[];
+  readonly #ownPrefix: string;
+  #next = 0;
 
   /** @param address the client's own, "NODEID:PID" */
   constructor(
@@ -37,21 +37,21 @@ export class StressHistory {
     readonly address: string,
     lines: readonly string[],
   ) {
-    this.lines = lines;
-    this.ownPrefix = `message ${address.replace(":", " ")} `;
+    this.#lines = lines;
+    this.#ownPrefix = `message ${address.replace(":", " ")} `;
   }
 
   /** Reads the lines that came since the last call. */
   read(): this {
-    while (this.next < this.lines.length) this.readLine(this.lines[this.next++]!);
+    while (this.#next < this.#lines.length) this.#readLine(this.#lines[this.#next++]!);
     return this;
   }
 
-  private readLine(line: string): void {
+  #readLine(line: string): void {
     if (line.startsWith("message ")) {
       this.epochs.at(-1)!.events.push(line);
       this.messageCount++;
-      if (line.startsWith(this.ownPrefix)) this.ownCount++;
+      if (line.startsWith(this.#ownPrefix)) this.ownCount++;
     } else if (line.startsWith("confchg ")) {
       this.epochs.at(-1)!.events.push(line);
       const members = /^confchg members(.*) left/.exec(line)?.[1] ?? "";

@@ -68,127 +68,127 @@ export async function runStress(options: StressRunOptions): Promise<StressResult
 }
 
 class StressRun {
-  private readonly nodes: readonly StressNode[];
-  private readonly findings: string[] = [];
-  private readonly journal: string[] = [];
-  private readonly startMs = performance.now();
-  private quiet = false;
+  readonly #nodes: readonly StressNode[];
+  readonly #findings: string[] = [];
+  readonly #journal: string[] = [];
+  readonly #startMs = performance.now();
+  #quiet = false;
+  readonly #lab: Lab;
+  readonly #options: StressRunOptions;
 
-  constructor(
-    private readonly lab: Lab,
-    mix: readonly DaemonKind[],
-    private readonly options: StressRunOptions,
-  ) {
+  constructor(lab: Lab, mix: readonly DaemonKind[], options: StressRunOptions) {
+    this.#lab = lab;
+    this.#options = options;
     const limitMs = options.minutes * 60_000 + 2 * SETTLE_MS;
-    this.nodes = lab.hosts.map(
-      (host, index) => new StressNode(host, mix[index]!, limitMs, (text) => this.findings.push(text)),
+    this.#nodes = lab.hosts.map(
+      (host, index) => new StressNode(host, mix[index]!, limitMs, (text) => this.#findings.push(text)),
     );
   }
 
   async run(): Promise<StressResult> {
     try {
-      for (const node of this.nodes) node.start();
-      await this.oneRing();
-      const load = this.nodes.map((node) => this.sendLoad(node));
-      await this.faults();
-      await this.oneRing();
-      this.note("one ring again");
-      this.quiet = true;
+      for (const node of this.#nodes) node.start();
+      await this.#oneRing();
+      const load = this.#nodes.map((node) => this.#sendLoad(node));
+      await this.#faults();
+      await this.#oneRing();
+      this.#note("one ring again");
+      this.#quiet = true;
       await Promise.all(load);
-      await this.finalMessages();
-      await this.oneRing();
+      await this.#finalMessages();
+      await this.#oneRing();
     } catch (error) {
-      this.findings.push(error instanceof Error ? error.message : String(error));
+      this.#findings.push(error instanceof Error ? error.message : String(error));
     }
-    const records = this.nodes.flatMap((node) => node.records());
-    this.findings.push(...disagreements(records, this.options.synchronyWithC));
-    for (const node of this.nodes) await node.end("SIGTERM");
-    if (this.options.keepIn !== undefined) for (const node of this.nodes) node.keep(this.options.keepIn);
-    const daemons = this.lab.hosts.flatMap((host) => host.nodes);
-    this.findings.push(...daemons.flatMap(loggedErrors));
+    const records = this.#nodes.flatMap((node) => node.records());
+    this.#findings.push(...disagreements(records, this.#options.synchronyWithC));
+    for (const node of this.#nodes) await node.end("SIGTERM");
+    if (this.#options.keepIn !== undefined) for (const node of this.#nodes) node.keep(this.#options.keepIn);
+    const daemons = this.#lab.hosts.flatMap((host) => host.nodes);
+    this.#findings.push(...daemons.flatMap(loggedErrors));
     return {
-      findings: this.findings,
-      journal: this.journal,
+      findings: this.#findings,
+      journal: this.#journal,
       messages: records.reduce((sum, { history }) => sum + history.ownCount, 0),
       rings: new Set(records.flatMap(({ rings }) => rings)).size,
     };
   }
 
   /** Sends batch after batch, each once the last has come back. Most are small; some overfill the queues. */
-  private async sendLoad(node: StressNode): Promise<void> {
-    for (let turn = 0; !this.quiet; turn++) {
+  async #sendLoad(node: StressNode): Promise<void> {
+    for (let turn = 0; !this.#quiet; turn++) {
       await node.send(turn % 8 === 7 ? LARGE_BATCH : 1 + (turn % SMALL_BATCH));
       await pause(Math.random() * PAUSE_MAX_MS);
     }
   }
 
-  private async faults(): Promise<void> {
-    const { seed, minutes, tokenTimeoutMs = TOKEN_MS } = this.options;
+  async #faults(): Promise<void> {
+    const { seed, minutes, tokenTimeoutMs = TOKEN_MS } = this.#options;
     const { processes, network } = faultSchedule({
       seed,
-      hostCount: this.nodes.length,
+      hostCount: this.#nodes.length,
       durationMs: minutes * 60_000,
       tokenTimeoutMs,
     });
-    await Promise.all([this.doInTurn(processes), this.doInTurn(network)]);
+    await Promise.all([this.#doInTurn(processes), this.#doInTurn(network)]);
   }
 
-  private async doInTurn(faults: readonly ScheduledFault[]): Promise<void> {
+  async #doInTurn(faults: readonly ScheduledFault[]): Promise<void> {
     const originMs = performance.now();
     const until = (timeMs: number) => pause(Math.max(0, originMs + timeMs - performance.now()));
     for (const { fault, startMs, endMs } of faults) {
       await until(startMs);
-      this.note(describeFault(fault));
-      await this.begin(fault);
+      this.#note(describeFault(fault));
+      await this.#begin(fault);
       await until(endMs);
-      this.note(`end: ${describeFault(fault)}`);
-      await this.end(fault);
+      this.#note(`end: ${describeFault(fault)}`);
+      await this.#end(fault);
     }
   }
 
-  private async begin(fault: Fault): Promise<void> {
+  async #begin(fault: Fault): Promise<void> {
     switch (fault.kind) {
       case "cut":
-        return await this.lab.cut(...fault.parts);
+        return await this.#lab.cut(...fault.parts);
       case "loss":
-        await Promise.all(fault.hosts.map((host) => this.lab.loss(host, fault.fraction)));
+        await Promise.all(fault.hosts.map((host) => this.#lab.loss(host, fault.fraction)));
         return;
       case "pause":
-        for (const node of this.at(fault.hosts)) node.signal("SIGSTOP");
+        for (const node of this.#at(fault.hosts)) node.signal("SIGSTOP");
         return;
       default: {
         const signal = fault.kind === "kill" ? "SIGKILL" : "SIGTERM";
-        await Promise.all(this.at(fault.hosts).map((node) => node.end(signal)));
+        await Promise.all(this.#at(fault.hosts).map((node) => node.end(signal)));
       }
     }
   }
 
-  private async end(fault: Fault): Promise<void> {
+  async #end(fault: Fault): Promise<void> {
     switch (fault.kind) {
       case "cut":
       case "loss":
-        return await this.lab.heal();
+        return await this.#lab.heal();
       case "pause":
-        for (const node of this.at(fault.hosts)) node.signal("SIGCONT");
+        for (const node of this.#at(fault.hosts)) node.signal("SIGCONT");
         return;
       default:
-        for (const node of this.at(fault.hosts)) node.start();
+        for (const node of this.#at(fault.hosts)) node.start();
     }
   }
 
-  private at(hosts: readonly number[]): StressNode[] {
-    return this.nodes.filter((node) => hosts.includes(node.number));
+  #at(hosts: readonly number[]): StressNode[] {
+    return this.#nodes.filter((node) => hosts.includes(node.number));
   }
 
   /** Waits until all nodes are in one synchronised ring of all. @throws Error when that takes too long */
-  private async oneRing(): Promise<void> {
+  async #oneRing(): Promise<void> {
     const deadline = performance.now() + SETTLE_MS;
-    const members = this.nodes.map((node) => node.number);
+    const members = this.#nodes.map((node) => node.number);
     for (;;) {
-      for (const { daemon } of this.nodes) {
+      for (const { daemon } of this.#nodes) {
         await daemon.waitForMembers(members, Math.max(0, deadline - performance.now()));
       }
-      const rings = this.nodes.map(({ daemon }) => daemon.ring);
+      const rings = this.#nodes.map(({ daemon }) => daemon.ring);
       const ringIds = new Set(rings.map(({ ringId }) => ringId));
       const whole = rings.every((ring) => ring.synchronised && ring.members.join() === members.join());
       if (ringIds.size === 1 && whole) return;
@@ -200,16 +200,16 @@ class StressRun {
   }
 
   /** Waits until every client has a final message from every other, which shows that all earlier ones arrived. */
-  private async finalMessages(): Promise<void> {
+  async #finalMessages(): Promise<void> {
     const limit = { timeoutMs: SETTLE_MS };
-    const senders = await Promise.all(this.nodes.map((node) => node.sender()));
+    const senders = await Promise.all(this.#nodes.map((node) => node.sender()));
     const addresses = senders.map(({ history }) => history.address).sort();
     for (const { kind, process, history } of senders) {
       const whole = () => isComplete(history.read().members.split(" "), addresses, kind) || undefined;
       await process.log.until(whole, `group of ${addresses}`, limit);
     }
     const lines = await Promise.all(
-      this.nodes.map(async (node, index) => {
+      this.#nodes.map(async (node, index) => {
         const { nodeId, pid, history } = senders[index]!;
         const counter = history.read().ownCount;
         await node.send(1);
@@ -221,10 +221,10 @@ class StressRun {
     );
   }
 
-  private note(what: string): void {
-    const line = `${((performance.now() - this.startMs) / 1000).toFixed(1)} s: ${what}`;
-    this.journal.push(line);
-    this.options.note?.(line);
+  #note(what: string): void {
+    const line = `${((performance.now() - this.#startMs) / 1000).toFixed(1)} s: ${what}`;
+    this.#journal.push(line);
+    this.#options.note?.(line);
   }
 }
 

@@ -99,16 +99,16 @@ interface Comparison {
 class SharedEvents {
   readonly title: string;
   readonly lines: readonly string[];
-  private readonly known: ReadonlySet<string>;
-  private readonly isC: boolean;
-  private readonly departed: (sender: string) => boolean;
-  private readonly onC: ReadonlySet<string>;
+  readonly #known: ReadonlySet<string>;
+  readonly #isC: boolean;
+  readonly #departed: (sender: string) => boolean;
+  readonly #onC: ReadonlySet<string>;
   /** Whether this client lost a message of a departed node. All later ones of departed nodes are then lost too. */
-  private behindLoss = false;
+  #behindLoss = false;
   /** Nodes that the client's daemon knows to have processes in the group; C drops what others send. */
-  private readonly knownNodes: ReadonlySet<string>;
+  readonly #knownNodes: ReadonlySet<string>;
   /** Senders that the client has heard since the two daemons came together. */
-  private readonly heard = new Set<string>();
+  readonly #heard = new Set<string>();
 
   constructor(
     { history, kind }: ClientRecord,
@@ -121,11 +121,11 @@ class SharedEvents {
     const joins = late.map(({ address }) => joinOf(address, events));
     const shared = events.slice(Math.max(-1, ...joins) + 1);
     this.lines = changes ? shared : shared.filter((line) => seenMessage(line) !== undefined);
-    this.known = new Set(this.lines);
-    this.isC = kind === "c";
-    this.departed = departed;
-    this.onC = onC;
-    this.knownNodes = nodesInGroup(history.epochs, ring);
+    this.#known = new Set(this.lines);
+    this.#isC = kind === "c";
+    this.#departed = departed;
+    this.#onC = onC;
+    this.#knownNodes = nodesInGroup(history.epochs, ring);
     for (const epoch of history.epochs) {
       if (together.has(epoch.ring ?? "")) for (const line of epoch.events) this.hear(line);
     }
@@ -133,7 +133,7 @@ class SharedEvents {
 
   hear(line: string): void {
     const sender = seenMessage(line)?.sender;
-    if (sender !== undefined) this.heard.add(sender);
+    if (sender !== undefined) this.#heard.add(sender);
   }
 
   /**
@@ -147,8 +147,8 @@ class SharedEvents {
     const sender = seenMessage(line)?.sender;
     if (sender === undefined) return false;
     if (!other.heard.has(sender) || (other.isC && !other.knownNodes.has(nodeOf(sender)))) return true;
-    if (!this.isC) return false;
-    if (!this.departed(sender)) return this.onC.has(sender);
+    if (!this.#isC) return false;
+    if (!this.#departed(sender)) return this.#onC.has(sender);
     other.behindLoss = true;
     return true;
   }
@@ -156,7 +156,7 @@ class SharedEvents {
   /** Whether this client may deliver a message. After a loss, it may deliver none from a departed sender. */
   mayHave(line: string | undefined): boolean {
     const sender = seenMessage(line ?? "")?.sender;
-    return !this.behindLoss || sender === undefined || !this.departed(sender);
+    return !this.#behindLoss || sender === undefined || !this.#departed(sender);
   }
 }
 
