@@ -1,19 +1,12 @@
 import { hostname } from "node:os";
 import { isAbsolute, resolve } from "node:path";
 import { chdir } from "node:process";
-import { strerror } from "@corosync/codec";
-import {
-  type ConfigError,
-  type Configuration,
-  findBindAddress,
-  type LoadConfigOptions,
-  loadConfig,
-  localInterfaces,
-  parseIpAddress,
-} from "@corosync/config";
-import { type ClusterNode, StateDirectory } from "@corosync/executive";
+import { strerror } from "@corosync/codec/internal";
+import { type ConfigError, type Configuration, type LoadConfigOptions, loadConfig } from "@corosync/config";
+import { findBindAddress, localInterfaces, parseIpAddress } from "@corosync/config/internal";
+import { type ClusterNode, StateDirectory } from "@corosync/executive/internal";
 import { loadNative, type Native } from "@corosync/native";
-import { KnetTransport } from "@corosync/totem";
+import { KnetTransport } from "@corosync/totem/internal";
 import type { CommandLine } from "./command-line.ts";
 import { DaemonExit, EXIT } from "./exit.ts";
 import { FlightData } from "./logging/flight-data.ts";

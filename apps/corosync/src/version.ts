@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import { CIPHER_NAMES, HASH_NAMES } from "@corosync/crypto";
+import { CIPHER_NAMES, HASH_NAMES } from "@corosync/crypto/internal";
 
 /** The release of Corosync whose wire format, files and tools this daemon works with. */
 const INTEROP_VERSION = "3.1.7";

@@ -1,10 +1,12 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { ByteSpan } from "@corosync/codec";
-import { ConfigMap, storeConfiguration, volatileTotem } from "@corosync/config";
-import { type ClusterNode, createNode, nodeMap, systemPlatform } from "@corosync/executive";
+import { ConfigMap } from "@corosync/config";
+import { storeConfiguration, volatileTotem } from "@corosync/config/internal";
+import { type ClusterNode, createNode, nodeMap, systemPlatform } from "@corosync/executive/internal";
 import { type MemoryTransport, memoryTransport } from "@corosync/ipc";
 import { service as lockService } from "@corosync/lock";
-import { encodeBareRequest, requestHeader, type ServiceEngine } from "@corosync/service";
+import { requestHeader, type ServiceEngine } from "@corosync/service";
+import { encodeBareRequest } from "@corosync/service/internal";
 import { createMemoryNetwork, type EventLoop, openTotem, totemConfig } from "@corosync/totem";
 import { describe, expect, it, onTestFinished } from "vitest";
 

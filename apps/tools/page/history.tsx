@@ -1,4 +1,5 @@
-import { describeCause, describeLeft, type LeftKind, type Reason } from "@corosync/virtual-synchrony";
+import type { LeftKind, Reason } from "@corosync/virtual-synchrony";
+import { describeCause, describeLeft } from "@corosync/virtual-synchrony/internal";
 import type { NodesChange, PageNode, PageRing } from "../src/exporter/page-state.ts";
 
 interface Props {

@@ -1,14 +1,9 @@
 import { readFile } from "node:fs/promises";
 import { CsError, connect } from "@corosync/client";
-import { createCmapEngine, StatisticsMap } from "@corosync/cmap";
-import {
-  bigValue,
-  Icmap,
-  type IcmapNumberType,
-  type IcmapValue,
-  numberValue,
-  stringValue,
-} from "@corosync/icmap";
+import { createCmapEngine } from "@corosync/cmap";
+import { StatisticsMap } from "@corosync/cmap/internal";
+import { Icmap, type IcmapNumberType, type IcmapValue } from "@corosync/icmap";
+import { bigValue, numberValue, stringValue } from "@corosync/icmap/internal";
 import { runCmapctl } from "../src/cmapctl/corosync-cmapctl.ts";
 import { checkedOutput } from "./json-lines.ts";
 import { SingleNode } from "./single-node.ts";

@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import { CsError } from "@corosync/client";
-import { type ClearSubject, createCmapEngine, StatisticsMap } from "@corosync/cmap";
+import { createCmapEngine } from "@corosync/cmap";
+import { type ClearSubject, StatisticsMap } from "@corosync/cmap/internal";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { connectWithRetries } from "../src/cmapctl/connect-with-retries.ts";
 import { nodeWith, run } from "./cmapctl-node.ts";

@@ -1,7 +1,8 @@
 import { once } from "node:events";
 import type { AddressInfo } from "node:net";
 import { connect } from "@corosync/client";
-import { createCmapEngine, StatisticsMap } from "@corosync/cmap";
+import { createCmapEngine } from "@corosync/cmap";
+import { StatisticsMap } from "@corosync/cmap/internal";
 import { createQuorumEngine } from "@corosync/quorum";
 import { describe, expect, it } from "vitest";
 import { createExporter } from "../src/exporter/corosync-exporter.ts";

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { LabProcess } from "@corosync/lab-process";
-import type { SamCluster } from "@corosync/sam";
+import type { SamCluster } from "@corosync/sam/internal";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { endRuns, FAST, LONGEST_MS, Run, run, shell, until } from "./sam-run.ts";
 

@@ -1,5 +1,5 @@
-import type { NodeStatus } from "@corosync/client";
-import { statusFromMaps } from "@corosync/cmap";
+import type { NodeStatus } from "@corosync/client/internal";
+import { statusFromMaps } from "@corosync/cmap/internal";
 
 type Node = NodeStatus["nodes"][number];
 type Link = NodeStatus["links"][number];

@@ -1,4 +1,5 @@
-import type { SamCluster, Supervisor } from "@corosync/sam";
+import type { Supervisor } from "@corosync/sam";
+import type { SamCluster } from "@corosync/sam/internal";
 import { runSam } from "../src/sam/corosync-sam.ts";
 
 const runs: Run[] = [];

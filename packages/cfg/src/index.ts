@@ -1,27 +1,3 @@
 export { CfgClient } from "./client/cfg-client.ts";
-export { RolloutClient, rollout } from "./client/rollout-client.ts";
-export type { ShutdownKind, ShutdownTest } from "./client/shutdown-test.ts";
-export { type CfgServiceEngine, createCfgEngine } from "./engine/cfg-engine.ts";
-export type { CfgEnvironment, ReloadOutcome } from "./engine/environment.ts";
-export * as protocol from "./protocol/index.ts";
-export type { NodeAddresses } from "./protocol/node-addresses.ts";
-export type { CfgNodeStatus, NodeLinkStatus } from "./protocol/node-status.ts";
-export type { RingStatusEntry } from "./protocol/ring-status.ts";
-export {
-  type ConfigurationStore,
-  hasInlineKey,
-  type RolloutEnvironment,
-  type StagedFile,
-  type StampedFile,
-} from "./rollout/environment.ts";
-export {
-  type FileCheck,
-  type FileStamp,
-  type NodeVote,
-  type Proposal,
-  type RolloutOutcome,
-  type RolloutState,
-  supersedes,
-} from "./rollout/messages.ts";
-export { describeRolloutReasons, type RolloutReason } from "./rollout/reasons.ts";
-export { createRolloutEngine, type RolloutServiceEngine } from "./rollout/rollout-engine.ts";
+export { createCfgEngine } from "./engine/cfg-engine.ts";
+export type { CfgEnvironment } from "./engine/environment.ts";

@@ -1,6 +1,9 @@
-import { encodeBareRequest, encodeRequest } from "@corosync/service";
+import { encodeRequest } from "@corosync/service";
+import { encodeBareRequest } from "@corosync/service/internal";
 import { TestClient, TestNode } from "@corosync/service/testing";
-import { type CfgEnvironment, createCfgEngine, protocol, type ReloadOutcome } from "../src/index.ts";
+import type { ReloadOutcome } from "../src/engine/environment.ts";
+import { type CfgEnvironment, createCfgEngine } from "../src/index.ts";
+import * as protocol from "../src/protocol/index.ts";
 
 /** A client with a method for each cfg request. Each returns the result of `request`. */
 export class CfgTestClient extends TestClient {

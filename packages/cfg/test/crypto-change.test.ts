@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { protocol } from "../src/index.ts";
+import * as protocol from "../src/protocol/index.ts";
 import { CfgNode } from "./cfg-node.ts";
 
 const { CRYPTO_PHASE, RING_FN } = protocol;

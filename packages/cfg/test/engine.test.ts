@@ -1,6 +1,6 @@
 import { encodeRequest } from "@corosync/service";
 import { describe, expect, it } from "vitest";
-import { protocol } from "../src/index.ts";
+import * as protocol from "../src/protocol/index.ts";
 import { CfgNode } from "./cfg-node.ts";
 
 const { REQUEST_ID, RING_FN } = protocol;

@@ -1,14 +1,18 @@
-import { requestHeader, responseHeader, writeRequestHeader } from "@corosync/service";
+import { requestHeader, responseHeader } from "@corosync/service";
+import { writeRequestHeader } from "@corosync/service/internal";
 import { TestClient, TestNode, TestRing } from "@corosync/service/testing";
-import { OutOfBandChannel } from "@corosync/virtual-synchrony";
+import { OutOfBandChannel } from "@corosync/virtual-synchrony/internal";
 import {
-  createRolloutEngine,
+  decodeJson,
+  encodeJson,
+  OUTCOME,
   type Proposal,
+  REQUEST_ID,
   type RolloutOutcome,
-  type RolloutServiceEngine,
   type RolloutState,
-} from "../src/index.ts";
-import { decodeJson, encodeJson, OUTCOME, REQUEST_ID, STATE } from "../src/rollout/messages.ts";
+  STATE,
+} from "../src/rollout/messages.ts";
+import { createRolloutEngine, type RolloutServiceEngine } from "../src/rollout/rollout-engine.ts";
 import { MemoryDisk, MemoryStore } from "../src/testing/index.ts";
 
 /** A file for these tests. It is long enough to take several chunks. */

@@ -1,4 +1,5 @@
-import { csErrorCode, requestHeader } from "@corosync/service";
+import { requestHeader } from "@corosync/service";
+import { csErrorCode } from "@corosync/service/internal";
 import { TestClient, TestNode } from "@corosync/service/testing";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";

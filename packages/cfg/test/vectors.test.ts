@@ -1,12 +1,7 @@
-import {
-  encodeBareRequest,
-  encodeRequest,
-  requestHeader,
-  requireOk,
-  responseHeader,
-} from "@corosync/service";
+import { encodeRequest, requestHeader, responseHeader } from "@corosync/service";
+import { encodeBareRequest, requireOk } from "@corosync/service/internal";
 import { describe, expect, it } from "vitest";
-import { protocol } from "../src/index.ts";
+import * as protocol from "../src/protocol/index.ts";
 import { bytesOf, hexOf, ipcMessages, type RecordedMessage, ringMessages } from "./recorded-messages.ts";
 
 const { RING_FN } = protocol;

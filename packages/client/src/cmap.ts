@@ -1,5 +1,5 @@
 import { CmapClient } from "@corosync/cmap";
-import { type LoadOptions, startLoad } from "@corosync/pload";
+import { type LoadOptions, startLoad } from "@corosync/pload/internal";
 import type { ServiceConnector } from "@corosync/service";
 
 /** The configuration map of the node, and its statistics. */

@@ -1,13 +1,8 @@
 import { CfgClient } from "@corosync/cfg";
 import { connectStream, serviceAddress } from "@corosync/ipc";
 import { Quorum } from "@corosync/quorum";
-import {
-  CsError,
-  type EventOf,
-  type EventType,
-  type ListenOptions,
-  type ServiceClient,
-} from "@corosync/service";
+import { CsError, type ListenOptions, type ServiceClient } from "@corosync/service";
+import type { EventOf, EventType } from "@corosync/service/internal";
 import { Votequorum } from "@corosync/votequorum";
 import type { ReconnectOptions } from "./back-off.ts";
 import { Cmap, Pload } from "./cmap.ts";

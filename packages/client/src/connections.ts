@@ -2,15 +2,12 @@ import type { ClientConnection } from "@corosync/ipc";
 import {
   CsError,
   type Disconnected,
-  Listeners,
-  pause,
   type Reconnected,
   type ServiceConnector,
   type Session,
   type SessionHandler,
-  SharedConnection,
-  whenAborted,
 } from "@corosync/service";
+import { Listeners, pause, SharedConnection, whenAborted } from "@corosync/service/internal";
 import { BackOff, type ReconnectOptions } from "./back-off.ts";
 import { isTransient, ReconnectingSession, type SessionEnvironment } from "./reconnecting-session.ts";
 

@@ -1,13 +1,5 @@
-import {
-  CpgGroup,
-  type CpgGroupOptions,
-  type CpgMember,
-  type GroupEntry,
-  type GroupName,
-  iterateGroups,
-  readLocalNodeId,
-  readMembership,
-} from "@corosync/cpg";
+import { CpgGroup, type CpgGroupOptions, type CpgMember, type GroupName } from "@corosync/cpg";
+import { type GroupEntry, iterateGroups, readLocalNodeId, readMembership } from "@corosync/cpg/internal";
 import type { ServiceConnector } from "@corosync/service";
 
 /** Options of `join`. */

@@ -1,24 +1,22 @@
+export type { CfgClient } from "@corosync/cfg";
 export type {
-  CfgClient,
   CfgNodeStatus,
   NodeLinkStatus,
   RingStatusEntry,
   ShutdownKind,
   ShutdownTest,
-} from "@corosync/cfg";
+} from "@corosync/cfg/internal";
+export type { CmapClient } from "@corosync/cmap";
 export type {
   CmapChange,
-  CmapClient,
   CmapInput,
   CmapKey,
   CmapListOptions,
-  CmapMapName,
   CmapTracking,
   CmapTrackOptions,
   CmapType,
   CmapValue,
-  NodeStatus,
-} from "@corosync/cmap";
+} from "@corosync/cmap/internal";
 export type {
   ChangeReason,
   CpgChange,
@@ -30,10 +28,11 @@ export type {
   CpgMembership,
   CpgMessage,
   CpgReceiver,
-  GroupEntry,
   GroupName,
 } from "@corosync/cpg";
-export type { LoadOptions } from "@corosync/pload";
+export type { GroupEntry } from "@corosync/cpg/internal";
+export type { LoadOptions } from "@corosync/pload/internal";
+export type { Quorum } from "@corosync/quorum";
 export type {
   CauseKind,
   JoinedKind,
@@ -41,12 +40,11 @@ export type {
   MembersChange,
   MembershipReason,
   NodesReason,
-  Quorum,
   QuorumChange,
   QuorumEvent,
   Reason,
   RingIdentity,
-} from "@corosync/quorum";
+} from "@corosync/quorum/internal";
 export {
   CsError,
   type CsErrorCode,
@@ -57,12 +55,10 @@ export {
   type ListenOptions,
   type Reconnected,
   type ServiceClient,
-  type ServiceConnector,
-  type Session,
-  type SessionHandler,
   type Subscription,
   type SubscriptionEvent,
 } from "@corosync/service";
+export type { Votequorum } from "@corosync/votequorum";
 export type {
   DeviceEvents,
   DeviceInformation,
@@ -71,29 +67,17 @@ export type {
   VoteInformation,
   VoteMembersChange,
   VoteQuorumChange,
-  Votequorum,
   VotequorumEvent,
   VoteRingId,
   VoterState,
-} from "@corosync/votequorum";
-export { deviceStateText, voteFlagNames } from "@corosync/votequorum";
+} from "@corosync/votequorum/internal";
 export type { ReconnectOptions } from "./back-off.ts";
 export type { Cmap, Pload } from "./cmap.ts";
 export { type Cluster, type ConnectOptions, connect } from "./connect.ts";
-export type { ClusterEvent, OpenConnection } from "./connections.ts";
+export type { ClusterEvent } from "./connections.ts";
 export type { Cpg, CpgJoinOptions, GroupListOptions } from "./cpg.ts";
 export type { MembershipEvent } from "./membership/event-order.ts";
 export type { Membership, MembershipOptions } from "./membership/membership.ts";
 export type { MembershipRecord } from "./membership/membership-history.ts";
 export type { Health, HealthOptions, ReadinessCheck, Unready } from "./monitoring/health.ts";
-export { CLUSTER_METRICS, type MetricDefinition, type MetricSample } from "./monitoring/metrics.ts";
-export {
-  nameOrAddress,
-  presentQuorum,
-  readMaps,
-  readNodeStatus,
-  readNodes,
-  type StatusServices,
-  withServices,
-} from "./monitoring/read-status.ts";
 export { type MetricsRegistry, registerMetrics } from "./monitoring/register-metrics.ts";

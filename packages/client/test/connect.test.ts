@@ -1,5 +1,7 @@
-import { connect, type OpenConnection } from "@corosync/client";
-import { type ConnectionHandler, CsError, type MemoryTransport, memoryTransport } from "@corosync/ipc";
+import { connect } from "@corosync/client";
+import type { OpenConnection } from "@corosync/client/internal";
+import { type ConnectionHandler, type MemoryTransport, memoryTransport } from "@corosync/ipc";
+import { CsError } from "@corosync/ipc/internal";
 import { describe, expect, it } from "vitest";
 
 /** A service that answers local_get with its node id, over a memory transport. */

@@ -1,10 +1,11 @@
 import { createCpgEngine } from "@corosync/cpg";
-import { type ConnectionHandler, CsError, type MemoryTransport, memoryTransport } from "@corosync/ipc";
+import { type ConnectionHandler, type MemoryTransport, memoryTransport } from "@corosync/ipc";
+import { CsError } from "@corosync/ipc/internal";
 import { createQuorumEngine } from "@corosync/quorum";
 import type { ServiceEngine } from "@corosync/service";
 import { TestNode, TestRing } from "@corosync/service/testing";
 import { createVotequorumEngine } from "@corosync/votequorum";
-import type { OpenConnection } from "../src/index.ts";
+import type { OpenConnection } from "../src/connections.ts";
 
 /** One daemon: the engines of cpg, quorum, votequorum and what the test adds, behind transports in memory. */
 class DaemonNode extends TestNode {

@@ -1,11 +1,6 @@
 import { type Cluster, CsError, connect, type ServiceClient } from "@corosync/client";
-import {
-  ask,
-  encodeBareRequest,
-  type Subscription,
-  type SubscriptionEvent,
-  subscribe,
-} from "@corosync/service";
+import { ask, type Subscription, type SubscriptionEvent, subscribe } from "@corosync/service";
+import { encodeBareRequest } from "@corosync/service/internal";
 import { afterEach, describe, expect, it } from "vitest";
 import { FakeExecutive } from "./fake-executive.ts";
 

@@ -1,5 +1,6 @@
-import { CmapClient, type CmapTracking, type CmapType, protocol, StatisticsMap } from "@corosync/cmap";
-import { bigValue, numberValue, stringValue } from "@corosync/icmap";
+import { CmapClient } from "@corosync/cmap";
+import { type CmapTracking, type CmapType, protocol, StatisticsMap } from "@corosync/cmap/internal";
+import { bigValue, numberValue, stringValue } from "@corosync/icmap/internal";
 import { TestConnector } from "@corosync/service/testing";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";

@@ -1,6 +1,8 @@
-import { type CmapEngineOptions, createCmapEngine, protocol } from "@corosync/cmap";
+import { type CmapEngineOptions, createCmapEngine } from "@corosync/cmap";
+import { protocol } from "@corosync/cmap/internal";
 import type { IcmapValue } from "@corosync/icmap";
-import { decodeResponse, encodeRequest, responseError } from "@corosync/service";
+import { decodeResponse, encodeRequest } from "@corosync/service";
+import { responseError } from "@corosync/service/internal";
 import { TestClient, TestNode } from "@corosync/service/testing";
 
 /** A client with a method for each cmap request. */

@@ -1,5 +1,6 @@
-import { protocol } from "@corosync/cmap";
-import { bigValue, Icmap, numberValue, stringValue } from "@corosync/icmap";
+import { protocol } from "@corosync/cmap/internal";
+import { Icmap } from "@corosync/icmap";
+import { bigValue, numberValue, stringValue } from "@corosync/icmap/internal";
 import { describe, expect, it } from "vitest";
 import { ConfigurationMap } from "../src/engine/configuration-map.ts";
 import { CmapNode } from "./cmap-node.ts";

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
-import { protocol, StatisticsMap } from "@corosync/cmap";
-import { bigValue, numberValue, stringValue } from "@corosync/icmap";
+import { protocol, StatisticsMap } from "@corosync/cmap/internal";
+import { bigValue, numberValue, stringValue } from "@corosync/icmap/internal";
 import { encodeRequest, requestHeader } from "@corosync/service";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";

@@ -1,19 +1,7 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import {
-  array,
-  ByteSpan,
-  bytes,
-  CodecError,
-  i32,
-  list,
-  struct,
-  u8,
-  u16,
-  u32,
-  u64,
-  u64Bits,
-} from "./index.ts";
+import { u64Bits } from "./fields.ts";
+import { array, ByteSpan, bytes, CodecError, i32, list, struct, u8, u16, u32, u64 } from "./index.ts";
 
 const ringId = struct("ring id", 12, { representative: [0, u32], sequence: [4, u64] });
 const sample = struct("sample", 40, {

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { inspect } from "node:util";
-import { stringValue } from "@corosync/icmap";
+import { stringValue } from "@corosync/icmap/internal";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { ConfigMap } from "./config-map.ts";

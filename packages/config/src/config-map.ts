@@ -1,4 +1,5 @@
-import { type Icmap, type IcmapValue, isValidKey, plainValue, TypedMap } from "@corosync/icmap";
+import { type Icmap, type IcmapValue, TypedMap } from "@corosync/icmap";
+import { isValidKey, plainValue } from "@corosync/icmap/internal";
 import { type FilePosition, quotingError } from "./config-error.ts";
 import type { ServiceSection } from "./parser/service-section.ts";
 

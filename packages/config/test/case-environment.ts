@@ -1,4 +1,5 @@
-import { type ConfigEnvironment, parseIpAddress } from "../src/index.ts";
+import { parseIpAddress } from "../src/evaluation/addresses/ip-address.ts";
+import type { ConfigEnvironment } from "../src/evaluation/environment.ts";
 import type { ConfigCase } from "./config-cases.ts";
 
 const address = (text: string) => {

@@ -1,5 +1,6 @@
 import { readFileSync } from "node:fs";
-import { type IcmapValue, plainValue } from "@corosync/icmap";
+import type { IcmapValue } from "@corosync/icmap";
+import { plainValue } from "@corosync/icmap/internal";
 import { describe, expect, it } from "vitest";
 import type { ConfigMap } from "../src/index.ts";
 import { type ConfigCase, configCases } from "./config-cases.ts";

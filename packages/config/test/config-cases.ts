@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import type { ConfigurationFiles } from "../src/index.ts";
+import type { ConfigurationFiles } from "../src/parser/parse-configuration.ts";
 
 /** What the C daemon did with one file, as recorded. */
 export interface ConfigCase {

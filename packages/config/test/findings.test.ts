@@ -1,9 +1,10 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { ConfigError } from "../src/config-error.ts";
+import { evaluate } from "../src/evaluation/evaluate.ts";
 import { findAll } from "../src/findings/find-all.ts";
 import type { Finding } from "../src/findings/finding.ts";
-import { evaluate, parseConfiguration } from "../src/index.ts";
+import { parseConfiguration } from "../src/parser/parse-configuration.ts";
 import { caseEnvironment } from "./case-environment.ts";
 import { type ConfigCase, caseAccounts, caseFiles, configCases } from "./config-cases.ts";
 import { outcomeOf } from "./printed-outcome.ts";

@@ -1,6 +1,7 @@
 import { describe, expect, it } from "vitest";
+import { evaluate } from "../src/evaluation/evaluate.ts";
 import { findAll } from "../src/findings/find-all.ts";
-import { evaluate, parseConfiguration } from "../src/index.ts";
+import { parseConfiguration } from "../src/parser/parse-configuration.ts";
 import { caseEnvironment } from "./case-environment.ts";
 import { caseAccounts, configCases } from "./config-cases.ts";
 

@@ -1,6 +1,9 @@
-import { Icmap, stringBytes } from "@corosync/icmap";
+import { Icmap } from "@corosync/icmap";
+import { stringBytes } from "@corosync/icmap/internal";
 import { describe, expect, it } from "vitest";
-import { inlineKey, parseConfiguration, storeConfiguration } from "../src/index.ts";
+import { storeConfiguration } from "../src/config-map.ts";
+import { inlineKey } from "../src/evaluation/totem/crypto-settings.ts";
+import { parseConfiguration } from "../src/parser/parse-configuration.ts";
 import { caseAccounts } from "./config-cases.ts";
 
 /** Parses a totem section with one key, and copies the result into a node's map. */

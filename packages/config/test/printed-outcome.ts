@@ -1,5 +1,7 @@
-import { LOG_LEVELS, type LogLevel } from "@corosync/codec";
-import { ConfigError, type ConfigMap, evaluate, type LogSettings, parseConfiguration } from "../src/index.ts";
+import { LOG_LEVELS, type LogLevel } from "@corosync/codec/internal";
+import { evaluate } from "../src/evaluation/evaluate.ts";
+import { ConfigError, type ConfigMap, type LogSettings } from "../src/index.ts";
+import { parseConfiguration } from "../src/parser/parse-configuration.ts";
 import { caseEnvironment } from "./case-environment.ts";
 import { type ConfigCase, caseAccounts, caseFiles } from "./config-cases.ts";
 

@@ -1,5 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { type Configuration, evaluate, parseConfiguration } from "../src/index.ts";
+import { evaluate } from "../src/evaluation/evaluate.ts";
+import type { Configuration } from "../src/index.ts";
+import { parseConfiguration } from "../src/parser/parse-configuration.ts";
 import { caseEnvironment } from "./case-environment.ts";
 import { caseAccounts, configCases, readVector } from "./config-cases.ts";
 

@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import { C_CPG_BEHAVIOUR, CPG_BEHAVIOUR, type CpgBehaviour, protocol } from "@corosync/cpg";
+import { C_CPG_BEHAVIOUR, CPG_BEHAVIOUR, type CpgBehaviour, protocol } from "@corosync/cpg/internal";
 import { encodeRequest } from "@corosync/service";
 import { afterAll, describe, expect, it } from "vitest";
 import { CpgNode, type CpgTestClient, nameBytes } from "./cpg-node.ts";

@@ -1,6 +1,7 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { ByteSpan } from "@corosync/codec";
-import { type CpgEvent, CpgGroup, type CpgReceiver, type JoinOptions, protocol } from "@corosync/cpg";
+import { type CpgEvent, CpgGroup, type CpgReceiver, type JoinOptions } from "@corosync/cpg";
+import { protocol } from "@corosync/cpg/internal";
 import { CsError, soleConnection } from "@corosync/service";
 import { describe, expect, it } from "vitest";
 import { FakeConnection } from "./fake-connection.ts";

@@ -1,4 +1,5 @@
-import { type CpgBehaviour, createCpgEngine, protocol } from "@corosync/cpg";
+import { createCpgEngine } from "@corosync/cpg";
+import { type CpgBehaviour, protocol } from "@corosync/cpg/internal";
 import { encodeRequest, requestHeader, responseHeader, type ServiceEngine } from "@corosync/service";
 import { TestClient, TestNode } from "@corosync/service/testing";
 

@@ -1,4 +1,4 @@
-import { protocol } from "@corosync/cpg";
+import { protocol } from "@corosync/cpg/internal";
 import { describe, expect, it } from "vitest";
 import { CpgNode, type CpgTestClient } from "./cpg-node.ts";
 

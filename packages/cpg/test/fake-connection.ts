@@ -1,5 +1,5 @@
 import { ByteSpan } from "@corosync/codec";
-import { protocol } from "@corosync/cpg";
+import { protocol } from "@corosync/cpg/internal";
 import type { ClientConnection } from "@corosync/ipc";
 import { requestHeader, responseHeader } from "@corosync/service";
 

@@ -1,5 +1,5 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { type GroupIterationOptions, iterateGroups, protocol, readMembership } from "@corosync/cpg";
+import { type GroupIterationOptions, iterateGroups, protocol, readMembership } from "@corosync/cpg/internal";
 import { describe, expect, it } from "vitest";
 import { CpgNode, type CpgTestClient } from "./cpg-node.ts";
 import { FakeConnection } from "./fake-connection.ts";

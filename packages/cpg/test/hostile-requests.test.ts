@@ -1,4 +1,4 @@
-import { protocol } from "@corosync/cpg";
+import { protocol } from "@corosync/cpg/internal";
 import { encodeRequest, requestHeader } from "@corosync/service";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";

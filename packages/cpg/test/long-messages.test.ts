@@ -1,4 +1,5 @@
-import { type CpgEvent, CpgGroup, protocol } from "@corosync/cpg";
+import { type CpgEvent, CpgGroup } from "@corosync/cpg";
+import { protocol } from "@corosync/cpg/internal";
 import { soleConnection } from "@corosync/service";
 import { describe, expect, it } from "vitest";
 import { CpgNode, nameBytes } from "./cpg-node.ts";

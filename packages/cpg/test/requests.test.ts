@@ -1,5 +1,6 @@
-import { C_CPG_BEHAVIOUR, protocol } from "@corosync/cpg";
-import { encodeBareRequest, requestHeader } from "@corosync/service";
+import { C_CPG_BEHAVIOUR, protocol } from "@corosync/cpg/internal";
+import { requestHeader } from "@corosync/service";
+import { encodeBareRequest } from "@corosync/service/internal";
 import { describe, expect, it } from "vitest";
 import { CpgNode, type CpgTestClient, nameBytes } from "./cpg-node.ts";
 

@@ -1,4 +1,4 @@
-import { CPG_BEHAVIOUR, type CpgBehaviour, protocol } from "@corosync/cpg";
+import { CPG_BEHAVIOUR, type CpgBehaviour, protocol } from "@corosync/cpg/internal";
 import { encodeRequest } from "@corosync/service";
 import { describe, expect, it } from "vitest";
 import { CpgNode, nameBytes } from "./cpg-node.ts";

@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import { protocol } from "@corosync/cpg";
+import { protocol } from "@corosync/cpg/internal";
 import { describe, expect, it } from "vitest";
 import { CpgNode } from "./cpg-node.ts";
 

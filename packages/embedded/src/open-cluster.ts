@@ -1,8 +1,9 @@
 import { resolve } from "node:path";
 import type { Cluster, MetricsRegistry } from "@corosync/client";
-import { CsError, type MemoryTransport, memoryTransport } from "@corosync/ipc";
+import { type MemoryTransport, memoryTransport } from "@corosync/ipc";
+import { CsError } from "@corosync/ipc/internal";
 import { service as lockService } from "@corosync/lock";
-import { abortable } from "@corosync/service";
+import { abortable } from "@corosync/service/internal";
 import { createMemoryNetwork, type Logger, type TotemSettings } from "@corosync/totem";
 import { connectNode } from "./connect-node.ts";
 import { monitoringProperties } from "./monitoring.ts";

@@ -1,5 +1,5 @@
 import { isIP } from "node:net";
-import { OpenFailure, openFailureReason } from "@corosync/crypto";
+import { OpenFailure, openFailureReason } from "@corosync/crypto/internal";
 import type { Member, TotemDriver } from "@corosync/totem";
 import * as v from "valibot";
 import { PEERS_MAX, type Peer, parsePeer, peerNames } from "./peer-list.ts";

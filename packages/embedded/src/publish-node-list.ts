@@ -1,4 +1,5 @@
-import { type Icmap, NODE_PREFIX, nodeKey } from "@corosync/icmap";
+import type { Icmap } from "@corosync/icmap";
+import { NODE_PREFIX, nodeKey } from "@corosync/icmap/internal";
 import { parsePeer } from "./peer-list.ts";
 import type { SavedPeers } from "./state-directory.ts";
 import type { Names } from "./voters.ts";

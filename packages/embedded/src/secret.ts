@@ -1,10 +1,5 @@
-import {
-  authkeyFromBytes,
-  createEnvelope,
-  fillSystemRandom,
-  MIN_AUTHKEY_BYTES,
-  type PacketEnvelope,
-} from "@corosync/crypto";
+import { authkeyFromBytes, createEnvelope, fillSystemRandom, type PacketEnvelope } from "@corosync/crypto";
+import { MIN_AUTHKEY_BYTES } from "@corosync/crypto/internal";
 import { hkdf } from "@noble/hashes/hkdf.js";
 import { sha256 } from "@noble/hashes/sha2.js";
 

@@ -1,6 +1,7 @@
 import { mkdirSync, realpathSync, statSync } from "node:fs";
 import type { Listen } from "@corosync/executive";
-import { AddressInUseError, listenStream, serviceAddress } from "@corosync/ipc";
+import { listenStream, serviceAddress } from "@corosync/ipc";
+import { AddressInUseError } from "@corosync/ipc/internal";
 
 /** The permission bits of users other than the owner and the group. */
 const OTHERS = 0o007;

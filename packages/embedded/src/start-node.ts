@@ -1,26 +1,27 @@
-import { ConfigMap, storeConfiguration, volatileTotem } from "@corosync/config";
+import { ConfigMap } from "@corosync/config";
+import { storeConfiguration, volatileTotem } from "@corosync/config/internal";
+import type { Listen } from "@corosync/executive";
 import {
   type ClusterNode,
   createNode,
-  type Listen,
   type NodePlatform,
   nodeMap,
   type StopReason,
   systemPlatform,
-} from "@corosync/executive";
-import { type Icmap, nodeKey } from "@corosync/icmap";
+} from "@corosync/executive/internal";
+import type { Icmap } from "@corosync/icmap";
+import { nodeKey } from "@corosync/icmap/internal";
 import type { ServiceEngine } from "@corosync/service";
 import {
   type Logger,
   type Member,
   type OpenTransport,
   openTotem,
-  subsystemLogs,
   type TotemConfig,
   type TotemSettings,
   totemConfig,
-  USUAL_FAILURE_TIMEOUT_MS,
 } from "@corosync/totem";
+import { subsystemLogs, USUAL_FAILURE_TIMEOUT_MS } from "@corosync/totem/internal";
 import { socketListener } from "./socket-directory.ts";
 
 /** The options of a node that runs inside a program. */

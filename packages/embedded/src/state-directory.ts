@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { access } from "node:fs/promises";
 import { join } from "node:path";
-import { CsError, lockDirectory, replaceFileSync } from "@corosync/ipc";
+import { CsError, lockDirectory, replaceFileSync } from "@corosync/ipc/internal";
 import * as v from "valibot";
 import { NAME, NAMES, readJson, VOTERS } from "./peer-status.ts";
 import { isSame, type Names, type Voters } from "./voters.ts";

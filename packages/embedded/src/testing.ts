@@ -1,7 +1,7 @@
 import { mkdir } from "node:fs/promises";
 import { resolve } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import type { ClusterNode } from "@corosync/executive";
+import type { ClusterNode } from "@corosync/executive/internal";
 import { type MemoryTransport, memoryTransport } from "@corosync/ipc";
 import { service as lockService } from "@corosync/lock";
 import { createMemoryNetwork, type Member, type TotemSettings } from "@corosync/totem";

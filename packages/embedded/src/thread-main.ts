@@ -1,7 +1,7 @@
 /** Runs a node in this thread. The program connects through message ports. */
 import { parentPort, workerData } from "node:worker_threads";
 import type { Listen } from "@corosync/executive";
-import { type PortServer, servePorts } from "@corosync/ipc";
+import { type PortServer, servePorts } from "@corosync/ipc/internal";
 import type { Logger } from "@corosync/totem";
 import { type PeerNode, startPeerNode } from "./peer-node.ts";
 import type { FromThread, LoggerMethod, ThreadData, ToThread } from "./thread-messages.ts";

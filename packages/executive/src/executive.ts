@@ -1,5 +1,5 @@
 import type { ByteSpan } from "@corosync/codec";
-import { whenAborted } from "@corosync/codec";
+import { whenAborted } from "@corosync/codec/internal";
 import { Icmap } from "@corosync/icmap";
 import type { ConnectionHandler, PeerCredentials, TransportServer } from "@corosync/ipc";
 import { QuorumState, type ServiceEngine, type ServiceHost, type SyncCallbacks } from "@corosync/service";

@@ -1,4 +1,4 @@
-import { LogLimiter } from "@corosync/codec";
+import { LogLimiter } from "@corosync/codec/internal";
 import type { LogLevel } from "@corosync/service";
 
 /** Writes a log line. `subsystem` is the name that the C daemon's log shows in brackets, e.g. `MAIN`. */

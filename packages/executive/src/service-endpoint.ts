@@ -6,7 +6,8 @@ import type {
   ServerConnection,
   TransportServer,
 } from "@corosync/ipc";
-import { csErrorCode, responseHeader, type ServiceEngine } from "@corosync/service";
+import { responseHeader, type ServiceEngine } from "@corosync/service";
+import { csErrorCode } from "@corosync/service/internal";
 
 /** Observes the clients of all services, for statistics. */
 export interface ClientObserver {

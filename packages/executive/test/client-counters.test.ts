@@ -1,5 +1,6 @@
 import type { ServerConnection } from "@corosync/ipc";
-import { CS_OK, encodeBareRequest, type RequestHandler, writeResponseHeader } from "@corosync/service";
+import type { RequestHandler } from "@corosync/service";
+import { CS_OK, encodeBareRequest, writeResponseHeader } from "@corosync/service/internal";
 import type { TotalOrderBus } from "@corosync/service/testing";
 import { expect, it } from "vitest";
 import { BusCluster } from "./bus-cluster.ts";

@@ -1,14 +1,10 @@
 import { ByteSpan } from "@corosync/codec";
-import { type CpgBehaviour, createCpgEngine, protocol } from "@corosync/cpg";
+import { createCpgEngine } from "@corosync/cpg";
+import { type CpgBehaviour, protocol } from "@corosync/cpg/internal";
 import type { Executive } from "@corosync/executive";
 import type { ConnectionHandler, ServerConnection, TransportServer } from "@corosync/ipc";
-import {
-  encodeBareRequest,
-  encodeRequest,
-  responseHeader,
-  type ServiceEngine,
-  type SyncCallbacks,
-} from "@corosync/service";
+import { encodeRequest, responseHeader, type ServiceEngine, type SyncCallbacks } from "@corosync/service";
+import { encodeBareRequest } from "@corosync/service/internal";
 import type { BusNode } from "@corosync/service/testing";
 import { BusCluster } from "./bus-cluster.ts";
 

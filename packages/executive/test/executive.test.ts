@@ -1,6 +1,8 @@
-import { createCpgEngine, protocol } from "@corosync/cpg";
-import { accessPolicy } from "@corosync/executive";
-import { CS_OK, encodeBareRequest, requestHeader, type ServiceEngine } from "@corosync/service";
+import { createCpgEngine } from "@corosync/cpg";
+import { protocol } from "@corosync/cpg/internal";
+import { accessPolicy } from "@corosync/executive/internal";
+import { requestHeader, type ServiceEngine } from "@corosync/service";
+import { CS_OK, encodeBareRequest } from "@corosync/service/internal";
 import { describe, expect, it } from "vitest";
 import { BusCluster } from "./bus-cluster.ts";
 import { CpgCluster, silentService } from "./cpg-cluster.ts";

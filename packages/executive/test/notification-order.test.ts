@@ -1,12 +1,15 @@
 import { readFileSync } from "node:fs";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { ByteSpan } from "@corosync/codec";
-import { protocol as cpg, createCpgEngine } from "@corosync/cpg";
+import { createCpgEngine } from "@corosync/cpg";
+import { protocol as cpg } from "@corosync/cpg/internal";
 import { Icmap } from "@corosync/icmap";
 import type { ConnectionHandler, ServerConnection } from "@corosync/ipc";
-import { createQuorumEngine, protocol as quorum } from "@corosync/quorum";
+import { createQuorumEngine } from "@corosync/quorum";
+import { protocol as quorum } from "@corosync/quorum/internal";
 import { encodeRequest, responseHeader } from "@corosync/service";
-import { createVotequorumEngine, protocol as votes } from "@corosync/votequorum";
+import { createVotequorumEngine } from "@corosync/votequorum";
+import { protocol as votes } from "@corosync/votequorum/internal";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { BusCluster } from "./bus-cluster.ts";
 

@@ -1,7 +1,8 @@
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { type CpgGroup, protocol } from "@corosync/cpg";
+import type { CpgGroup } from "@corosync/cpg";
+import { protocol } from "@corosync/cpg/internal";
 import type { ClientConnection } from "@corosync/ipc";
 import { encodeRequest, requestHeader, responseHeader } from "@corosync/service";
 import { describe, expect, it } from "vitest";

@@ -1,4 +1,4 @@
-import { C_CPG_BEHAVIOUR } from "@corosync/cpg";
+import { C_CPG_BEHAVIOUR } from "@corosync/cpg/internal";
 import { describe, expect, it } from "vitest";
 import { CpgCluster } from "./cpg-cluster.ts";
 import { RecordedScenario } from "./recorded-scenario.ts";

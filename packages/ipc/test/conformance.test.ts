@@ -1,6 +1,7 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { type ClientConnection, CsError } from "../src/index.ts";
+import type { ClientConnection } from "../src/index.ts";
+import { CsError } from "../src/protocol/cs-error.ts";
 import { ASK, Echo, POST } from "./echo.ts";
 import { fillReply, fillRequest, isReply, range, request } from "./messages.ts";
 import { type OpenOptions, TRANSPORTS, type TransportUnderTest } from "./transports.ts";

@@ -1,14 +1,11 @@
 import { once } from "node:events";
 import { readSync, writeSync } from "node:fs";
 import { connect } from "node:net";
-import {
-  type ClientConnection,
-  type ClientLimits,
-  CsError,
-  type GetPeerCredentials,
-  type SharedMemory,
-} from "../src/index.ts";
+import type { ClientConnection, ClientLimits } from "../src/index.ts";
+import { CsError } from "../src/protocol/cs-error.ts";
+import type { SharedMemory } from "../src/transports/libqb/shared-memory.ts";
 import { performHandshake } from "../src/transports/stream/connect.ts";
+import type { GetPeerCredentials } from "../src/transports/stream/socket-channel.ts";
 
 /** Within one process, updates of a word need not be atomic, and there is no sleeping process to wake. */
 export const memoryOfFiles: SharedMemory = {

@@ -1,7 +1,6 @@
 import { closeSync, openSync } from "node:fs";
 import fc from "fast-check";
 import { afterAll, expect, it } from "vitest";
-import type { SharedWords } from "../src/index.ts";
 import { encodeFrame, FrameType } from "../src/protocol/frame.ts";
 import { FrameReader } from "../src/protocol/frame-reader.ts";
 import { MappedRingBuffer } from "../src/transports/libqb/mapped-ring-buffer.ts";
@@ -11,6 +10,7 @@ import {
   RingBufferReader,
   RingBufferWriter,
 } from "../src/transports/libqb/ring-buffer.ts";
+import type { SharedWords } from "../src/transports/libqb/shared-memory.ts";
 
 const WORDS = 1024;
 const nothing = openSync("/dev/null", "r+");

@@ -1,7 +1,8 @@
 import { EventEmitter } from "node:events";
 import type { MessagePort } from "node:worker_threads";
 import { expect, it } from "vitest";
-import { type ConnectionHandler, connectPort, servePorts } from "../src/index.ts";
+import type { ConnectionHandler } from "../src/index.ts";
+import { connectPort, servePorts } from "../src/transports/port/port-transport.ts";
 
 const EAGAIN = 11;
 

@@ -13,18 +13,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { inspect } from "node:util";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import {
-  AddressInUseError,
-  BacklogLimit,
-  connectStream,
-  type GetPeerCredentials,
-  isAddressServed,
-  listenStream,
-  serviceAddress,
-  type TransportServer,
-} from "../src/index.ts";
+import { connectStream, listenStream, serviceAddress, type TransportServer } from "../src/index.ts";
 import { encodeFrame, FrameType } from "../src/protocol/frame.ts";
 import { encodeHello } from "../src/protocol/handshake.ts";
+import { BacklogLimit } from "../src/server/backlog-limit.ts";
+import { isAddressServed } from "../src/transports/stream/address.ts";
+import { AddressInUseError } from "../src/transports/stream/listen.ts";
+import type { GetPeerCredentials } from "../src/transports/stream/socket-channel.ts";
 import { ASK, Echo, POST } from "./echo.ts";
 import { fillReply, isReply, range, request } from "./messages.ts";
 

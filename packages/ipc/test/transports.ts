@@ -6,17 +6,16 @@ import {
   type ClientConnection,
   type ClientLimits,
   type ConnectionHandler,
-  connectPort,
   connectStream,
   listenStream,
   memoryTransport,
   type ServerLimits,
-  servePorts,
   serviceAddress,
-  type TransportLog,
   type TransportServer,
 } from "../src/index.ts";
 import { ROOT_RESERVE } from "../src/server/limits.ts";
+import type { TransportLog } from "../src/server/transport-log.ts";
+import { connectPort, servePorts } from "../src/transports/port/port-transport.ts";
 import { connectLibqb, memoryOfFiles, ownCredentials } from "./libqb-transport.ts";
 
 export interface TransportUnderTest {

@@ -1,4 +1,5 @@
-import { ByteSpan, type LogLevel, LogLimiter, type PeerError } from "@corosync/codec";
+import { ByteSpan } from "@corosync/codec";
+import { type LogLevel, LogLimiter, type PeerError } from "@corosync/codec/internal";
 import type { PacketEnvelope } from "@corosync/crypto";
 import {
   DATA_HEADER_BYTES,

@@ -1,6 +1,8 @@
 import { SocketAddress } from "node:net";
-import type { ByteSpan, LogLevel } from "@corosync/codec";
-import { BARE_ENVELOPE, type PacketEnvelope } from "@corosync/crypto";
+import type { ByteSpan } from "@corosync/codec";
+import type { LogLevel } from "@corosync/codec/internal";
+import type { PacketEnvelope } from "@corosync/crypto";
+import { BARE_ENVELOPE } from "@corosync/crypto/internal";
 import type { LinkPolicy } from "./host.ts";
 import {
   type HostEvents,

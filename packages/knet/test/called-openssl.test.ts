@@ -1,13 +1,12 @@
 import {
   Authkey,
-  CIPHER_NAMES,
   createEnvelope,
   createPortableEnvelope,
   type EnvelopeOptions,
   fillSystemRandom,
-  HASH_NAMES,
   type PacketEnvelope,
 } from "@corosync/crypto";
+import { CIPHER_NAMES, HASH_NAMES } from "@corosync/crypto/internal";
 import { loadNative } from "@corosync/native";
 import { describe, expect, it } from "vitest";
 

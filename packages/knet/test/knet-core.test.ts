@@ -1,12 +1,6 @@
 import { readFileSync } from "node:fs";
-import {
-  authkeyFromBytes,
-  BARE_ENVELOPE,
-  ChangingEnvelope,
-  type CipherName,
-  createEnvelope,
-  type HashName,
-} from "@corosync/crypto";
+import { authkeyFromBytes, type CipherName, createEnvelope, type HashName } from "@corosync/crypto";
+import { BARE_ENVELOPE, ChangingEnvelope } from "@corosync/crypto/internal";
 import { describe, expect, it } from "vitest";
 import { FrameType, pingFrame, writeDataHeader } from "../src/frame.ts";
 import type { MessageCompression } from "../src/message-compression.ts";

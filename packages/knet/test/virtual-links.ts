@@ -1,4 +1,5 @@
-import { Authkey, BARE_ENVELOPE, createEnvelope, type PacketEnvelope } from "@corosync/crypto";
+import { Authkey, createEnvelope, type PacketEnvelope } from "@corosync/crypto";
+import { BARE_ENVELOPE } from "@corosync/crypto/internal";
 import { type Datagrams, KnetCore, type KnetTopology } from "../src/knet-core.ts";
 import { TICK_MS } from "../src/link.ts";
 import { createCompression } from "../src/message-compression.ts";

@@ -1,4 +1,4 @@
-import { nodeKey } from "@corosync/icmap";
+import { nodeKey } from "@corosync/icmap/internal";
 import type { ServiceHost } from "@corosync/service";
 import { CLAIMS_MAX, keyOf } from "./lock-table.ts";
 import type { LockMessage } from "./protocol.ts";

@@ -1,4 +1,4 @@
-import { csErrorCode } from "@corosync/service";
+import { csErrorCode } from "@corosync/service/internal";
 import { beforeEach, describe, expect, it } from "vitest";
 import { encode, MESSAGE, REQUEST } from "../src/protocol.ts";
 import { LockCluster, LockNode } from "./lock-cluster.ts";

@@ -2,7 +2,8 @@ import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { afterEach, describe, expect, it } from "vitest";
-import { type DatagramSocket, loadNative, type PacketSlices } from "../src/index.ts";
+import type { DatagramSocket, PacketSlices } from "../src/datagrams/datagram-socket.ts";
+import { loadNative } from "../src/index.ts";
 
 const native = await loadNative();
 const open = native?.openDatagramSocket ?? null;

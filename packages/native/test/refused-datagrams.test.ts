@@ -1,6 +1,6 @@
 import { beforeEach, expect, it } from "vitest";
+import type { PacketSlices } from "../src/datagrams/datagram-socket.ts";
 import { LinuxDatagramSocket } from "../src/datagrams/linux-datagram-socket.ts";
-import type { PacketSlices } from "../src/index.ts";
 import { FakeKernel, type SentDatagram } from "./fake-kernel.ts";
 
 const EPERM = 1;

@@ -1,2 +1,1 @@
 export { createPloadEngine, type PloadEnvironment } from "./pload-engine.ts";
-export { type LoadMap, type LoadOptions, startLoad } from "./start-load.ts";

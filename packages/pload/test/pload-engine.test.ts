@@ -1,5 +1,6 @@
 import { readFileSync } from "node:fs";
-import { createPloadEngine, startLoad } from "@corosync/pload";
+import { createPloadEngine } from "@corosync/pload";
+import { startLoad } from "@corosync/pload/internal";
 import { TestNode, TestRing } from "@corosync/service/testing";
 import { beforeEach, describe, expect, it } from "vitest";
 import { startMessage } from "../src/pload-engine.ts";

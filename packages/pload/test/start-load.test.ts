@@ -1,4 +1,4 @@
-import { startLoad } from "@corosync/pload";
+import { startLoad } from "@corosync/pload/internal";
 import { expect, it } from "vitest";
 
 it("starts nothing when the signal aborts before the last of its keys is set", async () => {

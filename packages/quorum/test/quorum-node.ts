@@ -1,5 +1,6 @@
 import type { ByteSpan } from "@corosync/codec";
-import { createQuorumEngine, protocol, type QuorumEngineOptions } from "@corosync/quorum";
+import { createQuorumEngine, type QuorumEngineOptions } from "@corosync/quorum";
+import { protocol } from "@corosync/quorum/internal";
 import { encodeRequest, responseHeader, type ServiceEngine } from "@corosync/service";
 import { TestClient, TestNode } from "@corosync/service/testing";
 import type { MembershipReason } from "@corosync/virtual-synchrony";

@@ -1,6 +1,6 @@
 import type { CsError } from "@corosync/service";
 import { type OrderedNode, type OrderedRing, TotalOrder } from "@corosync/service/testing";
-import type { ConfigurationChange } from "@corosync/totem";
+import type { ConfigurationChange } from "@corosync/totem/internal";
 import type { ReplicaEvent, StateMachine } from "../src/index.ts";
 import {
   LogWriter,

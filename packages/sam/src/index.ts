@@ -1,7 +1,5 @@
 export type { HealthCallback } from "./application/health-callback.ts";
 export { Sam, type SamOptions, sam } from "./application/sam.ts";
-export { daemonCluster } from "./cluster/daemon-cluster.ts";
-export type { ProcessKeyValue, ProcessMap, SamCluster } from "./cluster/sam-cluster.ts";
 export { MAX_STORED_BYTES } from "./protocol/commands.ts";
 export type {
   FailureReason,

@@ -1,5 +1,5 @@
 import { CsError } from "@corosync/client";
-import type { ProcessKeyValue, ProcessMap, SamCluster } from "../src/index.ts";
+import type { ProcessKeyValue, ProcessMap, SamCluster } from "../src/cluster/sam-cluster.ts";
 
 /** A fake daemon that the test can stop and start. The test sets its quorum and reads its map. */
 export class FakeCluster implements SamCluster {

@@ -1,4 +1,5 @@
-import type { ByteSpan, LogLevel } from "@corosync/codec";
+import type { ByteSpan } from "@corosync/codec";
+import type { LogLevel } from "@corosync/codec/internal";
 import type { Icmap } from "@corosync/icmap";
 import type { RequestOutcome, ServerConnection } from "@corosync/ipc";
 import type { ConfigurationChange, RingId } from "@corosync/virtual-synchrony";

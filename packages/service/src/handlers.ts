@@ -1,5 +1,6 @@
 import { CodecError } from "@corosync/codec";
-import { CS_OK, type CsErrorName, csErrorCode, type ServerConnection } from "@corosync/ipc";
+import type { ServerConnection } from "@corosync/ipc";
+import { CS_OK, type CsErrorName, csErrorCode } from "@corosync/ipc/internal";
 import type { MessageHandler, RequestHandler, ServiceHost } from "./engine.ts";
 import { responseHeader } from "./message-header.ts";
 

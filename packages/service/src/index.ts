@@ -1,13 +1,23 @@
-export type { LogLevel } from "@corosync/codec";
+export type { LogLevel } from "@corosync/codec/internal";
+export type { ServerConnection } from "@corosync/ipc";
+export { CsError, type CsErrorCode, type CsErrorName } from "@corosync/ipc/internal";
+export { EventStream, type Events, type IterationOptions } from "./client/event-stream.ts";
+export type { ListenOptions } from "./client/listeners.ts";
+export { ask, decodeResponse, encodeRequest } from "./client/requests.ts";
 export {
-  CS_OK,
-  CsError,
-  type CsErrorCode,
-  type CsErrorName,
-  csErrorCode,
-  type ServerConnection,
-} from "@corosync/ipc";
-export * from "./client/index.ts";
+  type Disconnected,
+  type Reconnected,
+  type ServiceConnector,
+  type Session,
+  type SessionHandler,
+  soleConnection,
+} from "./client/service-connector.ts";
+export {
+  type Subscription,
+  type SubscriptionEvent,
+  type SubscriptionOptions,
+  subscribe,
+} from "./client/subscription.ts";
 export type {
   MessageHandler,
   RequestHandler,
@@ -17,14 +27,7 @@ export type {
   SyncStart,
 } from "./engine.ts";
 export { messageHandler, type RequestResult, requestHandler, sendEvent, sendResponse } from "./handlers.ts";
-export {
-  messageId,
-  requestHeader,
-  responseError,
-  responseHeader,
-  writeRequestHeader,
-  writeResponseHeader,
-} from "./message-header.ts";
+export { messageId, requestHeader, responseHeader } from "./message-header.ts";
 export { multicastAll, Outbox, type OutgoingMessage } from "./outbox.ts";
 export { QuorumState } from "./quorum-state.ts";
 export type { ServiceClient, ServicePackage, ServiceSettings } from "./service-package.ts";

@@ -1,4 +1,4 @@
-import type { ServiceConnector } from "./client/index.ts";
+import type { ServiceConnector } from "./client/service-connector.ts";
 import type { ServiceEngine } from "./engine.ts";
 
 /** The keys of a `service` section of corosync.conf except `name`, by their paths within the section. */

@@ -1,5 +1,6 @@
-import { ConfigError, knetLinks } from "@corosync/config";
-import { TICK_MS } from "@corosync/knet";
+import { ConfigError } from "@corosync/config";
+import { knetLinks } from "@corosync/config/internal";
+import { TICK_MS } from "@corosync/knet/internal";
 import type { ServiceEngine } from "@corosync/service";
 import type { TotemConfig } from "@corosync/totem";
 import type { ClusterChecks } from "./checkers/cluster-checks.ts";

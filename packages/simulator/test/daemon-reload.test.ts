@@ -3,8 +3,9 @@ import { soleConnection } from "@corosync/service";
 import { expect, it } from "vitest";
 import { formed } from "../src/checkers/liveness-checker.ts";
 import type { Cluster } from "../src/cluster.ts";
-import { PROFILES, runSimulation, type TraceEvent } from "../src/index.ts";
+import { PROFILES, runSimulation } from "../src/index.ts";
 import { type ClusterSettings, configurationText } from "../src/node/configuration-text.ts";
+import type { TraceEvent } from "../src/runtime/trace.ts";
 
 /** Runs three nodes on two encrypted links, and then the scenario. Returns the nodes' log lines. */
 async function run(scenario: (cluster: Cluster) => Promise<void>): Promise<readonly string[]> {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
+import { describeComparison } from "../src/differential/compare.ts";
 import {
   compareWithC,
-  describeComparison,
   KNOWN_CASES,
   KNOWN_SEEDS,
   randomCase,

@@ -1,9 +1,11 @@
 import { spawnSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { describe, expect, it } from "vitest";
+import { Violation } from "../src/checkers/violation.ts";
 import { readCommand } from "../src/cli/command-line.ts";
 import { shrinkFailure, shrinkFaults } from "../src/faults/shrink.ts";
-import { runSimulation, type SimulationOptions, type TraceEvent, Violation } from "../src/index.ts";
+import { runSimulation, type SimulationOptions } from "../src/index.ts";
+import type { TraceEvent } from "../src/runtime/trace.ts";
 import { BUSY } from "./run-cluster.ts";
 
 const PROGRAM = fileURLToPath(new URL("../dist/cli/main.js", import.meta.url));

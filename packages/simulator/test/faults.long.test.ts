@@ -1,6 +1,8 @@
 import { describe, expect, it } from "vitest";
-import type { Fault, Profile, TraceEvent } from "../src/index.ts";
+import type { Fault } from "../src/index.ts";
+import type { Profile } from "../src/profile.ts";
 import type { Counts } from "../src/runtime/counts.ts";
+import type { TraceEvent } from "../src/runtime/trace.ts";
 import { expectPasses } from "./run-cluster.ts";
 
 /** The name of a counter that shows that a fault has happened. */

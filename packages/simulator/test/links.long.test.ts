@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { type Fault, PROFILES, type TraceEvent } from "../src/index.ts";
+import { type Fault, PROFILES } from "../src/index.ts";
+import type { TraceEvent } from "../src/runtime/trace.ts";
 import { expectPasses, expectSeedPasses } from "./run-cluster.ts";
 
 const ALL = [1, 2, 3];

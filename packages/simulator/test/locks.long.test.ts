@@ -1,12 +1,8 @@
 import { describe, expect, it } from "vitest";
-import {
-  LockWorkload,
-  PLAIN_QUORUM,
-  PROFILES,
-  type Profile,
-  type QuorumSettings,
-  runSimulation,
-} from "../src/index.ts";
+import { PROFILES, runSimulation } from "../src/index.ts";
+import { PLAIN_QUORUM, type QuorumSettings } from "../src/node/quorum-settings.ts";
+import type { Profile } from "../src/profile.ts";
+import { LockWorkload } from "../src/workloads/lock-workload.ts";
 
 /** Chaos with a light CPG load. Ring-id files are never lost, because lock tokens depend on them. */
 const CHAOS: Profile = { ...PROFILES.chaos, amnesia: 0, load: 5, burst: 4, messageBytes: 2000 };

@@ -1,6 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { PROFILES, runSimulation, type TraceEvent } from "../src/index.ts";
+import { PROFILES, runSimulation } from "../src/index.ts";
 import { PLAIN_QUORUM } from "../src/node/quorum-settings.ts";
+import type { TraceEvent } from "../src/runtime/trace.ts";
 import { expectSeedPasses } from "./run-cluster.ts";
 
 const seconds = (count: number) => count * 1000;

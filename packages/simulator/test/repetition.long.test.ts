@@ -1,7 +1,9 @@
 import { execFileSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { describe, expect, it } from "vitest";
-import { PROFILES, type ProfileName, runSimulation, type TraceReader } from "../src/index.ts";
+import { PROFILES, runSimulation } from "../src/index.ts";
+import type { ProfileName } from "../src/profile.ts";
+import type { TraceReader } from "../src/runtime/trace.ts";
 
 const PROGRAM = fileURLToPath(new URL("../dist/cli/main.js", import.meta.url));
 

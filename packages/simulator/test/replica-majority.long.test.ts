@@ -1,15 +1,10 @@
 import { soleConnection } from "@corosync/service";
-import { QuorumDevice } from "@corosync/votequorum";
+import { QuorumDevice } from "@corosync/votequorum/internal";
 import { expect, it } from "vitest";
 import type { Cluster } from "../src/cluster.ts";
-import {
-  type Fault,
-  PLAIN_QUORUM,
-  PROFILES,
-  type QuorumSettings,
-  ReplicaWorkload,
-  runSimulation,
-} from "../src/index.ts";
+import { type Fault, PROFILES, runSimulation } from "../src/index.ts";
+import { PLAIN_QUORUM, type QuorumSettings } from "../src/node/quorum-settings.ts";
+import { ReplicaWorkload } from "../src/workloads/replica-workload.ts";
 
 const SPLIT_MS = 3000;
 const LOOK_MS = 8000;

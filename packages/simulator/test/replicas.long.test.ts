@@ -1,5 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { PROFILES, type ProfileName, ReplicaWorkload, runSimulation } from "../src/index.ts";
+import { PROFILES, runSimulation } from "../src/index.ts";
+import type { ProfileName } from "../src/profile.ts";
+import { ReplicaWorkload } from "../src/workloads/replica-workload.ts";
 
 const RATE = 60;
 

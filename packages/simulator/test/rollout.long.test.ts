@@ -1,13 +1,14 @@
-import { RolloutClient, type RolloutOutcome } from "@corosync/cfg";
+import { RolloutClient, type RolloutOutcome } from "@corosync/cfg/internal";
 import { MemoryDisk, MemoryStore } from "@corosync/cfg/testing";
-import type { RolloutPlatform } from "@corosync/executive";
+import type { RolloutPlatform } from "@corosync/executive/internal";
 import { CsError, soleConnection } from "@corosync/service";
 import { expect, it } from "vitest";
 import type { Cluster } from "../src/cluster.ts";
-import { PROFILES, type Profile, runSimulation } from "../src/index.ts";
+import { PROFILES, runSimulation } from "../src/index.ts";
 import { configurationText } from "../src/node/configuration-text.ts";
 import { startConfiguration } from "../src/node/node-configuration.ts";
 import type { SimulatedNode } from "../src/node/simulated-node.ts";
+import type { Profile } from "../src/profile.ts";
 import { SeededRandom } from "../src/runtime/seeded-random.ts";
 import type { Workload } from "../src/workloads/workload.ts";
 

@@ -1,13 +1,7 @@
 import { expect } from "vitest";
-import {
-  type Fault,
-  PROFILES,
-  type Profile,
-  type ProfileName,
-  runSimulation,
-  type SimulationOptions,
-  type SimulationResult,
-} from "../src/index.ts";
+import { type Fault, PROFILES, runSimulation, type SimulationOptions } from "../src/index.ts";
+import type { Profile, ProfileName } from "../src/profile.ts";
+import type { SimulationResult } from "../src/simulation.ts";
 
 /** A cluster with a fast token, a high load and nothing wrong, for faults one at a time. */
 export const BUSY: Profile = { ...PROFILES.calm, load: 40, burst: 10, tokenTimeoutMs: 300 };

@@ -1,5 +1,5 @@
 import { CmapClient } from "@corosync/cmap";
-import { startLoad } from "@corosync/pload";
+import { startLoad } from "@corosync/pload/internal";
 import { soleConnection } from "@corosync/service";
 import { expect, it } from "vitest";
 import { PROFILES, runSimulation, type SimulationOptions } from "../src/index.ts";

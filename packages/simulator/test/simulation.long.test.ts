@@ -1,5 +1,5 @@
 import { describe, it } from "vitest";
-import type { ProfileName } from "../src/index.ts";
+import type { ProfileName } from "../src/profile.ts";
 import failedSeeds from "./failed-seeds.json" with { type: "json" };
 import { expectSeedPasses } from "./run-cluster.ts";
 

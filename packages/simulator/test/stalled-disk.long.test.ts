@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
-import type { Fault, TraceEvent } from "../src/index.ts";
+import type { Fault } from "../src/index.ts";
+import type { TraceEvent } from "../src/runtime/trace.ts";
 import { expectPasses, expectSeedPasses } from "./run-cluster.ts";
 
 const FROM_MS = 3000;

@@ -1,6 +1,7 @@
 import { randomInt } from "node:crypto";
-import { ByteSpan, type LogLevel, LogLimiter, type PeerError } from "@corosync/codec";
-import { OutOfBandChannel } from "@corosync/virtual-synchrony";
+import { ByteSpan } from "@corosync/codec";
+import { type LogLevel, LogLimiter, type PeerError } from "@corosync/codec/internal";
+import { OutOfBandChannel } from "@corosync/virtual-synchrony/internal";
 import type { TransitionPolicy } from "./group/totem-groups.ts";
 import { memberList, withSender } from "./member-list.ts";
 import type { PacketBatch, RingEnvironment } from "./ring/environment.ts";

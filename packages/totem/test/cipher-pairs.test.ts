@@ -1,13 +1,7 @@
 import { createSocket, type Socket } from "node:dgram";
 import { once } from "node:events";
-import {
-  Authkey,
-  CIPHER_NAMES,
-  createEnvelope,
-  fillSystemRandom,
-  HASH_NAMES,
-  type PacketEnvelope,
-} from "@corosync/crypto";
+import { Authkey, createEnvelope, fillSystemRandom, type PacketEnvelope } from "@corosync/crypto";
+import { CIPHER_NAMES, HASH_NAMES } from "@corosync/crypto/internal";
 import { expect, it } from "vitest";
 import { cleanups, type Node, openNodes, until } from "./socket-ring.ts";
 

@@ -1,7 +1,8 @@
 import { ByteSpan } from "@corosync/codec";
 import { describe, expect, it } from "vitest";
-import { C_TOTEM_BEHAVIOUR, TOTEM_BEHAVIOUR, type TotemSettings, totemConfig } from "../src/index.ts";
+import { type TotemSettings, totemConfig } from "../src/index.ts";
 import { type SentPacket, VirtualNetwork } from "../src/testing/virtual-network.ts";
+import { C_TOTEM_BEHAVIOUR, TOTEM_BEHAVIOUR } from "../src/totem-behaviour.ts";
 import { PacketType, TYPE_AT } from "../src/wire/header.ts";
 import { decodeHoldCancel } from "../src/wire/hold-cancel.ts";
 import { decodeLivenessProbe, encodeLivenessProbe, isLivenessProbe } from "../src/wire/liveness-probe.ts";

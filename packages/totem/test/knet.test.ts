@@ -1,14 +1,10 @@
 import { ByteSpan } from "@corosync/codec";
-import {
-  Authkey,
-  ChangingEnvelope,
-  createEnvelope,
-  fillSystemRandom,
-  type PacketEnvelope,
-} from "@corosync/crypto";
+import { Authkey, createEnvelope, fillSystemRandom, type PacketEnvelope } from "@corosync/crypto";
+import { ChangingEnvelope } from "@corosync/crypto/internal";
 import { loadNative } from "@corosync/native";
 import { describe, expect, it } from "vitest";
-import { type KnetTransport, knet, openTotem, type TotemDriver, totemConfig } from "../src/index.ts";
+import { knet, openTotem, type TotemDriver, totemConfig } from "../src/index.ts";
+import type { KnetTransport } from "../src/transport/knet.ts";
 import { cleanups, freePort, until } from "./socket-ring.ts";
 
 const openBatchSocket = (await loadNative())?.openDatagramSocket ?? null;

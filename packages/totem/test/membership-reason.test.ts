@@ -1,6 +1,7 @@
+import type { MembershipReason } from "@corosync/virtual-synchrony";
 import { describe, expect, it } from "vitest";
-import { C_TOTEM_BEHAVIOUR, type MembershipReason, TOTEM_BEHAVIOUR } from "../src/index.ts";
 import { VirtualNetwork } from "../src/testing/virtual-network.ts";
+import { C_TOTEM_BEHAVIOUR, TOTEM_BEHAVIOUR } from "../src/totem-behaviour.ts";
 import { join, mcast } from "./protocol/scripted-packets.ts";
 import { ringIn, type ScriptedRing } from "./protocol/scripted-ring.ts";
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { C_TOTEM_BEHAVIOUR, TOTEM_BEHAVIOUR } from "../src/index.ts";
 import { VirtualNetwork } from "../src/testing/virtual-network.ts";
+import { C_TOTEM_BEHAVIOUR, TOTEM_BEHAVIOUR } from "../src/totem-behaviour.ts";
 
 const IDS = [1, 2, 3, 4];
 

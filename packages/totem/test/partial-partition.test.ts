@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { C_TOTEM_BEHAVIOUR, TOTEM_BEHAVIOUR } from "../src/index.ts";
 import { VirtualNetwork, type VirtualNode } from "../src/testing/virtual-network.ts";
+import { C_TOTEM_BEHAVIOUR, TOTEM_BEHAVIOUR } from "../src/totem-behaviour.ts";
 
 /** Nodes with lists of their own, started in this order. */
 function cluster(lists: Readonly<Record<number, readonly number[]>>, seed = 1): VirtualNetwork {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { formatRingId } from "../src/index.ts";
 import { type Seen, VirtualNetwork, type VirtualNode } from "../src/testing/virtual-network.ts";
+import { formatRingId } from "../src/wire/ring-id-field.ts";
 
 /**
  * Whole rings under random loss, partitions, pauses and crashes, in virtual time. The checks look only

@@ -1,4 +1,3 @@
-export { describeCause, describeLeft } from "./describe-reason.ts";
 export type {
   CauseKind,
   JoinedKind,
@@ -8,20 +7,11 @@ export type {
   Reason,
 } from "./membership-reason.ts";
 export { MemoryGroups } from "./memory-groups.ts";
-export {
-  type BlobFetch,
-  type BlobKind,
-  blobBytesMax,
-  type ChannelHost,
-  type DatagramKind,
-  OutOfBandChannel,
-} from "./out-of-band-channel.ts";
-export {
-  type ConfigurationChange,
-  type GroupReceiver,
-  nextQueueLevel,
-  type ProcessGroups,
-  type QueueLevel,
-  type RingId,
-  type TotemGroup,
+export type {
+  ConfigurationChange,
+  GroupReceiver,
+  ProcessGroups,
+  QueueLevel,
+  RingId,
+  TotemGroup,
 } from "./process-group.ts";

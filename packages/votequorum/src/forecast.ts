@@ -1,6 +1,7 @@
 // Predicts votequorum's decisions. The functions are pure, and use the engine's own reading of the configuration, its
 // arithmetic and its rules. test/forecast.test.ts compares them with running engines.
-import { Icmap, type IcmapValue, plainValue } from "@corosync/icmap";
+import { Icmap, type IcmapValue } from "@corosync/icmap";
+import { plainValue } from "@corosync/icmap/internal";
 import type { VoteInformation } from "./client/vote-information.ts";
 import { QuorumConfigurationError, readConfiguration } from "./engine/configuration.ts";
 import { SharedVerdict } from "./engine/shared-verdict.ts";

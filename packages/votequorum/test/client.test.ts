@@ -2,7 +2,8 @@ import { ByteSpan } from "@corosync/codec";
 import type { ServerConnection } from "@corosync/ipc";
 import { responseHeader } from "@corosync/service";
 import { TestConnector } from "@corosync/service/testing";
-import { QuorumDevice, Votequorum } from "@corosync/votequorum";
+import { Votequorum } from "@corosync/votequorum";
+import { QuorumDevice } from "@corosync/votequorum/internal";
 import { describe, expect, it } from "vitest";
 import { VoteCluster } from "./vote-cluster.ts";
 

@@ -1,5 +1,5 @@
 import type { Icmap } from "@corosync/icmap";
-import { protocol } from "@corosync/votequorum";
+import { protocol } from "@corosync/votequorum/internal";
 import { describe, expect, it } from "vitest";
 import { VoteCluster } from "./vote-cluster.ts";
 import { VoteNode } from "./vote-node.ts";

@@ -1,5 +1,6 @@
 import { encodeRequest } from "@corosync/service";
-import { C_VOTEQUORUM_BEHAVIOUR, protocol, type VotequorumEngineOptions } from "@corosync/votequorum";
+import type { VotequorumEngineOptions } from "@corosync/votequorum";
+import { C_VOTEQUORUM_BEHAVIOUR, protocol } from "@corosync/votequorum/internal";
 import { describe, expect, it } from "vitest";
 import { VoteCluster } from "./vote-cluster.ts";
 

@@ -1,5 +1,5 @@
 import { encodeRequest, responseHeader } from "@corosync/service";
-import { protocol } from "@corosync/votequorum";
+import { protocol } from "@corosync/votequorum/internal";
 import { describe, expect, it } from "vitest";
 import { VoteCluster } from "./vote-cluster.ts";
 import type { VoteClient, VoteNode } from "./vote-node.ts";

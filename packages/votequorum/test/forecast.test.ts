@@ -1,21 +1,15 @@
-import { type IcmapValue, numberValue, stringValue } from "@corosync/icmap";
+import type { IcmapValue } from "@corosync/icmap";
+import { numberValue, stringValue } from "@corosync/icmap/internal";
 import { encodeRequest } from "@corosync/service";
 import { TestRing } from "@corosync/service/testing";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { voteInformation } from "../src/client/vote-information.ts";
-import {
-  areAllQuorate,
-  C_VOTEQUORUM_BEHAVIOUR,
-  forecastChange,
-  forecastRings,
-  listedNodes,
-  protocol,
-  QuorumConfigurationError,
-  VOTEQUORUM_BEHAVIOUR,
-  type VoteRules,
-  type VoteSituation,
-} from "../src/index.ts";
+import { QuorumConfigurationError } from "../src/engine/configuration.ts";
+import { areAllQuorate, listedNodes } from "../src/forecast.ts";
+import { forecastChange, forecastRings, type VoteRules, type VoteSituation } from "../src/index.ts";
+import * as protocol from "../src/protocol/index.ts";
+import { C_VOTEQUORUM_BEHAVIOUR, VOTEQUORUM_BEHAVIOUR } from "../src/votequorum-behaviour.ts";
 import { VoteNode } from "./vote-node.ts";
 
 const OPTIONS = [

@@ -1,5 +1,5 @@
 import type { RingMessage } from "@corosync/service/testing";
-import { protocol } from "@corosync/votequorum";
+import { protocol } from "@corosync/votequorum/internal";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { VoteNode } from "./vote-node.ts";

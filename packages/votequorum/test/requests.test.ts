@@ -1,5 +1,6 @@
-import { encodeBareRequest, encodeRequest, responseHeader } from "@corosync/service";
-import { protocol } from "@corosync/votequorum";
+import { encodeRequest, responseHeader } from "@corosync/service";
+import { encodeBareRequest } from "@corosync/service/internal";
+import { protocol } from "@corosync/votequorum/internal";
 import { describe, expect, it } from "vitest";
 import { VoteCluster } from "./vote-cluster.ts";
 import { type VoteClient, VoteNode } from "./vote-node.ts";

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { encodeRequest, responseHeader } from "@corosync/service";
-import { protocol, VOTEQUORUM_BEHAVIOUR } from "@corosync/votequorum";
+import { protocol, VOTEQUORUM_BEHAVIOUR } from "@corosync/votequorum/internal";
 import { describe, expect, it } from "vitest";
 import type { Action, RecordedSettings } from "./added-actions.ts";
 import { nodeIdsOf, playable, type RecordedNode, writeKeys } from "./recorded-scenarios.ts";

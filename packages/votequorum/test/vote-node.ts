@@ -1,12 +1,8 @@
 import type { Icmap } from "@corosync/icmap";
 import { decodeResponse, encodeRequest } from "@corosync/service";
 import { TestClient, TestNode } from "@corosync/service/testing";
-import {
-  createVotequorumEngine,
-  protocol,
-  type VotequorumEngineOptions,
-  type VotequorumServiceEngine,
-} from "@corosync/votequorum";
+import { createVotequorumEngine, type VotequorumEngineOptions } from "@corosync/votequorum";
+import { protocol, type VotequorumServiceEngine } from "@corosync/votequorum/internal";
 
 export class VoteClient extends TestClient {
   /** Returns the response to `getinfo`; 0 asks about the node itself. */

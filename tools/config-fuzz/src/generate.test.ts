@@ -1,4 +1,5 @@
-import { ConfigError, parseConfiguration } from "@corosync/config";
+import { ConfigError } from "@corosync/config";
+import { parseConfiguration } from "@corosync/config/internal";
 import { SeededRandom } from "@corosync/simulator/seeded-random";
 import { describe, expect, it } from "vitest";
 import { generateFile } from "./generate.ts";

@@ -1,4 +1,4 @@
-import { protocol } from "@corosync/cpg";
+import { protocol } from "@corosync/cpg/internal";
 import { type ClientConnection, connectStream, serviceAddress } from "@corosync/ipc";
 
 const { PARTIAL_TYPE, REQUEST_ID, partialMcastRequest } = protocol;

@@ -1,4 +1,5 @@
-import { type Cluster, deviceStateText, type VoteInformation, voteFlagNames } from "@corosync/client";
+import type { Cluster, VoteInformation } from "@corosync/client";
+import { deviceStateText, voteFlagNames } from "@corosync/client/internal";
 
 /** The votes and the quorum of a node, named and written as in the recorded scenarios. */
 export interface VoteView {

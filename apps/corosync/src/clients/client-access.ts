@@ -1,5 +1,6 @@
 import { statSync } from "node:fs";
-import { type AccessPolicy, accessPolicy, type IdSet } from "@corosync/executive";
+import type { AccessPolicy } from "@corosync/executive";
+import { accessPolicy, type IdSet } from "@corosync/executive/internal";
 import type { Icmap } from "@corosync/icmap";
 
 /** Permissions of the group and of others. */

@@ -1,16 +1,10 @@
 import { existsSync, readFileSync } from "node:fs";
 import { dirname } from "node:path";
-import { strerror } from "@corosync/codec";
+import { strerror } from "@corosync/codec/internal";
 import type { SystemSettings } from "@corosync/config";
 import type { Listen } from "@corosync/executive";
-import {
-  AddressInUseError,
-  BacklogLimit,
-  ConnectionLimit,
-  isAddressServed,
-  listenStream,
-  serviceAddress,
-} from "@corosync/ipc";
+import { listenStream, serviceAddress } from "@corosync/ipc";
+import { AddressInUseError, BacklogLimit, ConnectionLimit, isAddressServed } from "@corosync/ipc/internal";
 import type { Native } from "@corosync/native";
 import { DaemonExit, EXIT } from "../exit.ts";
 import type { LogSystem } from "../logging/log-system.ts";

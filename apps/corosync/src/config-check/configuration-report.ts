@@ -1,4 +1,5 @@
-import { checkDefaultsFiles, checkFile, type Finding } from "@corosync/config";
+import { checkFile, type Finding } from "@corosync/config";
+import { checkDefaultsFiles } from "@corosync/config/internal";
 import { EXIT } from "../exit.ts";
 import { defaultPaths } from "../startup/paths.ts";
 import { serviceOptionFault } from "./service-options.ts";

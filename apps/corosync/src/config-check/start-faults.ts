@@ -1,5 +1,7 @@
-import { type Configuration, KEY_CATALOGUE, type ReadonlyConfigMap, type StartFault } from "@corosync/config";
-import { createExecutive, LocalRing, machineLoad, nodeMap, ServiceLoadError } from "@corosync/executive";
+import { type Configuration, KEY_CATALOGUE, type ReadonlyConfigMap } from "@corosync/config";
+import type { StartFault } from "@corosync/config/internal";
+import { createExecutive, LocalRing } from "@corosync/executive";
+import { machineLoad, nodeMap, ServiceLoadError } from "@corosync/executive/internal";
 import { createQuorumEngine } from "@corosync/quorum";
 import { createMonEngine } from "@corosync/resources";
 import { createVotequorumEngine } from "@corosync/votequorum";

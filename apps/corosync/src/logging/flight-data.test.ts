@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSync
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { FlightRecorder, flightDataText } from "@corosync/blackbox";
-import { StateDirectory } from "@corosync/executive";
+import { StateDirectory } from "@corosync/executive/internal";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { FlightDataDump } from "./flight-data.ts";
 

@@ -2,8 +2,8 @@ import { renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { rename, rm, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { encodeFlightData, type FlightRecorder } from "@corosync/blackbox";
-import { strerror } from "@corosync/codec";
-import type { StateDirectory } from "@corosync/executive";
+import { strerror } from "@corosync/codec/internal";
+import type { StateDirectory } from "@corosync/executive/internal";
 import type { LogSystem, SubsystemLog } from "./log-system.ts";
 
 /** Writes the daemon's flight data on request, and logs the file's path or the error. */

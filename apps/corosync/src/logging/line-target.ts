@@ -1,6 +1,6 @@
 import { closeSync, constants, openSync } from "node:fs";
 import { resolve } from "node:path";
-import { strerrorWithNumber } from "@corosync/codec";
+import { strerrorWithNumber } from "@corosync/codec/internal";
 import { pino } from "pino";
 
 /** A destination for log lines. It never blocks the caller: lines that do not fit are dropped and counted. */

@@ -1,11 +1,6 @@
-import {
-  ConfigError,
-  type LogSettings,
-  type ReadonlyConfigMap,
-  readLogSettings,
-  storeConfiguration,
-} from "@corosync/config";
-import { sectionKeys } from "@corosync/executive";
+import { ConfigError, type LogSettings, type ReadonlyConfigMap } from "@corosync/config";
+import { readLogSettings, storeConfiguration } from "@corosync/config/internal";
+import { sectionKeys } from "@corosync/executive/internal";
 import type { Icmap } from "@corosync/icmap";
 import { DaemonExit } from "../exit.ts";
 

@@ -1,5 +1,6 @@
 import { encodeFlightData, flightDataText } from "@corosync/blackbox";
-import type { LogSettings, SubsystemLogSettings } from "@corosync/config";
+import type { LogSettings } from "@corosync/config";
+import type { SubsystemLogSettings } from "@corosync/config/internal";
 import { describe, expect, it } from "vitest";
 import type { LineTarget } from "./line-target.ts";
 import { DEFAULT_LOG_SETTINGS, LogSystem, type LogTargets } from "./log-system.ts";

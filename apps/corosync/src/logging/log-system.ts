@@ -2,7 +2,7 @@ import { FlightRecorder } from "@corosync/blackbox";
 import type { LogSettings } from "@corosync/config";
 import type { ExecutiveLog } from "@corosync/executive";
 import type { LogLevel } from "@corosync/service";
-import { subsystemLogs } from "@corosync/totem";
+import { subsystemLogs } from "@corosync/totem/internal";
 import { type DestinationStream, type Logger, pino } from "pino";
 import { type CallSite, callSite } from "./call-site.ts";
 import { LEVEL_NUMBER, LineFormat, type LogEntry, type LogIdentity } from "./line-format.ts";

@@ -1,4 +1,4 @@
-import { strerrorWithNumber } from "@corosync/codec";
+import { strerrorWithNumber } from "@corosync/codec/internal";
 import type { LogSettings } from "@corosync/config";
 import { DaemonExit, EXIT } from "../exit.ts";
 import type { Starter } from "../process/background.ts";

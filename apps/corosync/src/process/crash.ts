@@ -1,4 +1,4 @@
-import type { StateDirectory } from "@corosync/executive";
+import type { StateDirectory } from "@corosync/executive/internal";
 import { DaemonExit, EXIT } from "../exit.ts";
 import type { LogSystem } from "../logging/log-system.ts";
 import type { TargetOpener } from "../logging/open-targets.ts";

@@ -1,8 +1,8 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { type NodeStatus, parseExits } from "@corosync/cmap";
-import type { StateDirectory } from "@corosync/executive";
-import { replaceFile } from "@corosync/ipc";
+import { type NodeStatus, parseExits } from "@corosync/cmap/internal";
+import type { StateDirectory } from "@corosync/executive/internal";
+import { replaceFile } from "@corosync/ipc/internal";
 
 const FILE_NAME = "last_exits";
 const RUNS_MAX = 10;

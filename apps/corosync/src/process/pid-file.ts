@@ -10,7 +10,7 @@ import {
   unlinkSync,
   writeSync,
 } from "node:fs";
-import { strerror } from "@corosync/codec";
+import { strerror } from "@corosync/codec/internal";
 import type { Native } from "@corosync/native";
 import { DaemonExit, EXIT } from "../exit.ts";
 

@@ -1,6 +1,7 @@
 import { pathToFileURL } from "node:url";
 import type { ServiceSection } from "@corosync/config";
-import { abortable, type ServiceEngine, type ServicePackage } from "@corosync/service";
+import type { ServiceEngine, ServicePackage } from "@corosync/service";
+import { abortable } from "@corosync/service/internal";
 import { DaemonExit, EXIT } from "../exit.ts";
 import type { SubsystemLog } from "../logging/log-system.ts";
 import { packageModule, untrustedPath } from "./package-module.ts";

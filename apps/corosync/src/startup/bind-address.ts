@@ -1,5 +1,5 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { strerrorWithNumber } from "@corosync/codec";
+import { strerrorWithNumber } from "@corosync/codec/internal";
 import type { SubsystemLog } from "../logging/log-system.ts";
 
 export interface BindAddressSearch {

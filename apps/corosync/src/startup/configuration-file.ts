@@ -8,22 +8,24 @@ import {
   hasInlineKey,
   type StagedFile,
   type StampedFile,
-} from "@corosync/cfg";
-import { strerror } from "@corosync/codec";
+} from "@corosync/cfg/internal";
+import { strerror } from "@corosync/codec/internal";
 import {
   ConfigError,
   type Configuration,
-  type ConfigurationReading,
   checkFile,
   type Finding,
   type LoadConfigOptions,
   type ReadonlyConfigMap,
+} from "@corosync/config";
+import {
+  type ConfigurationReading,
   readConfiguration,
   readConfigurationFiles,
-} from "@corosync/config";
-import type { StoreHost } from "@corosync/executive";
-import { NODE_PREFIX, nodeKey, parseNodeKey } from "@corosync/icmap";
-import { replaceFile, syncDirectory, writeNewFile } from "@corosync/ipc";
+} from "@corosync/config/internal";
+import type { StoreHost } from "@corosync/executive/internal";
+import { NODE_PREFIX, nodeKey, parseNodeKey } from "@corosync/icmap/internal";
+import { replaceFile, syncDirectory, writeNewFile } from "@corosync/ipc/internal";
 import { startFaults } from "../config-check/start-faults.ts";
 
 /** The endings of the files beside corosync.conf. docs/daemon.md describes them. */

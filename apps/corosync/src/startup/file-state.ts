@@ -1,10 +1,13 @@
 import { constants, open } from "node:fs/promises";
 import { resolve } from "node:path";
-import type { NodeStatus } from "@corosync/cmap";
-import { strerror } from "@corosync/codec";
-import { ConfigError, type Configuration, changedKeys, parseConfiguration } from "@corosync/config";
-import { AuthkeyError, authkeyFromBytes, MAX_AUTHKEY_BYTES, suiteFingerprint } from "@corosync/crypto";
-import { type Icmap, plainValue } from "@corosync/icmap";
+import type { NodeStatus } from "@corosync/cmap/internal";
+import { strerror } from "@corosync/codec/internal";
+import { ConfigError, type Configuration } from "@corosync/config";
+import { changedKeys, parseConfiguration } from "@corosync/config/internal";
+import { authkeyFromBytes } from "@corosync/crypto";
+import { AuthkeyError, MAX_AUTHKEY_BYTES, suiteFingerprint } from "@corosync/crypto/internal";
+import type { Icmap } from "@corosync/icmap";
+import { plainValue } from "@corosync/icmap/internal";
 import { fileOrigin } from "./configuration-file.ts";
 
 type FileStatus = NonNullable<NodeStatus["file"]>;

@@ -1,7 +1,8 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
-import { knetLinks, loadConfig } from "@corosync/config";
+import { loadConfig } from "@corosync/config";
+import { knetLinks } from "@corosync/config/internal";
 import { createEnvelope, fillSystemRandom } from "@corosync/crypto";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { nodeSettings } from "./node-settings.ts";

@@ -5,8 +5,8 @@ import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:f
 import { connect } from "node:net";
 import { constants, tmpdir } from "node:os";
 import { join } from "node:path";
-import { evaluate, localInterfaces, parseConfiguration } from "@corosync/config";
-import { type ClusterNode, StateDirectory } from "@corosync/executive";
+import { evaluate, localInterfaces, parseConfiguration } from "@corosync/config/internal";
+import { type ClusterNode, StateDirectory } from "@corosync/executive/internal";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { DaemonExit } from "../exit.ts";
 import { DEFAULT_LOG_SETTINGS, LogSystem } from "../logging/log-system.ts";

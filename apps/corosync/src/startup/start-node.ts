@@ -1,5 +1,6 @@
-import { strerrorWithNumber } from "@corosync/codec";
-import { type Configuration, type ConfigurationReading, knetLinks, type LogSettings } from "@corosync/config";
+import { strerrorWithNumber } from "@corosync/codec/internal";
+import type { Configuration, LogSettings } from "@corosync/config";
+import { type ConfigurationReading, knetLinks } from "@corosync/config/internal";
 import { CipherSuiteError, type PacketEnvelope } from "@corosync/crypto";
 import {
   type ClusterNode,
@@ -10,8 +11,8 @@ import {
   type StateDirectory,
   type StopReason,
   systemPlatform,
-} from "@corosync/executive";
-import { CompressionError } from "@corosync/knet";
+} from "@corosync/executive/internal";
+import { CompressionError } from "@corosync/knet/internal";
 import type { Native } from "@corosync/native";
 import type { ServiceEngine } from "@corosync/service";
 import {
@@ -19,12 +20,12 @@ import {
   type OpenTotemOptions,
   type OpenTransport,
   openTotem,
-  RingIdFileError,
   type TotemDriver,
   type TotemDriverOptions,
   udp,
   udpu,
 } from "@corosync/totem";
+import { RingIdFileError } from "@corosync/totem/internal";
 import { clientAccess } from "../clients/client-access.ts";
 import { clientListener, refuseServedNames } from "../clients/serve-clients.ts";
 import { DaemonExit, EXIT } from "../exit.ts";

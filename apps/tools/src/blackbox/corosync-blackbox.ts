@@ -1,8 +1,9 @@
 import { lstatSync, readFileSync, type Stats, statSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { FlightDataError, flightDataText, levelName, readFlightData } from "@corosync/blackbox";
-import { strerrorWithNumber } from "@corosync/codec";
+import { flightDataText, readFlightData } from "@corosync/blackbox";
+import { FlightDataError, levelName } from "@corosync/blackbox/internal";
+import { strerrorWithNumber } from "@corosync/codec/internal";
 import { isCProgram } from "../c-program.ts";
 import { getopt, type OptionSyntax } from "../getopt.ts";
 import { ToolFailure } from "../tool-failure.ts";

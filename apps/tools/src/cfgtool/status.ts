@@ -1,5 +1,5 @@
 import { type CfgNodeStatus, type Cluster, CsError, type NodeLinkStatus } from "@corosync/client";
-import { NODE_PREFIX, parseNodeKey } from "@corosync/icmap";
+import { NODE_PREFIX, parseNodeKey } from "@corosync/icmap/internal";
 
 /** The maximum number of links per node. */
 const MAX_LINKS = 8;

@@ -1,5 +1,5 @@
 import { readFile } from "node:fs/promises";
-import { strerror } from "@corosync/codec";
+import { strerror } from "@corosync/codec/internal";
 import { type ChangeContext, type ChangeFlags, runChange } from "./change-command.ts";
 import { ChangeError } from "./change-error.ts";
 

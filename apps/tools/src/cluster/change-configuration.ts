@@ -7,7 +7,7 @@ import {
   type RolloutOutcome,
   type RolloutState,
   rollout,
-} from "@corosync/cfg";
+} from "@corosync/cfg/internal";
 import { type Cluster, CsError } from "@corosync/client";
 import { readVoteSituation } from "../exporter/vote-situation.ts";
 import { ChangeError } from "./change-error.ts";

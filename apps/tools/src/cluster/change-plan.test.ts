@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import type { NodeVote } from "@corosync/cfg";
+import type { NodeVote } from "@corosync/cfg/internal";
 import type { CmapValue, VoteInformation } from "@corosync/client";
 import { describe, expect, it } from "vitest";
 import { type PlanInput, planChange } from "./change-plan.ts";

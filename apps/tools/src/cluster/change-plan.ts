@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { type NodeVote, type RolloutState, supersedes } from "@corosync/cfg";
+import { type NodeVote, type RolloutState, supersedes } from "@corosync/cfg/internal";
 import type { ConfigMap } from "@corosync/config";
 import type { VoteSituation } from "@corosync/votequorum";
 import { configVersion, listNodes, withConfigVersion } from "./edit-configuration.ts";

@@ -1,4 +1,4 @@
-import { NODE_SECTION } from "@corosync/icmap";
+import { NODE_SECTION } from "@corosync/icmap/internal";
 import { ChangeError } from "./change-error.ts";
 
 // Edits of the text of corosync.conf. They keep comments, order and indentation, and change only the lines concerned.

@@ -2,7 +2,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, mkdirSync, openSync } from "node:fs";
 import { hostname } from "node:os";
-import { localInterfaces } from "@corosync/config";
+import { localInterfaces } from "@corosync/config/internal";
 import { ToolFailure } from "../tool-failure.ts";
 import { type LocalDaemon, localDaemon } from "./local-daemon.ts";
 

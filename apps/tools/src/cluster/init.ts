@@ -1,5 +1,5 @@
 import { randomBytes } from "node:crypto";
-import { DEFAULT_AUTHKEY_BYTES, MIN_AUTHKEY_BYTES } from "@corosync/crypto";
+import { DEFAULT_AUTHKEY_BYTES, MIN_AUTHKEY_BYTES } from "@corosync/crypto/internal";
 import { ToolFailure } from "../tool-failure.ts";
 import type { NewNode } from "./edit-configuration.ts";
 import { type Host, thisHost, withHostLock } from "./host.ts";

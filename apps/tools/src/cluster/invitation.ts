@@ -1,6 +1,6 @@
 import { isIP } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
-import { MAX_AUTHKEY_BYTES } from "@corosync/crypto";
+import { MAX_AUTHKEY_BYTES } from "@corosync/crypto/internal";
 import { PskListener } from "@corosync/ipc/tls";
 import { ToolFailure } from "../tool-failure.ts";
 import type { ChangeResult } from "./change-configuration.ts";

@@ -12,7 +12,7 @@
 import { createHash } from "node:crypto";
 import { isIP } from "node:net";
 import type { CsErrorName } from "@corosync/client";
-import { MAX_AUTHKEY_BYTES, MIN_AUTHKEY_BYTES } from "@corosync/crypto";
+import { MAX_AUTHKEY_BYTES, MIN_AUTHKEY_BYTES } from "@corosync/crypto/internal";
 import { ToolFailure } from "../tool-failure.ts";
 import type { NewNode } from "./edit-configuration.ts";
 import type { Message } from "./join-connection.ts";

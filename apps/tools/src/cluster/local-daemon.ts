@@ -3,7 +3,8 @@ import { existsSync, mkdirSync, readFileSync, realpathSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
-import { type Cluster, CsError, connect, nameOrAddress, readNodeStatus } from "@corosync/client";
+import { type Cluster, CsError, connect } from "@corosync/client";
+import { nameOrAddress, readNodeStatus } from "@corosync/client/internal";
 import { ToolFailure } from "../tool-failure.ts";
 import {
   ANSWER_TIMEOUT_MS,

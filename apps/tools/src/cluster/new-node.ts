@@ -1,4 +1,4 @@
-import { parseIpAddress } from "@corosync/config";
+import { parseIpAddress } from "@corosync/config/internal";
 import { repeated } from "../tool-command.ts";
 import { ToolFailure } from "../tool-failure.ts";
 import type { NewNode } from "./edit-configuration.ts";

@@ -1,8 +1,9 @@
 import { existsSync, linkSync, mkdirSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { parseConfiguration, parseIpAddress, type ReadonlyConfigMap } from "@corosync/config";
-import { nodeKey, plainValue } from "@corosync/icmap";
-import { replaceFileSync } from "@corosync/ipc";
+import type { ReadonlyConfigMap } from "@corosync/config";
+import { parseConfiguration, parseIpAddress } from "@corosync/config/internal";
+import { nodeKey, plainValue } from "@corosync/icmap/internal";
+import { replaceFileSync } from "@corosync/ipc/internal";
 import { listNodes, type NewNode } from "./edit-configuration.ts";
 
 /** The settings of the examples that Debian's corosync package and ours install as corosync.conf. */

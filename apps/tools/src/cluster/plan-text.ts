@@ -1,4 +1,4 @@
-import type { QuorumFigures } from "@corosync/votequorum";
+import type { QuorumFigures } from "@corosync/votequorum/internal";
 import type { ChangePlan, NodePlan } from "./change-plan.ts";
 import { isNode } from "./setting-changes.ts";
 

@@ -1,14 +1,12 @@
 import type { ConfigMap } from "@corosync/config";
-import { plainValue } from "@corosync/icmap";
+import { plainValue } from "@corosync/icmap/internal";
+import { forecastChange, type VoteRules, type VoteSituation } from "@corosync/votequorum";
 import {
   areAllQuorate,
-  forecastChange,
   listedNodes,
   QuorumConfigurationError,
   type QuorumFigures,
-  type VoteRules,
-  type VoteSituation,
-} from "@corosync/votequorum";
+} from "@corosync/votequorum/internal";
 
 /** What a change of the configuration does to quorum. */
 export interface QuorumPlan {

@@ -1,12 +1,6 @@
-import {
-  ConfigError,
-  type ConfigMap,
-  catalogueKey,
-  filePath,
-  parseConfiguration,
-  withoutSecret,
-} from "@corosync/config";
-import { NODE_PREFIX, nodeKey, parseNodeKey, plainValue } from "@corosync/icmap";
+import { ConfigError, type ConfigMap } from "@corosync/config";
+import { catalogueKey, filePath, parseConfiguration, withoutSecret } from "@corosync/config/internal";
+import { NODE_PREFIX, nodeKey, parseNodeKey, plainValue } from "@corosync/icmap/internal";
 import { structuredPatch } from "diff";
 import { ChangeError } from "./change-error.ts";
 

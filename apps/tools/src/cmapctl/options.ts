@@ -1,4 +1,4 @@
-import type { CmapMapName } from "@corosync/client";
+import type { CmapMapName } from "@corosync/client/internal";
 import type { CommandLine } from "../getopt.ts";
 import { ToolFailure } from "../tool-failure.ts";
 

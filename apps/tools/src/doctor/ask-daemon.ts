@@ -1,7 +1,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { type Cluster, CsError, connect, readMaps, withServices } from "@corosync/client";
-import { type NodeStatus, parseNodeStatus, STATUS_KEYS, statusFromMaps } from "@corosync/cmap";
-import { nodeKey } from "@corosync/icmap";
+import { type Cluster, CsError, connect } from "@corosync/client";
+import { readMaps, withServices } from "@corosync/client/internal";
+import { type NodeStatus, parseNodeStatus, STATUS_KEYS, statusFromMaps } from "@corosync/cmap/internal";
+import { nodeKey } from "@corosync/icmap/internal";
 import type { DaemonEvidence, Echoes, NodeReport } from "./evidence.ts";
 import type { DaemonProcess } from "./host-evidence.ts";
 import { measureMessages, median } from "./message-wait.ts";

@@ -1,4 +1,4 @@
-import type { NodeStatus } from "@corosync/client";
+import type { NodeStatus } from "@corosync/client/internal";
 import type { CipherName, HashName } from "@corosync/crypto";
 
 /**

@@ -2,18 +2,12 @@ import { readFileSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { dirname, isAbsolute, join, resolve } from "node:path";
 import { env, geteuid } from "node:process";
-import { parseExits } from "@corosync/cmap";
-import {
-  type Configuration,
-  changedKeys,
-  checkFile,
-  type Finding,
-  inlineKey,
-  loadConfig,
-  readAuthkey,
-} from "@corosync/config";
-import { type Authkey, AuthkeyError, authkeyFromConfig } from "@corosync/crypto";
-import { parseNodeKey } from "@corosync/icmap";
+import { parseExits } from "@corosync/cmap/internal";
+import { type Configuration, checkFile, type Finding, loadConfig, readAuthkey } from "@corosync/config";
+import { changedKeys, inlineKey } from "@corosync/config/internal";
+import type { Authkey } from "@corosync/crypto";
+import { AuthkeyError, authkeyFromConfig } from "@corosync/crypto/internal";
+import { parseNodeKey } from "@corosync/icmap/internal";
 import { type Asked, askDaemon } from "./ask-daemon.ts";
 import { readDaemonLog } from "./daemon-log.ts";
 import type { DaemonEvidence, Evidence, FileEvidence, LogEvidence, Probe } from "./evidence.ts";

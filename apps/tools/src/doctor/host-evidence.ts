@@ -4,7 +4,7 @@ import { access, constants, statfs } from "node:fs/promises";
 import { networkInterfaces, uptime } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
-import { strerror } from "@corosync/codec";
+import { strerror } from "@corosync/codec/internal";
 import type { DirectoryFault, HostEvidence, HostInterface } from "./evidence.ts";
 
 const LIMIT_MS = 3000;

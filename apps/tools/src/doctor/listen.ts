@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Authkey } from "@corosync/crypto";
-import { loadNative, type PacketTap } from "@corosync/native";
+import { loadNative } from "@corosync/native";
+import type { PacketTap } from "@corosync/native/internal";
 import type { Settings, Traffic } from "./evidence.ts";
 import { PacketReader } from "./packet-reader.ts";
 import { TrafficRecord } from "./traffic-record.ts";

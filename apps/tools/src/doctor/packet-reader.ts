@@ -1,13 +1,12 @@
 import {
   type Authkey,
-  CIPHER_NAMES,
   type CipherName,
   createEnvelope,
   fillSystemRandom,
-  HASH_NAMES,
   type HashName,
   type PacketEnvelope,
 } from "@corosync/crypto";
+import { CIPHER_NAMES, HASH_NAMES } from "@corosync/crypto/internal";
 import type { PacketKind } from "./evidence.ts";
 
 /** The facts that one cluster packet reveals about its sender. */

@@ -1,5 +1,5 @@
 import { isIP } from "node:net";
-import type { NodeStatus } from "@corosync/client";
+import type { NodeStatus } from "@corosync/client/internal";
 import type { Configuration } from "@corosync/config";
 import type { Settings, SettingsLink } from "./evidence.ts";
 import { distinct } from "./wording.ts";

@@ -1,5 +1,5 @@
-import { ipAddress } from "@corosync/config";
-import type { TappedPacket } from "@corosync/native";
+import { ipAddress } from "@corosync/config/internal";
+import type { TappedPacket } from "@corosync/native/internal";
 import type { PacketKind, Packets, PeerTraffic, Traffic } from "./evidence.ts";
 import type { ReadPacket } from "./packet-reader.ts";
 

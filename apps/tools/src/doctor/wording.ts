@@ -1,4 +1,4 @@
-import { nameOrAddress } from "@corosync/client";
+import { nameOrAddress } from "@corosync/client/internal";
 import type { Evidence } from "./evidence.ts";
 
 /** Returns `node 3 (gamma)`, or `this node`. */

@@ -6,7 +6,7 @@ import {
 } from "node:http";
 import { createServer as createHttpsServer } from "node:https";
 import type { Cluster } from "@corosync/client";
-import { type NodeStatus, readNodeStatus } from "@corosync/client";
+import { type NodeStatus, readNodeStatus } from "@corosync/client/internal";
 import { pageFiles } from "../page-files.ts";
 import { hasToken, namesLoopback } from "./access.ts";
 import { DaemonConnection } from "./daemon-connection.ts";

@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import type { NodeStatus } from "@corosync/client";
+import type { NodeStatus } from "@corosync/client/internal";
 import { describe, expect, it } from "vitest";
 import { link, node, status, VOTES } from "../../test/node-status.ts";
 import { metricsText } from "./metrics.ts";

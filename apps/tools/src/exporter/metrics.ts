@@ -1,4 +1,4 @@
-import { CLUSTER_METRICS, type NodeStatus } from "@corosync/client";
+import { CLUSTER_METRICS, type NodeStatus } from "@corosync/client/internal";
 import { Counter, Gauge, Registry } from "prom-client";
 
 /** Writes the metrics in the text format of Prometheus. @param state null when no daemon answers */

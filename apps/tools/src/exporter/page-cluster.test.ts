@@ -1,4 +1,4 @@
-import type { NodeStatus } from "@corosync/client";
+import type { NodeStatus } from "@corosync/client/internal";
 import { describe, expect, it } from "vitest";
 import { link, node, status, VOTES } from "../../test/node-status.ts";
 import { pageCluster, sampleBetween } from "./page-cluster.ts";

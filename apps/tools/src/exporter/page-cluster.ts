@@ -1,4 +1,4 @@
-import { type NodeStatus, nameOrAddress } from "@corosync/client";
+import { type NodeStatus, nameOrAddress } from "@corosync/client/internal";
 import { ringIdText } from "../quorumtool/report.ts";
 import type { PageCluster, PageLink, Sample } from "./page-state.ts";
 

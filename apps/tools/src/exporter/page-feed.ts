@@ -1,5 +1,5 @@
 import type { ServerResponse } from "node:http";
-import type { NodeStatus } from "@corosync/client";
+import type { NodeStatus } from "@corosync/client/internal";
 import { Browsers } from "./browsers.ts";
 import type { DaemonConnection } from "./daemon-connection.ts";
 import { readGroups } from "./group-reading.ts";

@@ -1,5 +1,5 @@
 import { type Cluster, type CmapValue, CsError } from "@corosync/client";
-import { NODE_PREFIX, parseNodeKey } from "@corosync/icmap";
+import { NODE_PREFIX, parseNodeKey } from "@corosync/icmap/internal";
 import type { VoteSituation } from "@corosync/votequorum";
 
 /** Reads the votes and their rules. Returns null unless the provider is votequorum. @throws CsError */

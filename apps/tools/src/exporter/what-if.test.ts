@@ -1,5 +1,5 @@
 import type { CmapValue, VoteInformation } from "@corosync/client";
-import { numberValue, stringValue } from "@corosync/icmap";
+import { numberValue, stringValue } from "@corosync/icmap/internal";
 import type { VoteSituation } from "@corosync/votequorum";
 import { describe, expect, it } from "vitest";
 import { forecast, readRings, WhatIfError } from "./what-if.ts";

@@ -1,9 +1,5 @@
-import {
-  C_VOTEQUORUM_BEHAVIOUR,
-  forecastRings,
-  VOTEQUORUM_BEHAVIOUR,
-  type VoteSituation,
-} from "@corosync/votequorum";
+import { forecastRings, type VoteSituation } from "@corosync/votequorum";
+import { C_VOTEQUORUM_BEHAVIOUR, VOTEQUORUM_BEHAVIOUR } from "@corosync/votequorum/internal";
 import type { RingForecast } from "./page-state.ts";
 
 /** An invalid what-if request. The message gives the reason. */

@@ -1,4 +1,5 @@
-import { type Cluster, type ConnectOptions, connect, readNodes } from "@corosync/client";
+import { type Cluster, type ConnectOptions, connect } from "@corosync/client";
+import { readNodes } from "@corosync/client/internal";
 import type { QuorumtoolCluster } from "./corosync-quorumtool.ts";
 import type { NodeNaming } from "./node-names.ts";
 

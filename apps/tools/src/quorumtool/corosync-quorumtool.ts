@@ -1,10 +1,5 @@
-import {
-  type Cluster,
-  CsError,
-  presentQuorum,
-  type QuorumChange,
-  type VoteInformation,
-} from "@corosync/client";
+import { type Cluster, CsError, type QuorumChange, type VoteInformation } from "@corosync/client";
+import { presentQuorum } from "@corosync/client/internal";
 import { SUCCESS_JSON, ToolFailure } from "../tool-failure.ts";
 import { historyJson, historyText } from "./history.ts";
 import { type NodeNaming, nodeNames } from "./node-names.ts";

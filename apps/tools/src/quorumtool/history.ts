@@ -1,5 +1,5 @@
 import type { MembershipRecord } from "@corosync/client";
-import { describeCause, describeLeft } from "@corosync/virtual-synchrony";
+import { describeCause, describeLeft } from "@corosync/virtual-synchrony/internal";
 import type { NodeNaming } from "./node-names.ts";
 import { ringIdText } from "./report.ts";
 

@@ -1,4 +1,5 @@
-import { deviceStateText, type VoteInformation, voteFlagNames } from "@corosync/client";
+import type { VoteInformation } from "@corosync/client";
+import { deviceStateText, voteFlagNames } from "@corosync/client/internal";
 import type { QuorumtoolOptions } from "./options.ts";
 
 /** A member as the tool lists it. */

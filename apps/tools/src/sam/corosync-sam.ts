@@ -1,14 +1,9 @@
 import { constants } from "node:os";
 import { Option } from "@commander-js/extra-typings";
 import { CsError } from "@corosync/client";
-import { strerror } from "@corosync/codec";
-import {
-  type SamCluster,
-  type SuperviseOptions,
-  type SupervisionEvent,
-  type Supervisor,
-  supervise,
-} from "@corosync/sam";
+import { strerror } from "@corosync/codec/internal";
+import { type SuperviseOptions, type SupervisionEvent, type Supervisor, supervise } from "@corosync/sam";
+import type { SamCluster } from "@corosync/sam/internal";
 import { integer, repeated, toolCommand, usageExitCode } from "../tool-command.ts";
 import { CheckError, type ProgramHealth, readChecks } from "./checks.ts";
 

@@ -1,7 +1,7 @@
 import { randomInt } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
 import { type Cluster, type CpgGroup, type CpgMember, CsError } from "@corosync/client";
-import { LogLimiter } from "@corosync/codec";
+import { LogLimiter } from "@corosync/codec/internal";
 import { type Command, decodeMessage, encodeMessage, type Message, type Response } from "./messages.ts";
 
 /** Servers join under random numbers above all real process ids, so that one program can have several. */

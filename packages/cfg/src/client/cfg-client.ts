@@ -2,13 +2,13 @@ import type { ClientConnection } from "@corosync/ipc";
 import {
   ask,
   decodeResponse,
-  encodeBareRequest,
   encodeRequest,
   type ServiceConnector,
   type Subscription,
   type SubscriptionEvent,
   subscribe,
 } from "@corosync/service";
+import { encodeBareRequest } from "@corosync/service/internal";
 import { REQUEST_ID, SHUTDOWN_FLAGS } from "../protocol/message-ids.ts";
 import { decodeNodeAddresses } from "../protocol/node-addresses.ts";
 import { type CfgNodeStatus, decodeNodeStatus, NODE_STATUS_VERSION } from "../protocol/node-status.ts";

@@ -1,13 +1,12 @@
 import {
   ask,
   CsError,
-  encodeBareRequest,
   requestHeader,
   responseHeader,
   type ServiceClient,
   type ServiceConnector,
-  writeRequestHeader,
 } from "@corosync/service";
+import { encodeBareRequest, writeRequestHeader } from "@corosync/service/internal";
 import {
   decodeJson,
   encodeJson,

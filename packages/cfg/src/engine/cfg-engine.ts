@@ -1,4 +1,5 @@
-import { ByteSpan, tryDecode } from "@corosync/codec";
+import { ByteSpan } from "@corosync/codec";
+import { tryDecode } from "@corosync/codec/internal";
 import type { ServerConnection } from "@corosync/ipc";
 import type { MessageHandler, RequestHandler, ServiceEngine, ServiceHost } from "@corosync/service";
 import type { ConfigurationChange } from "@corosync/virtual-synchrony";

@@ -1,4 +1,5 @@
-import { ByteSpan, CodecError, tryDecode } from "@corosync/codec";
+import { ByteSpan, CodecError } from "@corosync/codec";
+import { tryDecode } from "@corosync/codec/internal";
 import type { RequestOutcome, ServerConnection } from "@corosync/ipc";
 import type { RequestHandler, ServiceHost } from "@corosync/service";
 import { RESPONSE_ID, RING_FN, SHUTDOWN_FLAGS } from "../protocol/message-ids.ts";

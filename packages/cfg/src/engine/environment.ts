@@ -1,5 +1,6 @@
 import type { RequestOutcome, ServerConnection } from "@corosync/ipc";
-import { CS_OK, type CsErrorName, csErrorCode, responseHeader } from "@corosync/service";
+import { type CsErrorName, responseHeader } from "@corosync/service";
+import { CS_OK, csErrorCode } from "@corosync/service/internal";
 import type { NodeAddresses } from "../protocol/node-addresses.ts";
 import type { CfgNodeStatus } from "../protocol/node-status.ts";
 import type { RingStatusEntry } from "../protocol/ring-status.ts";

@@ -1,6 +1,6 @@
 import { CodecError } from "@corosync/codec";
 import type { ServiceHost } from "@corosync/service";
-import type { OutOfBandChannel } from "@corosync/virtual-synchrony";
+import type { OutOfBandChannel } from "@corosync/virtual-synchrony/internal";
 import { type RolloutEnvironment, refusalToTransfer, type StampedFile } from "./environment.ts";
 import {
   DECLINE,

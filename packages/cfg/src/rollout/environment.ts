@@ -1,4 +1,4 @@
-import type { OutOfBandChannel } from "@corosync/virtual-synchrony";
+import type { OutOfBandChannel } from "@corosync/virtual-synchrony/internal";
 import type { FileCheck, FileStamp } from "./messages.ts";
 import type { RolloutReason } from "./reasons.ts";
 

@@ -1,7 +1,7 @@
 import type { CpgEvent, CpgGroup } from "@corosync/cpg";
-import type { QuorumEvent } from "@corosync/quorum";
+import type { QuorumEvent } from "@corosync/quorum/internal";
 import { CsError, type SubscriptionEvent } from "@corosync/service";
-import type { VotequorumEvent } from "@corosync/votequorum";
+import type { VotequorumEvent } from "@corosync/votequorum/internal";
 import { describe, expect, it } from "vitest";
 import type { PositionedEvent } from "./event-order.ts";
 import { positionGroupEvents, positionQuorumEvents, positionVoteEvents } from "./event-order.ts";

@@ -1,7 +1,7 @@
 import type { CpgEvent, CpgGroup } from "@corosync/cpg";
-import type { QuorumEvent } from "@corosync/quorum";
+import type { QuorumEvent } from "@corosync/quorum/internal";
 import type { Disconnected, Reconnected, SubscriptionEvent } from "@corosync/service";
-import type { VotequorumEvent } from "@corosync/votequorum";
+import type { VotequorumEvent } from "@corosync/votequorum/internal";
 
 /** The events of a service, without those about its connection. */
 export type ServiceEvent<E> = Exclude<E, Disconnected | Reconnected>;

@@ -1,5 +1,5 @@
 import type { CmapClient } from "@corosync/cmap";
-import { MEMBERSHIP_REASON, type MembershipReason, type RingIdentity } from "@corosync/quorum";
+import { MEMBERSHIP_REASON, type MembershipReason, type RingIdentity } from "@corosync/quorum/internal";
 import * as v from "valibot";
 
 const PREFIX = "stats.membership.";

@@ -1,5 +1,6 @@
 import type { CpgGroup } from "@corosync/cpg";
-import type { Quorum, QuorumEvent } from "@corosync/quorum";
+import type { Quorum } from "@corosync/quorum";
+import type { QuorumEvent } from "@corosync/quorum/internal";
 import {
   CsError,
   EventStream,
@@ -7,7 +8,8 @@ import {
   type Subscription,
   type SubscriptionEvent,
 } from "@corosync/service";
-import type { Votequorum, VotequorumEvent } from "@corosync/votequorum";
+import type { Votequorum } from "@corosync/votequorum";
+import type { VotequorumEvent } from "@corosync/votequorum/internal";
 import {
   type MembershipEvent,
   positionGroupEvents,

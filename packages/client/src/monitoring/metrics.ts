@@ -1,4 +1,4 @@
-import type { NodeStatus } from "@corosync/cmap";
+import type { NodeStatus } from "@corosync/cmap/internal";
 import { nameOrAddress } from "./read-status.ts";
 
 /** One value of a metric. */

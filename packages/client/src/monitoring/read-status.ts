@@ -1,6 +1,7 @@
 import type { CfgClient } from "@corosync/cfg";
-import { type NodeStatus, nodesFromMap, STATUS_KEYS, statusFromMaps } from "@corosync/cmap";
-import type { Quorum, QuorumChange, QuorumEvent } from "@corosync/quorum";
+import { type NodeStatus, nodesFromMap, STATUS_KEYS, statusFromMaps } from "@corosync/cmap/internal";
+import type { Quorum } from "@corosync/quorum";
+import type { QuorumChange, QuorumEvent } from "@corosync/quorum/internal";
 import { CsError, type Subscription, type SubscriptionEvent } from "@corosync/service";
 import type { Votequorum } from "@corosync/votequorum";
 import type { Cmap } from "../cmap.ts";

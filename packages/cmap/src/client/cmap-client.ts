@@ -1,14 +1,7 @@
 import type { Struct } from "@corosync/codec";
 import type { ClientConnection } from "@corosync/ipc";
-import {
-  abortable,
-  ask,
-  CsError,
-  csErrorCode,
-  encodeRequest,
-  responseError,
-  type ServiceConnector,
-} from "@corosync/service";
+import { ask, CsError, encodeRequest, type ServiceConnector } from "@corosync/service";
+import { abortable, csErrorCode, responseError } from "@corosync/service/internal";
 import { REQUEST_ID } from "../protocol/message-ids.ts";
 import { adjustRequest, deleteRequest, encodeSetRequest, getRequest } from "../protocol/requests.ts";
 import { decodeValue, getResponse } from "../protocol/responses.ts";

@@ -1,15 +1,5 @@
-import {
-  bigOf,
-  bigValue,
-  type IcmapBigType,
-  type IcmapNumberType,
-  type IcmapType,
-  type IcmapValue,
-  numberOf,
-  numberValue,
-  sizeOfType,
-  textOf,
-} from "@corosync/icmap";
+import type { IcmapBigType, IcmapNumberType, IcmapType, IcmapValue } from "@corosync/icmap";
+import { bigOf, bigValue, numberOf, numberValue, sizeOfType, textOf } from "@corosync/icmap/internal";
 import { CsError } from "@corosync/service";
 
 /** Types that a value can have, as `corosync-cmapctl` names them. */

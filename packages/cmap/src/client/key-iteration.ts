@@ -1,5 +1,6 @@
 import type { ClientConnection } from "@corosync/ipc";
-import { abortable, abortableOpening, ask, CsError, decodeResponse, encodeRequest } from "@corosync/service";
+import { ask, CsError, decodeResponse, encodeRequest } from "@corosync/service";
+import { abortable, abortableOpening } from "@corosync/service/internal";
 import { REQUEST_ID, valueType } from "../protocol/message-ids.ts";
 import { handleRequest, iterInitRequest } from "../protocol/requests.ts";
 import { handleResponse, iterNextResponse } from "../protocol/responses.ts";

@@ -1,13 +1,8 @@
-import { type ByteSpan, type Struct, tryDecode } from "@corosync/codec";
+import type { ByteSpan, Struct } from "@corosync/codec";
+import { tryDecode } from "@corosync/codec/internal";
 import type { RequestOutcome, ServerConnection } from "@corosync/ipc";
-import {
-  CS_OK,
-  type CsErrorName,
-  csErrorCode,
-  type RequestHandler,
-  responseHeader,
-  writeResponseHeader,
-} from "@corosync/service";
+import { type CsErrorName, type RequestHandler, responseHeader } from "@corosync/service";
+import { CS_OK, csErrorCode, writeResponseHeader } from "@corosync/service/internal";
 import { MAP_NUMBER, RESPONSE_ID, typeNumber, valueType } from "../protocol/message-ids.ts";
 import {
   adjustRequest,

@@ -1,4 +1,4 @@
-import { textOf } from "@corosync/icmap";
+import { textOf } from "@corosync/icmap/internal";
 import type { ServiceHost } from "@corosync/service";
 import type { MapItem } from "../protocol/ring-messages.ts";
 

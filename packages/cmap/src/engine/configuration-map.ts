@@ -1,4 +1,5 @@
-import { type Icmap, type IcmapChange, IcmapError, type IcmapValue } from "@corosync/icmap";
+import type { Icmap, IcmapChange, IcmapValue } from "@corosync/icmap";
+import { IcmapError } from "@corosync/icmap/internal";
 import type { CsErrorName } from "@corosync/service";
 import { TRACK, TRACK_BITS } from "../protocol/message-ids.ts";
 import type { ClientMap, KeyShape } from "./client-map.ts";

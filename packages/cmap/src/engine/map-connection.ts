@@ -1,6 +1,7 @@
 import type { IcmapChange } from "@corosync/icmap";
 import type { ServerConnection } from "@corosync/ipc";
-import { CS_OK, type CsErrorName, responseHeader } from "@corosync/service";
+import { type CsErrorName, responseHeader } from "@corosync/service";
+import { CS_OK } from "@corosync/service/internal";
 import { notificationLength, writeNotification } from "../protocol/events.ts";
 import { EVENT_ID, TRACK } from "../protocol/message-ids.ts";
 import type { ClientMap } from "./client-map.ts";

@@ -1,4 +1,5 @@
-import { CodecError, i32, struct, u8, u64, u64Bits } from "@corosync/codec";
+import { CodecError, i32, struct, u8, u64 } from "@corosync/codec";
+import { u64Bits } from "@corosync/codec/internal";
 import type { IcmapValue } from "@corosync/icmap";
 import { keyName } from "./mar-name.ts";
 import { receivedValue, typeNumber } from "./message-ids.ts";

@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import { bigValue, numberValue } from "@corosync/icmap";
+import { bigValue, numberValue } from "@corosync/icmap/internal";
 import { messageId, requestHeader } from "@corosync/service";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";

@@ -1,5 +1,6 @@
-import { stringValue } from "@corosync/icmap";
-import { type ConnectionCounters, newConnectionCounters, type ServerConnection } from "@corosync/ipc";
+import { stringValue } from "@corosync/icmap/internal";
+import type { ServerConnection } from "@corosync/ipc";
+import { type ConnectionCounters, newConnectionCounters } from "@corosync/ipc/internal";
 import type { Statistic, StatisticsMap } from "./statistics-map.ts";
 import { count } from "./statistics-map.ts";
 

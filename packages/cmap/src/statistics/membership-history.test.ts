@@ -1,4 +1,4 @@
-import { textOf } from "@corosync/icmap";
+import { textOf } from "@corosync/icmap/internal";
 import type { ConfigurationChange, MembershipReason } from "@corosync/virtual-synchrony";
 import { describe, expect, it } from "vitest";
 import { MembershipHistory } from "./membership-history.ts";

@@ -1,4 +1,4 @@
-import { stringValue } from "@corosync/icmap";
+import { stringValue } from "@corosync/icmap/internal";
 import type { ConfigurationChange } from "@corosync/virtual-synchrony";
 import type { StatisticsMap } from "./statistics-map.ts";
 

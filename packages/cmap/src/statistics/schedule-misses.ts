@@ -1,4 +1,4 @@
-import { bigValue, numberValue } from "@corosync/icmap";
+import { bigValue, numberValue } from "@corosync/icmap/internal";
 import type { StatisticsMap } from "./statistics-map.ts";
 
 /** The number of misses that are kept. */

@@ -1,11 +1,5 @@
-import {
-  bigValue,
-  type IcmapChange,
-  type IcmapType,
-  type IcmapValue,
-  numberValue,
-  SortedMap,
-} from "@corosync/icmap";
+import type { IcmapChange, IcmapType, IcmapValue } from "@corosync/icmap";
+import { bigValue, numberValue, SortedMap } from "@corosync/icmap/internal";
 import type { CsErrorName } from "@corosync/service";
 import type { ClientMap, KeyShape } from "../engine/client-map.ts";
 import { TRACK } from "../protocol/message-ids.ts";

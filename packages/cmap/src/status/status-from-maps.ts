@@ -1,4 +1,4 @@
-import { NODE_PREFIX, parseNodeKey } from "@corosync/icmap";
+import { NODE_PREFIX, parseNodeKey } from "@corosync/icmap/internal";
 import { type NodeStatus, STATISTICS } from "./node-status.ts";
 
 /** The values of a daemon's two maps, by key. */

@@ -1,4 +1,4 @@
-import { NODE_PREFIX, nodeKey, parseNodeKey } from "@corosync/icmap";
+import { NODE_PREFIX, nodeKey, parseNodeKey } from "@corosync/icmap/internal";
 import type { ReadonlyConfigMap } from "../config-map.ts";
 
 /** A key of a node in the nodelist. */

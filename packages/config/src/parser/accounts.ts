@@ -1,4 +1,4 @@
-import { numberValue } from "@corosync/icmap";
+import { numberValue } from "@corosync/icmap/internal";
 import { type FilePosition, LineError } from "../config-error.ts";
 import type { ConfigMap } from "../config-map.ts";
 import { displayText } from "./byte-text.ts";

@@ -1,4 +1,5 @@
-import { type IcmapValue, stringValue } from "@corosync/icmap";
+import type { IcmapValue } from "@corosync/icmap";
+import { stringValue } from "@corosync/icmap/internal";
 
 const CHUNK_BYTES = 4096;
 const utf8 = new TextDecoder("utf-8", { ignoreBOM: true });

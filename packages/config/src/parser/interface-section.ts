@@ -1,4 +1,5 @@
-import { type IcmapValue, numberValue } from "@corosync/icmap";
+import type { IcmapValue } from "@corosync/icmap";
+import { numberValue } from "@corosync/icmap/internal";
 import type { FilePosition } from "../config-error.ts";
 import type { ConfigMap } from "../config-map.ts";
 import { rawString } from "./byte-text.ts";

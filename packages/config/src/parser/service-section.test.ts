@@ -1,4 +1,4 @@
-import { stringValue } from "@corosync/icmap";
+import { stringValue } from "@corosync/icmap/internal";
 import { describe, expect, it } from "vitest";
 import { unusedKeys } from "../warnings/unused-keys.ts";
 import { parseConfiguration } from "./parse-configuration.ts";

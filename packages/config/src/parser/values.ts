@@ -1,4 +1,5 @@
-import { bigValue, type IcmapValue, numberValue } from "@corosync/icmap";
+import type { IcmapValue } from "@corosync/icmap";
+import { bigValue, numberValue } from "@corosync/icmap/internal";
 import type { IntegerType, KeyType } from "../catalogue/catalogue-key.ts";
 import { KEY_CATALOGUE } from "../catalogue/key-catalogue.ts";
 import { LineError, quotingError } from "../config-error.ts";

@@ -1,4 +1,4 @@
-import { plainValue } from "@corosync/icmap";
+import { plainValue } from "@corosync/icmap/internal";
 import type { ReadonlyConfigMap } from "../config-map.ts";
 
 /** The keys of `totem.interface` are left out because evaluation rewrites them, and `totem.key` because it is secret. */

@@ -1,4 +1,5 @@
-import { equalValues, type IcmapValue } from "@corosync/icmap";
+import type { IcmapValue } from "@corosync/icmap";
+import { equalValues } from "@corosync/icmap/internal";
 import type { ReadonlyConfigMap } from "../config-map.ts";
 import type { Configuration } from "../evaluation/configuration.ts";
 

@@ -1,4 +1,5 @@
-import { type Icmap, MAX_VALUE_BYTES, stringValue } from "@corosync/icmap";
+import type { Icmap } from "@corosync/icmap";
+import { MAX_VALUE_BYTES, stringValue } from "@corosync/icmap/internal";
 import type { ConfigMap } from "../config-map.ts";
 import { type Configuration, type RingMember, ringMembers } from "../evaluation/configuration.ts";
 import type { ConfigEnvironment } from "../evaluation/environment.ts";

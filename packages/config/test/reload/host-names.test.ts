@@ -1,5 +1,8 @@
 import { describe, expect, it } from "vitest";
-import { evaluate, parseConfiguration, parseIpAddress, ringMembers } from "../../src/index.ts";
+import { parseIpAddress } from "../../src/evaluation/addresses/ip-address.ts";
+import { ringMembers } from "../../src/evaluation/configuration.ts";
+import { evaluate } from "../../src/evaluation/evaluate.ts";
+import { parseConfiguration } from "../../src/parser/parse-configuration.ts";
 import { environmentOf, ReloadHarness } from "./reload-harness.ts";
 
 const HOSTS = { one: "10.66.0.1", two: "10.66.0.2" };

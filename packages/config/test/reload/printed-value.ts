@@ -1,4 +1,5 @@
-import { bigOf, type IcmapChange, type IcmapValue, numberOf, textOf } from "@corosync/icmap";
+import type { IcmapChange, IcmapValue } from "@corosync/icmap";
+import { bigOf, numberOf, textOf } from "@corosync/icmap/internal";
 
 const VERBS = { add: "create", modify: "modify", delete: "delete" } as const;
 

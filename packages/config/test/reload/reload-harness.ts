@@ -1,22 +1,20 @@
+import type { ConfigMap, Configuration } from "@corosync/config";
 import {
   type ConfigEnvironment,
-  type ConfigMap,
-  type Configuration,
   type ConfigurationFiles,
   evaluate,
   parseConfiguration,
   parseIpAddress,
-} from "@corosync/config";
+} from "@corosync/config/internal";
 import { Icmap } from "@corosync/icmap";
+import { storeConfiguration } from "../../src/config-map.ts";
 import {
   NodeReload,
   type PreparedChange,
-  RELOAD_BEHAVIOUR,
-  type ReloadBehaviour,
   type ReloadReport,
   type ReloadTarget,
-  storeConfiguration,
-} from "../../src/index.ts";
+} from "../../src/reload/node-reload.ts";
+import { RELOAD_BEHAVIOUR, type ReloadBehaviour } from "../../src/reload/reload-behaviour.ts";
 
 const address = (text: string) => parseIpAddress(text)!;
 

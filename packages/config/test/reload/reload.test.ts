@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { ReloadRefusal } from "../../src/index.ts";
+import { ReloadRefusal } from "../../src/reload/node-reload.ts";
 import { printedChange } from "./printed-value.ts";
 import { environmentOf, ReloadHarness } from "./reload-harness.ts";
 

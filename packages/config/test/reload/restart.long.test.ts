@@ -2,7 +2,7 @@ import { ConfigError, type Configuration } from "@corosync/config";
 import { Icmap } from "@corosync/icmap";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { storeConfiguration } from "../../src/index.ts";
+import { storeConfiguration } from "../../src/config-map.ts";
 import { filesOfOneNode } from "./generated-files.ts";
 import { environmentOf, ReloadHarness, started } from "./reload-harness.ts";
 

@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import type { IcmapChange } from "@corosync/icmap";
 import { describe, expect, it } from "vitest";
-import { C_RELOAD_BEHAVIOUR } from "../../src/index.ts";
+import { C_RELOAD_BEHAVIOUR } from "../../src/reload/reload-behaviour.ts";
 import { printedChange, rawChange } from "./printed-value.ts";
 import { environmentOf, ReloadHarness } from "./reload-harness.ts";
 

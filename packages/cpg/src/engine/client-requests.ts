@@ -1,6 +1,8 @@
-import { ByteSpan, type Struct, tryDecode } from "@corosync/codec";
+import { ByteSpan, type Struct } from "@corosync/codec";
+import { tryDecode } from "@corosync/codec/internal";
 import type { PeerCredentials, RequestOutcome, ServerConnection } from "@corosync/ipc";
-import { CS_OK, type CsErrorName, csErrorCode, type RequestHandler, responseHeader } from "@corosync/service";
+import { type CsErrorName, type RequestHandler, responseHeader } from "@corosync/service";
+import { CS_OK, csErrorCode } from "@corosync/service/internal";
 import { compareNames } from "../protocol/cpg-name.ts";
 import {
   DELIVER_INITIAL_TOTEM_CONF,

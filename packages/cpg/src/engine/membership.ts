@@ -1,4 +1,5 @@
-import { CS_OK, type ServiceHost, type SyncStart, writeResponseHeader } from "@corosync/service";
+import type { ServiceHost, SyncStart } from "@corosync/service";
+import { CS_OK, writeResponseHeader } from "@corosync/service/internal";
 import type { CpgBehaviour } from "../cpg-behaviour.ts";
 import type { ProcessAddress } from "../protocol/address-entry.ts";
 import { compareNames, groupText } from "../protocol/cpg-name.ts";

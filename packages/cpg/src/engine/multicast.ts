@@ -1,6 +1,7 @@
 import { ByteSpan } from "@corosync/codec";
 import type { RequestOutcome } from "@corosync/ipc";
-import { CS_OK, type CsErrorName, csErrorCode } from "@corosync/service";
+import type { CsErrorName } from "@corosync/service";
+import { CS_OK, csErrorCode } from "@corosync/service/internal";
 import { CPG_NAME_MAX_BYTES } from "../protocol/cpg-name.ts";
 import {
   EVENT_ID,

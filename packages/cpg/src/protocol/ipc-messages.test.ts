@@ -1,12 +1,7 @@
 import { readFileSync } from "node:fs";
 import { ByteSpan } from "@corosync/codec";
-import {
-  decodeResponse,
-  encodeBareRequest,
-  encodeRequest,
-  requestHeader,
-  responseHeader,
-} from "@corosync/service";
+import { decodeResponse, encodeRequest, requestHeader, responseHeader } from "@corosync/service";
+import { encodeBareRequest } from "@corosync/service/internal";
 import { describe, expect, it } from "vitest";
 import {
   confchgLength,

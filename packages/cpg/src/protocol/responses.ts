@@ -1,4 +1,5 @@
-import { CodecError, struct, u32, u64Bits } from "@corosync/codec";
+import { CodecError, struct, u32 } from "@corosync/codec";
+import { u64Bits } from "@corosync/codec/internal";
 import { addressEntry, type ProcessAddress } from "./address-entry.ts";
 import { cpgName } from "./cpg-name.ts";
 

@@ -1,20 +1,22 @@
+import { type CfgEnvironment, createCfgEngine } from "@corosync/cfg";
 import {
-  type CfgEnvironment,
   type CfgServiceEngine,
-  createCfgEngine,
   createRolloutEngine,
   type RolloutServiceEngine,
-} from "@corosync/cfg";
-import { ClientStatistics, createCmapEngine, ScheduleMisses, StatisticsMap } from "@corosync/cmap";
+} from "@corosync/cfg/internal";
+import { createCmapEngine } from "@corosync/cmap";
+import { ClientStatistics, ScheduleMisses, StatisticsMap } from "@corosync/cmap/internal";
 import type { Configuration } from "@corosync/config";
 import { type CpgServiceEngine, createCpgEngine } from "@corosync/cpg";
 import type { Icmap } from "@corosync/icmap";
 import { createPloadEngine } from "@corosync/pload";
-import { createQuorumEngine, startYkd } from "@corosync/quorum";
+import { createQuorumEngine } from "@corosync/quorum";
+import { startYkd } from "@corosync/quorum/internal";
 import { createMonEngine, createWdEngine, type WdEnvironment } from "@corosync/resources";
 import type { ServiceEngine } from "@corosync/service";
 import type { Member, TotemConfig, TotemDriver } from "@corosync/totem";
-import { createVotequorumEngine, type VotequorumServiceEngine } from "@corosync/votequorum";
+import { createVotequorumEngine } from "@corosync/votequorum";
+import type { VotequorumServiceEngine } from "@corosync/votequorum/internal";
 import { createExecutive, type Executive, ServiceLoadError } from "../executive.ts";
 import { KnetStatistics } from "./knet-statistics.ts";
 import { interfacesText, isKnet, nodeAddresses, nodeStatus, ringStatus } from "./link-status.ts";

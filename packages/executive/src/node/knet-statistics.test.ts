@@ -1,6 +1,7 @@
-import { StatisticsMap } from "@corosync/cmap";
-import { BARE_ENVELOPE } from "@corosync/crypto";
-import { createCompression, KnetCore, type KnetTopology } from "@corosync/knet";
+import { StatisticsMap } from "@corosync/cmap/internal";
+import { BARE_ENVELOPE } from "@corosync/crypto/internal";
+import { KnetCore, type KnetTopology } from "@corosync/knet";
+import { createCompression } from "@corosync/knet/internal";
 import { describe, expect, it } from "vitest";
 import { KnetStatistics } from "./knet-statistics.ts";
 

@@ -1,7 +1,8 @@
-import type { Statistic, StatisticsMap } from "@corosync/cmap";
-import { count } from "@corosync/cmap";
-import { bigValue } from "@corosync/icmap";
-import type { KnetCore, KnetCounters, Link, LinkCounters, Traffic, WorkTimes } from "@corosync/knet";
+import type { Statistic, StatisticsMap } from "@corosync/cmap/internal";
+import { count } from "@corosync/cmap/internal";
+import { bigValue } from "@corosync/icmap/internal";
+import type { KnetCore } from "@corosync/knet";
+import type { KnetCounters, Link, LinkCounters, Traffic, WorkTimes } from "@corosync/knet/internal";
 
 /** The value of a minimum before the first sample, as in C. */
 const NEVER_U32 = 0xffff_ffff;

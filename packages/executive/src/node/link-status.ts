@@ -1,7 +1,9 @@
-import type { CfgNodeStatus, NodeAddresses, NodeLinkStatus, RingStatusEntry } from "@corosync/cfg";
-import { type Configuration, parseIpAddress } from "@corosync/config";
+import type { CfgNodeStatus, NodeAddresses, NodeLinkStatus, RingStatusEntry } from "@corosync/cfg/internal";
+import type { Configuration } from "@corosync/config";
+import { parseIpAddress } from "@corosync/config/internal";
 import type { CsErrorName } from "@corosync/service";
-import type { KnetTransport, TotemDriver, Transport } from "@corosync/totem";
+import type { TotemDriver, Transport } from "@corosync/totem";
+import type { KnetTransport } from "@corosync/totem/internal";
 
 /** What a node needs of a knet transport. The simulator has one of its own. */
 export interface KnetControl extends Pick<KnetTransport, "setLinks" | "changed"> {

@@ -1,4 +1,5 @@
-import { type LinkStatus, type Member, SYSTEM_LOOP } from "@corosync/totem";
+import type { LinkStatus, Member } from "@corosync/totem";
+import { SYSTEM_LOOP } from "@corosync/totem/internal";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { MemberNames } from "./member-names.ts";
 

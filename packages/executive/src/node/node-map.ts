@@ -1,4 +1,5 @@
-import { ConfigMap, type ReadonlyConfigMap, storeConfiguration } from "@corosync/config";
+import { ConfigMap, type ReadonlyConfigMap } from "@corosync/config";
+import { storeConfiguration } from "@corosync/config/internal";
 import { Icmap, type IcmapChange } from "@corosync/icmap";
 
 /** The map that a node starts with: every key of its configuration, as C would have it (spec config 1.5). */

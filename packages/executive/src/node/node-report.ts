@@ -1,5 +1,6 @@
-import type { NodeStatus, StatisticsMap } from "@corosync/cmap";
-import { type IcmapValue, numberValue, stringValue } from "@corosync/icmap";
+import type { NodeStatus, StatisticsMap } from "@corosync/cmap/internal";
+import type { IcmapValue } from "@corosync/icmap";
+import { numberValue, stringValue } from "@corosync/icmap/internal";
 import { encodeStatus, keysOf, ownStatus, type StatusSources } from "./own-status.ts";
 import type { NodePlatform } from "./platform.ts";
 import type { RingCrypto } from "./ring-crypto.ts";

@@ -1,4 +1,4 @@
-import { parseNodeStatus, statusFromMaps } from "@corosync/cmap";
+import { parseNodeStatus, statusFromMaps } from "@corosync/cmap/internal";
 import { expect, it } from "vitest";
 import { encodeStatus } from "./own-status.ts";
 

@@ -1,6 +1,7 @@
-import { type NodeStatus, STATUS_KEYS, type StatisticsMap, statusFromMaps } from "@corosync/cmap";
+import { type NodeStatus, STATUS_KEYS, type StatisticsMap, statusFromMaps } from "@corosync/cmap/internal";
 import type { Configuration } from "@corosync/config";
-import { type Icmap, plainValue } from "@corosync/icmap";
+import type { Icmap } from "@corosync/icmap";
+import { plainValue } from "@corosync/icmap/internal";
 import type { TotemDriver } from "@corosync/totem";
 import type { MembershipReason } from "@corosync/virtual-synchrony";
 import { isKnet } from "./link-status.ts";

@@ -1,20 +1,14 @@
-import type { ConfigurationStore } from "@corosync/cfg";
-import type { NodeStatus } from "@corosync/cmap";
-import type {
-  AuthkeyFile,
-  ConfigEnvironment,
-  ConfigMap,
-  Configuration,
-  ConfigurationReading,
-  LogSettings,
-  ReloadPreview,
-} from "@corosync/config";
+import type { ConfigurationStore } from "@corosync/cfg/internal";
+import type { NodeStatus } from "@corosync/cmap/internal";
+import type { AuthkeyFile, ConfigMap, Configuration, LogSettings } from "@corosync/config";
+import type { ConfigEnvironment, ConfigurationReading, ReloadPreview } from "@corosync/config/internal";
 import type { EnvelopeOptions, PacketEnvelope } from "@corosync/crypto";
 import type { PeerCredentials } from "@corosync/ipc";
 import type { MonEnvironment, WdEnvironment } from "@corosync/resources";
 import type { ServiceEngine } from "@corosync/service";
-import type { EventLoop, ProcessGroups, RingIdStore, TotemDriver, TotemDriverOptions } from "@corosync/totem";
-import type { ExpectedVotesStore } from "@corosync/votequorum";
+import type { EventLoop, RingIdStore, TotemDriver, TotemDriverOptions } from "@corosync/totem";
+import type { ProcessGroups } from "@corosync/totem/internal";
+import type { ExpectedVotesStore } from "@corosync/votequorum/internal";
 import type { AccessPolicy } from "../access-policy.ts";
 import type { Listen } from "../executive.ts";
 import type { ExecutiveLog } from "../rare-log.ts";

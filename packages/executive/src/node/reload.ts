@@ -1,10 +1,8 @@
-import type { ReloadOutcome } from "@corosync/cfg";
-import { strerror } from "@corosync/codec";
+import type { ReloadOutcome } from "@corosync/cfg/internal";
+import { strerror } from "@corosync/codec/internal";
+import { ConfigError, type ConfigMap, type Configuration } from "@corosync/config";
 import {
   type ConfigEnvironment,
-  ConfigError,
-  type ConfigMap,
-  type Configuration,
   type ConfigurationReading,
   knetLinks,
   NodeReload,
@@ -14,10 +12,11 @@ import {
   type ReloadReport,
   type ReloadTarget,
   ringMembers,
-} from "@corosync/config";
-import { AuthkeyError, CipherSuiteError } from "@corosync/crypto";
+} from "@corosync/config/internal";
+import { CipherSuiteError } from "@corosync/crypto";
+import { AuthkeyError } from "@corosync/crypto/internal";
 import type { Icmap } from "@corosync/icmap";
-import { CompressionError } from "@corosync/knet";
+import { CompressionError } from "@corosync/knet/internal";
 import type { Member, TotemConfig, TotemDriver } from "@corosync/totem";
 import type { ExecutiveLog } from "../rare-log.ts";
 import { isKnet } from "./link-status.ts";

@@ -1,15 +1,13 @@
-import { ReloadRefusal } from "@corosync/config";
+import { ReloadRefusal } from "@corosync/config/internal";
 import {
   type Authkey,
-  BARE_ENVELOPE,
-  ChangingEnvelope,
   type CipherName,
   createEnvelope,
   type EnvelopeOptions,
   type HashName,
   type PacketEnvelope,
-  suiteFingerprint,
 } from "@corosync/crypto";
+import { BARE_ENVELOPE, ChangingEnvelope, suiteFingerprint } from "@corosync/crypto/internal";
 
 /** A cipher, a hash and their key. */
 export interface CryptoSuite {

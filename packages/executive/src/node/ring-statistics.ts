@@ -1,5 +1,5 @@
-import { count, type StatisticsMap } from "@corosync/cmap";
-import type { GroupCounters, RingCounters } from "@corosync/totem";
+import { count, type StatisticsMap } from "@corosync/cmap/internal";
+import type { GroupCounters, RingCounters } from "@corosync/totem/internal";
 
 /** Gives access to the current counters of the ring. */
 export interface RingStatisticsSource {

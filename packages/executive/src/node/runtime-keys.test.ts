@@ -1,5 +1,6 @@
 import { readFileSync } from "node:fs";
-import { Icmap, numberValue, stringValue } from "@corosync/icmap";
+import { Icmap } from "@corosync/icmap";
+import { numberValue, stringValue } from "@corosync/icmap/internal";
 import { type TotemConfig, totemConfig } from "@corosync/totem";
 import { describe, expect, it } from "vitest";
 import { followTotemKeys, watchTriggers } from "./runtime-keys.ts";

@@ -1,5 +1,6 @@
-import { storeConfiguration, volatileTotem } from "@corosync/config";
-import { type Icmap, NODE_PREFIX } from "@corosync/icmap";
+import { storeConfiguration, volatileTotem } from "@corosync/config/internal";
+import type { Icmap } from "@corosync/icmap";
+import { NODE_PREFIX } from "@corosync/icmap/internal";
 import type { TotemConfig } from "@corosync/totem";
 import { sectionKeys } from "./node-map.ts";
 

@@ -1,9 +1,10 @@
 import { readFileSync } from "node:fs";
-import { ClientStatistics, protocol, ScheduleMisses, StatisticsMap } from "@corosync/cmap";
+import { ClientStatistics, protocol, ScheduleMisses, StatisticsMap } from "@corosync/cmap/internal";
 import { ByteSpan } from "@corosync/codec";
-import { numberOf, numberValue, textOf } from "@corosync/icmap";
-import { newConnectionCounters, type ServerConnection } from "@corosync/ipc";
-import type { RingCounters } from "@corosync/totem";
+import { numberOf, numberValue, textOf } from "@corosync/icmap/internal";
+import type { ServerConnection } from "@corosync/ipc";
+import { newConnectionCounters } from "@corosync/ipc/internal";
+import type { RingCounters } from "@corosync/totem/internal";
 import { describe, expect, it } from "vitest";
 import { addRingStatistics } from "./ring-statistics.ts";
 

@@ -1,5 +1,6 @@
-import { type EventLoop, SYSTEM_LOOP } from "@corosync/totem";
-import { OutOfBandChannel } from "@corosync/virtual-synchrony";
+import type { EventLoop } from "@corosync/totem";
+import { SYSTEM_LOOP } from "@corosync/totem/internal";
+import { OutOfBandChannel } from "@corosync/virtual-synchrony/internal";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { REPORT_BYTES_MAX, type SurveyedNode, Surveyor } from "./survey.ts";
 

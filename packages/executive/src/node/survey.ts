@@ -1,5 +1,5 @@
 import type { EventLoop } from "@corosync/totem";
-import { type BlobFetch, blobBytesMax, type OutOfBandChannel } from "@corosync/virtual-synchrony";
+import { type BlobFetch, blobBytesMax, type OutOfBandChannel } from "@corosync/virtual-synchrony/internal";
 
 /** The longest report. It also fits into one value of the map. */
 export const REPORT_BYTES_MAX = blobBytesMax("report");

@@ -1,24 +1,19 @@
+import type { ConfigMap, Configuration } from "@corosync/config";
 import {
   type ConfigEnvironment,
-  type ConfigMap,
-  type Configuration,
   evaluate,
   NodeReload,
   parseConfiguration,
   parseIpAddress,
   storeConfiguration,
-} from "@corosync/config";
+} from "@corosync/config/internal";
 import type { Icmap } from "@corosync/icmap";
 import { createQuorumEngine } from "@corosync/quorum";
 import { createMonEngine, createWdEngine } from "@corosync/resources";
 import { encodeRequest, messageId, requestHeader } from "@corosync/service";
 import { TestConnector, TestNode } from "@corosync/service/testing";
-import {
-  createVotequorumEngine,
-  type ExpectedVotesStore,
-  Votequorum,
-  protocol as voting,
-} from "@corosync/votequorum";
+import { createVotequorumEngine, Votequorum } from "@corosync/votequorum";
+import { type ExpectedVotesStore, protocol as voting } from "@corosync/votequorum/internal";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { UntilRestart } from "./until-restart.ts";

@@ -1,5 +1,5 @@
 import type { Configuration } from "@corosync/config";
-import { NODE_PREFIX, plainValue } from "@corosync/icmap";
+import { NODE_PREFIX, plainValue } from "@corosync/icmap/internal";
 
 /** Keys that votequorum reads only at startup (spec quorum 3.3), although the map accepts changes, as in C. */
 const VOTEQUORUM_KEYS: readonly string[] = [

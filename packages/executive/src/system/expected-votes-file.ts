@@ -1,7 +1,7 @@
 import { chmodSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { replaceFile } from "@corosync/ipc";
-import type { ExpectedVotesStore } from "@corosync/votequorum";
+import { replaceFile } from "@corosync/ipc/internal";
+import type { ExpectedVotesStore } from "@corosync/votequorum/internal";
 import type { StateDirectory } from "./state-directory.ts";
 
 const FILE_NAME = "ev_tracking";

@@ -1,7 +1,8 @@
 import { lookup } from "node:dns/promises";
 import { readFileSync } from "node:fs";
 import { fillSystemRandom } from "@corosync/crypto";
-import { RingIdFile, SYSTEM_LOOP } from "@corosync/totem";
+import { RingIdFile } from "@corosync/totem";
+import { SYSTEM_LOOP } from "@corosync/totem/internal";
 import type { NodePlatform } from "../node/platform.ts";
 import type { ExecutiveLog } from "../rare-log.ts";
 import { ExpectedVotesFile } from "./expected-votes-file.ts";

@@ -1,4 +1,5 @@
-import { ByteSpan, InvariantError } from "@corosync/codec";
+import { ByteSpan } from "@corosync/codec";
+import { InvariantError } from "@corosync/codec/internal";
 import type { ByteChannel, ByteSink, EventLoop } from "../protocol/byte-channel.ts";
 import type { ConnectionHandler, PeerCredentials, ServerConnection } from "../protocol/connection.ts";
 import { newConnectionCounters } from "../protocol/connection.ts";

@@ -1,4 +1,4 @@
-import { InvariantError, LogLimiter } from "@corosync/codec";
+import { InvariantError, LogLimiter } from "@corosync/codec/internal";
 import type {
   ByteChannel,
   ByteSink,

@@ -2,7 +2,6 @@ import type { ByteSpan } from "@corosync/codec";
 import {
   ask,
   decodeResponse,
-  encodeBareRequest,
   encodeRequest,
   responseHeader,
   type ServiceConnector,
@@ -10,6 +9,7 @@ import {
   type SubscriptionEvent,
   subscribe,
 } from "@corosync/service";
+import { encodeBareRequest } from "@corosync/service/internal";
 import type { MembershipReason } from "@corosync/virtual-synchrony";
 import { decodeModelOne, decodeNodeList } from "../protocol/events.ts";
 import {

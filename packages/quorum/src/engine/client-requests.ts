@@ -1,6 +1,8 @@
-import { type ByteSpan, type Struct, tryDecode } from "@corosync/codec";
+import type { ByteSpan, Struct } from "@corosync/codec";
+import { tryDecode } from "@corosync/codec/internal";
 import type { ServerConnection } from "@corosync/ipc";
-import { CS_OK, type CsErrorName, csErrorCode, type RequestHandler, responseHeader } from "@corosync/service";
+import { type CsErrorName, type RequestHandler, responseHeader } from "@corosync/service";
+import { CS_OK, csErrorCode } from "@corosync/service/internal";
 import type { NodeListNotification, QuorumNotification } from "../protocol/events.ts";
 import {
   getQuorateResponse,

@@ -1,11 +1,6 @@
 import { readFileSync } from "node:fs";
-import {
-  decodeResponse,
-  encodeBareRequest,
-  encodeRequest,
-  requestHeader,
-  responseHeader,
-} from "@corosync/service";
+import { decodeResponse, encodeRequest, requestHeader, responseHeader } from "@corosync/service";
+import { encodeBareRequest } from "@corosync/service/internal";
 import { describe, expect, it } from "vitest";
 import {
   decodeModelOne,

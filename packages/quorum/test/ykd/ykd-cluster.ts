@@ -1,4 +1,4 @@
-import { startYkd } from "@corosync/quorum";
+import { startYkd } from "@corosync/quorum/internal";
 import { QuorumState } from "@corosync/service";
 import { BusNode, TotalOrderBus } from "@corosync/service/testing";
 

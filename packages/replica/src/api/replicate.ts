@@ -3,15 +3,8 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import type { Cluster, CpgGroup } from "@corosync/client";
 import { HAS_PRE_SHARED_KEYS } from "@corosync/ipc/tls";
-import {
-  abortable,
-  CsError,
-  type EventOf,
-  type EventType,
-  Listeners,
-  type ListenOptions,
-  whenAborted,
-} from "@corosync/service";
+import { CsError, type ListenOptions } from "@corosync/service";
+import { abortable, type EventOf, type EventType, Listeners, whenAborted } from "@corosync/service/internal";
 import type { Outcome } from "../protocol/application.ts";
 import type { Process, ReplicaEvent, ReplicaHost } from "../protocol/host.ts";
 import type { Proposal } from "../protocol/proposals.ts";

@@ -1,5 +1,6 @@
 import type { Cluster } from "@corosync/client";
-import { CsError, EVENT_BYTES, EventStream } from "@corosync/service";
+import { CsError, EventStream } from "@corosync/service";
+import { EVENT_BYTES } from "@corosync/service/internal";
 import { VALUES } from "../protocol/serializer.ts";
 import {
   isExpired,

@@ -24,7 +24,7 @@ import {
 } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { crc32 } from "node:zlib";
-import { lockDirectory, replaceFile, syncDirectory } from "@corosync/ipc";
+import { lockDirectory, replaceFile, syncDirectory } from "@corosync/ipc/internal";
 import { CsError } from "@corosync/service";
 import type { Saved } from "../protocol/persistence.ts";
 import type { Disk } from "./log-writer.ts";

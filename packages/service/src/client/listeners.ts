@@ -1,4 +1,4 @@
-import { whenAborted } from "@corosync/codec";
+import { whenAborted } from "@corosync/codec/internal";
 
 /** An event with a discriminating `type`. */
 export interface TypedEvent {

@@ -1,6 +1,7 @@
 import type { Struct } from "@corosync/codec";
-import { abortable } from "@corosync/codec";
-import { type ClientConnection, CS_OK, CsError } from "@corosync/ipc";
+import { abortable } from "@corosync/codec/internal";
+import type { ClientConnection } from "@corosync/ipc";
+import { CS_OK, CsError } from "@corosync/ipc/internal";
 import { requestHeader, responseError, writeRequestHeader } from "../message-header.ts";
 
 /** Encodes a request that consists of the header only. */

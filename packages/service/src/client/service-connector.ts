@@ -1,4 +1,5 @@
-import type { ClientConnection, CsError } from "@corosync/ipc";
+import type { ClientConnection } from "@corosync/ipc";
+import type { CsError } from "@corosync/ipc/internal";
 
 /**
  * Connects the client of a service to its engine. `connect()` of `@corosync/client` creates a connector for each

@@ -1,5 +1,6 @@
-import { abortable } from "@corosync/codec";
-import { type ClientConnection, CsError } from "@corosync/ipc";
+import { abortable } from "@corosync/codec/internal";
+import type { ClientConnection } from "@corosync/ipc";
+import { CsError } from "@corosync/ipc/internal";
 import type { ServiceConnector, SessionHandler } from "./service-connector.ts";
 
 /** Options for the connections that a `SharedConnection` hands out. */

@@ -1,4 +1,5 @@
-import { type ClientConnection, CsError, type MemoryTransport, memoryTransport } from "@corosync/ipc";
+import { type ClientConnection, type MemoryTransport, memoryTransport } from "@corosync/ipc";
+import { CsError } from "@corosync/ipc/internal";
 import type { ServiceConnector, Session, SessionHandler } from "../client/service-connector.ts";
 import { soleConnection } from "../client/service-connector.ts";
 import type { ServiceEngine } from "../engine.ts";

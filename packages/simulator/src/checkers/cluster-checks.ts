@@ -1,4 +1,4 @@
-import type { ConfigurationChange } from "@corosync/totem";
+import type { ConfigurationChange } from "@corosync/totem/internal";
 import type { QuorumSettings } from "../node/quorum-settings.ts";
 import type { SimulatedNode } from "../node/simulated-node.ts";
 import { GroupChecker } from "./group-checker.ts";

@@ -1,4 +1,4 @@
-import type { ConfigurationChange } from "@corosync/totem";
+import type { ConfigurationChange } from "@corosync/totem/internal";
 import type { Incarnation, RingInstance } from "./incarnation.ts";
 import { Violation } from "./violation.ts";
 

@@ -1,4 +1,5 @@
-import type { RingId, TotemObservation } from "@corosync/totem";
+import type { RingId } from "@corosync/totem";
+import type { TotemObservation } from "@corosync/totem/internal";
 import { RecentHashes } from "./recent-hashes.ts";
 import { COMMIT } from "./wire-format.ts";
 

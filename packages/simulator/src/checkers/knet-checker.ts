@@ -1,5 +1,6 @@
 import type { ByteSpan } from "@corosync/codec";
-import type { KnetCore, Link } from "@corosync/knet";
+import type { KnetCore } from "@corosync/knet";
+import type { Link } from "@corosync/knet/internal";
 import type { KnetMessage, Packet } from "../network/packet.ts";
 import { hashView } from "../runtime/byte-hash.ts";
 import { Violation } from "./violation.ts";

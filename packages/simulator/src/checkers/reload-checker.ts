@@ -1,4 +1,5 @@
-import { ConfigError, storeConfiguration } from "@corosync/config";
+import { ConfigError } from "@corosync/config";
+import { storeConfiguration } from "@corosync/config/internal";
 import { Icmap } from "@corosync/icmap";
 import { startConfiguration } from "../node/node-configuration.ts";
 import type { SimulatedNode } from "../node/simulated-node.ts";

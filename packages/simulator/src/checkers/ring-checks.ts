@@ -1,5 +1,6 @@
 import type { ByteSpan } from "@corosync/codec";
-import type { ConfigurationChange, RingId } from "@corosync/totem";
+import type { RingId } from "@corosync/totem";
+import type { ConfigurationChange } from "@corosync/totem/internal";
 import { ConfigurationChecker } from "./configuration-checker.ts";
 import { DeliveryChecker, DeliveryLog, isCut } from "./delivery-checker.ts";
 import { Incarnation, type OrderedMessage, RingInstances } from "./incarnation.ts";

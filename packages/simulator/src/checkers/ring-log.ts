@@ -1,5 +1,6 @@
 import { ByteSpan } from "@corosync/codec";
-import type { ConfigurationChange, ProcessGroups, RingId, TotemGroup } from "@corosync/totem";
+import type { RingId } from "@corosync/totem";
+import type { ConfigurationChange, ProcessGroups, TotemGroup } from "@corosync/totem/internal";
 import { hashView } from "../runtime/byte-hash.ts";
 import type { RingChecks } from "./ring-checks.ts";
 import { readTrailer, TRAILER_BYTES, writeTrailer } from "./wire-format.ts";

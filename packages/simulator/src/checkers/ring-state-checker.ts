@@ -1,4 +1,5 @@
-import type { RingId, TotemSizes } from "@corosync/totem";
+import type { RingId } from "@corosync/totem";
+import type { TotemSizes } from "@corosync/totem/internal";
 import type { Incarnation, RingInstance } from "./incarnation.ts";
 import { Violation } from "./violation.ts";
 import { before } from "./wire-format.ts";

@@ -1,12 +1,11 @@
+import type { ConfigMap, Configuration } from "@corosync/config";
 import {
   type ConfigEnvironment,
-  type ConfigMap,
-  type Configuration,
   evaluate,
   parseConfiguration,
   parseIpAddress,
-} from "@corosync/config";
-import { AuthkeyError } from "@corosync/crypto";
+} from "@corosync/config/internal";
+import { AuthkeyError } from "@corosync/crypto/internal";
 import { addressOf } from "./configuration-text.ts";
 
 const LINKS_MAX = 8;

@@ -1,8 +1,10 @@
 import { ByteSpan } from "@corosync/codec";
-import { type Configuration, knetLinks, ringMembers } from "@corosync/config";
+import type { Configuration } from "@corosync/config";
+import { knetLinks, ringMembers } from "@corosync/config/internal";
 import type { PacketEnvelope } from "@corosync/crypto";
-import { type KnetControl, knetCompression } from "@corosync/executive";
-import { createCompression, type Datagrams, KnetCore, type KnetTopology, TICK_MS } from "@corosync/knet";
+import { type KnetControl, knetCompression } from "@corosync/executive/internal";
+import { KnetCore, type KnetTopology } from "@corosync/knet";
+import { createCompression, type Datagrams, TICK_MS } from "@corosync/knet/internal";
 import type { EventLoop, LogLevel, Member, PacketBatch, Transport, TransportReceiver } from "@corosync/totem";
 import { KnetChecks } from "../checkers/knet-checker.ts";
 import type { RingLog } from "../checkers/ring-log.ts";

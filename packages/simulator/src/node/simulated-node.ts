@@ -1,24 +1,19 @@
 import type { Configuration } from "@corosync/config";
-import { C_CPG_BEHAVIOUR, CPG_BEHAVIOUR } from "@corosync/cpg";
+import { C_CPG_BEHAVIOUR, CPG_BEHAVIOUR } from "@corosync/cpg/internal";
 import type { PacketEnvelope } from "@corosync/crypto";
+import type { Executive } from "@corosync/executive";
 import {
   type ClusterNode,
   createNode,
-  type Executive,
   type NodePlatform,
   nodeConfiguration,
   type StopReason,
-} from "@corosync/executive";
+} from "@corosync/executive/internal";
 import { type ClientConnection, type MemoryTransport, memoryTransport } from "@corosync/ipc";
 import type { LogLevel, QuorumState, ServiceEngine } from "@corosync/service";
-import {
-  C_TOTEM_BEHAVIOUR,
-  type EventLoop,
-  type Totem,
-  type TotemDriverOptions,
-  type TotemObservation,
-} from "@corosync/totem";
-import { C_VOTEQUORUM_BEHAVIOUR } from "@corosync/votequorum";
+import type { EventLoop, Totem, TotemDriverOptions } from "@corosync/totem";
+import { C_TOTEM_BEHAVIOUR, type TotemObservation } from "@corosync/totem/internal";
+import { C_VOTEQUORUM_BEHAVIOUR } from "@corosync/votequorum/internal";
 import type { RingState } from "../checkers/incarnation.ts";
 import type { RingChecks } from "../checkers/ring-checks.ts";
 import { RingLog } from "../checkers/ring-log.ts";

@@ -1,4 +1,4 @@
-import type { RolloutPlatform } from "@corosync/executive";
+import type { RolloutPlatform } from "@corosync/executive/internal";
 import type { ServiceEngine } from "@corosync/service";
 import type { Cluster } from "../cluster.ts";
 import type { SimulatedNode } from "../node/simulated-node.ts";

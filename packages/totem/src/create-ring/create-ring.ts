@@ -1,4 +1,4 @@
-import { abortable } from "@corosync/codec";
+import { abortable } from "@corosync/codec/internal";
 import { openTotem } from "../driver.ts";
 import { type Logger, subsystemLogs } from "../logger.ts";
 import { requireDistinctAddresses } from "../member-list.ts";

@@ -1,4 +1,4 @@
-import { abortable } from "@corosync/codec";
+import { abortable } from "@corosync/codec/internal";
 import type { RingId } from "@corosync/virtual-synchrony";
 import { RingError } from "./ring-error.ts";
 

@@ -1,4 +1,5 @@
-import { ByteSpan, whenAborted } from "@corosync/codec";
+import { ByteSpan } from "@corosync/codec";
+import { whenAborted } from "@corosync/codec/internal";
 import type { ProcessGroups, TotemGroup } from "@corosync/virtual-synchrony";
 import { RingError } from "./ring-error.ts";
 

@@ -6,7 +6,7 @@ import type {
   QueueLevel,
   TotemGroup,
 } from "@corosync/virtual-synchrony";
-import { nextQueueLevel } from "@corosync/virtual-synchrony";
+import { nextQueueLevel } from "@corosync/virtual-synchrony/internal";
 import type { UpperLayer } from "../ring/environment.ts";
 import type { TotemBehaviour } from "../totem-behaviour.ts";
 import type { GroupSizes } from "../totem-observation.ts";

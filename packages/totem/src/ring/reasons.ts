@@ -1,13 +1,12 @@
-import {
-  type CauseKind,
-  describeCause,
-  describeLeft,
-  type JoinedKind,
-  type LeftKind,
-  type MembershipReason,
-  type NodesReason,
-  type Reason,
+import type {
+  CauseKind,
+  JoinedKind,
+  LeftKind,
+  MembershipReason,
+  NodesReason,
+  Reason,
 } from "@corosync/virtual-synchrony";
+import { describeCause, describeLeft } from "@corosync/virtual-synchrony/internal";
 import { formatRingId } from "../wire/ring-id-field.ts";
 import type { Failure } from "./failure-detector.ts";
 import { ascending } from "./node-set.ts";

@@ -1,4 +1,4 @@
-import { InvariantError } from "@corosync/codec";
+import { InvariantError } from "@corosync/codec/internal";
 import { describe, expect, it } from "vitest";
 import { TOTEM_BEHAVIOUR } from "../totem-behaviour.ts";
 import type { RingEnvironment, UpperLayer } from "./environment.ts";

@@ -1,4 +1,4 @@
-import type { LogLevel } from "@corosync/codec";
+import type { LogLevel } from "@corosync/codec/internal";
 import type { SendOutcome } from "./udp-options.ts";
 
 /** Errors that mean that the local network is down, whatever the destination. */

@@ -1,6 +1,8 @@
-import type { ByteSpan, LogLevel } from "@corosync/codec";
-import { ChangingEnvelope } from "@corosync/crypto";
-import { type HostEvents, type Knet, type KnetNetwork, type KnetOptions, openKnet } from "@corosync/knet";
+import type { ByteSpan } from "@corosync/codec";
+import type { LogLevel } from "@corosync/codec/internal";
+import { ChangingEnvelope } from "@corosync/crypto/internal";
+import { type Knet, type KnetNetwork, type KnetOptions, openKnet } from "@corosync/knet";
+import type { HostEvents } from "@corosync/knet/internal";
 import type { PacketBatch } from "../ring/environment.ts";
 import { HEADER_BYTES, TARGET_NODE_ID_AT } from "../wire/header.ts";
 import { PendingDiscard } from "./packet-receiver.ts";

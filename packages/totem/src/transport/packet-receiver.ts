@@ -1,5 +1,6 @@
 import { ByteSpan } from "@corosync/codec";
-import { openFailureReason, type PacketEnvelope } from "@corosync/crypto";
+import type { PacketEnvelope } from "@corosync/crypto";
+import { openFailureReason } from "@corosync/crypto/internal";
 import { HEADER_BYTES, NODE_ID_AT } from "../wire/header.ts";
 import { FRAME_BYTES_MAX } from "../wire/mcast.ts";
 import { decodeOutOfBand } from "../wire/out-of-band.ts";

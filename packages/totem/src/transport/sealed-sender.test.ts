@@ -1,4 +1,5 @@
-import { Authkey, ChangingEnvelope, createEnvelope, type HashName } from "@corosync/crypto";
+import { Authkey, createEnvelope, type HashName } from "@corosync/crypto";
+import { ChangingEnvelope } from "@corosync/crypto/internal";
 import { describe, expect, it } from "vitest";
 import { PacketBatch } from "../ring/environment.ts";
 import { packetSeal } from "./sealed-sender.ts";

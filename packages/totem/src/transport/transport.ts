@@ -1,4 +1,5 @@
-import type { ByteSpan, LogLevel } from "@corosync/codec";
+import type { ByteSpan } from "@corosync/codec";
+import type { LogLevel } from "@corosync/codec/internal";
 import type { PacketBatch } from "../ring/environment.ts";
 import type { TotemConfig } from "../ring/totem-config.ts";
 

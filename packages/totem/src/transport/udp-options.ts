@@ -1,5 +1,5 @@
 import { isIP, isIPv6 } from "node:net";
-import type { LogLevel } from "@corosync/codec";
+import type { LogLevel } from "@corosync/codec/internal";
 import type { PacketEnvelope } from "@corosync/crypto";
 import type { PacketBatch } from "../ring/environment.ts";
 import type { Member, TransportInput } from "./transport.ts";

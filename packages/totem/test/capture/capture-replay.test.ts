@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { TOTEM_BEHAVIOUR } from "../../src/index.ts";
+import { TOTEM_BEHAVIOUR } from "../../src/totem-behaviour.ts";
 import { CAPTURE_CASES } from "./capture-cases.ts";
 import { CapturedNode } from "./captured-node.ts";
 import { captureNames } from "./captures.ts";

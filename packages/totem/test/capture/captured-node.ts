@@ -1,4 +1,4 @@
-import { C_TOTEM_BEHAVIOUR, type TotemBehaviour } from "../../src/index.ts";
+import { C_TOTEM_BEHAVIOUR, type TotemBehaviour } from "../../src/totem-behaviour.ts";
 import { PacketType, TYPE_AT } from "../../src/wire/header.ts";
 import { mcast, orfToken, readToken } from "../protocol/scripted-packets.ts";
 import { ScriptedRing, type Sent } from "../protocol/scripted-ring.ts";

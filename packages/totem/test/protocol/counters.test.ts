@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
-import type { RingCounters, TotemSettings } from "../../src/index.ts";
+import type { TotemSettings } from "../../src/index.ts";
+import type { RingCounters } from "../../src/ring/counters.ts";
 import { encodeHoldCancel } from "../../src/wire/hold-cancel.ts";
 import { encodeMergeDetect } from "../../src/wire/merge-detect.ts";
 import { GroupEnd } from "./group-end.ts";

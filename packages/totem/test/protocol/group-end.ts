@@ -1,6 +1,6 @@
 import { ByteSpan } from "@corosync/codec";
 import { TotemGroups } from "../../src/group/totem-groups.ts";
-import { TOTEM_BEHAVIOUR, type TotemBehaviour } from "../../src/index.ts";
+import { TOTEM_BEHAVIOUR, type TotemBehaviour } from "../../src/totem-behaviour.ts";
 
 /** Largest totempg packet with the default netmtu. */
 const NET_MTU_BYTES = 1410;
@@ -19,14 +19,14 @@ export class GroupEnd {
     this.groups = new TotemGroups(nodeId, "synchronized", behaviour);
     this.groups.ring = {
       get waitingTransAck() {
-        return end.waitingTransAck;
+        return end.#waitingTransAck;
       },
       netMtuBytes: NET_MTU_BYTES,
       wakeHeldToken: () => {
         end.woken++;
       },
       acknowledgeTransition: () => {
-        end.waitingTransAck = false;
+        end.#waitingTransAck = false;
       },
       onTokenSent: () => () => undefined,
       malformed: (_, reason) => end.malformed.push(reason),

@@ -1,5 +1,5 @@
 import { ByteSpan } from "@corosync/codec";
-import { nextQueueLevel } from "@corosync/virtual-synchrony";
+import { nextQueueLevel } from "@corosync/virtual-synchrony/internal";
 import { describe, expect, it } from "vitest";
 import { GroupEnd } from "./group-end.ts";
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { C_TOTEM_BEHAVIOUR, TOTEM_BEHAVIOUR, type TotemBehaviour } from "../../src/index.ts";
+import { C_TOTEM_BEHAVIOUR, TOTEM_BEHAVIOUR, type TotemBehaviour } from "../../src/totem-behaviour.ts";
 import { PacketType } from "../../src/wire/header.ts";
 import { encodeHoldCancel } from "../../src/wire/hold-cancel.ts";
 import { commitToken, join, mcast, mcastSeq, orfToken, readToken } from "./scripted-packets.ts";

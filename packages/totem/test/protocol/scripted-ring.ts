@@ -1,15 +1,9 @@
 import { ByteSpan } from "@corosync/codec";
-import {
-  type ConfigurationChange,
-  type MembershipReason,
-  type RingId,
-  TOTEM_BEHAVIOUR,
-  type TotemBehaviour,
-  type TotemSettings,
-  totemConfig,
-} from "../../src/index.ts";
+import type { ConfigurationChange, MembershipReason } from "@corosync/virtual-synchrony";
+import { type RingId, type TotemSettings, totemConfig } from "../../src/index.ts";
 import type { PacketSource, UpperLayer } from "../../src/ring/environment.ts";
 import { Ring } from "../../src/ring/ring.ts";
+import { TOTEM_BEHAVIOUR, type TotemBehaviour } from "../../src/totem-behaviour.ts";
 import type { CommitEntry } from "../../src/wire/commit-token.ts";
 import { PacketType, TYPE_AT } from "../../src/wire/header.ts";
 import { commitToken, join, orfToken, readToken, type TokenFields } from "./scripted-packets.ts";

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { TOTEM_BEHAVIOUR } from "../../src/index.ts";
+import { TOTEM_BEHAVIOUR } from "../../src/totem-behaviour.ts";
 import { PacketType } from "../../src/wire/header.ts";
 import { encodeHoldCancel } from "../../src/wire/hold-cancel.ts";
 import { mcast, mcastSeq, readToken } from "./scripted-packets.ts";

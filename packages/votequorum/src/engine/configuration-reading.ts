@@ -1,4 +1,5 @@
-import { type Icmap, NODE_PREFIX, nodeKey, parseNodeKey } from "@corosync/icmap";
+import type { Icmap } from "@corosync/icmap";
+import { NODE_PREFIX, nodeKey, parseNodeKey } from "@corosync/icmap/internal";
 import { DEFAULT_DEVICE_SYNC_TIMEOUT_MS, DEFAULT_DEVICE_TIMEOUT_MS } from "./vote-options.ts";
 
 /** The votes in the list of nodes. */

@@ -1,5 +1,6 @@
 import type { ServerConnection } from "@corosync/ipc";
-import { CS_OK, responseHeader } from "@corosync/service";
+import { responseHeader } from "@corosync/service";
+import { CS_OK } from "@corosync/service/internal";
 import {
   EXPECTED_VOTES_EVENT_BYTES,
   nodeListEventLength,

@@ -1,4 +1,4 @@
-import { protocol } from "@corosync/cpg";
+import { protocol } from "@corosync/cpg/internal";
 import { encodeRequest, messageId, requestHeader } from "@corosync/service";
 import { capturedCpgMessages, type RingMessage, recordedRequests } from "./recorded-messages.ts";
 

@@ -1,9 +1,10 @@
-import { createRolloutEngine, type RolloutServiceEngine, type RolloutState } from "@corosync/cfg";
+import { createRolloutEngine, type RolloutServiceEngine, type RolloutState } from "@corosync/cfg/internal";
 import { MemoryDisk, MemoryStore } from "@corosync/cfg/testing";
 import { CodecError } from "@corosync/codec";
-import { csErrorCode, requestHeader, responseHeader, writeRequestHeader } from "@corosync/service";
+import { requestHeader, responseHeader } from "@corosync/service";
+import { csErrorCode, writeRequestHeader } from "@corosync/service/internal";
 import { TestClient, TestNode } from "@corosync/service/testing";
-import { OutOfBandChannel } from "@corosync/virtual-synchrony";
+import { OutOfBandChannel } from "@corosync/virtual-synchrony/internal";
 import { rolloutMessages } from "../internals.ts";
 
 const { decodeJson, encodeJson, REQUEST_ID } = rolloutMessages;

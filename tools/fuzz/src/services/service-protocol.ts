@@ -1,10 +1,10 @@
-import * as cfg from "@corosync/cfg";
-import * as cmap from "@corosync/cmap";
+import * as cfg from "@corosync/cfg/internal";
+import * as cmap from "@corosync/cmap/internal";
 import { ByteSpan } from "@corosync/codec";
-import * as cpg from "@corosync/cpg";
-import * as quorum from "@corosync/quorum";
+import * as cpg from "@corosync/cpg/internal";
+import * as quorum from "@corosync/quorum/internal";
 import { responseHeader } from "@corosync/service";
-import * as votequorum from "@corosync/votequorum";
+import * as votequorum from "@corosync/votequorum/internal";
 import { lockProtocol } from "../internals.ts";
 import { CheckFailure, check } from "../target.ts";
 

@@ -1,12 +1,15 @@
 import { createCfgEngine } from "@corosync/cfg";
 import { createCmapEngine } from "@corosync/cmap";
-import { C_CPG_BEHAVIOUR, type CpgSizes, createCpgEngine } from "@corosync/cpg";
-import { bigValue, type Icmap, type IcmapValue, numberValue, stringValue } from "@corosync/icmap";
+import { createCpgEngine } from "@corosync/cpg";
+import { C_CPG_BEHAVIOUR, type CpgSizes } from "@corosync/cpg/internal";
+import type { Icmap, IcmapValue } from "@corosync/icmap";
+import { bigValue, numberValue, stringValue } from "@corosync/icmap/internal";
 import { service as lock } from "@corosync/lock";
 import { createPloadEngine } from "@corosync/pload";
 import { createQuorumEngine } from "@corosync/quorum";
 import type { ServiceEngine } from "@corosync/service";
-import { createVotequorumEngine, protocol as votequorum } from "@corosync/votequorum";
+import { createVotequorumEngine } from "@corosync/votequorum";
+import { protocol as votequorum } from "@corosync/votequorum/internal";
 import { lockProtocol } from "../internals.ts";
 import { cfgMachine } from "./cfg-machine.ts";
 import { cpgRequests, cpgRingMessages } from "./cpg-messages.ts";

@@ -1,12 +1,10 @@
 import {
   authkeyFromBytes,
-  CIPHER_NAMES,
   createEnvelope,
   createPortableEnvelope,
-  HASH_NAMES,
-  openFailureReason,
   type PacketEnvelope,
 } from "@corosync/crypto";
+import { CIPHER_NAMES, HASH_NAMES, openFailureReason } from "@corosync/crypto/internal";
 import { check, type Target } from "../target.ts";
 
 /** The size of the output buffer, and of the longest packet that is sealed. */

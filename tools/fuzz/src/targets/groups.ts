@@ -1,5 +1,5 @@
 import { ByteSpan } from "@corosync/codec";
-import { C_TOTEM_BEHAVIOUR, TOTEM_BEHAVIOUR } from "@corosync/totem";
+import { C_TOTEM_BEHAVIOUR, TOTEM_BEHAVIOUR } from "@corosync/totem/internal";
 import { TotemGroups } from "../internals.ts";
 import type { InputField, Target } from "../target.ts";
 import { check } from "../target.ts";

@@ -1,5 +1,7 @@
-import { authkeyFromBytes, BARE_ENVELOPE, createEnvelope, type PacketEnvelope } from "@corosync/crypto";
-import { createCompression, type Datagrams, KnetCore, TICK_MS } from "@corosync/knet";
+import { authkeyFromBytes, createEnvelope, type PacketEnvelope } from "@corosync/crypto";
+import { BARE_ENVELOPE } from "@corosync/crypto/internal";
+import { KnetCore } from "@corosync/knet";
+import { createCompression, type Datagrams, TICK_MS } from "@corosync/knet/internal";
 import { check, type InputField, type Target } from "../target.ts";
 
 const STEPS_MAX = 64;

@@ -1,4 +1,4 @@
-import { protocol } from "@corosync/cmap";
+import { protocol } from "@corosync/cmap/internal";
 import type { ServiceNode } from "../services/service-node.ts";
 import { SERVICES, type ServiceFixture, startNode } from "../services/service-settings.ts";
 import {

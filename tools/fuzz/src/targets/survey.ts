@@ -1,5 +1,5 @@
 import { TestNode } from "@corosync/service/testing";
-import { OutOfBandChannel } from "@corosync/virtual-synchrony";
+import { OutOfBandChannel } from "@corosync/virtual-synchrony/internal";
 import { survey } from "../internals.ts";
 import { decodeSteps, encodeSteps, mutateSteps, packetStep, StepKind, step, stepFields } from "../steps.ts";
 import { check, type InputField, type Target } from "../target.ts";

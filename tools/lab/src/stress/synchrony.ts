@@ -143,13 +143,13 @@ class SharedEvents {
    * can retransmit them (docs/compatibility.md).
    */
   mayBeMissedBy(line: string | undefined, other: SharedEvents): boolean {
-    if (line === undefined || other.known.has(line)) return false;
+    if (line === undefined || other.#known.has(line)) return false;
     const sender = seenMessage(line)?.sender;
     if (sender === undefined) return false;
-    if (!other.heard.has(sender) || (other.isC && !other.knownNodes.has(nodeOf(sender)))) return true;
+    if (!other.#heard.has(sender) || (other.#isC && !other.#knownNodes.has(nodeOf(sender)))) return true;
     if (!this.#isC) return false;
     if (!this.#departed(sender)) return this.#onC.has(sender);
-    other.behindLoss = true;
+    other.#behindLoss = true;
     return true;
   }
 

@@ -1,4 +1,4 @@
-import { stringBytes } from "@corosync/icmap";
+import { stringBytes } from "@corosync/icmap/internal";
 import type { ConfigMap, ReadonlyConfigMap } from "../../config-map.ts";
 import type { ConfigEnvironment } from "../environment.ts";
 import { type TotemDraft, totemError } from "./totem-draft.ts";

@@ -1,4 +1,4 @@
-import { stringBytes } from "@corosync/icmap";
+import { stringBytes } from "@corosync/icmap/internal";
 import type { ConfigMap } from "../../config-map.ts";
 import { type IpAddress, type IpFamily, ipAddress } from "../addresses/ip-address.ts";
 import { ringAddresses } from "../node-keys.ts";

@@ -1,4 +1,4 @@
-import { stringBytes, textOf } from "@corosync/icmap";
+import { stringBytes, textOf } from "@corosync/icmap/internal";
 import type { ConfigMap } from "../../config-map.ts";
 import { findLocalNode } from "../addresses/local-node.ts";
 import type { ConfigEnvironment } from "../environment.ts";

@@ -1,4 +1,4 @@
-import { plainValue } from "@corosync/icmap";
+import { plainValue } from "@corosync/icmap/internal";
 import {
   ConfigError,
   type ConfigErrorCode,

@@ -1,4 +1,4 @@
-import { InvariantError } from "@corosync/codec";
+import { InvariantError } from "@corosync/codec/internal";
 import { type ByteChannel, type ByteSink, type EventLoop, NO_SINK } from "../../protocol/byte-channel.ts";
 import { FRAME_HEADER_BYTES, FrameType, ProtocolError } from "../../protocol/frame.ts";
 import {

@@ -1,5 +1,5 @@
 import { connect, type Socket } from "node:net";
-import { whenAborted } from "@corosync/codec";
+import { whenAborted } from "@corosync/codec/internal";
 import { ClientHandshake, type HandshakeResult } from "../../client/client-handshake.ts";
 import { type ClientLimits, IpcClient } from "../../client/ipc-client.ts";
 import type { ByteChannel } from "../../protocol/byte-channel.ts";

@@ -1,0 +1,12 @@
+// For the other packages of this project. Any release may change these.
+export type { CmapListOptions } from "./client/cmap-client.ts";
+export type { CmapInput, CmapType, CmapValue } from "./client/cmap-value.ts";
+export type { CmapKey } from "./client/key-iteration.ts";
+export type { CmapMapName } from "./client/map-access.ts";
+export type { CmapChange, CmapTracking, CmapTrackOptions } from "./client/tracking.ts";
+export * as protocol from "./protocol/index.ts";
+export { ClientStatistics } from "./statistics/client-statistics.ts";
+export { ScheduleMisses } from "./statistics/schedule-misses.ts";
+export { type ClearSubject, count, type Statistic, StatisticsMap } from "./statistics/statistics-map.ts";
+export { type NodeStatus, parseExits, parseNodeStatus } from "./status/node-status.ts";
+export { nodesFromMap, STATUS_KEYS, statusFromMaps } from "./status/status-from-maps.ts";

@@ -1,0 +1,14 @@
+// For the other packages of this project. Any release may change these.
+export {
+  AuthkeyError,
+  authkeyFromConfig,
+  DEFAULT_AUTHKEY_BYTES,
+  MAX_AUTHKEY_BYTES,
+  MIN_AUTHKEY_BYTES,
+} from "./authkey.ts";
+export { BARE_ENVELOPE } from "./envelope/bare-envelope.ts";
+export { ChangingEnvelope } from "./envelope/changing-envelope.ts";
+export { CIPHER_NAMES, HASH_NAMES } from "./envelope/cipher-suite.ts";
+export { openFailureReason } from "./envelope/open-failure-reason.ts";
+export { OpenFailure } from "./envelope/packet-envelope.ts";
+export { suiteFingerprint } from "./envelope/suite-fingerprint.ts";

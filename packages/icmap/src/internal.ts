@@ -1,0 +1,18 @@
+// For the other packages of this project. Any release may change these.
+export {
+  bigOf,
+  bigValue,
+  equalValues,
+  IcmapError,
+  isValidKey,
+  MAX_VALUE_BYTES,
+  numberOf,
+  numberValue,
+  plainValue,
+  sizeOfType,
+  stringBytes,
+  stringValue,
+  textOf,
+} from "./icmap-value.ts";
+export { NODE_PREFIX, NODE_SECTION, nodeKey, parseNodeKey } from "./node-list.ts";
+export { SortedMap } from "./sorted-map.ts";

@@ -1,0 +1,13 @@
+// For the other packages of this project. Any release may change these.
+export type {
+  CauseKind,
+  JoinedKind,
+  LeftKind,
+  MembershipReason,
+  NodesReason,
+  Reason,
+} from "@corosync/virtual-synchrony";
+export type { MembersChange, QuorumChange, QuorumEvent, RingIdentity } from "./client/quorum.ts";
+export * as protocol from "./protocol/index.ts";
+export { MEMBERSHIP_REASON } from "./protocol/membership-reason.ts";
+export { startYkd } from "./ykd/ykd-provider.ts";
