@@ -6,7 +6,7 @@ afterEach(() => vi.restoreAllMocks());
 describe("the arguments", () => {
   it("default to three nodes, interactive on a terminal and automatic otherwise", () => {
     expect(parseArguments([], true)).toEqual({ nodes: 3, seconds: null, keep: false, run: null });
-    expect(parseArguments([], false)).toEqual({ nodes: 3, seconds: 5, keep: false, run: null });
+    expect(parseArguments([], false)).toEqual({ nodes: 3, seconds: 10, keep: false, run: null });
   });
 
   it("take a number of nodes and seconds", () => {

@@ -13,7 +13,7 @@ export interface LocalClusterArguments {
 const MAX_NODES = 8;
 const MAX_SECONDS = 86_400;
 /** The duration when there is neither a terminal nor `--seconds`. */
-const DEFAULT_SECONDS = 5;
+const DEFAULT_SECONDS = 10;
 
 /**
  * Parses the arguments after the program's path. For `--help` or invalid arguments, commander prints a message and ends
