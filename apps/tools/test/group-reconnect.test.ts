@@ -2,8 +2,7 @@ import { type Cluster, type CpgGroup, connect } from "@corosync/client";
 import type { OpenConnection } from "@corosync/client/internal";
 import { createCpgEngine } from "@corosync/cpg";
 import { createExecutive, type Executive, LocalRing } from "@corosync/executive";
-import { type ConnectionHandler, type MemoryTransport, memoryTransport } from "@corosync/ipc";
-import { CsError } from "@corosync/ipc/internal";
+import { type ConnectionHandler, CsError, type MemoryTransport, memoryTransport } from "@corosync/ipc";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 
 /** An executive in this process that is stopped, killed and started again. */

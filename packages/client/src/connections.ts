@@ -6,8 +6,10 @@ import {
   type ServiceConnector,
   type Session,
   type SessionHandler,
+  SharedConnection,
+  whenAborted,
 } from "@corosync/service";
-import { Listeners, pause, SharedConnection, whenAborted } from "@corosync/service/internal";
+import { Listeners, pause } from "@corosync/service/internal";
 import { BackOff, type ReconnectOptions } from "./back-off.ts";
 import { isTransient, ReconnectingSession, type SessionEnvironment } from "./reconnecting-session.ts";
 

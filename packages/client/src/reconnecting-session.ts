@@ -1,6 +1,5 @@
 import type { ClientConnection } from "@corosync/ipc";
-import { CsError, type CsErrorName, type Session, type SessionHandler } from "@corosync/service";
-import { abortable } from "@corosync/service/internal";
+import { abortable, CsError, type CsErrorName, type Session, type SessionHandler } from "@corosync/service";
 import { BackOff, type ReconnectOptions } from "./back-off.ts";
 
 /** What a session needs from the cluster's connections. */

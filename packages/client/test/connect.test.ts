@@ -1,7 +1,6 @@
 import { connect } from "@corosync/client";
 import type { OpenConnection } from "@corosync/client/internal";
-import { type ConnectionHandler, type MemoryTransport, memoryTransport } from "@corosync/ipc";
-import { CsError } from "@corosync/ipc/internal";
+import { type ConnectionHandler, CsError, type MemoryTransport, memoryTransport } from "@corosync/ipc";
 import { describe, expect, it } from "vitest";
 
 /** A service that answers local_get with its node id, over a memory transport. */

@@ -1,6 +1,5 @@
 import { createCpgEngine } from "@corosync/cpg";
-import { type ConnectionHandler, type MemoryTransport, memoryTransport } from "@corosync/ipc";
-import { CsError } from "@corosync/ipc/internal";
+import { type ConnectionHandler, CsError, type MemoryTransport, memoryTransport } from "@corosync/ipc";
 import { createQuorumEngine } from "@corosync/quorum";
 import type { ServiceEngine } from "@corosync/service";
 import { TestNode, TestRing } from "@corosync/service/testing";

@@ -1,11 +1,11 @@
 import type { OpenConnection } from "@corosync/client/internal";
 import {
   type ConnectionHandler,
+  CsError,
   type MemoryTransport,
   memoryTransport,
   type ServerConnection,
 } from "@corosync/ipc";
-import { CsError } from "@corosync/ipc/internal";
 
 /**
  * An executive that dies and restarts on command. It answers each request with its run number (1 at first, 2 after a

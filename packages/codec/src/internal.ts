@@ -1,7 +1,6 @@
 // For the other packages of this project. Any release may change these.
 export { abortable, abortableOpening, whenAborted } from "./abortable.ts";
-export { u64Bits } from "./fields.ts";
-export { InvariantError, invariantViolated } from "./invariant.ts";
+export { InvariantError } from "./invariant.ts";
 export { LOG_LEVELS, type LogLevel } from "./log-level.ts";
 export { LogLimiter, type PeerError } from "./log-limiter.ts";
 export { errorNumber, strerror, strerrorWithNumber } from "./strerror.ts";

@@ -1,5 +1,5 @@
-import { type Icmap, type IcmapValue, TypedMap } from "@corosync/icmap";
-import { isValidKey, plainValue } from "@corosync/icmap/internal";
+import type { Icmap, IcmapValue } from "@corosync/icmap";
+import { isValidKey, plainValue, TypedMap } from "@corosync/icmap/internal";
 import { type FilePosition, quotingError } from "./config-error.ts";
 import type { ServiceSection } from "./parser/service-section.ts";
 

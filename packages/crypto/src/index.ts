@@ -3,5 +3,6 @@ export { type CipherName, CipherSuiteError, type HashName } from "./envelope/cip
 export type { EnvelopeOptions, PacketFormat } from "./envelope/envelope-options.ts";
 export { createEnvelope } from "./envelope/openssl-envelope.ts";
 export type { PacketEnvelope } from "./envelope/packet-envelope.ts";
+export { OpenFailure } from "./envelope/packet-envelope.ts";
 export { createPortableEnvelope } from "./envelope/portable-envelope.ts";
 export { fillSystemRandom } from "./system-random.ts";

@@ -10,5 +10,4 @@ export { BARE_ENVELOPE } from "./envelope/bare-envelope.ts";
 export { ChangingEnvelope } from "./envelope/changing-envelope.ts";
 export { CIPHER_NAMES, HASH_NAMES } from "./envelope/cipher-suite.ts";
 export { openFailureReason } from "./envelope/open-failure-reason.ts";
-export { OpenFailure } from "./envelope/packet-envelope.ts";
 export { suiteFingerprint } from "./envelope/suite-fingerprint.ts";

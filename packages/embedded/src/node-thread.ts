@@ -1,8 +1,9 @@
 import { once } from "node:events";
 import { MessageChannel } from "node:worker_threads";
 import type { Cluster } from "@corosync/client";
-import { CsError, connectPort } from "@corosync/ipc/internal";
-import { abortable } from "@corosync/service/internal";
+import { CsError } from "@corosync/ipc";
+import { connectPort } from "@corosync/ipc/internal";
+import { abortable } from "@corosync/service";
 import type { Logger } from "@corosync/totem";
 import { connectNode } from "./connect-node.ts";
 import type { PeerNode, PeerNodeOptions } from "./peer-node.ts";

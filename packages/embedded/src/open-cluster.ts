@@ -1,9 +1,8 @@
 import { resolve } from "node:path";
 import type { Cluster, MetricsRegistry } from "@corosync/client";
-import { type MemoryTransport, memoryTransport } from "@corosync/ipc";
-import { CsError } from "@corosync/ipc/internal";
+import { CsError, type MemoryTransport, memoryTransport } from "@corosync/ipc";
 import { service as lockService } from "@corosync/lock";
-import { abortable } from "@corosync/service/internal";
+import { abortable } from "@corosync/service";
 import { createMemoryNetwork, type Logger, type TotemSettings } from "@corosync/totem";
 import { connectNode } from "./connect-node.ts";
 import { monitoringProperties } from "./monitoring.ts";

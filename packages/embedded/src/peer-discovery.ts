@@ -1,5 +1,6 @@
 import { isIP } from "node:net";
-import { OpenFailure, openFailureReason } from "@corosync/crypto/internal";
+import { OpenFailure } from "@corosync/crypto";
+import { openFailureReason } from "@corosync/crypto/internal";
 import type { Member, TotemDriver } from "@corosync/totem";
 import * as v from "valibot";
 import { PEERS_MAX, type Peer, parsePeer, peerNames } from "./peer-list.ts";

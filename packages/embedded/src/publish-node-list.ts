@@ -1,5 +1,6 @@
 import type { Icmap } from "@corosync/icmap";
-import { NODE_PREFIX, nodeKey } from "@corosync/icmap/internal";
+import { nodeKey } from "@corosync/icmap";
+import { NODE_PREFIX } from "@corosync/icmap/internal";
 import { parsePeer } from "./peer-list.ts";
 import type { SavedPeers } from "./state-directory.ts";
 import type { Names } from "./voters.ts";

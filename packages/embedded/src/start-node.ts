@@ -10,7 +10,7 @@ import {
   systemPlatform,
 } from "@corosync/executive/internal";
 import type { Icmap } from "@corosync/icmap";
-import { nodeKey } from "@corosync/icmap/internal";
+import { nodeKey } from "@corosync/icmap";
 import type { ServiceEngine } from "@corosync/service";
 import {
   type Logger,

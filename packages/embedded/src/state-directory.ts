@@ -1,7 +1,8 @@
 import { readFileSync } from "node:fs";
 import { access } from "node:fs/promises";
 import { join } from "node:path";
-import { CsError, lockDirectory, replaceFileSync } from "@corosync/ipc/internal";
+import { CsError } from "@corosync/ipc";
+import { lockDirectory, replaceFileSync } from "@corosync/ipc/internal";
 import * as v from "valibot";
 import { NAME, NAMES, readJson, VOTERS } from "./peer-status.ts";
 import { isSame, type Names, type Voters } from "./voters.ts";

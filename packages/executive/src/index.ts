@@ -4,4 +4,3 @@ export type { AccessPolicy } from "./access-policy.ts";
 export { createExecutive, type Executive, type ExecutiveOptions, type Listen } from "./executive.ts";
 export { LocalRing, type LocalRingOptions } from "./local-ring.ts";
 export type { ExecutiveLog } from "./rare-log.ts";
-export type { ClientObserver } from "./service-endpoint.ts";

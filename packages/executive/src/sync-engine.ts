@@ -1,5 +1,4 @@
-import { ByteSpan, CodecError } from "@corosync/codec";
-import { invariantViolated } from "@corosync/codec/internal";
+import { ByteSpan, CodecError, invariantViolated } from "@corosync/codec";
 import type { SyncCallbacks } from "@corosync/service";
 import type { RingId } from "@corosync/virtual-synchrony";
 import { decodeSyncMessage, encodeBarrier, encodeServiceBuild } from "./sync-messages.ts";

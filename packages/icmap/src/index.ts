@@ -1,4 +1,4 @@
 export { Icmap, IcmapCounter } from "./icmap.ts";
-export type { IcmapBigType, IcmapNumberType, IcmapType, IcmapValue } from "./icmap-value.ts";
+export type { IcmapType, IcmapValue } from "./icmap-value.ts";
+export { nodeKey } from "./node-list.ts";
 export type { ChangeListener, IcmapChange, TrackedEvents } from "./trackers.ts";
-export { TypedMap } from "./typed-map.ts";

@@ -1,4 +1,6 @@
 // For the other packages of this project. Any release may change these.
+
+export type { IcmapBigType, IcmapNumberType } from "./icmap-value.ts";
 export {
   bigOf,
   bigValue,
@@ -14,5 +16,6 @@ export {
   stringValue,
   textOf,
 } from "./icmap-value.ts";
-export { NODE_PREFIX, NODE_SECTION, nodeKey, parseNodeKey } from "./node-list.ts";
+export { NODE_PREFIX, NODE_SECTION, parseNodeKey } from "./node-list.ts";
 export { SortedMap } from "./sorted-map.ts";
+export { TypedMap } from "./typed-map.ts";

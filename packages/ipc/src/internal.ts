@@ -2,7 +2,7 @@
 export { replaceFile, replaceFileSync, syncDirectory, writeNewFile } from "./atomic-write.ts";
 export { lockDirectory } from "./directory-lock.ts";
 export { type ConnectionCounters, newConnectionCounters } from "./protocol/connection.ts";
-export { CS_OK, CsError, type CsErrorCode, type CsErrorName, csErrorCode } from "./protocol/cs-error.ts";
+export { CS_OK, type CsErrorCode, type CsErrorName, csErrorCode } from "./protocol/cs-error.ts";
 export { BacklogLimit } from "./server/backlog-limit.ts";
 export { ConnectionLimit } from "./server/limits.ts";
 export { connectPort, type PortServer, servePorts } from "./transports/port/port-transport.ts";

@@ -1,4 +1,4 @@
-import { nodeKey } from "@corosync/icmap/internal";
+import { nodeKey } from "@corosync/icmap";
 import type { ServiceHost } from "@corosync/service";
 import { CLAIMS_MAX, keyOf } from "./lock-table.ts";
 import type { LockMessage } from "./protocol.ts";
@@ -22,10 +22,7 @@ export function defaultLeaseMs({ map }: ServiceHost): number {
  */
 export class LeaseTable {
   /** By the name of the lock, in the order of the last renewals. */
-  readonly #leases = new Map<
-    string,
-    { readonly holder: string; readonly token: bigint; readonly endMs: number }
-  >();
+  readonly #leases = new Map<string, Readonly<{ holder: string; token: bigint; endMs: number }>>();
   readonly #names = new Map<string, string>();
   readonly #startMs: number;
 

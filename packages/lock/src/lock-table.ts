@@ -1,6 +1,5 @@
-import { CodecError } from "@corosync/codec";
-import { invariantViolated } from "@corosync/codec/internal";
-import { nodeKey } from "@corosync/icmap/internal";
+import { CodecError, invariantViolated } from "@corosync/codec";
+import { nodeKey } from "@corosync/icmap";
 import type { ServiceHost, SyncCallbacks, SyncStart } from "@corosync/service";
 import { multicastAll, type OutgoingMessage } from "@corosync/service";
 import { encode, type LockMessage, MESSAGE } from "./protocol.ts";

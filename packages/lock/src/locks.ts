@@ -1,6 +1,5 @@
 import type { ServiceConnector } from "@corosync/service";
-import { ask, CsError } from "@corosync/service";
-import { abortable, SharedConnection, whenAborted } from "@corosync/service/internal";
+import { abortable, ask, CsError, SharedConnection, whenAborted } from "@corosync/service";
 import { type Clock, Lease, SYSTEM_CLOCK } from "./lease.ts";
 import { decode, EVENT, encode, type LockMessage, REQUEST } from "./protocol.ts";
 

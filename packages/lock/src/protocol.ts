@@ -1,5 +1,4 @@
-import { CodecError, i32, struct, u32 } from "@corosync/codec";
-import { u64Bits } from "@corosync/codec/internal";
+import { CodecError, i32, struct, u32, u64Bits } from "@corosync/codec";
 
 /** Request ids. In `acquire`, `flag` 1 means wait. In the answer to `status`, `flag` 1 means the lock is held. */
 export const REQUEST = { acquire: 0, release: 1, status: 2, renew: 3 } as const;

@@ -1,6 +1,8 @@
 export type { LogLevel } from "@corosync/codec/internal";
+export { abortable, whenAborted } from "@corosync/codec/internal";
 export type { ServerConnection } from "@corosync/ipc";
-export { CsError, type CsErrorCode, type CsErrorName } from "@corosync/ipc/internal";
+export { CsError } from "@corosync/ipc";
+export type { CsErrorCode, CsErrorName } from "@corosync/ipc/internal";
 export { EventStream, type Events, type IterationOptions } from "./client/event-stream.ts";
 export type { ListenOptions } from "./client/listeners.ts";
 export { ask, decodeResponse, encodeRequest } from "./client/requests.ts";
@@ -12,6 +14,7 @@ export {
   type SessionHandler,
   soleConnection,
 } from "./client/service-connector.ts";
+export { SharedConnection } from "./client/shared-connection.ts";
 export {
   type Subscription,
   type SubscriptionEvent,

@@ -1,10 +1,9 @@
 // For the other packages of this project. Any release may change these.
 
-export { abortable, abortableOpening, whenAborted } from "@corosync/codec/internal";
+export { abortableOpening } from "@corosync/codec/internal";
 export { CS_OK, csErrorCode } from "@corosync/ipc/internal";
 export { EVENT_BYTES } from "./client/event-stream.ts";
 export { type EventOf, type EventType, Listeners } from "./client/listeners.ts";
 export { pause } from "./client/pause.ts";
 export { encodeBareRequest, requireOk } from "./client/requests.ts";
-export { SharedConnection } from "./client/shared-connection.ts";
 export { responseError, writeRequestHeader, writeResponseHeader } from "./message-header.ts";

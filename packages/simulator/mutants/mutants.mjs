@@ -207,20 +207,20 @@ export const mutants = [
   mutant(
     "assembly family switched late",
     `${group}/totem-groups.ts`,
-    "    this.assemblingTransitional = false;\n",
+    "    this.#assemblingTransitional = false;\n",
     "",
   ),
   mutant(
     "assemblies of the departed kept",
     `${group}/totem-groups.ts`,
-    "      this.normalAssemblies.delete(nodeId);\n      this.transitionalAssemblies.delete(nodeId);",
+    "      this.#normalAssemblies.delete(nodeId);\n      this.#transitionalAssemblies.delete(nodeId);",
     "      void nodeId;",
   ),
   mutant(
     "fragment order not checked",
     `${group}/assembly.ts`,
-    "if (!this.throwAway && continuation === this.lastFragment) {",
-    "if (!this.throwAway && continuation >= 0) {",
+    "if (!this.#throwAway && continuation === this.#lastFragment) {",
+    "if (!this.#throwAway && continuation >= 0) {",
   ),
   mutant(
     "process list not sorted by pid",

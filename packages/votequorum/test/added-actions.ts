@@ -1,4 +1,4 @@
-import type { IcmapNumberType } from "@corosync/icmap";
+import type { IcmapNumberType } from "@corosync/icmap/internal";
 
 /** The configuration of a cluster in the record's shorthand. */
 export interface RecordedSettings {

@@ -1,7 +1,7 @@
 import { pathToFileURL } from "node:url";
 import type { ServiceSection } from "@corosync/config";
 import type { ServiceEngine, ServicePackage } from "@corosync/service";
-import { abortable } from "@corosync/service/internal";
+import { abortable } from "@corosync/service";
 import { DaemonExit, EXIT } from "../exit.ts";
 import type { SubsystemLog } from "../logging/log-system.ts";
 import { packageModule, untrustedPath } from "./package-module.ts";

@@ -24,7 +24,8 @@ import {
   readConfigurationFiles,
 } from "@corosync/config/internal";
 import type { StoreHost } from "@corosync/executive/internal";
-import { NODE_PREFIX, nodeKey, parseNodeKey } from "@corosync/icmap/internal";
+import { nodeKey } from "@corosync/icmap";
+import { NODE_PREFIX, parseNodeKey } from "@corosync/icmap/internal";
 import { replaceFile, syncDirectory, writeNewFile } from "@corosync/ipc/internal";
 import { startFaults } from "../config-check/start-faults.ts";
 

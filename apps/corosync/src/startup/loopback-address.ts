@@ -1,5 +1,5 @@
 import type { Configuration } from "@corosync/config";
-import { nodeKey } from "@corosync/icmap/internal";
+import { nodeKey } from "@corosync/icmap";
 
 /** Describes a node whose address no other machine can reach. */
 export interface LoopbackFault {

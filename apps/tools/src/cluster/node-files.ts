@@ -2,7 +2,8 @@ import { existsSync, linkSync, mkdirSync, readFileSync, renameSync, rmSync } fro
 import { dirname, join } from "node:path";
 import type { ReadonlyConfigMap } from "@corosync/config";
 import { parseConfiguration, parseIpAddress } from "@corosync/config/internal";
-import { nodeKey, plainValue } from "@corosync/icmap/internal";
+import { nodeKey } from "@corosync/icmap";
+import { plainValue } from "@corosync/icmap/internal";
 import { replaceFileSync } from "@corosync/ipc/internal";
 import { listNodes, type NewNode } from "./edit-configuration.ts";
 

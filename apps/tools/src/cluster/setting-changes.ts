@@ -1,6 +1,7 @@
 import { ConfigError, type ConfigMap } from "@corosync/config";
 import { catalogueKey, filePath, parseConfiguration, withoutSecret } from "@corosync/config/internal";
-import { NODE_PREFIX, nodeKey, parseNodeKey, plainValue } from "@corosync/icmap/internal";
+import { nodeKey } from "@corosync/icmap";
+import { NODE_PREFIX, parseNodeKey, plainValue } from "@corosync/icmap/internal";
 import { structuredPatch } from "diff";
 import { ChangeError } from "./change-error.ts";
 

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { type Cluster, CsError, connect } from "@corosync/client";
 import { readMaps, withServices } from "@corosync/client/internal";
 import { type NodeStatus, parseNodeStatus, STATUS_KEYS, statusFromMaps } from "@corosync/cmap/internal";
-import { nodeKey } from "@corosync/icmap/internal";
+import { nodeKey } from "@corosync/icmap";
 import type { DaemonEvidence, Echoes, NodeReport } from "./evidence.ts";
 import type { DaemonProcess } from "./host-evidence.ts";
 import { measureMessages, median } from "./message-wait.ts";

@@ -7,7 +7,7 @@ import {
   type QuorumEvent,
   type SubscriptionEvent,
 } from "@corosync/client";
-import { abortable } from "@corosync/service/internal";
+import { abortable } from "@corosync/service";
 import { ringIdText } from "../quorumtool/report.ts";
 import type { NodesChange, PageRing } from "./page-state.ts";
 

@@ -1,5 +1,4 @@
-import { struct, u32 } from "@corosync/codec";
-import { u64Bits } from "@corosync/codec/internal";
+import { struct, u32, u64Bits } from "@corosync/codec";
 import { marName } from "./text-fields.ts";
 
 // Messages on the ring (spec services-quorum-cmap-cfg 6.2). The service host fills in the 16-byte header.

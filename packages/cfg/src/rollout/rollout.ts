@@ -1,4 +1,4 @@
-import { invariantViolated } from "@corosync/codec/internal";
+import { invariantViolated } from "@corosync/codec";
 import type { ServiceHost } from "@corosync/service";
 import type { ConfigurationChange } from "@corosync/virtual-synchrony";
 import { type RolloutEnvironment, refusalToTransfer } from "./environment.ts";

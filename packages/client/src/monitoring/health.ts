@@ -1,4 +1,4 @@
-import { abortable } from "@corosync/service/internal";
+import { abortable } from "@corosync/service";
 import type { Cpg } from "../cpg.ts";
 import { readNodes, type StatusServices } from "./read-status.ts";
 

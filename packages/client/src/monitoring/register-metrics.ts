@@ -1,5 +1,5 @@
 import type { NodeStatus } from "@corosync/cmap/internal";
-import { abortable } from "@corosync/service/internal";
+import { abortable } from "@corosync/service";
 import type { Cluster } from "../connect.ts";
 import { CLUSTER_METRICS } from "./metrics.ts";
 import { readNodeStatus } from "./read-status.ts";

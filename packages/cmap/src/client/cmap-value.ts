@@ -1,4 +1,5 @@
-import type { IcmapBigType, IcmapNumberType, IcmapType, IcmapValue } from "@corosync/icmap";
+import type { IcmapType, IcmapValue } from "@corosync/icmap";
+import type { IcmapBigType, IcmapNumberType } from "@corosync/icmap/internal";
 import { bigOf, bigValue, numberOf, numberValue, sizeOfType, textOf } from "@corosync/icmap/internal";
 import { CsError } from "@corosync/service";
 

@@ -1,6 +1,6 @@
 import type { ClientConnection } from "@corosync/ipc";
-import { ask, CsError, decodeResponse, encodeRequest } from "@corosync/service";
-import { abortable, abortableOpening } from "@corosync/service/internal";
+import { abortable, ask, CsError, decodeResponse, encodeRequest } from "@corosync/service";
+import { abortableOpening } from "@corosync/service/internal";
 import { REQUEST_ID, valueType } from "../protocol/message-ids.ts";
 import { handleRequest, iterInitRequest } from "../protocol/requests.ts";
 import { handleResponse, iterNextResponse } from "../protocol/responses.ts";

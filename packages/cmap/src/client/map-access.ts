@@ -1,6 +1,5 @@
 import type { ClientConnection } from "@corosync/ipc";
-import { ask, CsError, encodeRequest, type ServiceConnector } from "@corosync/service";
-import { SharedConnection } from "@corosync/service/internal";
+import { ask, CsError, encodeRequest, type ServiceConnector, SharedConnection } from "@corosync/service";
 import { KEY_MAX_BYTES } from "../protocol/mar-name.ts";
 import { MAP_NUMBER, REQUEST_ID } from "../protocol/message-ids.ts";
 import { setCurrentMapRequest } from "../protocol/requests.ts";

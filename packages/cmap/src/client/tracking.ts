@@ -1,13 +1,14 @@
 import { type ByteSpan, CodecError } from "@corosync/codec";
 import type { ClientConnection } from "@corosync/ipc";
 import {
+  abortable,
   encodeRequest,
   type ServiceConnector,
   type Subscription,
   type SubscriptionEvent,
   subscribe,
 } from "@corosync/service";
-import { abortable, requireOk } from "@corosync/service/internal";
+import { requireOk } from "@corosync/service/internal";
 import { decodeNotification } from "../protocol/events.ts";
 import { EVENT_ID, REQUEST_ID, TRACK } from "../protocol/message-ids.ts";
 import { trackAddRequest } from "../protocol/requests.ts";

@@ -1,5 +1,4 @@
-import { CodecError, i32, struct, u8, u64 } from "@corosync/codec";
-import { u64Bits } from "@corosync/codec/internal";
+import { CodecError, i32, struct, u8, u64, u64Bits } from "@corosync/codec";
 import type { IcmapValue } from "@corosync/icmap";
 import { keyName } from "./mar-name.ts";
 import { receivedValue, typeNumber } from "./message-ids.ts";

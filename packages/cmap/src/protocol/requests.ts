@@ -1,5 +1,4 @@
-import { i32, struct, u8, u64 } from "@corosync/codec";
-import { u64Bits } from "@corosync/codec/internal";
+import { i32, struct, u8, u64, u64Bits } from "@corosync/codec";
 import type { IcmapValue } from "@corosync/icmap";
 import { writeRequestHeader } from "@corosync/service/internal";
 import { keyName, optionalKeyName } from "./mar-name.ts";

@@ -1,5 +1,4 @@
-import { CodecError, struct, u8, u64 } from "@corosync/codec";
-import { u64Bits } from "@corosync/codec/internal";
+import { CodecError, struct, u8, u64, u64Bits } from "@corosync/codec";
 import type { IcmapValue } from "@corosync/icmap";
 import { decodeResponse } from "@corosync/service";
 import { keyName } from "./mar-name.ts";

@@ -1,4 +1,4 @@
-import type { IcmapNumberType } from "@corosync/icmap";
+import type { IcmapNumberType } from "@corosync/icmap/internal";
 
 /** The integer types of up to 32 bits. */
 export type IntegerType = Exclude<IcmapNumberType, "flt" | "dbl">;

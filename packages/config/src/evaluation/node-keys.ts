@@ -1,4 +1,5 @@
-import { NODE_PREFIX, nodeKey, parseNodeKey } from "@corosync/icmap/internal";
+import { nodeKey } from "@corosync/icmap";
+import { NODE_PREFIX, parseNodeKey } from "@corosync/icmap/internal";
 import type { ReadonlyConfigMap } from "../config-map.ts";
 
 /** A key of a node in the nodelist. */

@@ -1,6 +1,7 @@
 import type { ByteSpan } from "@corosync/codec";
 import type { ClientConnection } from "@corosync/ipc";
 import {
+  abortable,
   ask,
   CsError,
   EventStream,
@@ -11,13 +12,7 @@ import {
   type ServiceConnector,
   type Session,
 } from "@corosync/service";
-import {
-  abortable,
-  EVENT_BYTES,
-  type EventOf,
-  type EventType,
-  encodeBareRequest,
-} from "@corosync/service/internal";
+import { EVENT_BYTES, type EventOf, type EventType, encodeBareRequest } from "@corosync/service/internal";
 import { MAX_MESSAGE_BYTES, REQUEST_ID } from "../protocol/message-ids.ts";
 import { leaveRequest } from "../protocol/requests.ts";
 import type { CpgEvent } from "./cpg-event.ts";

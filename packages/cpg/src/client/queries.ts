@@ -1,6 +1,6 @@
 import type { ClientConnection } from "@corosync/ipc";
-import { ask, CsError, decodeResponse, encodeRequest } from "@corosync/service";
-import { abortable, abortableOpening, encodeBareRequest, requireOk } from "@corosync/service/internal";
+import { abortable, ask, CsError, decodeResponse, encodeRequest } from "@corosync/service";
+import { abortableOpening, encodeBareRequest, requireOk } from "@corosync/service/internal";
 import { CPG_NAME_MAX_BYTES } from "../protocol/cpg-name.ts";
 import { ITERATION_TYPE, REQUEST_ID } from "../protocol/message-ids.ts";
 import { iterationInitializeName, iterationRequest, membershipGetRequest } from "../protocol/requests.ts";

@@ -1,6 +1,6 @@
 import type { ClientConnection } from "@corosync/ipc";
-import { ask, CsError } from "@corosync/service";
-import { abortable, pause } from "@corosync/service/internal";
+import { abortable, ask, CsError } from "@corosync/service";
+import { pause } from "@corosync/service/internal";
 import {
   MAX_ATOMIC_MESSAGE_BYTES,
   MAX_MESSAGE_BYTES,

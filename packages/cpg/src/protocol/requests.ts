@@ -1,5 +1,4 @@
-import { bytes, struct, u32 } from "@corosync/codec";
-import { u64Bits } from "@corosync/codec/internal";
+import { bytes, struct, u32, u64Bits } from "@corosync/codec";
 import { requestHeader } from "@corosync/service";
 import { cpgName } from "./cpg-name.ts";
 import { REQUEST_ID } from "./message-ids.ts";

@@ -1,5 +1,4 @@
-import { CodecError, struct, u32 } from "@corosync/codec";
-import { u64Bits } from "@corosync/codec/internal";
+import { CodecError, struct, u32, u64Bits } from "@corosync/codec";
 import { addressEntry, type ProcessAddress } from "./address-entry.ts";
 import { cpgName } from "./cpg-name.ts";
 

@@ -1,4 +1,4 @@
-import { whenAborted } from "@corosync/service/internal";
+import { whenAborted } from "@corosync/service";
 
 /** The longest delay of a Node timer, about 24 days. A timer with a longer one expires at once. */
 const TIMER_MAX_MS = 2 ** 31 - 1;

@@ -1,4 +1,4 @@
-import { invariantViolated } from "@corosync/codec/internal";
+import { invariantViolated } from "@corosync/codec";
 import type { Voters } from "./voters.ts";
 
 /** Where a state is kept, and whether every side of a partition may write it. All voters must agree on this. */

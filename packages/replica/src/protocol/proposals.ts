@@ -1,4 +1,4 @@
-import { invariantViolated } from "@corosync/codec/internal";
+import { invariantViolated } from "@corosync/codec";
 import type { Outcome } from "./application.ts";
 
 /** The most messages that wait for the ring. Commands proposed while a member is at the limit share a later message. */

@@ -1,4 +1,4 @@
-import { invariantViolated } from "@corosync/codec/internal";
+import { invariantViolated } from "@corosync/codec";
 import { CsError } from "@corosync/service";
 import { Availability } from "./availability.ts";
 import { Progress } from "./commit.ts";

@@ -1,5 +1,5 @@
 import { abortable, whenAborted } from "@corosync/codec/internal";
-import { CsError } from "@corosync/ipc/internal";
+import { CsError } from "@corosync/ipc";
 import { type EventOf, type EventType, Listeners, type ListenOptions, type TypedEvent } from "./listeners.ts";
 
 /** The assumed size of an event object without a payload, in bytes. */

@@ -1,5 +1,4 @@
-import type { ClientConnection } from "@corosync/ipc";
-import type { CsError } from "@corosync/ipc/internal";
+import type { ClientConnection, CsError } from "@corosync/ipc";
 
 /**
  * Connects the client of a service to its engine. `connect()` of `@corosync/client` creates a connector for each

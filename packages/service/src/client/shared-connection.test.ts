@@ -1,5 +1,5 @@
 import type { ClientConnection } from "@corosync/ipc";
-import { CsError } from "@corosync/ipc/internal";
+import { CsError } from "@corosync/ipc";
 import { describe, expect, it } from "vitest";
 import type { Session, SessionHandler } from "./service-connector.ts";
 import { SharedConnection } from "./shared-connection.ts";

@@ -1,6 +1,6 @@
 import { abortable } from "@corosync/codec/internal";
 import type { ClientConnection } from "@corosync/ipc";
-import { CsError } from "@corosync/ipc/internal";
+import { CsError } from "@corosync/ipc";
 import type { ServiceConnector, SessionHandler } from "./service-connector.ts";
 
 /** Options for the connections that a `SharedConnection` hands out. */

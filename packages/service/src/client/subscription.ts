@@ -1,6 +1,5 @@
 import { type ByteSpan, CodecError } from "@corosync/codec";
-import type { ClientConnection } from "@corosync/ipc";
-import type { CsError } from "@corosync/ipc/internal";
+import type { ClientConnection, CsError } from "@corosync/ipc";
 import { EventStream, type EventStreamOptions, type Events } from "./event-stream.ts";
 import type { TypedEvent } from "./listeners.ts";
 import type {

@@ -1,5 +1,4 @@
-import { type ClientConnection, type MemoryTransport, memoryTransport } from "@corosync/ipc";
-import { CsError } from "@corosync/ipc/internal";
+import { type ClientConnection, CsError, type MemoryTransport, memoryTransport } from "@corosync/ipc";
 import type { ServiceConnector, Session, SessionHandler } from "../client/service-connector.ts";
 import { soleConnection } from "../client/service-connector.ts";
 import type { ServiceEngine } from "../engine.ts";

@@ -1,5 +1,4 @@
-import { ByteSpan } from "@corosync/codec";
-import { invariantViolated } from "@corosync/codec/internal";
+import { ByteSpan, invariantViolated } from "@corosync/codec";
 import { NODE_ID_AT } from "../wire/header.ts";
 import { Encapsulated, Mcast, mcastFault } from "../wire/mcast.ts";
 import { isRingIdAt, readRingId, sameRing } from "../wire/ring-id-field.ts";

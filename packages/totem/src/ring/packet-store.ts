@@ -1,5 +1,4 @@
-import { ByteSpan } from "@corosync/codec";
-import { invariantViolated } from "@corosync/codec/internal";
+import { ByteSpan, invariantViolated } from "@corosync/codec";
 
 /** The slots of a sort queue in C (spec totem 3.2), which limit how many packets can be unfreed. */
 export const SORT_QUEUE_SLOTS = 16_384;

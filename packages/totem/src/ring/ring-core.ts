@@ -1,4 +1,4 @@
-import { invariantViolated } from "@corosync/codec/internal";
+import { invariantViolated } from "@corosync/codec";
 import type { RingId } from "@corosync/virtual-synchrony";
 import type { TotemBehaviour } from "../totem-behaviour.ts";
 import type { CommitToken } from "../wire/commit-token.ts";

@@ -1,4 +1,4 @@
-import { invariantViolated } from "@corosync/codec/internal";
+import { invariantViolated } from "@corosync/codec";
 import type { CauseKind, Reason, RingId } from "@corosync/virtual-synchrony";
 import { ORF_TOKEN_BYTES_MAX } from "../wire/orf-token.ts";
 import { NO_RING } from "../wire/ring-id-field.ts";

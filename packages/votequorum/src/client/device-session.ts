@@ -1,6 +1,7 @@
 import type { ByteSpan } from "@corosync/codec";
 import type { ClientConnection } from "@corosync/ipc";
 import {
+  abortable,
   ask,
   CsError,
   encodeRequest,
@@ -9,7 +10,6 @@ import {
   type SubscriptionEvent,
   subscribe,
 } from "@corosync/service";
-import { abortable } from "@corosync/service/internal";
 import { REQUEST_ID } from "../protocol/message-ids.ts";
 import {
   deviceMasterWinsRequest,

@@ -1,5 +1,6 @@
 import type { Icmap } from "@corosync/icmap";
-import { NODE_PREFIX, nodeKey, parseNodeKey } from "@corosync/icmap/internal";
+import { nodeKey } from "@corosync/icmap";
+import { NODE_PREFIX, parseNodeKey } from "@corosync/icmap/internal";
 import { DEFAULT_DEVICE_SYNC_TIMEOUT_MS, DEFAULT_DEVICE_TIMEOUT_MS } from "./vote-options.ts";
 
 /** The votes in the list of nodes. */

@@ -1,4 +1,4 @@
-import { invariantViolated } from "@corosync/codec/internal";
+import { invariantViolated } from "@corosync/codec";
 import { NODE_FLAG } from "../protocol/message-ids.ts";
 import type { Notifications } from "./notifications.ts";
 import { winsTie } from "./tie-breaker.ts";

@@ -1,4 +1,4 @@
-import { invariantViolated } from "@corosync/codec/internal";
+import { invariantViolated } from "@corosync/codec";
 import type { SyncCallbacks, SyncStart } from "@corosync/service";
 import { DEVICE_OPERATION, NODE_FLAG, NODE_STATE } from "../protocol/message-ids.ts";
 import type { Decision } from "./decision.ts";

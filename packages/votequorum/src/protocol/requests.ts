@@ -1,5 +1,4 @@
-import { bytes, i32, type StructValue, struct, u32 } from "@corosync/codec";
-import { u64Bits } from "@corosync/codec/internal";
+import { bytes, i32, type StructValue, struct, u32, u64Bits } from "@corosync/codec";
 import { deviceName } from "./device-name.ts";
 
 // Requests of clients (spec services-quorum-cmap-cfg 3.11), header included in the size.
