@@ -216,6 +216,27 @@ function onAnyTransport(links: number): readonly FailureScenario[] {
         }));
       }),
     ),
+    {
+      title:
+        "with a failure timeout, node 1 sends, and does not reach node 3, which never gets the token from it",
+      profile: SILENCE,
+      faults: [cut(1, 3)],
+      seconds: 8,
+      // Over knet the link goes down in both directions, and node 3 is excluded.
+      senders: links === 0 ? [1, 3] : [1],
+      stallMaxMs: 2 * 800,
+    },
+    {
+      title: "a node stops receiving, and another is cut off as the first is excluded",
+      nodeCount: 5,
+      profile: { trustPortUnreachable: 0 },
+      faults: [
+        { kind: "cut", from: [1, 2, 3, 5], to: [4], ...PERMANENT },
+        { ...cutOff(3), atMs: FAULT_MS + 8000 },
+      ],
+      seconds: 25,
+      bothQuorateMaxMs: 500,
+    },
     ...[[3], [2, 3]].map((far) => ({
       title: `with a failure timeout, messages of 1 MB go to node ${far.join(" and ")} behind 10 Mbit/s`,
       profile: SILENCE,

@@ -182,7 +182,7 @@ export function candidatesToExclude(core: RingCore): readonly number[] {
   let candidates = without(core.gather.processors, core.gather.failed);
   let pairs = candidates.flatMap((one) =>
     excludedBy(peers.get(one))
-      .filter((other) => candidates.includes(other))
+      .filter((other) => candidates.includes(other) && !isAwaited(core, other))
       .map((other) => [one, other] as const),
   );
   const found: number[] = [];
@@ -205,14 +205,28 @@ export function candidatesToExclude(core: RingCore): readonly number[] {
   return found;
 }
 
+/**
+ * Whether a member sends no joins. It may be cut off and still quorate, so only a timeout may exclude it, and not another
+ * node's report.
+ */
+function isAwaited(core: RingCore, id: number): boolean {
+  return id !== core.nodeId && core.members.includes(id) && peerOf(core, id).heardMs <= lastJoinsMs(core);
+}
+
+/** Since when a candidate in GATHER must have been heard. */
+function lastJoinsMs({ nowMs, config }: RingCore): number {
+  return nowMs - JOINS_LOST_MAX * config.joinMs - config.sendJoinMs;
+}
+
 /** Returns the candidates among these that send no joins. */
 export function unresponsive(core: RingCore, nodeIds: readonly number[]): readonly number[] {
   return core.behaviour.handlePartialPartitions ? nodeIds.filter((id) => !isResponsive(core, id)) : [];
 }
 
 /** Whether a candidate still sends joins. Members get a grace period, because they send none outside GATHER. */
-function isResponsive({ reachability, members, config, nowMs, gather }: RingCore, nodeId: number): boolean {
-  const sinceMs = nowMs - JOINS_LOST_MAX * config.joinMs - config.sendJoinMs;
+function isResponsive(core: RingCore, nodeId: number): boolean {
+  const { reachability, members, gather } = core;
+  const sinceMs = lastJoinsMs(core);
   return (
     (reachability.peers.get(nodeId)?.heardMs ?? 0) > sinceMs ||
     (members.includes(nodeId) && gather.enteredMs > sinceMs)

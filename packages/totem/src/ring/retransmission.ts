@@ -11,7 +11,8 @@ import { sequenceAtMost, sequenceLessThan } from "./sequence.ts";
 const ATTEMPTS_PER_COPY = 2;
 const COPIES_MAX = 3;
 
-/** Retransmits up to `allowed` requested packets and removes their requests. Returns how many it sent. */
+/** Retransmits up to `allowed` requested packets and removes the requests that this is likely to satisfy.
+ * Returns how many it sent. */
 export function answerRequests(core: RingCore, token: DataView, store: PacketStore, allowed: number): number {
   const entries = token.getInt32(OrfToken.rtrEntriesAt, true);
   if (entries === 0) return 0;
@@ -27,7 +28,8 @@ export function answerRequests(core: RingCore, token: DataView, store: PacketSto
       if (sent === 0) copies = fragmentCopies(core, seq);
       sendStored(core, store, copies);
       sent++;
-      continue;
+      // If this node's packets do not reach the requester, those of the next member may.
+      if (copies === 1) continue;
     }
     moveEntry(token, at, OrfToken.rtrListAt + kept * RTR_ENTRY_BYTES);
     kept++;

@@ -109,7 +109,7 @@ function cells(samples: readonly Sample[]): string[][] {
     const values = (column: string) =>
       samples.filter((sample) => sample.row === row && sample.column === column).map(({ value }) => value);
     const ratio = (column: string, peer: string) =>
-      values(column).length > 0 && values(peer).length > 0
+      values(column).length > 0 && values(peer).some((value) => value > 0)
         ? (median(values(column)) / median(values(peer))).toFixed(3)
         : "-";
     return [
