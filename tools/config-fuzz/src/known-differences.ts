@@ -44,6 +44,12 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
       /transport[ :]+udp/.test(text) && (c.exit === 0 || /timeout/.test(c.stderr)) && LONE_ADDRESS.test(text),
   },
   {
+    // C misses it only where the positions of the nodes sort differently as strings and as numbers.
+    name: "A node id that appears twice is not always noticed",
+    applies: (ours, _c, text) =>
+      ours.stderr.includes("appears twice") && text.split(/\bnode\s*\{/).length > 11,
+  },
+  {
     name: "A file of Corosync 2 without a nodelist is refused",
     // C refuses it for one reason or another; before that, both read the file alike.
     applies: (_ours, c, text) =>

@@ -28,7 +28,13 @@ const AFTER_MS = 500;
 
 function config(hosts: readonly number[], version: number): ConfigOptions {
   const crypto = { cipher: "aes256", hash: "sha256" };
-  return { transport: "knet", crypto, votequorum: true, hosts, totem: { config_version: version } };
+  return {
+    transport: "knet",
+    crypto,
+    votequorum: true,
+    hosts,
+    totem: { config_version: version, trust_port_unreachable: "yes" },
+  };
 }
 
 /** A way to make the running nodes list node 4, and to take it out again. */
