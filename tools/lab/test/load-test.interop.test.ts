@@ -15,15 +15,12 @@ const KEYS = [
   ["pload.start", "str", "i_totally_understand_pload_will_crash_my_cluster_and_kill_corosync_on_exit"],
 ] as const;
 
-const PACKAGES = ["client", "pload"].map((name) =>
-  JSON.stringify(new URL(`../../../packages/${name}/dist/index.js`, import.meta.url).href),
-);
+const CLIENT = JSON.stringify(new URL("../../../packages/client/dist/index.js", import.meta.url).href);
 /** A program that starts a load through our daemon, and is cut off when that ends. */
 const PROGRAM = `
-  const { connect } = await import(${PACKAGES[0]});
-  const { startLoad } = await import(${PACKAGES[1]});
+  const { connect } = await import(${CLIENT});
   const cluster = await connect();
-  await startLoad(cluster.cmap, { count: ${COUNT}, bytes: ${BYTES} });
+  await cluster.pload.start({ count: ${COUNT}, bytes: ${BYTES} });
   await cluster.close();
 `;
 

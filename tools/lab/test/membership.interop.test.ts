@@ -90,7 +90,7 @@ describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("%s", (_title, 
   );
 
   it("sees a killed node leave, and rejoin", { timeout: LIMIT_MS }, () =>
-    withCluster(mix, QUICK, async (cluster) => {
+    withCluster(mix, { ...QUICK, totem: { trust_port_unreachable: "yes" } }, async (cluster) => {
       await cluster.startAll();
       for (const victim of oneOfEachKind(cluster)) {
         const clients = await cluster.joinAll();
