@@ -12,7 +12,7 @@ export function faultPage(page: string, results: readonly FaultResult[], kind: D
   for (const one of results) {
     const known = cells.get(one.fault.title) ?? ["", ""];
     known[kind === "ts" ? 0 : 1] = answers(one);
-    if (one.fault.needsOurDaemon === true) known[1] = "not detectable";
+    if (one.fault.needsOurDaemon === true) known[1] = "not reliably detectable";
     cells.set(one.fault.title, known);
   }
   const rows = (faults: typeof FAULTS) =>

@@ -197,6 +197,8 @@ export const FAULTS: readonly Fault[] = [
     title: "Half of the packets are lost",
     cluster: "knet",
     expected: { 1: "packet-loss" },
+    // A ring of C nodes falls apart at random moments under such a loss, and in the next seconds only that can be seen.
+    needsOurDaemon: true,
     inject: ({ lab }) => lab.loss(3, 0.5),
     heal: ({ lab }) => lab.heal(),
   },
