@@ -6,6 +6,17 @@ import { fileURLToPath } from "node:url";
 export const root = fileURLToPath(new URL("../..", import.meta.url));
 
 /**
+ * The command that starts vitest on another version of Node, which npm fetches.
+ *
+ * @param {number} version
+ */
+export function vitestOnNode(version) {
+  const node = `node-${process.platform}-${process.arch}@${version}`;
+  const program = join(root, "node_modules", "vitest", "vitest.mjs");
+  return ["npm", "exec", "--yes", `--package=${node}`, "--", "node", program];
+}
+
+/**
  * @typedef {object} RunOptions
  * @property {NodeJS.ProcessEnv} [env] further environment variables
  * @property {boolean} [background] whether it runs beside another command; its output is then printed when it ends

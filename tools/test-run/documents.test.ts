@@ -90,7 +90,8 @@ describe("the documents", () => {
     expect(named.filter((path) => !paths.some((known) => `/${known}`.endsWith(`/${path}`)))).toEqual([]);
   });
 
-  it.each(documents)("%s names commands that exist", (document) => {
+  const workflows = readdirSync(join(root, ".github/workflows")).map((name) => `.github/workflows/${name}`);
+  it.each([...documents, ...workflows, ".ci/run"])("%s names commands that exist", (document) => {
     const scripts = manifests()[0]?.scripts ?? {};
     const named = [...read(document).matchAll(/npm run ([a-z:-]+)/g)].map((match) => match[1] ?? "");
     expect(named.filter((name) => !(name in scripts))).toEqual([]);

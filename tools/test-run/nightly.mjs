@@ -13,15 +13,15 @@ if ((await run("build", ["turbo", "run", "build"])) !== 0) process.exit(1);
 
 // What is missing is said at once, and not hours later.
 const labLacks = suites.some(({ needsLab }) => needsLab) ? await interopLacks(root) : [];
-const plan = suites.map((suite) => ({ ...suite, obstacle: whyNot(suite) }));
-for (const { name, obstacle } of plan) if (obstacle) console.error(`${name} cannot run: ${obstacle}`);
+const plan = suites.map((suite) => ({ ...suite, skipReason: whyNot(suite) }));
+for (const { name, skipReason } of plan) if (skipReason) console.error(`${name} cannot run: ${skipReason}`);
 
 const rows = [];
-for (const { name, command, obstacle } of plan) {
+for (const { name, command, skipReason } of plan) {
   const startMs = performance.now();
-  const passed = obstacle === undefined && (await run(name, command)) === 0;
+  const passed = skipReason === undefined && (await run(name, command)) === 0;
   if (!passed) process.exitCode = 1;
-  const result = passed ? "passed" : obstacle ? `not run: ${obstacle}` : "FAILED";
+  const result = passed ? "passed" : skipReason ? `not run: ${skipReason}` : "FAILED";
   rows.push(row(name, ((performance.now() - startMs) / 60_000).toFixed(1), result));
 }
 console.log(["", row("suite", "minutes", "result"), ...rows].join("\n"));
@@ -38,13 +38,14 @@ function suitesOrUsage() {
 
 /** @param {import("./nightly-suites.mjs").Suite} suite @returns {string | undefined} what to provide for it */
 function whyNot({ needsLab, programs = [] }) {
-  if (!needsLab) return undefined;
   const folders = (process.env["PATH"] ?? "").split(delimiter);
   const missing = programs.filter((program) => !folders.some((folder) => existsSync(join(folder, program))));
-  return whyNoInterop([...labLacks, ...missing.map((name) => `apt-get install ${name}`)], namespaceFault);
+  const commands = missing.map((name) => `apt-get install ${name === "dockerd" ? "docker.io" : name}`);
+  if (!needsLab) return commands.length === 0 ? undefined : commands.join("; ");
+  return whyNoInterop([...labLacks, ...commands], namespaceFault);
 }
 
 /** @param {string} name @param {string} minutes @param {string} result */
 function row(name, minutes, result) {
-  return `${name.padEnd(24)}${minutes.padStart(7)}  ${result}`;
+  return `${name.padEnd(28)}${minutes.padStart(7)}  ${result}`;
 }

@@ -5,7 +5,7 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
 import { installPackages } from "../start/installation.mjs";
-import { root, run } from "./commands.mjs";
+import { root, run, vitestOnNode } from "./commands.mjs";
 import { interopLacks, namespaceFault, whyNoInterop } from "./interop-needs.mjs";
 import { readPart } from "./part.mjs";
 import { countRun, summary } from "./totals.mjs";
@@ -16,8 +16,8 @@ import { countRun, summary } from "./totals.mjs";
 /** With CI set, nothing may be skipped. Without it, the run is quick enough to repeat after every change. */
 const mustRunAll = /^(1|true)$/i.test(process.env["CI"] ?? "");
 
-/** The other versions of Node on which the tests of all packages must pass. */
-const OTHER_NODES = [24, 26];
+/** The tests of all packages must pass on this version, too. The nightly run has one in between. */
+const NEWEST_NODE = 26;
 
 const UNIT = "vitest.workspace.ts";
 const INTEROP = "vitest.interop.ts";
@@ -58,7 +58,7 @@ function partOrUsage() {
 async function everything() {
   await unit();
   await interop(async () => {
-    await checks(["docs", "check:unused"], WHEN_IDLE);
+    await checks(["api-docs", "check:unused"], WHEN_IDLE);
     await simulations(WHEN_IDLE);
     // The fuzzer prints its random seed, and how to replay what it finds.
     const fuzzer = ["node", "tools/fuzz/dist/main.js", "--seconds", "60"];
@@ -78,12 +78,8 @@ async function unit() {
   // Most long tests wait for daemons, so there is one worker more than there are processors.
   const workers = `--maxWorkers=${availableParallelism() + 1}`;
   await vitest("unit tests and long tests", [UNIT, workers], { env: { TESTS_LEFT_OUT: SIMULATIONS } });
-  for (const version of OTHER_NODES) {
-    const node = `node-${process.platform}-${process.arch}@${version}`;
-    const program = join(root, "node_modules", "vitest", "vitest.mjs");
-    const starter = ["npm", "exec", "--yes", `--package=${node}`, "--", "node", program];
-    await vitest(`unit tests on Node ${version}`, [UNIT, join(root, "packages/")], WITHOUT_LONG, starter);
-  }
+  const packages = [UNIT, join(root, "packages/")];
+  await vitest(`unit tests on Node ${NEWEST_NODE}`, packages, WITHOUT_LONG, vitestOnNode(NEWEST_NODE));
 }
 
 /** @param {RunOptions} options */

@@ -101,7 +101,9 @@ export class SessionStore extends session.Store implements Store {
 
   #ttlOf({ cookie }: SessionData): number {
     // A session that was read with `get` has the date as a string.
-    return cookie?.expires ? Math.max(0, new Date(cookie.expires).getTime() - Date.now()) : this.#ttlMs;
+    const expiresMs = new Date(cookie?.expires || Number.NaN).getTime();
+    // express-session itself reports a date that is not valid.
+    return Number.isNaN(expiresMs) ? this.#ttlMs : Math.max(0, expiresMs - Date.now());
   }
 }
 

@@ -27,7 +27,7 @@ export class KeyvStore extends EventEmitter implements Store {
   /** The same as `keyvStore`, for code that cannot await. */
   constructor(cluster: Cluster, options: StoreOptions = {}) {
     super();
-    this.#map = new StoreMap(cluster, "keyv", options);
+    this.#map = new StoreMap(cluster, "keyv", { evict: true, ...options });
   }
 
   /** Returns a key's value, or undefined. */
@@ -35,7 +35,7 @@ export class KeyvStore extends EventEmitter implements Store {
     return (await this.getMany<Value>([key]))[0];
   }
 
-  /** Returns the values of several keys, as they are at one moment. */
+  /** Returns the values of several keys. */
   async getMany<Value>(keys: readonly string[]): Promise<(Value | undefined)[]> {
     const prefix = this.#prefix;
     return await this.#map.read((map) => keys.map((key) => map.get(prefix + key) as Value | undefined));

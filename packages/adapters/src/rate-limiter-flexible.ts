@@ -32,9 +32,10 @@ class ClusterRateLimiter extends StoreLimiter implements Store {
   constructor(cluster: Cluster, options: RateLimiterOptions) {
     super({ ...options, storeClient: cluster });
     // Counters are short-lived. Losing some is better than refusing every request until someone steps in.
+    // Recovery concerns a whole store, so they have one of their own when they are in memory.
     const isInMemory = (options.storage ?? cluster.stateDirectory ?? false) === false;
-    const { recover = isInMemory } = options;
-    this.#map = new StoreMap(cluster, "rate-limiter-flexible", { ...options, recover });
+    const defaults = isInMemory ? { store: "rate-limits", recover: true } : {};
+    this.#map = new StoreMap(cluster, "rate-limiter-flexible", { ...defaults, ...options });
     this.#isInsured = options.insuranceLimiter !== undefined;
   }
 
@@ -47,14 +48,14 @@ class ClusterRateLimiter extends StoreLimiter implements Store {
   }
 
   /** Adds points to a key, or replaces them and the expiry time. A duration of 0 means for ever. */
-  async _upsert(key: string, points: number, durationMs: number, replaces = false): Promise<Counter> {
+  async _upsert(key: string, given: number | string, durationMs: number, replaces = false): Promise<Counter> {
+    const points = numberOf(given);
     const ttlMs = durationMs > 0 ? durationMs : null;
     return await this.#available().request(async (map, limit) => {
       if (!replaces) {
         const sum = await map.increment(key, points, { ...limit, ttlMs });
         return { points: sum, ttlMs: counterOf(map, key)?.ttlMs ?? 0 };
       }
-      if (!Number.isFinite(points)) throw new TypeError(`points must be a finite number, but is ${points}`);
       await map.set(key, points, { ...limit, ttlMs });
       return { points, ttlMs: ttlMs ?? -1 };
     });
@@ -68,12 +69,16 @@ class ClusterRateLimiter extends StoreLimiter implements Store {
     return await this.#available().request((map, limit) => map.delete(key, limit));
   }
 
-  _getRateLimiterRes(_key: string, changedPoints: number, { points, ttlMs }: Counter): RateLimiterRes {
+  _getRateLimiterRes(
+    _key: string,
+    changedPoints: number | string,
+    { points, ttlMs }: Counter,
+  ): RateLimiterRes {
     return new limiters.RateLimiterRes(
       Math.max(0, this.points - points),
       ttlMs,
       points,
-      points === changedPoints,
+      points === Number(changedPoints),
     );
   }
 
@@ -83,6 +88,13 @@ class ClusterRateLimiter extends StoreLimiter implements Store {
       throw new CsError("CS_ERR_TRY_AGAIN", "rate limiter", { advice: "There is no majority." });
     return this.#map;
   }
+}
+
+/** As in the Redis store, points may be the digits of a header or an environment variable. */
+function numberOf(points: number | string): number {
+  const number = typeof points === "string" && /^\d+$/.test(points) ? Number(points) : points;
+  if (typeof number === "number" && Number.isFinite(number)) return number;
+  throw new TypeError(`points must be a finite number or a string of digits, but is "${points}"`);
 }
 
 function counterOf(map: ReplicatedMap<number>, key: string): Counter | null {

@@ -1,19 +1,19 @@
 /**
  * The replicated map behind a store. It differs from a plain one in three ways. It opens in the background, so that an
  * instance can start alone and instances can open their stores in any order. Every request has a time limit. And the
- * stores of one program that have the same name share one copy, and thus one directory.
+ * stores of one program that have the same name share one map.
  */
 import { type Cluster, CsError } from "@corosync/client";
 import {
+  type MapOptions as AllOptions,
   type ReplicatedMap,
-  type ReplicateOptions,
   replicatedMap,
   type WaitOptions,
 } from "@corosync/replica";
 import { checkWaitMs, WAIT_MS } from "./wait-ms.ts";
 
 /** The options that all stores have. All but `name` and `waitMs` are those of `replicatedMap`. */
-export interface StoreOptions extends Omit<ReplicateOptions, keyof WaitOptions> {
+export interface StoreOptions extends Omit<AllOptions, keyof WaitOptions> {
   /** Stores of one kind share their data if they have the same name, in any instance. Default "default". */
   readonly name?: string;
   /** How long a request may wait for a majority before it fails, in milliseconds. Default 5000. */
@@ -99,7 +99,8 @@ class SharedMember {
       if (this.isClosed) return;
       // This copy has writes that the others gave up when they recovered. A copy on disk is left to the administrator.
       const isObsolete = error.code === "CS_ERR_EXIST" || error.code === "CS_ERR_NOT_EXIST";
-      if (!isObsolete || this.options.recover !== true || this.options.storage !== false) throw error;
+      const isInMemory = (this.options.storage ?? this.cluster.stateDirectory ?? false) === false;
+      if (!isObsolete || this.options.recover !== true || !isInMemory) throw error;
       this.#warn("discards its copy, because the other instances have continued without it");
       this.map = null;
       await map.close();
@@ -140,15 +141,18 @@ export class StoreMap<Value> implements Store {
    * @throws TypeError for an invalid `waitMs`, or if the map is open with other options
    */
   constructor(cluster: Cluster, kind: string, options: StoreOptions) {
-    const {
-      storage = cluster.stateDirectory === undefined ? false : undefined,
+    const { store, storage, nodes, learner, recover, tcpPort, maxStoreBytes, evict } = options;
+    // JSON drops what is undefined, and the fixed order makes the text comparable.
+    const mapOptions = JSON.stringify({
+      store,
+      storage,
       nodes,
       learner,
       recover,
       tcpPort,
-    } = options;
-    // JSON drops what is undefined, and the fixed order makes the text comparable.
-    const mapOptions = JSON.stringify({ storage, nodes, learner, recover, tcpPort });
+      maxStoreBytes,
+      evict,
+    });
     const name = `${kind}:${options.name ?? "default"}`;
     this.#waitMs = checkWaitMs(options.waitMs ?? WAIT_MS);
     const byName = members.get(cluster) ?? new Map<string, SharedMember>();

@@ -46,6 +46,16 @@ describe.concurrent("sessionStore", () => {
     }
   });
 
+  it("leaves it to express-session to report a cookie whose date is not valid", async ({ expect }) => {
+    await using cluster = await openTestCluster(1);
+    const store = promised(await sessionStore(cluster.nodes[0]!));
+    await store.set("a", {
+      ...sessionOf("ada"),
+      cookie: { originalMaxAge: null, expires: new Date(Number.NaN) },
+    });
+    expect(await store.get("a")).toMatchObject({ user: "ada" });
+  });
+
   it("fails on an instance that is cut off, instead of returning a session that was destroyed", async ({
     expect,
   }) => {

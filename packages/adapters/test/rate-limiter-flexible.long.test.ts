@@ -47,6 +47,16 @@ describe.concurrent("rateLimiter", () => {
     expect((await three.consume("ada")).isFirstInDuration).toBe(true);
   });
 
+  it("takes points as a string of digits, and refuses other strings", async ({ expect }) => {
+    await using cluster = await openTestCluster(1);
+    const [limiter] = await open(cluster);
+    const consume = (points: unknown) => limiter.consume("ada", points as number);
+    expect(await consume("2")).toMatchObject({ consumedPoints: 2, isFirstInDuration: true });
+    expect(await consume("2")).toMatchObject({ consumedPoints: 4, isFirstInDuration: false });
+    for (const points of ["2.0", "", "two"])
+      await expect(consume(points)).rejects.toThrow("string of digits");
+  });
+
   it("starts again after the duration, unless blockDuration is longer", async ({ expect }) => {
     await using cluster = await openTestCluster(1);
     const [blocking] = await open(cluster, {

@@ -81,7 +81,7 @@ describe.concurrent("opening and closing", () => {
     const node = cluster.nodes[0]!;
     const storage = temporaryDirectory(context);
     await (await sessionStore(node, { storage })).ready();
-    const store = await keyvStore(node, { storage });
+    const store = await keyvStore(node, { store: "other", storage });
     await context.expect(store.get("key")).rejects.toMatchObject({ code: "CS_ERR_BUSY" });
     const timeoutMs = 20_000;
     context
@@ -97,6 +97,21 @@ describe.concurrent("opening and closing", () => {
     const store = await keyvStore(node, { storage: "/dev/null/store" });
     await context.expect(store.ready()).rejects.toMatchObject({ code: "CS_ERR_FAILED_OPERATION" });
     context.expect(await node.health({ timeoutMs: 20_000 })).toMatchObject({ live: false, ready: false });
+  });
+
+  it("a cache that fills the store gives way to sessions, and one that must not evict is refused", async ({
+    expect,
+  }) => {
+    await using cluster = await openTestCluster(1);
+    const node = cluster.nodes[0]!;
+    const value = "x".repeat(100_000);
+    const cache = await keyvStore(node, { maxStoreBytes: 2 ** 20 });
+    for (let i = 0; i < 30; i++) await cache.set(`${i}`, value);
+    await promised(await sessionStore(node)).set("a", sessionOf(value));
+    expect([await cache.has("21"), await cache.has("22")]).toEqual([false, true]);
+    const kept = await keyvStore(node, { name: "kept", evict: false });
+    const filling = Promise.all(Array.from({ length: 10 }, (_, i) => kept.set(`${i}`, value)));
+    await expect(filling).rejects.toMatchObject({ code: "CS_ERR_NO_SPACE" });
   });
 
   it("invalid options are named", async ({ expect }) => {
@@ -163,8 +178,8 @@ describe.concurrent("programs", () => {
     await using two = await connect({ socketDirectory, reconnect: { maxMs: 100 } });
     const waitMs = 20_000;
     const open = async (cluster: typeof one) => ({
-      sessions: promised(await sessionStore(cluster, { waitMs })),
-      cache: await keyvStore(cluster, { waitMs }),
+      sessions: promised(await sessionStore(cluster, { waitMs, store: "programs" })),
+      cache: await keyvStore(cluster, { waitMs, store: "programs" }),
       limiter: await rateLimiter(cluster, { ...LIMIT, waitMs }),
       io: new Server({ adapter: await socketIoAdapter(cluster) }),
     });

@@ -14,6 +14,7 @@ export {
   type StampedFile,
 } from "./rollout/environment.ts";
 export {
+  type EncryptedKeys,
   type FileCheck,
   type NodeVote,
   type Proposal,

@@ -73,6 +73,8 @@ export interface Cluster extends AsyncDisposable {
   readonly connected: boolean;
   /** Longest delay between two attempts to reach a lost executive, in ms; 0 without the option `reconnect`. */
   readonly maxReconnectDelayMs: number;
+  /** The options with which another thread reaches the same daemon; null if the connections are opened in another way. */
+  readonly connectOptions: Pick<ConnectOptions, "socketDirectory" | "reconnect"> | null;
   /** The directory in which an embedded node keeps its files, and replicated states theirs. A daemon's cluster has none. */
   readonly stateDirectory?: string | undefined;
   /** Returns the client of a service that another package provides. It closes with the cluster. */
@@ -102,9 +104,9 @@ export interface Cluster extends AsyncDisposable {
  *   the signal's reason when it aborts
  */
 export async function connect(options: ConnectOptions = {}): Promise<Cluster> {
-  const { reconnect = false } = options;
+  const { reconnect = false, socketDirectory = process.env["COROSYNC_SOCKET_DIR"] || undefined } = options;
   const connections = new Connections({
-    open: options.open ?? streams(options),
+    open: options.open ?? streams(socketDirectory),
     waitUntilReady: options.waitUntilReady ?? true,
     reconnect: reconnect === false ? null : reconnect === true ? {} : reconnect,
   });
@@ -142,6 +144,9 @@ export async function connect(options: ConnectOptions = {}): Promise<Cluster> {
       return connections.connected;
     },
     maxReconnectDelayMs: connections.maxReconnectDelayMs,
+    connectOptions: options.open
+      ? null
+      : { reconnect, ...(socketDirectory !== undefined && { socketDirectory }) },
     service: ({ ipcName, createClient }) => createClient(connections.of(ipcName)),
     on: (type, listener, listen) => connections.listeners.on(type, listener, listen),
     beforeClose: (hook) => {
@@ -175,8 +180,7 @@ async function findExecutive(
   throw first;
 }
 
-function streams(options: ConnectOptions): OpenConnection {
-  const directory = options.socketDirectory ?? (process.env["COROSYNC_SOCKET_DIR"] || undefined);
+function streams(directory: string | undefined): OpenConnection {
   return (service, signal) =>
     connectStream({
       address: serviceAddress(service, directory),

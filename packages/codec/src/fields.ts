@@ -43,15 +43,6 @@ export const u8 = integer(
   (v, at) => v.getUint8(at),
   (v, at, x) => v.setUint8(at, x),
 );
-/** A signed 8-bit integer. */
-export const i8 = integer(
-  "i8",
-  1,
-  -0x80,
-  0x7f,
-  (v, at) => v.getInt8(at),
-  (v, at, x) => v.setInt8(at, x),
-);
 /** An unsigned 16-bit integer. Like all wider integers here, it is little-endian. */
 export const u16 = integer(
   "u16",
@@ -60,15 +51,6 @@ export const u16 = integer(
   0xffff,
   (v, at) => v.getUint16(at, true),
   (v, at, x) => v.setUint16(at, x, true),
-);
-/** A signed 16-bit integer. */
-export const i16 = integer(
-  "i16",
-  2,
-  -0x8000,
-  0x7fff,
-  (v, at) => v.getInt16(at, true),
-  (v, at, x) => v.setInt16(at, x, true),
 );
 /** An unsigned 32-bit integer. */
 export const u32 = integer(

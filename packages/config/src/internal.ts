@@ -2,7 +2,7 @@
 export { catalogueKey, filePath } from "./catalogue/key-catalogue.ts";
 export { storeConfiguration } from "./config-map.ts";
 export { findBindAddress } from "./evaluation/addresses/bind-address.ts";
-export { ipAddress, parseIpAddress } from "./evaluation/addresses/ip-address.ts";
+export { ipAddress, isLoopback, parseIpAddress } from "./evaluation/addresses/ip-address.ts";
 export { knetLinks, ringMembers } from "./evaluation/configuration.ts";
 export type { ConfigEnvironment } from "./evaluation/environment.ts";
 export { evaluate } from "./evaluation/evaluate.ts";

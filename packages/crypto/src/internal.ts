@@ -11,3 +11,4 @@ export { ChangingEnvelope } from "./envelope/changing-envelope.ts";
 export { CIPHER_NAMES, HASH_NAMES } from "./envelope/cipher-suite.ts";
 export { openFailureReason } from "./envelope/open-failure-reason.ts";
 export { suiteFingerprint } from "./envelope/suite-fingerprint.ts";
+export { encryptAuthkey, KeyRecipient } from "./key-transfer.ts";

@@ -1,5 +1,5 @@
+export type { EmbeddedCluster } from "./embedded-cluster.ts";
 export {
-  type EmbeddedCluster,
   type OpenClusterOptions,
   openCluster,
   type PeerOptions,

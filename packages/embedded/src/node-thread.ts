@@ -1,21 +1,13 @@
 import { once } from "node:events";
 import { MessageChannel } from "node:worker_threads";
-import type { Cluster } from "@corosync/client";
 import { CsError } from "@corosync/ipc";
-import { connectPort } from "@corosync/ipc/internal";
+import { connectPort, startThread } from "@corosync/ipc/internal";
 import { abortable } from "@corosync/service";
 import type { Logger } from "@corosync/totem";
-import { connectNode } from "./connect-node.ts";
-import type { PeerNode, PeerNodeOptions } from "./peer-node.ts";
-import { startThread } from "./start-thread.ts";
-import type { FromThread, ToThread } from "./thread-messages.ts";
-
-/** A node that runs in a thread of its own. */
-export interface NodeThread {
-  readonly cluster: Cluster;
-  /** @throws CsError CS_ERR_LIBRARY when the thread has ended */
-  readonly setPeers: PeerNode["setPeers"];
-}
+import { connectNode, type EmbeddedCluster } from "./embedded-cluster.ts";
+import { parsePeers, requireSelf } from "./peer-list.ts";
+import type { PeerNodeOptions } from "./peer-node.ts";
+import type { FromThread, ThreadData, ToThread } from "./thread-messages.ts";
 
 /** Runs a node in a thread of its own, and connects to it. */
 export async function connectThread(
@@ -24,10 +16,17 @@ export async function connectThread(
     logger,
     signal,
   }: { readonly logger?: Logger | undefined; readonly signal?: AbortSignal | undefined } = {},
-): Promise<NodeThread> {
+): Promise<EmbeddedCluster> {
   signal?.throwIfAborted();
   const queuedLines = logger === undefined ? null : new Int32Array(new SharedArrayBuffer(4));
-  const worker = startThread({ options, queuedLines });
+  // This path is valid both from the sources and from the build.
+  const installed = import.meta.url && new URL("../dist/thread-main.js", import.meta.url);
+  const thread = {
+    packageName: "@corosync/embedded",
+    installed: installed || "",
+    bundledName: "corosync-thread",
+  } as const;
+  const worker = startThread(thread, { options, queuedLines } satisfies ThreadData);
   let runs = true;
   const exited = new Promise<void>((resolve) => {
     worker.once("exit", () => {
@@ -44,7 +43,7 @@ export async function connectThread(
       if (message.type === "ready") {
         isReady = true;
         resolve();
-      } else if (message.type === "warning") process.emitWarning(message.text, "ClusterWarning");
+      } else if (message.type === "warning") process.emitWarning(message.text, message.name);
       else {
         const { subsys, level, text } = message;
         Atomics.sub(queuedLines!, 0, 1);
@@ -73,18 +72,31 @@ export async function connectThread(
     post({ type: "connect", service, port: port2 });
     return connectPort(port1, service);
   };
-  const cluster = await connectNode({ open, ...(signal && { signal }) }, () => {
-    post({ type: "end" });
-    return exited;
-  });
-  return {
-    cluster,
-    setPeers: async (peers) => {
-      const { port1, port2 } = new MessageChannel();
-      post({ type: "setPeers", peers, port: port2 });
-      const answer = await Promise.race([once(port1, "message"), exited]).finally(() => port1.close());
-      if (answer === undefined) throw ended("setPeers");
-      return answer[0];
+  return await connectNode(
+    { open, ...(signal && { signal }) },
+    {
+      stateDirectory: options.stateDirectory,
+      storeHost: {
+        settings: options.store,
+        connect: (connection) => (runs ? post({ type: "store", ...connection }) : connection.port.close()),
+      },
+      end: () => {
+        post({ type: "end" });
+        return exited;
+      },
+      setPeers: async (texts, limit = {}) => {
+        const peers = parsePeers(texts);
+        requireSelf(options.self, peers);
+        limit.signal?.throwIfAborted();
+        const { port1, port2 } = new MessageChannel();
+        post({ type: "setPeers", peers, port: port2 });
+        const answering = Promise.race([once(port1, "message"), exited]);
+        const answer = await abortable(answering, limit.signal).finally(() => port1.close());
+        if (answer === undefined) throw ended("setPeers");
+        if (answer[0] === null) return;
+        const advice = `Another call has replaced the list with ${answer[0].join(", ")}.`;
+        throw new CsError("CS_ERR_INTERRUPT", "setPeers", { advice });
+      },
     },
-  };
+  );
 }

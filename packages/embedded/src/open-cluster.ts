@@ -1,15 +1,11 @@
 import { resolve } from "node:path";
-import type { Cluster, MetricsRegistry } from "@corosync/client";
-import { CsError, type MemoryTransport, memoryTransport } from "@corosync/ipc";
-import { service as lockService } from "@corosync/lock";
-import { abortable } from "@corosync/service";
-import { createMemoryNetwork, type Logger, type TotemSettings } from "@corosync/totem";
-import { connectNode } from "./connect-node.ts";
-import { monitoringProperties } from "./monitoring.ts";
+import { DEFAULT_STORE, storeDirectory, storeSettings } from "@corosync/replica/internal";
+import type { Logger, TotemSettings } from "@corosync/totem";
+import { connectNode, type EmbeddedCluster } from "./embedded-cluster.ts";
 import { connectThread } from "./node-thread.ts";
 import { parsePeer, parsePeers, requireSelf } from "./peer-list.ts";
-import { checkSecret } from "./secret.ts";
-import { type NodeOptions, type NodeOverrides, startNode } from "./start-node.ts";
+import { checkSecrets } from "./secret.ts";
+import type { NodeOptions, NodeOverrides } from "./start-node.ts";
 import { portWaitMs } from "./wait-for-port.ts";
 import { watchLoop } from "./watch-loop.ts";
 
@@ -25,12 +21,25 @@ export interface PeerOptions {
   /**
    * At least 32 random characters, the same for all instances; `openssl rand -hex 32` makes one. Packets are encrypted
    * and authenticated with a key that is derived from it. Undefined is refused, unless `insecure` is set.
+   * To change it, restart the instances one by one with `[new, old]`, and then again with `new` alone.
    */
-  readonly secret?: string | undefined;
+  readonly secret?: string | readonly string[] | undefined;
   /** Runs without a secret. Anyone who can reach the port can then read and change everything. */
   readonly insecure?: boolean;
   /** An existing directory for this instance alone, which persists across restarts. Replicated states are kept in it. */
   readonly stateDirectory: string;
+  /**
+   * The memory that the entries of all maps and states may take together, from 1 MiB to 1.5 GiB. The smallest value
+   * among the instances counts. Default: a quarter of what the machine or container has beyond 128 MiB, at most 1 GiB.
+   */
+  readonly maxStoreBytes?: number;
+  /** The TCP port on which other instances fetch a store of more than 1 MB; `false` for none. Default: any free one. */
+  readonly tcpPort?: number | false;
+  /**
+   * The length of the lease of this program's locks, in milliseconds. A holder may compute for about two thirds of it,
+   * and the successor of one that hangs waits for all of it. Default: 2200 with the default `settings`.
+   */
+  readonly leaseMs?: number;
   /** Timeouts and other ring settings, as in `NodeOptions`. `netMtuBytes` is 1280 by default. */
   readonly settings?: TotemSettings;
   /** A pino logger. Each subsystem logs to a child, such as `{ subsys: "TOTEM" }`. */
@@ -51,26 +60,6 @@ export interface OpenClusterOptions extends NodeOptions {
   readonly signal?: AbortSignal;
 }
 
-/** The cluster, as seen by a node inside this program. `openCluster` returns it. */
-export interface EmbeddedCluster extends Cluster {
-  /** The absolute path of the option `stateDirectory`; undefined if the node was opened without that option. */
-  readonly stateDirectory: string | undefined;
-  /**
-   * Changes the list of all instances; one call on any instance that stays is enough. Resolves when the new list alone
-   * counts, which needs a majority of both lists to be running. It outlasts restarts until the option `peers` changes.
-   * @param options `signal` ends the wait, but not the change
-   * @throws TypeError or RangeError as for the option `peers`; CsError CS_ERR_INTERRUPT when another call replaces the
-   *   list first, CS_ERR_NOT_SUPPORTED when the node was opened without `peers`, CS_ERR_LIBRARY when it has stopped; the
-   *   signal's reason
-   */
-  setPeers(peers: readonly string[], options?: { readonly signal?: AbortSignal }): Promise<void>;
-  /**
-   * Adds the metrics of `corosync-exporter` to a prom-client registry. Returns a function that removes them.
-   * @throws the registry's error if it has these metrics already
-   */
-  registerMetrics(registry: MetricsRegistry): () => void;
-}
-
 /**
  * Makes this program a node of a cluster, without a daemon. Resolves when the node is in a ring, perhaps alone. `close`
  * leaves the cluster. The argument is one of:
@@ -84,56 +73,37 @@ export interface EmbeddedCluster extends Cluster {
  */
 export async function openCluster(options?: PeerOptions | OpenClusterOptions): Promise<EmbeddedCluster> {
   if (options === undefined) return await openAlone();
-  return "members" in options ? embed(await openInThisThread(options)) : await openPeer(options);
-}
-
-/** Adds the members of `EmbeddedCluster` to the client of a node. */
-export function embed(
-  cluster: Cluster,
-  stateDirectory?: string,
-  setPeers: EmbeddedCluster["setPeers"] = withoutPeers,
-): EmbeddedCluster {
-  Object.defineProperties(cluster, monitoringProperties(cluster));
-  return Object.defineProperties(cluster, {
-    stateDirectory: { value: stateDirectory },
-    setPeers: { value: setPeers },
-  }) as EmbeddedCluster;
-}
-
-async function withoutPeers(): Promise<never> {
-  const advice = "Open the cluster with the options self and peers.";
-  throw new CsError("CS_ERR_NOT_SUPPORTED", "setPeers", { advice });
+  return "members" in options ? await openInThisThread(options) : await openPeer(options);
 }
 
 async function openPeer(options: PeerOptions): Promise<EmbeddedCluster> {
   const self = parsePeer(options.self, "self");
   const peers = parsePeers(options.peers);
   requireSelf(self, peers);
-  const secret = checkSecret(options.secret, options.insecure);
+  const secret = checkSecrets(options.secret, options.insecure);
   if (typeof options.stateDirectory !== "string" || options.stateDirectory === "")
     throw new TypeError(
       "stateDirectory: is missing. Name a directory that persists when this instance restarts.",
     );
   const stateDirectory = resolve(options.stateDirectory);
-  const settings = options.settings ?? {};
-  const { socketDirectory } = options;
+  const { settings = {}, socketDirectory, leaseMs, maxStoreBytes, tcpPort } = options;
+  if (leaseMs !== undefined && !(Number.isInteger(leaseMs) && leaseMs >= 100 && leaseMs <= 9_999_999))
+    throw new RangeError(`leaseMs: must be an integer from 100 to 9999999, but is ${leaseMs}.`);
+  const storeOptions = {
+    ...(maxStoreBytes !== undefined && { maxStoreBytes }),
+    ...(tcpPort !== undefined && { tcpPort }),
+  };
+  const store = storeSettings(storeOptions, storeDirectory(stateDirectory, DEFAULT_STORE));
   const waitForPortMs = portWaitMs(options.waitForPortMs);
-  const thread = await connectThread(
-    { self, peers, secret, stateDirectory, settings, socketDirectory, waitForPortMs },
+  return await connectThread(
+    { self, peers, secret, stateDirectory, store, leaseMs, settings, socketDirectory, waitForPortMs },
     options,
   );
-  return embed(thread.cluster, stateDirectory, async (texts, { signal } = {}) => {
-    const next = parsePeers(texts);
-    requireSelf(self, next);
-    signal?.throwIfAborted();
-    const replacedBy = await abortable(thread.setPeers(next), signal);
-    if (replacedBy === null) return;
-    const advice = `Another call has replaced the list with ${replacedBy.join(", ")}.`;
-    throw new CsError("CS_ERR_INTERRUPT", "setPeers", { advice });
-  });
 }
 
 async function openAlone(): Promise<EmbeddedCluster> {
+  const { createMemoryNetwork } = await import("@corosync/totem");
+  const { service: lockService } = await import("@corosync/lock");
   const options = {
     nodeId: 1,
     members: [{ nodeId: 1, addresses: ["127.0.0.1"] }],
@@ -142,20 +112,16 @@ async function openAlone(): Promise<EmbeddedCluster> {
     services: [lockService.createEngine(new Map())],
   };
   const ringIds = () => ({ load: () => 0, store: () => undefined });
-  return embed(await openInThisThread(options, { platform: { ringIds } }));
+  return await openInThisThread(options, { platform: { ringIds } });
 }
 
-async function openInThisThread(options: OpenClusterOptions, overrides?: NodeOverrides): Promise<Cluster> {
-  const transports = new Map<string, MemoryTransport>();
-  const { node, leave } = await startNode(
-    options,
-    (service, handler) => {
-      const transport = memoryTransport(handler, { service });
-      transports.set(service, transport);
-      return transport.server;
-    },
-    overrides,
-  );
+async function openInThisThread(
+  options: OpenClusterOptions,
+  overrides?: NodeOverrides,
+): Promise<EmbeddedCluster> {
+  // A program whose node has a thread of its own does not load the engine a second time.
+  const { startNode } = await import("./start-node.ts");
+  const { node, leave, open } = await startNode(options, overrides);
   const { signal } = options;
   const { failureTimeoutMs, tokenTimeoutMs } = node.ringConfig;
   // A node that is alone cannot be excluded.
@@ -169,6 +135,5 @@ async function openInThisThread(options: OpenClusterOptions, overrides?: NodeOve
     unwatch?.();
     await leave();
   };
-  const open = (service: string) => transports.get(service)!.connect();
-  return await connectNode({ open, ...(signal === undefined ? {} : { signal }) }, end);
+  return await connectNode({ open, ...(signal === undefined ? {} : { signal }) }, { end });
 }

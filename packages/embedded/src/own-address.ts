@@ -3,6 +3,7 @@ import { lookup } from "node:dns/promises";
 import { once } from "node:events";
 import { isIP } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
+import { isLoopback } from "@corosync/config/internal";
 import type { Peer } from "./peer-list.ts";
 import type { Problems } from "./problems.ts";
 
@@ -78,10 +79,6 @@ function waitingText(host: string, answers: readonly string[]): string {
 
 async function systemLookup(name: string): Promise<readonly string[]> {
   return (await lookup(name, { all: true })).map(({ address }) => address);
-}
-
-function isLoopback(address: string): boolean {
-  return address.startsWith("127.") || address === "::1";
 }
 
 /** The list of interfaces would not do: it lacks 127.0.0.2, and has IPv6 addresses that are not usable yet. */

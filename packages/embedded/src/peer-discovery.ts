@@ -4,9 +4,8 @@ import { openFailureReason } from "@corosync/crypto/internal";
 import type { Member, TotemDriver } from "@corosync/totem";
 import * as v from "valibot";
 import { PEERS_MAX, type Peer, parsePeer, peerNames } from "./peer-list.ts";
-import { NAME, readJson } from "./peer-status.ts";
+import { NAME, type Names, readJson } from "./peer-status.ts";
 import type { Problems } from "./problems.ts";
-import type { Names } from "./voters.ts";
 
 const ANNOUNCE_MS = 250;
 /** What an announcement says is forgotten after this time, and so is a wrong secret. */
@@ -40,7 +39,9 @@ interface Announced {
  */
 export class PeerDiscovery {
   readonly #announced = new Map<string, Announced>();
-  #own: Names;
+  /** When packets under another secret began and last came, by the id of that problem. */
+  readonly #refusals = new Map<string, { readonly firstMs: number; readonly lastMs: number }>();
+  #own: Names = [];
   #isInCluster = false;
   #peers: readonly Peer[] = [];
   #node: DiscoveryNode | null = null;
@@ -50,14 +51,12 @@ export class PeerDiscovery {
   constructor(
     readonly self: Peer,
     readonly address: string,
-    names: Names,
     readonly problems: Problems,
-  ) {
-    this.#own = names;
-  }
+  ) {}
 
   /** The member list to start with. */
-  initialMembers(): readonly Member[] {
+  initialMembers(names: Names): readonly Member[] {
+    this.#own = names;
     this.#peers = this.#wantedPeers();
     return this.#peers.map((peer) => this.#member(peer));
   }
@@ -193,10 +192,17 @@ export class PeerDiscovery {
   #reportSecret(address: string): void {
     // Instances on one host cannot be told apart, because they do not send from the port that they listen on.
     const listed = this.#peersAt(address);
+    const id = `secret.${listed[0]?.nodeId ?? "unlisted"}`;
+    const nowMs = performance.now();
+    const known = this.#refusals.get(id);
+    const firstMs = known !== undefined && nowMs - known.lastMs < FORGET_MS ? known.firstMs : nowMs;
+    this.#refusals.set(id, { firstMs, lastMs: nowMs });
+    // While the secret is changed, an instance uses the old one until the first packet of this one has reached it.
+    if (nowMs - firstMs < ANNOUNCE_MS) return;
     const absent = listed.filter(({ nodeId }) => nodeId !== this.self.nodeId && !this.#isInRing(nodeId));
     const sender =
       absent.length === 0 ? `an instance at ${address}` : absent.map(({ name }) => name).join(" or ");
     const text = `secret: ${sender} has a different secret from this instance, so its packets are ignored. Give all instances the same.`;
-    this.problems.reportFor(FORGET_MS, `secret.${listed[0]?.nodeId ?? "unlisted"}`, text);
+    this.problems.reportFor(FORGET_MS, id, text);
   }
 }

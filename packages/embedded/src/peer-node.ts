@@ -1,5 +1,10 @@
+import { connect } from "@corosync/client";
 import type { Listen } from "@corosync/executive";
+import { ringLoop } from "@corosync/ipc/internal";
 import { service as lockService } from "@corosync/lock";
+import type { StoreConnection, StoreSettings } from "@corosync/replica/internal";
+import { StoreServer, serveStore } from "@corosync/replica/internal/engine";
+import { CsError, whenAborted } from "@corosync/service";
 import { type Logger, type OpenTransport, type TotemSettings, udpu } from "@corosync/totem";
 import { ownAddress, watchOwnAddress } from "./own-address.ts";
 import { PeerDiscovery } from "./peer-discovery.ts";
@@ -8,7 +13,7 @@ import { PeerService } from "./peer-service.ts";
 import { Problems } from "./problems.ts";
 import { secretEnvelope } from "./secret.ts";
 import { type StartedNode, startNode } from "./start-node.ts";
-import { StateDirectory } from "./state-directory.ts";
+import { openStateDirectory } from "./state-directory.ts";
 import { waitForPort } from "./wait-for-port.ts";
 
 /** The smallest MTU that IPv6 allows, which also fits VXLAN, WireGuard and other overlay networks. */
@@ -18,9 +23,11 @@ const NET_MTU_BYTES = 1280;
 export interface PeerNodeOptions {
   readonly self: Peer;
   readonly peers: readonly Peer[];
-  readonly secret: string;
+  readonly secret: readonly string[];
   /** An absolute path. */
   readonly stateDirectory: string;
+  readonly store: StoreSettings;
+  readonly leaseMs: number | undefined;
   readonly settings: TotemSettings;
   readonly socketDirectory: string | undefined;
   readonly waitForPortMs: number;
@@ -30,13 +37,15 @@ export interface PeerNodeOptions {
 export interface PeerNodeHost {
   readonly listen: Listen;
   readonly logger: Logger | undefined;
-  warn(text: string): void;
+  /** @param name the type of the process warning; by default "ClusterWarning" */
+  warn(text: string, name?: string): void;
 }
 
 /** A node that is given by `self` and `peers`. */
 export interface PeerNode extends StartedNode {
   /** Resolves with null when the list is the cluster's, or with the list of a call that has replaced it. */
   setPeers(peers: readonly Peer[]): Promise<readonly string[] | null>;
+  serveStore(connection: StoreConnection): void;
 }
 
 const namesOf = (peers: readonly Peer[]) => peers.map(({ name }) => name);
@@ -50,18 +59,30 @@ export async function startPeerNode(options: PeerNodeOptions, host: PeerNodeHost
   const problems = new Problems(host.warn);
   const address = await ownAddress(self, peers, problems);
   await waitForPort(address, self.port, options.waitForPortMs, host.warn);
-  const store = await StateDirectory.open(stateDirectory, self.name, namesOf(peers));
-  const discovery = new PeerDiscovery(self, address, store.saved.wanted, problems);
-  const fail = (error: Error): void => void setImmediate(async () => (await starting).stop(error));
+  const fail = (error: Error): void =>
+    void setImmediate(() => starting.then(({ stop }) => stop(error), ignore));
+  // The store is read before the ring starts, which would otherwise wait for it.
+  const store = await openStateDirectory(stateDirectory, self, options.store, {
+    warn: (text) => host.warn(text, "ReplicaWarning"),
+    emptied: fail,
+  });
+  const closeStore = () => {
+    store.stop(new CsError("CS_ERR_LIBRARY", "store", { advice: "This node has stopped." }));
+    return store.released;
+  };
+  const discovery = new PeerDiscovery(self, address, problems);
   const service: PeerService = new PeerService({
     self: self.name,
+    option: namesOf(peers),
     problems,
     store,
     discovery,
-    // These may be called during a delivery.
+    // This may be called during a delivery.
     requestRing: () => setImmediate(async () => (await starting).node.ring.totem.requestRing()),
-    fail,
   });
+  const lockSettings = new Map(
+    options.leaseMs === undefined ? [] : [["lease_timeout", `${options.leaseMs}`]],
+  );
   const open = udpu({
     port: self.port,
     envelope: secretEnvelope(secret),
@@ -77,7 +98,7 @@ export async function startPeerNode(options: PeerNodeOptions, host: PeerNodeHost
       close: async () => {
         unwatch();
         discovery.stop();
-        await store.close();
+        await closeStore();
         await close();
       },
     });
@@ -85,30 +106,43 @@ export async function startPeerNode(options: PeerNodeOptions, host: PeerNodeHost
   const starting = startNode(
     {
       nodeId: self.nodeId,
-      members: discovery.initialMembers(),
+      members: discovery.initialMembers(service.knownNames),
       transport,
       settings: { netMtuBytes: NET_MTU_BYTES, ...settings },
       ringIdDirectory: stateDirectory,
       socketDirectory: options.socketDirectory,
-      services: [lockService.createEngine(new Map()), service],
+      services: [lockService.createEngine(lockSettings), service],
       ...(host.logger && { logger: host.logger }),
     },
-    host.listen,
     {
       warn: host.warn,
       transportName: "udpu",
+      loop: ringLoop,
       platform: { isQuorate: () => service.isQuorate, warn: (text) => host.warn(`peers: ${text}`) },
     },
   );
   const started = await starting.catch(async (error) => {
-    await store.close();
+    await closeStore();
     throw error;
   });
   problems.publishIn(started.map);
   discovery.start(started.node);
-  store.watch(fail);
-  return { ...started, setPeers: (next) => service.setPeers(namesOf(next)) };
+  whenAborted(store.stopped, () => fail(store.stopped.reason));
+  await started.node.executive.serve(host.listen);
+  const cluster = await connect({ open: started.open });
+  await store.join(cluster);
+  return {
+    ...started,
+    setPeers: (next) => service.setPeers(namesOf(next)),
+    serveStore: (connection) => {
+      if (connection.settings.store === options.store.store)
+        return void new StoreServer(connection.port, store, false);
+      void serveStore(connection, cluster, (other) => service.adopt(other));
+    },
+  };
 }
+
+function ignore(): void {}
 
 function bindError({ port }: Peer, address: string, cause: NodeJS.ErrnoException): Error {
   const problem = {

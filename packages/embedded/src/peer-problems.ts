@@ -1,58 +1,47 @@
 import { createHash } from "node:crypto";
+import type { Names } from "./peer-status.ts";
 import type { Problem } from "./problems.ts";
-import type { SavedPeers } from "./state-directory.ts";
-import { isSame, type Names, type PeerStatus } from "./voters.ts";
+
+/** The lists as one instance sees them. */
+interface Lists {
+  readonly self: string;
+  readonly option: Names;
+  /** The voters, or this instance's list while there is no cluster. */
+  readonly agreed: Names;
+  readonly hasCluster: boolean;
+  /** The list of the last `setPeers`. */
+  readonly requested: Names | null;
+  /** The list that each member of the ring wants. */
+  readonly wishes: ReadonlyMap<string, Names>;
+  /** The voters for which the ring waits. */
+  readonly absent: Names;
+}
 
 const list = (names: Names) => names.join(", ");
 
-/**
- * Describes what is wrong with the lists of a ring's members.
- * @returns the problems by id
- */
-export function listProblems(
-  self: string,
-  { option, wanted, voters }: SavedPeers,
-  statuses: readonly PeerStatus[],
-  isQuorate: boolean,
-): ReadonlyMap<string, Problem> {
+/** Describes what is wrong with the lists of a ring's members. @returns the problems by id */
+export function listProblems(lists: Lists): ReadonlyMap<string, Problem> {
+  const { self, option, agreed, hasCluster, requested, wishes, absent } = lists;
   const problems = new Map<string, Problem>();
-  const clusters = namesBy(statuses, (status) => status.voters && list(status.voters.founders));
-  if (clusters.size > 1) {
-    const sides = [...clusters].map(([founders, names]) => `${list(names)} began as (${founders})`);
-    const text = `peers: separate clusters have met, so neither has a quorum: ${sides.join("; ")}. Stop the instances of the one to give up, move their stateDirectory away, and start them with empty ones.`;
-    return problems.set("clusters", { text });
-  }
-  const agreed = voters?.current ?? wanted;
-  for (const [other, names] of namesBy(statuses, (status) => list(status.wanted))) {
+  for (const other of new Set([...wishes.values()].map(list))) {
     if (other === list(agreed)) continue;
-    if (other === list(wanted) && !isSame(option, wanted)) {
+    if (other === list(requested ?? [])) {
       problems.set("change", { text: `peers: setPeers waits for most of (${other}) to run.`, isQuiet: true });
       continue;
     }
-    const text = `peers: the lists differ. ${voters === null ? "This instance" : "The cluster"} has (${list(agreed)}), but ${list(names)} ${names.length === 1 ? "has" : "have"} (${other}). Give all instances the same list: it takes effect when most of both lists run with it. Or call setPeers.`;
+    const names = [...wishes].flatMap(([name, wish]) => (list(wish) === other ? name : [])).sort();
+    const text = `peers: the lists differ. ${hasCluster ? "The cluster" : "This instance"} has (${list(agreed)}), but ${list(names)} ${names.length === 1 ? "has" : "have"} (${other}). Give all instances the same list: it takes effect when most of both lists run with it. Or call setPeers.`;
     problems.set(`list.${createHash("sha256").update(other).digest("hex").slice(0, 8)}`, { text });
   }
-  if (!wanted.includes(self) && !agreed.includes(self) && voters?.previous === null) {
+  const wanted = wishes.get(self)!;
+  if (!wanted.includes(self) && !agreed.includes(self)) {
     const text = `peers: setPeers has removed this instance from the list (${list(agreed)}), so it has no vote. Stop it.`;
     problems.set("removed", { text });
-  } else if (!isSame(option, wanted)) {
+  } else if (list(option) !== list(wanted)) {
     const text = `peers: setPeers has replaced this option with (${list(wanted)}). Update the option to that list.`;
     problems.set("option", { text, isQuiet: true });
   }
-  if (!isQuorate) {
-    const voting = new Set([...agreed, ...(voters?.previous ?? [])]);
-    const absent = [...voting].filter((name) => !statuses.some((status) => status.name === name));
-    if (absent.length > 0)
-      problems.set("absent", { text: `peers: waiting for ${list(absent)}.`, isQuiet: true });
-  }
+  if (absent.length > 0)
+    problems.set("absent", { text: `peers: waiting for ${list(absent.toSorted())}.`, isQuiet: true });
   return problems;
-}
-
-function namesBy(statuses: readonly PeerStatus[], keyOf: (status: PeerStatus) => string | null) {
-  const groups = new Map<string, Names>();
-  for (const status of statuses) {
-    const key = keyOf(status);
-    if (key !== null) groups.set(key, [...(groups.get(key) ?? []), status.name].sort());
-  }
-  return groups;
 }

@@ -1,5 +1,5 @@
 import { ByteSpan, CodecError } from "@corosync/codec";
-import { defaultLeaseMs } from "@corosync/lock";
+import type { NodeList, Store } from "@corosync/replica/internal/engine";
 import {
   messageHandler,
   requestHeader,
@@ -8,44 +8,36 @@ import {
   type SyncCallbacks,
   type SyncStart,
 } from "@corosync/service";
-import * as v from "valibot";
 import { parsePeer } from "./peer-list.ts";
 import { listProblems } from "./peer-problems.ts";
-import { PEER_STATUS, readJson } from "./peer-status.ts";
+import { PeerRecord } from "./peer-record.ts";
+import { isQuorate, type Names, PEER_STATUS, type PeerStatus, readJson } from "./peer-status.ts";
 import type { Problems } from "./problems.ts";
 import { publishNodeList } from "./publish-node-list.ts";
-import type { SavedPeers } from "./state-directory.ts";
-import { byAge, completed, type Decision, decide, isSame, type Names, type PeerStatus } from "./voters.ts";
 
 /** How long new instances wait for an absent one, which may belong to a cluster, before they begin their own. */
 const FOUNDING_DELAY_MS = 2000;
-/** The interval at which a node without a cluster checks whether it may begin one. */
-const FOUNDING_CHECK_MS = 250;
 const STATUS_MESSAGE = 0;
 
 /** What the service needs of its node. */
 export interface PeerEnvironment {
   readonly self: string;
+  /** The option `peers`. */
+  readonly option: Names;
   readonly problems: Problems;
-  readonly store: { readonly saved: SavedPeers; save(change: Partial<SavedPeers>): void };
+  readonly store: Store;
   readonly discovery: { readonly hearsCluster: boolean; setOwn(names: Names, isInCluster: boolean): void };
   /** Asks for a new ring, in which the members report their statuses again. */
   requestRing(): void;
-  /** Stops the node, because the store has failed. */
-  fail(error: Error): void;
 }
 
-/** A call of `setPeers` that waits. */
-interface Call {
-  readonly names: Names;
-  /** Whether a ring has made the list the one that its members want. */
-  isTakenUp: boolean;
-  settle(replacedBy: Names | null): void;
-}
+const idOf = (name: string) => parsePeer(name, "peers").nodeId;
+const isSameSet = (one: readonly number[], other: readonly number[]) =>
+  one.length === other.length && one.every((id) => other.includes(id));
 
 /**
- * The service by which the instances agree on their voters. Each member sends its status before anything else in a
- * ring, so all have decided, and stored the result, before votequorum asks whether the ring is quorate.
+ * Connects the node to the voters of its store. It tells the store which voters this instance wants, and the ring whether
+ * it has a majority of them. For that, each member sends its status before anything else in a ring.
  */
 export class PeerService implements ServiceEngine, SyncCallbacks {
   readonly id = 63;
@@ -59,193 +51,230 @@ export class PeerService implements ServiceEngine, SyncCallbacks {
   readonly messages = [messageHandler(this, (nodeId, bytes) => this.#receive(nodeId, bytes))];
   readonly sync = this;
   host!: ServiceHost;
+  /** The node's other stores, and the voters that they follow. */
+  readonly #otherStores = new Set<Store>();
+  #nodeList!: NodeList;
   readonly #environment: PeerEnvironment;
+  readonly #record: PeerRecord;
   readonly #statuses = new Map<number, PeerStatus>();
+  /** The calls of `setPeers` whose lists are in the log. */
+  readonly #calls = new Map<(replacedBy: Names | null) => void, Names>();
   #ring = 0;
   #members: readonly number[] = [];
-  #isSent = false;
-  /** Null until all members have reported. */
-  #decision: Decision | null = null;
-  #hasFailed = false;
+  #needsRing = false;
   /** Whether the others have had time to answer since this node started. */
   #hasWaited = false;
-  /** The version whose change is known to be agreed, and is about to be completed. */
-  #completing = 0;
-  #calls: readonly Call[] = [];
+  #isRecording = false;
+  #isChanged = false;
 
   constructor(environment: PeerEnvironment) {
     this.#environment = environment;
+    this.#record = new PeerRecord(environment.store.state);
   }
 
   get isQuorate(): boolean {
-    return this.#decision?.isQuorate ?? false;
+    return this.#hasAllStatuses && isQuorate(this.#statuses);
   }
 
-  /** Resolves with null when the list is the cluster's, or with the list of a call that has replaced it. */
+  /** The names that the node should list from its start. */
+  get knownNames(): Names {
+    const { self, option } = this.#environment;
+    return [
+      ...new Set([self, ...this.#record.wantedBy(self, option), ...this.#namesOf(this.#status().term)]),
+    ];
+  }
+
+  /** Resolves with null when the list is the store's, or with the list of a call that has replaced it. */
   setPeers(names: Names): Promise<Names | null> {
+    const { store, option } = this.#environment;
     return new Promise((resolve) => {
-      const same = this.#calls.find((call) => isSame(call.names, names));
-      if (same === undefined) for (const call of this.#calls) call.settle(names);
-      const call: Call = {
-        names,
-        isTakenUp: same?.isTakenUp ?? false,
-        settle: (replacedBy) => {
-          this.#calls = this.#calls.filter((other) => other !== call);
-          resolve(replacedBy);
-        },
-      };
-      this.#calls = [...this.#calls, call];
-      // A program may well call this on every instance, or again and again with the same list.
-      const isWanted = this.#reported.every(({ wanted }) => isSame(wanted, names));
-      call.isTakenUp ||= this.isQuorate && isWanted;
-      if (call.isTakenUp) this.#settleCalls();
-      else if (same === undefined) this.#environment.requestRing();
+      store.propose(this.#record.requesting(names, option), true, (outcome) => {
+        if (outcome === "unknown") queueMicrotask(() => resolve(this.setPeers(names)));
+        else this.#calls.set(resolve, names);
+      });
     });
+  }
+
+  /** Makes another store follow the voters of the node's own. */
+  adopt(store: Store): void {
+    this.#otherStores.add(store);
+    store.setNodeList(this.#nodeList);
+    void store.released.finally(() => this.#otherStores.delete(store));
   }
 
   start(host: ServiceHost): void {
     this.host = host;
+    const { state, replica, listeners } = this.#environment.store;
     host.setTimer(FOUNDING_DELAY_MS, () => {
-      this.#hasWaited = true;
-      if (!host.synchronizing) this.#publish();
+      this.#hasWaited = this.#isChanged = true;
     });
-    this.#publish();
-    this.#awaitFounding();
+    state.observers.add({
+      isWatched: (namespace) => namespace === "",
+      changed: () => {
+        this.#isChanged = true;
+      },
+    });
+    let [lastTerm, wasOpen] = [replica.lastTerm, false];
+    listeners.add({
+      flushed: (isTick) => {
+        const isSame = lastTerm === replica.lastTerm && wasOpen === replica.isOpen && !this.#isChanged;
+        [lastTerm, wasOpen] = [replica.lastTerm, replica.isOpen];
+        // Announcements and the arrival of members are not reported, so whatever waits for them is polled.
+        if (!isSame || (isTick && (lastTerm === null || this.#calls.size > 0))) this.#update();
+      },
+    });
+    this.#update();
   }
 
   init({ members, ringId }: SyncStart): void {
     this.#ring = ringId.sequence;
     this.#members = members;
     this.#statuses.clear();
-    this.#decision = null;
-    const text = new TextEncoder().encode(JSON.stringify({ ring: this.#ring, status: this.#status() }));
+    const text = new TextEncoder().encode(JSON.stringify(this.#status()));
     const message = new Uint8Array(requestHeader.size + text.length);
     message.set(text, requestHeader.size);
-    this.#isSent = this.host.multicast(STATUS_MESSAGE, new ByteSpan(message));
+    this.#needsRing = !this.host.multicast(STATUS_MESSAGE, new ByteSpan(message));
   }
 
-  /** The barrier that follows tells the others that this member has stored the decision. */
   process(): boolean {
-    return !this.#hasFailed;
+    return true;
   }
 
-  activate(): void {
-    const voters = this.#decision?.voters;
-    if (!this.isQuorate || voters?.previous == null || voters.version === this.#completing) return;
-    this.#completing = voters.version;
-    // A lease that only a majority of the previous list has confirmed must run out while that list still counts.
-    this.host.setTimer(defaultLeaseMs(this.host), () => this.#complete(voters.version));
-  }
+  activate(): void {}
 
   abort(): void {}
 
   synchronized(): void {
-    if (!this.#isSent) this.#environment.requestRing();
-    this.#publish();
-    this.#settleCalls();
+    if (this.#needsRing) this.#environment.requestRing();
+    this.#update();
+  }
+
+  get #hasAllStatuses(): boolean {
+    return this.#statuses.size > 0 && this.#statuses.size === this.#members.length;
   }
 
   #status(): PeerStatus {
-    const { self, store, discovery } = this.#environment;
-    const { wanted, voters } = store.saved;
-    return {
-      name: self,
-      wanted,
-      request: this.#calls.find(({ isTakenUp }) => !isTakenUp)?.names ?? null,
-      voters,
-      founding: discovery.hearsCluster ? "never" : this.#hasWaited ? "majority" : "all",
+    const { self, option, store } = this.#environment;
+    const { lastTerm } = store.replica;
+    const nodesOf = (votes: readonly (readonly [number, string])[] | null) =>
+      votes?.map(([nodeId]) => nodeId) ?? [];
+    const term = lastTerm && {
+      epoch: lastTerm.epoch,
+      number: lastTerm.term,
+      current: nodesOf(lastTerm.voters.current),
+      previous: nodesOf(lastTerm.voters.previous),
     };
-  }
-
-  /** The statuses that have arrived, as the decision has changed them. */
-  get #reported(): readonly PeerStatus[] {
-    const { requested = null, voters = null } = this.#decision ?? {};
-    return this.#members.flatMap((nodeId) => {
-      const status = this.#statuses.get(nodeId);
-      if (status === undefined) return [];
-      const taken = requested === null ? {} : { wanted: requested, request: null };
-      return { ...status, ...taken, voters: voters ?? status.voters };
-    });
+    return { ring: this.#ring, name: self, option, term };
   }
 
   #receive(nodeId: number, bytes: Uint8Array): void {
-    const schema = v.object({ ring: v.number(), status: PEER_STATUS });
-    const { ring, status } = readJson(schema, bytes.subarray(requestHeader.size)) ?? {};
-    if (status === undefined || parsePeer(status.name, "peers").nodeId !== nodeId)
+    const status = readJson(PEER_STATUS, bytes.subarray(requestHeader.size));
+    if (status === null || idOf(status.name) !== nodeId)
       throw new CodecError("peer status", "status", "is malformed");
-    if (ring !== this.#ring || this.#decision !== null || !this.#members.includes(nodeId)) return;
-    this.#statuses.set(nodeId, status);
-    if (this.#statuses.size < this.#members.length) return;
-    const decision = decide(this.#reported, this.#ring);
-    const { voters, requested } = decision;
-    const own = this.#environment.store.saved.voters;
-    // This node may have completed a change since it sent its status.
-    const isNewer = voters !== null && (own === null || byAge(voters, own) > 0);
-    if (!this.#save({ ...(isNewer && { voters }), ...(requested && { wanted: requested }) })) return;
-    this.#decision = decision;
-    const sent = this.#statuses.get(this.host.nodeId)?.request;
-    for (const call of this.#calls)
-      call.isTakenUp ||= requested !== null && sent != null && isSame(sent, call.names);
+    if (status.ring === this.#ring && this.#members.includes(nodeId)) this.#statuses.set(nodeId, status);
   }
 
-  #save(change: Partial<SavedPeers>): boolean {
-    try {
-      if (!this.#hasFailed) this.#environment.store.save(change);
-    } catch (error) {
-      this.#hasFailed = true;
-      this.#environment.fail(error as Error);
-    }
-    return !this.#hasFailed;
-  }
-
-  #complete(version: number): void {
-    const { voters } = this.#environment.store.saved;
-    if (voters?.version !== version || voters.previous === null) return;
-    if (!this.#save({ voters: completed(voters) })) return;
-    this.#publish();
-    this.#settleCalls();
-    // The members of a quorate ring each complete the change by themselves, and may want the next one.
-    if (!this.isQuorate || this.#nextDecision().voters?.version !== version) this.#environment.requestRing();
-  }
-
-  #awaitFounding(): void {
-    if (this.#environment.store.saved.voters !== null) return;
-    if (this.#decision !== null) {
-      const reported = this.#statuses.get(this.host.nodeId)!.founding;
-      const isOutdated = reported === "never" && this.#status().founding !== "never";
-      if (isOutdated || this.#nextDecision().isQuorate) this.#environment.requestRing();
-    }
-    this.host.setTimer(FOUNDING_CHECK_MS, () => this.#awaitFounding());
-  }
-
-  /** What a new ring of the same members would decide, given this node's present status. */
-  #nextDecision(): Decision {
-    const own = this.#status();
-    return decide(
-      this.#reported.map((status) => (status.name === own.name ? own : status)),
-      this.#ring,
+  /** The names of a term's voters, as far as any list has them. */
+  #namesOf(term: PeerStatus["term"]): Names {
+    const options = [...this.#statuses.values()].flatMap(({ option }) => option);
+    const names = new Set([...this.#environment.option, ...this.#record.names, ...options]);
+    return [...names].filter((name) =>
+      [...(term?.current ?? []), ...(term?.previous ?? [])].includes(idOf(name)),
     );
   }
 
-  #settleCalls(): void {
-    const { wanted, voters } = this.#environment.store.saved;
-    for (const call of this.#calls) {
-      if (!call.isTakenUp) continue;
-      if (!isSame(wanted, call.names)) call.settle(wanted);
-      else if (voters?.previous === null && isSame(voters.current, call.names)) call.settle(null);
+  #update(): void {
+    const { self, option, store, discovery, problems } = this.#environment;
+    this.#isChanged = this.host.synchronizing && this.#hasAllStatuses;
+    const own = this.#status();
+    const others = [...this.#statuses.values()];
+    const { term } = own;
+    const wanted = this.#record.wantedBy(self, option);
+    const voting = term === null ? wanted : this.#namesOf(term);
+    const agreed = voting.filter((name) => term?.current.includes(idOf(name)) ?? true).sort();
+    const names = [...new Set([self, ...voting, ...others.map(({ name }) => name)])].sort();
+    const peers = [...new Set([...names, ...wanted])].map((name) => parsePeer(name, "peers"));
+    const isNew =
+      this.#hasAllStatuses && !discovery.hearsCluster && others.every((other) => other.term === null);
+    const isComplete = option.every((name) => this.#members.includes(idOf(name)));
+    const list = {
+      addresses: new Map(peers.map(({ nodeId, host }) => [nodeId, host])),
+      names: new Map(peers.map(({ nodeId, name }) => [nodeId, name])),
+    };
+    store.setNodeList({
+      ...list,
+      voters: wanted.map(idOf),
+      mayCreate: term !== null || (isNew && (isComplete || this.#hasWaited)),
+    });
+    this.#nodeList = {
+      ...list,
+      voters: term?.current ?? wanted.map(idOf),
+      mayCreate: term?.previous.length === 0,
+    };
+    for (const other of this.#otherStores) other.setNodeList(this.#nodeList);
+    discovery.setOwn(
+      peers.map(({ name }) => name),
+      term !== null,
+    );
+    if (store.replica.isOpen) this.#advance(own);
+    if (this.host.synchronizing && this.#ring !== 0) return;
+    publishNodeList(this.host.map, self, names, agreed);
+    if (!this.#hasAllStatuses) return;
+    // The quorum of a ring is decided at its start.
+    const reported = this.#statuses.get(this.host.nodeId)!.term;
+    const isOutdated = reported !== null && reported.epoch !== term?.epoch;
+    if (isOutdated || isQuorate(new Map(this.#statuses).set(this.host.nodeId, own)) !== this.isQuorate) {
+      if (!this.#needsRing) this.#environment.requestRing();
+      this.#needsRing = true;
+    }
+    // An instance that has just started, and has not caught up yet, may not know the cluster's latest list.
+    if (!store.replica.isOpen && (this.isQuorate || !this.#hasWaited)) return;
+    const wishes = new Map(
+      others.map((other) => [other.name, this.#record.wantedBy(other.name, other.option)]),
+    );
+    const absent = this.isQuorate ? [] : voting.filter((name) => !wishes.has(name));
+    const { requested } = this.#record;
+    problems.replace(
+      "peers.",
+      listProblems({ self, option, agreed, requested, wishes, absent, hasCluster: term !== null }),
+    );
+  }
+
+  /** Records this instance's option, and ends the calls of `setPeers` whose change is committed. */
+  #advance({ name, option }: PeerStatus): void {
+    const recording = this.#isRecording ? null : this.#record.recording(name, option);
+    if (recording !== null) {
+      this.#isRecording = true;
+      this.#environment.store.propose(recording, false, () => {
+        this.#isRecording = false;
+        this.#isChanged = true;
+      });
+    }
+    const { requested } = this.#record;
+    const stores = [this.#environment.store, ...this.#otherStores];
+    for (const [settle, names] of this.#calls) {
+      const isReplaced = `${requested}` !== `${names}`;
+      const isDone = stores.every((store) => this.#hasMoved(store, names.map(idOf)));
+      if (!isReplaced && !isDone) continue;
+      this.#calls.delete(settle);
+      settle(isReplaced ? requested : null);
     }
   }
 
-  #publish(): void {
-    const { self, store, discovery, problems } = this.#environment;
-    const { wanted, voters } = store.saved;
-    const reported = this.#reported;
-    const voting = voters === null ? wanted : [...voters.current, ...(voters.previous ?? [])];
-    const names = [...new Set([self, ...voting, ...reported.map(({ name }) => name)])].sort();
-    discovery.setOwn([...new Set([...names, ...wanted])], voters !== null);
-    publishNodeList(this.host.map, self, names, store.saved);
-    // An instance that has just started, and has not met the others yet, may not know the cluster's latest list.
-    if (this.#decision !== null && (this.isQuorate || this.#hasWaited))
-      problems.replace("peers.", listProblems(self, store.saved, reported, this.isQuorate));
+  /** A listed instance that is still catching up has no vote yet, and the others could not do without one of theirs. */
+  #hasMoved({ replica: { lastTerm, isOpen, members } }: Store, nodes: readonly number[]): boolean {
+    if (lastTerm === null) return true;
+    const { current, previous } = lastTerm.voters;
+    const holdsVote = ([nodeId, holder]: (typeof current)[number]) =>
+      !this.#members.includes(nodeId) || members.includes(holder);
+    return (
+      isOpen &&
+      previous === null &&
+      current.every(holdsVote) &&
+      isSameSet(
+        current.map(([nodeId]) => nodeId),
+        nodes,
+      )
+    );
   }
 }

@@ -2,28 +2,20 @@ import type { Icmap } from "@corosync/icmap";
 import { nodeKey } from "@corosync/icmap";
 import { NODE_PREFIX } from "@corosync/icmap/internal";
 import { parsePeer } from "./peer-list.ts";
-import type { SavedPeers } from "./state-directory.ts";
-import type { Names } from "./voters.ts";
+import type { Names } from "./peer-status.ts";
 
 /** While this is 1, votequorum does not read the node list. */
 const RELOADING = "config.totemconfig_reload_in_progress";
 
 /**
- * Writes the node list that a daemon would have from its corosync.conf. Replicated states read `nodelist.voters`, which
- * changes in one step, and are not created while `nodelist.voters_settled` is 0.
+ * Writes the node list that a daemon would have from its corosync.conf. Only the tools, votequorum and the locks read it.
  * @param names the voters, and the other members of the ring
  */
-export function publishNodeList(
-  map: Icmap,
-  self: string,
-  names: Names,
-  { wanted, voters }: SavedPeers,
-): void {
+export function publishNodeList(map: Icmap, self: string, names: Names, voters: Names): void {
   const peers = names.map((name) => parsePeer(name, "peers"));
-  const voting = peers.filter(({ name }) => (voters?.current ?? wanted).includes(name));
   const keys = new Map<string, string | number>([
-    ["nodelist.voters_settled", Number(voters?.previous === null)],
-    ["nodelist.voters", voting.map(({ nodeId }) => nodeId).join(" ")],
+    // An instance without a vote is listed only while it is in the ring, but may hold a lock for longer.
+    ["nodelist.open", 1],
     ["nodelist.local_node_pos", names.indexOf(self)],
   ]);
   for (const [position, peer] of peers.entries()) {
@@ -31,7 +23,7 @@ export function publishNodeList(
       .set(nodeKey(position, "nodeid"), peer.nodeId)
       .set(nodeKey(position, "name"), peer.name)
       .set(nodeKey(position, "ring0_addr"), peer.host);
-    keys.set(nodeKey(position, "quorum_votes"), Number(voting.includes(peer)));
+    keys.set(nodeKey(position, "quorum_votes"), Number(voters.includes(peer.name)));
   }
   const changed = [...keys].filter(
     ([key, value]) => value !== (typeof value === "string" ? map.string(key) : map.number(key, "u32")),

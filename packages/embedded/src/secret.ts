@@ -10,13 +10,16 @@ const ADVICE = 'Make one with "openssl rand -hex 32", and give all instances the
 const PUBLIC_SECRET = "insecure";
 
 /**
- * Returns the secret that the key is derived from. Surrounding white space, such as a file's line end, does not count.
- * @throws TypeError when it is missing, or given together with `insecure`; RangeError when it is too short
+ * Returns the secrets that keys are derived from, the newest first. Surrounding white space, such as a file's line end,
+ * does not count.
+ * @throws TypeError when there is none, or one together with `insecure`; RangeError when one is too short
  */
-export function checkSecret(secret: unknown, insecure: boolean | undefined): string {
-  const isMissing = secret === undefined || secret === null || secret === "";
+export function checkSecrets(secret: unknown, insecure: boolean | undefined): readonly string[] {
+  const isList = Array.isArray(secret);
+  const isMissing =
+    secret === undefined || secret === null || secret === "" || (isList && secret.length === 0);
   if (insecure === true) {
-    if (isMissing) return PUBLIC_SECRET;
+    if (isMissing) return [PUBLIC_SECRET];
     throw new TypeError("insecure: cannot be combined with secret. Remove one of them.");
   }
   if (isMissing) {
@@ -24,16 +27,53 @@ export function checkSecret(secret: unknown, insecure: boolean | undefined): str
       `secret: is missing; is its environment variable set? ${ADVICE} To run without one, pass insecure: true.`,
     );
   }
-  if (typeof secret !== "string") throw new TypeError(`secret: must be a string. ${ADVICE}`);
+  return isList
+    ? secret.map((one, index) => checkSecret(one, `secret[${index}]`))
+    : [checkSecret(secret, "secret")];
+}
+
+function checkSecret(secret: unknown, option: string): string {
+  if (typeof secret !== "string") throw new TypeError(`${option}: must be a string. ${ADVICE}`);
   const trimmed = secret.trim();
   if (trimmed.length >= SECRET_CHARACTERS_MIN) return trimmed;
   throw new RangeError(
-    `secret: has ${trimmed.length} characters, but needs at least ${SECRET_CHARACTERS_MIN}. ${ADVICE}`,
+    `${option}: has ${trimmed.length} characters, but needs at least ${SECRET_CHARACTERS_MIN}. ${ADVICE}`,
   );
 }
 
+/**
+ * Returns an envelope that opens the packets of all the secrets. It seals with the last, which instances that have not
+ * been restarted still need, until a packet arrives under an earlier one: its sender may have dropped the later ones.
+ * So `[new, old]` can be rolled out beside `old`, and then `new` beside that.
+ */
+export function secretEnvelope(secrets: readonly string[]): PacketEnvelope {
+  const envelopes = secrets.map(derivedEnvelope);
+  let sealing = envelopes.length - 1;
+  return {
+    overheadBytes: envelopes[0]!.overheadBytes,
+    sealedLength: (plainLength) => envelopes[0]!.sealedLength(plainLength),
+    plainLimit: (sealedBytes) => envelopes[0]!.plainLimit(sealedBytes),
+    seal: (plain, offset, length, out, outOffset) =>
+      envelopes[sealing]!.seal(plain, offset, length, out, outOffset),
+    open(packet, offset, length, out, outOffset) {
+      const usual = envelopes[sealing]!.open(packet, offset, length, out, outOffset);
+      if (usual >= 0) return usual;
+      for (const [index, envelope] of envelopes.entries()) {
+        const opened = index === sealing ? usual : envelope.open(packet, offset, length, out, outOffset);
+        if (opened < 0) continue;
+        sealing = Math.min(sealing, index);
+        return opened;
+      }
+      return usual;
+    },
+    wipe() {
+      for (const envelope of envelopes) envelope.wipe();
+    },
+  };
+}
+
 /** Returns an envelope with AES-256 and HMAC-SHA-256, whose key is derived from the secret by HKDF. */
-export function secretEnvelope(secret: string): PacketEnvelope {
+function derivedEnvelope(secret: string): PacketEnvelope {
   const bytes = (text: string) => new TextEncoder().encode(text);
   const derived = hkdf(
     sha256,

@@ -1,6 +1,5 @@
 import { ConfigMap } from "@corosync/config";
 import { storeConfiguration, volatileTotem } from "@corosync/config/internal";
-import type { Listen } from "@corosync/executive";
 import {
   type ClusterNode,
   createNode,
@@ -11,6 +10,7 @@ import {
 } from "@corosync/executive/internal";
 import type { Icmap } from "@corosync/icmap";
 import { nodeKey } from "@corosync/icmap";
+import { type ClientConnection, type EventLoop, type MemoryTransport, memoryTransport } from "@corosync/ipc";
 import type { ServiceEngine } from "@corosync/service";
 import {
   type Logger,
@@ -54,6 +54,8 @@ export interface NodeOptions {
 export interface StartedNode {
   readonly node: ClusterNode;
   readonly map: Icmap;
+  /** Connects a client in this thread to a service. */
+  open(service: string): Promise<ClientConnection>;
   /** Stops the node with a warning, as its platform does. */
   stop(reason: StopReason): void;
   /** Leaves the ring, unless the node has stopped already. */
@@ -65,6 +67,8 @@ export interface NodeOverrides {
   /** Receives the warnings. Default: they are process warnings. */
   readonly warn?: (text: string) => void;
   readonly platform?: Partial<NodePlatform>;
+  /** The event loop of the connections from this thread. */
+  readonly loop?: EventLoop;
   /** The value of `totem.transport`. Without it the tools assume knet. */
   readonly transportName?: string;
 }
@@ -103,16 +107,15 @@ const STOP_REASONS = {
 
 /**
  * Runs a node in this thread. Where a daemon would exit, the node stops and a process warning is emitted.
- * @param listen creates the server that the clients of a service connect to
  * @throws RangeError for an invalid member list; RingIdFileError; the transport's error when it cannot be opened
  */
 export async function startNode(
   options: NodeOptions,
-  listen: Listen,
   {
     warn = (text) => process.emitWarning(text, "ClusterWarning"),
     platform,
     transportName,
+    loop,
   }: NodeOverrides = {},
 ): Promise<StartedNode> {
   const { nodeId, members, transport, settings = {}, services = [] } = options;
@@ -127,6 +130,7 @@ export async function startNode(
   });
   if (transportName !== undefined) map.setString("totem.transport", transportName);
   const sockets = options.socketDirectory === undefined ? null : socketListener(options.socketDirectory);
+  const transports = new Map<string, MemoryTransport>();
   let stopping: Promise<void> | undefined;
   const stop = (reason: StopReason): void => {
     stopping ??= starting.then((node) => {
@@ -141,7 +145,9 @@ export async function startNode(
       ...systemPlatform(nodeId, options.ringIdDirectory, subsystemLogs(options.logger)),
       openRing: (ring) => openTotem({ ...ring, transport }),
       services: () => services,
-      listen,
+      listen: (service, handler) =>
+        transports.set(service, memoryTransport(handler, { service, ...(loop && { loop }) })).get(service)!
+          .server,
       stop,
       warn,
       ...platform,
@@ -154,7 +160,8 @@ export async function startNode(
       throw error;
     });
   }
-  return { node, map, stop, leave: () => (stopping ??= node.leave()) };
+  const open = (service: string) => transports.get(service)!.connect();
+  return { node, map, open, stop, leave: () => (stopping ??= node.leave()) };
 }
 
 /** Builds the map that a daemon would have if its corosync.conf said the same as the options. */

@@ -2,11 +2,9 @@ import { mkdir } from "node:fs/promises";
 import { resolve } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import type { ClusterNode } from "@corosync/executive/internal";
-import { type MemoryTransport, memoryTransport } from "@corosync/ipc";
 import { service as lockService } from "@corosync/lock";
 import { createMemoryNetwork, type Member, type TotemSettings } from "@corosync/totem";
-import { connectNode } from "./connect-node.ts";
-import { type EmbeddedCluster, embed } from "./open-cluster.ts";
+import { connectNode, type EmbeddedCluster } from "./embedded-cluster.ts";
 import { startNode } from "./start-node.ts";
 
 /** Short timeouts are safe here: the nodes share one thread, so whatever delays one of them delays all. */
@@ -146,8 +144,7 @@ class MemoryCluster implements TestCluster {
     const { settings, stateDirectory: parent } = this.#options;
     const stateDirectory = parent === undefined ? undefined : resolve(parent, `node-${nodeId}`);
     if (stateDirectory !== undefined) await mkdir(stateDirectory, { recursive: true });
-    const transports = new Map<string, MemoryTransport>();
-    const { node, leave } = await startNode(
+    const { node, leave, open } = await startNode(
       {
         nodeId,
         members: this.#members,
@@ -159,11 +156,6 @@ class MemoryCluster implements TestCluster {
         settings: { ...SETTINGS, ...settings },
         ringIdDirectory: "",
         services: [lockService.createEngine(new Map())],
-      },
-      (service, handler) => {
-        const transport = memoryTransport(handler, { service });
-        transports.set(service, transport);
-        return transport.server;
       },
       {
         platform: {
@@ -180,12 +172,12 @@ class MemoryCluster implements TestCluster {
     node.executive.onSynchronized(({ members }) => {
       state.members = members;
     });
-    const cluster = await connectNode({ open: (service) => transports.get(service)!.connect() }, async () => {
+    const end = async () => {
       if (state.hasStopped) return;
       state.hasStopped = true;
       await leave();
-    });
-    const client = Object.assign(embed(cluster, stateDirectory), { nodeId });
+    };
+    const client = Object.assign(await connectNode({ open }, { end, stateDirectory }), { nodeId });
     host.incarnation = Object.assign(state, { node, client });
     this.nodes[nodeId - 1] = client;
     this.#applyPartitions();

@@ -12,7 +12,7 @@ const QUEUED_LINES_MAX = 10_000;
 const program = parentPort!;
 const servers = new Map<string, PortServer>();
 const post = (message: FromThread) => program.postMessage(message);
-const warn = (text: string) => post({ type: "warning", text });
+const warn = (text: string, name = "ClusterWarning") => post({ type: "warning", text, name });
 
 const listen: Listen = (service, handler) => {
   const served = servePorts({ service, handler });
@@ -42,6 +42,7 @@ function serve(node: PeerNode): void {
   program.on("message", async (message: ToThread) => {
     if (message.type === "connect") servers.get(message.service)?.accept(message.port);
     else if (message.type === "setPeers") message.port.postMessage(await node.setPeers(message.peers));
+    else if (message.type === "store") node.serveStore(message);
     else {
       await node.leave();
       process.exit();

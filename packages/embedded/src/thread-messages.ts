@@ -1,4 +1,5 @@
 import type { MessagePort } from "node:worker_threads";
+import type { StoreConnection } from "@corosync/replica/internal";
 import type { Logger } from "@corosync/totem";
 import type { Peer } from "./peer-list.ts";
 import type { PeerNodeOptions } from "./peer-node.ts";
@@ -14,11 +15,12 @@ export type ToThread =
   | { readonly type: "connect"; readonly service: string; readonly port: MessagePort }
   /** The thread answers on `port` with the result of `PeerNode.setPeers`. */
   | { readonly type: "setPeers"; readonly peers: readonly Peer[]; readonly port: MessagePort }
+  | ({ readonly type: "store" } & StoreConnection)
   | { readonly type: "end" };
 
 export type LoggerMethod = Exclude<keyof Logger, "child">;
 
 export type FromThread =
   | { readonly type: "ready" }
-  | { readonly type: "warning"; readonly text: string }
+  | { readonly type: "warning"; readonly text: string; readonly name: string }
   | { readonly type: "log"; readonly subsys: string; readonly level: LoggerMethod; readonly text: string };

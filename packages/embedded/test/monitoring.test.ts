@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Cluster } from "@corosync/client";
+import { replicatedMap } from "@corosync/replica";
 import { createMemoryNetwork, type OpenTransport } from "@corosync/totem";
 import { type OpenMetricsContentType, openMetricsContentType, Registry } from "prom-client";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
@@ -137,6 +138,18 @@ describe("registerMetrics", () => {
     expect((await lines()).filter((line) => /^\w/.test(line))).toEqual(['corosync_up{app="web"} 0']);
     remove();
     expect(registry.getMetricsAsArray()).toEqual([]);
+  });
+
+  it("shows how full the store is", async () => {
+    const cluster = await openCluster();
+    clusters.push(cluster);
+    const registry = new Registry();
+    cluster.registerMetrics(registry);
+    await (await replicatedMap(cluster, "m", { maxStoreBytes: 2 ** 20 })).set("key", "x".repeat(6000));
+    await expect
+      .poll(() => registry.metrics())
+      .toMatch(/^corosync_store_permanent_bytes{store="default"} 6\d{3}$/m);
+    expect(await registry.metrics()).toContain('corosync_store_limit_bytes{store="default"} 1048576');
   });
 
   it("names counters as OpenMetrics wants", async () => {

@@ -1,11 +1,12 @@
 import { execFile } from "node:child_process";
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { describe, expect, it } from "vitest";
+import { LabProcess } from "@corosync/lab-process";
+import { describe, expect, it, onTestFinished } from "vitest";
 
 const PROGRAM = join(import.meta.dirname, "thread-program.mjs");
 
@@ -31,7 +32,38 @@ async function play(scenario: string): Promise<unknown> {
 
 describe("a node in a thread of its own", () => {
   it("is the default with self and peers, logs, and survives a program that computes for 10 s", async () => {
-    expect(await play("peers")).toEqual({ ready: true, rings: 0, logs: true });
+    expect(await play("peers")).toEqual({
+      ready: true,
+      rings: 0,
+      values: ["value", "value"],
+      held: true,
+      logs: true,
+    });
+  });
+
+  it("does not get the flags of the program, from its command line or from NODE_OPTIONS", async () => {
+    const directory = mkdtempSync(join(tmpdir(), "embedded-"));
+    onTestFinished(() => rmSync(directory, { recursive: true }));
+    const agent = join(directory, "agent.cjs");
+    writeFileSync(
+      agent,
+      'if (!require("node:worker_threads").isMainThread) throw new Error("in the thread");',
+    );
+    const args = ["program", "opens", directory, `${await freeUdpPort()}`];
+    const flags = ["--inspect=127.0.0.1:0", "--import", agent, "--input-type=module"];
+    const env = { NODE_OPTIONS: `--require ${agent}` };
+    const program = [...flags, "-e", `import ${JSON.stringify(PROGRAM)};`, ...args];
+    expect((await promisify(execFile)(process.execPath, program, { env })).stdout).toBe('"closed"\n');
+  });
+
+  it("runs under --watch", async () => {
+    const directory = mkdtempSync(join(tmpdir(), "embedded-"));
+    onTestFinished(() => rmSync(directory, { recursive: true }));
+    const args = ["--watch", PROGRAM, "opens", directory, `${await freeUdpPort()}`];
+    const watcher = new LabProcess([process.execPath, ...args]);
+    onTestFinished(() => watcher.signal("SIGTERM"));
+    await watcher.log.waitForText(" running ");
+    expect(watcher.log.text).toMatch(/^"closed"\n.*Completed running/);
   });
 
   it("reports why it cannot start, and ends when the signal aborts", async () => {

@@ -6,8 +6,8 @@ import { Problems } from "../src/problems.ts";
 
 it("answers a new instance whose name does not resolve, also if another has announced it first", () => {
   const self = parsePeer("10.0.0.1", "self");
-  const discovery = new PeerDiscovery(self, self.host, [self.name], new Problems(vi.fn()));
-  const members = discovery.initialMembers();
+  const discovery = new PeerDiscovery(self, self.host, new Problems(vi.fn()));
+  const members = discovery.initialMembers([self.name]);
   const setMemberList = vi.fn(async (_members: readonly Member[]) => undefined);
   const channel = { on: vi.fn(), send: vi.fn(), payloadBytes: 1200 };
   discovery.start({ ring: { members, totem: { members: [self.nodeId] }, channel }, setMemberList });

@@ -5,8 +5,10 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { type MemoryTransport, memoryTransport } from "@corosync/ipc";
 import { leader } from "@corosync/lock";
+import { replicatedMap } from "@corosync/replica";
+import { storeDirectory, storeSettings } from "@corosync/replica/internal";
 import { describe, expect, it, type TestContext, vi } from "vitest";
-import { connectNode } from "../src/connect-node.ts";
+import { connectNode } from "../src/embedded-cluster.ts";
 import { parsePeer, parsePeers } from "../src/peer-list.ts";
 import { startPeerNode } from "../src/peer-node.ts";
 
@@ -24,14 +26,15 @@ function network({ onTestFinished }: TestContext) {
     for (const close of closers) await close();
     rmSync(directory, { recursive: true });
   });
-  const start = async (at: number, peers = list(at), { secret = "secret", self = name(at) } = {}) => {
+  const start = async (at: number, peers = list(at), { secret = ["secret"], self = name(at) } = {}) => {
     const stateDirectory = join(directory, `${at}`);
     mkdirSync(stateDirectory, { recursive: true });
     const transports = new Map<string, MemoryTransport>();
     const warnings: string[] = [];
     const options = { self: parsePeer(self, "self"), peers, secret, stateDirectory, settings: {} };
+    const store = storeSettings({}, storeDirectory(stateDirectory, "default"));
     const started = await startPeerNode(
-      { ...options, socketDirectory: undefined, waitForPortMs: 0 },
+      { ...options, store, leaseMs: undefined, socketDirectory: undefined, waitForPortMs: 0 },
       {
         listen: (service, handler) => {
           transports.set(service, memoryTransport(handler, { service }));
@@ -43,7 +46,7 @@ function network({ onTestFinished }: TestContext) {
     );
     const cluster = await connectNode(
       { open: (service) => transports.get(service)!.connect() },
-      started.leave,
+      { end: started.leave, stateDirectory, storeHost: { settings: store, connect: started.serveStore } },
     );
     closers.push(cluster.close);
     const { ring, executive } = started.node;
@@ -82,9 +85,8 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
     for (const node of side) await node.reaches(3, false);
     for (const node of [b, c, ...side]) node.block();
     await b.reaches(5, true);
-    expect(b.warnings).toEqual([
-      expect.stringMatching(/^peers: the lists differ\. .* Give all instances the same/),
-    ]);
+    const differ = expect.stringMatching(/^peers: the lists differ\. .* Give all instances the same/);
+    await until(() => expect(b.warnings).toEqual([differ]));
   });
 
   it("join a cluster that does not list them, although they are a majority of their own list", async (context) => {
@@ -92,11 +94,54 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
     const a = await start(1);
     const [b] = await Promise.all([start(2, list(1, 2, 3)), start(3, list(1, 2, 3))]);
     await b.reaches(3, true);
-    expect(b.map.string("nodelist.voters")).toBe(`${list(1)[0]!.nodeId}`);
+    expect((await replicatedMap(b.cluster, "any")).replicated.voters).toEqual([list(1)[0]!.nodeId]);
     expect(await a.setPeers(list(1, 2, 3))).toBeNull();
-    expect(b.problems()).toEqual([]);
+    await until(() => expect(b.problems()).toEqual([]));
     await a.cluster.close();
     await b.reaches(2, true);
+  });
+
+  it("keep a map that is closed while one grows to three, and may stop the first when setPeers resolves", async (context) => {
+    const { list, start } = network(context);
+    const a = await start(1);
+    const map = await replicatedMap(a.cluster, "tenant");
+    await map.set("paid", "old");
+    await map.close();
+    const [b] = await Promise.all([start(2, list(1, 2, 3)), start(3, list(1, 2, 3))]);
+    await b.reaches(3, true);
+    await a.setPeers(list(1, 2, 3));
+    await a.cluster.close();
+    const again = await replicatedMap(b.cluster, "tenant");
+    expect([await again.read("paid"), again.replicated.created]).toEqual(["old", false]);
+    await again.set("paid", "new");
+  });
+
+  it("let the lease of an instance without a vote end after all voters have restarted", async (context) => {
+    const { list, start } = network(context);
+    const voter = await start(1);
+    const guest = await start(2, list(1, 2));
+    await guest.reaches(2, true);
+    const lock = await leader(guest.cluster, "job");
+    guest.block(1);
+    await voter.cluster.close();
+    const restartedMs = performance.now();
+    const restarted = await start(1);
+    restarted.block(2);
+    await leader(restarted.cluster, "job");
+    // This holder has noticed that it is alone. One whose node had paused would rely on its lease of 2.2 s.
+    context.expect([lock.held, performance.now() - restartedMs >= 2200]).toEqual([false, true]);
+  });
+
+  it("move their other stores, too, before setPeers resolves", async (context) => {
+    const { list, start } = network(context);
+    const nodes = await Promise.all([1, 2, 3].map((at) => start(at, list(1, 2, 3))));
+    const [map] = await Promise.all(
+      nodes.map(({ cluster }) => replicatedMap(cluster, "m", { store: "shop" })),
+    );
+    await nodes[0]!.setPeers(list(1));
+    nodes[0]!.block(2, 3);
+    await map!.set("key", 1);
+    expect(map!.replicated.voters).toHaveLength(1);
   });
 
   it("do not warn that the lists differ while setPeers waits for the new instances", async (context) => {
@@ -124,22 +169,46 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
     await (await start(3, list(1, 2, 3))).reaches(4, true);
   });
 
-  it("begin with a majority after a wait, and name a cluster that began apart", async (context) => {
-    const { list, name, start } = network(context);
-    const old = await start(1);
-    await old.reaches(1, true);
-    await old.cluster.close();
-    const [b] = await Promise.all([start(2, list(1, 2, 3)), start(3, list(1, 2, 3))]);
-    await b.reaches(2, true);
-    await (await start(1, list(1, 2, 3))).reaches(3, false);
-    await until(() =>
-      expect(b.warnings).toEqual([expect.stringContaining(`${name(1)} began as (${name(1)})`)]),
-    );
+  it.for([false, true])(
+    "begin with a majority after a wait, and meet a cluster that began apart; writes on both: %s",
+    async (hasWrites, context) => {
+      const { list, start } = network(context);
+      const first = await start(1);
+      await (await replicatedMap(first.cluster, "m")).set("key", "first");
+      await first.cluster.close();
+      const [b, c] = await Promise.all([start(2, list(1, 2, 3)), start(3, list(1, 2, 3))]);
+      const map = await replicatedMap(b.cluster, "m");
+      if (hasWrites) await map.set("key", "second");
+      const nodes = [await start(1, list(1, 2, 3)), b, c];
+      const stopped = () =>
+        nodes.flatMap(({ warnings }) => warnings).filter((text) => text.includes("has stopped"));
+      if (hasWrites)
+        return void (await until(() => expect(stopped()[0]).toMatch(/CS_ERR_EXIST.* left unchanged/)));
+      await until(() => expect([map.get("key"), map.replicated.voters.length]).toEqual(["first", 3]));
+      await b.reaches(3, true);
+      expect(stopped()).toEqual([]);
+    },
+  );
+
+  it("change the secret by rolling restarts, without losing quorum", async (context) => {
+    const { list, start } = network(context);
+    const peers = list(1, 2, 3);
+    const nodes = await Promise.all([1, 2, 3].map((at) => start(at, peers, { secret: ["old"] })));
+    for (const secret of [["new", "old"], ["new"]]) {
+      for (const index of nodes.keys()) {
+        for (const node of nodes) await node.reaches(3, true);
+        await nodes[index]!.cluster.close();
+        await nodes[(index + 1) % 3]!.reaches(2, true);
+        nodes[index] = await start(index + 1, peers, { secret });
+      }
+    }
+    for (const node of nodes) await node.reaches(3, true);
+    expect(nodes.flatMap(({ warnings }) => warnings)).toEqual([]);
   });
 
   it("name a wrong secret once, on both sides", async (context) => {
     const { list, name, start } = network(context);
-    const [a, b] = await Promise.all([start(1, list(1, 2)), start(2, list(1, 2), { secret: "other" })]);
+    const [a, b] = await Promise.all([start(1, list(1, 2)), start(2, list(1, 2), { secret: ["other"] })]);
     const wrong = (at: number) => expect.stringContaining(`secret: ${name(at)} has a different secret`);
     await until(() => expect(a.problems()).toEqual([`peers: waiting for ${name(2)}.`, wrong(2)]));
     await delay(500);
@@ -165,7 +234,8 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
   it("stop when their directory is emptied, although they have nothing to write", async (context) => {
     const a = await network(context).start(1);
     await a.reaches(1, true);
-    rmSync(join(a.stateDirectory, "peers.json"));
+    await delay(1500);
+    rmSync(join(a.stateDirectory, "store-default"), { recursive: true });
     await until(() => expect(a.cluster.connected).toBe(false));
     expect(a.warnings).toEqual([expect.stringMatching(/has stopped: stateDirectory: .* was emptied/)]);
     expect((await a.cluster.health()).live).toBe(false);
@@ -175,9 +245,10 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
     const { list, start } = network(context);
     const [a, b] = await Promise.all([start(1, list(1, 2)), start(2, list(1, 2))]);
     await a.reaches(2, true);
-    mkdirSync(join(b.stateDirectory, "peers.json.new"));
+    await (await replicatedMap(a.cluster, "m")).set("key", 1);
+    rmSync(join(b.stateDirectory, "store-default", "log"));
     void a.setPeers(list(1));
-    await until(() => expect(b.warnings).toEqual([expect.stringMatching(/has stopped: stateDirectory: /)]));
+    await until(() => expect(b.warnings).toEqual([expect.stringMatching(/has stopped: storage /)]));
     await a.reaches(1, false);
     await delay(2500);
     await a.reaches(1, false);

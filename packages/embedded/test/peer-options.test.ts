@@ -1,12 +1,14 @@
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { leader } from "@corosync/lock";
+import { storeDirectory, storeSettings } from "@corosync/replica/internal";
+import { CsError } from "@corosync/service";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { openCluster, type PeerOptions } from "../src/index.ts";
 import { parsePeer } from "../src/peer-list.ts";
-import { checkSecret, secretEnvelope } from "../src/secret.ts";
-import { StateDirectory } from "../src/state-directory.ts";
+import { checkSecrets, secretEnvelope } from "../src/secret.ts";
+import { openStateDirectory } from "../src/state-directory.ts";
 
 const GOOD = { self: "a", peers: ["a", "b"], secret: "s".repeat(32), stateDirectory: "/var/lib/web" };
 
@@ -47,21 +49,29 @@ it.for<[Partial<Record<keyof PeerOptions, unknown>>, RegExp]>([
 it("encrypts packets so that only the same secret opens them, whatever line end it has", () => {
   const plain = new TextEncoder().encode("a packet of the ring");
   const sealed = new Uint8Array(200);
-  const length = secretEnvelope(GOOD.secret).seal(plain, 0, plain.length, sealed, 0);
-  const open = (secret: string) => secretEnvelope(secret).open(sealed, 0, length, new Uint8Array(200), 0);
+  const length = secretEnvelope([GOOD.secret]).seal(plain, 0, plain.length, sealed, 0);
+  const open = (secrets: readonly string[]) =>
+    secretEnvelope(secrets).open(sealed, 0, length, new Uint8Array(200), 0);
   expect(Buffer.from(sealed).includes("packet")).toBe(false);
-  expect(open(checkSecret(`${GOOD.secret}\n`, false))).toBe(plain.length);
-  expect(open(`${GOOD.secret}x`)).toBeLessThan(0);
-  expect(open(checkSecret(undefined, true))).toBeLessThan(0);
+  expect(open(checkSecrets(`${GOOD.secret}\n`, false))).toBe(plain.length);
+  expect(open([`${GOOD.secret}x`])).toBeLessThan(0);
+  expect(open(checkSecrets(undefined, true))).toBeLessThan(0);
 });
 
 describe("the state directory", () => {
-  const SELF = "a:1";
-  const TWO = [SELF, "b:1"];
   let path: string;
-  const open = (self = SELF, option = TWO) => StateDirectory.open(path, self, option);
-  const contents = () => readdirSync(path).map((name) => [name, readFileSync(join(path, name), "utf8")]);
-
+  const open = async (self = "a:1", at = path) => {
+    const settings = storeSettings({}, storeDirectory(at, "default"));
+    const store = await openStateDirectory(at, parsePeer(self, "self"), settings, {
+      warn: ignore,
+      emptied: ignore,
+    });
+    return () => {
+      store.stop(new CsError("CS_ERR_BAD_HANDLE", "test"));
+      return store.released;
+    };
+  };
+  const ignore = () => undefined;
   beforeEach(() => {
     path = mkdtempSync(join(tmpdir(), "state-"));
   });
@@ -69,39 +79,28 @@ describe("the state directory", () => {
 
   it("is refused when it is missing, a file, or cannot be written", async () => {
     const other = join(path, "other");
-    await expect(StateDirectory.open(other, SELF, TWO)).rejects.toThrow(
-      `stateDirectory: ${other} does not exist. Create it`,
-    );
+    await expect(open("a:1", other)).rejects.toThrow(`stateDirectory: ${other} does not exist. Create it`);
     writeFileSync(other, "");
-    await expect(StateDirectory.open(other, SELF, TWO)).rejects.toThrow("is not a directory");
+    await expect(open("a:1", other)).rejects.toThrow("is not a directory");
     // Permissions would not stop root.
-    mkdirSync(join(path, "peers.json.new"));
+    writeFileSync(join(path, "store-default"), "");
     await expect(open()).rejects.toThrow(/^stateDirectory: .* cannot be written .* write access/);
   });
 
-  it("is refused, and left as it is, when it is in use, another node's, or damaged", async () => {
-    const first = await open();
+  it("is refused, and left as it is, when it is in use, another node's, damaged or of version 0.1", async () => {
+    const close = await open();
     await expect(open()).rejects.toThrow("is in use by another instance");
-    await first.close();
-    const before = contents();
-    await expect(open("b:1")).rejects.toThrow("belongs to a:1, but self is b:1");
-    expect(contents()).toEqual(before);
-    writeFileSync(join(path, "peers.json"), "{");
-    await expect(open()).rejects.toThrow("has a damaged peers.json");
-    expect(contents()).toEqual([["peers.json", "{"]]);
-  });
-
-  it("keeps the list of setPeers until the option changes, unless that list lacks this instance", async () => {
-    const restart = async (option: string[], next: string[]) => {
-      const directory = await open(SELF, option);
-      const { wanted } = directory.saved;
-      directory.save({ wanted: next });
-      await directory.close();
-      return wanted;
-    };
-    await restart(TWO, [SELF]);
-    expect(await restart(TWO, [SELF])).toEqual([SELF]);
-    expect(await restart([SELF, "c:1"], ["c:1"])).toEqual([SELF, "c:1"]);
-    expect(await restart([SELF, "c:1"], TWO)).toEqual([SELF, "c:1"]);
+    await close();
+    const log = join(path, "store-default", "log");
+    const before = readFileSync(log);
+    await expect(open("b:1")).rejects.toThrow(
+      `stateDirectory: ${path} cannot be used: it belongs to the store "default" of a:1, not to the store "default" of b:1.`,
+    );
+    expect(readFileSync(log)).toEqual(before);
+    writeFileSync(log, "{");
+    await expect(open()).rejects.toThrow(/^stateDirectory: .* is damaged at byte 0. Move the directory away/);
+    expect(readFileSync(log, "utf8")).toBe("{");
+    writeFileSync(join(path, "peers.json"), "{}");
+    await expect(open()).rejects.toThrow(/^stateDirectory: .* version 0\.1.* dump.* restore/);
   });
 });

@@ -7,6 +7,8 @@ import { once } from "node:events";
 import { mkdtempSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { openCluster } from "@corosync/embedded";
+import { leader } from "@corosync/lock";
+import { replicatedMap } from "@corosync/replica";
 import { pino } from "pino";
 
 const [, , scenario, directory, port, secondPort] = process.argv;
@@ -45,18 +47,35 @@ async function peers() {
   const clusters = await Promise.all(
     list.map((self) => {
       const stateDirectory = mkdtempSync(`${directory}/state-`);
-      return openCluster({ self, peers: list, secret: "s".repeat(32), stateDirectory, logger });
+      return openCluster({
+        self,
+        peers: list,
+        secret: "s".repeat(32),
+        stateDirectory,
+        logger,
+        leaseMs: 6000,
+      });
     }),
   );
   const [one] = /** @type {[typeof clusters[0]]} */ (clusters);
   while (!(await one.health()).ready) await delay(20);
   const before = await one.membershipHistory();
+  const maps = await Promise.all(clusters.map((cluster) => replicatedMap(cluster, "map")));
+  const lock = await leader(one, "job");
+  // The write leaves this thread at the end of the turn. It needs both instances, whose program then computes.
+  const writing = maps[0]?.set("key", "value");
+  await new Promise(setImmediate);
   const endMs = performance.now() + 10_000;
+  // The default lease would be over by now.
+  while (performance.now() < endMs - 7000);
+  const { held } = lock;
   while (performance.now() < endMs);
+  const values = maps.map((map) => map.get("key"));
+  await writing;
   const { ready } = await one.health({ timeoutMs: 20_000 });
   const rings = ((await one.membershipHistory())?.length ?? 0) - (before?.length ?? 0);
   await Promise.all(clusters.map((cluster) => cluster.close()));
-  return { ready, rings, logs: lines.includes("TOTEM") };
+  return { ready, rings, values, held, logs: lines.includes("TOTEM") };
 }
 
 /** Errors of the thread reach the program, and a signal ends the wait for a port. */
@@ -69,5 +88,10 @@ async function aborted() {
   return [missing, second];
 }
 
-const scenarios = { peers, aborted, fails };
+async function opens() {
+  await (await openCluster(options)).close();
+  return "closed";
+}
+
+const scenarios = { peers, aborted, fails, opens };
 console.log(JSON.stringify(await scenarios[/** @type {keyof typeof scenarios} */ (scenario)]()));

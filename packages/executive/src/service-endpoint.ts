@@ -6,8 +6,8 @@ import type {
   ServerConnection,
   TransportServer,
 } from "@corosync/ipc";
-import { responseHeader, type ServiceEngine } from "@corosync/service";
-import { csErrorCode } from "@corosync/service/internal";
+import type { ServiceEngine } from "@corosync/service";
+import { answer } from "@corosync/service/internal";
 
 /** Observes the clients of all services, for statistics. */
 export interface ClientObserver {
@@ -111,8 +111,5 @@ export class ServiceEndpoint implements ConnectionHandler {
 /** Answers a request that the service does not know with a bare header with id 0. */
 function refuse(connection: ServerConnection): void {
   if (connection.counters !== undefined) connection.counters.invalidRequests++;
-  const response = connection.respond(responseHeader.size);
-  response.setI32(0, 0);
-  response.setI32(8, responseHeader.size);
-  response.setI32(16, csErrorCode("CS_ERR_INVALID_PARAM"));
+  answer(connection, 0, "CS_ERR_INVALID_PARAM");
 }

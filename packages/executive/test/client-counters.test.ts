@@ -1,6 +1,6 @@
 import type { ServerConnection } from "@corosync/ipc";
 import type { RequestHandler } from "@corosync/service";
-import { CS_OK, encodeBareRequest, writeResponseHeader } from "@corosync/service/internal";
+import { encodeBareRequest, writeResponseHeader } from "@corosync/service/internal";
 import type { TotalOrderBus } from "@corosync/service/testing";
 import { expect, it } from "vitest";
 import { BusCluster } from "./bus-cluster.ts";
@@ -13,7 +13,7 @@ const DEFERRED_ONCE = 2;
 const UNKNOWN = 3;
 
 function answer(connection: ServerConnection): "done" {
-  writeResponseHeader(connection.respond(HEADER_BYTES), 0, CS_OK);
+  writeResponseHeader(connection.respond(HEADER_BYTES), 0, null);
   return "done";
 }
 
@@ -22,7 +22,7 @@ function requestHandlers(bus: TotalOrderBus): RequestHandler[] {
   const handlers: RequestHandler["handle"][] = [];
   handlers[ANSWERED] = answer;
   handlers[WITH_TWO_EVENTS] = (connection) => {
-    for (const id of [1, 2]) writeResponseHeader(connection.event(HEADER_BYTES), id, CS_OK);
+    for (const id of [1, 2]) writeResponseHeader(connection.event(HEADER_BYTES), id, null);
     return answer(connection);
   };
   handlers[DEFERRED_ONCE] = (connection) => {

@@ -30,8 +30,7 @@ export async function lockDirectory(directory: string): Promise<() => Promise<vo
     for (const name of await readdir(directory)) {
       if (!name.startsWith(PREFIX) || name === own) continue;
       if (await isInUse(join(base, name))) {
-        const advice =
-          "The directory is in use by another program, or by another replicated state in this program.";
+        const advice = "The directory is in use by another program, or by another store in this program.";
         throw new CsError("CS_ERR_BUSY", `storage ${directory}`, { advice });
       }
       await rm(join(directory, name), { force: true });

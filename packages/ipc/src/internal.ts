@@ -1,10 +1,13 @@
 // For the other packages of this project. Any release may change these.
 export { replaceFile, replaceFileSync, syncDirectory, writeNewFile } from "./atomic-write.ts";
 export { lockDirectory } from "./directory-lock.ts";
+export { processExists, processName } from "./processes.ts";
 export { type ConnectionCounters, newConnectionCounters } from "./protocol/connection.ts";
 export { CS_OK, type CsErrorCode, type CsErrorName, csErrorCode } from "./protocol/cs-error.ts";
 export { BacklogLimit } from "./server/backlog-limit.ts";
 export { ConnectionLimit } from "./server/limits.ts";
+export { startThread } from "./start-thread.ts";
+export { ringLoop } from "./transports/node-loop.ts";
 export { connectPort, type PortServer, servePorts } from "./transports/port/port-transport.ts";
 export { isAddressServed } from "./transports/stream/address.ts";
 export { AddressInUseError } from "./transports/stream/listen.ts";

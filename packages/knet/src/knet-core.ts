@@ -537,7 +537,7 @@ export class KnetCore {
     this.#logMtu();
     this.#eachLink((link) => {
       // Answers that arrived while the process was paused have not been read yet.
-      if (pauseMs > TICK_MS) link.extendTimeouts(pauseMs);
+      if (pauseMs > TICK_MS) link.extendTimeouts(pauseMs, nowMs);
       if (link.isLost(nowMs)) this.#linkDown(link);
       this.#changeMtu(link, () => link.mtu.judgeProbe());
       const hasPinged = link.answers && this.#probe(link, nowMs);

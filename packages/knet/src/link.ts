@@ -208,9 +208,12 @@ export class Link {
     return this.#answeredMs >= 0 && nowMs - this.#answeredMs >= timeoutMs;
   }
 
-  /** Extends the timeout by `pauseMs`, during which this process was paused and could not receive answers. */
-  extendTimeouts(pauseMs: number): void {
-    if (this.#answeredMs >= 0) this.#answeredMs += pauseMs;
+  /**
+   * Extends the timeout by `pauseMs`, during which this process was paused and could not receive answers. An answer that
+   * has been read since then has already restarted it.
+   */
+  extendTimeouts(pauseMs: number, nowMs: number): void {
+    if (this.#answeredMs >= 0) this.#answeredMs = Math.min(nowMs, this.#answeredMs + pauseMs);
   }
 
   /** Marks the link as up. */

@@ -280,6 +280,19 @@ describe("links", () => {
     expect(network.host(1).log).toEqual([]);
   });
 
+  it("go down within their timeout if they have failed during a pause of this process", () => {
+    const network = connected(2, 1);
+    const { core, reachable } = network.host(1);
+    // The answer to this ping is read after the pause, before the next tick.
+    core.checkLinks(2);
+    network.host(1).paused = true;
+    network.run(10);
+    network.links[0]!.cut = true;
+    network.run(20_000);
+    network.host(1).paused = false;
+    expect(network.until(() => !reachable.has(2))).toBeLessThan(2000);
+  });
+
   it("stay up when a host is so busy that it answers late", () => {
     // These are the times for a token timeout of one second.
     const times = { pingIntervalMs: 250, pongTimeoutMs: 500 };

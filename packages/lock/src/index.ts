@@ -2,8 +2,7 @@ import { CsError, type ServiceClient, type ServicePackage } from "@corosync/serv
 import { LockEngine } from "./lock-engine.ts";
 import { type AcquireOptions, type Lock, Locks } from "./locks.ts";
 
-export type { Clock } from "./lease.ts";
-export { defaultLeaseMs } from "./lock-leases.ts";
+export type { Clock } from "./clock.ts";
 export { type AcquireOptions, type Lock, Locks } from "./locks.ts";
 
 /**

@@ -1,78 +1,109 @@
 import { nodeKey } from "@corosync/icmap";
-import type { ServiceHost } from "@corosync/service";
-import { CLAIMS_MAX, keyOf } from "./lock-table.ts";
-import type { LockMessage } from "./protocol.ts";
+import type { OutgoingMessage, ServiceHost } from "@corosync/service";
+import { CLAIMS_MAX, type Claim, encode, type LockMessage, MESSAGE } from "./protocol.ts";
 
 /** The time to exclude a silent node if the map has no timeouts: a little more than the defaults for three nodes. */
 const EXCLUSION_MS = 8500;
+/** Longer than any lease, and the most that a message can say. */
+const ALWAYS_MS = 2 ** 32 - 1;
+const OPEN_KEY = "nodelist.open";
 
-/**
- * Returns the length of a lease without `lease_timeout`, in ms. It must outlast the time for which the ring stands still
- * when another node falls silent.
- */
-export function defaultLeaseMs({ map }: ServiceHost): number {
+/** Returns the default length of a lease, in ms. It outlasts the time for which a silent node stalls the ring. */
+function defaultLeaseMs({ map }: ServiceHost): number {
   const read = (key: string) => map.number(`runtime.config.totem.${key}`, "u32") ?? 0;
   const exclusionMs = map.number("totem.failure_timeout", "u32") || read("token") + read("consensus");
   return Math.ceil(1.5 * (exclusionMs || EXCLUSION_MS) + 1000);
 }
 
 /**
- * The leases that this node has confirmed. It confirms no other holder of a lock until the lease is released or has run
- * out. Any two quorate rings have a node in common, so two leases cannot overlap, however long a holder's engine hangs.
+ * The leases that may still last, as far as this node knows. Each quorate ring has a node in common with the one before,
+ * and the members of a new ring tell each other what they know, so every member of a quorate ring knows them all.
  */
 export class LeaseTable {
-  /** By the name of the lock, in the order of the last renewals. */
-  readonly #leases = new Map<string, Readonly<{ holder: string; token: bigint; endMs: number }>>();
-  readonly #names = new Map<string, string>();
-  readonly #startMs: number;
+  /** The members of the ring. */
+  members: readonly number[] = [];
+  /** For each node, when the last lease of its programs ends. */
+  readonly #nodes = new Map<number, number>();
+  /** By the name of a lock, the lease of a holder that may not know that it has lost it. Token 0 stands for several. */
+  readonly #former = new Map<string, Readonly<{ token: bigint; endMs: number }>>();
+  /** Leases that were confirmed before this time may have been forgotten. */
+  #knownSinceMs: number;
+  #longestMs = 0;
 
-  constructor(readonly host: ServiceHost) {
-    this.#startMs = host.nowMs();
+  constructor(
+    readonly host: ServiceHost,
+    readonly configuredMs: number | undefined,
+  ) {
+    this.#knownSinceMs = host.nowMs();
   }
 
-  /**
-   * @param ownLeaseMs the length of the leases that this node grants
-   * @returns 0 if the lease is confirmed, and else for how long another one may still last
-   */
-  renew(nodeId: number, renewal: LockMessage, members: readonly number[], ownLeaseMs: number): number {
-    const { name, token, durationMs, flag } = renewal;
-    const nowMs = this.host.nowMs();
-    for (const [oldest, { endMs }] of this.#leases)
-      if (endMs <= nowMs) this.#delete(oldest);
-      else break;
-    const known = this.#leases.get(name);
-    if (known !== undefined && known.token !== token && known.endMs > nowMs)
-      return Math.ceil(known.endMs - nowMs);
-    if (known === undefined && this.#leases.size >= CLAIMS_MAX) return ownLeaseMs;
-    // This node has forgotten what it confirmed before it started, and a holder may be on a node that is away.
-    const forgottenMs = this.#startMs + ownLeaseMs - nowMs;
-    if (flag === 1 && forgottenMs > 0 && !this.#hasAllNodes(members)) return Math.ceil(forgottenMs);
-    const holder = keyOf(nodeId, renewal);
-    this.#delete(name);
-    this.#leases.set(name, { holder, token, endMs: nowMs + durationMs });
-    this.#names.set(holder, name);
-    return 0;
+  /** The length of the leases that this node confirms. */
+  get ownMs(): number {
+    return this.configuredMs ?? defaultLeaseMs(this.host);
   }
 
-  /** Ends the lease of a request that has been released. */
-  end(nodeId: number, release: LockMessage): void {
-    const name = this.#names.get(keyOf(nodeId, release));
-    if (name !== undefined) this.#delete(name);
+  leftMs(nodeId: number): number {
+    return this.#until(this.#nodes.get(nodeId));
   }
 
-  #delete(name: string): void {
-    const holder = this.#leases.get(name)?.holder ?? "";
-    // A node that has restarted uses the same numbers again.
-    if (this.#names.get(holder) === name) this.#names.delete(holder);
-    this.#leases.delete(name);
+  /** For how long another holder of the lock may still have a lease. */
+  waitMs({ name, token }: Claim): number {
+    const former = this.#former.get(name);
+    const formerMs = former?.token === token ? 0 : this.#until(former?.endMs);
+    return Math.max(formerMs, this.#until(this.#knownSinceMs + this.#longestMs));
   }
 
-  #hasAllNodes(members: readonly number[]): boolean {
+  extend(nodeId: number, durationMs: number): void {
+    this.#nodes.set(nodeId, this.host.nowMs() + Math.max(durationMs, this.leftMs(nodeId)));
+  }
+
+  /** Keeps others from a lock that its holder has not released. Later renewals of that holder do not prolong this. */
+  reserve({ name, token, durationMs }: LockMessage): void {
+    if (durationMs === 0) return;
+    const known = this.#former.get(name);
+    const knownMs = this.#until(known?.endMs);
+    const endMs = this.host.nowMs() + Math.max(durationMs, knownMs);
+    if (this.#former.size >= CLAIMS_MAX) this.#knownSinceMs = this.host.nowMs();
+    else this.#former.set(name, { token: knownMs === 0 || known!.token === token ? token : 0n, endMs });
+  }
+
+  released({ name, token }: LockMessage): void {
+    if (token !== 0n && this.#former.get(name)?.token === token) this.#former.delete(name);
+  }
+
+  /** Returns the messages that pass the leases of former holders on to the members of a new ring. */
+  report(): OutgoingMessage[] {
+    for (const nodeId of this.#nodes.keys()) if (this.leftMs(nodeId) === 0) this.#nodes.delete(nodeId);
+    for (const [name, { endMs }] of this.#former) if (this.#until(endMs) === 0) this.#former.delete(name);
+    return [...this.#former].map(([name, { token, endMs }]) => ({
+      fn: MESSAGE.lease,
+      message: () => encode({ name, token, durationMs: this.#until(endMs) }),
+    }));
+  }
+
+  get knownForMs(): number {
+    return Math.min(Math.floor(this.host.nowMs() - this.#knownSinceMs), ALWAYS_MS);
+  }
+
+  /** Takes over what the members of a new ring may have forgotten. It does not matter if no holder can be away. */
+  merge(states: readonly LockMessage[]): void {
+    const intact = states.filter(({ isIntact }) => isIntact === 1);
+    const knownMs = (intact.length > 0 ? intact : states).map(({ knownForMs }) => knownForMs);
+    this.#knownSinceMs = this.host.nowMs() - Math.min(ALWAYS_MS, ...(this.#hasAllNodes() ? [] : knownMs));
+    this.#longestMs = Math.max(...states.map(({ durationMs }) => durationMs));
+  }
+
+  #until(endMs = Number.NEGATIVE_INFINITY): number {
+    return Math.min(Math.max(0, Math.ceil(endMs - this.host.nowMs())), ALWAYS_MS);
+  }
+
+  #hasAllNodes(): boolean {
+    const { map } = this.host;
     for (let at = 0; ; at++) {
-      const nodeId = this.host.map.number(nodeKey(at, "nodeid"), "u32");
-      // Without a nodelist, or with a listed node that has no id, any node may be away.
-      if (nodeId === undefined) return at > 0 && !this.host.map.has(nodeKey(at, "ring0_addr"));
-      if (!members.includes(nodeId)) return false;
+      const nodeId = map.number(nodeKey(at, "nodeid"), "u32");
+      // Any node may be away if there is no nodelist, if a listed node has no id, or if unlisted nodes can join.
+      if (nodeId === undefined) return at > 0 && !map.has(nodeKey(at, "ring0_addr")) && !map.has(OPEN_KEY);
+      if (!this.members.includes(nodeId)) return false;
     }
   }
 }

@@ -2,25 +2,21 @@ import { CodecError, invariantViolated } from "@corosync/codec";
 import { nodeKey } from "@corosync/icmap";
 import type { ServiceHost, SyncCallbacks, SyncStart } from "@corosync/service";
 import { multicastAll, type OutgoingMessage } from "@corosync/service";
-import { encode, type LockMessage, MESSAGE } from "./protocol.ts";
+import type { LeaseTable } from "./lock-leases.ts";
+import { CLAIMS_MAX, type Claim, encode, type LockMessage, MESSAGE } from "./protocol.ts";
 
-/** A lock request that the ring has delivered. */
-export type Claim = LockMessage & { readonly nodeId: number };
-
-/** The limit on claims in a ring, far above normal use. A claim beyond it is lost at once. */
-export const CLAIMS_MAX = 100_000;
 /** Both halves of a two_node cluster grant locks, so a token's low bits identify which side granted it. */
 const SIDES = 64n;
 /** This side and the next are reserved for the halves of a cluster of two nodes. */
 const FIRST_HALF = 61;
-export const keyOf = (nodeId: number, { client, number }: LockMessage) => `${nodeId}/${client}/${number}`;
+const keyOf = (nodeId: number, { client, number }: LockMessage) => `${nodeId}/${client}/${number}`;
 const max = (a: bigint, b: bigint) => (a > b ? a : b);
 
 /**
  * Returns the low bits of a ring's tokens. Node ids do not fit there, so each half of a cluster of two takes its rank
  * in the nodelist. Larger rings do not use the nodelist, because their members must agree even if their files differ.
  */
-function sideOf(members: readonly number[], { map }: ServiceHost): number {
+function sideOf({ members, host: { map } }: LeaseTable): number {
   const first = members[0]!;
   const [a, b, third] = [0, 1, 2].map((at) => map.number(nodeKey(at, "nodeid"), "u32"));
   if (members.length > 1 || a === undefined || b === undefined || third !== undefined)
@@ -33,10 +29,6 @@ function sideOf(members: readonly number[], { map }: ServiceHost): number {
  * changes, the table is rebuilt from each member's report of its own clients.
  */
 export class LockTable implements SyncCallbacks {
-  /** Whether this node last announced that it is quorate. */
-  announcedQuorate = false;
-  /** The members of the ring. */
-  members: readonly number[] = [];
   readonly #claims = new Map<string, Claim>();
   /** The queue of claims for each lock. Only the first claim can hold the lock. */
   readonly #queues = new Map<string, Set<Claim>>();
@@ -44,8 +36,9 @@ export class LockTable implements SyncCallbacks {
   #counter = 0n;
   #lastToken = 0n;
   #granting = false;
+  /** 1 while all members of a ring that granted locks have stayed together, so that no other ring can have done so. */
+  #isIntact = 0;
   #ring = 0n;
-  #side = 0n;
   /** The last ring in which this node could see locks granted. */
   #lastGrantingRing = 0n;
   /** The latest state that each member has sent in this ring. */
@@ -55,7 +48,7 @@ export class LockTable implements SyncCallbacks {
 
   /** @param changed called when a claim gets its lock, or is lost and removed from the table */
   constructor(
-    readonly engine: { readonly host: ServiceHost },
+    readonly engine: { readonly host: ServiceHost; readonly leases: LeaseTable },
     readonly changed: (claim: Claim, event: "granted" | "lost") => void,
   ) {}
 
@@ -67,11 +60,7 @@ export class LockTable implements SyncCallbacks {
   acquired(nodeId: number, message: LockMessage): void {
     const key = keyOf(nodeId, message);
     if (message.name === "" || this.#claims.has(key))
-      throw new CodecError(
-        "lock acquire",
-        "number",
-        `claim ${key} for "${message.name}" already exists or has no name`,
-      );
+      throw new CodecError("lock acquire", "number", `claim ${key} already exists or has no name`);
     const claim = { ...message, nodeId, ticket: ++this.#counter, token: 0n };
     this.#insert(claim);
     this.#grant(claim.name);
@@ -82,6 +71,7 @@ export class LockTable implements SyncCallbacks {
 
   /** Removes a claim, if it exists, which may pass the lock to the next in the queue. */
   released(nodeId: number, message: LockMessage): void {
+    this.engine.leases.released(message);
     const key = keyOf(nodeId, message);
     const claim = this.#claims.get(key);
     if (claim === undefined) return;
@@ -96,6 +86,7 @@ export class LockTable implements SyncCallbacks {
     if (claim.name === "") throw new CodecError("lock claim", "name", "is empty");
     if (claim.ring !== this.#ring || this.#reported.size >= CLAIMS_MAX) return;
     this.#reported.set(keyOf(nodeId, claim), { ...claim, nodeId });
+    this.engine.leases.extend(nodeId, claim.durationMs);
   }
 
   stated(nodeId: number, state: LockMessage): void {
@@ -107,30 +98,40 @@ export class LockTable implements SyncCallbacks {
 
   /** The message in which this node reports its state. */
   state(): Uint8Array {
-    this.announcedQuorate = this.engine.host.quorum.quorate;
-    const flag = this.announcedQuorate ? 1 : 0;
-    return encode({ ring: this.#ring, flag, ticket: this.#lastGrantingRing, token: this.#counter * SIDES });
+    const { host, leases } = this.engine;
+    const table = { ring: this.#ring, ticket: this.#lastGrantingRing, token: this.#counter * SIDES };
+    const known = { isIntact: this.#isIntact, knownForMs: leases.knownForMs, durationMs: leases.ownMs };
+    return encode({ ...table, ...known, flag: Number(host.quorum.quorate) });
   }
 
   /** Locks are held and granted while all members say that they are quorate. */
   decide(): void {
-    this.#granting = this.members.every((nodeId) => this.#states.get(nodeId)?.flag === 1);
+    this.#granting = this.engine.leases.members.every((nodeId) => this.#states.get(nodeId)?.flag === 1);
+    this.#isIntact = Number(this.#granting);
     if (this.#granting) this.#lastGrantingRing = this.#ring;
     else this.#rebuild([...this.#claims.values()], () => false);
     for (const name of this.#queues.keys()) this.#grant(name);
   }
 
+  /** The holders on nodes that have left keep their locks until their leases end. */
+  remain(members: readonly number[]): void {
+    if (this.engine.leases.members.some((nodeId) => !members.includes(nodeId))) this.#isIntact = 0;
+    for (const claim of this.#claims.values()) if (!members.includes(claim.nodeId)) this.#reserve(claim);
+  }
+
   init({ members, ringId }: SyncStart): void {
-    const ring = BigInt(ringId.sequence);
-    this.#ring = ring;
-    this.members = members;
-    this.#side = BigInt(sideOf(members, this.engine.host));
+    const { host, leases } = this.engine;
+    this.#ring = BigInt(ringId.sequence);
+    leases.members = members;
     this.#states.clear();
     this.#reported.clear();
     // Ring sequences grow in steps of four, and every member writes them to disk before the ring forms.
-    this.#counter = max(this.#counter, (ring / 4n) << 24n);
-    const own = [...this.#claims.values()].filter(({ nodeId }) => nodeId === this.engine.host.nodeId);
-    this.#unsent = own.map((claim) => ({ fn: MESSAGE.claim, message: () => encode({ ...claim, ring }) }));
+    this.#counter = max(this.#counter, (this.#ring / 4n) << 24n);
+    this.#unsent = leases.report();
+    for (const claim of this.#claims.values()) {
+      const message = () => encode({ ...claim, ring: this.#ring, durationMs: leases.leftMs(host.nodeId) });
+      if (claim.nodeId === host.nodeId) this.#unsent.push({ fn: MESSAGE.claim, message });
+    }
     this.#unsent.push({ fn: MESSAGE.state, message: () => this.state() });
   }
 
@@ -141,6 +142,8 @@ export class LockTable implements SyncCallbacks {
   /** Holders whose nodes missed the last ring that granted locks lose them, since others may hold them now. */
   activate(): void {
     const last = [...this.#states.values()].map(({ ticket }) => ticket).reduce(max, 0n);
+    this.#lastGrantingRing = last;
+    this.engine.leases.merge([...this.#states.values()]);
     this.#rebuild([...this.#reported.values()], ({ nodeId }) => this.#states.get(nodeId)?.ticket === last);
   }
 
@@ -154,7 +157,13 @@ export class LockTable implements SyncCallbacks {
     claims.sort((a, b) => Number(b.token - a.token) || Number(a.ticket - b.ticket));
     for (const claim of claims)
       if (claim.token === 0n || (valid(claim) && !this.#queues.has(claim.name))) this.#insert(claim);
+      else this.#reserve(claim);
     for (const [key, claim] of before) if (!this.#claims.has(key)) this.changed(claim, "lost");
+  }
+
+  #reserve(claim: Claim): void {
+    const { leases } = this.engine;
+    if (claim.token !== 0n) leases.reserve({ ...claim, durationMs: leases.leftMs(claim.nodeId) });
   }
 
   #insert(claim: Claim): void {
@@ -171,7 +180,7 @@ export class LockTable implements SyncCallbacks {
     if (!this.#granting || this.engine.host.synchronizing) return;
     const [first] = this.queue(name);
     if (first === undefined || first.token !== 0n) return;
-    first.token = ++this.#counter * SIDES + this.#side;
+    first.token = ++this.#counter * SIDES + BigInt(sideOf(this.engine.leases));
     if (first.token <= this.#lastToken)
       invariantViolated(`token ${first.token} is granted after ${this.#lastToken}`);
     this.#lastToken = first.token;

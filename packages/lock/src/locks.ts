@@ -1,10 +1,12 @@
-import type { ServiceConnector } from "@corosync/service";
+import type { ClientConnection, ServiceConnector } from "@corosync/service";
 import { abortable, ask, CsError, SharedConnection, whenAborted } from "@corosync/service";
-import { type Clock, Lease, SYSTEM_CLOCK } from "./lease.ts";
+import { type Clock, SYSTEM_CLOCK } from "./clock.ts";
 import { decode, EVENT, encode, type LockMessage, REQUEST } from "./protocol.ts";
 
 /** The longest delay of a Node timer, about 24 days. A timer with a longer one expires at once. */
 const TIMER_MAX_MS = 2 ** 31 - 1;
+/** The program ends its lease at this share of its length, so that clocks may differ in speed and timers may be late. */
+const USED_SHARE = 0.9;
 
 /** A lock that this program holds. It is renewed in the background, as long as the program's event loop runs. */
 export interface Lock extends AsyncDisposable {
@@ -29,15 +31,19 @@ export interface AcquireOptions {
   readonly signal?: AbortSignal;
 }
 
+/** `loss` aborts when the wait fails for any reason or, later, when the lock is lost. */
+type Request = { name: string; loss: AbortController; grant(token: bigint): void; isGranted?: true };
+
 /**
- * Locks that only one program in the cluster can hold at a time. A program loses its locks with its
- * connection to the service.
+ * Locks that only one program in the cluster can hold at a time. They share one lease, and a program loses them all
+ * with that lease or with its connection to the service.
  */
 export class Locks {
   readonly #connection: SharedConnection;
-  /** The requests that have not been released or lost yet. */
-  readonly #leases = new Map<number, Lease>();
+  /** The requests that have not been released yet. */
+  readonly #requests = new Map<number, Request>();
   readonly #clock: Clock;
+  #lease = { durationMs: 0, endMs: 0, stopTimer: () => {} };
   #lastNumber = 0;
 
   /** @param clock only simulations pass one */
@@ -45,10 +51,11 @@ export class Locks {
     this.#clock = clock;
     this.#connection = new SharedConnection(connector, {
       resume: async (connection) => {
-        connection.onEvent = (event) => this.#handleEvent(event.copy());
+        connection.onEvent = (event) => this.#handle(decode(event.copy()), connection);
       },
       lost: (reason) => {
-        for (const number of [...this.#leases.keys()]) this.#lose(number, reason);
+        this.#lease.stopTimer();
+        for (const { loss } of this.#requests.values()) loss.abort(reason);
       },
     });
   }
@@ -81,39 +88,37 @@ export class Locks {
 
   async #request(name: string, flag: 0 | 1, { signal, waitMs = Infinity }: AcquireOptions): Promise<Lock> {
     signal?.throwIfAborted();
-    const lease = new Lease(name, this.#clock, flag === 1);
-    const expire = () => lease.lose(new CsError("CS_ERR_TIMEOUT", `lock ${name}`));
+    const loss = new AbortController();
+    const expire = () => loss.abort(new CsError("CS_ERR_TIMEOUT", `lock ${name}`));
     const stopTimer = waitMs > TIMER_MAX_MS ? undefined : this.#clock.setTimer(waitMs, expire);
-    const forget = whenAborted(signal, () => lease.lose(signal?.reason));
+    const forget = whenAborted(signal, () => loss.abort(signal?.reason));
     try {
-      const connection = await this.#connection.get(lease.signal);
+      const connection = await this.#connection.get(loss.signal);
       const number = ++this.#lastNumber >>> 0;
-      const send = (fields: Partial<LockMessage>) =>
-        connection.request(encode({ ...fields, number })).then(ignore, ignore);
-      const sendRelease = async () => {
-        if (this.#leases.delete(number)) await send({ id: REQUEST.release });
-      };
-      this.#leases.set(number, lease);
+      const granted = new Promise<bigint>((grant) => this.#requests.set(number, { name, loss, grant }));
+      const leave = async () =>
+        this.#requests.delete(number) && send(connection, REQUEST.release, { number });
       // The program's own listeners run first.
-      whenAborted(lease.signal, () => queueMicrotask(sendRelease));
-      lease.sendRenewal = (fields) => void send({ ...fields, id: REQUEST.renew });
-      const request = encode({ id: REQUEST.acquire, number, flag, name });
-      await ask(connection, request, `lock ${name}`, lease.signal);
-      const token = await abortable(lease.begun, lease.signal);
-      lease.signal.throwIfAborted();
-      const release = () => lease.end(sendRelease());
+      whenAborted(loss.signal, () => queueMicrotask(leave));
+      await ask(connection, encode({ id: REQUEST.acquire, number, flag, name }), `lock ${name}`, loss.signal);
+      const token = await abortable(granted, loss.signal);
+      loss.signal.throwIfAborted();
+      const isHeld = () => this.#requests.has(number) && !loss.signal.aborted && this.#hasLease;
+      // This does not wait for an engine that hangs.
+      const limit = (done: () => void) => this.#clock.setTimer(this.#lease.durationMs, done);
+      const release = () => new Promise<void>((done) => leave().then(limit(done)).then(done));
       return {
         name,
         token,
-        signal: lease.signal,
+        signal: loss.signal,
         get held() {
-          return lease.isHeld;
+          return isHeld();
         },
         release,
         [Symbol.asyncDispose]: release,
       };
     } catch (error) {
-      lease.lose(error);
+      loss.abort(error);
       throw error;
     } finally {
       stopTimer?.();
@@ -121,19 +126,35 @@ export class Locks {
     }
   }
 
-  #handleEvent(event: Uint8Array): void {
-    const { id, number, token, ticket, durationMs } = decode(event);
-    if (id === EVENT.granted) this.#leases.get(number)?.granted(token, durationMs);
-    else if (id === EVENT.renewed) this.#leases.get(number)?.renewed(Number(ticket), durationMs);
-    else if (token === 0n) this.#lose(number, new CsError("CS_ERR_BUSY", "lock"));
-    else this.#leases.get(number)?.lose(new CsError("CS_ERR_INTERRUPT", "lock"));
+  get #hasLease(): boolean {
+    return this.#clock.nowMs() < this.#lease.endMs;
   }
 
-  #lose(number: number, reason: CsError): void {
-    const lease = this.#leases.get(number);
-    this.#leases.delete(number);
-    lease?.lose(reason);
+  #handle(event: LockMessage, connection: ClientConnection): void {
+    const { id, number, token, ticket, durationMs } = event;
+    const request = this.#requests.get(number);
+    const nowMs = this.#clock.nowMs();
+    if (id === EVENT.due) void send(connection, REQUEST.renew, { ticket: BigInt(Math.floor(nowMs)) });
+    else if (id === EVENT.renewed) {
+      if (!this.#hasLease) this.#expire();
+      this.#lease.stopTimer();
+      // The lease counts from the moment at which this program asked, which is before any node confirmed.
+      const endMs = Number(ticket) + USED_SHARE * durationMs;
+      const stopTimer = this.#clock.setTimer(Math.max(0, endMs - nowMs), () => this.#expire());
+      this.#lease = { durationMs, endMs, stopTimer };
+    } else if (request !== undefined && id === EVENT.granted && this.#hasLease) {
+      request.isGranted = true;
+      request.grant(token);
+    } else request?.loss.abort(new CsError(token ? "CS_ERR_INTERRUPT" : "CS_ERR_BUSY", "lock"));
+  }
+
+  #expire(): void {
+    const advice = `Its lease of ${this.#lease.durationMs} ms was not renewed in time: this program, its engine or the ring hung.`;
+    for (const { name, loss, isGranted } of this.#requests.values())
+      if (isGranted) loss.abort(new CsError("CS_ERR_TIMEOUT", `lock ${name}`, { advice }));
   }
 }
 
-function ignore(): void {}
+/** A broken connection is reported on its own. */
+const send = (connection: ClientConnection, id: number, fields: Partial<LockMessage>) =>
+  connection.request(encode({ ...fields, id })).catch(() => undefined);

@@ -1,62 +1,123 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { type Clock, type Lock, Locks, service } from "@corosync/lock";
+import { ByteSpan } from "@corosync/codec";
+import { type AcquireOptions, type Clock, type Lock, Locks, service } from "@corosync/lock";
+import type { ServiceConnector } from "@corosync/service";
 import { TestConnector, TestNode } from "@corosync/service/testing";
-import { beforeEach, expect, it } from "vitest";
-import { LockCluster } from "./lock-cluster.ts";
+import { beforeEach, describe, expect, it, vi } from "vitest";
+import { REQUEST } from "../src/protocol.ts";
+import { LEASE_MS, LockCluster, LockNode } from "./lock-cluster.ts";
 
-/** The default without any timeouts in the map. */
-const LEASE_MS = 13_750;
 const STEP_MS = 250;
+const RENEWAL_MS = LEASE_MS / 5;
 
 let cluster: LockCluster;
 /** The engines and the programs that do nothing at present. */
 let hanging: Set<object>;
 let programs: Program[];
 
-/** A program with a clock of its own. */
+/** A program with a clock of its own, which asks for the lock "a". */
 class Program implements Clock {
   readonly timers = new TestNode();
+  readonly connector: TestConnector;
   readonly locks: Locks;
-  lock: Lock | null = null;
+  readonly granted: Lock[] = [];
+  readonly errors: unknown[] = [];
+  readonly #unread: (() => void)[] = [];
 
-  constructor(nodeId: number) {
-    this.locks = new Locks(new TestConnector(cluster.node(nodeId).engine), this);
+  constructor(nodeId: number, names = ["a"]) {
+    const connector = new TestConnector(cluster.node(nodeId).engine);
+    this.connector = connector;
+    const session: ServiceConnector["session"] = (handler) =>
+      connector.session({
+        ended: (error) => handler.ended(error),
+        resume: async (connection, signal) => {
+          await handler.resume(connection, signal);
+          const onEvent = connection.onEvent!;
+          connection.onEvent = (event) => {
+            const copy = new ByteSpan(event.copy());
+            this.#unread.push(() => onEvent(copy));
+            this.read();
+          };
+        },
+      });
+    this.locks = new Locks({ session, shared: () => connector.shared() }, this);
     programs.push(this);
-    this.locks.acquire("a").then(
-      (lock) => {
-        this.lock = lock;
-      },
-      () => undefined,
+    for (const name of names) this.acquire(name);
+  }
+
+  get lock(): Lock | null {
+    return this.granted[0] ?? null;
+  }
+
+  get held(): string[] {
+    return this.granted.filter(({ held }) => held).map(({ name }) => name);
+  }
+
+  acquire(name: string, options?: AcquireOptions): void {
+    this.locks.acquire(name, options).then(
+      (lock) => this.granted.push(lock),
+      (error) => this.errors.push(error),
     );
   }
 
-  nowMs = () => this.timers.nowMs;
+  read(): void {
+    if (!hanging.has(this)) for (const handle of this.#unread.splice(0)) handle();
+  }
 
-  setTimer(ms: number, expired: () => void): () => void {
-    const timer = { ms, atMs: this.timers.nowMs + ms, expired };
-    this.timers.timers.push(timer);
-    return () => {
-      this.timers.timers = this.timers.timers.filter((other) => other !== timer);
-    };
+  nowMs = () => this.timers.nowMs;
+  setTimer = (ms: number, expired: () => void) => this.timers.setTimer(ms, expired);
+}
+
+function requireOneHolder(): void {
+  const held = programs.flatMap((program) => program.held);
+  if (new Set(held).size < held.length) throw new Error("two programs hold the same lock");
+}
+
+/** Delivers what is under way. */
+async function exchange(): Promise<void> {
+  const nodes = [...cluster.nodes.values()].filter((node) => !hanging.has(node));
+  for (let quiet = 0; quiet < 12; quiet++) {
+    for (const program of programs) program.read();
+    await nextTurn();
+    while (nodes.filter((node) => cluster.step(node)).length > 0) quiet = 0;
+  }
+  requireOneHolder();
+}
+
+async function pass(ms: number): Promise<void> {
+  await exchange();
+  for (let passed = 0; passed < ms; passed += STEP_MS) {
+    const clocks = [
+      ...programs.map((p) => [p, p.timers] as const),
+      ...[...cluster.nodes.values()].map((n) => [n, n] as const),
+    ];
+    const isDue = clocks.some(
+      ([part, { timers, nowMs }]) => !hanging.has(part) && timers.some(({ atMs }) => atMs <= nowMs + STEP_MS),
+    );
+    for (const [part, timers] of clocks)
+      if (hanging.has(part)) timers.nowMs += STEP_MS;
+      else timers.pass(STEP_MS);
+    if (isDue) await exchange();
   }
 }
 
-/** Lets time pass, and checks at each step that no two programs hold the lock. */
-async function pass(ms: number): Promise<void> {
-  for (let passed = 0; passed < ms; passed += STEP_MS) {
-    const nodes = [...cluster.nodes.values()];
-    for (const [part, timers] of [
-      ...programs.map((p) => [p, p.timers] as const),
-      ...nodes.map((n) => [n, n] as const),
-    ])
-      if (hanging.has(part)) timers.nowMs += STEP_MS;
-      else timers.pass(STEP_MS);
-    for (let round = 0; round < 10; round++) {
-      await nextTurn();
-      while (nodes.filter((node) => !hanging.has(node) && cluster.step(node)).length > 0);
-    }
-    expect(programs.filter(({ lock }) => lock?.held).length).toBeLessThan(2);
-  }
+async function form(...rings: number[][]): Promise<void> {
+  cluster.form(...rings);
+  await exchange();
+}
+
+/** Checks that a program gets its lock after this time, and not a step earlier. */
+async function expectGrantAfter(program: Program, ms: number): Promise<void> {
+  await pass(ms - STEP_MS);
+  expect(program.held).toEqual([]);
+  await pass(STEP_MS);
+  expect(program.held).toEqual(["a"]);
+}
+
+async function tryAcquire(nodeId: number, name: string): Promise<boolean | null | "waits"> {
+  const tried = new Program(nodeId, []).locks.tryAcquire(name).then((lock) => lock?.held ?? null);
+  await exchange();
+  return await Promise.race([tried, "waits" as const]);
 }
 
 beforeEach(() => {
@@ -67,71 +128,330 @@ beforeEach(() => {
   cluster.settle();
 });
 
+/** The holder has just renewed its lease when this resolves. */
 async function holderAndCandidate(): Promise<[Program, Program]> {
   const holder = new Program(1);
-  await pass(1000);
+  await exchange();
   const candidate = new Program(2);
-  await pass(2 * LEASE_MS);
-  expect([holder.lock?.held, candidate.lock]).toEqual([true, null]);
+  await pass(LEASE_MS);
+  expect([holder.held, candidate.held]).toEqual([["a"], []]);
   return [holder, candidate];
 }
 
-it("ends the lease of a holder whose engine hangs before its successor begins, however soon it is excluded", async () => {
-  const [holder, candidate] = await holderAndCandidate();
-  hanging.add(cluster.node(1));
-  cluster.form([2, 3]);
-  await pass(LEASE_MS + 1000);
-  expect(holder.lock!.signal.reason).toMatchObject({ code: "CS_ERR_TIMEOUT" });
-  expect(candidate.lock?.held).toBe(true);
-  expect(candidate.lock!.token).toBeGreaterThan(holder.lock!.token);
-});
-
-it.each([[[1, 2, 3]], [[]]])(
-  "waits for the old lease after the only node that knew of it has restarted with the nodelist %j",
-  async (nodelist) => {
-    cluster.form([1, 2], [3]);
-    const holder = new Program(1);
-    await pass(2 * LEASE_MS);
-    expect(holder.lock?.held).toBe(true);
+describe("a lease", () => {
+  it("ends before the successor begins when the holder's engine hangs, however soon it is excluded", async () => {
+    const [holder, candidate] = await holderAndCandidate();
     hanging.add(cluster.node(1));
-    cluster.restart(2);
-    const { map } = cluster.node(2);
-    for (const at of [0, 1, 2]) map.delete(`nodelist.node.${at}.nodeid`);
-    for (const nodeId of nodelist) map.setNumber(`nodelist.node.${nodeId - 1}.nodeid`, "u32", nodeId);
-    cluster.form([2, 3]);
+    await form([2, 3]);
+    await pass(0.9 * LEASE_MS - STEP_MS);
+    expect(holder.held).toEqual(["a"]);
     await pass(STEP_MS);
-    const candidate = new Program(3);
-    await pass(LEASE_MS + 1000);
-    expect(candidate.lock?.held).toBe(true);
-  },
-);
+    expect(holder.lock!.signal.reason).toMatchObject({
+      code: "CS_ERR_TIMEOUT",
+      message: expect.stringMatching(/^lock a.*Its lease of 13750 ms was not renewed/s),
+    });
+    await expectGrantAfter(candidate, 1250);
+    expect(candidate.lock!.token).toBeGreaterThan(holder.lock!.token);
+  });
 
-it("replaces a hanging holder, which detects the loss as soon as it resumes", async () => {
-  const [holder, candidate] = await holderAndCandidate();
-  hanging.add(holder);
-  await pass(LEASE_MS + 1000);
-  expect([holder.lock!.held, candidate.lock?.held]).toEqual([false, true]);
+  it("ends when the program hangs, which sees that as soon as it resumes", async () => {
+    const [holder, candidate] = await holderAndCandidate();
+    hanging.add(holder);
+    await expectGrantAfter(candidate, LEASE_MS);
+    expect([holder.lock!.held, holder.lock!.signal.aborted]).toEqual([false, false]);
+    hanging.clear();
+    holder.acquire("b");
+    await exchange();
+    expect([holder.lock!.signal.aborted, holder.held]).toEqual([true, ["b"]]);
+  });
+
+  it("lasts while the ring is stalled until another node is excluded", async () => {
+    const [holder] = await holderAndCandidate();
+    hanging.add(cluster.node(3));
+    await pass(RENEWAL_MS + 8500);
+    await form([1, 2]);
+    await pass(LEASE_MS);
+    expect(holder.held).toEqual(["a"]);
+  });
+
+  it("is not waited for after a release", async () => {
+    const [holder, candidate] = await holderAndCandidate();
+    await holder.lock!.release();
+    await exchange();
+    expect([holder.held, candidate.held]).toEqual([[], ["a"]]);
+  });
+
+  it("is not brought back by a renewal that the program sees after its end", async () => {
+    const [holder] = await holderAndCandidate();
+    holder.acquire("a");
+    cluster.node(1).pass(RENEWAL_MS);
+    holder.timers.nowMs += LEASE_MS;
+    await exchange();
+    expect(holder.lock!.signal.reason).toMatchObject({ code: "CS_ERR_TIMEOUT" });
+    expect([holder.lock!.held, holder.errors]).toEqual([false, []]);
+  });
+
+  it("is over for the program at nine tenths of its length, even if no timer has run", async () => {
+    const [holder] = await holderAndCandidate();
+    holder.timers.nowMs += 0.9 * LEASE_MS - 1;
+    expect(holder.held).toEqual(["a"]);
+    holder.timers.nowMs += 1;
+    expect(holder.held).toEqual([]);
+  });
+
+  it("that is over when the program sees the grant gives no lock", async () => {
+    const program = new Program(1, []);
+    await program.locks.status("a");
+    hanging.add(cluster.node(3));
+    program.acquire("a");
+    await pass(LEASE_MS);
+    hanging.clear();
+    await exchange();
+    expect([program.granted, program.errors]).toMatchObject([[], [{ code: "CS_ERR_INTERRUPT" }]]);
+  });
+
+  it("is the longest time for which a release waits for an engine that hangs", async () => {
+    const [holder] = await holderAndCandidate();
+    const { requests } = cluster.node(1).engine;
+    vi.spyOn(requests[REQUEST.release]!, "handle").mockReturnValue("later");
+    const released = vi.fn();
+    void holder.lock!.release().then(released);
+    await pass(LEASE_MS - STEP_MS);
+    expect(released).not.toHaveBeenCalled();
+    await pass(STEP_MS);
+    expect(released).toHaveBeenCalled();
+  });
+
+  it("is not waited for when its holder has seen that the quorum was lost", async () => {
+    const [holder, candidate] = await holderAndCandidate();
+    const held = vi.fn();
+    holder.lock!.signal.addEventListener("abort", () => held(holder.held));
+    for (const isQuorate of [false, true]) {
+      cluster.node(3).reportQuorum(isQuorate);
+      await exchange();
+    }
+    expect([held.mock.calls, candidate.held]).toEqual([[[[]]], ["a"]]);
+  });
+
+  it("leaves no timer that would keep the process running after its connection has ended", async () => {
+    const program = new Program(1, []);
+    const wait = new AbortController();
+    program.acquire("a", { waitMs: 60_000, signal: wait.signal });
+    await pass(RENEWAL_MS);
+    wait.abort();
+    expect([program.held, program.timers.timers.length]).toEqual([["a"], 1]);
+    await program.connector.close();
+    await exchange();
+    expect(program.timers.timers).toEqual([]);
+  });
+
+  it("must have a usable length", () => {
+    for (const text of ["", "99", "099", "1e4", "3 s"])
+      expect(() => service.createEngine(new Map([["lease_timeout", text]]))).toThrow(
+        "lease_timeout must be between",
+      );
+  });
 });
 
-it("keeps a lock while the ring is stalled until another node is excluded", async () => {
-  const [holder] = await holderAndCandidate();
-  hanging.add(cluster.node(3));
-  await pass(8500);
-  cluster.form([1, 2]);
-  await pass(2 * LEASE_MS);
-  expect(holder.lock!.held).toBe(true);
+describe("a wait for a lock", () => {
+  it("can be given up while the grant is on its way", async () => {
+    const program = new Program(1, []);
+    const wait = new AbortController();
+    hanging.add(cluster.node(3));
+    program.acquire("a", { signal: wait.signal });
+    await exchange();
+    hanging = new Set([program]);
+    await exchange();
+    wait.abort();
+    await exchange();
+    hanging.clear();
+    await exchange();
+    expect([program.granted, program.errors]).toEqual([[], [wait.signal.reason]]);
+    expect(await tryAcquire(2, "a")).toBe(true);
+  });
+
+  it("has a limit up to the longest delay of a timer", async () => {
+    const program = new Program(1, []);
+    for (const waitMs of [2 ** 31 - 1, 2 ** 31]) program.acquire("a", { waitMs });
+    expect(program.timers.timers).toMatchObject([{ ms: 2 ** 31 - 1 }]);
+    await exchange();
+  });
 });
 
-it("passes on a released lock without waiting for its lease", async () => {
-  const [holder, candidate] = await holderAndCandidate();
-  await holder.lock!.release();
-  await pass(2 * STEP_MS);
-  expect(candidate.lock?.held).toBe(true);
+describe("a program with many locks", () => {
+  const names = (count: number) => Array.from({ length: count }, (_, at) => `lock ${at}`);
+
+  async function messagesDuring(ms: number): Promise<number> {
+    const { log } = cluster.node(1).ring!;
+    const before = log.length;
+    await pass(ms);
+    return log.length - before;
+  }
+
+  it("sends as few messages as with one, and none without a lock", async () => {
+    const program = new Program(1);
+    await exchange();
+    // The renewal, and a confirmation from each member.
+    expect(await messagesDuring(RENEWAL_MS)).toBe(4);
+    for (const name of names(100)) program.acquire(name);
+    await exchange();
+    expect(await messagesDuring(2 * RENEWAL_MS)).toBe(8);
+    expect(program.held).toHaveLength(101);
+    await Promise.all(program.granted.map((lock) => lock.release()));
+    await exchange();
+    expect(await messagesDuring(RENEWAL_MS)).toBe(0);
+  });
+
+  it("gets them with one message each, and keeps them while another node pauses and returns", async () => {
+    const program = new Program(1, names(100));
+    expect(await messagesDuring(0)).toBeLessThan(120);
+    hanging.add(cluster.node(3));
+    await pass(RENEWAL_MS);
+    await form([1, 2]);
+    hanging.clear();
+    await form([3]);
+    await form([1, 2, 3]);
+    await pass(LEASE_MS);
+    expect(program.held).toHaveLength(100);
+  });
+
+  it("does not prolong the lease of a lock that it has lost by renewing that of others", async () => {
+    const [holder, candidate] = await holderAndCandidate();
+    await form([1], [2, 3]);
+    await form([1, 2, 3]);
+    holder.acquire("b");
+    await expectGrantAfter(candidate, LEASE_MS);
+    expect(holder.held).toEqual(["b"]);
+  });
 });
 
-it("refuses a lease_timeout that is not a usable number", () => {
-  for (const text of ["", "99", "099", "1e4", "3 s"])
-    expect(() => service.createEngine(new Map([["lease_timeout", text]]))).toThrow(
-      "lease_timeout must be between",
-    );
+/** Lets a program on node 1 take the lock, which nodes 1 and 2 confirm, and then stops node 1. */
+async function holderThatNode3DoesNotKnow(): Promise<Program> {
+  await form([1, 2], [3]);
+  const holder = new Program(1);
+  await pass(LEASE_MS);
+  hanging.add(cluster.node(1));
+  expect(holder.held).toEqual(["a"]);
+  return holder;
+}
+
+/** Adds nodes 4 and 5, which have run for a long time without a vote, and know no lease. */
+async function addNewcomers(): Promise<void> {
+  for (const nodeId of [4, 5]) cluster.add(new LockNode(nodeId, 3)).nowMs = LEASE_MS;
+  setVoters(1, 2, 3);
+  await form([4], [5]);
+}
+
+function setVoters(...voters: number[]): void {
+  for (const node of cluster.nodes.values()) node.voters = voters;
+}
+
+describe("a new ring", () => {
+  it("passes on a lease, so that it is kept by voters of which none has confirmed it", async () => {
+    await addNewcomers();
+    await holderThatNode3DoesNotKnow();
+    await form([2, 3, 4]);
+    setVoters(3, 4, 5);
+    await form([2], [4, 5]);
+    await expectGrantAfter(new Program(5), LEASE_MS);
+  });
+
+  it("passes on the lease of a holder that is still a member", async () => {
+    await addNewcomers();
+    await holderThatNode3DoesNotKnow();
+    // The engine takes part in the ring, but the program cannot renew in it.
+    hanging = new Set(programs);
+    await form([1, 2, 4, 5]);
+    hanging.add(cluster.node(1));
+    setVoters(3, 4, 5);
+    await form([2], [4, 5]);
+    await expectGrantAfter(new Program(5), LEASE_MS);
+  });
+
+  it("passes on that a member has restarted, and may have forgotten a lease", async () => {
+    await addNewcomers();
+    await holderThatNode3DoesNotKnow();
+    cluster.restart(2).voters = [1, 2, 3];
+    await form([2, 3, 4]);
+    setVoters(3, 4, 5);
+    await form([2], [4, 5]);
+    await expectGrantAfter(new Program(5), LEASE_MS);
+  });
+
+  it("grants the locks that no absent program holds at once", async () => {
+    await holderThatNode3DoesNotKnow();
+    await form([2, 3]);
+    expect(await tryAcquire(3, "a")).toBeNull();
+    expect(await tryAcquire(3, "b")).toBe(true);
+  });
+});
+
+describe("after a restart", () => {
+  it.each([[[1, 2, 3]], [[]]])(
+    "of the only node that knew of a lease, its length is waited for with the nodelist %j",
+    async (nodelist) => {
+      await holderThatNode3DoesNotKnow();
+      cluster.restart(2);
+      for (const { map } of cluster.nodes.values()) {
+        for (const at of [0, 1, 2]) map.delete(`nodelist.node.${at}.nodeid`);
+        for (const nodeId of nodelist) map.setNumber(`nodelist.node.${nodeId - 1}.nodeid`, "u32", nodeId);
+      }
+      await form([2, 3]);
+      await expectGrantAfter(new Program(3), LEASE_MS);
+    },
+  );
+
+  it("of all voters, the lease of a node without a vote is waited for, although they do not list it", async () => {
+    cluster.add(new LockNode(4, 3));
+    await form([1, 2, 3, 4]);
+    const holder = new Program(4);
+    await pass(LEASE_MS);
+    expect(holder.held).toEqual(["a"]);
+    hanging.add(cluster.node(4));
+    for (const nodeId of [1, 2, 3]) cluster.restart(nodeId).map.setNumber("nodelist.open", "u32", 1);
+    await form([1, 2, 3]);
+    await expectGrantAfter(new Program(1), LEASE_MS);
+  });
+
+  it("of a node that the others went on without, nothing is waited for", async () => {
+    await form([1, 2]);
+    cluster.restart(3);
+    for (const { map } of cluster.nodes.values()) map.setNumber("nodelist.open", "u32", 1);
+    await form([1, 2, 3]);
+    expect(await tryAcquire(3, "a")).toBe(true);
+  });
+});
+
+describe("nodes with different values of lease_timeout", () => {
+  async function restartWith(...leasesMs: number[]): Promise<void> {
+    for (const [at, leaseMs] of leasesMs.entries()) cluster.restart(at + 1, leaseMs);
+    await form([1, 2, 3]);
+  }
+
+  it("let a program compute for longer if all have a long one", async () => {
+    await restartWith(60_000, 60_000, 60_000);
+    const holder = new Program(1);
+    await exchange();
+    hanging.add(holder);
+    await pass(30_000);
+    expect(holder.held).toEqual(["a"]);
+  });
+
+  it("confirm the shortest, which is all that they wait for after a restart", async () => {
+    await restartWith(60_000, 2000, 2000);
+    const holder = new Program(1);
+    await pass(3000);
+    expect(holder.held).toEqual(["a"]);
+    hanging.add(cluster.node(1));
+    for (const nodeId of [2, 3]) cluster.restart(nodeId, 2000);
+    await form([2, 3]);
+    await expectGrantAfter(new Program(2), 2000);
+  });
+
+  it("wait for the longest after one of them has restarted with a shorter one", async () => {
+    await holderThatNode3DoesNotKnow();
+    cluster.restart(2, 2000);
+    await form([2, 3]);
+    await expectGrantAfter(new Program(2), LEASE_MS);
+  });
 });

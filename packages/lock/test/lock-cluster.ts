@@ -19,11 +19,15 @@ export interface LockRequest {
   ring: number;
 }
 
+/** The default without any timeouts in the map. */
+export const LEASE_MS = 13_750;
+
 let asked = 0;
 
 /** A process with a connection to its node's engine. */
 export class LockClient extends TestClient {
   readonly wanted: LockRequest[] = [];
+  #renewals = 0;
 
   constructor(readonly node: LockNode) {
     super(node.engine);
@@ -66,16 +70,17 @@ export class LockClient extends TestClient {
   hear(): void {
     for (const event of this.takeEvents()) {
       const { id, number, token } = decode(event);
+      if (id === EVENT.due) super.ask(encode({ id: REQUEST.renew, ticket: BigInt(++this.#renewals) }));
+      if (id === EVENT.due || id === EVENT.renewed) continue;
       const one = this.wanted.find((wanted) => wanted.number === number)!;
       if (one === undefined || one.state === "lost") throw new Error(`event ${id} about nothing`);
       if (one.state === "released") continue;
       if (id === EVENT.granted && one.state !== "asked") throw new Error(`granted a second time`);
       one.state = id === EVENT.granted ? "held" : "lost";
-      if (id !== EVENT.granted) continue;
-      if (this.node.synchronizing) throw new Error("granted by one side alone");
-      one.token = token;
-      one.ring = this.node.ring!.id.sequence;
+      if (id === EVENT.lost) super.ask(encode({ id: REQUEST.release, number }));
+      else Object.assign(one, { token, ring: this.node.ring!.id.sequence });
     }
+    if (this.events.length > 0) this.hear();
   }
 }
 
@@ -88,17 +93,20 @@ export class LockNode extends TestNode {
   /** The number of barriers received. It is null between rings, when the old ring's barriers no longer count. */
   #barriers: number | null = null;
   #processed = false;
+  /** Those whose majority is a quorum, if they are not simply `clusterSize` nodes. */
+  voters: readonly number[] | null = null;
   readonly engine;
 
   /** @param clusterSize quorum takes more than half of this number of nodes */
   constructor(
     nodeId: number,
     readonly clusterSize: number,
+    leaseMs?: number,
   ) {
     super(nodeId);
     this.quorum.provide();
     for (let at = 0; at < clusterSize; at++) this.map.setNumber(`nodelist.node.${at}.nodeid`, "u32", at + 1);
-    this.engine = this.start(service.createEngine(new Map()));
+    this.engine = this.start(service.createEngine(new Map(leaseMs ? [["lease_timeout", `${leaseMs}`]] : [])));
   }
 
   connect(): LockClient {
@@ -163,7 +171,8 @@ export class LockNode extends TestNode {
     this.#barriers = 0;
     this.#processed = false;
     const { members, ringId } = change;
-    this.reportQuorum(members.length * 2 > this.clusterSize);
+    const votes = members.filter((nodeId) => this.voters?.includes(nodeId) ?? true).length;
+    this.reportQuorum(votes * 2 > (this.voters?.length ?? this.clusterSize));
     this.engine.sync!.init({ transitional: this.transitional, members, ringId });
     this.take();
   }
@@ -192,10 +201,10 @@ export class LockCluster extends TotalOrder<RingMessage, LockNode> {
   }
 
   /** Restarts a node, which keeps only the state on its disk. */
-  restart(id: number): void {
+  restart(id: number, leaseMs?: number): LockNode {
     for (const { wanted } of this.node(id).clients)
       for (const one of wanted) if (one.state === "held") one.state = "lost";
-    this.add(new LockNode(id, this.size));
+    return this.add(new LockNode(id, this.size, leaseMs));
   }
 
   /** Forms rings of these nodes. Messages of an old ring reach only the nodes that stay with their sender. */
@@ -206,7 +215,19 @@ export class LockCluster extends TotalOrder<RingMessage, LockNode> {
   /** Lets a node synchronize, send or receive one message. Returns false if it has nothing to do. */
   step(node: LockNode): boolean {
     node.synchronize();
+    node.pass(0);
+    node.take();
     return node.send() || this.catchUp(node, 1);
+  }
+
+  /** Lets the time of a lease pass, in which the clients renew theirs. */
+  passLease(): void {
+    for (let step = 0; step < 5; step++) {
+      this.settle();
+      for (const node of this.nodes.values()) node.pass(LEASE_MS / 5);
+      for (const node of this.nodes.values()) node.take();
+    }
+    this.settle();
   }
 
   /** Runs the nodes until no message is under way. */

@@ -101,13 +101,15 @@ describe("the lock engine", () => {
     expect([held.state, status(3, "a").waiting]).toEqual(["held", 0]);
   });
 
-  it("gives the lock of a dead node to the next", () => {
+  it("gives the lock of a dead node to the next, after its lease", () => {
     const held = cluster.node(3).connect().acquire("a");
     cluster.settle();
     const next = cluster.node(1).connect().acquire("a");
     cluster.settle();
     cluster.form([1, 2]);
     cluster.settle();
+    expect(next.state).toBe("asked");
+    cluster.passLease();
     expect([next.state, next.token > held.token]).toEqual(["held", true]);
   });
 
@@ -126,7 +128,7 @@ describe("the lock engine", () => {
     cluster.settle();
     expect([refused.state, late.state]).toEqual(["lost", "asked"]);
     cluster.form([1, 2, 3]);
-    cluster.settle();
+    cluster.passLease();
     expect([kept.state, waiting.state, late.state]).toEqual(["held", "asked", "held"]);
     cluster.node(1).clients[0]!.release(kept);
     cluster.settle();
@@ -140,7 +142,8 @@ describe("the lock engine", () => {
     cluster.form([1, 2]);
     cluster.settle();
     const other = cluster.node(1).connect().acquire("a");
-    cluster.settle();
+    cluster.passLease();
+    // These clients have no clock, by which the first would know that its lease has ended.
     expect([held.state, other.state]).toEqual(["held", "held"]);
     expect(other.token > held.token).toBe(true);
     // Node 3 goes directly from one ring of all three nodes to the next.
@@ -215,7 +218,7 @@ describe("the lock engine", () => {
     pair.form([1], [other]);
     pair.settle();
     const held = [1, other].map((nodeId) => pair.node(nodeId).connect().acquire("a"));
-    pair.settle();
+    pair.passLease();
     expect(held.map(({ state }) => state)).toEqual(["held", "held"]);
     expect(held[0]!.token).not.toBe(held[1]!.token);
   });

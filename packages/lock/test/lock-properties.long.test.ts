@@ -10,7 +10,7 @@ type Action =
   | { readonly do: "release" | "close" | "send" | "restart"; readonly node: number }
   | { readonly do: "step"; readonly node: number; readonly count: number }
   | { readonly do: "form"; readonly groups: readonly number[]; readonly safe: number }
-  | { readonly do: "settle" };
+  | { readonly do: "settle" | "wait" };
 
 const node = fc.integer({ min: 1, max: SIZE });
 const action: fc.Arbitrary<Action> = fc.oneof(
@@ -33,6 +33,7 @@ const action: fc.Arbitrary<Action> = fc.oneof(
     }),
   },
   { weight: 2, arbitrary: fc.constant({ do: "settle" as const }) },
+  { weight: 1, arbitrary: fc.constant({ do: "wait" as const }) },
 );
 
 interface Grant {
@@ -55,7 +56,7 @@ class Watch {
     }
     // Finally all nodes merge and the holders keep releasing, until every request has had its turn.
     this.cluster.form([1, 2, 3, 4, 5]);
-    this.cluster.settle();
+    this.cluster.passLease();
     this.#check();
     for (let round = 0; round < 400 && this.#letGo(); round++) {
       this.cluster.settle();
@@ -97,6 +98,9 @@ class Watch {
           const ids = one.groups.flatMap((of, index) => (of === group ? [index + 1] : []));
           if (ids.length > 0) cluster.install(ids, one.safe);
         }
+        break;
+      case "wait":
+        cluster.passLease();
         break;
       default:
         cluster.settle();

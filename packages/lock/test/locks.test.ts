@@ -67,7 +67,10 @@ describe("Locks", () => {
   it("times out, and releases a grant that arrives too late", async () => {
     const locks = await connect();
     await locks.acquire("a");
-    await expect(locks.acquire("a", { waitMs: 20 })).rejects.toMatchObject({ code: "CS_ERR_TIMEOUT" });
+    await expect(locks.acquire("a", { waitMs: 20 })).rejects.toMatchObject({
+      code: "CS_ERR_TIMEOUT",
+      message: expect.stringMatching(/^lock a/),
+    });
     for (const waitMs of [2 ** 31, Number.POSITIVE_INFINITY])
       await (await locks.acquire(`free ${waitMs}`, { waitMs })).release();
     delivering = false;
@@ -93,6 +96,8 @@ describe("Locks", () => {
       await expect(locks.acquire(name)).rejects.toMatchObject({ code: "CS_ERR_INVALID_PARAM" });
     await expect(locks.tryAcquire("")).rejects.toMatchObject({ code: "CS_ERR_INVALID_PARAM" });
     await expect(locks.status("x".repeat(256))).rejects.toMatchObject({ code: "CS_ERR_INVALID_PARAM" });
+    await expect(locks.acquire("x".repeat(256))).rejects.toThrow(/^lock xxx/);
+    await expect(locks.status("x".repeat(256))).rejects.toThrow(/^status of lock xxx/);
     expect((await locks.acquire("é".repeat(127))).token).toBeGreaterThan(0n);
   });
 
@@ -103,7 +108,10 @@ describe("Locks", () => {
     cluster.node(1).reportQuorum(false);
     settle();
     await lost;
-    expect(lock.signal.reason).toMatchObject({ code: "CS_ERR_INTERRUPT" });
+    expect(lock.signal.reason).toMatchObject({
+      code: "CS_ERR_INTERRUPT",
+      message: expect.stringMatching(/^lock/),
+    });
     await lock.release();
     expect(await locks.tryAcquire("a")).toBeNull();
     const waiting = locks.acquire("a");

@@ -1,4 +1,4 @@
-/** The command `corosync-map`. It joins a map as a learner, so it never creates one and holds no vote. */
+/** The command `corosync-map`. It joins a map as a learner, so it never creates a store and holds no vote. */
 
 import { once } from "node:events";
 import { createInterface } from "node:readline";
@@ -87,18 +87,34 @@ async function main(): Promise<number> {
     .argument("[argument...]")
     .option("--json", "set reads VALUE as JSON")
     .option("--ttl <ms>", "set gives the key a time to live")
+    .option("--store <name>", "the store that has the map", "default")
+    .option("--recover", "goes on with the newest copy if the majority is lost", false)
     .option("--wait <ms>", "gives up after this time without an answer", "5000")
     .addHelpText("after", HELP)
     .showHelpAfterError()
     .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 2))
     .parse();
   const [name = "", verb = "", ...args] = program.args;
-  const values = program.opts<{ json?: boolean; ttl?: string; wait: string }>();
+  const values = program.opts<{
+    json?: boolean;
+    ttl?: string;
+    store: string;
+    recover: boolean;
+    wait: string;
+  }>();
   const command = COMMANDS[verb]!;
   if (args.length < command.counts[0] || args.length > command.counts[1])
     program.error(`error: wrong number of arguments for '${verb}'`);
-  await using cluster = await connect();
-  const map = await replicatedMap(cluster, name, { learner: true, waitMs: Number(values.wait) });
+  // This program does not compute, so the store needs no thread of its own.
+  await using cluster = Object.assign(await connect(), { connectOptions: null });
+  const map = await replicatedMap(cluster, name, {
+    learner: true,
+    store: values.store,
+    recover: values.recover,
+    waitMs: Number(values.wait),
+  });
+  if (map.replicated.created && verb !== "set" && verb !== "restore")
+    console.error(`corosync-map: the store had no map "${name}"`);
   return (await command.run(map, args, values)) === false ? 1 : 0;
 }
 

@@ -6,7 +6,7 @@ import { createCmapEngine } from "@corosync/cmap";
 import { createCpgEngine } from "@corosync/cpg";
 import { createExecutive } from "@corosync/executive";
 import { Icmap } from "@corosync/icmap";
-import { listenStream, serviceAddress } from "@corosync/ipc";
+import { connectStream, listenStream, serviceAddress } from "@corosync/ipc";
 import { createQuorumEngine } from "@corosync/quorum";
 import { createMemoryNetwork, type Member, openTotem, totemConfig } from "@corosync/totem";
 
@@ -71,7 +71,10 @@ export class InProcessDaemons {
       listenStream({ service, handler, address: serviceAddress(service, socketDirectory) }),
     );
     driver.start();
-    const cluster = await connect({ socketDirectory });
+    // With connections of its own, a cluster runs its stores in this thread, which starts faster and uses the sources.
+    const cluster = await connect({
+      open: (service) => connectStream({ address: serviceAddress(service, socketDirectory) }),
+    });
     const node: MemoryNode = {
       cluster,
       socketDirectory,

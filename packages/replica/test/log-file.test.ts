@@ -1,4 +1,4 @@
-import {
+import fs, {
   appendFileSync,
   cpSync,
   mkdirSync,
@@ -8,13 +8,15 @@ import {
   rmSync,
   writeFileSync,
 } from "node:fs";
-import { open } from "node:fs/promises";
+import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { crc32 } from "node:zlib";
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from "vitest";
-import { LogFile } from "../src/storage/log-file.ts";
+import { openDirectory } from "../src/storage/directory.ts";
+import { LogFile, storageError } from "../src/storage/log-file.ts";
 
-const OWNER = { name: "map:orders", nodeId: 1 };
+const OWNER = "the store of node 1";
 const HEADER_BYTES = 4096;
 let folder: string;
 let directory: string;
@@ -25,7 +27,7 @@ beforeEach(async () => {
   // Longer than the path of a socket may be.
   directory = join(folder, "a".repeat(120), "state");
   file = join(directory, "log");
-  const disk = await LogFile.open(directory, OWNER);
+  const disk = await open(directory);
   await disk.replace(["chunk 1", "chunk 2"], () => "record 1");
   await disk.append("record 2");
   await disk.replace(["unfinished"], () => null);
@@ -34,11 +36,36 @@ beforeEach(async () => {
 });
 afterEach(() => rmSync(folder, { recursive: true }));
 
+async function open(path: string, owner = OWNER) {
+  const log = new LogFile(await openDirectory(path), owner, { nowMs: () => 0, yield: async () => {} });
+  const saved = { texts: [] as string[], isCopy: false };
+  try {
+    log.load({
+      load: (frames, isCopy) => {
+        saved.texts = Array.from(frames, ({ payload }) => `${payload}`);
+        saved.isCopy = isCopy();
+      },
+    });
+  } catch (error) {
+    await log.close();
+    throw storageError(path, error);
+  }
+  return {
+    saved,
+    append: (text: string) => log.append(Buffer.from(text)),
+    replace: (chunks: string[], text: () => string | null) =>
+      log.replace(
+        chunks.map((chunk) => Buffer.from(chunk)),
+        () => (text() === null ? null : Buffer.from(text()!)),
+      ),
+    close: () => log.close(),
+  };
+}
+
 async function read(from = directory) {
-  const disk = await LogFile.open(from, OWNER);
+  const disk = await open(from);
   await disk.close();
-  const { chunks, records, isCopy } = disk.saved!;
-  return { texts: [...chunks, ...records].map(String), isCopy };
+  return disk.saved;
 }
 const ALL = ["chunk 1", "chunk 2", "record 1", "record 2", "record 3"];
 
@@ -49,33 +76,57 @@ it("reads what was written, and distinguishes a copied directory from a moved on
   expect(await read(join(folder, "copy"))).toEqual({ texts: ALL, isCopy: true });
 });
 
-it("reads many frames at a time, also around one that is larger than such a block", async () => {
-  const small = Array.from({ length: 200 }, (_, i) => `${i}`.padEnd(6000));
-  const chunks = [...small, "large".padEnd(1_100_000), "last"];
-  const disk = await LogFile.open(directory, OWNER);
-  await disk.replace(chunks, () => "record");
+it("does not take a clean restart for a restored backup where the system has no birth times", async () => {
+  const { statSync } = fs;
+  const withoutStatx = vi.spyOn(fs, "statSync").mockImplementation(((
+    path: string,
+    options: { bigint: true },
+  ) => {
+    const stats = statSync(path, options);
+    return stats && Object.assign(stats, { birthtimeNs: stats.ctimeNs });
+  }) as never);
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    withoutStatx.mockRestore();
+    syncBuiltinESMExports();
+  });
+  const disk = await open(directory);
+  await disk.replace(["chunk"], () => "record");
+  await disk.append("later");
   await disk.close();
-  const handle = await open(file);
-  await handle.close();
-  const reads = vi.spyOn(Object.getPrototypeOf(handle), "read");
-  onTestFinished(() => reads.mockRestore());
-  expect((await read()).texts).toEqual([...chunks, "record"]);
-  expect(reads.mock.calls.length).toBeLessThan(10);
+  cpSync(directory, join(folder, "copy"), { recursive: true });
+  expect([(await read()).isCopy, (await read(join(folder, "copy"))).isCopy]).toEqual([false, true]);
+});
+
+it("removes an unfinished snapshot, when it is given up and at the next start", async () => {
+  expect(fs.readdirSync(directory)).not.toContain("log.new");
+  writeFileSync(`${file}.new`, "the start of a snapshot");
+  expect((await read()).texts).toEqual(ALL);
+  expect(fs.readdirSync(directory)).not.toContain("log.new");
+});
+
+it("refuses a directory of version 0.1, and says how to move its data", async () => {
+  const checked = (bytes: Buffer) =>
+    Buffer.concat([new Uint8Array(Uint32Array.of(crc32(bytes)).buffer), bytes]);
+  const owner = Buffer.from('{"name":"map:orders","nodeId":1,"format":1,"identity":"1 2"}');
+  const frame = checked(Buffer.concat([Buffer.of(owner.length, 0, 0, 0, 1), owner]));
+  writeFileSync(file, Buffer.concat([Buffer.concat([checked(Buffer.alloc(6))], HEADER_BYTES), frame]));
+  await expect(read()).rejects.toThrow(/CS_ERR_INVALID_PARAM.* version 0\.1.* dump.* restore/);
 });
 
 it.each([[["log", "stamp"]], [["log"]]])(
   "recognizes a backup of %j that is written over the files",
   async (names) => {
     const backup = names.map((name) => readFileSync(join(directory, name)));
-    const disk = await LogFile.open(directory, OWNER);
+    const disk = await open(directory);
     await disk.append("record 4");
     await disk.close();
     expect((await read()).isCopy).toBe(false);
     for (const [i, name] of names.entries()) writeFileSync(join(directory, name), backup[i]!);
     expect(await read()).toEqual({ texts: ALL, isCopy: true });
     // It stays a copy until the member has written a snapshot under its new id.
-    const restored = await LogFile.open(directory, OWNER);
-    expect(restored.saved!.isCopy).toBe(true);
+    const restored = await open(directory);
+    expect(restored.saved.isCopy).toBe(true);
     await restored.replace(["chunk"], () => "record");
     await restored.close();
     expect((await read()).isCopy).toBe(false);
@@ -84,10 +135,12 @@ it.each([[["log", "stamp"]], [["log"]]])(
 
 it("appends when the stamp cannot be replaced, and takes a log without a stamp for a copy", async () => {
   mkdirSync(join(directory, "stamp.new"));
-  const disk = await LogFile.open(directory, OWNER);
+  const disk = await open(directory);
   await disk.append("record 4");
   await disk.close();
   expect(await read()).toEqual({ texts: [...ALL, "record 4"], isCopy: false });
+  writeFileSync(join(directory, "stamp"), "[{");
+  expect((await read()).isCopy).toBe(true);
   rmSync(join(directory, "stamp"));
   expect((await read()).isCopy).toBe(true);
 });
@@ -104,7 +157,7 @@ it.each<[string, () => void]>([
     },
   ],
 ])("fails every write once the log has been %s", async (_, change) => {
-  const disk = await LogFile.open(directory, OWNER);
+  const disk = await open(directory);
   change();
   const gone = 'The file "log" was deleted, moved, truncated or replaced';
   await expect(disk.append("record 4")).rejects.toThrow(gone);
@@ -129,7 +182,7 @@ it.each([Buffer.alloc(100), Buffer.from("part of a frame")])(
   "drops a write that a power cut interrupted",
   async (tail) => {
     appendFileSync(file, tail);
-    const disk = await LogFile.open(directory, OWNER);
+    const disk = await open(directory);
     await disk.append("record 4");
     await disk.close();
     expect((await read()).texts).toEqual([...ALL, "record 4"]);
@@ -137,11 +190,11 @@ it.each([Buffer.alloc(100), Buffer.from("part of a frame")])(
 );
 
 it("refuses a directory that is in use, belongs to another, or holds something else", async () => {
-  const disk = await LogFile.open(directory, OWNER);
+  const disk = await open(directory);
   await expect(read()).rejects.toMatchObject({ code: "CS_ERR_BUSY" });
   await disk.close();
-  await expect(LogFile.open(directory, { ...OWNER, nodeId: 2 })).rejects.toThrow(
-    "it belongs to map:orders of node 1, not to map:orders of node 2",
+  await expect(open(directory, "the store of node 2")).rejects.toThrow(
+    "it belongs to the store of node 1, not to the store of node 2",
   );
   await expect(read(folder)).rejects.toThrow("use an empty directory");
 });

@@ -3,10 +3,10 @@ import { once } from "node:events";
 import { type AddressInfo, createServer, Socket } from "node:net";
 import type { Cluster } from "@corosync/client";
 import { expect, it, vi } from "vitest";
-import { ringAddress } from "../src/api/node-list.ts";
-import { PeerTransport } from "../src/api/peer-transport.ts";
-import { connectToPeer, frame, frameReader } from "../src/api/tls-connection.ts";
 import { decodeMessage, type Offer } from "../src/protocol/messages.ts";
+import { ringAddress } from "../src/store/node-list.ts";
+import { PeerTransport } from "../src/store/peer-transport.ts";
+import { connectToPeer, frame, frameReader } from "../src/store/tls-connection.ts";
 
 const HOST = "127.0.0.1";
 /** The third one crosses the first megabyte. */

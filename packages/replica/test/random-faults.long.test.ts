@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import type { Mode } from "../src/internal/index.ts";
+import type { Mode } from "../src/internal/engine.ts";
 import { type Node, SimulatedGroup } from "./simulated-group.ts";
 
 /** `REPLICA_SEEDS=1000` searches further. */
@@ -36,7 +36,7 @@ function disturb(group: SimulatedGroup, node: Node, chance: number): void {
   if (chance < 5) changeRing(group);
   else if (chance < 9) group.form([group.nodes]);
   else if (chance < 11 && node.ring !== null) group.loseEngine(node);
-  else if (chance < 13 && mode !== "merge") {
+  else if (chance < 13) {
     const listed = group.nodes.filter(() => group.below(4) > 0).map(({ nodeId }) => nodeId);
     if (listed.length > 0) group.reload(listed);
   } else if (chance < 15 && mode === "disk")
@@ -45,7 +45,7 @@ function disturb(group: SimulatedGroup, node: Node, chance: number): void {
   else if (chance < 60 && program !== undefined && isHealthy(group)) {
     if (chance < 36 && mode !== "disk" && node.programs.length < 2) group.start(node);
     else if (chance < 42) group.close(program);
-    else if (chance < 48 && mode !== "merge") {
+    else if (chance < 48) {
       const backup = chance < 45 ? node.disk.backUp() : null;
       group.kill(program);
       if (backup !== null) node.disk = backup;
@@ -68,9 +68,7 @@ async function runWithFaults(seed: number, mode: Mode): Promise<SimulatedGroup> 
   });
   group.form([group.nodes]);
   const isQuiet = () =>
-    group.programs.every(
-      ({ replica, isClosing }) => !isClosing && replica.isReady && replica.unsettled.length === 0,
-    );
+    group.programs.every(({ replica, isClosing }) => !isClosing && replica.isReady && replica.isIdle);
   await group.run(60_000, () => {
     for (const node of group.nodes) if (node.programs.length === 0) group.start(node);
     return isQuiet();
@@ -79,7 +77,7 @@ async function runWithFaults(seed: number, mode: Mode): Promise<SimulatedGroup> 
   return group;
 }
 
-it.each(["memory", "disk", "merge"] as const)(
+it.each(["memory", "disk"] as const)(
   "keeps every acknowledged write through partitions, restarts and changes of the voters, with %s",
   { timeout: 3000 * SEEDS },
   async (mode) => {
@@ -90,16 +88,16 @@ it.each(["memory", "disk", "merge"] as const)(
       const group = await runWithFaults(seed, mode).catch((cause) =>
         Promise.reject(new Error(label, { cause })),
       );
-      const list = group.programs[0]!.replica.state;
+      const list = group.programs[0]!.application.items;
       expect(
         group.failed.map(({ error }) => error),
         label,
       ).toEqual([]);
-      for (const { replica, events } of group.programs) {
+      for (const { replica, application, events } of group.programs) {
         expect(replica.readOnlyReason, label).toBeNull();
-        expect(replica.state, label).toEqual(list);
+        expect(application.items, label).toEqual(list);
         expect(
-          events.filter(({ type }) => ["replaced", "recovered", "conflict"].includes(type)),
+          events.filter(({ type }) => ["recovered", "conflict"].includes(type)),
           label,
         ).toEqual([]);
       }
@@ -137,7 +135,7 @@ it("does not elect a log with a gap, even though its member cannot know of the g
       group.form([group.nodes]);
     }
     await group.run(2000);
-    for (const { replica } of group.programs)
-      expect(replica.state, `seed ${seed}`).toEqual(expect.arrayContaining([...group.acknowledged]));
+    for (const { application } of group.programs)
+      expect(application.items, `seed ${seed}`).toEqual(expect.arrayContaining([...group.acknowledged]));
   }
 });

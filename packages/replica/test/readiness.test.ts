@@ -14,14 +14,12 @@ it("is ready only while a replicated state is writable, or once it is closed", a
   nodes = new InProcessDaemons(2);
   const [{ cluster }, two] = await Promise.all([nodes.start(1), nodes.start(2)]);
   const opening = replicatedMap(cluster, "orders");
-  expect(await cluster.health(patiently)).toEqual(
-    notReady(/^the replicated state "map:orders" is still joining/),
-  );
+  expect(await cluster.health(patiently)).toEqual(notReady(/^the store "default" is read-only/));
   const [map, other] = await Promise.all([opening, replicatedMap(two.cluster, "orders")]);
   expect(await cluster.health(patiently)).toEqual(READY);
   await other.close();
   await vi.waitFor(() => expect(map.replicated.writable).toBe(false), { timeout: 5000 });
-  expect(await cluster.health(patiently)).toEqual(notReady(/"map:orders" is read-only: .*node 2/));
+  expect(await cluster.health(patiently)).toEqual(notReady(/"default" is read-only: .*node 2/));
   await map.close();
   expect(await cluster.health(patiently)).toEqual(READY);
 });
@@ -53,8 +51,26 @@ it("is not ready after a member has failed, until the state is opened again", as
   await (await joining.mock.results[0]!.value).close();
   await map.replicated.ended;
   expect(await cluster.health(patiently)).toEqual(
-    notReady(/"map:orders" is read-only: .*connection .* was lost/),
+    notReady(/"default" has stopped: .*connection .* was lost/),
   );
   await replicatedMap(cluster, "orders");
   expect(await cluster.health(patiently)).toEqual(READY);
+});
+
+it("warns before the store is full, refuses writes with a code when it is, and takes them again after a delete", async () => {
+  nodes = new InProcessDaemons(1);
+  const { cluster } = await nodes.start(1);
+  const map = await replicatedMap(cluster, "orders", { maxStoreBytes: 2 ** 20 });
+  const value = "x".repeat(100_000);
+  for (let i = 0; i < 8; i++) await map.set(`${i}`, value);
+  const warnings = ['the store "default" has 0.8 MiB of its limit of 1.0 MiB'];
+  await expect.poll(() => cluster.health(patiently)).toEqual({ ...READY, warnings });
+  await map.set("8", value);
+  await expect(map.set("9", value)).rejects.toThrow(/CS_ERR_NO_SPACE.* limit of 1.0 MiB. Delete entries/);
+  expect(await map.clear()).toBe(9);
+  const cache = await replicatedMap(cluster, "cache", { evict: true });
+  for (let i = 0; i < 30; i++) await cache.set(`${i}`, value);
+  await map.set("9", value);
+  expect([...cache.keys()]).toEqual(["22", "23", "24", "25", "26", "27", "28", "29"]);
+  await expect.poll(() => cluster.health(patiently)).toEqual(READY);
 });

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import type { StateMachine } from "../src/index.ts";
-import { MemoryDisk, type Mode } from "../src/internal/index.ts";
-import { LIST, type Node, type Program, SimulatedGroup } from "./simulated-group.ts";
+import type { Mode } from "../src/internal/engine.ts";
+import { SimulatedDisk } from "../src/storage/simulated-disk.ts";
+import { type Node, type Program, SimulatedGroup } from "./simulated-group.ts";
 
 const HOUR_MS = 3_600_000;
 let group: SimulatedGroup;
@@ -26,8 +26,8 @@ async function writes(program: Program): Promise<boolean> {
 
 function expectAllWrites(...programs: Program[]): void {
   expect(group.acknowledged.size).toBeGreaterThan(0);
-  for (const { replica } of programs)
-    expect(replica.state).toEqual(expect.arrayContaining([...group.acknowledged]));
+  for (const { application } of programs)
+    expect(application.items).toEqual(expect.arrayContaining([...group.acknowledged]));
 }
 
 describe("a member whose status comes late", () => {
@@ -198,13 +198,13 @@ describe("nothing is lost silently", () => {
     group.kill(on(1));
     await group.run(5000);
     expect(group.failed.map(({ error }) => error!.code)).toContain("CS_ERR_NOT_EXIST");
-    expect(group.programs.filter(({ replica }) => replica.created)).toEqual([]);
+    expect(group.programs.filter(({ replica }) => replica.epoch !== 0)).toEqual([]);
   });
 
   it.each([
-    ["lost its memory", "memory", () => new MemoryDisk()],
-    ["lost its disk", "disk", () => new MemoryDisk()],
-    ["was restored from a backup", "disk", (backup: MemoryDisk) => backup],
+    ["lost its memory", "memory", () => new SimulatedDisk()],
+    ["lost its disk", "disk", () => new SimulatedDisk()],
+    ["was restored from a backup", "disk", (backup: SimulatedDisk) => backup],
   ] as const)("does not let a member that %s vote with one that lags", async (_, mode, diskOf) => {
     await begin(3, [1, 2, 3], mode);
     const backup = node(2).disk.backUp();
@@ -239,7 +239,7 @@ describe("nothing is lost silently", () => {
     await group.run(2000);
     expect(group.failed.map(({ node, error }) => [node.nodeId, error!.code])).toEqual([[1, "CS_ERR_EXIST"]]);
     expect(on(2).events).toContainEqual({ type: "conflict", nodeId: 1 });
-    expect(group.start(node(1)).replica.state).toEqual([lost]);
+    expect(group.start(node(1)).application.items).toEqual([lost]);
   });
 
   it.each(["memory", "disk"] as const)(
@@ -249,7 +249,7 @@ describe("nothing is lost silently", () => {
       await writes(on(1));
       for (const nodeId of [2, 3]) {
         group.kill(on(nodeId));
-        node(nodeId).disk = new MemoryDisk();
+        node(nodeId).disk = new SimulatedDisk();
         group.start(node(nodeId));
       }
       await group.run(10_000);
@@ -262,30 +262,32 @@ describe("nothing is lost silently", () => {
     },
   );
 
+  it("recovers with new members that may not create a state, and creates none with them", async () => {
+    await begin(3, [1, 2], "disk");
+    await writes(on(1));
+    const backup = node(1).disk.backUp();
+    for (const program of group.programs) group.kill(program);
+    node(2).disk = new SimulatedDisk();
+    for (const nodeId of [2, 3]) group.start(node(nodeId)).replica.setNodes([1, 2, 3], false);
+    expect([await writes(on(2)), on(2).replica.readOnlyReason?.code]).toEqual([false, "noVoters"]);
+    node(1).disk = backup;
+    group.start(node(1)).replica.recovers = true;
+    await group.run(5000);
+    expect(await writes(on(2))).toBe(true);
+    expectAllWrites(...group.programs);
+  });
+
   it("opens a backup on a single node when the other nodes are declared lost", async () => {
     await begin(3, [1, 2, 3], "disk");
     await writes(on(1));
     for (const program of group.programs) group.kill(program);
     node(1).disk = node(1).disk.backUp();
     form([1]);
-    const program = group.start(node(1), { nodes: [1], recover: true });
+    const program = group.start(node(1), { nodes: [1] });
+    program.replica.recovers = true;
     await group.run(5000);
     expect(await writes(program)).toBe(true);
     expectAllWrites(program);
-  });
-
-  it("replaces a diverged replica's state with that of the others", async () => {
-    await begin(3, [1, 2, 3]);
-    group.isStrict = false;
-    await writes(on(1));
-    on(2).replica.state.push(99);
-    await group.run(15_000);
-    expect(group.programs.map(({ replica }) => replica.state)).toEqual([[1], [1], [1]]);
-    expect(group.programs.map((program) => eventsOf(program).includes("replaced"))).toEqual([
-      false,
-      true,
-      false,
-    ]);
   });
 });
 
@@ -375,8 +377,7 @@ describe("an idle group", () => {
       await group.run(1300);
       group.stopped.clear();
     }
-    // The states are compared after 10 seconds, which takes messages of its own.
-    await group.run(7500);
+    await group.run(2500);
     const { log } = node(1).ring!;
     const first = log.length;
     const sentMs: number[] = [];
@@ -388,86 +389,134 @@ describe("an idle group", () => {
   });
 });
 
-describe("an upgrade", () => {
-  /** The list with negative numbers. `migrate` gives a wrong result if it runs twice, or not at all. */
-  const NEGATED: StateMachine<number[], number, number> = {
-    ...LIST,
-    apply: (list, command) => list.push(-command),
-    version: 2,
-    previous: LIST,
-    migrate: (list: number[]) => list.map((item) => -item),
-  };
-  const expectMigrated = () => {
-    for (const { replica } of group.programs)
-      expect(replica.state).toEqual([...group.acknowledged].map((n) => -n));
-  };
-
-  it.each(["memory", "disk"] as const)("keeps the state in %s while the old programs write", async (mode) => {
-    await begin(3, [1, 2, 3], mode);
-    group.isStrict = false;
-    for (const nodeId of [1, 2, 3]) {
-      expect(await writes(on(3))).toBe(true);
-      group.close(on(nodeId));
-      await group.run(1000);
-      const upgraded = group.start(node(nodeId), {}, NEGATED);
-      await group.run(1000);
-      expect(upgraded.replica.isReady).toBe(true);
-      expect(upgraded.replica.state[0]).toBe(-1);
-      if (nodeId === 2) expect(upgraded.replica.readOnlyReason).toEqual({ code: "olderVersion", nodes: [3] });
-    }
-    expect(await writes(on(1))).toBe(true);
-    expectMigrated();
-    expect(group.failed).toEqual([]);
-    group.start(node(1), { mode: null });
-    await group.run(1000);
-    expect(group.failed[0]!.error!.message).toContain(
-      "The state has version 2, and this program has version 1",
-    );
-  });
-
-  it("migrates directories when all programs start in the new version", async () => {
+describe("a read", () => {
+  it("adds no entry, and does not wait for disks that hang", async () => {
     await begin(3, [1, 2, 3], "disk");
-    group.isStrict = false;
     await writes(on(1));
-    for (const program of group.programs) group.kill(program);
-    for (const each of group.nodes) group.start(each, {}, NEGATED);
-    expect(await writes(on(1))).toBe(true);
-    expectMigrated();
+    for (const each of group.nodes) each.syncMs = HOUR_MS;
+    const before = group.nodes.map(({ disk }) => disk.usedBytes);
+    for (const program of group.programs) group.read(program);
+    await group.run(300);
+    expect(group.reads).toBe(3);
+    expect(group.nodes.map(({ disk }) => disk.usedBytes)).toEqual(before);
   });
 
-  it("refuses a new version without migrate instead of starting empty", async () => {
+  it("is not served by a member that has not noticed that the others have gone on", async () => {
     await begin(3, [1, 2, 3]);
-    group.isStrict = false;
-    await writes(on(1));
-    group.start(node(1), {}, { ...LIST, version: 2 });
-    expect(await writes(on(1))).toBe(true);
-    expect(group.failed.map(({ error }) => error!.code)).toEqual(["CS_ERR_VERSION"]);
+    group.form([[node(2), node(3)]]);
+    const command = group.propose(on(2));
+    await group.run(1000, () => group.acknowledged.has(command));
+    expect([group.acknowledged.size, on(1).replica.readOnlyReason]).toEqual([1, null]);
+    group.read(on(1));
+    await group.run(5000);
+    expect(group.reads).toBe(0);
+    form([1, 2, 3]);
+    await group.run(1000);
+    expect(group.reads).toBe(1);
+  });
+
+  it("sees the member's own commands that were proposed before it, however many they are", async () => {
+    await begin(3, [1, 2, 3]);
+    for (let i = 0; i < 40; i++) group.propose(on(1));
+    on(1).reads.push({ round: on(1).replica.read(), least: 40 });
+    await group.run(1000);
+    expect(group.reads).toBe(1);
   });
 });
 
-it("merges a side though one of its members dies as the sides meet", async () => {
-  await begin(4, [1, 2, 3, 4], "merge");
-  form([1, 2], [3, 4]);
-  for (const nodeId of [1, 1, 3]) expect(await writes(on(nodeId))).toBe(true);
-  form([1, 2, 3, 4]);
-  group.kill(on(3));
-  await group.run(3000);
-  expectAllWrites(...group.programs);
+describe("a disk", () => {
+  it("has a write before it is acknowledged, so that a power cut at that moment does not lose it", async () => {
+    await begin(3, [1, 2, 3], "disk");
+    for (let round = 0; round < 8; round++) {
+      const command = group.propose(on(1));
+      await group.run(5000, () => group.acknowledged.has(command));
+      for (const each of group.nodes) group.cutPower(each);
+      form([2, 3]);
+      for (const nodeId of [2, 3]) group.start(node(nodeId));
+      await group.run(5000, () => on(2).replica.isReady);
+      expect(on(2).application.items).toContain(command);
+      form([1, 2, 3]);
+      group.start(node(1));
+      await group.run(5000, () => on(1).replica.isReady);
+    }
+  });
+
+  it("keeps the promise of a vote for a term that never began", async () => {
+    await begin(3, [1, 2, 3], "disk");
+    const { term } = on(1).replica.lastTerm!;
+    for (const nodeId of [2, 3]) node(nodeId).syncMs = HOUR_MS;
+    form([1, 2, 3]);
+    await group.run(1000);
+    for (const each of group.nodes) {
+      group.cutPower(each);
+      each.syncMs = 0;
+    }
+    node(2).disk = new SimulatedDisk();
+    form([1, 2, 3]);
+    for (const each of group.nodes) group.start(each);
+    await group.run(3000, () => on(1).replica.isOpen);
+    expect(on(1).replica.lastTerm!.term).toBe(term + 2);
+  });
+
+  it("whose syncs take longer than an election may at first does not prevent a term", async () => {
+    group = new SimulatedGroup(1, 1, "disk");
+    node(1).syncMs = 3500;
+    const program = group.start(node(1));
+    await group.run(90_000, () => program.replica.isReady);
+    expect(program.replica.isReady).toBe(true);
+  });
+
+  it("that is full keeps its member from counting, but not the others, and catches up when it has room", async () => {
+    group = new SimulatedGroup(3, 1, "disk");
+    for (const each of group.nodes) group.start(each, { keptBytes: 1000 });
+    await writes(on(1));
+    const { disk } = node(3);
+    disk.capacityBytes = disk.usedBytes + 10;
+    for (let i = 0; i < 60; i++) {
+      group.propose(on(1));
+      await group.run(100);
+    }
+    expect([group.acknowledged.size, on(3).writer!.isFull]).toEqual([61, true]);
+    form([1, 3], [2]);
+    expect(await writes(on(1))).toBe(false);
+    disk.capacityBytes = Number.POSITIVE_INFINITY;
+    await group.run(4000);
+    expect([await writes(on(1)), on(3).writer!.isFull]).toEqual([true, false]);
+    group.cutPower(node(3));
+    expect(group.start(node(3)).application.items).toHaveLength(63);
+  });
 });
 
-it("continues with a state that cannot be serialized, reports it, and lets a member join once it is corrected", async () => {
-  let isSerializable = true;
-  const snapshot = (list: number[]) => (isSerializable ? LIST.snapshot!(list) : [1n]);
-  group = new SimulatedGroup(3, 1);
-  for (const nodeId of [1, 2]) group.start(node(nodeId), {}, { ...LIST, snapshot });
-  await writes(on(1));
-  group.start(node(3));
-  isSerializable = false;
-  await group.run(12_000);
-  expect(await writes(on(1))).toBe(true);
-  expect(eventsOf(on(1))).toContain("unserializable");
-  expect(on(3).replica.isReady).toBe(false);
-  isSerializable = true;
-  await group.run(8000);
-  expectAllWrites(on(1), on(2), on(3));
+it("tells all members, also in a new term, when too few disks have room", async () => {
+  await begin(3, [1, 2, 3]);
+  const lackingRoom = async (nodeId: number, isFull: boolean) => {
+    on(nodeId).replica.isDiskFull = isFull;
+    await group.run(300);
+    return group.programs.filter(({ replica }) => replica.lacksRoom).length;
+  };
+  expect([await lackingRoom(1, true), await lackingRoom(2, true)]).toEqual([0, 3]);
+  form([1, 2, 3]);
+  expect([await lackingRoom(3, false), await lackingRoom(2, false)]).toEqual([3, 0]);
+});
+
+describe("while the voters change", () => {
+  it("a majority of the new list is not enough without one of the old", async () => {
+    group = new SimulatedGroup(5, 1, "disk");
+    group.reload([1, 2, 3]);
+    for (const each of group.nodes) group.start(each);
+    await writes(on(5));
+    group.reload([3, 4, 5]);
+    await group.run(2000, () => on(4).replica.lastTerm!.voters.previous !== null);
+    form([1, 2], [3, 4, 5]);
+    expect(await writes(on(4))).toBe(false);
+    expect(on(4).replica.readOnlyReason).toMatchObject({ nodes: [1, 2] });
+  });
+});
+
+it("takes the smallest limit of the members, but not that of a learner", async () => {
+  await begin(3, [1]);
+  group.start(node(2), { limitBytes: 2000 });
+  group.start(node(3), { limitBytes: 1000, mode: null });
+  await group.run(1000);
+  expect(on(1).replica.lastTerm!.limitBytes).toBe(2000);
 });

@@ -1,8 +1,12 @@
 import { execFile } from "node:child_process";
 import { setTimeout as pause } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import { connect } from "@corosync/client";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { storesOf } from "../src/api/store-client.ts";
 import {
   type MapChange,
   type ReplicateOptions,
@@ -10,6 +14,7 @@ import {
   replicatedMap,
   type StateMachine,
 } from "../src/index.ts";
+import { PeerTransport } from "../src/store/peer-transport.ts";
 import { InProcessDaemons, type MemoryNode } from "./in-process-daemons.ts";
 
 const counter: StateMachine<{ sum: number }, number, number> = {
@@ -36,6 +41,12 @@ const sumOn = (nodeId: number, options?: ReplicateOptions) =>
   replicate(nodes[nodeId - 1]!.cluster, "sum", counter, options);
 const mapOn = <Value>(nodeId: number, options?: ReplicateOptions) =>
   replicatedMap<Value>(nodes[nodeId - 1]!.cluster, "map", options);
+/** Proposes commands without effect that take more than 128 KiB of the store, and waits for the snapshot. */
+async function untilSnapshot(member: Awaited<ReturnType<typeof sumOn>>): Promise<void> {
+  await Promise.all(Array.from({ length: 1100 }, () => member.propose(0)));
+  // Its chunk, and then its head.
+  for (let writes = 0; writes < 2; writes++) await member.sync();
+}
 const twoMaps = <Value>(options?: ReplicateOptions) =>
   Promise.all([mapOn<Value>(1, options), mapOn<Value>(2, options)]);
 
@@ -47,12 +58,13 @@ describe("a replicated state", () => {
     await expect(two.propose(-1)).rejects.toThrow("only upwards");
     await two.close();
     const again = await sumOn(2);
-    expect([again.state, one.created, again.created]).toEqual([{ sum: 4 }, true, false]);
+    expect([again.state, one.created || two.created, again.created]).toEqual([{ sum: 4 }, true, false]);
     expect(await again.propose(1)).toBe(5);
   });
 
   it("lets two programs with the same pid join on one node", async () => {
-    const [one, other] = await Promise.all([sumOn(1), sumOn(1), sumOn(2)]);
+    await using second = await connect({ socketDirectory: nodes[0]!.socketDirectory });
+    const [one, other] = await Promise.all([sumOn(1), replicate(second, "sum", counter), sumOn(2)]);
     await one.propose(1);
     expect(await other.propose(1)).toBe(2);
     await nodes[0]!.cluster.cpg.join("plain", { pid: 1 });
@@ -84,26 +96,27 @@ describe("a replicated state", () => {
     ring = new InProcessDaemons(4);
     nodes = await Promise.all([1, 2, 3].map((nodeId) => ring.start(nodeId)));
     const voters = { nodes: [1, 2, 3] };
-    const item = "x".repeat(100_000);
+    const owners = await Promise.all([1, 2, 3].map((nodeId) => mapOn<string>(nodeId, voters)));
+    await Promise.all(Array.from({ length: 200 }, (_, i) => owners[0]!.set(`${i}`, "x".repeat(100_000))));
     let death: Promise<unknown> | null = null;
-    const list = (node: MemoryNode): StateMachine<string[], number, void> => ({
-      initial: () => [],
-      apply: (items, count) => void items.push(...Array<string>(count).fill(item)),
-      *snapshot(items) {
-        for (const [i, each] of items.entries()) {
-          // A comparison of states does not read this far.
-          if (i === 100) death ??= node.die();
-          yield each;
+    const { send } = PeerTransport.prototype;
+    vi.spyOn(PeerTransport.prototype, "send").mockImplementation(function (
+      this: PeerTransport,
+      transfer,
+      messages,
+    ) {
+      const source = nodes[this.nodeId - 1];
+      function* dying() {
+        let count = 0;
+        for (const message of messages) {
+          if (++count === 30) death ??= source!.die();
+          yield message;
         }
-      },
-      restore: (items) => [...items],
+      }
+      return send.call(this, transfer, dying());
     });
-    const owners = await Promise.all(
-      nodes.map((node) => replicate(node.cluster, "list", list(node), voters)),
-    );
-    await owners[0]!.propose(500);
-    const fourth = await ring.start(4);
-    expect((await replicate(fourth.cluster, "list", list(fourth), voters)).state).toHaveLength(500);
+    nodes.push(await ring.start(4));
+    expect((await mapOn(4, voters)).size).toBe(200);
     expect(death).not.toBeNull();
   });
 
@@ -121,6 +134,7 @@ describe("a replicated state", () => {
 
   it("refuses a member that cannot restore the state", async () => {
     const [one] = await Promise.all([sumOn(1), sumOn(2)]);
+    await untilSnapshot(one);
     const restore = (): { sum: number } => {
       throw new RangeError("no sum");
     };
@@ -131,6 +145,80 @@ describe("a replicated state", () => {
       cause: { message: "no sum" },
     });
     expect(await one.propose(1)).toBe(1);
+  });
+
+  it("keeps only the recent commands in the store, and starts a later program from the snapshot", async () => {
+    const [one] = await Promise.all([sumOn(1), sumOn(2)]);
+    for (let round = 0; round < 4; round++) await untilSnapshot(one);
+    const results = await Promise.all([one.propose(2), one.propose(3)]);
+    await pause(200);
+    expect(one.usage.bytes).toBeLessThan(300 * 1024);
+    expect([results, (await sumOn(3)).state]).toEqual([[2, 5], { sum: 5 }]);
+  });
+
+  it("gives a program the results of its commands although it computes through many snapshots", async () => {
+    const program = `
+      import { connect } from "@corosync/client";
+      import { replicate } from "@corosync/replica";
+      import { readSync } from "node:fs";
+      const cluster = await connect({ socketDirectory: process.argv[1] });
+      const sum = await replicate(cluster, "sum", { initial: () => ({ sum: 0 }), apply: (state, n) => (state.sum += n) });
+      const proposing = sum.propose(5);
+      await new Promise(setImmediate);
+      readSync(0, Buffer.alloc(1));
+      console.log(await proposing);
+      await cluster.close();`;
+    const [one] = await Promise.all([sumOn(1), sumOn(2)]);
+    const args = ["--input-type=module", "-e", program, nodes[2]!.socketDirectory];
+    const running = promisify(execFile)(process.execPath, args, { cwd: import.meta.dirname });
+    await expect.poll(() => one.state.sum, { timeout: 30_000 }).toBe(5);
+    for (let round = 0; round < 3; round++) await untilSnapshot(one);
+    running.child.stdin!.end();
+    expect((await running).stdout).toBe("5\n");
+  });
+
+  it("applies every command in a program that was away while another saved a snapshot", async () => {
+    const reconnect = { initialMs: 50, maxMs: 50 };
+    await using cluster = await connect({ socketDirectory: nodes[2]!.socketDirectory, reconnect });
+    const apply = vi.fn(counter.apply);
+    const [one, away] = await Promise.all([
+      sumOn(1),
+      replicate(cluster, "sum", { ...counter, apply }),
+      sumOn(2),
+    ]);
+    await one.propose(0);
+    await away.sync();
+    await nodes[2]!.die();
+    await untilSnapshot(one);
+    await ring.start(3);
+    await away.sync();
+    expect(apply).toHaveBeenCalledTimes(1101);
+  });
+
+  it("replaces a state that differs from the snapshot, and says so", async () => {
+    const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => undefined);
+    const [one, two] = await Promise.all([sumOn(1), sumOn(2)]);
+    await two.propose(1);
+    two.state.sum = 99;
+    const replaced = new Promise((resolve) => two.on("replaced", resolve));
+    await untilSnapshot(one);
+    await replaced;
+    expect([one.state, two.state]).toEqual([{ sum: 1 }, { sum: 1 }]);
+    expect(warn.mock.calls).toEqual([
+      [expect.stringContaining("Make apply deterministic"), "ReplicaWarning"],
+    ]);
+  });
+
+  it("refuses merge, and options that differ from those of the open store", async () => {
+    const { cluster } = nodes[0]!;
+    await expect(replicate(cluster, "sum", { ...counter, ...{ merge: Math.max } })).rejects.toThrow("merge");
+    await sumOn(1, { nodes: [1] });
+    await expect(mapOn(1, { nodes: [1, 2] })).rejects.toThrow(
+      "nodes is [1,2], but the store is open with [1]",
+    );
+    await expect(mapOn(1, { storage: "/var/lib/shop" })).rejects.toThrow("or name another store");
+    await expect(mapOn(1, { store: "other", maxStoreBytes: 1 })).rejects.toThrow("maxStoreBytes must be");
+    expect((await mapOn(1, { storage: false })).replicated.voters).toEqual([1]);
   });
 
   it("continues after a lost majority when the program decides to", async () => {
@@ -206,6 +294,38 @@ describe("every wait can be ended", () => {
 });
 
 describe("a replicated map", () => {
+  it("costs no group, election or heartbeat of its own", async () => {
+    const { cluster } = nodes[0]!;
+    const joining = vi.spyOn(cluster.cpg, "join");
+    const [first] = await twoMaps<number>();
+    await Promise.all(Array.from({ length: 100 }, (_, i) => replicatedMap(cluster, `map ${i}`)));
+    const multicast = vi.spyOn(await joining.mock.results[0]!.value, "multicast");
+    await pause(1000);
+    expect([joining.mock.calls.length, first.replicated.writable]).toEqual([1, true]);
+    expect(multicast.mock.calls.length).toBeLessThan(5);
+  });
+
+  it("that is idle does not keep the memory of a table that a snapshot has replaced", async () => {
+    const options = { maxStoreBytes: 2 ** 20 };
+    const reconnect = { initialMs: 50, maxMs: 50 };
+    await using cluster = await connect({ socketDirectory: nodes[2]!.socketDirectory, reconnect });
+    const [one] = await twoMaps<string>(options);
+    const [busy, idle] = await Promise.all(
+      ["map", "idle"].map((name) => replicatedMap(cluster, name, options)),
+    );
+    expect(idle!.size).toBe(0);
+    const memory = new WeakRef(storesOf(cluster).get("default")!.table.memory.blocks);
+    await nodes[2]!.die();
+    // This is more of the log than the others keep.
+    for (let i = 0; i < 10; i++) await one.set("key", `${i}`.repeat(100_000));
+    await ring.start(3);
+    expect(await busy!.read("key")).toMatch(/^9/);
+    setFlagsFromString("--expose-gc");
+    runInNewContext("gc")();
+    expect(memory.deref()).toBeUndefined();
+    expect(idle!.size).toBe(0);
+  });
+
   it("reads the latest acknowledged write on any member", async () => {
     const maps = await Promise.all([mapOn<number>(1), mapOn<number>(2), mapOn<number>(3)]);
     let behind = 0;

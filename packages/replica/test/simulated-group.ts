@@ -1,36 +1,48 @@
 import type { CsError } from "@corosync/service";
 import { type OrderedNode, type OrderedRing, TotalOrder } from "@corosync/service/testing";
 import type { ConfigurationChange } from "@corosync/totem/internal";
-import type { ReplicaEvent, StateMachine } from "../src/index.ts";
+import type { ReplicaEvent } from "../src/index.ts";
 import {
-  LogWriter,
-  MemoryDisk,
+  type Application,
   type Mode,
   Replica,
   type ReplicaHost,
   type ReplicaOptions,
   TICK_MS,
-} from "../src/internal/index.ts";
+} from "../src/internal/engine.ts";
+import type { LogWriter } from "../src/storage/log-writer.ts";
+import { SimulatedDisk } from "../src/storage/simulated-disk.ts";
 
 /** A list to which commands add their numbers. */
-export const LIST: StateMachine<number[], number, number> = {
-  initial: () => [],
-  apply: (list, command) => list.push(command),
-  snapshot: (list) => [list.join()],
-  restore: ([text]: Iterable<string>) => (text ? text.split(",").map(Number) : []),
-  serializer: JSON,
-};
+class List implements Application {
+  items: number[] = [];
 
-/** The same list with `merge`, so that every side may write. */
-const MERGED_LIST: StateMachine<number[], number, number> = {
-  ...LIST,
-  merge: (ours, theirs) => [...new Set([...ours, ...theirs])],
-};
+  get bytes(): number {
+    return 5 * this.items.length;
+  }
+
+  apply(command: Buffer): number {
+    return this.items.push(Number(`${command}`));
+  }
+
+  *snapshot() {
+    const text = JSON.stringify(this.items);
+    yield* [text.slice(0, 10), `${text.slice(10)} `].map((part) => Buffer.from(part));
+  }
+
+  openSnapshot() {
+    const chunks: Buffer[] = [];
+    const install = () => {
+      this.items = JSON.parse(chunks.join(""));
+    };
+    return { add: (chunk: Buffer) => void chunks.push(chunk), install };
+  }
+}
 
 /** A ring goes on for at most this long after one of its engines has died. */
 const TOKEN_MS = 1000;
 /** Small enough that a snapshot is written now and then. */
-const LOG_CHARACTERS = 4000;
+const SLACK_BYTES = 16_000;
 
 interface Message {
   readonly from: Program;
@@ -40,7 +52,10 @@ interface Message {
 export interface Program {
   readonly node: Node;
   readonly pid: number;
-  readonly replica: Replica<number[]>;
+  readonly replica: Replica;
+  readonly application: List;
+  /** The reads that wait, each with the number of writes that it must see. */
+  reads: { readonly round: number; readonly least: number }[];
   readonly events: Pick<ReplicaEvent, "type">[];
   writer: LogWriter | null;
   isMember: boolean;
@@ -60,9 +75,11 @@ export class Node implements OrderedNode<Message> {
   /** Members of the group, as reported to its programs. */
   view: readonly Program[] = [];
   programs: Program[] = [];
-  disk = new MemoryDisk();
+  disk = new SimulatedDisk();
   /** By how much the wall clock is wrong. */
   skewMs = 0;
+  /** The least time that a sync of its disk takes. */
+  syncMs = 0;
 
   constructor(
     readonly nodeId: number,
@@ -123,7 +140,7 @@ export class SimulatedGroup {
   readonly stopped = new Set<Node>();
   /** The nodes that the configuration lists. */
   listed: readonly number[];
-  isStrict: boolean;
+  isStrict = true;
   reads = 0;
   nowMs = 0;
   readonly #order = new TotalOrder<Message, Node>();
@@ -131,7 +148,7 @@ export class SimulatedGroup {
   readonly #list: number[] = [];
   #acknowledgedLength = 0;
   /** The disk writes in progress. */
-  readonly #writes: (() => void)[] = [];
+  readonly #writes: { readonly work: () => void; readonly dueMs: number }[] = [];
   /** Large messages that wait for room. */
   #streams: { readonly program: Program; readonly rest: Iterator<Uint8Array>; readonly queue: Message[] }[] =
     [];
@@ -147,7 +164,6 @@ export class SimulatedGroup {
     readonly mode: Mode = "memory",
   ) {
     this.#seed = seed;
-    this.isStrict = mode !== "merge";
     this.nodes = Array.from({ length: nodeCount }, (_, i) => this.#order.add(new Node(i + 1, this)));
     this.listed = this.nodes.map(({ nodeId }) => nodeId);
     this.form([this.nodes]);
@@ -166,11 +182,7 @@ export class SimulatedGroup {
     return this.nodes.flatMap(({ programs }) => programs);
   }
 
-  start(
-    node: Node,
-    options: Partial<ReplicaOptions> = {},
-    machine = this.mode === "merge" ? MERGED_LIST : LIST,
-  ): Program {
+  start(node: Node, options: Partial<ReplicaOptions> = {}): Program {
     const pid = this.#pids++;
     const send = (message: Uint8Array) => {
       if (program.isMember) node.queue.push({ from: program, event: message });
@@ -193,35 +205,40 @@ export class SimulatedGroup {
       wallClockMs: () => 1e12 + this.nowMs + node.skewMs,
       random: () => this.below(2 ** 24) * 2 ** 24 + this.below(2 ** 24),
     };
-    const replica = new Replica(machine, { nodeId: node.nodeId, pid }, host, {
+    const application = new List();
+    const replica = new Replica(application, { nodeId: node.nodeId, pid }, host, {
       mode: this.mode,
       nodes: this.listed,
-      saved: node.disk.saved,
       returnMs: 3000,
-      ...(this.below(2) === 0 ? { keptEntries: 20 } : {}),
+      limitBytes: 2 ** 30,
+      keptBytes: this.below(2) === 0 ? 5000 : 2 ** 25,
       ...options,
     });
-    const state = { isMember: false, isClosing: false, error: null, compared: 0, list: [] };
-    const program: Program = { node, pid, replica, events: [], writer: null, ...state };
-    if (replica.persistence !== null) {
-      const disk = node.disk.open((write) => this.#writes.push(write));
-      const failed = (error: unknown) => host.failed(error as CsError);
-      program.writer = new LogWriter(
-        disk,
-        replica.persistence,
-        () => this.flush(program),
-        failed,
-        LOG_CHARACTERS,
-      );
-    }
+    const state = { isMember: false, isClosing: false, error: null, compared: 0, list: [], reads: [] };
+    const program: Program = { node, pid, replica, application, events: [], writer: null, ...state };
+    const diskHost = {
+      later: (work: () => void) => void this.#writes.push({ work, dueMs: this.nowMs + node.syncMs }),
+      nowMs: () => this.nowMs,
+      written: () => this.flush(program),
+      failed: host.failed,
+    };
+    program.writer = replica.persistence && node.disk.attach(replica.persistence, diskHost, SLACK_BYTES);
     node.programs.push(program);
     node.queue.push({ from: program, event: "joins" });
     return program;
   }
 
-  flush({ replica, writer }: Program, all = false): void {
+  flush(program: Program, all = false): void {
+    const { replica, writer, reads, application } = program;
+    if (!program.node.programs.includes(program)) return;
     replica.flush(all);
     writer?.write();
+    while (reads.length > 0 && reads[0]!.round <= replica.servedRead) {
+      const { least } = reads.shift()!;
+      this.reads++;
+      if (this.isStrict && application.items.length < least)
+        throw new Error(`a read sees ${application.items.length} of ${least} acknowledged writes`);
+    }
   }
 
   /** Ends a program in good order: it goes once it has handed over its votes. */
@@ -234,13 +251,14 @@ export class SimulatedGroup {
     const { node } = program;
     node.programs = node.programs.filter((other) => other !== program);
     program.isMember = false;
-    if (program.writer !== null) node.disk.cut(this.below(2) === 0);
+    if (program.writer !== null) node.disk.killProgram();
     node.queue.push({ from: program, event: "leaves" });
   }
 
   /** Ends the node's engine and its programs at the same moment. */
   cutPower(node: Node): void {
     for (const program of node.programs) this.kill(program);
+    node.disk.cutPower((limit) => this.below(limit));
     this.loseEngine(node);
   }
 
@@ -268,9 +286,10 @@ export class SimulatedGroup {
   propose(program: Program): number {
     const command = ++this.#commands;
     program.replica.propose({
-      text: `${command}`,
+      command: Buffer.from(`${command}`),
+      isWrite: true,
       settle: (outcome) => {
-        if (outcome === "unknown" || "error" in outcome) return;
+        if (outcome === "unknown") return;
         this.acknowledged.add(command);
         this.#acknowledgedLength = Math.max(this.#acknowledgedLength, outcome.value as number);
       },
@@ -280,14 +299,7 @@ export class SimulatedGroup {
   }
 
   read(program: Program): void {
-    const least = this.#acknowledgedLength;
-    const settle = () => {
-      const { length } = program.replica.state;
-      this.reads++;
-      if (this.isStrict && length < least)
-        throw new Error(`a read sees ${length} of ${least} acknowledged writes`);
-    };
-    program.replica.propose({ text: null, settle });
+    program.reads.push({ round: program.replica.read(), least: this.#acknowledgedLength });
   }
 
   /** Takes steps for a time, or until `isDone`. @param each is called after each step */
@@ -296,8 +308,9 @@ export class SimulatedGroup {
       this.step();
       if (each() === true) return;
       if (this.mode !== "disk") continue;
-      if (this.below(4) === 0 && this.#writes.length > 0)
-        this.#writes.splice(this.below(this.#writes.length), 1)[0]!();
+      const at = this.below(2 * this.#writes.length);
+      if ((this.#writes[at]?.dueMs ?? Number.POSITIVE_INFINITY) <= this.nowMs)
+        this.#writes.splice(at, 1)[0]!.work();
       for (let hops = 0; hops < 3; hops++) await null;
     }
   }
@@ -371,7 +384,7 @@ export class SimulatedGroup {
 
   /** Checks that each replica's list is the beginning of the longest. */
   #compare(program: Program): void {
-    const { state } = program.replica;
+    const state = program.application.items;
     if (state !== program.list) program.compared = 0;
     program.list = state;
     for (; program.compared < state.length; program.compared++) {

@@ -1,13 +1,25 @@
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { bytesOf } from "../src/protocol/messages.ts";
-import { VALUES } from "../src/protocol/serializer.ts";
-import { readChunk, writeChunks } from "../src/protocol/snapshot.ts";
+import { VALUES } from "../src/api/serializer.ts";
+import { VersionedState } from "../src/api/state-machine.ts";
 
-function roundTrip(items: readonly unknown[]): unknown[] {
-  const read: unknown[] = [];
-  for (const chunk of writeChunks(items, VALUES)) readChunk(bytesOf(chunk), VALUES, read);
-  return read;
+const listOf = (items: readonly unknown[]) =>
+  new VersionedState({
+    initial: () => items,
+    apply: () => undefined,
+    snapshot: (list) => list,
+    restore: (list) => [...list],
+  });
+
+function roundTrip(items: readonly unknown[]): readonly unknown[] {
+  const copy = listOf([]);
+  copy.restore(
+    1,
+    listOf(items)
+      .chunks()
+      .map((chunk) => `${Buffer.from(chunk)}`),
+  );
+  return copy.current;
 }
 
 it("round-trips any value through UTF-8", () => {
@@ -77,6 +89,17 @@ it.each([
 
 it("cuts many items into several chunks", () => {
   const items = Array.from({ length: 50_000 }, (_, i) => (i % 2 === 0 ? `item ${i}` : i));
-  expect([...writeChunks(items, VALUES)].length).toBeGreaterThan(3);
+  expect(listOf(items).chunks().length).toBeGreaterThan(1);
   expect(roundTrip(items)).toEqual(items);
+});
+
+it("rejects a state that does not survive serialization, and versions that do not increase", () => {
+  const machine = { initial: () => ({}), apply: () => undefined };
+  expect(() => new VersionedState({ ...machine, initial: () => [new AbortController()] })).toThrow(
+    "AbortController",
+  );
+  expect(() => new VersionedState({ ...machine, previous: machine, migrate: () => ({}) })).toThrow(
+    "a higher version",
+  );
+  expect(() => new VersionedState({ ...machine, version: 2, previous: machine })).toThrow("needs migrate");
 });

@@ -12,7 +12,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import type { Cluster } from "@corosync/client";
+import { type Cluster, connect } from "@corosync/client";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { replicate, replicatedMap, type StateMachine } from "../src/index.ts";
 import { LogFile } from "../src/storage/log-file.ts";
@@ -39,7 +39,8 @@ const open = (nodeId: number, options = {}) =>
 it("restores all writes after a full shutdown, as soon as a majority is up", async () => {
   const maps = await Promise.all([open(1), open(2), open(3)]);
   await Promise.all(maps.map((map, i) => map.set(`key ${i}`, i)));
-  await expect(replicatedMap(nodes[2]!.cluster, "orders")).rejects.toThrow("The state is kept with storage");
+  await using other = await connect({ socketDirectory: nodes[2]!.socketDirectory });
+  await expect(replicatedMap(other, "orders")).rejects.toThrow("The store is kept with storage");
   await Promise.all(maps.map((map) => map.close()));
   await expect(open(1, { waitMs: 300 })).rejects.toThrow("there is no majority; waiting for nodes 2, 3");
   const [one] = await Promise.all([open(1), open(3)]);
@@ -54,7 +55,7 @@ it("stops a member whose directory is gone, says so, and lets it start again", a
   renameSync(storageOf(1), join(folder, "moved"));
   await two.set("key", 1);
   expect((await one.replicated.ended).code).toBe("CS_ERR_FAILED_OPERATION");
-  const stopped = expect.stringMatching(/map:orders"? has stopped: storage /);
+  const stopped = expect.stringMatching(/"default" has stopped: storage /);
   expect(warning).toHaveBeenCalledWith(stopped, "ReplicaWarning");
   expect(await health()).toEqual({ live: false, ready: false, reasons: [stopped] });
   await one.close();
@@ -62,31 +63,34 @@ it("stops a member whose directory is gone, says so, and lets it start again", a
   expect((await health()).live).toBe(true);
 });
 
-it("keeps states under the cluster's state directory, except those that cannot be or should not be", async () => {
-  const cluster: Cluster = Object.create(nodes[0]!.cluster, { stateDirectory: { value: folder } });
+it("keeps all states in one directory under the cluster's, and another store in another", async () => {
+  const cluster: Cluster = { ...nodes[0]!.cluster, stateDirectory: folder };
   const alone = { nodes: [1] };
-  await using map = await replicatedMap(cluster, "../Orders", alone);
-  await map.set("key", 1);
-  await using _learner = await replicatedMap(cluster, "../Orders", { ...alone, learner: true });
-  await using _memory = await replicatedMap(cluster, "memory", { ...alone, storage: false });
-  await using _merged = await replicate(cluster, "merged", {
-    initial: () => 0,
-    apply: () => 0,
-    merge: Math.max,
-  });
-  expect(readdirSync(folder)).toEqual(["replica-map%3a%2e%2e%2f%4frders"]);
-  await map.close();
-  expect((await replicatedMap(cluster, "../Orders", alone)).get("key")).toBe(1);
+  const maps = [await replicatedMap(cluster, "a", alone), await replicatedMap(cluster, "b")];
+  await using _other = await replicatedMap(cluster, "a", { ...alone, store: "../Orders" });
+  await using _memory = await replicatedMap(cluster, "a", { ...alone, store: "memory", storage: false });
+  expect(readdirSync(folder).sort()).toEqual(["store-%2e%2e%2f%4frders", "store-default"]);
+  await maps[1]!.set("key", 1);
+  for (const map of maps) await map.close();
+  await using again = await replicatedMap(cluster, "b", alone);
+  expect([again.get("key"), _other.get("key")]).toEqual([1, undefined]);
 });
 
-it("is created by the voters that the engine names, and only when they are settled", async () => {
-  const settle = (value: number) => nodes[0]!.map.setNumber("nodelist.voters_settled", "u32", value);
-  nodes[0]!.map.setString("nodelist.voters", "1");
-  settle(0);
-  await expect(open(1, { waitMs: 500 })).rejects.toThrow("waiting for the peers to agree on their list");
-  const opening = open(1);
-  settle(1);
-  expect((await opening).replicated.voters).toEqual([1]);
+it("opens a directory whose log is far longer than what a member keeps in memory", async () => {
+  const options = { storage: storageOf(1), nodes: [1], maxStoreBytes: 2 ** 20 };
+  const map = await replicatedMap(nodes[0]!.cluster, "m", options);
+  for (let i = 0; i < 70; i++) await map.set(`${i % 5}`, `${i}`.padEnd(100_000));
+  await map.close();
+  expect(statSync(join(storageOf(1), "log")).size).toBeGreaterThan(6 * 2 ** 20);
+  await using again = await replicatedMap<string>(nodes[0]!.cluster, "m", options);
+  expect(again.get("4")!.trim()).toBe("69");
+});
+
+it("takes little more disk for a string of JSON than its length", async () => {
+  await using map = await replicatedMap(nodes[0]!.cluster, "m", { storage: storageOf(1), nodes: [1] });
+  const json = JSON.stringify(Array.from({ length: 10_000 }, () => ({ a: "b" })));
+  await map.set("key", json);
+  expect(statSync(join(storageOf(1), "log")).size).toBeLessThan(1.1 * json.length);
 });
 
 it("takes the writes of a member whose directory was restored from a backup", async () => {
@@ -115,7 +119,7 @@ it("forms no majority from a lagging member and one whose files were overwritten
   await Promise.all([maps[0].close(), three.close()]);
   for (const [path, bytes] of backup) writeFileSync(path, bytes);
   const reopened = [open(2), open(3)];
-  await expect(replicatedMap(nodes[1]!.cluster, "orders", { learner: true, waitMs: 500 })).rejects.toThrow(
+  await expect(replicatedMap(nodes[0]!.cluster, "orders", { learner: true, waitMs: 500 })).rejects.toThrow(
     "there is no majority",
   );
   for (const map of await Promise.all([open(1), ...reopened])) expect(await map.read("key")).toBe(2);
@@ -146,7 +150,7 @@ it("keeps a directory usable while its state cannot be serialized, until a comma
   const machine = {
     initial: () => ({ count: 0, value: null as unknown }),
     apply: (state: { count: number; value: unknown }, command: string) => {
-      state.value = command === "correct" ? null : new Error("not serializable");
+      state.value = command.startsWith("correct") ? null : new Error("not serializable");
       return ++state.count;
     },
   };
@@ -158,7 +162,46 @@ it("keeps a directory usable while its state cannot be serialized, until a comma
     await using member = await start();
     for (const command of commands) expect(await member.propose(command)).toBe(++count);
   }
-  expect(statSync(join(storageOf(1), "log")).size).toBeLessThan(2 ** 20);
+  await using member = await start();
+  // The second snapshot removes the commands up to the first.
+  for (let round = 0; round < 2; round++) await member.propose("correct".padEnd(2 ** 20));
+  await expect.poll(() => member.usage.bytes).toBeLessThan(2 * 2 ** 20);
+});
+
+describe("a state machine's old commands", () => {
+  const last = {
+    initial: () => [""],
+    apply: (state: string[], text: string) => void state.splice(0, 1, text),
+  };
+
+  it("give way when they fill the store", async () => {
+    const { cluster } = nodes[0]!;
+    const map = await replicatedMap(cluster, "m", { nodes: [1], maxStoreBytes: 2 ** 20 });
+    await map.set("most", "x".repeat(900_000));
+    const state = await replicate(cluster, "last", last);
+    for (let i = 0; i < 50; i++) await state.propose("x".repeat(10_000));
+    await expect(state.propose("x".repeat(200_000))).rejects.toMatchObject({ code: "CS_ERR_NO_SPACE" });
+  });
+
+  it("do not pile up when each program closes after one command", async () => {
+    const { cluster } = nodes[0]!;
+    const { replicated } = await replicatedMap(cluster, "m", { nodes: [1] });
+    for (let i = 0; i < 12; i++) {
+      await using state = await replicate(cluster, "last", last);
+      await state.propose("x".repeat(600_000));
+    }
+    await new Promise((resolve) => setTimeout(resolve, 200));
+    expect(replicated.usage.bytes).toBeLessThan(4 * 2 ** 20);
+  });
+
+  it("do not keep close waiting for a snapshot that cannot be saved without a majority", async () => {
+    await Promise.all([open(1), open(2)]);
+    const state = await replicate(nodes[0]!.cluster, "last", last);
+    await state.propose("x".repeat(200_000));
+    await nodes[1]!.die();
+    await state.close({ waitMs: Number.POSITIVE_INFINITY });
+    expect((await state.ended).code).toBe("CS_ERR_BAD_HANDLE");
+  });
 });
 
 describe("a rolling upgrade", () => {
@@ -170,6 +213,32 @@ describe("a rolling upgrade", () => {
     initial: () => ({ items: [] as number[] }),
     apply: ({ items }: { items: number[] }, item: number) => items.push(item),
   };
+
+  it("does not wait for an old version that was closed in a program which stays", async () => {
+    const { cluster } = nodes[0]!;
+    await replicatedMap(cluster, "stays", { nodes: [1] });
+    const old = await replicate(cluster, "list", list);
+    await old.propose(1);
+    const upgraded = await replicate(cluster, "list", counted);
+    await expect(upgraded.propose(2, { waitMs: 50 })).rejects.toThrow(
+      "another program runs an older version",
+    );
+    await old.close();
+    expect(await upgraded.propose(2)).toBe(2);
+  });
+
+  it("does not wait for an old version that was closed while there was no majority", async () => {
+    const { cluster } = nodes[0]!;
+    const [, other] = await Promise.all([open(1), open(2)]);
+    const old = await replicate(cluster, "list", list);
+    await old.propose(1);
+    await other.close();
+    await expect.poll(() => old.readOnlyReason?.code, { timeout: 10_000 }).toBe("noMajority");
+    await old.close();
+    await open(2);
+    const upgraded = await replicate(cluster, "list", counted);
+    expect(await upgraded.propose(2, { waitMs: 10_000 })).toBe(2);
+  });
 
   it.each(["memory", "disk"])("keeps every acknowledged write in %s", async (mode) => {
     const start = <State>(nodeId: number, machine: StateMachine<State, number, number>) =>
@@ -191,9 +260,11 @@ describe("a rolling upgrade", () => {
       if (!isUpgrading) await writing;
       await member.close();
       upgraded.push(await start(i + 1, counted));
+      if (isUpgrading) expect(upgraded[i]!.readOnlyReason).toMatchObject({ code: "olderVersion" });
     }
     expect(acknowledged.length).toBeGreaterThan(2);
     expect(await upgraded[0]!.propose(-1)).toBe(acknowledged.length + 1);
+    await expect(start(1, list)).rejects.toThrow("The state has version 2, and this program has version 1");
     for (const member of upgraded) {
       await member.sync();
       expect(member.state).toEqual({ items: [...acknowledged, -1] });
@@ -201,25 +272,25 @@ describe("a rolling upgrade", () => {
   });
 });
 
-/** A program that writes until a write fails, and prints the reason. */
+/** A program that writes until a write fails, prints the reason, and then reads what another has written. */
 const WRITES_ON = `
   import { connect } from "@corosync/client";
   import { replicatedMap } from "@corosync/replica";
   const cluster = await connect({ socketDirectory: process.argv[1] });
   const map = await replicatedMap(cluster, "orders", { storage: process.argv[2] });
-  for (let i = 0; ; i++) await map.set("key " + i, i).catch(async () => {
-    console.log((await map.replicated.ended).message);
+  for (let i = 0; ; i++) await map.set("key " + i, i).catch(async ({ message }) => {
+    console.log(message, await map.delete("key 0"), await map.read("key 1"));
     process.exit();
   });
 `;
 
-it("stops a member whose disk is full, while the others continue", async () => {
+it("refuses the writes of a member whose disk is full, but not its deletes and reads, while the others continue", async () => {
   const args = [WRITES_ON, nodes[2]!.socketDirectory, storageOf(3)];
   const node = [process.execPath, "--input-type=module", "-e", ...args];
   const [one] = await Promise.all([open(1), open(2)]);
   const limited = ["-c", 'ulimit -f 40; exec "$@"', "sh", ...node];
   const { stdout } = await promisify(execFile)("/bin/sh", limited, { cwd: import.meta.dirname });
-  expect(stdout).toMatch(/^storage \S+: CS_ERR_FAILED_OPERATION\. EFBIG/);
+  expect(stdout).toMatch(/CS_ERR_NO_SPACE.* the disk of the store "default" is full.* true 1\n$/);
   await one.set("after", 1);
   expect(one.size).toBeGreaterThan(10);
 });

@@ -1,6 +1,6 @@
 export type { LogLevel } from "@corosync/codec/internal";
 export { abortable, whenAborted } from "@corosync/codec/internal";
-export type { ServerConnection } from "@corosync/ipc";
+export type { ClientConnection, ServerConnection } from "@corosync/ipc";
 export { CsError } from "@corosync/ipc";
 export type { CsErrorCode, CsErrorName } from "@corosync/ipc/internal";
 export { EventStream, type Events, type IterationOptions } from "./client/event-stream.ts";

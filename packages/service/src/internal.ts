@@ -6,4 +6,5 @@ export { EVENT_BYTES } from "./client/event-stream.ts";
 export { type EventOf, type EventType, Listeners } from "./client/listeners.ts";
 export { pause } from "./client/pause.ts";
 export { encodeBareRequest, requireOk } from "./client/requests.ts";
-export { responseError, writeRequestHeader, writeResponseHeader } from "./message-header.ts";
+export { responseError, writeRequestHeader } from "./message-header.ts";
+export { answer, answerWith, reserveEvent, reserveResponse, writeResponseHeader } from "./responses.ts";

@@ -1,4 +1,4 @@
-import { type ByteSpan, CodecError, i32, struct } from "@corosync/codec";
+import { CodecError, i32, struct } from "@corosync/codec";
 
 /** Header of requests and of messages on the ring, 16 bytes (spec services-cpg-sam 1.3). */
 export const requestHeader = struct("request header", 16, { id: [0, i32], size: [8, i32] });
@@ -14,13 +14,6 @@ export const responseHeader = struct("response header", 24, {
 export function writeRequestHeader(request: Uint8Array, id: number): void {
   writeI32(request, 0, id);
   writeI32(request, 8, request.length);
-}
-
-/** Writes the header of a response or an event over the first 24 bytes of its span, which are zero. */
-export function writeResponseHeader(message: ByteSpan, id: number, error: number): void {
-  message.setI32(0, id);
-  message.setI32(8, message.length);
-  message.setI32(16, error);
 }
 
 /** The `cs_error_t` of a response. @throws CodecError when it is shorter than its header */

@@ -315,8 +315,8 @@ export const mutants = [
   mutant(
     "replica: commands that a snapshot may hold are sent again",
     `${replica}/protocol/proposals.ts`,
-    "this.#requeue(false);",
-    "this.#requeue(true);",
+    'for (const proposal of this.#takeSent()) proposal.settle("unknown");',
+    "this.queued.push(...this.#takeSent());",
   ),
   mutant(
     "replica: any log goes on",
@@ -332,9 +332,9 @@ export const mutants = [
   ),
   mutant(
     "replica: expectations are not checked",
-    `${replica}/api/map-state.ts`,
-    "for (const [key, wanted] of expect) {",
-    "for (const [key, wanted] of expect.slice(1)) {",
+    `${replica}/store/store-state.ts`,
+    "for (const [key, revision] of expected) {",
+    "for (const [key, revision] of expected.slice(1)) {",
   ),
   mutant(
     "replica: acknowledges what is still being written",
@@ -345,24 +345,24 @@ export const mutants = [
   mutant(
     "replica: reads do not wait for the ring",
     `${replica}/protocol/replica.ts`,
-    "    this.#proposals.add(proposal);",
-    "    if (proposal.text === null) proposal.settle({ value: 0 });\n    else this.#proposals.add(proposal);",
+    "return this.#reads.request();",
+    "return 0;",
   ),
   mutant(
     "replica: stays writable without a majority",
     `${replica}/protocol/availability.ts`,
-    "wasWritable && isBrief && ownReason === null && nowMs - this.#writableMs < GRACE_MS",
-    "wasWritable && ownReason === null",
+    "wasWritable && isBrief && nowMs - this.#writableMs < GRACE_MS",
+    "wasWritable",
   ),
   mutant(
-    "replica: an upgrade begins with the initial state",
-    `${replica}/protocol/application.ts`,
-    "this.#state = this.#migrate(this.#state, machine);",
-    "this.#state = machine.initial();",
+    "replica: a record is not synced",
+    `${replica}/storage/log-file.ts`,
+    "    await file.sync();\n    this.#checkInPlace();",
+    "    this.#checkInPlace();",
   ),
   mutant(
     "replica: a Buffer comes back as a Uint8Array",
-    `${replica}/protocol/serializer.ts`,
+    `${replica}/api/serializer.ts`,
     'name === "Buffer" ? bytes :',
     'name === "Buffer" ? new Uint8Array(bytes) :',
   ),

@@ -6,9 +6,9 @@ import { ReplicaWorkload } from "../src/workloads/replica-workload.ts";
 const RATE = 60;
 
 /** Runs replicas under the faults of a profile, with a light background load. */
-async function run(seed: number, nodeCount: number, name: ProfileName, seconds: number, merges = false) {
+async function run(seed: number, nodeCount: number, name: ProfileName, seconds: number) {
   const { load, diskMs } = PROFILES[name];
-  const workload = new ReplicaWorkload(seed, RATE, { diskMs, merges });
+  const workload = new ReplicaWorkload(seed, RATE, { diskMs });
   const light = { load: Math.min(load, 5), burst: 4, messageBytes: 2000, replicas: 0 };
   const profile = { ...PROFILES[name], ...light };
   const result = await runSimulation({ seed, nodeCount, durationMs: seconds * 1000, profile, workload });
@@ -37,14 +37,6 @@ describe("replicas in the simulator", () => {
       restores += workload.restores;
     }
     expect(restores).toBeGreaterThan(2);
-  });
-
-  it("merge what every side has written", async () => {
-    for (let seed = 1; seed <= 6; seed++) {
-      const { result, checker } = await run(seed, 2 + (seed % 4), "replicas", 15, true);
-      expect(result.violation, `seed ${seed}`).toBeNull();
-      expect(checker.acknowledged).toBeGreaterThan(100);
-    }
   });
 
   it.each(["replicas", "disks"] as const)("pass all checks with fresh random seeds of %s", async (name) => {

@@ -194,6 +194,8 @@ export class OutOfBandChannel {
       this.#end(id, transfer);
       transfer.done(Uint8Array.from(transfer.chunks.flatMap((chunk) => [...chunk])));
     } else if (missing >= transfer.requested + WINDOW_CHUNKS) this.#request(id, transfer);
+    // The request that is still open counts, or the fetch would fail one interval later than promised.
+    else transfer.fruitlessRequests = 1;
   }
 
   #end(id: number, transfer: Transfer): void {

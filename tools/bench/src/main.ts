@@ -13,6 +13,8 @@ import { pageCommand } from "./commands/page.ts";
 import { replicaCommand } from "./commands/replica.ts";
 import { restartsCommand } from "./commands/restarts.ts";
 import { ringCommand } from "./commands/ring.ts";
+import { startupCommand } from "./commands/startup.ts";
+import { storeCommand } from "./commands/store.ts";
 import { throughputCommand } from "./commands/throughput.ts";
 
 const program = new Command("npm run bench --")
@@ -25,6 +27,8 @@ const program = new Command("npm run bench --")
   .addCommand(cClientsCommand)
   .addCommand(clientsCommand)
   .addCommand(embeddedCommand)
+  .addCommand(storeCommand)
+  .addCommand(startupCommand)
   .addCommand(restartsCommand)
   .addCommand(adaptersCommand)
   .addCommand(pageCommand)

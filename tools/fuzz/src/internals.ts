@@ -53,7 +53,6 @@ export const embedded = {
   )),
   ...(await part<typeof import("../../../packages/embedded/dist/peer-status.js")>("embedded", "peer-status")),
   ...(await part<typeof import("../../../packages/embedded/dist/problems.js")>("embedded", "problems")),
-  ...(await part<typeof import("../../../packages/embedded/dist/voters.js")>("embedded", "voters")),
 };
 export const { FrameReader } = await part<
   typeof import("../../../packages/ipc/dist/protocol/frame-reader.js")
@@ -81,3 +80,6 @@ export const lockProtocol = await part<typeof import("../../../packages/lock/dis
 export const { ServiceEndpoint } = await part<
   typeof import("../../../packages/executive/dist/service-endpoint.js")
 >("executive", "service-endpoint");
+export const { StoreState } = await part<
+  typeof import("../../../packages/replica/dist/store/store-state.js")
+>("replica", "store/store-state");

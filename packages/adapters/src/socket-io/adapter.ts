@@ -1,10 +1,13 @@
 import type { Cluster } from "@corosync/client";
-import { Adapter, type BroadcastOptions, type Room } from "socket.io-adapter";
+import { Adapter, type BroadcastOptions, type Room, type Session } from "socket.io-adapter";
 import { checkWaitMs, WAIT_MS } from "../wait-ms.ts";
 import type { Command, Response, Selection } from "./messages.ts";
 import { ServerGroup } from "./server-group.ts";
 
 const MAX_QUEUED_BYTES = 16 * 1024 * 1024;
+const MAX_HISTORY_BYTES = 16 * 1024 * 1024;
+/** The type of a packet that carries an event. */
+const EVENT = 2;
 
 /** The options of `socketIoAdapter`. */
 export interface SocketIoAdapterOptions {
@@ -14,6 +17,8 @@ export interface SocketIoAdapterOptions {
   readonly waitMs?: number;
   /** While this many bytes wait for the ring, further messages reach only this server's clients. Default 16 MiB. */
   readonly maxQueuedBytes?: number;
+  /** How much of the recent events and sessions each server keeps for connection state recovery. Default 16 MiB. */
+  readonly maxHistoryBytes?: number;
 }
 
 /** The argument of `io.adapter`, for one server. */
@@ -26,6 +31,16 @@ export type SocketIoAdapter = typeof Adapter & {
 interface Packet {
   readonly type: number;
   readonly data: unknown[];
+  /** The number of the acknowledgement that the sender expects. */
+  readonly id?: number;
+}
+
+/** What the adapter uses of a namespace. */
+interface Namespace {
+  readonly name: string;
+  readonly server: {
+    readonly _opts: { readonly connectionStateRecovery?: { maxDisconnectionDuration: number } };
+  };
 }
 
 /** What `fetchSockets` reports of a socket. */
@@ -44,17 +59,21 @@ class NamespaceAdapter extends Adapter {
   readonly #group: ServerGroup;
   readonly #waitMs: number;
   readonly #namespace: string;
+  /** How long the session of a disconnected client is kept; undefined without connection state recovery. */
+  readonly #recoveryMs: number | undefined;
 
-  constructor(nsp: { readonly name: string }, group: ServerGroup, waitMs: number) {
+  constructor(nsp: Namespace, group: ServerGroup, waitMs: number) {
     super(nsp);
     this.#group = group;
     this.#waitMs = waitMs;
     this.#namespace = nsp.name;
+    this.#recoveryMs = nsp.server._opts.connectionStateRecovery?.maxDisconnectionDuration;
     if (group.namespaces.has(nsp.name))
       throw new Error(
         `The adapter already serves the namespace ${nsp.name}. Call socketIoAdapter once for each server.`,
       );
     group.namespaces.set(nsp.name, this.#handle);
+    if (this.#recoveryMs !== undefined) group.startHistory();
   }
 
   override close(): void {
@@ -67,8 +86,40 @@ class NamespaceAdapter extends Adapter {
   }
 
   override broadcast(packet: Packet, options: BroadcastOptions): void {
-    this.#send(options, broadcastOf(packet, options));
-    super.broadcast(packet, options);
+    const command = broadcastOf(packet, options);
+    if (this.#isRecoverable(packet, options) && !options.flags?.local)
+      this.#group.record(this.#namespace, command);
+    // With recovery, `socket.emit` comes here too. One that expects an acknowledgement is for a client of this server.
+    else if (packet.id === undefined) this.#send(options, command);
+    this.#deliver(packet, options);
+  }
+
+  override persistSession({ sid, pid, rooms, data }: Omit<Session, "missedPackets">): void {
+    try {
+      this.#group.record(this.#namespace, { kind: "session", sid, pid, rooms, data });
+    } catch (error) {
+      // Socket.IO is closing the socket, and would not finish after an exception.
+      this.#group.warn(
+        `cannot keep the session of a client, because socket.data cannot be serialized: ${error}`,
+      );
+    }
+  }
+
+  override async restoreSession(pid: string, offset: string): Promise<Session> {
+    const { history } = this.#group;
+    // A client can be faster than the messages about its session, but each server sends those before its answer.
+    await new Promise((resolve, reject) =>
+      this.#collect({ kind: "mark" }, this.#waitMs, (error) =>
+        error === null ? resolve(null) : reject(error),
+      ),
+    );
+    const session = history.session(this.#namespace, pid, performance.now() - this.#recoveryMs!);
+    const missedPackets = session && history.missed(this.#namespace, session.rooms, offset);
+    // Socket.IO then treats the client as a new one.
+    if (session === null || missedPackets === null)
+      throw new Error("the session or the offset is not in the history");
+    this.#group.record(this.#namespace, { kind: "restored", pid });
+    return { ...session, missedPackets };
   }
 
   /** Socket.IO waits for one call of `counted` for each server of `serverCount`, and then for that many `ack`s. */
@@ -123,6 +174,16 @@ class NamespaceAdapter extends Adapter {
       );
   }
 
+  #isRecoverable({ type, id }: Packet, { flags }: BroadcastOptions): boolean {
+    return this.#recoveryMs !== undefined && type === EVENT && id === undefined && !flags?.volatile;
+  }
+
+  /** Sends a packet to this server's clients. They take the last argument of an event as their offset. */
+  #deliver(packet: Packet, options: BroadcastOptions): void {
+    if (!this.#isRecoverable(packet, options)) super.broadcast(packet, options);
+    else super.broadcast({ ...packet, data: [...packet.data, this.#group.history.offset] }, options);
+  }
+
   #send({ flags }: BroadcastOptions, command: Command): void {
     if (!flags?.local) this.#group.send(this.#namespace, command);
   }
@@ -143,12 +204,16 @@ class NamespaceAdapter extends Adapter {
       this.nsp._onServerSideEmit(respond === null ? command.data : [...command.data, result]);
       return;
     }
+    if (!("sockets" in command)) {
+      result(null);
+      return;
+    }
     const { rooms, except, volatile = false, compress = true } = command.sockets;
     const options = { rooms: new Set(rooms), except: new Set(except), flags: { volatile, compress } };
     switch (command.kind) {
       case "broadcast": {
         const packet = { type: command.type, data: command.data };
-        if (respond === null) super.broadcast(packet, options);
+        if (respond === null) this.#deliver(packet, options);
         else super.broadcastWithAck(packet, options, result, (value) => respond({ kind: "ack", value }));
         break;
       }
@@ -192,14 +257,20 @@ function detailsOf({ id, handshake, rooms, data }: SocketDetails): SocketDetails
  */
 export async function socketIoAdapter(
   cluster: Cluster,
-  { name = "default", waitMs = WAIT_MS, maxQueuedBytes = MAX_QUEUED_BYTES }: SocketIoAdapterOptions = {},
+  {
+    name = "default",
+    waitMs = WAIT_MS,
+    maxQueuedBytes = MAX_QUEUED_BYTES,
+    maxHistoryBytes = MAX_HISTORY_BYTES,
+  }: SocketIoAdapterOptions = {},
 ): Promise<SocketIoAdapter> {
   checkWaitMs(waitMs);
-  if (!(maxQueuedBytes > 0)) throw new TypeError(`maxQueuedBytes must be positive, but is ${maxQueuedBytes}`);
-  const group = new ServerGroup(cluster, `socket.io:${name}`, maxQueuedBytes);
+  for (const [option, bytes] of Object.entries({ maxQueuedBytes, maxHistoryBytes }))
+    if (!(bytes > 0)) throw new TypeError(`${option} must be positive, but is ${bytes}`);
+  const group = new ServerGroup(cluster, `socket.io:${name}`, maxQueuedBytes, maxHistoryBytes);
   await group.joined;
   return class extends NamespaceAdapter {
-    constructor(nsp: { readonly name: string }) {
+    constructor(nsp: Namespace) {
       super(nsp, group, waitMs);
     }
 

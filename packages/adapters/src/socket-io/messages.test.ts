@@ -33,3 +33,22 @@ it("puts an attachment only where the message has left room for it", () => {
   for (const path of [[], ["command", "data", "0"], ["command", "other"], ["__proto__", "__proto__"]])
     expect(decode(path)).toBeNull();
 });
+
+it("refuses a message that lacks a part of its kind, and takes rooms of any type", () => {
+  const decode = (message: unknown) => decodeMessage(encodeMessage(message as Message));
+  const sockets = { rooms: [7], except: [] };
+  const join = { namespace: "/", command: { kind: "join", sockets, rooms: [8] }, sequence: 1 };
+  expect(decode(join)).toEqual(join);
+  for (const wrong of [
+    { sequence: 1.5 },
+    { response: null },
+    { response: { kind: "other" } },
+    { command: { kind: "other", sockets } },
+    { command: { kind: "join", sockets } },
+    { command: { kind: "fetch", sockets: { rooms: [] } } },
+    { command: { kind: "broadcast", sockets, data: [] } },
+    { command: { kind: "emit" } },
+    { command: { kind: "session", rooms: [] } },
+  ])
+    expect(decode({ ...join, ...wrong }), JSON.stringify(wrong)).toBeNull();
+});

@@ -3,6 +3,7 @@
  * text, and the attachments. The text holds the message without its binary values, and for each of those its path and
  * its length. So other servers get what a client would, and no user's data can be mistaken for a placeholder.
  */
+import * as v from "valibot";
 
 /** The sockets that a message is about. */
 export interface Selection {
@@ -12,7 +13,15 @@ export interface Selection {
   readonly compress?: boolean | undefined;
 }
 
-/** What a server asks of the same namespace on the others. */
+/** A disconnected client, as Socket.IO describes it. `pid` is the secret with which the client claims it. */
+export interface Session {
+  readonly sid: string;
+  readonly pid: string;
+  readonly rooms: string[];
+  readonly data: unknown;
+}
+
+/** What a server asks of the same namespace on the others. The last three kinds serve the history. */
 export type Command =
   | {
       readonly kind: "broadcast";
@@ -23,7 +32,10 @@ export type Command =
   | { readonly kind: "join" | "leave"; readonly sockets: Selection; readonly rooms: string[] }
   | { readonly kind: "disconnect"; readonly sockets: Selection; readonly close: boolean }
   | { readonly kind: "fetch"; readonly sockets: Selection }
-  | { readonly kind: "emit"; readonly data: unknown[] };
+  | { readonly kind: "emit"; readonly data: unknown[] }
+  | ({ readonly kind: "session" } & Session)
+  | { readonly kind: "restored"; readonly pid: string }
+  | { readonly kind: "mark" };
 
 /**
  * Each server answers a request once: with a `result`, with an `error`, or with `absent` if it lacks the namespace.
@@ -34,10 +46,36 @@ export interface Response {
   readonly value?: unknown;
 }
 
-/** A command, which has a number if it is a request, or a response to the request of the server `to`. */
+/**
+ * A command, which has a `request` number if a response is due and a `sequence` number if it goes into the history; or
+ * a response to the request of the server `to`.
+ */
 export type Message =
-  | { readonly namespace: string; readonly command: Command; readonly request?: number }
+  | {
+      readonly namespace: string;
+      readonly command: Command;
+      readonly request?: number;
+      readonly sequence?: number;
+    }
   | { readonly to: string; readonly response: Response; readonly request: number };
+
+/** Rooms and arguments are the program's own values, and may be of any type. */
+const LIST = v.array(v.unknown());
+const INTEGER = v.pipe(v.number(), v.integer());
+const SELECTION = v.object({ rooms: LIST, except: LIST });
+const COMMAND = v.variant("kind", [
+  v.object({ kind: v.literal("broadcast"), sockets: SELECTION, type: INTEGER, data: LIST }),
+  v.object({ kind: v.picklist(["join", "leave"]), sockets: SELECTION, rooms: LIST }),
+  v.object({ kind: v.picklist(["disconnect", "fetch"]), sockets: SELECTION }),
+  v.object({ kind: v.literal("emit"), data: LIST }),
+  v.object({ kind: v.literal("session"), sid: v.string(), rooms: LIST }),
+  v.object({ kind: v.picklist(["restored", "mark"]) }),
+]);
+/** The parts of a message without which its receiver would throw. */
+const MESSAGE = v.union([
+  v.object({ command: COMMAND, sequence: v.optional(INTEGER), response: v.optional(v.never()) }),
+  v.object({ response: v.object({ kind: v.picklist(["result", "error", "absent", "ack"]) }) }),
+]);
 
 type Attachment = readonly [path: readonly string[], length: number];
 
@@ -90,7 +128,7 @@ export function decodeMessage(bytes: Uint8Array): Message | null {
       parent[path.at(-1)!] = Buffer.from(buffer.subarray(offset, offset + length));
       offset += length;
     }
-    return offset === buffer.length && isValid(message) ? message : null;
+    return offset === buffer.length && v.is(MESSAGE, message) ? (message as Message) : null;
   } catch {
     return null;
   }
@@ -99,15 +137,4 @@ export function decodeMessage(bytes: Uint8Array): Message | null {
 function bytesOf(value: object): Uint8Array | null {
   if (ArrayBuffer.isView(value)) return new Uint8Array(value.buffer, value.byteOffset, value.byteLength);
   return value instanceof ArrayBuffer ? new Uint8Array(value) : null;
-}
-
-/** @throws TypeError if a part is missing */
-function isValid(message: Message): boolean {
-  if ("response" in message) return ["result", "error", "absent", "ack"].includes(message.response.kind);
-  const { command } = message;
-  if (command.kind === "emit") return Array.isArray(command.data);
-  if (!Array.isArray(command.sockets.rooms) || !Array.isArray(command.sockets.except)) return false;
-  if (command.kind === "broadcast") return Number.isInteger(command.type) && Array.isArray(command.data);
-  if (command.kind === "join" || command.kind === "leave") return Array.isArray(command.rooms);
-  return command.kind === "disconnect" || command.kind === "fetch";
 }

@@ -2,6 +2,7 @@ import { randomInt } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
 import { type Cluster, type CpgGroup, type CpgMember, CsError } from "@corosync/client";
 import { LogLimiter } from "@corosync/codec/internal";
+import { History } from "./history.ts";
 import { type Command, decodeMessage, encodeMessage, type Message, type Response } from "./messages.ts";
 
 /** Servers join under random numbers above all real process ids, so that one program can have several. */
@@ -44,6 +45,7 @@ export class ServerGroup {
   readonly namespaces = new Map<string, CommandHandler>();
   /** Resolves when this server is a member. */
   readonly joined: Promise<CpgGroup>;
+  readonly history: History;
   readonly #name: string;
   readonly #maxQueuedBytes: number;
   readonly #pid = randomInt(...PIDS);
@@ -57,7 +59,8 @@ export class ServerGroup {
   readonly #warnings = new LogLimiter({ intervalMs: WARNING_MS });
   #closing: Promise<void> | null = null;
 
-  constructor(cluster: Cluster, name: string, maxQueuedBytes: number) {
+  constructor(cluster: Cluster, name: string, maxQueuedBytes: number, maxHistoryBytes: number) {
+    this.history = new History(this.#pid, maxHistoryBytes);
     this.#name = name;
     this.#maxQueuedBytes = maxQueuedBytes;
     this.#removeHook = cluster.beforeClose(() => this.close());
@@ -65,20 +68,26 @@ export class ServerGroup {
       pid: this.#pid,
       receiver: {
         message: (nodeId, pid, data) => {
-          if (pid !== this.#pid) this.#receive(idOf({ nodeId, pid }), data.subarray());
+          if (pid !== this.#pid || this.history.hasUnordered) this.#receive({ nodeId, pid }, data.subarray());
         },
-        membership: ({ members, left }) => {
+        membership: ({ members, joined, left }) => {
           const self = members.find(({ pid }) => pid === this.#pid);
           if (self !== undefined) this.#id = idOf(self);
           this.#setPeers(members.filter((member) => member !== self).map(idOf), left.map(idOf));
+          for (const { pid } of left) this.history.left(pid);
+          // The number tells those who have joined whether they have missed anything of this server.
+          if (joined.length > 0 && this.history.lastSequence > 0) this.record("", { kind: "mark" });
         },
-        disconnected: () => this.#setPeers([], this.#peers),
+        disconnected: () => {
+          this.#setPeers([], this.#peers);
+          this.history.disconnected();
+        },
       },
     });
     this.joined.then(async (group) => {
       const error = await group.closed;
       if (error !== null && this.#closing === null)
-        this.#warn(`has lost its node, and reaches only its own clients: ${error.message}`);
+        this.warn(`has lost its node, and reaches only its own clients: ${error.message}`);
       this.#setPeers([], this.#peers);
     }, this.#removeHook);
   }
@@ -91,6 +100,24 @@ export class ServerGroup {
   /** Sends a command to the other servers. If that fails, a process warning is emitted. */
   send(namespace: string, command: Command): void {
     if (this.#peers.length > 0) this.#multicast({ namespace, command }, this.#dropped);
+  }
+
+  /** An offset names a message in the history, so the first client needs one to be there. */
+  startHistory(): void {
+    if (this.history.lastSequence === 0) this.record("", { kind: "mark" });
+  }
+
+  /** Sends a command to the other servers, and adds it to the history of all. @throws the errors of `encodeMessage` */
+  record(namespace: string, command: Command): void {
+    if (this.#closing !== null) return;
+    const sequence = this.history.lastSequence + 1;
+    const bytes = this.#multicast({ namespace, command, sequence }, (error) => {
+      this.history.dropped(sequence);
+      this.#dropped(error);
+    });
+    // The program may change its objects later, so the history gets a copy.
+    const { command: copy } = decodeMessage(bytes) as { command: Command };
+    this.history.sent({ server: this.#pid, sequence, namespace, command: copy }, performance.now());
   }
 
   /** Sends a command to the other servers, and collects their responses for at most `waitMs`. */
@@ -128,14 +155,14 @@ export class ServerGroup {
   }
 
   /** @param failed called in a later turn @throws the errors of `encodeMessage` */
-  #multicast(message: Message, failed: (error: Error) => void): void {
+  #multicast(message: Message, failed: (error: Error) => void): Buffer {
     const bytes = encodeMessage(message);
     const size = bytes.length + MESSAGE_OVERHEAD_BYTES;
     // Socket.IO cannot make its callers wait, so a queue that is full has to drop.
     if (this.#queuedBytes >= this.#maxQueuedBytes) {
       const advice = `${this.#queuedBytes} bytes are waiting for the ring. Send less, or raise maxQueuedBytes.`;
       queueMicrotask(() => failed(new CsError("CS_ERR_TRY_AGAIN", this.#name, { advice })));
-      return;
+      return bytes;
     }
     this.#queuedBytes += size;
     this.#lastSend = this.joined
@@ -144,13 +171,22 @@ export class ServerGroup {
       .then(() => {
         this.#queuedBytes -= size;
       });
+    return bytes;
   }
 
-  #receive(sender: string, bytes: Uint8Array): void {
+  #receive(member: CpgMember, bytes: Uint8Array): void {
+    const sender = idOf(member);
     const message = decodeMessage(bytes);
-    if (message === null) this.#warn(`ignores an invalid message from process ${sender}`);
+    if (message === null) this.warn(`ignores an invalid message from process ${sender}`);
     else if (!("response" in message)) {
-      const { namespace, command, request } = message;
+      const { namespace, command, request, sequence } = message;
+      if (sequence !== undefined)
+        this.history.ordered(
+          { server: member.pid, sequence, namespace, command },
+          bytes.length,
+          performance.now(),
+        );
+      if (member.pid === this.#pid) return;
       const respond =
         request === undefined ? null : (response: Response) => this.#respond(sender, request, response);
       const handler = this.namespaces.get(namespace);
@@ -208,10 +244,11 @@ export class ServerGroup {
   }
 
   readonly #dropped = (error: Error): void => {
-    this.#warn(`drops messages to the other servers: ${error.message}`);
+    this.warn(`drops messages to the other servers: ${error.message}`);
   };
 
-  #warn(text: string): void {
+  /** Emits a process warning, unless there has just been one. */
+  warn(text: string): void {
     const line = this.#warnings.admit("", `${this.#name} ${text}`, performance.now());
     if (line !== null) process.emitWarning(line, "ClusterWarning");
   }

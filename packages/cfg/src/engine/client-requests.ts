@@ -2,6 +2,7 @@ import { ByteSpan, CodecError } from "@corosync/codec";
 import { tryDecode } from "@corosync/codec/internal";
 import type { RequestOutcome, ServerConnection } from "@corosync/ipc";
 import type { RequestHandler, ServiceHost } from "@corosync/service";
+import { answer, answerWith, reserveResponse, writeResponseHeader } from "@corosync/service/internal";
 import { RESPONSE_ID, RING_FN, SHUTDOWN_FLAGS } from "../protocol/message-ids.ts";
 import {
   NO_ADDRESSES_RESPONSE_BYTES,
@@ -21,7 +22,7 @@ import {
 import { killNodeMessage } from "../protocol/ring-messages.ts";
 import { RING_STATUS_RESPONSE_BYTES, writeRingStatus } from "../protocol/ring-status.ts";
 import type { ConfigurationReload } from "./configuration-reload.ts";
-import { answer, type CfgEnvironment, respond, writeHeader } from "./environment.ts";
+import type { CfgEnvironment } from "./environment.ts";
 import type { ShutdownVote } from "./shutdown-vote.ts";
 
 /** The length of the response to a refused node status request, header included. */
@@ -73,14 +74,14 @@ export class ClientRequests {
 
   #ringStatus(connection: ServerConnection): RequestOutcome {
     const id = RESPONSE_ID.ringStatus;
-    const response = respond(connection, id, null, RING_STATUS_RESPONSE_BYTES);
+    const response = reserveResponse(connection, id, null, RING_STATUS_RESPONSE_BYTES);
     try {
-      writeRingStatus(response, this.environment.ringStatus());
-      writeHeader(response, id, null);
+      writeRingStatus(response.subarray(), this.environment.ringStatus());
+      writeResponseHeader(response, id, null);
     } catch (error) {
       if (!(error instanceof CodecError)) throw error;
-      response.fill(0);
-      writeHeader(response, id, "CS_ERR_NAME_TOO_LONG");
+      response.subarray().fill(0);
+      writeResponseHeader(response, id, "CS_ERR_NAME_TOO_LONG");
     }
     return "done";
   }
@@ -121,20 +122,16 @@ export class ClientRequests {
     const found = nodeId === null ? null : this.environment.nodeAddresses(nodeId);
     if (found === null) {
       const error = nodeId === null ? "CS_ERR_INVALID_PARAM" : "CS_ERR_NOT_EXIST";
-      respond(connection, id, error, NO_ADDRESSES_RESPONSE_BYTES);
-      return "done";
+      return answer(connection, id, error, NO_ADDRESSES_RESPONSE_BYTES);
     }
-    const response = respond(connection, id, null, nodeAddressesLength(found.addresses.length));
-    writeNodeAddresses(response, found);
-    writeHeader(response, id, null);
+    const response = reserveResponse(connection, id, null, nodeAddressesLength(found.addresses.length));
+    writeNodeAddresses(response.subarray(), found);
+    writeResponseHeader(response, id, null);
     return "done";
   }
 
   #localGet(connection: ServerConnection): RequestOutcome {
-    const response = respond(connection, RESPONSE_ID.localGet, null, localGetResponse.size);
-    localGetResponse.encodeInto({ nodeId: this.host.nodeId }, response);
-    writeHeader(response, RESPONSE_ID.localGet, null);
-    return "done";
+    return answerWith(connection, RESPONSE_ID.localGet, localGetResponse, { nodeId: this.host.nodeId });
   }
 
   #reopenLogFiles(connection: ServerConnection): RequestOutcome {
@@ -147,13 +144,11 @@ export class ClientRequests {
     const fields = tryDecode(nodeStatusRequest, request);
     const status = fields === null ? "CS_ERR_INVALID_PARAM" : this.environment.nodeStatus(fields.nodeId);
     const known = typeof status !== "string";
-    if (!known || fields?.version !== NODE_STATUS_VERSION) {
-      respond(connection, id, known ? "CS_ERR_NOT_SUPPORTED" : status, NO_STATUS_RESPONSE_BYTES);
-      return "done";
-    }
-    const response = respond(connection, id, null, NODE_STATUS_RESPONSE_BYTES);
-    writeNodeStatus(response, status);
-    writeHeader(response, id, null);
+    if (!known || fields?.version !== NODE_STATUS_VERSION)
+      return answer(connection, id, known ? "CS_ERR_NOT_SUPPORTED" : status, NO_STATUS_RESPONSE_BYTES);
+    const response = reserveResponse(connection, id, null, NODE_STATUS_RESPONSE_BYTES);
+    writeNodeStatus(response.subarray(), status);
+    writeResponseHeader(response, id, null);
     return "done";
   }
 }

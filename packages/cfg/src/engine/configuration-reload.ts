@@ -1,9 +1,10 @@
 import { ByteSpan } from "@corosync/codec";
 import type { RequestOutcome, ServerConnection } from "@corosync/ipc";
 import type { ServiceHost } from "@corosync/service";
+import { answer } from "@corosync/service/internal";
 import { RESPONSE_ID, RING_FN } from "../protocol/message-ids.ts";
 import { reloadConfigMessage } from "../protocol/ring-messages.ts";
-import { answer, type CfgEnvironment, type ReloadOutcome } from "./environment.ts";
+import type { CfgEnvironment, ReloadOutcome } from "./environment.ts";
 
 /** A client that waits for its response, or a function that is called with the outcome. */
 type Waiter = ServerConnection | ((outcome: ReloadOutcome) => void);

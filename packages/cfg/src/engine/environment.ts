@@ -1,6 +1,4 @@
-import type { RequestOutcome, ServerConnection } from "@corosync/ipc";
-import { type CsErrorName, responseHeader } from "@corosync/service";
-import { CS_OK, csErrorCode } from "@corosync/service/internal";
+import type { CsErrorName } from "@corosync/service";
 import type { NodeAddresses } from "../protocol/node-addresses.ts";
 import type { CfgNodeStatus } from "../protocol/node-status.ts";
 import type { RingStatusEntry } from "../protocol/ring-status.ts";
@@ -39,29 +37,4 @@ export interface CfgEnvironment {
   shutDown(): void;
   /** Exits at once with status 255, without notifying the other nodes. */
   die(): void;
-}
-
-/** Reserves a response of `size` bytes, fills it with zeros and writes its header. */
-export function respond(
-  connection: ServerConnection,
-  id: number,
-  error: CsErrorName | null,
-  size: number = responseHeader.size,
-): Uint8Array {
-  const response = connection.respond(size).subarray();
-  response.fill(0);
-  writeHeader(response, id, error);
-  return response;
-}
-
-/** Answers a request with a bare response. */
-export function answer(connection: ServerConnection, id: number, error: CsErrorName | null): RequestOutcome {
-  respond(connection, id, error);
-  return "done";
-}
-
-/** Writes the header into a message whose other fields are already written. */
-export function writeHeader(message: Uint8Array, id: number, error: CsErrorName | null): void {
-  const number = error === null ? CS_OK : csErrorCode(error);
-  responseHeader.encodeInto({ id, size: message.length, error: number }, message);
 }

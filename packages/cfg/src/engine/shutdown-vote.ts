@@ -1,8 +1,8 @@
 import type { RequestOutcome, ServerConnection } from "@corosync/ipc";
 import type { CsErrorName, ServiceHost } from "@corosync/service";
+import { answer, writeResponseHeader } from "@corosync/service/internal";
 import { EVENT_ID, RESPONSE_ID, SHUTDOWN_FLAGS } from "../protocol/message-ids.ts";
 import { testShutdownEvent } from "../protocol/requests.ts";
-import { answer, writeHeader } from "./environment.ts";
 
 /** Time for programs to answer, unless `cfg.shutdown_timeout` says otherwise. */
 const DEFAULT_TIMEOUT_MS = 5_000;
@@ -135,7 +135,7 @@ export class ShutdownVote {
 }
 
 function sendTest(tracker: ServerConnection, flags: number): void {
-  const event = tracker.event(testShutdownEvent.size).subarray();
-  testShutdownEvent.encodeInto({ flags }, event);
-  writeHeader(event, EVENT_ID.testShutdown, null);
+  const event = tracker.event(testShutdownEvent.size);
+  testShutdownEvent.encodeInto({ flags }, event.subarray());
+  writeResponseHeader(event, EVENT_ID.testShutdown, null);
 }

@@ -1,5 +1,5 @@
 import type { OutOfBandChannel } from "@corosync/virtual-synchrony/internal";
-import type { FileCheck, FileStamp } from "./messages.ts";
+import type { EncryptedKeys, FileCheck, FileStamp } from "./messages.ts";
 import type { RolloutReason } from "./reasons.ts";
 
 /** A corosync.conf and its stamp. */
@@ -30,8 +30,12 @@ export interface ConfigurationStore {
   digest(text: string): string;
   /** Checks that the node could reload a text and start with it. */
   check(text: string, done: (check: FileCheck) => void): void;
-  /** Writes a text beside corosync.conf and syncs it. @param replaces see `StagedFile` */
-  stage(text: string, replaces: string, done: (error: string | null) => void): void;
+  /**
+   * Writes a text beside corosync.conf and syncs it.
+   * @param replaces see `StagedFile`
+   * @param keys a new authkey, which `load`, `install` and `discard` then treat as a part of this text
+   */
+  stage(text: string, replaces: string, done: (error: string | null) => void, keys?: EncryptedKeys): void;
   /** Deletes the staged file, if there is one. */
   discard(): void;
   /** Reloads the node from a text, without reading or writing corosync.conf. Later reloads use it too. */

@@ -42,7 +42,12 @@ export interface FileCheck {
   readonly diskDigest: string;
   /** The programs on this node that must be asked before it shuts down, such as Pacemaker. */
   readonly dependents: readonly string[];
+  /** The key for which a new authkey must be encrypted, if the node can take one. */
+  readonly publicKey?: string;
 }
+
+/** A new authkey, encrypted once for each node, by the node's `publicKey`. */
+export type EncryptedKeys = Readonly<Record<string, string>>;
 
 /** A node's vote on a proposed file. */
 export interface NodeVote extends FileCheck {
@@ -65,6 +70,8 @@ export interface Proposal {
   readonly holdMs: number;
   /** Whether the nodes roll back if the ring is not quorate with the new file. */
   readonly needsQuorum: boolean;
+  /** A new authkey, which is staged, tried and installed together with the file. Nodes that are away never get it. */
+  readonly keys?: EncryptedKeys;
 }
 
 const RESULTS = ["checked", "committed", "refused", "busy", "rolled-back", "unknown"] as const;
@@ -118,6 +125,7 @@ const notes = list(note, NOTES_MAX);
 const id = matching(/^[\w.]{1,64}$/);
 const version = matching(/^\d{1,20}$/);
 const digest = matching(/^[0-9a-f]{64}$/);
+const publicKey = matching(/^[\w-]{59}$/);
 const sequence = integer(Number.MAX_SAFE_INTEGER);
 const nodeId = integer(0xffff_ffff);
 const nodeIds = list(nodeId, NODES_MAX);
@@ -135,6 +143,7 @@ const check = v.object({
   nodeIds: v.nullable(nodeIds),
   diskDigest: digest,
   dependents: notes,
+  publicKey: v.exactOptional(publicKey),
 });
 
 /** An offer beside the ring is a stamp. */
@@ -149,6 +158,7 @@ export const PROPOSAL = v.object({
   isDryRun: v.boolean(),
   holdMs: integer(HOLD_MAX_MS),
   needsQuorum: v.boolean(),
+  keys: v.exactOptional(v.pipe(v.record(publicKey, matching(/^[\w-]{1,6000}$/)), v.maxEntries(NODES_MAX))),
 });
 
 export const OUTCOME = v.object({

@@ -65,6 +65,9 @@ interface Change {
  * before sending its own knows that the file is rolled back everywhere. One that gives up after it cannot know. If
  * another has committed, `CatchUp` brings it the file when they meet. That window lasts one rotation of the token.
  *
+ * A new authkey takes the same steps as its file. `CatchUp` cannot repair that window for it, since nodes with different
+ * keys do not hear each other: the administrator must then copy the key.
+ *
  * A file that removes a running member is committed without step 2, because the member cannot be brought back once it
  * has stopped. The others load the file when it has left, so that the ring does not wait for it and keeps its quorum.
  */

@@ -17,7 +17,7 @@ const UNCHECKED: Omit<FileCheck, "diskDigest"> = {
  */
 export function prepareVote(
   environment: RolloutEnvironment,
-  { text, isDryRun, replaces }: Proposal,
+  { text, isDryRun, replaces, keys }: Proposal,
   isWanted: () => boolean,
   done: (check: FileCheck) => void,
 ): void {
@@ -35,7 +35,8 @@ export function prepareVote(
     if (error !== null || isDryRun) done({ ...check, error });
     else if (!replaces.includes(check.diskDigest))
       done({ ...check, error: `${store.path} has been changed since the change was planned` });
-    else if (isWanted()) store.stage(text, check.diskDigest, (failure) => done({ ...check, error: failure }));
+    else if (isWanted())
+      store.stage(text, check.diskDigest, (failure) => done({ ...check, error: failure }), keys);
   });
 }
 

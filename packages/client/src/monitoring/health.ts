@@ -13,6 +13,8 @@ export interface Health {
   readonly ready: boolean;
   /** Why the program is not ready. It is empty exactly when `ready` is true. */
   readonly reasons: string[];
+  /** What needs attention although it does not affect `ready`, such as a store that is nearly full. Absent if nothing does. */
+  readonly warnings?: string[];
 }
 
 /** Options of `health`. */
@@ -21,8 +23,11 @@ export interface HealthOptions {
   readonly timeoutMs?: number;
 }
 
-/** Why a program is not ready. With `live: false` it stays so until it is restarted. */
-export type Unready = string | { readonly live: false; readonly reason: string };
+/** Why a program is not ready. With `live: false` it stays so until it is restarted. A `warning` leaves it ready. */
+export type Unready =
+  | string
+  | { readonly live: false; readonly reason: string }
+  | { readonly warning: string };
 
 /**
  * Returns why the program is not ready, or null if it is. It must answer at once when `signal` aborts. If it throws,
@@ -91,11 +96,14 @@ export class HealthMonitor {
     const node: ReadinessCheck = () =>
       quorate ? ringReason(this.#services, signal, timeoutMs) : noQuorumReason(this.#services, signal);
     const outcomes = await Promise.all([node, ...this.#checks].map((check) => runCheck(check, signal)));
-    const failures = outcomes.flatMap((outcome) =>
+    const found = outcomes.flatMap((outcome) =>
       typeof outcome === "string" ? { live: true, reason: outcome } : (outcome ?? []),
     );
+    const failures = found.filter((outcome) => "reason" in outcome);
+    const warnings = found.flatMap((outcome) => ("warning" in outcome ? outcome.warning : []));
     const reasons = failures.map(({ reason }) => reason);
-    return { live: failures.every(({ live }) => live), ready: reasons.length === 0, reasons };
+    const live = failures.every((failure) => failure.live);
+    return { live, ready: reasons.length === 0, reasons, ...(warnings.length > 0 && { warnings }) };
   }
 }
 

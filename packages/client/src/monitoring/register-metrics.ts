@@ -1,7 +1,7 @@
 import type { NodeStatus } from "@corosync/cmap/internal";
 import { abortable } from "@corosync/service";
 import type { Cluster } from "../connect.ts";
-import { CLUSTER_METRICS } from "./metrics.ts";
+import { CLUSTER_METRICS, type MetricDefinition } from "./metrics.ts";
 import { readNodeStatus } from "./read-status.ts";
 
 /** How long a scrape waits for the node. Prometheus gives up after 10 s by default. */
@@ -18,10 +18,16 @@ export interface MetricsRegistry {
 /**
  * Adds the metrics of `corosync-exporter` to a prom-client registry. They are read from the node at each scrape. If the
  * node does not answer within 2 s, or the cluster is closed, `corosync_up` is 0 and the others have no samples.
+ * @param gauges more metrics, which do not come from the node
  * @returns a function that removes the metrics
  * @throws the registry's error if it has these metrics already
  */
-export function registerMetrics(cluster: Cluster, registry: MetricsRegistry): () => void {
+export function registerMetrics(
+  cluster: Cluster,
+  registry: MetricsRegistry,
+  gauges: readonly Omit<MetricDefinition, "type">[] = [],
+): () => void {
+  const metrics = [...CLUSTER_METRICS, ...gauges.map((gauge) => ({ ...gauge, type: "gauge" }))];
   let reading: Promise<NodeStatus | null> | null = null;
   // A registry asks all its metrics at once, so they share one reading.
   const read = () => {
@@ -30,7 +36,7 @@ export function registerMetrics(cluster: Cluster, registry: MetricsRegistry): ()
     });
     return reading;
   };
-  for (const { type, name, help, samples } of CLUSTER_METRICS) {
+  for (const { type, name, help, samples } of metrics) {
     const metric = {
       type,
       // For OpenMetrics the registry removes `_total` from this name.
@@ -46,7 +52,7 @@ export function registerMetrics(cluster: Cluster, registry: MetricsRegistry): ()
     registry.registerMetric(metric as never);
   }
   return () => {
-    for (const { name } of CLUSTER_METRICS) registry.removeSingleMetric(name);
+    for (const { name } of metrics) registry.removeSingleMetric(name);
   };
 }
 

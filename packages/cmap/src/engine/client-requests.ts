@@ -2,7 +2,7 @@ import type { ByteSpan, Struct } from "@corosync/codec";
 import { tryDecode } from "@corosync/codec/internal";
 import type { RequestOutcome, ServerConnection } from "@corosync/ipc";
 import { type CsErrorName, type RequestHandler, responseHeader } from "@corosync/service";
-import { CS_OK, csErrorCode, writeResponseHeader } from "@corosync/service/internal";
+import { answer, answerWith, reserveResponse } from "@corosync/service/internal";
 import { MAP_NUMBER, RESPONSE_ID, typeNumber, valueType } from "../protocol/message-ids.ts";
 import {
   adjustRequest,
@@ -43,25 +43,25 @@ export class ClientRequests {
         this.#set(connection, fields, request),
       ),
       this.#handler(remove, bare, deleteRequest, (connection, { key }) =>
-        respond(connection, remove, bare, connection.map.delete(key)),
+        answer(connection.server, remove, connection.map.delete(key)),
       ),
       this.#handler(get, getResponse.size, getRequest, (connection, fields) => this.#get(connection, fields)),
       this.#handler(adjust, bare, adjustRequest, (connection, { key, step }) =>
-        respond(connection, adjust, bare, connection.map.adjust(key, step)),
+        answer(connection.server, adjust, connection.map.adjust(key, step)),
       ),
       this.#handler(iterInit, handleResponse.size, iterInitRequest, (connection, { prefix }) =>
-        respondHandle(connection, iterInit, connection.openIteration(prefix ?? "")),
+        answerHandle(connection, iterInit, connection.openIteration(prefix ?? "")),
       ),
       this.#handler(iterNext, iterNextResponse.size, handleRequest, (connection, { handle }) =>
         this.#iterNext(connection, handle),
       ),
       this.#handler(iterFinalize, bare, handleRequest, (connection, { handle }) => {
         const found = connection.iterations.delete(handle);
-        respond(connection, iterFinalize, bare, found ? null : "CS_ERR_BAD_HANDLE");
+        answer(connection.server, iterFinalize, found ? null : "CS_ERR_BAD_HANDLE");
       }),
       ...this.#trackHandlers(),
       this.#handler(RESPONSE_ID.setCurrentMap, bare, setCurrentMapRequest, (connection, { map }) =>
-        respond(connection, RESPONSE_ID.setCurrentMap, bare, this.#setCurrentMap(connection, map)),
+        answer(connection.server, RESPONSE_ID.setCurrentMap, this.#setCurrentMap(connection, map)),
       ),
     ];
   }
@@ -70,13 +70,13 @@ export class ClientRequests {
     const { trackAdd, trackDelete } = RESPONSE_ID;
     return [
       this.#handler(trackAdd, handleResponse.size, trackAddRequest, (connection, { key, type, cookie }) =>
-        respondHandle(connection, trackAdd, connection.track(key, type, cookie)),
+        answerHandle(connection, trackAdd, connection.track(key, type, cookie)),
       ),
       this.#handler(trackDelete, trackDeleteResponse.size, handleRequest, (connection, { handle }) => {
         const cookie = connection.untrack(handle);
-        const error = cookie === null ? "CS_ERR_BAD_HANDLE" : null;
-        const response = respond(connection, trackDelete, trackDeleteResponse.size, error);
-        if (cookie !== null) response.view.setBigUint64(response.offset + 24, cookie, true);
+        if (cookie === null)
+          answer(connection.server, trackDelete, "CS_ERR_BAD_HANDLE", trackDeleteResponse.size);
+        else answerWith(connection.server, trackDelete, trackDeleteResponse, { cookie });
       }),
     ];
   }
@@ -91,7 +91,7 @@ export class ClientRequests {
         if (last?.server !== server) last = this.#connections.get(server.id) ?? null;
         if (last === null) return "done";
         const fields = tryDecode(layout, request);
-        if (fields === null) respond(last, id, size, "CS_ERR_INVALID_PARAM");
+        if (fields === null) answer(server, id, "CS_ERR_INVALID_PARAM", size);
         else handle(last, fields, request);
         return "done";
       },
@@ -112,7 +112,7 @@ export class ClientRequests {
             bytes: request.subarray(setRequest.size, setRequest.size + length),
           })
         : "CS_ERR_INVALID_PARAM";
-    respond(connection, RESPONSE_ID.set, responseHeader.size, error);
+    answer(connection.server, RESPONSE_ID.set, error);
   }
 
   #get(connection: MapConnection, { key, bufferLength }: { key: string; bufferLength: number }): void {
@@ -122,10 +122,15 @@ export class ClientRequests {
     if (value === undefined || short || bufferLength > MAX_BUFFER_BYTES) {
       const error =
         value === undefined ? "CS_ERR_NOT_EXIST" : short ? "CS_ERR_INVALID_PARAM" : "CS_ERR_NO_MEMORY";
-      respond(connection, RESPONSE_ID.get, getResponse.size, error);
+      answer(connection.server, RESPONSE_ID.get, error, getResponse.size);
       return;
     }
-    const response = respond(connection, RESPONSE_ID.get, getResponse.size + bufferLength, null);
+    const response = reserveResponse(
+      connection.server,
+      RESPONSE_ID.get,
+      null,
+      getResponse.size + bufferLength,
+    );
     response.setU32(24, length);
     response.view.setUint8(response.offset + 32, typeNumber(value.type));
     if (bufferLength > 0) response.write(getResponse.size, value.bytes);
@@ -135,21 +140,19 @@ export class ClientRequests {
     const iteration = connection.iterations.get(handle);
     const { iterNext: id } = RESPONSE_ID;
     if (iteration === undefined) {
-      respond(connection, id, iterNextResponse.size, "CS_ERR_BAD_HANDLE");
+      answer(connection.server, id, "CS_ERR_BAD_HANDLE", iterNextResponse.size);
       return;
     }
     // The iteration can continue from a deleted key, which in C leaves a dangling pointer (spec quorum 4.2).
     const key = connection.map.nextKey(iteration.prefix, iteration.last);
     const shape = key === undefined ? undefined : connection.map.shape(key);
     if (key === undefined || shape === undefined) {
-      respond(connection, id, iterNextResponse.size, "CS_ERR_NO_SECTIONS");
+      answer(connection.server, id, "CS_ERR_NO_SECTIONS", iterNextResponse.size);
       return;
     }
     iteration.last = key;
     const { type, length } = shape;
-    const response = connection.server.respond(iterNextResponse.size).subarray();
-    iterNextResponse.encodeInto({ key, length, type: typeNumber(type) }, response);
-    responseHeader.encodeInto({ id, size: response.length, error: CS_OK }, response);
+    answerWith(connection.server, id, iterNextResponse, { key, length, type: typeNumber(type) });
   }
 
   #setCurrentMap(connection: MapConnection, number: number): CsErrorName | null {
@@ -164,16 +167,7 @@ export class ClientRequests {
 /** The map that a connection starts with. */
 export const FIRST_MAP = MAP_NUMBER.icmap;
 
-/** Reserves a response of zeros with its header. */
-function respond(connection: MapConnection, id: number, size: number, error: CsErrorName | null): ByteSpan {
-  const response = connection.server.respond(size);
-  response.bytes.fill(0, response.offset, response.offset + size);
-  writeResponseHeader(response, id, error === null ? CS_OK : csErrorCode(error));
-  return response;
-}
-
-function respondHandle(connection: MapConnection, id: number, handle: bigint | CsErrorName): void {
-  const error = typeof handle === "bigint" ? null : handle;
-  const response = respond(connection, id, handleResponse.size, error);
-  if (typeof handle === "bigint") response.view.setBigUint64(response.offset + 24, handle, true);
+function answerHandle({ server }: MapConnection, id: number, handle: bigint | CsErrorName): void {
+  if (typeof handle === "bigint") answerWith(server, id, handleResponse, { handle });
+  else answer(server, id, handle, handleResponse.size);
 }

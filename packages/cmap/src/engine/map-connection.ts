@@ -1,7 +1,7 @@
 import type { IcmapChange } from "@corosync/icmap";
 import type { ServerConnection } from "@corosync/ipc";
-import { type CsErrorName, responseHeader } from "@corosync/service";
-import { CS_OK } from "@corosync/service/internal";
+import type { CsErrorName } from "@corosync/service";
+import { writeResponseHeader } from "@corosync/service/internal";
 import { notificationLength, writeNotification } from "../protocol/events.ts";
 import { EVENT_ID, TRACK } from "../protocol/message-ids.ts";
 import type { ClientMap } from "./client-map.ts";
@@ -82,10 +82,9 @@ export class MapConnection {
   #notify(cookie: bigint, { event, key, new: newValue, old: oldValue }: IcmapChange): void {
     if (!this.server.open) return;
     const notification = { cookie, key, event: TRACK[event], newValue, oldValue };
-    const size = notificationLength(notification);
-    const bytes = this.server.event(size).subarray();
-    writeNotification(bytes, notification);
-    responseHeader.encodeInto({ id: EVENT_ID.notify, size, error: CS_OK }, bytes);
+    const message = this.server.event(notificationLength(notification));
+    writeNotification(message.subarray(), notification);
+    writeResponseHeader(message, EVENT_ID.notify, null);
   }
 
   #nextHandle(): bigint {

@@ -154,6 +154,12 @@ describe("evaluate", () => {
     expect(accepted(late + NODELIST).crypto.cipher).toBe("3des");
   });
 
+  it("says that a CTR cipher exists in Corosync's main branch, but is not supported", () => {
+    expect(() => evaluated(`totem {\nversion: 2\ncrypto_cipher: aes256-ctr\n}\n${NODELIST}`)).toThrow(
+      /aes128\. The CTR ciphers of libknet are not supported\. .*main branch.*no release/,
+    );
+  });
+
   it("reads the keys that C does not have", () => {
     const text = [
       "totem {\nversion: 2\ntransport: udpu\n}",

@@ -15,12 +15,10 @@ export interface SystemSettings {
    * (`system.ipc_backlog_limit`, not a key of the C daemon).
    */
   readonly ipcBacklogMebibytes: number;
-  readonly ipcType: "native" | "shm" | "socket";
   readonly realtimeScheduling: boolean;
   /** The nice value of the process group, or one end of its range. Null means that it is not set. */
   readonly priority: number | "max" | "min" | null;
   readonly moveToRootCgroup: "yes" | "no" | "auto";
-  readonly allowKnetHandleFallback: boolean;
 }
 
 const INTEGER = /^[ \t\n\v\f\r]*[+-]?[0-9]+$/;
@@ -53,17 +51,14 @@ export function readSystem(
   environment: ConfigEnvironment,
   testOnly: boolean,
 ): SystemSettings {
-  const ipcType = map.string("system.qb_ipc_type");
   const cgroup = map.string("system.move_to_root_cgroup");
   return {
     stateDirectory: readStateDirectory(map, environment),
     ipcSocketDirectory: map.string("system.ipc_socket_dir") || null,
     ipcBacklogMebibytes: map.number("system.ipc_backlog_limit", "u32") ?? 0,
-    ipcType: ipcType === "shm" || ipcType === "socket" ? ipcType : "native",
     realtimeScheduling: (map.string("system.sched_rr") ?? "yes") === "yes",
     priority: priority(map.string("system.priority"), testOnly),
     moveToRootCgroup: cgroup === "yes" || cgroup === "no" ? cgroup : "auto",
-    allowKnetHandleFallback: map.string("system.allow_knet_handle_fallback") === "yes",
   };
 }
 

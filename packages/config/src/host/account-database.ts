@@ -5,9 +5,9 @@ import type { AccountLookup } from "../parser/accounts.ts";
  * Users and groups of the local files (Node has no getpwnam; other name services are not asked). The files are read
  * when a name is first asked for; one that cannot be read counts as empty.
  */
-export function localAccounts(passwdFile = "/etc/passwd", groupFile = "/etc/group"): AccountLookup {
-  const users = lazily(() => readNames(passwdFile));
-  const groups = lazily(() => readNames(groupFile));
+export function localAccounts(): AccountLookup {
+  const users = lazily(() => readNames("/etc/passwd"));
+  const groups = lazily(() => readNames("/etc/group"));
   return {
     userId: (name) => users().get(name) ?? null,
     groupId: (name) => groups().get(name) ?? null,

@@ -142,6 +142,10 @@ const KEY_CHOICES: ReadonlyMap<string, Choices> = new Map<string, Choices>([
   ],
 ]);
 
+/** C's message would suggest a typing error. */
+const NO_CTR =
+  ". The CTR ciphers of libknet are not supported. Corosync's main branch accepts them since August 2026, but no release does yet";
+
 /**
  * Checks a key that accepts only a fixed set of values.
  * @param legacyCiphers whether the transport uses the packet format of 2.x
@@ -156,7 +160,8 @@ export function checkChoice(key: string, value: string, legacyCiphers: boolean):
   if (key === "totem.knet_compression_model" && value === "none") return;
   const { allowed, error } = choices;
   const message = choices.listed ? `${error} Should be ${listed(allowed)}` : error;
-  throw new LineError("invalid-choice", message, { key, value, allowed });
+  const note = key === "totem.crypto_cipher" && /^aes\d+-ctr$/.test(value) ? NO_CTR : "";
+  throw new LineError("invalid-choice", message + note, { key, value, allowed });
 }
 
 function listed(choices: readonly string[]): string {

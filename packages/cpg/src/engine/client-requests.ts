@@ -1,8 +1,8 @@
 import { ByteSpan, type Struct } from "@corosync/codec";
 import { tryDecode } from "@corosync/codec/internal";
 import type { PeerCredentials, RequestOutcome, ServerConnection } from "@corosync/ipc";
-import { type CsErrorName, type RequestHandler, responseHeader } from "@corosync/service";
-import { CS_OK, csErrorCode } from "@corosync/service/internal";
+import type { CsErrorName, RequestHandler } from "@corosync/service";
+import { answer, answerWith, reserveResponse } from "@corosync/service/internal";
 import { compareNames } from "../protocol/cpg-name.ts";
 import {
   DELIVER_INITIAL_TOTEM_CONF,
@@ -34,21 +34,6 @@ import { Iterations } from "./iteration.ts";
 import type { GroupMembership } from "./membership.ts";
 import type { Multicast } from "./multicast.ts";
 import { Snapshots } from "./process-list.ts";
-
-const BARE_RESPONSE_BYTES = responseHeader.size;
-
-/** Reserves a zeroed response, writes its header and returns its bytes. */
-function respond(connection: GroupConnection, id: number, error: number, size: number): Uint8Array {
-  const response = connection.server.respond(size).subarray();
-  response.fill(0);
-  responseHeader.encodeInto({ id, size, error }, response);
-  return response;
-}
-
-function respondError(connection: GroupConnection, id: number, error: CsErrorName | null): RequestOutcome {
-  respond(connection, id, error === null ? CS_OK : csErrorCode(error), BARE_RESPONSE_BYTES);
-  return "done";
-}
 
 /** The error for an undecodable request made of a name and numbers: it is too short, or the name is too long. */
 function nameError(layout: Struct<unknown>, request: ByteSpan): CsErrorName {
@@ -105,16 +90,16 @@ export class ClientRequests {
 
   #join(connection: GroupConnection, request: ByteSpan): RequestOutcome {
     const fields = tryDecode(joinRequest, request);
-    if (fields === null) return respondError(connection, RESPONSE_ID.join, nameError(joinRequest, request));
+    if (fields === null) return answer(connection.server, RESPONSE_ID.join, nameError(joinRequest, request));
     const { name, pid, flags } = fields;
     const error = this.#joinError(connection, name, pid);
-    if (error !== null) return respondError(connection, RESPONSE_ID.join, error);
+    if (error !== null) return answer(connection.server, RESPONSE_ID.join, error);
     const message = procChange.encode({ name, pid, reason: REASON.join });
     const { host, groups } = this.membership;
     if (!host.multicast(RING_FN.procJoin, new ByteSpan(message))) return "later";
     const wantsTotem = (flags & DELIVER_INITIAL_TOTEM_CONF) !== 0;
     this.membership.enter(connection, groups.obtain(name), pid, wantsTotem);
-    return respondError(connection, RESPONSE_ID.join, null);
+    return answer(connection.server, RESPONSE_ID.join, null);
   }
 
   #joinError(connection: GroupConnection, name: Uint8Array, pid: number): CsErrorName | null {
@@ -131,9 +116,10 @@ export class ClientRequests {
 
   #leave(connection: GroupConnection, request: ByteSpan): RequestOutcome {
     const fields = tryDecode(leaveRequest, request);
-    if (fields === null) return respondError(connection, RESPONSE_ID.leave, nameError(leaveRequest, request));
+    if (fields === null)
+      return answer(connection.server, RESPONSE_ID.leave, nameError(leaveRequest, request));
     const error = this.#leaveError(connection, fields.name);
-    if (error !== null) return respondError(connection, RESPONSE_ID.leave, error);
+    if (error !== null) return answer(connection.server, RESPONSE_ID.leave, error);
     const { host, behaviour } = this.membership;
     const ours = behaviour.leaveOnlyJoinedGroup;
     const message = procChange.encode({
@@ -143,7 +129,7 @@ export class ClientRequests {
     });
     if (!host.multicast(RING_FN.procLeave, new ByteSpan(message))) return "later";
     connection.state = "leaveStarted";
-    return respondError(connection, RESPONSE_ID.leave, null);
+    return answer(connection.server, RESPONSE_ID.leave, null);
   }
 
   #leaveError(connection: GroupConnection, name: Uint8Array): CsErrorName | null {
@@ -155,37 +141,36 @@ export class ClientRequests {
 
   #partialMcast(connection: GroupConnection, request: ByteSpan): RequestOutcome {
     const error = this.multicast.partialRequest(connection, request);
-    if (error === null) return "later";
-    respond(connection, RESPONSE_ID.partialSend, error, BARE_RESPONSE_BYTES);
-    return "done";
+    return error === "later" ? "later" : answer(connection.server, RESPONSE_ID.partialSend, error);
   }
 
   #membershipGet(connection: GroupConnection, request: ByteSpan): RequestOutcome {
     const fields = tryDecode(membershipGetRequest, request);
-    const error = fields === null ? csErrorCode(nameError(membershipGetRequest, request)) : CS_OK;
-    const response = respond(connection, RESPONSE_ID.membershipGet, error, MEMBERSHIP_GET_RESPONSE_BYTES);
+    const error = fields === null ? nameError(membershipGetRequest, request) : null;
+    const response = reserveResponse(
+      connection.server,
+      RESPONSE_ID.membershipGet,
+      error,
+      MEMBERSHIP_GET_RESPONSE_BYTES,
+    );
     const group = fields === null ? null : this.membership.groups.findName(fields.name);
     const members = group?.processes ?? [];
     writeMembership(
-      response,
+      response.subarray(),
       members.map(({ nodeId, pid }) => ({ nodeId, pid, reason: REASON.undefined })),
     );
     return "done";
   }
 
   #localGet(connection: GroupConnection): RequestOutcome {
-    const response = respond(connection, RESPONSE_ID.localGet, CS_OK, localGetResponse.size);
-    new DataView(response.buffer, response.byteOffset).setUint32(24, this.membership.host.nodeId, true);
-    return "done";
+    const { nodeId } = this.membership.host;
+    return answerWith(connection.server, RESPONSE_ID.localGet, localGetResponse, { nodeId });
   }
 
   #iterationInitialize(connection: GroupConnection, request: ByteSpan): RequestOutcome {
     const { handle, error } = this.#openIteration(connection, request);
     const id = RESPONSE_ID.iterationInitialize;
-    const number = error === null ? CS_OK : csErrorCode(error);
-    const response = respond(connection, id, number, iterationInitializeResponse.size);
-    new DataView(response.buffer, response.byteOffset).setBigUint64(24, handle, true);
-    return "done";
+    return answerWith(connection.server, id, iterationInitializeResponse, { handle }, error);
   }
 
   #openIteration(
@@ -208,22 +193,16 @@ export class ClientRequests {
   #iterationNext(connection: GroupConnection, request: ByteSpan): RequestOutcome {
     const fields = tryDecode(iterationRequest, request);
     const next = fields === null ? "unknown" : (connection.iterations?.next(fields.handle) ?? "unknown");
-    const found = typeof next !== "string";
+    const id = RESPONSE_ID.iterationNext;
+    if (typeof next !== "string") return answerWith(connection.server, id, iterationNextResponse, next);
     const error = next === "end" ? "CS_ERR_NO_SECTIONS" : "CS_ERR_LIBRARY";
-    const number = found ? CS_OK : csErrorCode(error);
-    const response = respond(connection, RESPONSE_ID.iterationNext, number, iterationNextResponse.size);
-    if (found) {
-      const header = response.slice(0, BARE_RESPONSE_BYTES);
-      iterationNextResponse.encodeInto(next, response);
-      response.set(header);
-    }
-    return "done";
+    return answer(connection.server, id, error, iterationNextResponse.size);
   }
 
   #iterationFinalize(connection: GroupConnection, request: ByteSpan): RequestOutcome {
     const fields = tryDecode(iterationRequest, request);
     const closed = fields !== null && connection.iterations?.close(fields.handle) === true;
-    return respondError(connection, RESPONSE_ID.iterationFinalize, closed ? null : "CS_ERR_LIBRARY");
+    return answer(connection.server, RESPONSE_ID.iterationFinalize, closed ? null : "CS_ERR_LIBRARY");
   }
 
   #zeroCopyAlloc(connection: GroupConnection, request: ByteSpan): RequestOutcome {
@@ -237,11 +216,11 @@ export class ClientRequests {
   /** Stops the connection's events. Its leave is sent when it closes. */
   #finalize(connection: GroupConnection): RequestOutcome {
     this.membership.finalize(connection);
-    return respondError(connection, RESPONSE_ID.finalize, null);
+    return answer(connection.server, RESPONSE_ID.finalize, null);
   }
 }
 
 /** Refuses zero copy, as newer C versions do, because it exposes the daemon's memory addresses to clients (5.4). */
 function zeroCopy(connection: GroupConnection): RequestOutcome {
-  return respondError(connection, RESPONSE_ID.zeroCopy, "CS_ERR_NOT_SUPPORTED");
+  return answer(connection.server, RESPONSE_ID.zeroCopy, "CS_ERR_NOT_SUPPORTED");
 }

@@ -1,5 +1,5 @@
 import type { ServiceHost, SyncStart } from "@corosync/service";
-import { CS_OK, writeResponseHeader } from "@corosync/service/internal";
+import { writeResponseHeader } from "@corosync/service/internal";
 import type { CpgBehaviour } from "../cpg-behaviour.ts";
 import type { ProcessAddress } from "../protocol/address-entry.ts";
 import { compareNames, groupText } from "../protocol/cpg-name.ts";
@@ -142,7 +142,7 @@ export class GroupMembership {
       const event = server.event(confchgLength(part));
       if (part === change && shared !== null) event.write(0, shared);
       else writeConfchg(event, part);
-      writeResponseHeader(event, EVENT_ID.confchg, CS_OK);
+      writeResponseHeader(event, EVENT_ID.confchg, null);
       connection.transitions++;
     }
   }
@@ -178,7 +178,7 @@ export class GroupMembership {
       this.#awaitingConfiguration.delete(connection);
       const event = connection.server.event(totemConfchgLength(this.viewMembers.length));
       writeTotemConfchg(event, configuration);
-      writeResponseHeader(event, EVENT_ID.totemConfchg, CS_OK);
+      writeResponseHeader(event, EVENT_ID.totemConfchg, null);
     }
   }
 }

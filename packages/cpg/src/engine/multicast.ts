@@ -1,7 +1,7 @@
 import { ByteSpan } from "@corosync/codec";
 import type { RequestOutcome } from "@corosync/ipc";
 import type { CsErrorName } from "@corosync/service";
-import { CS_OK, csErrorCode } from "@corosync/service/internal";
+import { CS_OK } from "@corosync/service/internal";
 import { CPG_NAME_MAX_BYTES } from "../protocol/cpg-name.ts";
 import {
   EVENT_ID,
@@ -62,24 +62,23 @@ export class Multicast {
 
   /**
    * Multicasts one fragment of a long message.
-   * @returns `CS_OK` or the error for the response, or null if the queue is full and the request must be retried
+   * @returns the error for the response, null for success, or "later" if the queue is full and the request must be retried
    */
-  partialRequest(connection: GroupConnection, request: ByteSpan): number | null {
+  partialRequest(connection: GroupConnection, request: ByteSpan): CsErrorName | null | "later" {
     const { host } = this.membership;
     const length = request.length < PARTIAL_REQUEST_DATA ? -1 : request.u32(40);
-    if (length < 0 || length > request.length - PARTIAL_REQUEST_DATA)
-      return csErrorCode("CS_ERR_INVALID_PARAM");
+    if (length < 0 || length > request.length - PARTIAL_REQUEST_DATA) return "CS_ERR_INVALID_PARAM";
     const messageLength = request.u32(32);
-    if (length > messageLength) return csErrorCode("CS_ERR_INVALID_PARAM");
+    if (length > messageLength) return "CS_ERR_INVALID_PARAM";
     const type = request.u32(48);
     const error = this.#partialError(connection, messageLength, length, type);
-    if (error !== null) return csErrorCode(error);
+    if (error !== null) return error;
     const header = connection.partialMcast;
     header.setU32(152, messageLength);
     header.setU32(160, length);
     header.setU32(176, type);
     this.#payload.pointAt(request.bytes, request.view, request.offset + PARTIAL_REQUEST_DATA, length);
-    return host.multicast(RING_FN.partialMcast, header, this.#payload) ? CS_OK : null;
+    return host.multicast(RING_FN.partialMcast, header, this.#payload) ? null : "later";
   }
 
   /** A change of the group between two fragments ends the message (spec services-cpg-sam 4.8). */

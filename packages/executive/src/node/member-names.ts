@@ -1,3 +1,4 @@
+import { isLoopback } from "@corosync/config/internal";
 import type { Member, TotemDriver } from "@corosync/totem";
 import type { NodePlatform } from "./platform.ts";
 
@@ -295,10 +296,6 @@ export class MemberNames {
   #nameOf(nodeId: number, link: number): HostName | undefined {
     return this.#names.find((name) => name.nodeId === nodeId && name.link === link);
   }
-}
-
-function isLoopback(address: string): boolean {
-  return address.startsWith("127.") || address === "::1";
 }
 
 function familyOf(address: string): "IPv4" | "IPv6" {

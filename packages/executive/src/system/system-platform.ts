@@ -1,6 +1,6 @@
 import { lookup } from "node:dns/promises";
-import { readFileSync } from "node:fs";
 import { fillSystemRandom } from "@corosync/crypto";
+import { processName } from "@corosync/ipc/internal";
 import { RingIdFile } from "@corosync/totem";
 import { SYSTEM_LOOP } from "@corosync/totem/internal";
 import type { NodePlatform } from "../node/platform.ts";
@@ -39,13 +39,4 @@ export function systemPlatform(
     observeHost,
     machine: machineLoad,
   };
-}
-
-/** Returns the kernel's name for a process (at most 15 bytes), or an empty string if it is gone. */
-function processName(pid: number): string {
-  try {
-    return readFileSync(`/proc/${pid}/comm`, "utf8").replace(/\n$/, "");
-  } catch {
-    return "";
-  }
 }

@@ -20,6 +20,9 @@ function newChunk(lengthBytes: number): Chunk {
   return { bytes, view: new DataView(bytes.buffer), used: 0 };
 }
 
+const CHUNK_BYTES = 64 * 1024;
+const MAX_FREE_BYTES = 4 * 1024 * 1024;
+
 /**
  * A pool of chunks shared by all connections of one end. Chunks are always handed out zeroed, so that data sent to one
  * client cannot leak into the padding of another client's messages.
@@ -28,16 +31,9 @@ export class ChunkPool {
   /** Free chunks by the binary logarithm of their length. */
   readonly #free: Chunk[][] = Array.from({ length: 32 }, () => []);
   #freeBytes = 0;
-  readonly #chunkBytes: number;
-  readonly #maxFreeBytes: number;
-
-  constructor(chunkBytes = 64 * 1024, maxFreeBytes = 4 * 1024 * 1024) {
-    this.#chunkBytes = chunkBytes;
-    this.#maxFreeBytes = maxFreeBytes;
-  }
 
   /** Returns an empty chunk that is at least as large as both `minBytes` and `defaultBytes`. */
-  take(minBytes: number, defaultBytes = this.#chunkBytes): Chunk {
+  take(minBytes: number, defaultBytes = CHUNK_BYTES): Chunk {
     const bits = 32 - Math.clz32(Math.max(minBytes, defaultBytes) - 1);
     const chunk = this.#free[bits]!.pop();
     if (chunk === undefined) return newChunk(1 << bits);
@@ -47,7 +43,7 @@ export class ChunkPool {
 
   release(chunk: Chunk): void {
     const lengthBytes = chunk.bytes.length;
-    if (lengthBytes > MAX_POOLED_BYTES || this.#freeBytes + lengthBytes > this.#maxFreeBytes) return;
+    if (lengthBytes > MAX_POOLED_BYTES || this.#freeBytes + lengthBytes > MAX_FREE_BYTES) return;
     chunk.bytes.fill(0, 0, chunk.used);
     chunk.used = 0;
     this.#freeBytes += lengthBytes;

@@ -21,6 +21,9 @@ export const clientLoop: EventLoop = {
   },
 };
 
+/** Node's event loop for a client in the ring's own thread, whose answer to a message can then leave with the next token. */
+export const ringLoop: EventLoop = { ...nodeLoop, schedule: (task) => process.nextTick(task) };
+
 let lastConnectionId = 0;
 
 /** Returns a connection id that is unique within the process. */

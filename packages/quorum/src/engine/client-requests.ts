@@ -1,8 +1,8 @@
-import type { ByteSpan, Struct } from "@corosync/codec";
+import type { ByteSpan } from "@corosync/codec";
 import { tryDecode } from "@corosync/codec/internal";
 import type { ServerConnection } from "@corosync/ipc";
-import { type CsErrorName, type RequestHandler, responseHeader } from "@corosync/service";
-import { CS_OK, csErrorCode } from "@corosync/service/internal";
+import type { CsErrorName, RequestHandler } from "@corosync/service";
+import { answer, answerWith } from "@corosync/service/internal";
 import type { NodeListNotification, QuorumNotification } from "../protocol/events.ts";
 import {
   getQuorateResponse,
@@ -37,13 +37,13 @@ export class ClientRequests {
   handlers(): readonly RequestHandler[] {
     return [
       this.#handler((client) => {
-        const answer = { quorate: this.state.quorum.quorate ? 1 : 0 };
-        respond(client, RESPONSE_ID.getQuorate, null, getQuorateResponse, answer);
+        const quorate = this.state.quorum.quorate ? 1 : 0;
+        answerWith(client.server, RESPONSE_ID.getQuorate, getQuorateResponse, { quorate });
       }),
       this.#handler((client, request) => this.#trackStart(client, request)),
       this.#handler((client) => {
         this.clients.stopTracking(client);
-        respond(client, RESPONSE_ID.trackStop, null);
+        answer(client.server, RESPONSE_ID.trackStop, null);
       }),
       this.#handler((client) => this.#answerType(client, RESPONSE_ID.getType, null)),
       this.#handler((client, request) => this.#modelGetType(client, request)),
@@ -64,7 +64,7 @@ export class ClientRequests {
   #trackStart(client: QuorumClient, request: ByteSpan): void {
     const fields = tryDecode(trackStartRequest, request);
     const error = fields === null ? "CS_ERR_INVALID_PARAM" : this.#track(client, fields.trackFlags);
-    respond(client, RESPONSE_ID.trackStart, error);
+    answer(client.server, RESPONSE_ID.trackStart, error);
   }
 
   /** As in C, a client that is already tracking still receives the current state. */
@@ -89,27 +89,6 @@ export class ClientRequests {
   }
 
   #answerType(client: QuorumClient, id: number, error: CsErrorName | null): void {
-    respond(client, id, error, getTypeResponse, { quorumType: this.state.type });
+    answerWith(client.server, id, getTypeResponse, { quorumType: this.state.type }, error);
   }
-}
-
-function respond({ server }: QuorumClient, id: number, error: CsErrorName | null): void;
-function respond<T>(
-  { server }: QuorumClient,
-  id: number,
-  error: CsErrorName | null,
-  layout: Struct<T>,
-  value: T,
-): void;
-function respond<T>(
-  { server }: QuorumClient,
-  id: number,
-  error: CsErrorName | null,
-  layout?: Struct<T>,
-  value?: T,
-): void {
-  const size = layout?.size ?? responseHeader.size;
-  const response = server.respond(size).subarray();
-  if (layout !== undefined) layout.encodeInto(value as T, response);
-  responseHeader.encodeInto({ id, size, error: error === null ? CS_OK : csErrorCode(error) }, response);
 }

@@ -1,6 +1,5 @@
 import type { ServerConnection } from "@corosync/ipc";
-import { responseHeader } from "@corosync/service";
-import { CS_OK } from "@corosync/service/internal";
+import { reserveEvent } from "@corosync/service/internal";
 import {
   modelOneLength,
   modelZeroLength,
@@ -72,8 +71,8 @@ export class QuorumClients {
 /** Sends one client the quorum, in the event of its model. */
 export function sendQuorum({ server, model }: QuorumClient, quorum: QuorumNotification): void {
   if (model === MODEL.v0)
-    writeModelZero(reserve(server, EVENT_ID.notification, modelZeroLength(quorum)), quorum);
-  else writeModelOne(reserve(server, EVENT_ID.quorum, modelOneLength(quorum)), quorum);
+    writeModelZero(reserveEvent(server, EVENT_ID.notification, modelZeroLength(quorum)), quorum);
+  else writeModelOne(reserveEvent(server, EVENT_ID.quorum, modelOneLength(quorum)), quorum);
 }
 
 /** Sends the members to one client, unless it uses model 0, which has no such event. */
@@ -82,13 +81,7 @@ export function sendNodeList(client: QuorumClient, change: NodeListNotification)
   if (model !== MODEL.v1) return;
   const length = nodeListLength(change);
   const reason = encoder.encode(wantsReasons && change.reason !== null ? JSON.stringify(change.reason) : "");
-  const event = reserve(server, EVENT_ID.nodeList, length + reason.length);
+  const event = reserveEvent(server, EVENT_ID.nodeList, length + reason.length);
   writeNodeList(event, change);
   event.set(reason, length);
-}
-
-function reserve(server: ServerConnection, id: number, size: number): Uint8Array {
-  const event = server.event(size).subarray();
-  responseHeader.encodeInto({ id, size, error: CS_OK }, event);
-  return event;
 }

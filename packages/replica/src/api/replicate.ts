@@ -1,544 +1,413 @@
-import { randomInt } from "node:crypto";
-import { join } from "node:path";
-import { setTimeout as delay } from "node:timers/promises";
-import type { Cluster, CpgGroup } from "@corosync/client";
-import { HAS_PRE_SHARED_KEYS } from "@corosync/ipc/tls";
-import { abortable, CsError, type ListenOptions, whenAborted } from "@corosync/service";
-import { type EventOf, type EventType, Listeners } from "@corosync/service/internal";
-import type { Outcome } from "../protocol/application.ts";
-import type { Process, ReplicaEvent, ReplicaHost } from "../protocol/host.ts";
-import type { Proposal } from "../protocol/proposals.ts";
-import { because, describe, type ReadOnlyCause, type ReadOnlyReason } from "../protocol/read-only-reason.ts";
-import { Replica, TICK_MS } from "../protocol/replica.ts";
-import { type Serializer, VALUES } from "../protocol/serializer.ts";
-import type { StateMachine } from "../protocol/state-machine.ts";
-import { LogFile } from "../storage/log-file.ts";
-import { LogWriter } from "../storage/log-writer.ts";
-import { type NodeList, readNodeList, ringAddress, watchNodeList } from "./node-list.ts";
-import { PeerTransport } from "./peer-transport.ts";
-import { StateReadiness } from "./readiness.ts";
-import { onLimit, type WaitOptions } from "./wait-limit.ts";
+/**
+ * A program's own state machine, on a namespace of a store. The namespace holds the commands under their numbers, the last
+ * snapshot, and the version of each program that has the state open. Each program applies the commands in its own thread.
+ */
+import { randomUUID } from "node:crypto";
+import { crc32 } from "node:zlib";
+import type { Cluster } from "@corosync/client";
+import { CsError } from "@corosync/service";
+import { because, describe, type ReadOnlyReason } from "../protocol/read-only-reason.ts";
+import { WATCHERS } from "../store/store-messages.ts";
+import type { MapChange } from "../store/store-state.ts";
+import { entryBytes } from "../store/table.ts";
+import { LEAVE_MS, Namespace, type ReplicateOptions, type Replication } from "./namespace.ts";
+import { type StateMachine, VersionedState } from "./state-machine.ts";
+import { StoreClient } from "./store-client.ts";
+import type { WaitOptions } from "./wait-limit.ts";
 
-/** The options of `replicate` and `replicatedMap`. Their `waitMs` is also the default for all later calls. */
-export interface ReplicateOptions extends WaitOptions {
-  /**
-   * The ids of the nodes that vote. A write is acknowledged when it is on a majority of them, so a short list risks the
-   * state on few machines. All programs should name the same ones. Default: those of the cluster's configuration.
-   */
-  readonly nodes?: readonly number[];
-  /**
-   * A directory for this member alone, which is created if necessary. A write is acknowledged once a majority has it on
-   * disk, so it survives even if all members lose power at once. All members but learners must have a directory, or
-   * none. It cannot be combined with `merge`. With `false` the state is in memory, and is lost when the last member ends.
-   * Default: a directory under the `stateDirectory` of `openCluster` if the cluster has one, and otherwise `false`.
-   */
-  readonly storage?: string | false;
-  /**
-   * Makes this program a learner: it reads and writes like any other, but never votes, counts as a copy or creates the
-   * state. It can end at any time at no cost, which suits tools and scripts.
-   */
-  readonly learner?: boolean;
-  /** Calls `recover` whenever the majority is lost. This risks acknowledged writes that only the lost copies had. */
-  readonly recover?: boolean;
-  /**
-   * The TCP port on which other members connect to this one, to get a state of more than 1 MB. The port is open only
-   * until they have connected. With `false`, or when no connection can be made, the state goes through the ring, which
-   * is slower. Default: any free port. Bun and Deno always use the ring.
-   */
-  readonly tcpPort?: number | false;
-}
-
-/** The longest serialized command. In UTF-8 it always fits into one message of the group. */
-const COMMAND_CHARACTERS = 64 * 1024 * 1024;
-/** How long an acknowledgement that is probably not needed is held back. A write waits this long if it was needed. */
-const HOLD_BACK_MS = 10;
-/** The time allowed for connecting and joining, on top of the longest pause between two attempts to reconnect. */
-const JOIN_MS = 3000;
-/** How long `replicate` waits before it prints a warning with the reason for the delay. */
-const WARNING_MS = 4000;
-/** The default for how long `close` waits for another member to take over. */
-const LEAVE_MS = 30_000;
-/** How long a member that has failed or given up still waits for the engine and the others. */
-const SHUTDOWN_MS = 1000;
-/** Members join under random numbers above all real process ids, which programs in containers can have in common. */
-const PIDS = [2 ** 22, 2 ** 31] as const;
-
-/** What `replicate` has found out and opened before there is a replica. */
-interface Setup {
-  readonly process: Process;
-  readonly nodeList: NodeList;
-  readonly disk: LogFile | null;
-  readonly readiness: StateReadiness;
-}
-
-/** A state that the members of a group share. Create one with `replicate`. */
-export class Replicated<State, Command, Result> implements AsyncDisposable {
-  readonly #name: string;
-  readonly #options: ReplicateOptions;
-  readonly #serializer: Serializer;
-  readonly #replica: Replica<State>;
-  readonly #disk: LogFile | null;
-  readonly #writer: LogWriter | null;
-  readonly #transport: PeerTransport;
-  readonly #readiness: StateReadiness;
-  readonly #listeners = new Listeners<ReplicaEvent>();
-  #nodeList: NodeList;
-  /** Aborts with the reason when this member has stopped for good. */
-  readonly #stopped = new AbortController();
-  /** Functions that check, after each event, whether a wait is over. */
-  readonly #conditions = new Set<() => void>();
-  /** Outgoing messages that wait until the group has been joined. */
-  readonly #early: Uint8Array[] = [];
-  #group: CpgGroup | null = null;
-  #isFlushDue = false;
-  #holdsBack = false;
-  /** The error of new calls. */
-  #refusal: CsError | null = null;
-  #released: Promise<void> | null = null;
-  /** Resolves with the reason when this member stops for good. After `close` that is CS_ERR_BAD_HANDLE. */
-  readonly ended = new Promise<CsError>((resolve) => {
-    whenAborted(this.#stopped.signal, () => resolve(this.#stopped.signal.reason));
-  });
-
-  private constructor(
-    cluster: Cluster,
-    name: string,
-    machine: StateMachine<State, Command, Result>,
-    options: ReplicateOptions,
-    { process, nodeList, disk, readiness }: Setup,
-  ) {
-    this.#name = name;
-    this.#options = options;
-    this.#serializer = machine.serializer ?? VALUES;
-    this.#disk = disk;
-    this.#readiness = readiness;
-    const multicast = async (message: Uint8Array) => this.#group?.multicast(message);
-    const tcpPort = HAS_PRE_SHARED_KEYS ? (options.tcpPort ?? 0) : false;
-    this.#transport = new PeerTransport(process.nodeId, tcpPort, multicast, (text) => this.#warn(text));
-    this.#nodeList = nodeList;
-    this.#transport.addresses = nodeList.addresses;
-    this.#transport.ringAddress = (nodeId) => ringAddress(cluster, nodeId);
-    const mode = machine.merge !== undefined ? "merge" : disk === null ? "memory" : "disk";
-    this.#replica = new Replica(machine, process, this.#host(), {
-      mode: options.learner === true ? null : mode,
-      nodes: options.nodes ?? nodeList.voters,
-      mayCreate: options.nodes !== undefined || nodeList.isSettled,
-      saved: disk?.saved ?? null,
-      returnMs: cluster.maxReconnectDelayMs + JOIN_MS,
-      recover: options.recover ?? false,
-    });
-    if (disk !== null) disk.saved = null;
-    const failed = (error: unknown) => {
-      if (this.#refusal === null) this.#warn(`has stopped: ${(error as CsError).message}`);
-      this.#stop(error as CsError);
-    };
-    this.#writer = disk && new LogWriter(disk, this.#replica.persistence!, () => this.#flushSoon(), failed);
-  }
-
-  /** Joins the group; called by `replicate`. */
-  static async join<State, Command, Result>(
-    cluster: Cluster,
-    name: string,
-    machine: StateMachine<State, Command, Result>,
-    options: ReplicateOptions,
-  ): Promise<Replicated<State, Command, Result>> {
-    const { nodes, learner } = options;
-    const isInMemory = machine.merge !== undefined || learner === true;
-    const storage = options.storage ?? (!isInMemory && defaultStorage(cluster, name));
-    // A side that adopts another side's state holds its own only in memory until the merge, so a crash would lose it.
-    if (storage !== false && isInMemory)
-      throw new TypeError(`${name}: storage cannot be combined with merge or learner`);
-    if (nodes?.length === 0 || nodes?.every((nodeId) => Number.isInteger(nodeId) && nodeId > 0) === false)
-      throw new TypeError(`${name}: nodes must list node ids, but is [${nodes}]`);
-    let replicated: Replicated<State, Command, Result> | undefined;
-    let disk: LogFile | null = null;
-    const limit = new AbortController();
-    const { signal } = limit;
-    const timeout = () =>
-      timeoutError(name, replicated?.readOnlyReason?.message ?? "the engine does not answer");
-    const forget = onLimit(options.signal, options.waitMs, timeout, (reason) => limit.abort(reason));
-    const readiness = new StateReadiness(cluster, name);
-    try {
-      const nodeId = await cluster.cpg.localNodeId(signal);
-      const nodeList = await readNodeList(cluster, signal);
-      if (nodes === undefined && nodeList.voters.length === 0 && machine.merge === undefined) {
-        const advice =
-          "The configuration has no nodelist with node ids. Name the nodes that vote in the option nodes.";
-        throw new CsError("CS_ERR_INVALID_PARAM", name, { advice });
-      }
-      disk = storage === false ? null : await LogFile.open(storage, { name, nodeId });
-      const process = { nodeId, pid: randomInt(...PIDS) };
-      replicated = new Replicated(cluster, name, machine, options, { process, nodeList, disk, readiness });
-      readiness.joining(replicated);
-      await replicated.#start(cluster, process, signal);
-      readiness.joined();
-      return replicated;
-    } catch (error) {
-      readiness.remove();
-      await (replicated === undefined ? disk?.close() : replicated.close({ waitMs: SHUTDOWN_MS }));
-      throw error;
-    } finally {
-      forget?.();
-    }
-  }
-
+/** A state that programs share. Create one with `replicate`. */
+export interface Replicated<State, Command, Result> extends Replication {
   /**
    * The local copy of the state. It may be behind writes that other members have acknowledged: await `sync` first if
-   * that matters. Change it only by commands.
+   * that matters. Only `apply` may modify it. It can become another object, so do not keep it across an `await`.
    */
-  get state(): State {
-    return this.#replica.state;
-  }
-
-  /** The shared time, in milliseconds since 1970, as `apply` would get it now. */
-  get timeMs(): number {
-    return this.#replica.timeMs;
-  }
-
-  /** Whether commands can be applied now. It turns false within about 2 seconds when a majority stops answering. */
-  get writable(): boolean {
-    return this.readOnlyReason === null;
-  }
-
-  /** Why commands have to wait, with the nodes that are missing; null while `writable`. */
-  get readOnlyReason(): ReadOnlyReason | null {
-    if (this.#refusal !== null) return { ...because("stopped"), message: this.#refusal.message };
-    const reason = this.#replica.readOnlyReason;
-    return reason && describe(reason, this.#nodeList.names);
-  }
-
-  /** Whether this program was among those that began the state as `initial()`, because nobody had one. */
-  get created(): boolean {
-    return this.#replica.created;
-  }
-
-  /** The ids of the members that are here. Each call of `replicate` is a member, and its id begins with its node's. */
-  get members(): readonly string[] {
-    return this.#replica.members;
-  }
-
-  /** The ids of the nodes that vote. */
-  get voters(): readonly number[] {
-    return this.#replica.voters;
-  }
-
-  /** The id of this member, as it appears in `members`. */
-  get id(): string {
-    return this.#replica.id;
-  }
-
+  readonly state: State;
   /**
    * Proposes a command. Every member applies it once, at the same point of the total order.
    * @returns the result of `apply`, as soon as a majority of the nodes has the command
-   * @throws any error of `apply`; TypeError for a command that cannot be serialized; CsError CS_ERR_TRY_AGAIN when
-   *   `waitMs` is over and the command will not be applied, CS_ERR_LIBRARY when it was sent and its outcome is unknown,
-   *   even if the signal ended the wait; the signal's reason when it aborts before the command is sent
+   * @throws any error of `apply`; TypeError for a command that cannot be serialized; CsError CS_ERR_NO_SPACE when the
+   *   store or its disk is full, CS_ERR_TRY_AGAIN when `waitMs` is over and the command will not be applied,
+   *   CS_ERR_LIBRARY when it was sent and its outcome is unknown, even if the signal ended the wait; the signal's reason
+   *   when it aborts before the command is sent
    */
-  propose(command: Command, options?: WaitOptions): Promise<Result> {
-    return new Promise((resolve, reject) => {
-      const text = this.#serializer.stringify(command);
-      if (!text || text.includes("\n"))
-        throw new TypeError(`${this.#name}: the serializer must return one line`);
-      if (text.length > COMMAND_CHARACTERS)
-        throw new CsError("CS_ERR_TOO_BIG", `propose of ${text.length} characters to ${this.#name}`);
-      this.#submit(text, options, resolve, reject);
-    });
-  }
+  propose(command: Command, options?: WaitOptions): Promise<Result>;
+}
 
+/** The state after one command, at which all programs compute a checksum, and the command's proposer saves a snapshot. */
+interface Checkpoint {
+  readonly index: number;
+  readonly timeMs: number;
+  readonly version: number;
+  readonly chunks: number;
+  readonly length: number;
+  readonly sum: number;
+}
+
+/** The key of a snapshot's chunk, such as "300.0", would pass for a number too. */
+const COMMAND_KEY = /^\d+$/;
+const SNAPSHOT_KEY = "snapshot";
+/** The sessions and versions of the programs, as JSON. One counts while there is also a key with its name. */
+const PROGRAMS_KEY = "programs";
+/** A checkpoint comes when the commands since the last take this many bytes, and more than the state. */
+const CHECKPOINT_BYTES = 128 * 1024;
+/** A small state also has one at the first command after this time, so that differences are found soon. */
+const CHECKPOINT_MS = 10_000;
+const SMALL_LENGTH = 1024 * 1024;
+const NO_LIMIT = { waitMs: Number.POSITIVE_INFINITY };
+
+type Programs = Record<string, readonly [session: number, version: number]>;
+type Outcome = { readonly value: unknown } | { readonly error: unknown };
+
+class ReplicatedState<State, Command, Result>
+  extends Namespace
+  implements Replicated<State, Command, Result>
+{
+  readonly #state: VersionedState<State>;
+  /** Each of this program's commands carries this name and a count. */
+  readonly #program = `p${randomUUID().slice(0, 13)}`;
+  #count = 0;
+  readonly #outcomes = new Map<string, Outcome | null>();
+  #index = 0;
+  #last = { timeMs: 0, length: 0 };
+  #commandBytes = 0;
+  /** The checksums of the checkpoints since the store's snapshot. */
+  readonly #sums = new Map<number, number>();
+  #snapshotIndex = 0;
   /**
-   * Resolves when `state` has every write that any member had acknowledged before this call. Concurrent calls share one
-   * round through the ring, which needs a majority.
-   * @throws CsError CS_ERR_TRY_AGAIN when `waitMs` is over; the signal's reason when it aborts
+   * The commands that the store has reported, and the index of the last snapshot that it has reported. The table may have dropped
+   * a command whose report is still on its way, and taking the snapshot instead would lose that command's result.
    */
-  sync(options?: WaitOptions): Promise<void> {
-    return new Promise((resolve, reject) => this.#submit(null, options, resolve, reject));
+  readonly #reported = new Map<number, string>();
+  #reportedIndex = Number.POSITIVE_INFINITY;
+  #programs: Programs = {};
+  /** The snapshots that this program is saving. */
+  #saving: Promise<unknown> = Promise.resolve();
+  /** The last command after which the store dropped all commands, and this program's request for that. */
+  #compactedIndex = 0;
+  #compacting: Promise<unknown> | null = null;
+  #isOpen = false;
+  #isAnnouncing = false;
+
+  constructor(client: StoreClient, name: string, state: VersionedState<State>, options: WaitOptions) {
+    super(client, name, options);
+    this.#state = state;
   }
 
-  /**
-   * Goes on with the newest copy that is here, although the majority is lost. Writes that only the lost copies had are
-   * given up. It still needs programs on a majority of `nodes`, and does nothing while there is a quorum.
-   * @throws CsError CS_ERR_TRY_AGAIN when `waitMs` is over; the signal's reason when it aborts
-   */
-  async recover(options?: WaitOptions): Promise<void> {
-    this.#replica.setRecovering(true);
-    try {
-      await this.#until(() => this.writable, options?.signal, options?.waitMs ?? this.#options.waitMs);
-    } finally {
-      this.#replica.setRecovering(false);
-    }
+  get state(): State {
+    return this.#state.current;
   }
 
-  /** Calls `listener` with each event of that type, until the function it returns is called. */
-  on<T extends EventType<ReplicaEvent>>(
-    type: T,
-    listener: (event: EventOf<ReplicaEvent, T>) => void,
-    options?: ListenOptions,
-  ): () => void {
-    return this.#listeners.on(type, listener, options);
+  override get readOnlyReason(): ReadOnlyReason | null {
+    return super.readOnlyReason ?? (this.#waitsForOlder ? describe(because("olderVersion")) : null);
   }
 
-  /**
-   * Leaves the group. A member without `storage` first hands its node's vote to another one, and waits for that one to
-   * have the state; a member with `storage` waits for its last writes. When `waitMs` is over, 30 seconds by default, or
-   * the signal aborts, it leaves regardless. A directory on a disk that hangs stays in use until the disk answers.
-   */
-  async close({ signal, waitMs = this.#options.waitMs ?? LEAVE_MS }: WaitOptions = {}): Promise<void> {
-    const limit = new AbortController();
-    const forget = onLimit(signal, Math.max(1, waitMs), Error, () => limit.abort());
-    this.#readiness.remove();
-    if (this.#refusal === null) {
-      this.#refusal = new CsError("CS_ERR_BAD_HANDLE", `${this.#name} was closed`);
-      this.#replica.leave();
-    }
-    await this.#until(() => this.#replica.hasLeft, limit.signal, undefined).catch(() => undefined);
-    this.#stop(this.#refusal);
-    // A directory should be free when this returns, so a healthy disk gets a moment even after the limit.
-    const overdue = new Promise((resolve) =>
-      whenAborted(limit.signal, () => resolve(delay(SHUTDOWN_MS, undefined, { ref: false }))),
-    );
-    await Promise.race([this.#released, overdue]).finally(forget);
-  }
-
-  /** Leaves the group at the end of an `await using` block. */
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.close();
-  }
-
-  async #start(cluster: Cluster, { pid }: Process, limit: AbortSignal): Promise<void> {
-    const replica = this.#replica;
-    const stopped = this.#stopped.signal;
-    const signal = AbortSignal.any([limit, stopped]);
-    const timer = setInterval(
-      this.#flushAfter<void>(() => replica.tick()),
-      TICK_MS,
-    );
-    const warning = setTimeout(
-      () => this.#warn(`is waiting: ${this.readOnlyReason?.message ?? "no answer yet"}`),
-      WARNING_MS,
-    );
-    const removeHook = cluster.beforeClose(() => this.close());
-    whenAborted(stopped, () => {
-      clearInterval(timer);
-      removeHook();
-    });
-    try {
-      const watching = watchNodeList(cluster, stopped, (nodeList) => {
-        const { addresses, voters, isSettled } = nodeList;
-        this.#nodeList = nodeList;
-        this.#transport.addresses = addresses;
-        if (this.#options.nodes === undefined && voters.length > 0) replica.setNodes(voters, isSettled);
+  async start(options: WaitOptions): Promise<void> {
+    let isDue = false;
+    const changed = (change: MapChange<string> | null) => {
+      if (change === null) this.#reportedIndex = Number.POSITIVE_INFINITY;
+      else if (change.type === "set" && COMMAND_KEY.test(change.key) && Number(change.key) > this.#index)
+        this.#reported.set(Number(change.key), change.value);
+      else if (change.type === "set" && change.key === SNAPSHOT_KEY)
+        this.#reportedIndex = Math.max(this.#reportedIndex, JSON.parse(change.value).index);
+      if (isDue) return;
+      isDue = true;
+      queueMicrotask(() => {
+        isDue = false;
+        if (this.#isOpen) this.#follow();
       });
-      await abortable(watching, signal);
-      this.#group = await cluster.cpg.join(`replica:${this.#name}`, {
-        pid,
-        signal,
-        receiver: {
-          message: (nodeId, pid, data) => this.#receive(nodeId, pid, data.subarray()),
-          membership: this.#flushAfter(({ members }) => replica.membership(members)),
-          configuration: this.#flushAfter(({ ringId, members }) =>
-            replica.configuration(`${ringId.representative}.${ringId.sequence}`, members),
-          ),
-          disconnected: this.#flushAfter(() => replica.disconnected()),
-        },
-      });
-      for (const message of this.#early.splice(0)) this.#send(message);
-      void this.#group.closed.then((cause) =>
-        this.#stop(
-          new CsError("CS_ERR_LIBRARY", this.#name, {
-            advice: "The connection to this node's engine was lost.",
-            cause,
-          }),
-        ),
+    };
+    Atomics.store(this.watch(changed), WATCHERS, 1);
+    await this.open(options, null, async (limit) => {
+      this.#isOpen = true;
+      this.#follow();
+      await this.until(() => this.#program in this.#programs, limit);
+    });
+    void this.ended.then(() => (this.#isOpen = false));
+  }
+
+  async propose(command: Command, options?: WaitOptions): Promise<Result> {
+    const text = this.#state.serialize(command);
+    if (this.#waitsForOlder) await this.until(() => !this.#waitsForOlder, options);
+    return (await this.#append(text, options).catch(async (error: unknown) => {
+      const isFull = error instanceof CsError && error.code === "CS_ERR_NO_SPACE" && !this.usage.isDiskFull;
+      if (!isFull || (this.#compacting === null && this.#index <= this.#compactedIndex)) throw error;
+      // The old commands may be what fills the store, and without new ones there would be no checkpoint.
+      this.#compacting ??= this.#append("", NO_LIMIT)
+        .then(() => this.#saving, ignore)
+        .finally(() => {
+          this.#compacting = null;
+          this.handle("status");
+        });
+      await this.until(() => this.#compacting === null, options);
+      return await this.#append(text, options);
+    })) as Result;
+  }
+
+  override async sync(options?: WaitOptions): Promise<void> {
+    await super.sync(options);
+    this.#follow();
+  }
+
+  override async close(options: WaitOptions = {}): Promise<void> {
+    // Programs with a newer version wait for this one, whose member may stay for other states.
+    if (this.#isOpen) this.post(["delete", this.name, [this.#program]]);
+    this.#isOpen = false;
+    let isSaved = false;
+    void this.#saving.then(() => {
+      isSaved = true;
+      this.handle("status");
+    });
+    const limit = { waitMs: this.waitMs ?? LEAVE_MS, ...options };
+    await this.until(() => isSaved || super.readOnlyReason !== null, limit).catch(ignore);
+    await super.close(options);
+  }
+
+  override handle(report: Parameters<Namespace["handle"]>[0]): void {
+    super.handle(report);
+    if (report === "status" && this.#isOpen) void this.#announce();
+  }
+
+  /** Whether this program's commands would stop one that runs an older version. */
+  get #waitsForOlder(): boolean {
+    const { version, ownVersion } = this.#state;
+    if (version === ownVersion && this.#index > 0) return false;
+    const isOlder = ([session, other]: Programs[string]) =>
+      other < ownVersion && this.status.sessions.includes(session);
+    return Object.values(this.#programs).some(isOlder);
+  }
+
+  /** @param text "" for a command that only causes a migration, if one is due, and a checkpoint */
+  async #append(text: string, options: WaitOptions | undefined): Promise<unknown> {
+    const tag = `${this.#program}.${++this.#count}`;
+    this.#outcomes.set(tag, null);
+    try {
+      await this.write(
+        ["append", this.name, [text === ""]],
+        [`${this.#state.ownVersion} ${tag} ${text}`],
+        "grows",
+        options,
       );
-      await this.#until(() => replica.isReady, limit, undefined);
+      if (this.#outcomes.get(tag) === null) this.#follow();
+      const advice =
+        "The command was applied, but this program took a later snapshot, so its result is unknown.";
+      const outcome = this.#outcomes.get(tag);
+      if (outcome == null) throw new CsError("CS_ERR_LIBRARY", `propose to ${this.name}`, { advice });
+      if ("error" in outcome) throw outcome.error;
+      return outcome.value;
     } finally {
-      clearTimeout(warning);
+      this.#outcomes.delete(tag);
     }
   }
 
-  #host(): ReplicaHost {
-    return {
-      send: (message) => this.#send(message),
-      stream: (messages, transfer) =>
-        void this.#transport.send(transfer, messages).then(() => this.#flushSoon()),
-      offered: ({ nodeId, pid }, offer) =>
-        this.#transport.receive(nodeId, offer, (bytes) => this.#receive(nodeId, pid, bytes)),
-      notify: (event) => queueMicrotask(() => this.#notify(event)),
-      failed: (error) => queueMicrotask(() => this.#stop(error)),
-      monotonicMs: () => performance.now(),
-      wallClockMs: () => Date.now(),
-      random: () => randomInt(2 ** 48 - 1),
-    };
-  }
-
-  #notify(facts: ReplicaEvent<ReadOnlyCause>): void {
-    const { names } = this.#nodeList;
-    const event = "reason" in facts ? { ...facts, reason: describe(facts.reason, names) } : facts;
-    // These may mean lost writes, so they are reported even if the program does not listen.
-    if (event.type === "majorityLost") this.#warn(`has lost its majority: ${event.reason.message}`);
-    if (event.type === "recovered")
-      this.#warn("continues without its majority, and may be missing acknowledged writes");
-    if (event.type === "conflict")
-      this.#warn(`lacks writes that a program on node ${names.get(event.nodeId) ?? event.nodeId} has`);
-    if (event.type === "unserializable")
-      this.#warn(`cannot be copied to other members until a command corrects its state: ${event.error}`);
-    this.#listeners.emit(event);
-  }
-
-  #submit(
-    text: string | null,
-    { signal, waitMs = this.#options.waitMs }: WaitOptions = {},
-    resolve: (value: never) => void,
-    reject: (error: unknown) => void,
-  ): void {
-    signal?.throwIfAborted();
-    if (this.#refusal !== null) throw this.#refusal;
-    const settle = (outcome: Outcome) => {
-      forget?.();
-      if (outcome === "unknown") reject(this.#unknownOutcome());
-      else if ("error" in outcome) reject(outcome.error);
-      else resolve(outcome.value as never);
-    };
-    const proposal: Proposal = { text, settle };
-    const timeout = () => timeoutError(this.#name, this.readOnlyReason?.message, text !== null);
-    const forget = onLimit(signal, waitMs, timeout, (reason) => this.#giveUp(proposal, reason));
-    this.#replica.propose(proposal);
-    this.#flushSoon();
-  }
-
-  /** @param error the error for a proposal that will have no effect */
-  #giveUp(proposal: Proposal, error: unknown): void {
-    proposal.settle(this.#replica.withdraw(proposal) || proposal.text === null ? { error } : "unknown");
-  }
-
-  #unknownOutcome(): CsError {
-    const { readOnlyReason } = this;
-    return new CsError("CS_ERR_LIBRARY", `propose to ${this.#name}`, {
-      advice: `The command was sent, and may or may not be applied${readOnlyReason === null ? "" : `: ${readOnlyReason.message}`}.`,
-      ...(this.#refusal === null ? {} : { cause: this.#refusal }),
+  #text(key: string): string | undefined {
+    return this.locked((table, namespace) => {
+      const slot = table.find(namespace, key);
+      return slot === 0 ? undefined : `${table.value(slot)}`;
     });
   }
 
-  /** Waits for a condition. @throws the error with which this member stops */
-  #until(holds: () => boolean, signal: AbortSignal | undefined, waitMs: number | undefined): Promise<void> {
-    const stopped = this.#stopped.signal;
-    return new Promise((resolve, reject) => {
-      signal?.throwIfAborted();
-      const end = (settle: () => void) => {
-        forget?.();
-        this.#conditions.delete(check);
-        settle();
-      };
-      const check = () => {
-        if (stopped.aborted) end(() => reject(stopped.reason));
-        else if (holds()) end(resolve);
-      };
-      const timeout = () => timeoutError(this.#name, this.readOnlyReason?.message);
-      const forget = onLimit(signal, waitMs, timeout, (reason) => end(() => reject(reason)));
-      this.#conditions.add(check);
-      check();
-    });
+  /** Brings the state up to the local copy of the store. */
+  #follow(): void {
+    if (super.readOnlyReason?.code === "stopped") return;
+    try {
+      while (this.#applyNext() || this.#adoptSnapshot());
+      this.#reportedIndex = 0;
+      for (const index of this.#reported.keys()) if (index <= this.#index) this.#reported.delete(index);
+      const listed = Object.entries(JSON.parse(this.#text(PROGRAMS_KEY) ?? "{}") as Programs);
+      this.#programs = Object.fromEntries(listed.filter(([name]) => this.#text(name) !== undefined));
+      this.handle("status");
+    } catch (cause) {
+      const advice = `This program cannot continue: ${cause instanceof Error ? cause.message : cause}`;
+      this.handle(
+        cause instanceof CsError
+          ? cause
+          : new CsError("CS_ERR_FAILED_OPERATION", this.name, { advice, cause }),
+      );
+      void this.close();
+    }
   }
 
-  #receive(nodeId: number, pid: number, message: Uint8Array): void {
-    this.#replica.message(nodeId, pid, message);
-    this.#flushSoon();
+  #applyNext(): boolean {
+    // A program that has just opened the state begins with the snapshot, since it may lack the oldest versions.
+    const line =
+      this.#index === 0 &&
+      this.#reportedIndex === Number.POSITIVE_INFINITY &&
+      this.#text(SNAPSHOT_KEY) !== undefined
+        ? undefined
+        : (this.#reported.get(this.#index + 1) ?? this.#text(`${this.#index + 1}`));
+    if (line === undefined) return false;
+    const [time = "", version = "", tag = ""] = line.split(" ", 3);
+    const text = line.slice(time.length + version.length + tag.length + 3);
+    const context = { index: ++this.#index, timeMs: Number(time) };
+    if (context.index === 1) this.#last.timeMs = context.timeMs;
+    const { version: before } = this.#state;
+    this.#state.advanceTo(Number(version), context.index === 1);
+    let outcome: Outcome;
+    try {
+      outcome = { value: text === "" ? undefined : this.#state.apply(text, Number(version), context) };
+    } catch (error) {
+      outcome = { error };
+    }
+    if (this.#outcomes.has(tag)) this.#outcomes.set(tag, outcome);
+    this.#commandBytes += entryBytes("", line.length);
+    const { timeMs, length } = this.#last;
+    const isOld = length < SMALL_LENGTH && context.timeMs >= timeMs + CHECKPOINT_MS;
+    if (text === "") this.#compactedIndex = context.index;
+    if (
+      text === "" ||
+      (this.#state.version > before && context.index > 1) ||
+      isOld ||
+      this.#commandBytes > Math.max(CHECKPOINT_BYTES, length)
+    )
+      this.#checkpoint(context.timeMs, tag.startsWith(this.#program));
+    return true;
   }
 
-  #flushAfter<Event>(work: (event: Event) => void): (event: Event) => void {
-    return (event) => {
-      work(event);
-      this.#flushSoon();
+  #checkpoint(timeMs: number, isOwn: boolean): void {
+    this.#commandBytes = 0;
+    this.#last.timeMs = timeMs;
+    let chunks: string[];
+    try {
+      chunks = this.#state.chunks();
+    } catch (error) {
+      // All programs have the same state, so stopping would end them all.
+      const warning = `${this.name} gets no snapshot until a command corrects its state: ${error}`;
+      process.emitWarning(warning, "ReplicaWarning");
+      this.handle({ type: "unserializable", error });
+      return;
+    }
+    const sum = chunks.reduce((before, chunk) => crc32(chunk, before), 0);
+    this.#last.length = chunks.reduce((total, { length }) => total + length, 0);
+    this.#sums.set(this.#index, sum);
+    const checkpoint = {
+      ...this.#last,
+      index: this.#index,
+      version: this.#state.version,
+      chunks: chunks.length,
+      sum,
     };
+    // If this fails, the next checkpoint saves a snapshot and removes what is left of this one.
+    if (isOwn)
+      this.#saving = Promise.all([this.#saving, this.#save(checkpoint, chunks).catch(ignore)]).then(ignore);
   }
 
-  /** Flushes after all pending promise callbacks, so that the commands which they propose share one message. */
-  #flushSoon(): void {
-    if (this.#isFlushDue) return;
-    this.#isFlushDue = true;
-    void Promise.resolve().then(() => process.nextTick(this.#flush));
+  /** The commands since the snapshot before stay, so that a member which was away for a moment gets their results. */
+  async #save(checkpoint: Checkpoint, chunks: readonly string[]): Promise<void> {
+    const { index } = checkpoint;
+    const dropsAll = index === this.#compactedIndex;
+    const update = (expected: string | undefined, deleted: string[], key: string, value: string) => {
+      const condition: [string, number | null][] =
+        key !== SNAPSHOT_KEY ? [] : [[key, expected === undefined ? 0 : null]];
+      const values = expected === undefined ? [value] : [expected, value];
+      return this.write(
+        ["update", this.name, [condition, deleted, [key], null, true]],
+        values,
+        "bookkeeping",
+        NO_LIMIT,
+      );
+    };
+    for (const [at, chunk] of chunks.entries()) await update(undefined, [], `${index}.${at}`, chunk);
+    for (let isSaved: unknown = false; !isSaved; ) {
+      const before = this.#text(SNAPSHOT_KEY);
+      const beforeIndex = before === undefined ? 0 : (JSON.parse(before) as Checkpoint).index;
+      if (beforeIndex >= index) return;
+      const keys = this.locked((table, namespace) =>
+        Array.from(table.slotsOf(namespace), (slot) => table.key(slot)),
+      );
+      const obsolete = keys.filter((key) =>
+        key.includes(".")
+          ? Number.parseInt(key, 10) < index
+          : Number(key) <= (dropsAll ? index : beforeIndex),
+      );
+      isSaved = await update(before, obsolete, SNAPSHOT_KEY, JSON.stringify(checkpoint));
+    }
   }
 
-  readonly #flush = (): void => {
-    this.#isFlushDue = false;
-    if (this.#stopped.signal.aborted) return;
-    const holdsBack = this.#replica.flush();
-    this.#writer?.write();
-    for (const check of this.#conditions) check();
-    if (!holdsBack || this.#holdsBack) return;
-    this.#holdsBack = true;
-    setTimeout(() => {
-      this.#holdsBack = false;
-      this.#replica.flush(true);
-    }, HOLD_BACK_MS);
-  };
-
-  #send(message: Uint8Array): void {
-    if (this.#group === null) this.#early.push(message);
-    else this.#group.multicast(message).catch(this.#refused);
+  /** Takes the store's snapshot if it is ahead, or differs from what this program had. @returns whether to look again */
+  #adoptSnapshot(): boolean {
+    const snapshot: Checkpoint | null = JSON.parse(this.#text(SNAPSHOT_KEY) ?? "null");
+    if (snapshot === null || snapshot.index <= this.#snapshotIndex) return false;
+    const { index, timeMs, length, version, sum } = snapshot;
+    // The commands may have arrived since they were last looked for.
+    if (index > this.#index && this.#applyNext()) return true;
+    if (index > this.#index && this.#reportedIndex <= this.#index) return false;
+    const differs = index <= this.#index && this.#sums.get(index) !== sum;
+    if (differs || index > this.#index) {
+      const chunks = Array.from({ length: snapshot.chunks }, (_, at) => this.#text(`${index}.${at}`));
+      if (!chunks.every((chunk) => chunk !== undefined)) {
+        if (JSON.parse(this.#text(SNAPSHOT_KEY)!).index > index) return true;
+        throw new Error(`the snapshot at command ${index} is incomplete`);
+      }
+      this.#state.restore(version, chunks);
+      [this.#index, this.#last, this.#commandBytes] = [index, { timeMs, length }, 0];
+      this.#sums.clear();
+    }
+    this.#snapshotIndex = index;
+    for (const older of this.#sums.keys()) if (older <= index) this.#sums.delete(older);
+    if (differs) {
+      const warning = `${this.name} differed from another program's state, and was replaced by that. Make apply deterministic.`;
+      process.emitWarning(warning, "ReplicaWarning");
+      this.handle({ type: "replaced" });
+    }
+    return true;
   }
 
-  /**
-   * A multicast fails when the engine is lost, which the replica hears of by itself. If it fails for another reason,
-   * as the state of a side may for its size, the replica would wait for it for ever.
-   */
-  readonly #refused = (error: CsError): void => {
-    if (error.code === "CS_ERR_TOO_BIG" || error.code === "CS_ERR_INTERRUPT") this.#stop(error);
-  };
-
-  #stop(error: CsError): void {
-    if (this.#stopped.signal.aborted) return;
-    const wasWritable = this.writable;
-    this.#refusal ??= error;
-    this.#stopped.abort(this.#refusal);
-    for (const proposal of this.#replica.unsettled.reverse()) this.#giveUp(proposal, this.#refusal);
-    for (const check of this.#conditions) check();
-    if (wasWritable) this.#listeners.emit({ type: "readOnly", reason: this.readOnlyReason! });
-    this.#released = this.#release();
+  /** Lists this program if it is missing. Once no older one is left, makes all programs migrate. */
+  async #announce(): Promise<void> {
+    const { version, ownVersion } = this.#state;
+    const isListed = this.#program in this.#programs;
+    if (this.#isAnnouncing || (isListed && (version === ownVersion || !this.writable))) return;
+    this.#isAnnouncing = true;
+    const work = isListed ? this.#append("", NO_LIMIT) : this.#list();
+    const error = await work.then(
+      () => null,
+      (refusal: CsError) => refusal,
+    );
+    this.#isAnnouncing = false;
+    if (this.#isOpen && error?.code !== "CS_ERR_NO_SPACE") this.#follow();
   }
 
-  /** Leaves the group and closes the directory, so that another member can open it. */
-  async #release(): Promise<void> {
-    this.#transport.close();
-    // An engine that hangs would never answer. It sees this member go once it runs again.
-    await Promise.race([this.#group?.close(), delay(SHUTDOWN_MS, undefined, { ref: false })]);
-    await this.#writer?.end();
-    await this.#disk?.close();
-  }
-
-  #warn(text: string): void {
-    process.emitWarning(`${this.#name} ${text}`, "ReplicaWarning");
+  /** Also drops the programs that have closed, or whose members are gone. One that returns lists itself again. */
+  async #list(): Promise<void> {
+    const { session, sessions } = this.status;
+    const before = this.#text(PROGRAMS_KEY);
+    const programs: Programs = JSON.parse(before ?? "{}");
+    const isGone = (name: string) => !sessions.includes(programs[name]![0]) || this.#text(name) === undefined;
+    const gone = Object.keys(programs).filter(isGone);
+    for (const name of gone) delete programs[name];
+    programs[this.#program] = [session, this.#state.ownVersion];
+    const expected: [string, number | null] = [PROGRAMS_KEY, before === undefined ? 0 : null];
+    const values = [...(before === undefined ? [] : [before]), JSON.stringify(programs), ""];
+    const keys = [PROGRAMS_KEY, this.#program];
+    await this.write(
+      ["update", this.name, [[expected], gone, keys, null, true]],
+      values,
+      "bookkeeping",
+      NO_LIMIT,
+    );
   }
 }
 
-/** Names that differ get directories that differ, also on a file system that ignores case. */
-function defaultStorage({ stateDirectory }: Cluster, name: string): string | false {
-  if (stateDirectory === undefined) return false;
-  const escaped = name.replace(/[^a-z0-9_-]/gu, (other) =>
-    Buffer.from(other).toString("hex").replace(/../g, "%$&"),
-  );
-  return join(stateDirectory, `replica-${escaped}`);
-}
-
-function timeoutError(name: string, reason: string | undefined, isCommand = false): CsError {
-  const advice = `${isCommand ? "The command was not applied" : "Timed out after waitMs"}: ${reason ?? "no answer yet"}.`;
-  return new CsError("CS_ERR_TRY_AGAIN", name, { advice });
-}
+function ignore(): void {}
 
 /**
  * Shares a state with all programs of the cluster that call this with the same name. Resolves when this program has
- * the state and a majority of the nodes has a member.
+ * the state and a majority of the nodes has a member of the store.
  * @throws CsError CS_ERR_TRY_AGAIN when `waitMs` is over, CS_ERR_VERSION when the state has a version that `machine`
- *   lacks, CS_ERR_NOT_EXIST when the state was lost meanwhile, CS_ERR_EXIST when `storage` holds writes that the others
- *   lack, CS_ERR_INVALID_PARAM when the others differ in `storage` or `merge` or the directory is not this member's,
- *   CS_ERR_BUSY when it is in use, CS_ERR_FAILED_OPERATION when it is damaged or `restore` fails; TypeError for an
- *   invalid state machine or option; the signal's reason when it aborts
+ *   lacks, CS_ERR_NOT_EXIST when the store was lost meanwhile, CS_ERR_EXIST when `storage` holds writes that the others
+ *   lack, CS_ERR_INVALID_PARAM when the others differ in `storage` or the directory is not this member's, CS_ERR_BUSY
+ *   when it is in use, CS_ERR_FAILED_OPERATION when it is damaged or `restore` fails, CS_ERR_NO_SPACE when the state is
+ *   new and the store is full; TypeError for an invalid state machine or option; the signal's reason when it aborts
  */
-export function replicate<State, Command, Result>(
+export async function replicate<State, Command, Result>(
   cluster: Cluster,
   name: string,
   machine: StateMachine<State, Command, Result>,
   options: ReplicateOptions = {},
 ): Promise<Replicated<State, Command, Result>> {
-  return Replicated.join(cluster, name, machine, options);
+  const state = new VersionedState<State>(machine);
+  const client = StoreClient.of(cluster, options);
+  const replicated = new ReplicatedState<State, Command, Result>(client, `state:${name}`, state, options);
+  await replicated.start(options);
+  return replicated;
 }

@@ -16,14 +16,12 @@ export class Availability {
 
   constructor(readonly host: ReplicaHost) {}
 
-  /** @param ownReason why this member could not write even in a working term, or null */
-  update(phase: Phase, group: ReplicaMembership, ownReason: ReadOnlyCause | null): void {
+  update(phase: Phase, group: ReplicaMembership): void {
     const nowMs = this.host.monotonicMs();
-    const [delay, isBrief] = delayOf(phase, group) ?? [null, false];
-    const reason = delay ?? ownReason;
+    const [reason, isBrief] = delayOf(phase, group) ?? [null, false];
     const wasWritable = this.readOnlyReason === null;
     if (reason === null) this.#writableMs = nowMs;
-    else if (wasWritable && isBrief && ownReason === null && nowMs - this.#writableMs < GRACE_MS) return;
+    else if (wasWritable && isBrief && nowMs - this.#writableMs < GRACE_MS) return;
     this.readOnlyReason = reason;
     if (wasWritable !== (reason === null))
       this.host.notify(reason === null ? { type: "writable" } : { type: "readOnly", reason });

@@ -1,3 +1,4 @@
+import { invariantViolated } from "@corosync/codec";
 import type { GroupMember } from "./host.ts";
 import type { Log, TermStart } from "./log.ts";
 import { isMajorityOfNodes, isQuorum } from "./voters.ts";
@@ -33,6 +34,8 @@ export class Progress {
   /** Returns the index to acknowledge in a message that is about to be sent. */
   takeAck(withCommands: boolean): number {
     if (withCommands) this.#isSpare = false;
+    if (this.#ackIndex < this.#sentIndex)
+      invariantViolated(`acknowledgement of ${this.#ackIndex} after one of ${this.#sentIndex}`);
     this.#sentIndex = this.#ackIndex;
     return this.#sentIndex;
   }

@@ -1,92 +1,95 @@
-import { Application, type IncomingSnapshot, type Outcome } from "./application.ts";
-import { type Entry, isWrite, Log } from "./log.ts";
+import { invariantViolated } from "@corosync/codec";
+import { splitFields } from "./fields.ts";
+import { type CommandsEntry, isWrite, Log, type Position, sizeOf } from "./log.ts";
+import { parseSnapshotHead, type SnapshotHead } from "./messages.ts";
 import type { Proposals } from "./proposals.ts";
-import type { StateMachine } from "./state-machine.ts";
 
-/** The callbacks from a copy to the replica that owns it. */
-export interface CopyObserver {
-  /** Called for each applied entry that asks for a comparison of states. */
-  compare(item: number, index: number): void;
-  /** Called when entries that had to wait for a snapshot can be applied. */
-  unpinned(): void;
+/** The state to which a replica applies its log. It must be deterministic. */
+export interface Application {
+  /** The size of the state. Its snapshot is about as large, or smaller. */
+  readonly bytes: number;
+  /** Returns what the command's proposer gets. It must not throw for a command that is malformed. */
+  apply(command: Buffer, timeMs: number, limitBytes: number): unknown;
+  /** Yields one chunk or more, with the state as it is when the first is read. Commands may be applied meanwhile. */
+  snapshot(): Iterable<Uint8Array>;
+  /** Begins to build another state from the chunks of a snapshot. `install` makes it the state. */
+  openSnapshot(): { add(chunk: Buffer): void; install(): void };
 }
 
+/** A snapshot whose chunks are taken in as they arrive, to avoid one long pause at the end. */
+export type IncomingSnapshot = ReturnType<Application["openSnapshot"]> & { readonly head: SnapshotHead };
+
 /** One member's log, and the state to which it applies the committed entries. */
-export class Copy<State = unknown> {
+export class Copy {
   readonly log: Log;
-  readonly application: Application<State>;
+  appliedIndex = 0;
+  /** The shared time of the last applied entry. */
+  timeMs = 0;
+  /** The last applied entry that a program would miss. */
+  lastWrite: Position | null = null;
   /** How often the state has been replaced by a snapshot. */
   generation = 0;
-  /** The number of transfers and disk writes that are reading the state. No entries are applied meanwhile. */
-  #pins = 0;
 
   constructor(
-    machine: StateMachine<State, never, unknown>,
-    keptEntries: number,
+    readonly application: Application,
+    keptBytes: number,
     readonly session: number,
     readonly proposals: Proposals,
-    readonly observer: CopyObserver,
   ) {
-    this.log = new Log(keptEntries);
-    this.application = new Application(machine);
+    this.log = new Log(keptBytes);
   }
 
   /** Whether anybody has ever written to this state, as far as this log knows. */
   get hasWrites(): boolean {
-    const { lastWrite, appliedIndex } = this.application;
-    return lastWrite !== null || this.log.entriesAfter(appliedIndex).some(isWrite);
+    return this.lastWrite !== null || this.log.entriesAfter(this.appliedIndex).some(isWrite);
   }
 
-  /** @throws CsError CS_ERR_VERSION for an entry of a version that the program lacks; any error of `migrate` */
-  applyCommitted(): void {
-    const { application, log } = this;
-    while (this.#pins === 0 && application.appliedIndex < log.commitIndex) this.#applyNext();
-  }
-
-  /** Applies the whole log, committed or not, and returns the resulting state for `merge`. */
-  takeSide(): string {
-    // Whoever is reading the state stops at the next chunk.
-    this.generation++;
-    this.log.commitTo(this.log.lastIndex);
-    while (this.application.appliedIndex < this.log.lastIndex) this.#applyNext();
-    return this.application.side();
-  }
-
-  /** Passes the chunks of a snapshot through `read`. Entries wait meanwhile, unless the snapshot is stable. */
-  *readSnapshot<T>(read: (chunks: Iterable<string>) => Iterable<T>): Generator<T, void, undefined> {
-    const { application, log } = this;
-    const pins = application.hasStableSnapshot ? 0 : 1;
-    const chunks = application.snapshot(log.prefix(application.appliedIndex));
-    this.#pins += pins;
-    try {
-      yield* read(chunks);
-    } finally {
-      this.#pins -= pins;
-      if (pins > 0) this.observer.unpinned();
+  /** Applies committed entries, until they add up to `maxBytes`. */
+  applyCommitted(maxBytes: number): void {
+    const { log } = this;
+    if (this.appliedIndex < log.startIndex || this.appliedIndex > log.commitIndex)
+      invariantViolated(`applied index ${this.appliedIndex} is not in ${log.startIndex}..${log.commitIndex}`);
+    for (let bytes = 0; bytes < maxBytes && this.appliedIndex < log.commitIndex; ) {
+      const entry = log.at(++this.appliedIndex);
+      if (entry.kind === "commands") this.#apply(entry);
+      bytes += sizeOf(entry);
     }
   }
 
-  /** @throws any error of the program's `restore`, in which case nothing has changed */
-  restore(snapshot: IncomingSnapshot, isFork: boolean): void {
-    this.application.restore(snapshot);
-    this.log.restore(snapshot.head, isFork);
+  /** Yields a head and the chunks of the state, as they are when the head is read. */
+  *snapshot(): Generator<Uint8Array, void, undefined> {
+    const { appliedIndex, timeMs, lastWrite } = this;
+    let head: SnapshotHead | null = { ...this.log.prefix(appliedIndex), timeMs, lastWrite };
+    for (const chunk of this.application.snapshot()) {
+      if (head !== null) yield Buffer.from(JSON.stringify(head));
+      head = null;
+      yield chunk;
+    }
+  }
+
+  /** @throws SyntaxError for an invalid head */
+  openSnapshot(firstChunk: Buffer): IncomingSnapshot {
+    return { head: parseSnapshotHead(firstChunk), ...this.application.openSnapshot() };
+  }
+
+  restore({ head, install }: IncomingSnapshot, isFork: boolean): void {
+    install();
+    this.appliedIndex = head.index;
+    this.timeMs = head.timeMs;
+    this.lastWrite = head.lastWrite;
+    this.log.restore(head, isFork);
     this.generation++;
     this.proposals.snapshotRestored();
   }
 
-  #applyNext(): void {
-    const { application, log } = this;
-    const index = application.appliedIndex + 1;
-    const entry: Entry = log.at(index);
-    if (entry.kind === "term") {
-      if (index === 1) application.create(entry.version);
-    } else if (entry.kind === "compare") this.observer.compare(entry.item, index);
-    else {
-      const outcomes: Outcome[] | null = entry.session === this.session ? [] : null;
-      application.apply(entry, index, outcomes);
-      if (isWrite(entry)) application.lastWrite = log.positionOf(index);
-      if (outcomes !== null) this.proposals.applied(entry.sequence, outcomes);
-    }
-    application.appliedIndex = index;
+  #apply(entry: CommandsEntry): void {
+    const { application, log, appliedIndex } = this;
+    const { limitBytes } = log.termAt(appliedIndex);
+    this.timeMs = Math.max(this.timeMs, entry.timeMs);
+    const results = (splitFields(entry.body) ?? []).map((each) =>
+      application.apply(each, this.timeMs, limitBytes),
+    );
+    if (isWrite(entry)) this.lastWrite = log.positionOf(appliedIndex);
+    if (entry.session === this.session) this.proposals.applied(entry.sequence, results);
   }
 }

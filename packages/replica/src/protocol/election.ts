@@ -46,7 +46,6 @@ export function elect(input: ElectionInput): Plan | Blocked {
   const holders = reports.filter(({ lastTerm }) => lastTerm !== null).sort(byPreference);
   const [best] = holders;
   if (best === undefined) return create(input);
-  if (best.lastTerm!.mode === "merge") return beginEpoch(input, best, "merge");
   for (const base of holders) {
     // A state that nobody has written must not displace one that was written, even if that one has no quorum.
     if (best.hasWrites && !base.hasWrites && base.lastTerm!.epoch !== best.lastTerm!.epoch) continue;
@@ -143,27 +142,25 @@ function create(input: ElectionInput): Plan | Blocked {
   const { reports, isComplete, isForced, ringNodes } = input;
   const base = reports.find(({ mode }) => mode === "disk") ?? reports.find(({ mode }) => mode !== null);
   if (base === undefined) return { reason: because("noState"), lost: null };
-  if (base.mode === "merge") return beginEpoch(input, base, "merge");
   if (!isComplete) return { reason: because("memberSilent"), lost: null };
-  if (isForced || !reports.some(({ knowsOfState }) => knowsOfState))
-    return beginEpoch(input, base, base.mode!);
+  if (isForced || !reports.some(({ knowsOfState }) => knowsOfState)) {
+    const founders = reports.map((report) => (report.mayCreate ? report : { ...report, nodes: [] }));
+    return beginEpoch({ ...input, reports: founders }, base, base.mode!);
+  }
   const away = base.nodes.filter((nodeId) => !ringNodes.includes(nodeId));
   if (away.length > 0) return { reason: because("stateElsewhere", away), lost: null };
   return { reason: because("stateLost"), lost: "state" };
 }
 
-/** Plans a term that no quorum of earlier voters vouches for. Only with `merge` does it not need a majority of nodes. */
+/** Plans a term that no quorum of earlier voters vouches for. It needs a majority of the nodes instead. */
 function beginEpoch(input: ElectionInput, base: Report, mode: Mode): Plan | Blocked {
   const candidates = input.reports.filter((report) => report.mode === mode && !report.isLeaving);
   const supportersOf = (nodes: readonly number[]) =>
     candidates.filter((report) => nodes.includes(report.nodeId) && report.nodes.join() === nodes.join());
   const hasMajority = (nodes: readonly number[]) =>
     new Set(supportersOf(nodes).map(({ nodeId }) => nodeId)).size * 2 > nodes.length;
-  const nodes =
-    mode === "merge"
-      ? [...new Set(candidates.map(({ nodeId }) => nodeId))]
-      : candidates.find((report) => hasMajority(report.nodes))?.nodes;
-  if (nodes === undefined || nodes.length === 0) {
+  const nodes = candidates.find((report) => hasMajority(report.nodes))?.nodes;
+  if (nodes === undefined) {
     const wanted = (candidates[0] ?? base).nodes;
     if (wanted.length === 0) return { reason: because("noVoters"), lost: null };
     const missing = wanted.filter((node) => !supportersOf(wanted).some(({ nodeId }) => nodeId === node));
@@ -183,9 +180,11 @@ function termEntry(
   voters: Voters,
 ): TermEntry {
   const term = Math.max(...reports.map((report) => Math.max(report.promised, termOf(report)))) + 1;
-  const version = Math.min(...reports.map((report) => report.version));
+  // A learner that comes and goes must not lower the limit.
+  const keepers = reports.filter((report) => report === base || report.mode !== null);
+  const limitBytes = Math.min(...keepers.map((report) => report.limitBytes));
   const timeMs = startTimeMs(reports, base);
-  return { kind: "term", term, id: base.nonce, epoch, mode, voters, version, timeMs };
+  return { kind: "term", term, id: base.nonce, epoch, mode, voters, limitBytes, timeMs };
 }
 
 /** Wall clocks count only when no member has the shared time. The lower median ignores a minority that is ahead. */

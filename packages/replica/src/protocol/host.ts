@@ -16,6 +16,8 @@ export interface GroupMember extends Process {
   lastStatus: Status | null;
   /** The index up to which it has acknowledged the log of the current term; 0 while it is not in sync. */
   matchIndex: number;
+  /** Whether it has said in the current term that its disk is full. */
+  isDiskFull?: boolean;
   /** When its last message arrived, on the monotonic clock. */
   heardMs: number;
   /** The last transfer that it asked for. */
@@ -24,10 +26,10 @@ export interface GroupMember extends Process {
 
 /**
  * What happens to a replica. `majorityLost`: the copies of a majority seem gone, and only `recover` may help.
- * `recovered`: the state goes on without them. `replaced`: this copy differed from the others, and takes theirs.
- * `conflict`: a member of another node has writes that this state lacks, and has stopped.
- * `unserializable`: `apply` has put something into the state that the serializer refuses. Until a command removes it,
- * no member can get a snapshot.
+ * `recovered`: the state goes on without them. `conflict`: a member of another node has writes that this state lacks,
+ * and has stopped. Two concern only a program's own state machine. `replaced`: its state differed from the snapshot of
+ * another program, and was replaced by that. `unserializable`: `apply` has put something into the state that the
+ * serializer refuses, so no snapshot can be made until a command removes it.
  */
 export type ReplicaEvent<Why extends ReadOnlyCause = ReadOnlyReason> =
   | { readonly type: "writable" }

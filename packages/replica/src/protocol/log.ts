@@ -1,43 +1,38 @@
 import { invariantViolated } from "@corosync/codec";
 import type { Voters } from "./voters.ts";
 
-/** Where a state is kept, and whether every side of a partition may write it. All voters must agree on this. */
-export type Mode = "memory" | "disk" | "merge";
+/** Where a state is kept. All voters must agree on this. */
+export type Mode = "memory" | "disk";
 
 /** The first entry of a term. It is the only place where the voters change. */
 export interface TermEntry {
   readonly kind: "term";
   readonly term: number;
-  /** A random number. Terms have equal numbers only if a majority was lost or every side may write; ids never do. */
+  /** A random number. Terms have equal numbers only if a majority was lost; ids never do. */
   readonly id: number;
   /** The id of the term that created the state, or that last went on without a quorum. */
   readonly epoch: number;
   readonly mode: Mode;
   readonly voters: Voters;
-  /** The version of the state machine with which a new state begins. */
-  readonly version: number;
+  /** The size to which the state may grow in this term: the smallest limit of its electors. */
+  readonly limitBytes: number;
   readonly timeMs: number;
 }
 
-/** The commands of one message, one on each line, or the state of a side to merge. A read barrier has no text. */
+/** The commands of one message. */
 export interface CommandsEntry {
-  readonly kind: "commands" | "merge";
+  readonly kind: "commands";
   /** The proposer's random number for this run of its program, and its count of messages in that run. */
   readonly session: number;
   readonly sequence: number;
-  /** The version of the state machine that the text is meant for; 0 in a read barrier. */
-  readonly version: number;
   readonly timeMs: number;
-  readonly text: string;
+  /** How many of the commands are writes; see `Proposal.isWrite`. */
+  readonly writes: number;
+  /** The commands, as fields. */
+  readonly body: Buffer;
 }
 
-/** Makes all members compare a section of their states, which begins at this item of the snapshot. */
-export interface CompareEntry {
-  readonly kind: "compare";
-  readonly item: number;
-}
-
-export type Entry = TermEntry | CommandsEntry | CompareEntry;
+export type Entry = TermEntry | CommandsEntry;
 
 /** A term entry with its index. */
 export interface TermStart extends TermEntry {
@@ -61,16 +56,14 @@ export interface LogPrefix {
   readonly terms: readonly TermStart[];
 }
 
-export const KEPT_ENTRIES = 65_536;
-/** The most characters of commands kept for returning members. Unapplied entries are kept regardless. */
-const KEPT_CHARACTERS = 32 * 1024 * 1024;
+/** The memory that an entry takes beside its commands. */
+const ENTRY_BYTES = 256;
 /** The log grows this many times as long while a member catches up, so that it need not take the state twice. */
-const CATCH_UP_FACTOR = 6;
+export const CATCH_UP_FACTOR = 6;
 const KEPT_TERMS = 256;
 
 /** The recent entries. Indexes count from 1, and `startIndex <= commitIndex <= certainIndex <= lastIndex`. */
 export class Log {
-  readonly #keptEntries: number;
   #entries: Entry[] = [];
   /** For each index from `startIndex` on, a hash of the whole log up to there. */
   #digests = [0];
@@ -80,16 +73,14 @@ export class Log {
   #certainIndex = 0;
   /** Entries up to here may have been acknowledged although they are not certain. */
   #pinnedIndex = 0;
-  /** The total length of the texts that are kept. */
-  characters = 0;
+  #bytes = 0;
   /** The entries up to here have been handed to the disk. */
   writtenIndex = 0;
   /** The entries up to here survive a power cut. */
   durableIndex = 0;
 
-  constructor(keptEntries: number) {
-    this.#keptEntries = keptEntries;
-  }
+  /** @param keptBytes how much is kept for returning members. Unapplied entries are kept regardless. */
+  constructor(readonly keptBytes: number) {}
 
   /** The index just before the first entry that is kept. */
   get startIndex(): number {
@@ -133,8 +124,13 @@ export class Log {
   }
 
   /** @param index of an entry that is kept */
+  termAt(index: number): TermStart {
+    return this.#terms.findLast((start) => start.index <= index)!;
+  }
+
+  /** @param index of an entry that is kept */
   positionOf(index: number): Position {
-    const { term, id, epoch } = this.#terms.findLast((start) => start.index <= index)!;
+    const { term, id, epoch } = this.termAt(index);
     return { index, digest: this.digestAt(index)!, term, termId: id, epoch };
   }
 
@@ -145,7 +141,7 @@ export class Log {
     if (at >= 0) return index < (this.#terms[at + 1]?.index ?? Number.POSITIVE_INFINITY);
     // The term is too old to be remembered, so only its epoch can be compared.
     const [oldest] = this.#terms;
-    return oldest?.mode !== "merge" && oldest?.epoch === epoch && term < oldest.term && index < oldest.index;
+    return oldest?.epoch === epoch && term < oldest.term && index < oldest.index;
   }
 
   prefix(index: number): LogPrefix {
@@ -154,9 +150,12 @@ export class Log {
   }
 
   append(entry: Entry): void {
+    const last = this.lastTerm;
+    if (entry.kind === "term" ? entry.term <= (last?.term ?? 0) : last === null)
+      invariantViolated(`an entry of the kind ${entry.kind} cannot follow term ${last?.term}`);
     this.#digests.push(chain(this.#digests[this.#entries.length]!, entry));
     this.#entries.push(entry);
-    this.characters += lengthOf(entry);
+    this.#bytes += sizeOf(entry);
     if (entry.kind === "term") this.#terms.push({ ...entry, index: this.lastIndex });
   }
 
@@ -185,7 +184,7 @@ export class Log {
   truncate(index: number): void {
     if (index < this.#commitIndex)
       invariantViolated(`truncation at ${index} of a log committed to ${this.#commitIndex}`);
-    for (const entry of this.#entries.splice(index - this.#startIndex)) this.characters -= lengthOf(entry);
+    for (const entry of this.#entries.splice(index - this.#startIndex)) this.#bytes -= sizeOf(entry);
     this.#digests.length = this.#entries.length + 1;
     while ((this.lastTerm?.index ?? 0) > index) this.#terms.pop();
     this.#certainIndex = Math.min(this.#certainIndex, index);
@@ -194,19 +193,17 @@ export class Log {
     this.durableIndex = Math.min(this.durableIndex, index);
   }
 
-  /** When the log exceeds a limit, drops the oldest entries up to `index` until it is within half of both limits. */
+  /**
+   * When the log exceeds its limit, drops the oldest entries up to `index` until it is within half of it.
+   * @param isAwaited whether a member that catches up, or the disk, may still need them
+   */
   compact(index: number, isAwaited: boolean): void {
-    const factor = isAwaited ? CATCH_UP_FACTOR : 1;
-    if (this.characters <= factor * KEPT_CHARACTERS && this.#entries.length <= factor * this.#keptEntries)
-      return;
+    if (this.#bytes <= (isAwaited ? CATCH_UP_FACTOR : 1) * this.keptBytes) return;
     if (index > this.#commitIndex)
       invariantViolated(`compaction to ${index} of a log committed to ${this.#commitIndex}`);
     let count = 0;
-    while (
-      this.#startIndex + count < index &&
-      (this.characters > KEPT_CHARACTERS / 2 || this.#entries.length - count > this.#keptEntries / 2)
-    )
-      this.characters -= lengthOf(this.#entries[count++]!);
+    while (this.#startIndex + count < index && this.#bytes > this.keptBytes / 2)
+      this.#bytes -= sizeOf(this.#entries[count++]!);
     this.#entries.splice(0, count);
     this.#digests.splice(0, count);
     this.#startIndex += count;
@@ -222,25 +219,25 @@ export class Log {
     this.#entries = [];
     this.#digests = [digest];
     this.#terms = [...terms];
-    this.characters = this.writtenIndex = this.durableIndex = 0;
+    this.#bytes = this.writtenIndex = this.durableIndex = 0;
     for (const entry of later) this.append(entry);
     this.commitTo(index);
   }
 }
 
 export function isWrite(entry: Entry): boolean {
-  return lengthOf(entry) > 0;
+  return entry.kind === "commands" && entry.writes > 0;
 }
 
-function lengthOf(entry: Entry): number {
-  return entry.kind === "commands" || entry.kind === "merge" ? entry.text.length : 0;
+export function sizeOf(entry: Entry): number {
+  return ENTRY_BYTES + (entry.kind === "commands" ? entry.body.length : 0);
 }
 
 const WORD = 2 ** 32;
 
-/** Extends a digest of 52 bits by an entry. Session and sequence identify commands, so their text is not read. */
+/** Extends a digest of 52 bits by an entry. Session and sequence identify commands, so their body is not read. */
 function chain(digest: number, entry: Entry): number {
-  const source = entry.kind === "term" ? entry.id : entry.kind === "compare" ? entry.item : entry.session;
+  const source = entry.kind === "term" ? entry.id : entry.session;
   const sequence = "sequence" in entry ? entry.sequence : 0;
   const low = mix(mix(mix(digest, source), sequence), digest / WORD);
   const high = mix(mix(mix(digest / WORD, source / WORD), sequence), digest);

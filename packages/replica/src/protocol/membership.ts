@@ -38,6 +38,7 @@ export class ReplicaMembership {
     for (const member of this.members) {
       member.status = null;
       member.matchIndex = 0;
+      member.isDiskFull &&= false;
     }
   }
 
@@ -77,10 +78,9 @@ export class ReplicaMembership {
     const agreed = responsive
       .map(({ status }) => status!.nodes)
       .find((nodes) => isQuorum(voters, (id) => statusOf(id)?.nodes.join() === nodes.join()));
-    const nodes = mode === "merge" ? [...new Set(candidates.map(({ nodeId }) => nodeId))] : agreed;
     return nextVoters(
       voters,
-      nodes ?? voters.current.map(([nodeId]) => nodeId),
+      agreed ?? voters.current.map(([nodeId]) => nodeId),
       candidates,
       (id, node) => responsive.some(({ status, nodeId }) => status!.id === id && nodeId === node),
       (id) => statusOf(id)?.isLeaving === true,

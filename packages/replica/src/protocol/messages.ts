@@ -6,7 +6,7 @@ import type { Voters } from "./voters.ts";
 const TEXT = v.string();
 const FLAG = v.boolean();
 const COUNT = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
-const MODE = v.picklist(["memory", "disk", "merge"]);
+const MODE = v.picklist(["memory", "disk"]);
 const VOTES = v.pipe(v.array(v.tuple([COUNT, TEXT])), v.nonEmpty());
 const VOTERS: v.GenericSchema<unknown, Voters> = v.object({ current: VOTES, previous: v.nullable(VOTES) });
 const POSITION: v.GenericSchema<Position> = v.object({
@@ -23,7 +23,7 @@ const TERM = v.object({
   epoch: COUNT,
   mode: MODE,
   voters: VOTERS,
-  version: COUNT,
+  limitBytes: COUNT,
   timeMs: COUNT,
 });
 
@@ -35,12 +35,14 @@ const STATUS = v.object({
   session: COUNT,
   /** A new random number in each status, from which a term takes its id. */
   nonce: COUNT,
-  version: COUNT,
+  limitBytes: COUNT,
   /** Null for a learner, which never votes and does not count as a copy. */
   mode: v.nullable(MODE),
   isLeaving: FLAG,
-  /** The nodes that should vote, by this member's configuration. Empty if it has no log, and may not create one. */
+  /** The nodes that should vote, by this member's configuration. */
   nodes: v.pipe(v.array(COUNT), v.readonly()),
+  /** False while a state may exist on nodes that are not in the group yet. */
+  mayCreate: FLAG,
   /** The highest term that the member has voted for. */
   promised: COUNT,
   /** Whether the member has ever met one that had a state. */
@@ -73,10 +75,9 @@ const FETCH = v.object({
   termId: COUNT,
   transfer: COUNT,
   source: TEXT,
-  /** The sender's last committed entry. Entries will do if the source has it, unless `needsSnapshot`. */
+  /** The sender's last committed entry. Entries will do if the source has it. */
   index: COUNT,
   digest: COUNT,
-  needsSnapshot: FLAG,
   /** The last write in the sender's log that may have been acknowledged. */
   lastWrite: v.nullable(POSITION),
 });
@@ -99,32 +100,31 @@ const JSON_MESSAGE = v.variant("kind", [
   OFFER,
   // "proceed" ends the wait for missing statuses; "recover" allows a term without a quorum.
   v.object({ kind: v.picklist(["proceed", "recover"]), view: TEXT }),
+  v.object({ kind: v.literal("disk"), termId: COUNT, isFull: FLAG }),
   v.object({ kind: v.literal("vote"), view: TEXT, termId: COUNT }),
-  v.object({ kind: v.literal("compare"), termId: COUNT, item: COUNT }),
-  v.object({ kind: v.literal("checksum"), termId: COUNT, index: COUNT, sum: TEXT }),
 ]);
 
-/** An entry without its session, which follows from the sender's status, and an acknowledgement up to `ackIndex`. */
-export interface Commands extends Omit<CommandsEntry, "session"> {
-  readonly termId: number;
-  readonly ackIndex: number;
-}
+/** Every frequent message of a term also acknowledges the log up to `ackIndex`. */
+type InTerm = { readonly termId: number; readonly ackIndex: number } & (
+  | { readonly kind: "ack" }
+  | { readonly kind: "read"; readonly sequence: number }
+  /** Answers the reads of that session, up to that one. */
+  | { readonly kind: "confirm"; readonly session: number; readonly sequence: number }
+  /** The session follows from the sender's status. */
+  | Omit<CommandsEntry, "session">
+);
 
 /** A transfer is a series of chunks, and each chunk is sent in one part or more. */
 export interface Part {
   readonly kind: "part";
   readonly transfer: number;
   readonly number: number;
-  readonly ends: (typeof ENDS)[keyof typeof ENDS];
+  readonly ends: number;
   readonly body: Uint8Array;
 }
 export const ENDS = { nothing: 0, chunk: 1, transfer: 2 } as const;
 
-export type Message =
-  | Readonly<v.InferOutput<typeof JSON_MESSAGE>>
-  | Commands
-  | Part
-  | { readonly kind: "ack"; readonly termId: number; readonly ackIndex: number };
+export type Message = Readonly<v.InferOutput<typeof JSON_MESSAGE>> | InTerm | Part;
 
 const TRANSFER_HEAD = v.object({
   holds: v.picklist(["snapshot", "entries"]),
@@ -139,137 +139,81 @@ export type TransferHead = Readonly<v.InferOutput<typeof TRANSFER_HEAD>>;
 
 /** The first chunk of a snapshot. */
 export interface SnapshotHead extends LogPrefix {
-  readonly version: number;
   readonly timeMs: number;
   readonly lastWrite: Position | null;
 }
 
-const ACK = 0x61; // a
-const COMMANDS = 0x63; // c
-const MERGE = 0x6d; // m
-const PART = 0x70; // p
-const JSON_OBJECT = 0x7b; // {
-const LINE_END = 0x0a;
-const SPACE = 0x20;
-const ZERO = 0x30;
-const HEADER_BYTES_MAX = 200;
-const SLAB_BYTES = 64 * 1024;
-const BYTES_OF_A_CHARACTER_MAX = 3;
-
-const encoder = new TextEncoder();
-const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
-let slab = new Uint8Array(0);
-
-/** Short messages share a buffer, because allocating one costs more than all else that is done to send them. */
-export function bytesOf(text: string): Uint8Array {
-  const most = text.length * BYTES_OF_A_CHARACTER_MAX;
-  if (most > SLAB_BYTES / 2) return bytesOfLong(text);
-  if (most > slab.length) slab = new Uint8Array(SLAB_BYTES);
-  const bytes = slab.subarray(0, encoder.encodeInto(text, slab).written);
-  slab = slab.subarray(bytes.length);
-  return bytes;
-}
-
-/** Most long texts are ASCII. Assuming so saves the pass that measures them. */
-function bytesOfLong(text: string): Uint8Array {
-  const bytes = Buffer.allocUnsafe(text.length);
-  return encoder.encodeInto(text, bytes).read === text.length ? bytes : encoder.encode(text);
-}
-
-export function textOf(bytes: Uint8Array): string {
-  return decoder.decode(bytes);
-}
-
-export function encodeMessage(message: Message): Uint8Array {
-  switch (message.kind) {
-    case "ack":
-      return bytesOf(`a${message.termId} ${message.ackIndex}\n`);
-    case "commands":
-    case "merge": {
-      const { kind, termId, ackIndex, sequence, version, timeMs, text } = message;
-      return bytesOf(`${kind[0]}${termId} ${ackIndex} ${sequence} ${version} ${timeMs}\n${text}`);
-    }
-    case "part":
-      return Buffer.concat([
-        bytesOf(`p${message.transfer} ${message.number} ${message.ends}\n`),
-        message.body,
-      ]);
-    default:
-      return bytesOf(JSON.stringify(message));
-  }
-}
-
-/** @returns null if the bytes are not a valid message */
-export function decodeMessage(bytes: Uint8Array): Message | null {
-  if (bytes[0] === JSON_OBJECT) return parseChecked(textOf(bytes), JSON_MESSAGE);
-  const end = bytes.indexOf(LINE_END);
-  if (end < 0 || end > HEADER_BYTES_MAX) return null;
-  const counts = readCounts(bytes, end);
-  const [first = 0, second = 0, third = 0, version = 0, timeMs = 0] = counts;
-  if (bytes[0] === ACK && counts.length === 2) return { kind: "ack", termId: first, ackIndex: second };
-  const body = bytes.subarray(end + 1);
-  if (bytes[0] === PART && counts.length === 3 && third <= ENDS.transfer)
-    return { kind: "part", transfer: first, number: second, ends: third as Part["ends"], body };
-  if ((bytes[0] !== COMMANDS && bytes[0] !== MERGE) || counts.length !== 5) return null;
-  const kind = bytes[0] === MERGE ? "merge" : "commands";
-  return { kind, termId: first, ackIndex: second, sequence: third, version, timeMs, text: textOf(body) };
-}
-
-/** Reads decimal numbers that are separated by spaces. Returns none if anything else is there. */
-function readCounts(bytes: Uint8Array, end: number): number[] {
-  const counts: number[] = [];
-  let count = 0;
-  for (let at = 1; at <= end; at++) {
-    const digit = bytes[at]! - ZERO;
-    if (digit >= 0 && digit <= 9) count = count * 10 + digit;
-    else if ((at === end || bytes[at] === SPACE) && Number.isSafeInteger(count)) {
-      counts.push(count);
-      count = 0;
-    } else return [];
-  }
-  return counts;
-}
-
-const ENTRY = v.variant("kind", [
-  TERM,
-  v.object({
-    kind: v.picklist(["commands", "merge"]),
-    session: COUNT,
-    sequence: COUNT,
-    version: COUNT,
-    timeMs: COUNT,
-    text: TEXT,
-  }),
-  v.object({ kind: v.literal("compare"), item: COUNT }),
-]);
 const SNAPSHOT_HEAD = v.object({
   index: COUNT,
   digest: COUNT,
   terms: v.array(v.object({ ...TERM.entries, index: COUNT })),
-  version: COUNT,
   timeMs: COUNT,
   lastWrite: v.nullable(POSITION),
 });
 
+/** A binary form is its position in this list as one byte, these numbers in six bytes each, and a body. */
+type Form = readonly [kind: string, ...numbers: string[]];
+const MESSAGE_FORMS: readonly Form[] = [
+  ["ack", "termId", "ackIndex"],
+  ["read", "termId", "ackIndex", "sequence"],
+  ["confirm", "termId", "ackIndex", "session", "sequence"],
+  ["commands", "termId", "ackIndex", "sequence", "timeMs", "writes"],
+  ["part", "transfer", "number", "ends"],
+];
+const ENTRY_FORMS: readonly Form[] = [["commands", "session", "sequence", "timeMs", "writes"]];
+const NUMBER_BYTES = 6;
+
+/** Kinds without a binary form are written as JSON. */
+function encode(
+  forms: readonly Form[],
+  value: { readonly kind: string; readonly body?: Uint8Array },
+): Buffer {
+  const code = forms.findIndex(([kind]) => kind === value.kind);
+  const form = forms[code];
+  if (form === undefined) return Buffer.from(JSON.stringify(value));
+  const bytes = Buffer.allocUnsafe(1 + NUMBER_BYTES * (form.length - 1) + (value.body?.length ?? 0));
+  let at = bytes.writeUInt8(code);
+  for (let i = 1; i < form.length; i++) at = bytes.writeUIntLE(value[form[i] as never], at, NUMBER_BYTES);
+  if (value.body !== undefined) bytes.set(value.body, at);
+  return bytes;
+}
+
+/** The body is a copy, because the log keeps it for longer than `bytes` is valid. */
+function decode<T>(forms: readonly Form[], json: v.GenericSchema, bytes: Uint8Array): T | null {
+  const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+  const form = forms[bytes[0]!];
+  if (form === undefined) return parseChecked(buffer, json) as T | null;
+  if (bytes.length < 1 + NUMBER_BYTES * (form.length - 1)) return null;
+  const value: Record<string, unknown> = { kind: form[0] };
+  let at = 1;
+  for (let i = 1; i < form.length; i++, at += NUMBER_BYTES)
+    value[form[i]!] = buffer.readUIntLE(at, NUMBER_BYTES);
+  if (form[0] === "commands" || form[0] === "part") value["body"] = Buffer.from(buffer.subarray(at));
+  return value as T;
+}
+
 /** Returns the value itself and not valibot's copy, whose keys could be in another order than the sender's. */
-function parseChecked<T>(text: string, schema: v.GenericSchema<unknown, T>): T | null {
+function parseChecked<T>(bytes: Buffer, schema: v.GenericSchema<unknown, T>): T | null {
   try {
-    const value: unknown = JSON.parse(text);
+    const value: unknown = JSON.parse(bytes.toString());
     return v.is(schema, value) ? (value as T) : null;
   } catch {
     return null;
   }
 }
 
-function parser<T>(what: string, schema: v.GenericSchema<unknown, T>): (text: string) => T {
-  return (text) => {
-    const value = parseChecked(text, schema);
-    if (value === null) throw new SyntaxError(`${JSON.stringify(text.slice(0, 100))} is not a valid ${what}`);
-    return value;
-  };
+function invalid(what: string): never {
+  throw new SyntaxError(`${what} is not valid`);
 }
 
-/** These throw a SyntaxError for text that has another shape. */
-export const parseEntry = parser<Entry>("log entry", ENTRY);
-export const parseTransferHead = parser<TransferHead>("head of a transfer", TRANSFER_HEAD);
-export const parseSnapshotHead = parser<SnapshotHead>("head of a snapshot", SNAPSHOT_HEAD);
+export const encodeMessage = (message: Message) => encode(MESSAGE_FORMS, message);
+export const encodeEntry = (entry: Entry) => encode(ENTRY_FORMS, entry);
+/** Returns null if the bytes are not a valid message. */
+export const decodeMessage = (bytes: Uint8Array) => decode<Message>(MESSAGE_FORMS, JSON_MESSAGE, bytes);
+/** These throw a SyntaxError for bytes that have another shape. */
+export const decodeEntry = (bytes: Buffer) =>
+  decode<Entry>(ENTRY_FORMS, TERM, bytes) ?? invalid("a log entry");
+export const parseTransferHead = (bytes: Buffer): TransferHead =>
+  parseChecked(bytes, TRANSFER_HEAD) ?? invalid("the head of a transfer");
+export const parseSnapshotHead = (bytes: Buffer): SnapshotHead =>
+  parseChecked(bytes, SNAPSHOT_HEAD) ?? invalid("the head of a snapshot");

@@ -1,22 +1,7 @@
-import type { Copy } from "./copy.ts";
-import type { Entry } from "./log.ts";
-import { readChunk } from "./snapshot.ts";
-
-/** The contents of a disk: a snapshot, and the records that were written after it. */
-export interface Saved {
-  readonly chunks: readonly Uint8Array[];
-  /** There is at least one. */
-  readonly records: readonly Uint8Array[];
-  /** Whether the files were copied here, as from a backup, so that later records may have existed. */
-  readonly isCopy: boolean;
-}
-
-/** The first line of a record. The other lines are entries, which replace all entries after `from`. */
-interface RecordHead extends HardState {
-  readonly from: number;
-  readonly commitIndex: number;
-  readonly certainIndex: number;
-}
+import { invariantViolated } from "@corosync/codec";
+import type { Copy, IncomingSnapshot } from "./copy.ts";
+import { joinFields, splitFields } from "./fields.ts";
+import { decodeEntry, encodeEntry } from "./messages.ts";
 
 /** What a member must not forget, beside its log. */
 export interface HardState {
@@ -27,108 +12,119 @@ export interface HardState {
   clockOffsetMs: number;
 }
 
+/** The first field of a record. The other fields are entries, which replace all entries after `from`. */
+interface RecordHead extends HardState {
+  readonly from: number;
+  readonly commitIndex: number;
+  readonly certainIndex: number;
+}
+
 /** Tracks which part of a replica is on its disk. One write is in progress at a time. */
 export class Persistence {
   /** The highest promise that survives a power cut. */
   durablePromised = 0;
   #writtenPromised = 0;
   #writtenCommitIndex = 0;
-  #isCommitDue = false;
-  /** The generation of the state that the snapshot on the disk belongs to. */
+  #isRecordDue = false;
+  /** The generation of the state that the snapshot on the disk belongs to, with and without the write in progress. */
   #generation = -1;
+  #durableGeneration = -1;
 
   constructor(
     readonly copy: Copy,
     readonly hardState: HardState,
   ) {}
 
-  /** Whether the disk needs a snapshot before it can take records. */
+  /** Whether the disk needs a snapshot before it can take records: the state was replaced, or the disk fell behind. */
   get needsSnapshot(): boolean {
-    return this.#generation !== this.copy.generation;
+    const { generation, log } = this.copy;
+    return this.#generation !== generation || log.writtenIndex < log.startIndex;
   }
 
   /** Whether there is anything to write. */
   get hasChanges(): boolean {
     const { log } = this.copy;
-    if (this.needsSnapshot || this.#isCommitDue) return true;
+    if (this.needsSnapshot || this.#isRecordDue) return true;
     return log.writtenIndex < log.lastIndex || this.#writtenPromised < this.hardState.promised;
-  }
-
-  /** The number of characters in the log in memory, which includes all that waits for the disk. */
-  get logCharacters(): number {
-    return this.copy.log.characters;
   }
 
   /** Has the commit index written, too. It is what shows later that a directory holds acknowledged writes. */
   requestCommitIndex(): void {
-    this.#isCommitDue = this.#writtenCommitIndex < this.copy.log.commitIndex;
+    this.#isRecordDue ||= this.#writtenCommitIndex < this.copy.log.commitIndex;
   }
 
   /** Returns the changes since the last record or snapshot. */
-  takeRecord(): string {
+  takeRecord(): Uint8Array {
     const { log } = this.copy;
     const { writtenIndex: from, commitIndex, certainIndex } = log;
+    if (this.needsSnapshot) invariantViolated(`a record from ${from} does not continue the disk`);
     const head: RecordHead = { ...this.hardState, from, commitIndex, certainIndex };
     log.writtenIndex = log.lastIndex;
     this.#writtenPromised = head.promised;
     this.#writtenCommitIndex = commitIndex;
-    this.#isCommitDue = false;
-    return [head, ...log.entriesAfter(from)].map((line) => JSON.stringify(line)).join("\n");
+    this.#isRecordDue = false;
+    return joinFields([JSON.stringify(head), ...log.entriesAfter(from).map(encodeEntry)]);
   }
 
   /** Returns the chunks of the current state. The next record continues from it, unless `needsSnapshot` by then. */
-  *takeSnapshot(): Generator<string, void, undefined> {
+  *takeSnapshot(): Generator<Uint8Array, void, undefined> {
     this.#generation = this.copy.generation;
-    this.copy.log.writtenIndex = this.copy.application.appliedIndex;
-    yield* this.copy.readSnapshot((chunks) => chunks);
-  }
-
-  /**
-   * Returns a function that undoes the next `takeSnapshot`, so that records continue the old contents of the disk. That
-   * function returns false if it is too late, because the entries in between are gone or the state was replaced.
-   */
-  checkpoint(): () => boolean {
-    const { log } = this.copy;
-    const { writtenIndex } = log;
-    const generation = this.#generation;
-    return () => {
-      this.#generation = generation;
-      if (this.needsSnapshot || log.startIndex > writtenIndex) return false;
-      log.writtenIndex = Math.min(writtenIndex, Math.max(log.writtenIndex, this.#writtenCommitIndex));
-      return true;
-    };
+    this.copy.log.writtenIndex = this.copy.appliedIndex;
+    yield* this.copy.snapshot();
   }
 
   /** Notes that the last record is durable. A truncation in the meantime has lowered `writtenIndex`. */
   written(): void {
     this.copy.log.durableIndex = this.copy.log.writtenIndex;
     this.durablePromised = this.#writtenPromised;
+    this.#durableGeneration = this.#generation;
   }
 
-  /** @throws CsError CS_ERR_VERSION; any error of the program's `restore` */
-  load({ chunks, records, isCopy }: Saved): void {
+  /** Notes that the last write has not changed the disk. */
+  notWritten(): void {
+    this.copy.log.writtenIndex = this.copy.log.durableIndex;
+    this.#generation = this.#durableGeneration;
+    this.#isRecordDue = true;
+  }
+
+  /**
+   * Takes in what a disk holds, before the member joins. It may have been only in the kernel's cache. That is safe,
+   * because the member acknowledges nothing before a later record is durable, and with it all that precedes it.
+   * @param frames the chunks of a snapshot, then one record or more
+   * @param isCopy called afterwards: whether the files were copied here, as from a backup
+   */
+  load(
+    frames: Iterable<{ readonly isRecord: boolean; readonly payload: Buffer }>,
+    isCopy: () => boolean,
+  ): void {
     const { copy, hardState } = this;
-    const snapshot = copy.application.openSnapshot(chunks[0]!);
-    for (const chunk of chunks.slice(1)) snapshot.add(chunk);
-    copy.restore(snapshot, false);
-    for (const record of records) {
-      const lines: unknown[] = [];
-      readChunk(record, JSON, lines);
-      const [head, ...entries] = lines as [RecordHead, ...Entry[]];
-      copy.log.truncate(head.from);
-      for (const entry of entries) copy.log.append(entry);
-      copy.log.commitTo(head.commitIndex);
-      copy.log.certainTo(head.certainIndex);
-      hardState.promised = head.promised;
-      // A backup has forgotten what its member promised later, so it comes back as a new member, which has no vote.
-      if (!isCopy) hardState.id = head.id;
-      hardState.clockOffsetMs = head.clockOffsetMs ?? 0;
+    const { log } = copy;
+    let snapshot: IncomingSnapshot | undefined;
+    let head: RecordHead | undefined;
+    for (const { isRecord, payload } of frames) {
+      if (snapshot === undefined) snapshot = copy.openSnapshot(payload);
+      else if (!isRecord) snapshot.add(payload);
+      else {
+        if (head === undefined) copy.restore(snapshot, false);
+        const [first, ...entries] = splitFields(payload)!;
+        head = JSON.parse(`${first}`) as RecordHead;
+        log.truncate(head.from);
+        for (const entry of entries) log.append(decodeEntry(entry));
+        log.commitTo(head.commitIndex);
+        log.certainTo(head.certainIndex);
+        copy.applyCommitted(Number.POSITIVE_INFINITY);
+        log.compact(copy.appliedIndex, false);
+      }
     }
-    copy.log.pin();
-    copy.log.writtenIndex = copy.log.lastIndex;
-    this.#writtenPromised = hardState.promised;
-    this.#writtenCommitIndex = copy.log.commitIndex;
-    if (!isCopy) this.#generation = copy.generation;
-    this.written();
+    if (head === undefined) return;
+    hardState.promised = head.promised;
+    hardState.clockOffsetMs = head.clockOffsetMs;
+    log.pin();
+    log.writtenIndex = log.durableIndex = log.lastIndex;
+    this.#isRecordDue = true;
+    // A backup has forgotten what its member promised later, so it comes back as a new member, which has no vote.
+    if (isCopy()) return;
+    hardState.id = head.id;
+    this.#generation = this.#durableGeneration = copy.generation;
   }
 }

@@ -36,6 +36,10 @@ export interface Normal {
   readonly progress: Progress;
   /** Whether the term's first entry has been applied, so that proposals may be sent. */
   isOpen: boolean;
+  /** What the others have been told about this member's disk in this term. */
+  saidDiskFull: boolean;
+  /** The last read of each session that this member has yet to confirm. */
+  readonly unconfirmed: Map<number, number>;
 }
 
 export type Phase = { readonly name: "disconnected" | "stopped" } | Election | Recovery | Normal;

@@ -18,9 +18,7 @@ const SENTENCES = {
   memberSilent: () => "a member that may have the state does not answer",
   stateElsewhere: (nodes) => `the state exists; waiting for ${nodes}`,
   stateLost: () => "all programs that had the state ended before another one had a copy",
-  merging: () => "the state of this side is being merged",
-  replacing: () => "this copy differs from the others, and is being replaced",
-  olderVersion: (nodes) => `a program on ${nodes} runs an older version`,
+  olderVersion: () => "another program runs an older version",
 } satisfies Record<string, (nodes: string) => string>;
 
 /** Why commands have to wait. */

@@ -1,40 +1,35 @@
 /** State transfer: how a member that is behind, or has lost its copy, gets what it lacks from one that is in sync. */
-import type { Application, IncomingSnapshot } from "./application.ts";
-import type { Copy } from "./copy.ts";
+import type { Copy, IncomingSnapshot } from "./copy.ts";
+import { joinFields, splitFields } from "./fields.ts";
 import type { GroupMember } from "./host.ts";
 import { type Entry, isWrite, type TermEntry } from "./log.ts";
 import {
-  bytesOf,
+  decodeEntry,
   ENDS,
+  encodeEntry,
   encodeMessage,
   type Fetch,
   type Message,
   type Part,
-  parseEntry,
   parseTransferHead,
   type TransferHead,
-  textOf,
 } from "./messages.ts";
-import { readChunk, writeChunks } from "./snapshot.ts";
 
 /** Long chunks are cut at this length, so that a receiver on a slow link sees that its transfer is moving. */
 const PART_BYTES = 256 * 1024;
-/** Messages that arrive during a transfer of entries are held up to this many bytes. */
-const HELD_BYTES = 256 * 1024 * 1024;
 
 /** Makes the messages of a transfer. It ends early when `isWanted` returns false. */
 function* transferMessages(
   transfer: number,
   head: TransferHead,
-  chunks: Iterable<string>,
+  chunks: Iterable<Uint8Array>,
   isWanted: () => boolean,
 ): Generator<Uint8Array, void, undefined> {
   let number = 0;
   const part = (ends: Part["ends"], body: Uint8Array) =>
     encodeMessage({ kind: "part", transfer, number: number++, ends, body });
-  yield part(ENDS.chunk, bytesOf(JSON.stringify(head)));
-  for (const chunk of chunks) {
-    const bytes = bytesOf(chunk);
+  yield part(ENDS.chunk, Buffer.from(JSON.stringify(head)));
+  for (const bytes of chunks) {
     for (let at = 0; at < bytes.length; at += PART_BYTES) {
       if (!isWanted()) return;
       yield part(
@@ -48,14 +43,13 @@ function* transferMessages(
 
 /** Returns the request for what a log lacks of the term `term`. */
 export function fetchRequest(
-  { log, application }: Copy,
+  { log, appliedIndex, lastWrite }: Copy,
   term: TermEntry,
   transfer: IncomingTransfer,
-  needsSnapshot: boolean,
 ): Fetch {
   // The election has shown that uncommitted entries of the same epoch were never acknowledged. Of others it has not.
   let index = log.lastTerm?.epoch === term.epoch ? log.commitIndex : log.lastIndex;
-  while (index > application.appliedIndex && !isWrite(log.at(index))) index--;
+  while (index > appliedIndex && !isWrite(log.at(index))) index--;
   return {
     kind: "fetch",
     termId: term.id,
@@ -63,32 +57,32 @@ export function fetchRequest(
     source: transfer.source.status!.id,
     index: transfer.index,
     digest: log.digestAt(transfer.index)!,
-    needsSnapshot,
-    lastWrite: index > application.appliedIndex ? log.positionOf(index) : application.lastWrite,
+    lastWrite: index > appliedIndex ? log.positionOf(index) : lastWrite,
   };
 }
 
 /** Decides how a log that is in sync answers a request. */
-export function transferHead({ log, application }: Copy, request: Fetch): TransferHead {
-  const { index, digest, lastWrite, needsSnapshot } = request;
+export function transferHead({ log }: Copy, request: Fetch): TransferHead {
+  const { index, digest, lastWrite } = request;
   const hasLastWrite = lastWrite === null || log.contains(lastWrite);
   const isFork = !hasLastWrite || (index >= log.startIndex && log.digestAt(index) !== digest);
-  // A new member may lack the state machine for the oldest entries, so it does not replay them.
-  const prefersSnapshot = (needsSnapshot || index === 0) && application.appliedIndex > 0;
-  const holds = isFork || prefersSnapshot || index < log.startIndex ? "snapshot" : "entries";
+  const holds = isFork || index < log.startIndex ? "snapshot" : "entries";
   return { holds, hasLastWrite, isFork, commitIndex: log.commitIndex };
 }
 
-/** Makes the messages that answer a request, with the contents of the copy as they are when the first is read. */
-export function* answer(
-  copy: Copy,
-  request: Fetch,
-  head: TransferHead,
-  isWanted: () => boolean,
-): Generator<Uint8Array, void, undefined> {
-  const messages = (chunks: Iterable<string>) => transferMessages(request.transfer, head, chunks, isWanted);
-  if (head.holds === "entries") yield* messages(writeChunks(copy.log.entriesAfter(request.index), JSON));
-  else yield* copy.readSnapshot(messages);
+/** Makes the messages that answer a request. Entries are those that the log has now; a later snapshot will do. */
+export function answer(copy: Copy, request: Fetch, head: TransferHead, isWanted: () => boolean) {
+  const chunks = head.holds === "entries" ? chunksOf(copy.log.entriesAfter(request.index)) : copy.snapshot();
+  return transferMessages(request.transfer, head, chunks, isWanted);
+}
+
+function* chunksOf(entries: readonly Entry[]): Generator<Uint8Array, void, undefined> {
+  for (let at = 0; at < entries.length; ) {
+    const fields: Uint8Array[] = [];
+    for (let bytes = 0; bytes < PART_BYTES && at < entries.length; bytes += fields.at(-1)!.length)
+      fields.push(encodeEntry(entries[at++]!));
+    yield joinFields(fields);
+  }
 }
 
 /** Collects a snapshot, or the entries after `index`. A snapshot is valid in any term, and entries only in `termId`. */
@@ -112,27 +106,28 @@ export class IncomingTransfer {
     public movedMs: number,
   ) {}
 
-  hold(sender: GroupMember, message: Message, length: number): void {
+  /** @param maxBytes how much may be held. Beyond that the member has to ask again. */
+  hold(sender: GroupMember, message: Message, length: number, maxBytes: number): void {
     this.#heldBytes += length;
-    if (this.#heldBytes > HELD_BYTES || this.head?.holds === "snapshot") this.held = null;
+    if (this.#heldBytes > maxBytes || this.head?.holds === "snapshot") this.held = null;
     this.held?.push({ sender, message });
   }
 
-  /** @throws SyntaxError, or an error of the serializer, for a chunk that cannot be read; CsError CS_ERR_VERSION */
-  take({ number, ends, body }: Part, application: Application<unknown>, nowMs: number): void {
+  /** @throws SyntaxError for a chunk that cannot be read */
+  take({ number, ends, body }: Part, copy: Copy, nowMs: number): void {
     // Once a partition has lost a part, all later ones are ignored.
     if (number !== this.#nextPart || this.isComplete) return;
     this.#nextPart++;
     this.movedMs = nowMs;
-    if (ends === ENDS.nothing) this.#unfinished.push(Uint8Array.from(body));
+    if (ends === ENDS.nothing) this.#unfinished.push(body);
     else if (ends === ENDS.transfer)
       this.isComplete = this.head?.holds === "entries" || this.snapshot !== null;
     else {
-      const chunk =
-        this.#unfinished.length === 0 ? body : Buffer.concat([...this.#unfinished.splice(0), body]);
-      if (this.head === null) this.head = parseTransferHead(textOf(chunk));
-      else if (this.head.holds === "entries") readChunk(chunk, { parse: parseEntry }, this.entries);
-      else if (this.snapshot === null) this.snapshot = application.openSnapshot(chunk);
+      const chunk = Buffer.concat([...this.#unfinished.splice(0), body]);
+      if (this.head === null) this.head = parseTransferHead(chunk);
+      else if (this.head.holds === "entries")
+        for (const field of splitFields(chunk)!) this.entries.push(decodeEntry(field));
+      else if (this.snapshot === null) this.snapshot = copy.openSnapshot(chunk);
       else this.snapshot.add(chunk);
     }
   }

@@ -2,33 +2,28 @@ import { invariantViolated } from "@corosync/codec";
 import { CsError } from "@corosync/service";
 import { Availability } from "./availability.ts";
 import { Progress } from "./commit.ts";
-import { Copy } from "./copy.ts";
+import { type Application, Copy } from "./copy.ts";
 import { elect, isSameLog, type Plan } from "./election.ts";
+import { joinFields } from "./fields.ts";
 import type { GroupMember, Process, ReplicaHost } from "./host.ts";
-import { KEPT_ENTRIES, type Mode, type TermStart } from "./log.ts";
+import { CATCH_UP_FACTOR, type Mode, type TermStart } from "./log.ts";
 import { HEARTBEAT_MS, ReplicaMembership } from "./membership.ts";
-import {
-  type Commands,
-  decodeMessage,
-  encodeMessage,
-  type Fetch,
-  type Message,
-  type Status,
-} from "./messages.ts";
-import { type HardState, Persistence, type Saved } from "./persistence.ts";
+import { decodeMessage, encodeMessage, type Fetch, type Message, type Status } from "./messages.ts";
+import { type HardState, Persistence } from "./persistence.ts";
 import { type Election, type Normal, type Phase, planOf, type Recovery } from "./phase.ts";
 import { type Proposal, Proposals } from "./proposals.ts";
-import { because, describe, type ReadOnlyCause } from "./read-only-reason.ts";
+import { describe, type ReadOnlyCause } from "./read-only-reason.ts";
+import { Reads } from "./reads.ts";
 import { answer, fetchRequest, IncomingTransfer, transferHead } from "./recovery.ts";
 import { SharedClock } from "./shared-clock.ts";
-import { StateComparison } from "./state-comparison.ts";
-import type { StateMachine } from "./state-machine.ts";
 import { holdsVote, isQuorum, type Voters } from "./voters.ts";
 
 /** The interval between calls of `Replica.tick`. */
 export const TICK_MS = 100;
 /** Votes or a transfer that stall for this long are asked for again. */
 const RETRY_MS = 3000;
+/** A member that catches up applies this much at a time, so that its thread can serve the ring in between. */
+const APPLY_BYTES = 512 * 1024;
 
 /** The options of a replica. */
 export interface ReplicaOptions {
@@ -36,36 +31,34 @@ export interface ReplicaOptions {
   readonly mode: Mode | null;
   /** The nodes that should vote. */
   readonly nodes: readonly number[];
-  /** False while `nodes` is not settled, so that it must not be used to create the state. Default true. */
-  readonly mayCreate?: boolean;
-  /** The contents of the disk, in the mode "disk". */
-  readonly saved?: Saved | null;
   /** How long a member that lost its engine may take to return, before its copy counts as lost. */
   readonly returnMs: number;
-  /** Whether to call `recover` when the majority is lost. */
-  readonly recover?: boolean;
-  /** How many entries are kept for members that were away. One that was away for longer gets a snapshot. */
-  readonly keptEntries?: number;
+  /** The size to which this member lets the state grow. */
+  readonly limitBytes: number;
+  /** How much of the log is kept in memory for members that were away. One that has missed more gets a snapshot. */
+  readonly keptBytes: number;
 }
 
 /**
  * One member of a replicated state: group events, messages and time go in; messages and outcomes come out. The group's
  * total order does the work of Raft's leader. docs/protocol/replica.md describes the protocol.
  */
-export class Replica<State> {
+export class Replica {
   /** What a `LogWriter` needs, in the mode "disk". */
   readonly persistence: Persistence | null;
-  /** Whether this member was there when the state began as `initial()`. */
-  created = false;
+  /** Whether to go on without a quorum whenever the majority is lost. */
+  recovers = false;
+  /** Whether this member's disk has no room for the state to grow. The others hear of it at the next `flush`. */
+  isDiskFull = false;
   readonly #host: ReplicaHost;
   readonly #options: ReplicaOptions;
   readonly #hardState: HardState;
   readonly #proposals = new Proposals();
-  readonly #copy: Copy<State>;
+  readonly #copy: Copy;
   readonly #group: ReplicaMembership;
   readonly #availability: Availability;
   readonly #clock: SharedClock;
-  readonly #comparison: StateComparison;
+  readonly #reads = new Reads();
 
   #phase: Phase = { name: "disconnected" };
   /** The name of the current view, or "" while this member waits for one to begin. */
@@ -74,29 +67,22 @@ export class Replica<State> {
   #endedView: string | null = null;
   #ringNodes: readonly number[] = [];
   #nodes: readonly number[];
-  #mayCreate: boolean;
+  #mayCreate = true;
   #transfer: IncomingTransfer | null = null;
   #establishedTermId: number | null = null;
   #knowsOfState = false;
   #isLeaving = false;
   #wantsRecovery = false;
-  /** Whether this member's state differs from the majority's, although its log is right. */
-  #differs = false;
+  /** How long the votes may take. It doubles each time that they do not come, or a slow disk would never be in time. */
+  #votingMs = RETRY_MS;
   #ackSentMs = 0;
   #tickMs: number;
 
-  /** @throws TypeError for an invalid state machine; CsError CS_ERR_VERSION or an error of `restore` for `saved` */
-  constructor(
-    machine: StateMachine<State, never, unknown>,
-    process: Process,
-    host: ReplicaHost,
-    options: ReplicaOptions,
-  ) {
+  constructor(application: Application, process: Process, host: ReplicaHost, options: ReplicaOptions) {
     const monotonicMs = () => host.monotonicMs();
     this.#host = host;
     this.#options = options;
     this.#nodes = sorted(options.nodes);
-    this.#mayCreate = options.mayCreate ?? true;
     this.#tickMs = monotonicMs();
     this.#hardState = {
       id: `${process.nodeId}.${host.random().toString(36)}`,
@@ -106,14 +92,8 @@ export class Replica<State> {
     this.#group = new ReplicaMembership(process, monotonicMs);
     this.#availability = new Availability(host);
     this.#clock = new SharedClock(monotonicMs);
-    this.#comparison = new StateComparison(monotonicMs);
-    this.#copy = new Copy(machine, options.keptEntries ?? KEPT_ENTRIES, host.random(), this.#proposals, {
-      compare: (item, index) => this.#sendChecksum(item, index),
-      unpinned: () => this.#guard(() => this.#apply()),
-    });
+    this.#copy = new Copy(application, options.keptBytes, host.random(), this.#proposals);
     this.persistence = options.mode === "disk" ? new Persistence(this.#copy, this.#hardState) : null;
-    if (options.saved) this.persistence?.load(options.saved);
-    this.#copy.applyCommitted();
   }
 
   /** Stays the same for as long as the member keeps its log. */
@@ -121,9 +101,14 @@ export class Replica<State> {
     return this.#hardState.id;
   }
 
-  /** The state with all entries that this member knows to be committed. */
-  get state(): State {
-    return this.#copy.application.state;
+  /** The first entry of the log's last term, which names the voters. It may not be committed yet. */
+  get lastTerm(): TermStart | null {
+    return this.#copy.log.lastTerm;
+  }
+
+  /** Whether this member is in sync, and has applied the first entry of the term. */
+  get isOpen(): boolean {
+    return this.#phase.name === "normal" && this.#phase.isOpen;
   }
 
   /** Changes when the state is created, or goes on without a quorum. It is 0 while this member has no state. */
@@ -133,7 +118,7 @@ export class Replica<State> {
 
   /** The shared time, in milliseconds since 1970. */
   get timeMs(): number {
-    return Math.max(this.#clock.nowMs(), this.#copy.application.timeMs);
+    return Math.max(this.#clock.nowMs(), this.#copy.timeMs);
   }
 
   /** Why commands have to wait, or null if they do not. */
@@ -146,6 +131,16 @@ export class Replica<State> {
     return this.#group.members.flatMap(({ lastStatus }) => lastStatus?.id ?? []);
   }
 
+  /** The random number of this run of the member. */
+  get session(): number {
+    return this.#copy.session;
+  }
+
+  /** The same for all members that are in the group. */
+  get sessions(): number[] {
+    return this.#group.members.flatMap(({ lastStatus }) => lastStatus?.session ?? []);
+  }
+
   /** The nodes that vote. */
   get voters(): number[] {
     return this.#copy.log.lastTerm?.voters.current.map(([nodeId]) => nodeId) ?? [];
@@ -154,7 +149,7 @@ export class Replica<State> {
   /** Whether this member has the state, and its vote if it should have one. */
   get isReady(): boolean {
     const phase = this.#phase;
-    if (phase.name !== "normal" || !phase.isOpen || this.#proposals.hasSide) return false;
+    if (phase.name !== "normal" || !phase.isOpen) return false;
     return this.#group.self.status !== null && this.#group.wantedVoters(phase.term) === null;
   }
 
@@ -163,7 +158,6 @@ export class Replica<State> {
     const phase = this.#phase;
     const { lastTerm } = this.#copy.log;
     if (phase.name === "disconnected" || phase.name === "stopped" || lastTerm === null) return true;
-    if (this.#options.mode === "merge") return !this.#proposals.hasSide;
     if (this.#options.mode !== "memory" || !this.#group.hasSuccessor(lastTerm)) return true;
     if (phase.name === "election") {
       // A member that is merely slow may still make a quorum.
@@ -175,14 +169,37 @@ export class Replica<State> {
     return isKnown && phase.progress.isEstablished && !holdsVote(phase.term.voters, this.id);
   }
 
-  /** The proposals whose outcome is not known yet. */
-  get unsettled(): Proposal[] {
-    return this.#proposals.unsettled;
+  /** Whether the members whose disks have room could not commit by themselves. */
+  get lacksRoom(): boolean {
+    const { members } = this.#group;
+    const phase = this.#phase;
+    if (phase.name !== "normal" || !members.some(({ isDiskFull }) => isDiskFull)) return false;
+    return !phase.progress.isEnough(members, ({ isDiskFull }) => !isDiskFull);
   }
 
-  /** Queues a command or a read barrier. Call `flush` afterwards. */
+  /** Whether no command and no read is waiting. */
+  get isIdle(): boolean {
+    return this.#proposals.isIdle && this.#reads.isIdle;
+  }
+
+  /** Whether committed entries wait to be applied. If so, call `flush` again soon. */
+  get hasBacklog(): boolean {
+    return this.#phase.name === "normal" && this.#copy.appliedIndex < this.#copy.log.commitIndex;
+  }
+
+  /** The state has every write that was acknowledged before a call of `read` returned this number, or a lower one. */
+  get servedRead(): number {
+    return this.#reads.served;
+  }
+
+  /** Begins a read, and returns its number; see `servedRead`. Call `flush` afterwards. */
+  read(): number {
+    return this.#reads.request();
+  }
+
+  /** Queues a command. Call `flush` afterwards. */
   propose(proposal: Proposal): void {
-    this.#proposals.add(proposal);
+    this.#proposals.queued.push(proposal);
   }
 
   /** @returns false if the proposal has been sent, in which case it may still be applied */
@@ -262,18 +279,13 @@ export class Replica<State> {
    * @returns whether such an acknowledgement was held back; if so, call `flush(true)` a few milliseconds later
    */
   flush(all = false): boolean {
-    const phase = this.#phase;
-    if (phase.name === "election") this.#vote(phase);
-    if (phase.name !== "normal") return false;
-    if (this.persistence !== null) {
-      this.#hardState.clockOffsetMs = Math.min(0, Math.round(this.timeMs - this.#host.wallClockMs()));
-      this.#guard(() => this.#commit(phase));
-    }
-    if (phase !== this.#phase) return false;
-    if (phase.isOpen) this.#sendProposals(phase);
-    const { pendingAck } = phase.progress;
-    if (pendingAck === "urgent" || (pendingAck === "canWait" && all)) this.#sendAck(phase);
-    return pendingAck === "canWait" && !all;
+    let holdsBack = false;
+    this.#guard(() => {
+      const phase = this.#phase;
+      if (phase.name === "election") this.#vote(phase);
+      if (phase.name === "normal") holdsBack = this.#flushNormal(phase, all);
+    });
+    return holdsBack;
   }
 
   /** Sends heartbeats, and checks for stalls. Call it every `TICK_MS`, and `flush` afterwards. */
@@ -287,8 +299,8 @@ export class Replica<State> {
       if (phase.name === "election") this.#tickElection(phase, nowMs);
       if (phase.name === "recovery" || phase.name === "normal") {
         if (nowMs - this.#ackSentMs >= HEARTBEAT_MS) this.#sendAck(phase);
-        this.#tickTransfer(phase, nowMs);
       }
+      if (phase.name === "recovery") this.#tickTransfer(phase, nowMs);
       if (phase.name === "normal") this.#tickNormal(phase);
       this.#report();
     });
@@ -304,13 +316,14 @@ export class Replica<State> {
       if (transfer?.id !== message.transfer || transfer.source !== sender) return;
       if (message.kind === "offer") this.#host.offered?.(sender, message);
       else {
-        transfer.take(message, this.#copy.application, this.#host.monotonicMs());
+        transfer.take(message, this.#copy, this.#host.monotonicMs());
         this.#considerTransfer();
       }
     } else if ("view" in message) {
       if (message.view === this.#view) this.#receiveInView(sender, message);
     } else if (phase.name === "normal" || phase.name === "recovery") {
       if (message.termId !== phase.term.id || sender.status === null) return;
+      if (message.kind === "disk") sender.isDiskFull = message.isFull;
       // Heartbeats that go together wake the idle ring once.
       if (message.kind === "ack" && this.#tickMs - this.#ackSentMs >= HEARTBEAT_MS / 2) this.#sendAck(phase);
       if (phase.name === "normal") this.#receiveInSync(phase, sender, message);
@@ -342,6 +355,7 @@ export class Replica<State> {
     this.#view = view;
     this.#endedView = null;
     this.#group.beginView();
+    this.#reads.endTerm();
     const sinceMs = this.#host.monotonicMs();
     const start = { proceeds: false, isForced: false, result: null, votes: new Set<string>() };
     this.#phase = { name: "election", sinceMs, requestedVoters, ...start, done: new Set() };
@@ -351,7 +365,7 @@ export class Replica<State> {
   }
 
   #status(): Status {
-    const { log, application, session, hasWrites } = this.#copy;
+    const { log, session, hasWrites } = this.#copy;
     const { lastTerm, lastIndex, lastDigests: digests } = log;
     const { id, promised, clockOffsetMs } = this.#hardState;
     return {
@@ -361,10 +375,11 @@ export class Replica<State> {
       promised,
       session,
       nonce: this.#host.random(),
-      version: application.ownVersion,
+      limitBytes: this.#options.limitBytes,
       mode: this.#options.mode,
       isLeaving: this.#isLeaving,
-      nodes: lastTerm !== null || this.#mayCreate ? this.#nodes : [],
+      nodes: this.#nodes,
+      mayCreate: this.#mayCreate,
       knowsOfState: this.#knowsOfState,
       timeMs: this.#clock.isSet
         ? this.timeMs
@@ -407,7 +422,7 @@ export class Replica<State> {
     const { mode } = this.#options;
     if (entry === undefined) this.#report();
     else if (mode !== null && mode !== entry.mode) {
-      const advice = `The state is kept ${MODES[entry.mode]}, but this program opened it ${MODES[mode]}.`;
+      const advice = `The store is kept ${MODES[entry.mode]}, but this program opened it ${MODES[mode]}. Give all members a directory or none, pass learner: true, or name another store.`;
       throw new CsError("CS_ERR_INVALID_PARAM", "replica", { advice });
     }
     // This member's status came too late to count, and it has already voted for this term or a later one.
@@ -439,16 +454,18 @@ export class Replica<State> {
       if (elapsedMs >= TICK_MS) sendOnce("proceed");
     } else if (!("reason" in result)) {
       const isPresent = (id: string) => this.#group.members.some(({ status }) => status?.id === id);
-      if (elapsedMs > RETRY_MS || !result.electors.every(isPresent)) this.#requestView();
+      const isLate = elapsedMs > this.#votingMs && this.#endedView !== this.#view;
+      if (isLate) this.#votingMs = Math.min(2 * this.#votingMs, 10 * RETRY_MS);
+      if (isLate || !result.electors.every(isPresent)) this.#requestView();
     } else if (this.#wantsRecovery) sendOnce("recover");
-    else if (result.lost !== null && elapsedMs >= this.#options.returnMs && !done.has("reportLoss")) {
-      done.add("reportLoss");
-      this.#wantsRecovery = this.#options.recover === true;
+    else if (result.lost !== null && elapsedMs >= this.#options.returnMs) {
+      this.#wantsRecovery = this.recovers;
       if (result.lost === "state" && !this.#wantsRecovery) {
         const advice = `The state is lost: ${describe(result.reason).message}. Opening it again creates an empty state.`;
         throw new CsError("CS_ERR_NOT_EXIST", "replica", { advice });
       }
-      this.#host.notify({ type: "majorityLost", reason: result.reason });
+      if (!done.has("reportLoss")) this.#host.notify({ type: "majorityLost", reason: result.reason });
+      done.add("reportLoss");
     }
   }
 
@@ -459,12 +476,11 @@ export class Replica<State> {
     const term = { ...entry, index: base.lastIndex + 1 };
     if (log.lastTerm?.epoch !== base.lastTerm?.epoch) this.#clock.reset();
     this.#clock.observe(entry.timeMs);
-    this.#comparison.forget();
+    this.#votingMs = RETRY_MS;
     this.#wantsRecovery = false;
-    this.created ||= base.lastTerm === null;
     if (isForced && entry.epoch !== base.lastTerm?.epoch) this.#host.notify({ type: "recovered" });
     if (log.lastIndex === base.lastIndex && log.digestAt(log.lastIndex) === base.digests.at(-1)) {
-      if (!this.#differs) this.#transfer = null;
+      this.#transfer = null;
       log.append(entry);
       this.#becomeNormal(term);
     } else {
@@ -483,7 +499,14 @@ export class Replica<State> {
       invariantViolated(`in sync with term ${term.term} without its first entry`);
     log.certainTo(log.lastIndex);
     const progress = new Progress(term, log, this.#group.self, session, this.persistence !== null);
-    this.#phase = { name: "normal", term, progress, isOpen: false };
+    this.#phase = {
+      name: "normal",
+      term,
+      progress,
+      isOpen: false,
+      unconfirmed: new Map(),
+      saidDiskFull: false,
+    };
     return this.#phase;
   }
 
@@ -491,28 +514,22 @@ export class Replica<State> {
   #receiveInSync(phase: Normal, sender: GroupMember, message: Message): void {
     const { log } = this.#copy;
     const isOwn = sender === this.#group.self;
-    if (message.kind === "ack") {
-      if (isOwn && message.ackIndex <= log.lastIndex)
-        phase.progress.ownAckDelivered(message.ackIndex, this.#group.members);
-      this.#acknowledge(phase, sender, message.ackIndex);
-    } else if (message.kind === "commands" || message.kind === "merge") {
-      const { kind, sequence, version, timeMs, text, ackIndex }: Commands = message;
+    const { id, session } = sender.status!;
+    if (message.kind === "fetch") this.#serve(sender, message);
+    else if (message.kind === "commands") {
+      const { kind, sequence, timeMs, writes, body } = message;
       if (isOwn) this.#proposals.delivered();
-      log.append({ kind, session: sender.status!.session, sequence, version, timeMs, text });
-      this.#acknowledge(phase, sender, ackIndex);
-    } else if (message.kind === "compare") log.append({ kind: "compare", item: message.item });
-    else if (message.kind === "fetch") this.#serve(phase, sender, message);
-    else if (message.kind === "checksum") {
-      const { index, sum } = message;
-      if (
-        this.#differs ||
-        !this.#comparison.hear(sender.status!.id, index, sum, this.id, phase.term.voters.current)
-      )
-        return;
-      this.#differs = true;
-      this.#host.notify({ type: "replaced" });
-      this.#report();
-    }
+      log.append({ kind, session, sequence, timeMs, writes, body });
+    } else if (message.kind === "read" && isOwn) {
+      this.#reads.delivered(message.sequence, log.lastIndex);
+      this.#reads.confirmed(message.sequence, id);
+    } else if (message.kind === "read") {
+      if (holdsVote(phase.term.voters, this.id)) phase.unconfirmed.set(session, message.sequence);
+    } else if (message.kind === "confirm") {
+      if (message.session === this.#copy.session) this.#reads.confirmed(message.sequence, id);
+    } else if (message.kind === "ack" && isOwn && message.ackIndex <= log.lastIndex)
+      phase.progress.ownAckDelivered(message.ackIndex, this.#group.members);
+    if ("ackIndex" in message) this.#acknowledge(phase, sender, message.ackIndex);
   }
 
   #acknowledge(phase: Normal, sender: GroupMember, index: number): void {
@@ -529,101 +546,93 @@ export class Replica<State> {
     const { progress, term } = phase;
     this.#copy.log.commitTo(progress.commitIndex(this.#group.members));
     this.#apply();
+    this.#reads.serve(term.voters, this.#copy.appliedIndex);
     if (!progress.isEstablished || this.#establishedTermId === term.id) return;
     this.#establishedTermId = term.id;
     this.#considerVoters(phase);
   }
 
   #apply(): void {
-    const { log, application } = this.#copy;
+    const copy = this.#copy;
+    const { log, appliedIndex: before } = copy;
     const phase = this.#phase;
-    const before = application.appliedIndex;
-    this.#copy.applyCommitted();
-    if (application.appliedIndex > before) {
-      if (this.#clock.isSet) this.#clock.observe(application.timeMs);
+    copy.applyCommitted(APPLY_BYTES);
+    if (copy.appliedIndex > before) {
+      if (this.#clock.isSet) this.#clock.observe(copy.timeMs);
       const isAwaited = this.#group.members.some(({ matchIndex }) => matchIndex === 0);
-      // Entries that are not on the disk yet must stay in memory.
-      const written = this.persistence === null ? log.lastIndex : log.writtenIndex;
-      log.compact(Math.min(application.appliedIndex, written), isAwaited);
+      if (this.persistence === null) log.compact(copy.appliedIndex, isAwaited);
+      else log.compact(Math.min(copy.appliedIndex, log.durableIndex, log.writtenIndex), isAwaited);
+      // A disk that is full or slow must not fill the memory. It gets a snapshot in place of the entries.
+      log.compact(copy.appliedIndex, true);
     }
-    if (phase.name !== "normal" || phase.isOpen || application.appliedIndex < phase.term.index) return;
+    if (phase.name !== "normal" || phase.isOpen || copy.appliedIndex < phase.term.index) return;
     phase.isOpen = true;
     this.#proposals.beginTerm();
     this.#report();
   }
 
-  #sendProposals({ term, progress }: Normal): void {
+  /** @returns whether an acknowledgement was held back */
+  #flushNormal(phase: Normal, all: boolean): boolean {
+    this.#hardState.clockOffsetMs = Math.min(0, Math.round(this.timeMs - this.#host.wallClockMs()));
+    this.#commit(phase);
+    if (phase.saidDiskFull !== this.isDiskFull)
+      this.#send({ kind: "disk", termId: phase.term.id, isFull: this.isDiskFull });
+    phase.saidDiskFull = this.isDiskFull;
+    if (phase.isOpen) this.#sendProposals(phase);
+    for (const [session, sequence] of phase.unconfirmed)
+      this.#send({ kind: "confirm", ...this.#takeAck(phase), session, sequence });
+    phase.unconfirmed.clear();
+    const { pendingAck } = phase.progress;
+    if (pendingAck === "urgent" || (pendingAck === "canWait" && all)) this.#sendAck(phase);
+    return pendingAck === "canWait" && !all;
+  }
+
+  #sendProposals(phase: Normal): void {
     // A command that is held back while there is no majority can still be withdrawn.
-    const mayWrite =
-      this.readOnlyReason === null || (this.#proposals.hasSide && this.#olderNodes.length === 0);
-    for (let batch = this.#proposals.next(mayWrite); batch !== null; batch = this.#proposals.next(mayWrite)) {
-      const { kind, sequence, commands } = batch;
-      const text = commands.length === 1 ? commands[0]!.text! : commands.map((each) => each.text).join("\n");
-      const version = mayWrite ? this.#copy.application.ownVersion : 0;
-      const ackIndex = progress.takeAck(true);
-      this.#ackSentMs = this.#tickMs;
-      this.#send({ kind, termId: term.id, ackIndex, sequence, version, timeMs: this.timeMs, text });
+    if (this.readOnlyReason !== null) return;
+    // A read follows the commands that were proposed before it, so a program sees them without awaiting each.
+    const { isDue } = this.#reads;
+    for (let batch = this.#proposals.next(isDue); batch !== null; batch = this.#proposals.next(isDue)) {
+      const { sequence, proposals } = batch;
+      const body = joinFields(proposals.map(({ command }) => command));
+      const writes = proposals.filter(({ isWrite }) => isWrite).length;
+      this.#send({
+        kind: "commands",
+        ...this.#takeAck(phase, true),
+        sequence,
+        timeMs: this.timeMs,
+        writes,
+        body,
+      });
     }
+    const sequence = this.#reads.next();
+    if (sequence !== null) this.#send({ kind: "read", ...this.#takeAck(phase), sequence });
   }
 
   #sendAck(phase: Normal | Recovery): void {
+    this.#send({ kind: "ack", ...this.#takeAck(phase) });
+  }
+
+  #takeAck(phase: Normal | Recovery, withCommands = false) {
     this.#ackSentMs = this.#tickMs;
-    const ackIndex = phase.name === "normal" ? phase.progress.takeAck(false) : 0;
-    this.#send({ kind: "ack", termId: phase.term.id, ackIndex });
+    return {
+      termId: phase.term.id,
+      ackIndex: phase.name === "normal" ? phase.progress.takeAck(withCommands) : 0,
+    };
   }
 
   #considerVoters({ term, progress }: Normal): void {
-    // With merge, the next election takes all who are there, and needs no quorum of the present voters.
-    if (!progress.isEstablished && term.mode !== "merge") return;
-    if (
-      term.mode === "merge" &&
-      this.#group.members.some((m) => m.matchIndex === 0 && this.#group.isResponsive(m))
-    )
-      return;
-    const voters = this.#group.wantedVoters(term);
+    const voters = progress.isEstablished ? this.#group.wantedVoters(term) : null;
     if (voters !== null) this.#requestView(voters);
   }
 
   #tickNormal(phase: Normal): void {
-    const { members, isResponsive, self } = this.#group;
+    const { members, isResponsive } = this.#group;
     this.#considerVoters(phase);
-    if (!phase.progress.isEnough(members, isResponsive)) {
-      // Only an election can determine whether the missing voters are lost, or can be done without.
-      const isPresent = (id: string) => members.some(({ lastStatus }) => lastStatus?.id === id);
-      if (!isQuorum(phase.term.voters, isPresent)) this.#requestView();
-    } else if (phase.isOpen) {
-      const { application } = this.#copy;
-      // An empty message of the new version makes all members migrate.
-      if (
-        application.version < application.ownVersion &&
-        this.readOnlyReason === null &&
-        this.unsettled.length === 0
-      )
-        this.propose({ text: null, settle: () => undefined });
-      const item = members.find(isResponsive) === self ? this.#comparison.takeDue() : null;
-      if (item !== null) this.#send({ kind: "compare", termId: phase.term.id, item });
-    }
-  }
-
-  /** The nodes of the members that this member's commands would stop, because they run an older version. */
-  get #olderNodes(): readonly number[] {
-    const { version, ownVersion } = this.#copy.application;
-    if (version === ownVersion) return [];
-    return this.#group.members.flatMap(({ lastStatus, nodeId }) =>
-      (lastStatus?.version ?? 0) < ownVersion ? nodeId : [],
-    );
-  }
-
-  #sendChecksum(item: number, index: number): void {
-    const phase = this.#phase;
-    if (phase.name !== "normal" || index < phase.term.index || this.#differs) return;
-    try {
-      const sum = this.#comparison.compute(item, this.#copy.application);
-      this.#send({ kind: "checksum", termId: phase.term.id, index, sum });
-    } catch (error) {
-      // All members have the same state, so stopping would end them all, and lose it.
-      this.#host.notify({ type: "unserializable", error });
-    }
+    if (phase.progress.isEnough(members, isResponsive)) return;
+    // Only an election can determine whether the missing voters are lost, or can be done without.
+    const isPresent = (id: string) => members.some(({ lastStatus }) => lastStatus?.id === id);
+    if (!isQuorum(phase.term.voters, isPresent)) this.#requestView();
   }
 
   // ---- Recovery: state transfer to members that are behind ----
@@ -631,17 +640,15 @@ export class Replica<State> {
   #receiveBehind(sender: GroupMember, message: Message, length: number): void {
     const transfer = this.#transfer;
     if ("ackIndex" in message) sender.matchIndex = Math.max(sender.matchIndex, message.ackIndex);
-    if (message.kind !== "fetch") transfer?.hold(sender, message, length);
+    if (message.kind !== "fetch")
+      transfer?.hold(sender, message, length, CATCH_UP_FACTOR * this.#options.keptBytes);
     else if (message.transfer === transfer?.id) transfer.held = [];
   }
 
-  #fetch(phase: Normal | Recovery): void {
+  #fetch(phase: Recovery): void {
     const { members, self, isResponsive } = this.#group;
     const hasLog = (member: GroupMember) =>
-      phase.name === "normal"
-        ? member.matchIndex > 0
-        : !phase.failedSources.has(member) &&
-          (member.matchIndex > 0 || isSameLog(member.status!, phase.base));
+      !phase.failedSources.has(member) && (member.matchIndex > 0 || isSameLog(member.status!, phase.base));
     const sources = members.filter((member) => member !== self && isResponsive(member) && hasLog(member));
     // If the few members that have the log hang or are gone, a new election lets a quorum go on without them.
     if (sources.length === 0) {
@@ -652,51 +659,48 @@ export class Replica<State> {
     const { commitIndex } = this.#copy.log;
     const id = this.#host.random();
     this.#transfer = new IncomingTransfer(id, source, phase.term.id, commitIndex, this.#host.monotonicMs());
-    this.#send(fetchRequest(this.#copy, phase.term, this.#transfer, this.#differs));
+    this.#send(fetchRequest(this.#copy, phase.term, this.#transfer));
   }
 
-  #tickTransfer(phase: Normal | Recovery, nowMs: number): void {
+  #tickTransfer(phase: Recovery, nowMs: number): void {
     const transfer = this.#transfer;
     if (transfer !== null && nowMs - transfer.movedMs <= RETRY_MS) return;
-    if (transfer !== null && phase.name === "recovery") phase.failedSources.add(transfer.source);
+    if (transfer !== null) phase.failedSources.add(transfer.source);
     this.#transfer = null;
-    if (phase.name === "recovery" || this.#differs) this.#fetch(phase);
+    this.#fetch(phase);
   }
 
-  #serve({ term }: Normal, receiver: GroupMember, request: Fetch): void {
+  #serve(receiver: GroupMember, request: Fetch): void {
     const copy = this.#copy;
     const head = transferHead(copy, request);
     receiver.transfer = request.transfer;
-    if (!head.hasLastWrite && term.mode !== "merge")
-      this.#host.notify({ type: "conflict", nodeId: receiver.nodeId });
-    if (request.source !== this.id || (this.#differs && head.holds === "snapshot")) return;
+    if (!head.hasLastWrite) this.#host.notify({ type: "conflict", nodeId: receiver.nodeId });
+    if (request.source !== this.id) return;
     const { generation } = copy;
     const isWanted = () =>
       receiver.transfer === request.transfer &&
       this.#group.members.includes(receiver) &&
       generation === copy.generation;
-    this.#host.stream(this.#guarded(answer(copy, request, head, isWanted)), request.transfer);
+    this.#host.stream(answer(copy, request, head, isWanted), request.transfer);
   }
 
   /** The log changes only in a term, because a status must stay true until its election is over. */
   #considerTransfer(): void {
     const transfer = this.#transfer;
     const phase = this.#phase;
-    if (transfer?.head == null || (phase.name !== "recovery" && phase.name !== "normal")) return;
+    if (transfer?.head == null || phase.name !== "recovery") return;
     const { log } = this.#copy;
     const { head, snapshot, held } = transfer;
-    if (!head.hasLastWrite && phase.term.mode !== "merge") throw conflict();
+    if (!head.hasLastWrite) throw conflict();
     if (!transfer.isComplete) return;
     this.#transfer = null;
     if (snapshot !== null) {
       // Entries that this member has acknowledged can be kept only if the snapshot reaches its log.
       if (!head.isFork && snapshot.head.index < log.startIndex) return;
-      if (!head.hasLastWrite) this.#proposeSide();
       this.#copy.restore(snapshot, head.isFork);
-      this.#differs = false;
       this.#apply();
-      if (phase.name === "recovery") this.#fetch(phase);
-    } else if (phase.name === "recovery" && held !== null) {
+      this.#fetch(phase);
+    } else if (held !== null) {
       log.truncate(transfer.index);
       for (const entry of transfer.entries) log.append(entry);
       log.commitTo(head.commitIndex);
@@ -706,15 +710,6 @@ export class Replica<State> {
     }
   }
 
-  /** Every member of a side proposes its state, because any of them may die. */
-  #proposeSide(): void {
-    const settle: Proposal["settle"] = (outcome) => {
-      if (outcome === "unknown" || !("error" in outcome)) return;
-      throw new Error("the state of this side cannot be merged", { cause: outcome.error });
-    };
-    this.#proposals.addSide({ text: this.#copy.takeSide(), settle });
-  }
-
   // ---- Reports ----
 
   #send(message: Message): void {
@@ -722,15 +717,7 @@ export class Replica<State> {
   }
 
   #report(): void {
-    this.#availability.update(this.#phase, this.#group, this.#ownReason());
-  }
-
-  /** Why this member cannot write although the others can. */
-  #ownReason(): ReadOnlyCause | null {
-    if (this.#proposals.hasSide) return because("merging");
-    if (this.#differs) return because("replacing");
-    const older = this.#olderNodes;
-    return older.length === 0 ? null : because("olderVersion", older);
+    this.#availability.update(this.#phase, this.#group);
   }
 
   /** Runs a step unless the replica has stopped, and stops it if the step throws. */
@@ -740,15 +727,6 @@ export class Replica<State> {
       step();
     } catch (cause) {
       this.#stop(cause);
-    }
-  }
-
-  /** Ends a transfer whose snapshot fails. Its receiver asks again. */
-  *#guarded<T>(items: Iterable<T>): Generator<T, void, undefined> {
-    try {
-      yield* items;
-    } catch (error) {
-      this.#host.notify({ type: "unserializable", error });
     }
   }
 
@@ -765,7 +743,6 @@ export class Replica<State> {
 const MODES: Readonly<Record<Mode, string>> = {
   memory: "in memory",
   disk: "with storage",
-  merge: "with merge",
 };
 
 function sorted(nodes: readonly number[]): number[] {

@@ -10,280 +10,266 @@
  * hold their own inode and birth time, which no copy can keep. `stamp` is replaced by a new file as the log grows, so
  * it also reveals a backup that was written over the existing files.
  */
-import { type BigIntStats, statSync, writeSync } from "node:fs";
-import {
-  type FileHandle,
-  mkdir,
-  open,
-  readdir,
-  readFile,
-  realpath,
-  rename,
-  rm,
-  stat,
-} from "node:fs/promises";
-import { dirname, join } from "node:path";
 import { crc32 } from "node:zlib";
-import { lockDirectory, replaceFile, syncDirectory } from "@corosync/ipc/internal";
 import { CsError } from "@corosync/service";
-import type { Saved } from "../protocol/persistence.ts";
-import type { Disk } from "./log-writer.ts";
+import type { Persistence } from "../protocol/persistence.ts";
+import type { Directory, File } from "./directory.ts";
 
-/** Identifies the state and the node that a directory belongs to. */
-export interface Owner {
-  /** The name of the replicated state. */
-  readonly name: string;
-  readonly nodeId: number;
+type Identity = { readonly inode: string; readonly birth: string };
+
+interface FileHead {
+  readonly format: number;
+  /** The store and the node that the directory belongs to, in words. */
+  readonly owner: string;
+  readonly identity: Identity;
 }
 
-interface FileHead extends Owner {
-  readonly format: typeof FORMAT;
-  /** The inode and the birth time of the file. A copy of the file has others. */
-  readonly identity: string;
-}
-
-const FORMAT = 1;
+const FORMAT = 2;
 const LOG = "log";
 const NEW_LOG = "log.new";
 const STAMP = "stamp";
-const OWN_FILES = [NEW_LOG, STAMP, `${STAMP}.new`, "lost+found"];
-/** The stamp is at most this much older than the last write. Replacing it costs a sync. */
+const NEW_STAMP = "stamp.new";
+const OWN_FILES = [NEW_LOG, STAMP, NEW_STAMP, "lost+found"];
+/** The stamp is about this much older than the last write at most. Replacing it costs two syncs. */
 const STAMP_MS = 1000;
 /** The header has a block to itself, so that rewriting it cannot tear a frame. */
 const HEADER_BYTES = 4096;
-/** A log has tens of thousands of frames, and on a busy host each trip through the thread pool takes milliseconds. */
-const READ_BYTES = 1024 * 1024;
 const LENGTH_BYTES = 6;
 const CHECKSUM_BYTES = 4;
 /** A checksum, the length of the payload, and the kind. */
 const FRAME_HEAD_BYTES = CHECKSUM_BYTES + 4 + 1;
 const KIND = { owner: 1, chunk: 2, record: 3 } as const;
 
-/** A replica's disk. Once a write has resolved, it survives a power cut. */
-export class LogFile implements Disk {
-  /** The contents of the directory when it was opened, or null if nothing had been saved. */
-  saved: Saved | null = null;
-  readonly #directory: string;
-  readonly #owner: Owner;
-  readonly #unlock: () => Promise<void>;
-  #file: FileHandle | null = null;
-  /** The device and inode of `#file`. */
-  #inode: string | null = null;
-  #length = 0;
-  #stampedMs = Number.NEGATIVE_INFINITY;
+/** What to do with a directory of the first release, which kept each state by itself. */
+export const VERSION_01_ADVICE =
+  "it was written by version 0.1. With that version, save each map by map.dump() or corosync-map NAME dump. Then start this version with an empty directory, and load them by map.restore() or corosync-map NAME restore";
 
-  private constructor(directory: string, owner: Owner, unlock: () => Promise<void>) {
-    this.#directory = directory;
-    this.#owner = owner;
-    this.#unlock = unlock;
+/** What a log file needs of its thread. */
+export interface Scheduler {
+  nowMs(): number;
+  /** Resolves when the thread has had a turn for its other work. */
+  yield(): Promise<void>;
+}
+
+/** A replica's disk. Writes must not overlap. Each is atomic, and survives a power cut once it has resolved. */
+export class LogFile {
+  /** The length of the file. */
+  length = 0;
+  #file: File | null = null;
+  #identity: Identity | null = null;
+  /** Whether the file may end in bytes that are no frame, as after a power cut or a write that failed. */
+  #hasTail = false;
+  #stampedMs = Number.NEGATIVE_INFINITY;
+  #stamping: Promise<void> | null = null;
+
+  constructor(
+    readonly directory: Directory,
+    readonly owner: string,
+    readonly scheduler: Scheduler,
+  ) {}
+
+  /**
+   * Passes the contents to a replica, one frame at a time. A directory that is refused is not changed.
+   * @throws CsError CS_ERR_INVALID_PARAM when it belongs to another store or node, is of version 0.1 or holds other
+   *   files; Error when it is damaged or cannot be read
+   */
+  load(persistence: Pick<Persistence, "load">): void {
+    const { directory } = this;
+    const stats = directory.stat(LOG);
+    if (stats !== null) {
+      this.#file = directory.open(LOG);
+      this.#identity = stats;
+      const frames = this.#frames(this.#file, stats.size);
+      const { format, owner, identity } = JSON.parse(`${frames.next().value!.payload}`) as FileHead;
+      if (format === 1) throw this.#refusal(VERSION_01_ADVICE);
+      if (format !== FORMAT) throw this.#refusal(`it has format ${format}, but this program reads ${FORMAT}`);
+      if (owner !== this.owner) throw this.#refusal(`it belongs to ${owner}, not to ${this.owner}`);
+      persistence.load(frames, () => !isSameFile(identity, stats) || this.#isRolledBack());
+      this.#hasTail = stats.size > this.length;
+    } else {
+      const other = directory.list().find((name) => !OWN_FILES.includes(name) && !name.startsWith("."));
+      if (other !== undefined)
+        throw this.#refusal(`it has no file "${LOG}", but contains "${other}"; use an empty directory`);
+    }
+    // An unfinished snapshot may be what fills the disk.
+    directory.remove(NEW_LOG);
+  }
+
+  /** Appends a record. After an error the file counts as unchanged. */
+  async append(record: Uint8Array): Promise<void> {
+    const file = this.#file!;
+    // After the write, a file that was truncated would have its full length again.
+    this.#checkInPlace();
+    // The last run may have ended between the rename of a snapshot and the sync of its name.
+    if (this.#stampedMs === Number.NEGATIVE_INFINITY) await this.directory.sync();
+    if (this.#hasTail) {
+      // The old tail could hold a whole frame, which must not follow the new one after a power cut.
+      file.truncate(this.length);
+      await file.sync();
+    }
+    this.#hasTail = true;
+    let { length } = this;
+    try {
+      length += writeFrame(file, length, KIND.record, record);
+    } catch (error) {
+      // The part that was written may have taken all the room that a snapshot would need.
+      file.truncate(length);
+      throw error;
+    }
+    await file.sync();
+    this.#checkInPlace();
+    // The next sync makes this durable. Until then the header merely claims less than is true.
+    writeHeader(file, length);
+    this.#hasTail = false;
+    this.length = length;
+    if (this.scheduler.nowMs() - this.#stampedMs >= STAMP_MS) void this.#stamp();
   }
 
   /**
-   * Opens a directory, creating it if necessary. A directory that is refused is not changed.
-   * @throws CsError CS_ERR_BUSY when it is in use, CS_ERR_INVALID_PARAM when it belongs to another state or node or
-   *   holds other files, CS_ERR_FAILED_OPERATION when it is damaged or cannot be read
+   * Replaces the contents by the chunks of a snapshot and one record.
+   * @param record is called after all chunks have been read; if it returns null, the old contents stay
+   * @returns whether the contents were replaced
    */
-  static async open(directory: string, owner: Owner): Promise<LogFile> {
-    let disk: LogFile | undefined;
+  async replace(chunks: Iterable<Uint8Array>, record: () => Uint8Array | null): Promise<boolean> {
+    const { directory, owner } = this;
+    this.#checkInPlace();
+    let file: File | null = directory.open(NEW_LOG);
     try {
-      const firstCreated = await mkdir(directory, { recursive: true, mode: 0o700 });
-      const path = await realpath(directory);
-      if (firstCreated !== undefined) await syncParents(path, dirname(await realpath(firstCreated)));
-      disk = new LogFile(path, owner, await lockDirectory(path));
-      await disk.#load();
-      return disk;
-    } catch (error) {
-      await disk?.close();
-      throw failure(directory, error);
-    }
-  }
-
-  async append(record: string): Promise<void> {
-    try {
-      const file = this.#file!;
-      // After the write, a file that was truncated would have its full length again.
-      this.#checkInPlace();
-      const length = this.#length + writeFrame(file, this.#length, KIND.record, record);
-      await file.datasync();
-      this.#checkInPlace();
-      this.#length = length;
-      // The next sync makes this durable. Until then the header merely claims less than is true.
-      writeHeader(file, length);
-      // The record is durable without a new stamp, so a lack of file descriptors must not stop the member.
-      if (performance.now() - this.#stampedMs >= STAMP_MS) await this.#stamp().catch(() => undefined);
-    } catch (error) {
-      throw failure(this.#directory, error);
-    }
-  }
-
-  async replace(chunks: Iterable<string>, record: () => string | null): Promise<void> {
-    const path = join(this.#directory, NEW_LOG);
-    let file: FileHandle | null = null;
-    try {
-      this.#checkInPlace();
-      await rm(path, { force: true });
-      file = await open(path, "wx", 0o600);
-      const head: FileHead = { ...this.#owner, format: FORMAT, identity: await identityOf(file) };
-      let length = HEADER_BYTES + writeFrame(file, HEADER_BYTES, KIND.owner, JSON.stringify(head));
+      const identity = directory.stat(NEW_LOG)!;
+      const head = Buffer.from(JSON.stringify({ format: FORMAT, owner, identity } satisfies FileHead));
+      let length = HEADER_BYTES + writeFrame(file, HEADER_BYTES, KIND.owner, head);
       for (const chunk of chunks) {
         length += writeFrame(file, length, KIND.chunk, chunk);
-        await new Promise(setImmediate);
+        await this.scheduler.yield();
       }
-      const text = record();
-      if (text === null) return;
-      length += writeFrame(file, length, KIND.record, text);
+      const last = record();
+      if (last === null) return false;
+      length += writeFrame(file, length, KIND.record, last);
       writeHeader(file, length);
       await file.sync();
-      const { inode } = fileAt(path);
-      await rename(path, join(this.#directory, LOG));
-      this.#inode = inode;
-      await syncDirectory(this.#directory);
-      [file, this.#file, this.#length] = [this.#file, file, length];
+      await this.#stamping;
+      directory.rename(NEW_LOG, LOG);
+      [file, this.#file, this.#identity, this.length, this.#hasTail] = [
+        this.#file,
+        file,
+        identity,
+        length,
+        false,
+      ];
+      // The old contents are gone, so the caller must not take this for a lack of room that it can wait out.
+      await directory.sync().catch((cause) => Promise.reject(new Error(cause.message, { cause })));
       await this.#stamp();
-    } catch (error) {
-      throw failure(this.#directory, error);
+      return true;
     } finally {
-      await file?.close();
+      file?.close();
+      directory.remove(NEW_LOG);
     }
   }
 
   async close(): Promise<void> {
-    await this.#file?.close();
-    await this.#unlock();
+    await this.#stamping;
+    this.#file?.close();
+    await this.directory.close();
   }
 
   /** Writes to an open file succeed even when it has lost its name or its content, but the next start would fail. */
   #checkInPlace(): void {
-    const { inode, size } = fileAt(join(this.#directory, LOG));
-    if (inode === this.#inode && size >= this.#length) return;
+    const stats = this.directory.stat(LOG);
+    if (stats?.inode === this.#identity?.inode && (stats?.size ?? 0) >= this.length) return;
     throw new Error(
       `The file "${LOG}" was deleted, moved, truncated or replaced while it was in use. Restart the program with an empty directory, and it will fetch the state from the others`,
     );
   }
 
-  async #stamp(): Promise<void> {
-    this.#stampedMs = performance.now();
-    const write = async (file: FileHandle) =>
-      file.writeFile([await identityOf(file), await identityOf(this.#file!), this.#length].join("\n"));
-    await replaceFile(join(this.#directory, STAMP), write, 0o600);
+  /** The log is durable without a new stamp, so a lack of room or of file descriptors must not stop the member. */
+  #stamp(): Promise<void> {
+    const { directory } = this;
+    const write = async () => {
+      this.#stampedMs = this.scheduler.nowMs();
+      directory.remove(NEW_STAMP);
+      const file = directory.open(NEW_STAMP);
+      try {
+        file.write(Buffer.from(JSON.stringify([directory.stat(NEW_STAMP), this.#identity, this.length])), 0);
+        await file.sync();
+      } finally {
+        file.close();
+      }
+      directory.rename(NEW_STAMP, STAMP);
+      await directory.sync();
+    };
+    const done = () => {
+      this.#stamping = null;
+    };
+    this.#stamping ??= write().then(done, done);
+    return this.#stamping;
   }
 
-  /** Whether the stamp is a copy, or has seen this log longer than it is. */
-  async #isRolledBack(logIdentity: string, length: number): Promise<boolean> {
-    const path = join(this.#directory, STAMP);
-    const [own, stampedLog, stampedLength] = (await readFile(path, "utf8")).split("\n");
-    const isCopy = own !== (await identityOf({ stat: (options) => stat(path, options) }));
-    return isCopy || (stampedLog === logIdentity && Number(stampedLength) > length);
+  /** Whether the stamp is missing, damaged or a copy, or has seen this log longer than it is. */
+  #isRolledBack(): boolean {
+    const stats = this.directory.stat(STAMP);
+    if (stats === null) return true;
+    const file = this.directory.open(STAMP);
+    try {
+      const [own, log, length] = JSON.parse(`${readAt(file, 0, stats.size)}`);
+      return !isSameFile(own, stats) || (isSameFile(log, this.#identity!) && length > this.length);
+    } catch {
+      return true;
+    } finally {
+      file.close();
+    }
   }
 
-  async #load(): Promise<void> {
-    const names = await readdir(this.#directory);
-    if (!names.includes(LOG)) {
-      const other = names.find((name) => !OWN_FILES.includes(name) && !name.startsWith("."));
-      if (other === undefined) return;
-      throw refusal(
-        this.#directory,
-        `it has no file "${LOG}", but contains "${other}"; use an empty directory`,
-      );
+  /** @throws Error when a frame is damaged or missing within the length that was synced */
+  *#frames(file: File, size: number): Generator<{ isRecord: boolean; payload: Buffer }, undefined> {
+    const read = (position: number, length: number) =>
+      position + length > size ? null : readAt(file, position, length);
+    const header = read(0, CHECKSUM_BYTES + LENGTH_BYTES);
+    if (header === null || header.readUInt32LE(0) !== crc32(header.subarray(CHECKSUM_BYTES))) throw damage(0);
+    for (this.length = HEADER_BYTES; ; ) {
+      const head = read(this.length, FRAME_HEAD_BYTES);
+      const payload = head && read(this.length + FRAME_HEAD_BYTES, head.readUInt32LE(CHECKSUM_BYTES));
+      if (!payload?.length || head!.readUInt32LE(0) !== crc32(payload, crc32(head!.subarray(CHECKSUM_BYTES))))
+        break;
+      this.length += FRAME_HEAD_BYTES + payload.length;
+      yield { isRecord: head![FRAME_HEAD_BYTES - 1] === KIND.record, payload };
     }
-    const file = await open(join(this.#directory, LOG), "r+");
-    this.#file = file;
-    this.#inode = fileAt(join(this.#directory, LOG)).inode;
-    const { frames, length } = await readFrames(file);
-    const payloadsOf = (wanted: number) =>
-      frames.flatMap(({ kind, payload }) => (kind === wanted ? [payload] : []));
-    const { name, nodeId, format, identity } = JSON.parse(`${payloadsOf(KIND.owner)[0]}`) as FileHead;
-    if (format !== FORMAT)
-      throw refusal(
-        this.#directory,
-        `it has format ${format}, but this program supports only format ${FORMAT}`,
-      );
-    if (name !== this.#owner.name || nodeId !== this.#owner.nodeId) {
-      const own = `${this.#owner.name} of node ${this.#owner.nodeId}`;
-      throw refusal(this.#directory, `it belongs to ${name} of node ${nodeId}, not to ${own}`);
-    }
-    const isCopy =
-      identity !== (await identityOf(file)) ||
-      !names.includes(STAMP) ||
-      (await this.#isRolledBack(identity, length));
-    this.saved = { chunks: payloadsOf(KIND.chunk), records: payloadsOf(KIND.record), isCopy };
-    this.#length = length;
-    // The last frames may have been only in the kernel's cache when their program ended.
-    await file.truncate(length);
-    await file.sync();
-    writeHeader(file, length);
+    if (this.length < header.readUIntLE(CHECKSUM_BYTES, LENGTH_BYTES)) throw damage(this.length);
+  }
+
+  #refusal(why: string): CsError {
+    const advice = `The directory cannot be used: ${why}.`;
+    return new CsError("CS_ERR_INVALID_PARAM", `storage ${this.directory.path}`, { advice });
   }
 }
 
-/** @throws Error when a frame is damaged or missing within the length that was synced */
-async function readFrames(file: FileHandle) {
-  const { size } = await file.stat();
-  let block = Buffer.alloc(0);
-  let blockAt = 0;
-  /** The positions of the calls must not decrease. */
-  const read = async (position: number, length: number) => {
-    if (position + length > size) return null;
-    if (position + length > blockAt + block.length) {
-      block = Buffer.allocUnsafe(Math.min(Math.max(length, READ_BYTES), size - position));
-      blockAt = position;
-      await file.read(block, 0, block.length, position);
-    }
-    return block.subarray(position - blockAt, position - blockAt + length);
-  };
-  const header = await read(0, CHECKSUM_BYTES + LENGTH_BYTES);
-  if (header === null || header.readUInt32LE(0) !== crc32(header.subarray(CHECKSUM_BYTES))) throw damage(0);
-  const frames: { readonly kind: number; readonly payload: Buffer }[] = [];
-  let length = HEADER_BYTES;
-  for (
-    let head = await read(length, FRAME_HEAD_BYTES);
-    head !== null;
-    head = await read(length, FRAME_HEAD_BYTES)
-  ) {
-    const payload = await read(length + FRAME_HEAD_BYTES, head.readUInt32LE(CHECKSUM_BYTES));
-    if (!payload?.length || head.readUInt32LE(0) !== crc32(payload, crc32(head.subarray(CHECKSUM_BYTES))))
-      break;
-    frames.push({ kind: head[FRAME_HEAD_BYTES - 1]!, payload });
-    length += FRAME_HEAD_BYTES + payload.length;
-  }
-  if (length < header.readUIntLE(CHECKSUM_BYTES, LENGTH_BYTES)) throw damage(length);
-  return { frames, length };
+function isSameFile(one: Identity, other: Identity): boolean {
+  return one.inode === other.inode && (one.birth === other.birth || one.birth === "" || other.birth === "");
 }
 
-/** Writes to the kernel's cache, which takes less time than a trip through the thread pool. @returns the length */
-function writeFrame(file: FileHandle, position: number, kind: number, text: string): number {
-  const frame = Buffer.allocUnsafe(FRAME_HEAD_BYTES + Buffer.byteLength(text));
-  frame.writeUInt32LE(frame.write(text, FRAME_HEAD_BYTES), CHECKSUM_BYTES);
-  frame[FRAME_HEAD_BYTES - 1] = kind;
+function readAt(file: File, position: number, length: number): Buffer {
+  const bytes = Buffer.allocUnsafe(length);
+  file.read(bytes, position);
+  return bytes;
+}
+
+/** @returns the length of the frame */
+function writeFrame(file: File, position: number, kind: number, payload: Uint8Array): number {
+  const frame = Buffer.allocUnsafe(FRAME_HEAD_BYTES + payload.length);
+  frame.set(payload, frame.writeUInt8(kind, frame.writeUInt32LE(payload.length, CHECKSUM_BYTES)));
   writeChecked(file, position, frame);
   return frame.length;
 }
 
-function writeHeader(file: FileHandle, syncedLength: number): void {
+function writeHeader(file: File, syncedLength: number): void {
   const header = Buffer.alloc(CHECKSUM_BYTES + LENGTH_BYTES);
   header.writeUIntLE(syncedLength, CHECKSUM_BYTES, LENGTH_BYTES);
   writeChecked(file, 0, header);
 }
 
 /** Puts the checksum of the other bytes into the first four, and writes them all. */
-function writeChecked({ fd }: FileHandle, position: number, bytes: Buffer): void {
+function writeChecked(file: File, position: number, bytes: Buffer): void {
   bytes.writeUInt32LE(crc32(bytes.subarray(CHECKSUM_BYTES)), 0);
-  for (let done = 0; done < bytes.length; )
-    done += writeSync(fd, bytes, done, bytes.length - done, position + done);
-}
-
-async function identityOf(file: { stat(options: { bigint: true }): Promise<BigIntStats> }): Promise<string> {
-  const { ino, birthtimeNs } = await file.stat({ bigint: true });
-  return `${ino} ${birthtimeNs}`;
-}
-
-/** Reads the kernel's cache, which takes less time than a trip through the thread pool. A missing file has no inode. */
-function fileAt(path: string): { readonly inode: string | null; readonly size: number } {
-  const stats = statSync(path, { bigint: true, throwIfNoEntry: false });
-  return { inode: stats === undefined ? null : `${stats.dev} ${stats.ino}`, size: Number(stats?.size ?? 0) };
-}
-
-async function syncParents(path: string, last: string): Promise<void> {
-  for (let child = path; child !== last; child = dirname(child)) await syncDirectory(dirname(child));
+  file.write(bytes, position);
 }
 
 function damage(position: number): Error {
@@ -292,16 +278,9 @@ function damage(position: number): Error {
   );
 }
 
-function refusal(directory: string, why: string): CsError {
-  return new CsError("CS_ERR_INVALID_PARAM", `storage ${directory}`, {
-    advice: `The directory cannot be used: ${why}.`,
-  });
-}
-
-function failure(directory: string, cause: unknown): CsError {
+/** Turns any error of a directory into one that names it. */
+export function storageError(path: string, cause: unknown): CsError {
   if (cause instanceof CsError) return cause;
-  return new CsError("CS_ERR_FAILED_OPERATION", `storage ${directory}`, {
-    advice: `${(cause as Error).message.replace(/\.$/, "")}.`,
-    cause,
-  });
+  const advice = `${(cause as Error).message.replace(/\.$/, "")}.`;
+  return new CsError("CS_ERR_FAILED_OPERATION", `storage ${path}`, { advice, cause });
 }

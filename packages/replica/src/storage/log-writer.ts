@@ -1,52 +1,50 @@
-import { CsError } from "@corosync/service";
+import type { CsError } from "@corosync/service";
 import type { Persistence } from "../protocol/persistence.ts";
+import { type LogFile, storageError } from "./log-file.ts";
 
-/** A snapshot replaces the log on disk when the log exceeds both this many characters and twice the state's size. */
-const LOG_CHARACTERS = 8 * 1024 * 1024;
-/** The disk counts as failed when the log that waits in memory exceeds this many characters. */
-const WAITING_CHARACTERS = 256 * 1024 * 1024;
+/** How often a disk that has refused a write is tried again. */
+const RETRY_MS = 500;
+const NO_ROOM = ["ENOSPC", "EDQUOT", "EFBIG"];
 
-/** The storage of a replica. Calls must not overlap. Each is atomic, and survives a power cut once it resolves. */
-export interface Disk {
-  /** Appends a record. */
-  append(record: string): Promise<void>;
-  /**
-   * Replaces the contents of the disk with the chunks of a snapshot and one record.
-   * @param record is called after all chunks have been read; if it returns null, the disk keeps its old contents
-   */
-  replace(chunks: Iterable<string>, record: () => string | null): Promise<void>;
+/** The owner of a `LogWriter`, and its settings. */
+export interface WriterHost {
+  /** A snapshot replaces the file when that is longer than twice the state, plus this. */
+  readonly slackBytes: number;
+  /** Called after each write; call `Replica.flush` then. */
+  written(): void;
+  /** Called when the disk has failed for another reason than a lack of room. */
+  failed(error: CsError): void;
 }
 
-/** Writes a replica to a disk. All changes that accumulate during one write share the next. */
+/**
+ * Writes a replica to a disk. All changes that accumulate during one write share the next.
+ *
+ * A file shrinks only by a snapshot, which needs room beside it. So the disk counts as full while that room is still
+ * there, and deletes can be written. If something else takes it, the member waits and acknowledges nothing.
+ */
 export class LogWriter {
+  /** Whether the state should not grow. */
+  isFull = false;
+  /** Whether the disk has refused the last write. */
+  isBlocked = false;
   #work: Promise<void> | null = null;
   #isEnded = false;
-  /** The number of characters in the records since the last snapshot, and in that snapshot. */
-  #recordCharacters: number;
-  #snapshotCharacters: number;
+  #retryMs = 0;
+  #freeBytes = 0;
+  /** The length of the file after the last snapshot, or the last attempt at one. */
+  #compactedLength = 0;
 
-  /**
-   * @param written is called after each write; call `Replica.flush` then
-   * @param failed is called when the disk fails or cannot keep up
-   */
   constructor(
-    readonly disk: Disk,
+    readonly file: LogFile,
     readonly persistence: Persistence,
-    readonly written: () => void,
-    readonly failed: (error: unknown) => void,
-    readonly logCharacters = LOG_CHARACTERS,
-  ) {
-    this.#recordCharacters = persistence.logCharacters;
-    this.#snapshotCharacters = 0;
-  }
+    readonly host: WriterHost,
+  ) {}
 
   /** Starts to write what has changed. Call it after each `Replica.flush`. */
   write(): void {
-    if (this.#isEnded || !this.persistence.hasChanges) return;
-    this.#work ??= this.#writeAll();
-    if (this.persistence.logCharacters <= WAITING_CHARACTERS) return;
-    const advice = "The disk cannot keep up with the other members: too many writes are queued in memory.";
-    this.#fail(new CsError("CS_ERR_FAILED_OPERATION", "storage", { advice }));
+    if (this.#isEnded || this.#work !== null || this.file.scheduler.nowMs() < this.#retryMs) return;
+    // A disk that is full is looked at again even without changes.
+    if (this.persistence.hasChanges || this.isFull) this.#work = this.#writeAll();
   }
 
   /** Writes what is left. Resolves when the disk is no longer in use. */
@@ -59,58 +57,62 @@ export class LogWriter {
   }
 
   async #writeAll(): Promise<void> {
-    const { persistence } = this;
+    const { persistence, file } = this;
+    // If the state is replaced during the write, the snapshot of the old state is discarded.
+    const record = () => (persistence.needsSnapshot ? null : persistence.takeRecord());
     try {
-      while (persistence.hasChanges && !this.#isEnded) {
-        const isLong = this.#recordCharacters > Math.max(this.logCharacters, 2 * this.#snapshotCharacters);
-        // Do not run the first step within `write`, whose caller stores the promise.
-        await null;
-        if (isLong || persistence.needsSnapshot) await this.#writeSnapshot();
-        else await this.disk.append(this.#takeRecord());
-        if (persistence.needsSnapshot) continue;
+      // Do not run the first step within `write`, whose caller stores the promise.
+      await null;
+      while (!this.#isEnded) {
+        if (this.#isSnapshotDue() || persistence.needsSnapshot) {
+          this.#compactedLength = file.length;
+          const isReplaced = await file.replace(persistence.takeSnapshot(), record);
+          this.#compactedLength = file.length;
+          if (!isReplaced) {
+            persistence.notWritten();
+            continue;
+          }
+        } else if (persistence.hasChanges) await this.#append(persistence.takeRecord());
+        else break;
+        this.isBlocked = false;
         persistence.written();
-        this.written();
+        this.host.written();
       }
     } catch (error) {
-      this.#fail(error);
+      this.#handle(error as NodeJS.ErrnoException);
     }
     this.#work = null;
   }
 
-  /** If the state cannot be serialized, the log grows instead, so that a later command can correct the state. */
-  async #writeSnapshot(): Promise<void> {
-    const { persistence } = this;
-    const undo = persistence.checkpoint();
-    const errors: unknown[] = [];
-    this.#recordCharacters = this.#snapshotCharacters = 0;
-    // If the state is replaced during the write, the snapshot of the old state is discarded.
-    const record = () => (persistence.needsSnapshot || errors.length > 0 ? null : this.#takeRecord());
-    await this.disk.replace(this.#counted(persistence.takeSnapshot(), errors), record);
-    if (errors.length === 0 || undo()) return;
-    const advice = `The state cannot be saved: ${errors[0]}`;
-    throw new CsError("CS_ERR_FAILED_OPERATION", "storage", { advice, cause: errors[0] });
+  /** Other members may go on writing, so the log leaves room for the snapshot of a state that has been emptied. */
+  async #append(record: Uint8Array): Promise<void> {
+    if (this.#freeBytes - record.length < this.host.slackBytes / 256)
+      throw Object.assign(new Error("the disk is full"), { code: "ENOSPC" });
+    await this.file.append(record);
   }
 
-  #takeRecord(): string {
-    const record = this.persistence.takeRecord();
-    this.#recordCharacters += record.length;
-    return record;
+  /** Also updates `isFull`. */
+  #isSnapshotDue(): boolean {
+    const { length, directory } = this.file;
+    const stateBytes = this.persistence.copy.application.bytes;
+    const reserveBytes = this.host.slackBytes / 8 + stateBytes / 16;
+    this.#freeBytes = directory.freeBytes();
+    const spareBytes = this.#freeBytes - stateBytes;
+    this.isFull = this.isBlocked || spareBytes < reserveBytes;
+    const isLong = length > 2 * stateBytes + this.host.slackBytes;
+    const isTight = spareBytes < 2 * reserveBytes && length > stateBytes + reserveBytes;
+    const hasGrown = length > this.#compactedLength + reserveBytes;
+    return (isLong || isTight) && spareBytes > 0 && hasGrown;
   }
 
-  *#counted(chunks: Iterable<string>, errors: unknown[]): Generator<string, void, undefined> {
-    try {
-      for (const chunk of chunks) {
-        this.#snapshotCharacters += chunk.length;
-        yield chunk;
-      }
-    } catch (error) {
-      errors.push(error);
+  #handle(error: NodeJS.ErrnoException): void {
+    if (NO_ROOM.includes(error.code!)) {
+      this.persistence.notWritten();
+      this.isFull = this.isBlocked = true;
+      this.#retryMs = this.file.scheduler.nowMs() + RETRY_MS;
+    } else if (!this.#isEnded) {
+      this.#isEnded = true;
+      this.host.failed(storageError(this.file.directory.path, error));
     }
-  }
-
-  #fail(error: unknown): void {
-    if (this.#isEnded) return;
-    this.#isEnded = true;
-    this.failed(error);
   }
 }

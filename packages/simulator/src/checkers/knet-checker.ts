@@ -162,7 +162,7 @@ export class KnetChecks {
       for (const link of links) {
         if (link === undefined) continue;
         const heard = this.#heardOf(link);
-        heard.atMs += pauseMs;
+        heard.atMs = Math.min(nowMs, heard.atMs + pauseMs);
         if (!link.connected && heard.connected) heard.pongs = 0;
         heard.connected = link.connected;
         const silentMs = nowMs - heard.atMs;

@@ -47,7 +47,7 @@ interface Operation {
 /**
  * Checks the guarantees of a replicated map. All members apply writes in the same order, and each write at most once. An
  * acknowledged write needs a majority of the nodes, and is never lost without notice. Writes and reads are
- * linearizable. The shared time ignores a wrong clock, `writable` is truthful, an upgrade migrates the state once, and
+ * linearizable. The shared time ignores a wrong clock, `writable` is truthful, and
  * values come back as they were written.
  */
 export class ReplicaChecker {
@@ -63,8 +63,8 @@ export class ReplicaChecker {
   /** When the latest program of each node ended; Infinity while one runs. */
   readonly #runsUntilMs = new Map<number, number>();
 
-  /** @param mode on disks, no acknowledged write may ever be lost; with merge, there is no one order */
-  constructor(readonly mode: "memory" | "disk" | "merge") {}
+  /** @param mode on disks, no acknowledged write may ever be lost */
+  constructor(readonly mode: "memory" | "disk") {}
 
   /** Records whether a node has a program now. */
   runs(nodeId: number, isRunning: boolean, nowMs: number): void {
@@ -86,7 +86,6 @@ export class ReplicaChecker {
     const operation = this.#operations.get(id)!;
     this.acknowledged++;
     operation.end = { atMs: nowMs, result, pid, epoch };
-    if (this.mode === "merge") return;
     const copies = [...this.#runsUntilMs.values()].filter((untilMs) => untilMs >= operation.beganMs).length;
     if (copies * 2 <= nodeCount)
       throw new Violation(
@@ -113,25 +112,16 @@ export class ReplicaChecker {
 
   /** @param aheadMs how far a member's shared time is ahead of the right one; `limitMs` is what drift can explain */
   time(pid: number, aheadMs: number, limitMs: number): void {
-    if (this.mode !== "merge" && aheadMs > limitMs)
+    if (aheadMs > limitMs)
       throw new Violation("replica", `the shared time at member ${pid} is ${Math.round(aheadMs)} ms ahead`);
   }
 
   /** @param withoutMajorityMs for how long a member that calls itself writable has had no majority in its ring */
   writable(pid: number, withoutMajorityMs: number): void {
-    if (this.mode !== "merge" && withoutMajorityMs > WRITABLE_MS)
+    if (withoutMajorityMs > WRITABLE_MS)
       throw new Violation(
         "replica",
         `member ${pid} is writable after ${Math.round(withoutMajorityMs)} ms without a majority`,
-      );
-  }
-
-  /** @param stateVersion 1, plus the number of times that the member's state was migrated */
-  version(pid: number, programVersion: number, stateVersion: number): void {
-    if (stateVersion !== programVersion)
-      throw new Violation(
-        "replica",
-        `member ${pid} of version ${programVersion} sees a state of version ${stateVersion}`,
       );
   }
 
@@ -148,7 +138,6 @@ export class ReplicaChecker {
    * @param from the number of writes that have already been compared
    */
   compare({ pid, epoch, order }: ReplicaView, from: number): void {
-    if (this.mode === "merge") return;
     const known = this.#orders.get(epoch) ?? [];
     this.#orders.set(epoch, known);
     for (let at = from; at < order.length; at++) {
@@ -165,20 +154,15 @@ export class ReplicaChecker {
   }
 
   /** Checks the final order and the final values, when nothing is under way any more. */
-  finish(
-    { epoch, order }: ReplicaView,
-    values: ReadonlyMap<string, number>,
-    living: readonly number[],
-  ): void {
+  finish({ epoch, order }: ReplicaView, values: ReadonlyMap<string, number>): void {
     const there = new Set(order);
     for (const [id, { end }] of this.#operations) {
       if (end === null || there.has(id)) continue;
-      const isExcused =
-        this.mode === "merge" ? !living.includes(end.pid) : this.mode === "memory" && end.epoch !== epoch;
+      const isExcused = this.mode === "memory" && end.epoch !== epoch;
       if (!isExcused) throw new Violation("replica", `write ${id} was acknowledged and is lost`);
       this.excused++;
     }
-    if (this.mode !== "merge") this.#replay(order, values);
+    this.#replay(order, values);
   }
 
   #replay(order: readonly number[], values: ReadonlyMap<string, number>): void {

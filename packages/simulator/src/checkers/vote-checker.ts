@@ -183,8 +183,8 @@ interface Guarantees {
  *   each node's history (3.5, 3.9). Nodes that come from different rings may therefore disagree.
  * - A tie breaker list uses only the previous ring, which may have been short-lived; the manual asks for wait_for_all.
  *
- * In any ring, last_man_standing uses the number of remaining nodes as the expected votes (3.8). If that exceeds the
- * total of all votes, wait_for_all waits for ever.
+ * In any ring, last_man_standing uses the number of members as the expected votes, and all nodes may be back when its
+ * window ends (3.8). If that number exceeds the total of all votes, wait_for_all waits for ever.
  */
 function guaranteesOf(settings: QuorumSettings, nodeIds: readonly number[], together: boolean): Guarantees {
   const { switches, tieBreakerNode, votes, expectedVotes } = settings;
@@ -203,7 +203,7 @@ function guaranteesOf(settings: QuorumSettings, nodeIds: readonly number[], toge
     waits,
     waitsForAll: waits && !shrinks,
     wholeIsQuorate:
-      !(waits && switches.has("last_man_standing")) || nodeIds.length - 1 <= votesOf(settings, nodeIds),
+      !(waits && switches.has("last_man_standing")) || nodeIds.length <= votesOf(settings, nodeIds),
     tieWinner: !plainTie ? null : tieBreakerNode === "highest" ? Math.max(...nodeIds) : Math.min(...nodeIds),
     allowsSplitBrain: (wereWhole) => twoNode || (!together && (wereWhole ? list && !waits : ties || shrinks)),
   };

@@ -1,63 +1,48 @@
+import * as v from "valibot";
 import type { Fault, FaultKind } from "./fault.ts";
-
-/** Checks a field of a fault. Returns null if it is valid, and otherwise describes the expected value. */
-type Check = (value: unknown, nodeCount: number) => string | null;
 
 const HOUR_MS = 3_600_000;
 
-const isNode = (value: unknown, nodeCount: number): boolean =>
-  Number.isInteger(value) && (value as number) >= 1 && (value as number) <= nodeCount;
-const isNodes = (value: unknown, nodeCount: number): boolean =>
-  Array.isArray(value) && value.every((id) => isNode(id, nodeCount));
-
-const upTo =
-  (max: number, min = 0): Check =>
-  (value) =>
-    typeof value === "number" && value >= min && value <= max ? null : `a number from ${min} to ${max}`;
+// The message of each schema describes the expected value.
+const upTo = (max: number, min = 0) =>
+  v.message(v.pipe(v.number(), v.minValue(min), v.maxValue(max)), `a number from ${min} to ${max}`);
 const time = upTo(1e6 * HOUR_MS);
 const probability = upTo(1);
-const flag: Check = (value) => (typeof value === "boolean" ? null : "true or false");
-const node: Check = (value, count) => (isNode(value, count) ? null : `a node from 1 to ${count}`);
-const nodes: Check = (value, count) => (isNodes(value, count) ? null : `a list of nodes from 1 to ${count}`);
-const sides: Check = (value, count) =>
-  Array.isArray(value) && value.every((side) => isNodes(side, count))
-    ? null
-    : `a list of lists of nodes from 1 to ${count}`;
+const flag = v.boolean("true or false");
 
 /** The faults of network and links. */
-const CONDITIONS: Readonly<Record<string, Check>> = {
-  delayMs: upTo(HOUR_MS),
-  jitterMs: upTo(HOUR_MS),
-  loss: probability,
-  duplication: probability,
-  reordering: probability,
-  corruption: probability,
+const CONDITIONS = {
+  delayMs: v.optional(upTo(HOUR_MS)),
+  jitterMs: v.optional(upTo(HOUR_MS)),
+  loss: v.optional(probability),
+  duplication: v.optional(probability),
+  reordering: v.optional(probability),
+  corruption: v.optional(probability),
 };
 
-/** The fields that each kind must have, besides `kind`, `atMs` and `forMs`. */
-const FIELDS: Readonly<Record<FaultKind, Readonly<Record<string, Check>>>> = {
-  partition: { sides },
-  cut: { from: nodes, to: nodes },
-  network: {},
-  link: { link: upTo(7), nodes },
-  pause: { node },
-  slow: { node, packetMs: upTo(1000) },
-  disk: { node, writeMs: time },
-  clock: { node, rate: upTo(10, 0.1) },
-  full: { node, refuses: flag },
-  crash: { node, forgets: flag },
-  kill: { node },
-  reject: { from: nodes, to: nodes, link: (value, count) => (value === null ? null : upTo(7)(value, count)) },
-  blackout: {},
-  leave: { node },
-};
-
-/** The fields that some kinds may have as well. */
-const OPTIONAL: Readonly<Partial<Record<string, Readonly<Record<string, Check>>>>> = {
-  network: CONDITIONS,
-  link: { ...CONDITIONS, passesBytes: upTo(65_535) },
-  reject: { dropsOutput: flag },
-};
+/** The fields of each kind, besides `kind`, `atMs` and `forMs`. */
+function faultFields(nodeCount: number): Record<FaultKind, v.ObjectEntries> {
+  const id = v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(nodeCount));
+  const node = v.message(id, `a node from 1 to ${nodeCount}`);
+  const nodes = v.message(v.array(id), `a list of nodes from 1 to ${nodeCount}`);
+  const sides = v.message(v.array(v.array(id)), `a list of lists of nodes from 1 to ${nodeCount}`);
+  return {
+    partition: { sides },
+    cut: { from: nodes, to: nodes },
+    network: CONDITIONS,
+    link: { link: upTo(7), nodes, ...CONDITIONS, passesBytes: v.optional(upTo(65_535)) },
+    pause: { node },
+    slow: { node, packetMs: upTo(1000) },
+    disk: { node, writeMs: time },
+    clock: { node, rate: upTo(10, 0.1) },
+    full: { node, refuses: flag },
+    crash: { node, forgets: flag },
+    kill: { node },
+    reject: { from: nodes, to: nodes, link: v.nullable(upTo(7)), dropsOutput: v.optional(flag) },
+    blackout: {},
+    leave: { node },
+  };
+}
 
 /**
  * Reads a fault schedule: a JSON array of faults, as `Fault` describes them.
@@ -87,23 +72,20 @@ export function parseSchedule(text: string, from: string, nodeCount: number, dur
 }
 
 function checked(item: unknown, where: string, nodeCount: number): Fault {
-  if (typeof item !== "object" || item === null) throw new Error(`${where}: must be an object`);
-  const fields = new Map<string, unknown>(Object.entries(item));
-  const kind = fields.get("kind");
-  if (typeof kind !== "string" || !Object.hasOwn(FIELDS, kind))
-    throw new Error(`${where}: kind must be one of ${Object.keys(FIELDS).join(", ")}`);
-  const required = { atMs: time, forMs: time, ...FIELDS[kind as FaultKind] };
-  const allowed: Record<string, Check> = { ...required, ...OPTIONAL[kind] };
-  for (const [name, value] of fields) {
-    if (name === "kind") continue;
-    if (!Object.hasOwn(allowed, name))
-      throw new Error(`${where}: unknown field ${name} for the kind ${kind}`);
-    const wanted = allowed[name]!(value, nodeCount);
-    if (wanted !== null) throw new Error(`${where}: ${name} must be ${wanted}`);
-  }
-  for (const name of Object.keys(required))
-    if (!fields.has(name)) throw new Error(`${where}: missing field ${name} for the kind ${kind}`);
-  return item as Fault;
+  if (!v.is(v.object({}), item)) throw new Error(`${where}: must be an object`);
+  const fields = faultFields(nodeCount);
+  const kinds = Object.keys(fields) as FaultKind[];
+  if (!v.is(v.object({ kind: v.picklist(kinds) }), item))
+    throw new Error(`${where}: kind must be one of ${kinds.join(", ")}`);
+  const schema = v.strictObject({ kind: v.string(), atMs: time, forMs: time, ...fields[item.kind] });
+  const { issues } = v.safeParse(schema, item);
+  if (issues === undefined) return item as Fault;
+  // A misspelled field is both unknown and missing, and the name that was written is the better hint.
+  const unknown = issues.find(({ expected }) => expected === "never");
+  const { type, path, message } = unknown ?? issues[0];
+  const name = path![0].key;
+  if (type !== "strict_object") throw new Error(`${where}: ${name} must be ${message}`);
+  throw new Error(`${where}: ${unknown ? "unknown" : "missing"} field ${name} for the kind ${item.kind}`);
 }
 
 /** Formats a schedule on one line, for use in a command. */

@@ -1,7 +1,8 @@
 import type { Cluster } from "../cluster.ts";
 import type { ClientEnding, SimulatedClient } from "../node/simulated-client.ts";
 import type { Profile } from "../profile.ts";
-import { SeededRandom } from "../runtime/seeded-random.ts";
+import type { SeededRandom } from "../runtime/seeded-random.ts";
+import { RandomOperations } from "./random-operations.ts";
 
 /** The longest message that a process may multicast in one piece (spec services-cpg-sam 6). */
 const LONGEST_BYTES = 1_047_552;
@@ -11,7 +12,7 @@ const SHORT_BYTES = 300;
 /** Makes processes come, join groups, multicast, leave and die. */
 export class CpgWorkload {
   #nextPid = 1000;
-  #ended = false;
+  readonly #operations = new RandomOperations((random) => this.#operate(random));
   readonly #groups: readonly string[];
 
   constructor(
@@ -23,21 +24,11 @@ export class CpgWorkload {
   }
 
   start(): void {
-    if (this.profile.load > 0) this.#next();
+    if (this.profile.load > 0) this.#operations.start(this.cluster, this.random, this.profile.load);
   }
 
   end(): void {
-    this.#ended = true;
-  }
-
-  #next(): void {
-    const { scheduler } = this.cluster.context;
-    scheduler.queue.after(this.random.exponential(1000 / this.profile.load), () => {
-      if (this.#ended) return;
-      // Each operation has its own random generator, so that its outcome does not affect the next.
-      this.#operate(new SeededRandom(this.random.below(0x1_0000_0000)));
-      this.#next();
-    });
+    this.#operations.ended = true;
   }
 
   #operate(random: SeededRandom): void {

@@ -5,6 +5,7 @@ import { Violation } from "../checkers/violation.ts";
 import type { Cluster } from "../cluster.ts";
 import type { SimulatedNode } from "../node/simulated-node.ts";
 import { SeededRandom } from "../runtime/seeded-random.ts";
+import { RandomOperations } from "./random-operations.ts";
 import type { Workload } from "./workload.ts";
 
 const NAMES = ["a", "b", "c"];
@@ -36,7 +37,7 @@ export class LockWorkload implements Workload {
   readonly #random: SeededRandom;
   #processes: Process[] = [];
   #nextProcess = 1;
-  #ended = false;
+  readonly #operations = new RandomOperations((random) => this.#operate(random));
   /** A release function for each lock that is still held. */
   readonly #holds = new Set<() => void>();
 
@@ -56,12 +57,12 @@ export class LockWorkload implements Workload {
   start(cluster: Cluster): void {
     this.#cluster = cluster;
     this.checker = new LockChecker(() => cluster.nodes, this.nodeCount);
-    this.#next();
+    this.#operations.start(cluster, this.#random, this.rate);
     this.#watch();
   }
 
   end(): void {
-    this.#ended = true;
+    this.#operations.ended = true;
     for (const release of this.#holds) release();
   }
 
@@ -109,21 +110,12 @@ export class LockWorkload implements Workload {
       throw new Violation("lock order", `requested by processes ${expected}, granted to ${order}`);
   }
 
-  #next(): void {
-    const { scheduler } = this.#cluster.context;
-    scheduler.queue.after(this.#random.exponential(1000 / this.rate), () => {
-      if (this.#ended) return;
-      this.#operate(new SeededRandom(this.#random.below(0x1_0000_0000)));
-      this.#next();
-    });
-  }
-
   /** Only a fault that is seen at two moments in a row counts. */
   #watch(before: ReadonlySet<string> = new Set()): void {
     const { scheduler } = this.#cluster.context;
     scheduler.queue.after(NOTIFICATION_MS, () => {
       this.checker.check(before);
-      if (!this.#ended) this.#watch(this.checker.faults());
+      if (!this.#operations.ended) this.#watch(this.checker.faults());
     });
   }
 
@@ -215,7 +207,7 @@ export class LockWorkload implements Workload {
       });
     };
     this.#holds.add(release);
-    queue.after(this.#ended ? 0 : holdMs, release);
+    queue.after(this.#operations.ended ? 0 : holdMs, release);
   }
 
   #refused(request: LockRequest, error: unknown): void {

@@ -11,6 +11,7 @@ import type { SimulatedNode } from "../node/simulated-node.ts";
 import { SeededRandom } from "../runtime/seeded-random.ts";
 import { changeSettings } from "./changed-settings.ts";
 import { voteInPartitions } from "./quorum-workload.ts";
+import { RandomOperations } from "./random-operations.ts";
 import type { Workload } from "./workload.ts";
 
 /** The time that an idle ring is given to answer a reload request and apply it on all nodes. */
@@ -41,7 +42,7 @@ interface Question {
 export class ReloadWorkload implements Workload {
   #cluster!: Cluster;
   #settings!: ClusterSettings;
-  #ended = false;
+  readonly #operations = new RandomOperations((random) => this.#operate(random));
   readonly #random: SeededRandom;
   readonly #open = new Set<Question>();
 
@@ -67,11 +68,11 @@ export class ReloadWorkload implements Workload {
     this.#cluster = cluster;
     this.#settings = cluster.context.settings;
     cluster.context.checks.votes.fileWritten(this.#settings);
-    this.#next();
+    this.#operations.start(cluster, this.#random, this.rate);
   }
 
   end(): void {
-    this.#ended = true;
+    this.#operations.ended = true;
     this.#makeWhole();
   }
 
@@ -158,15 +159,6 @@ export class ReloadWorkload implements Workload {
     const [left] = [...this.#open].filter(({ node }) => node.alive);
     if (left === undefined) return;
     throw new Violation("reload", `node ${left.node.nodeId} does not answer: ${left.text}`);
-  }
-
-  #next(): void {
-    const { scheduler } = this.#cluster.context;
-    scheduler.queue.after(this.#random.exponential(1000 / this.rate), () => {
-      if (this.#ended) return;
-      this.#operate(new SeededRandom(this.#random.below(0x1_0000_0000)));
-      this.#next();
-    });
   }
 
   #operate(random: SeededRandom): void {

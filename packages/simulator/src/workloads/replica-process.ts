@@ -1,17 +1,18 @@
 import { CpgGroup } from "@corosync/cpg";
 import type { ClientConnection } from "@corosync/ipc";
-import type { ReplicaEvent, StateMachine } from "@corosync/replica";
+import type { ReplicaEvent } from "@corosync/replica";
+import type { SimulatedDisk } from "@corosync/replica/internal/engine";
 import {
-  LogWriter,
-  type MapCommand,
-  type MapState,
-  type MemoryDisk,
+  type Application,
+  type CommandHead,
+  joinFields,
   type Mode,
-  mapMachine,
   Replica,
   type ReplicaHost,
+  StoreState,
+  splitFields,
   TICK_MS,
-} from "@corosync/replica/internal";
+} from "@corosync/replica/internal/engine";
 import { type CsError, soleConnection } from "@corosync/service";
 import type { ReplicaView } from "../checkers/replica-checker.ts";
 import { Violation } from "../checkers/violation.ts";
@@ -19,19 +20,46 @@ import type { SimulatedNode } from "../node/simulated-node.ts";
 import type { SeededRandom } from "../runtime/seeded-random.ts";
 
 /** Small enough that returning members sometimes need the whole state, and not just the entries they missed. */
-const KEPT_ENTRIES = 50;
+const KEPT_BYTES = 20_000;
 /** Small enough that a snapshot is written now and then. */
-const LOG_CHARACTERS = 10_000;
+const SLACK_BYTES = 20_000;
 const RETURN_MS = 300;
 
-/** A map, with the ids of all writes in their order. */
-interface Shared {
-  readonly map: MapState;
-  readonly order: number[];
-  readonly version: number;
-}
+/** The name of the one map in the store. */
+export const MAP = "map";
 
-type SharedWrite = readonly [id: number, command: MapCommand];
+/** A store's state, with the ids of all writes in their order. */
+class OrderedState implements Application {
+  readonly store = new StoreState(1);
+  order: number[] = [];
+
+  get bytes(): number {
+    return this.store.bytes + 5 * this.order.length;
+  }
+
+  apply(write: Buffer, timeMs: number, limitBytes: number): unknown {
+    const [id, command] = splitFields(write)!;
+    this.order.push(Number(`${id}`));
+    return this.store.apply(command!, timeMs, limitBytes);
+  }
+
+  *snapshot(): Generator<Uint8Array, void, undefined> {
+    const order = Buffer.from(JSON.stringify(this.order));
+    yield* this.store.snapshot();
+    yield order;
+  }
+
+  openSnapshot() {
+    const chunks: Buffer[] = [];
+    const install = () => {
+      this.order = JSON.parse(`${chunks.pop()}`);
+      const snapshot = this.store.openSnapshot();
+      for (const chunk of chunks) snapshot.add(chunk);
+      snapshot.install();
+    };
+    return { add: (chunk: Buffer) => void chunks.push(chunk), install };
+  }
+}
 
 /** The environment of the processes that hold replicas. */
 export interface ReplicaContext {
@@ -45,7 +73,7 @@ export interface ReplicaContext {
 
 /** A process that shares a map with others of its kind. It dies with its node. */
 export class ReplicaProcess implements ReplicaHost, ReplicaView {
-  readonly replica: Replica<Shared>;
+  readonly replica: Replica;
   readonly groupName = "replica";
   /** The number of writes already compared, and the order and epoch that they belong to. */
   compared = { count: 0, order: [] as readonly number[], epoch: 0 };
@@ -59,31 +87,34 @@ export class ReplicaProcess implements ReplicaHost, ReplicaView {
   #early: Uint8Array[] = [];
   #connection: ClientConnection | null = null;
   #group: CpgGroup | null = null;
-  readonly #writer: LogWriter | null;
+  readonly #writer: ReturnType<SimulatedDisk["attach"]> | null;
+  readonly #state = new OrderedState();
+  readonly #reads: { readonly round: number; readonly done: () => void }[] = [];
 
   constructor(
     readonly node: SimulatedNode,
     readonly pid: number,
     readonly context: ReplicaContext,
     readonly chance: SeededRandom,
-    disk: MemoryDisk | null,
-    readonly version: number,
+    disk: SimulatedDisk | null,
   ) {
     const { mode, nodeIds } = context;
     this.majorityMs = node.nowMs();
-    this.replica = new Replica(sharedMachine(mode, version), { nodeId: node.nodeId, pid }, this, {
+    this.replica = new Replica(this.#state, { nodeId: node.nodeId, pid }, this, {
       mode,
       nodes: nodeIds,
-      saved: disk?.saved ?? null,
       returnMs: RETURN_MS,
-      recover: mode === "memory",
-      keptEntries: KEPT_ENTRIES,
+      limitBytes: 2 ** 30,
+      keptBytes: KEPT_BYTES,
     });
-    const opened = disk?.open((write) => context.later(this, write));
-    const failed = (error: unknown) => context.failed(error);
-    this.#writer = opened
-      ? new LogWriter(opened, this.replica.persistence!, () => this.#flush(), failed, LOG_CHARACTERS)
-      : null;
+    this.replica.recovers = mode === "memory";
+    const host = {
+      later: (work: () => void) => context.later(this, work),
+      nowMs: () => node.nowMs(),
+      written: () => this.#take(() => undefined),
+      failed: (error: unknown) => context.failed(error),
+    };
+    this.#writer = disk?.attach(this.replica.persistence!, host, SLACK_BYTES) ?? null;
   }
 
   get gone(): boolean {
@@ -95,7 +126,15 @@ export class ReplicaProcess implements ReplicaHost, ReplicaView {
   }
 
   get order(): readonly number[] {
-    return this.replica.state.order;
+    return this.#state.order;
+  }
+
+  /** The serialized values of the map. */
+  get values(): ReadonlyMap<string, string> {
+    const { table } = this.#state.store;
+    return new Map(
+      Array.from(table.slotsOf(table.find(0, MAP)), (slot) => [table.key(slot), `${table.value(slot)}`]),
+    );
   }
 
   async join(): Promise<void> {
@@ -119,18 +158,19 @@ export class ReplicaProcess implements ReplicaHost, ReplicaView {
     this.#killed = true;
   }
 
-  /** @param write null for a read barrier */
-  propose(write: SharedWrite | null, done: (result: boolean) => void): void {
-    const settle = (outcome: "unknown" | { readonly value: unknown } | { readonly error: unknown }) => {
-      try {
-        if (outcome === "unknown") return;
-        if ("error" in outcome) throw outcome.error;
-        done(outcome.value as boolean);
-      } catch (error) {
-        this.context.failed(error);
-      }
-    };
-    this.#take(() => this.replica.propose({ text: write && JSON.stringify(write), settle }));
+  propose(id: number, head: CommandHead, values: readonly string[], done: (result: boolean) => void): void {
+    const command = joinFields([`${id}`, joinFields([JSON.stringify(head), ...values])]);
+    this.#take(() =>
+      this.replica.propose({
+        command,
+        isWrite: true,
+        settle: (outcome) => this.#check(() => outcome !== "unknown" && done(outcome.value as boolean)),
+      }),
+    );
+  }
+
+  read(done: () => void): void {
+    this.#take(() => this.#reads.push({ round: this.replica.read(), done }));
   }
 
   /** Stops the clock between ticks. A replica that gets no ticks then sends no heartbeats, and misses none. */
@@ -165,17 +205,13 @@ export class ReplicaProcess implements ReplicaHost, ReplicaView {
   }
 
   notify({ type }: Pick<ReplicaEvent, "type">): void {
-    if (type === "replaced" || (type === "conflict" && this.context.mode !== "memory"))
+    if (type === "conflict" && this.context.mode !== "memory")
       this.context.failed(new Violation("replica", `member ${this.pid} reports "${type}"`));
   }
 
-  /**
-   * After a state in memory has lost its majority, a member may find that it has writes which the others lack. A member
-   * of the old version that was away may find the state migrated.
-   */
+  /** After a store in memory has lost its majority, a member may find that it has writes which the others lack. */
   failed(error: CsError): void {
-    const isOutdated = error.code === "CS_ERR_VERSION" && this.version === 1;
-    if (isOutdated || (error.code === "CS_ERR_EXIST" && this.context.mode === "memory")) this.kill();
+    if (error.code === "CS_ERR_EXIST" && this.context.mode === "memory") this.kill();
     else this.context.failed(new Violation("replica", `member ${this.pid}: ${error.message}`));
   }
 
@@ -200,31 +236,15 @@ export class ReplicaProcess implements ReplicaHost, ReplicaView {
   #flush(): void {
     this.replica.flush();
     this.#writer?.write();
+    while (this.#reads.length > 0 && this.#reads[0]!.round <= this.replica.servedRead)
+      this.#check(this.#reads.shift()!.done);
   }
-}
 
-function sharedMachine(mode: Mode, version: number): StateMachine<Shared, SharedWrite, number | boolean> {
-  const map = mapMachine(() => undefined);
-  const migrate = (older: Shared) => ({ ...older, version: older.version + 1 });
-  const merge = (ours: Shared, theirs: Shared) => ({
-    ...ours,
-    order: [...new Set([...ours.order, ...theirs.order])],
-  });
-  return {
-    initial: () => ({ map: map.initial(), order: [], version }),
-    apply: (state, [id, command], context) => {
-      state.order.push(id);
-      return map.apply(state.map, command, context);
-    },
-    snapshot: (state) => [state.version, state.order, ...map.snapshot!(state.map)],
-    restore: ([version, order, ...items]: Iterable<never>) => ({
-      map: map.restore!(items),
-      order: order!,
-      version: version!,
-    }),
-    serializer: JSON,
-    version,
-    ...(version > 1 ? { previous: sharedMachine(mode, version - 1), migrate } : {}),
-    ...(mode === "merge" ? { merge } : {}),
-  };
+  #check(work: () => void): void {
+    try {
+      work();
+    } catch (error) {
+      this.context.failed(error);
+    }
+  }
 }

@@ -1,10 +1,11 @@
-import { MemoryDisk, type Mode, TICK_MS, VALUES } from "@corosync/replica/internal";
+import { type Mode, SimulatedDisk, TICK_MS, VALUES } from "@corosync/replica/internal/engine";
 import { ReplicaChecker, type ReplicaWrite, valueOfWrite } from "../checkers/replica-checker.ts";
 import { Violation } from "../checkers/violation.ts";
 import type { Cluster } from "../cluster.ts";
 import type { SimulatedNode } from "../node/simulated-node.ts";
 import { SeededRandom } from "../runtime/seeded-random.ts";
-import { type ReplicaContext, ReplicaProcess } from "./replica-process.ts";
+import { RandomOperations } from "./random-operations.ts";
+import { MAP, type ReplicaContext, ReplicaProcess } from "./replica-process.ts";
 import type { Workload } from "./workload.ts";
 
 const FIRST_PID = 1_000_000;
@@ -14,11 +15,9 @@ const DRAIN_MS = 8000;
 /** The wall clocks show this when the run begins, except that of node 1, which is an hour ahead. */
 const WALL_CLOCK_MS = 1e12;
 const WRONG_CLOCK_MS = 3_600_000;
-/** A rolling upgrade to version 2 begins after this many writes. */
-const WRITES_BEFORE_UPGRADE = 150;
 
 /**
- * Starts, closes and kills processes that write and read a shared map, upgrades them one by one, restores an old
+ * Starts, closes and kills processes that write and read a shared map, restores an old
  * backup of node 1's disk now and then, and checks it all with `ReplicaChecker`.
  */
 export class ReplicaWorkload implements Workload, ReplicaContext {
@@ -32,26 +31,21 @@ export class ReplicaWorkload implements Workload, ReplicaContext {
   #nextPid = FIRST_PID;
   readonly #deaths: number;
   readonly #diskMs: number;
-  readonly #disks = new Map<number, MemoryDisk>();
-  #backup: MemoryDisk | null = null;
+  readonly #disks = new Map<number, SimulatedDisk>();
+  #backup: SimulatedDisk | null = null;
   #writes = 0;
-  #ended = false;
+  readonly #operations = new RandomOperations((random) => this.#operate(random));
 
   /**
    * @param rate operations a second
-   * @param options `deaths`: the fraction of operations that end a process; `diskMs`: as in the profile; `merges`:
-   *   whether every side may write
+   * @param options `deaths`: the fraction of operations that end a process; `diskMs`: as in the profile
    */
   constructor(
     seed: number,
     readonly rate: number,
-    {
-      deaths = 0.008,
-      diskMs = 0,
-      merges = false,
-    }: { deaths?: number; diskMs?: number; merges?: boolean } = {},
+    { deaths = 0.008, diskMs = 0 }: { deaths?: number; diskMs?: number } = {},
   ) {
-    this.mode = diskMs > 0 ? "disk" : merges ? "merge" : "memory";
+    this.mode = diskMs > 0 ? "disk" : "memory";
     this.checker = new ReplicaChecker(this.mode);
     this.#deaths = deaths;
     this.#diskMs = diskMs;
@@ -75,12 +69,12 @@ export class ReplicaWorkload implements Workload, ReplicaContext {
 
   start(cluster: Cluster): void {
     this.#cluster = cluster;
-    this.#next();
+    this.#operations.start(cluster, this.#random, this.rate);
     this.#tick();
   }
 
   end(): void {
-    this.#ended = true;
+    this.#operations.ended = true;
   }
 
   async settled(cluster: Cluster): Promise<void> {
@@ -88,26 +82,22 @@ export class ReplicaWorkload implements Workload, ReplicaContext {
     await scheduler.runUntil(scheduler.nowMs + DRAIN_MS);
     const members = this.#living();
     const first = members[0]!;
-    for (const { replica, pid, order } of members) {
+    for (const { replica, pid, order, values } of members) {
       if (replica.readOnlyReason !== null)
         throw new Violation(
           "replica",
           `member ${pid} is read-only after the cluster has settled: ${JSON.stringify(replica.readOnlyReason)}`,
         );
-      if (replica.unsettled.length > 0)
+      if (!replica.isIdle)
         throw new Violation("replica", `a call at member ${pid} still waits after the cluster has settled`);
-      for (const { value } of replica.state.map.entries.values()) this.checker.value(VALUES.parse(value));
+      for (const value of values.values()) this.checker.value(VALUES.parse(value));
       if (`${order}` !== `${first.order}`)
         throw new Violation("replica", `member ${pid} differs after the cluster has settled`);
     }
-    const values = [...first.replica.state.map.entries].map(
-      ([key, { value }]) => [key, this.checker.value(VALUES.parse(value))] as const,
+    const values = [...first.values].map(
+      ([key, value]) => [key, this.checker.value(VALUES.parse(value))] as const,
     );
-    this.checker.finish(
-      first,
-      new Map(values),
-      members.map(({ pid }) => pid),
-    );
+    this.checker.finish(first, new Map(values));
   }
 
   /** What the wall clock of a node shows. */
@@ -148,20 +138,6 @@ export class ReplicaWorkload implements Workload, ReplicaContext {
     return this.#processes;
   }
 
-  /** The version of the processes that start now. */
-  get #version(): number {
-    return this.#deaths > 0 && this.#writes > WRITES_BEFORE_UPGRADE ? 2 : 1;
-  }
-
-  #next(): void {
-    const { scheduler } = this.#cluster.context;
-    scheduler.queue.after(this.#random.exponential(1000 / this.rate), () => {
-      if (this.#ended) return;
-      this.#operate(new SeededRandom(this.#random.below(0x1_0000_0000)));
-      this.#next();
-    });
-  }
-
   #operate(random: SeededRandom): void {
     const node = this.#cluster.node(random.pick(this.#cluster.ids));
     if (!node.alive || node.paused) return;
@@ -176,7 +152,7 @@ export class ReplicaWorkload implements Workload, ReplicaContext {
       this.#startProcess(node);
     else if (random.chance(0.25)) {
       const check = this.checker.read();
-      process.propose(null, () => check(process));
+      process.read(() => check(process));
     } else this.#write(process, random);
   }
 
@@ -189,14 +165,7 @@ export class ReplicaWorkload implements Workload, ReplicaContext {
 
   #startProcess(node: SimulatedNode): void {
     const chance = new SeededRandom(this.#random.below(0x1_0000_0000));
-    const process = new ReplicaProcess(
-      node,
-      this.#nextPid++,
-      this,
-      chance,
-      this.#diskOf(node),
-      this.#version,
-    );
+    const process = new ReplicaProcess(node, this.#nextPid++, this, chance, this.#diskOf(node));
     this.#processes.push(process);
     this.checker.runs(node.nodeId, true, this.#nowMs);
     node.workloadProcesses = [...node.workloadProcesses.filter(({ gone }) => !gone), process];
@@ -205,10 +174,11 @@ export class ReplicaWorkload implements Workload, ReplicaContext {
   }
 
   /** Returns the node's disk as its previous process left it, or an older backup of it. */
-  #diskOf({ nodeId }: SimulatedNode): MemoryDisk | null {
+  #diskOf({ nodeId }: SimulatedNode): SimulatedDisk | null {
     if (this.mode !== "disk") return null;
-    let disk = this.#disks.get(nodeId) ?? new MemoryDisk();
-    disk.cut(this.#random.chance(0.5));
+    let disk = this.#disks.get(nodeId) ?? new SimulatedDisk();
+    if (this.#random.chance(0.25)) disk.killProgram();
+    else disk.cutPower((limit) => this.#random.below(limit));
     if (nodeId === 1 && this.#backup !== null && this.#random.chance(0.5)) {
       disk = this.#backup.backUp();
       this.restores++;
@@ -220,14 +190,15 @@ export class ReplicaWorkload implements Workload, ReplicaContext {
   #write(process: ReplicaProcess, random: SeededRandom): void {
     const id = ++this.#writes;
     const key = random.pick(KEYS);
-    const entry = process.replica.state.map.entries.get(key);
-    const known = entry === undefined ? null : this.checker.value(VALUES.parse(entry.value));
+    const entry = process.values.get(key);
+    const known = entry === undefined ? null : this.checker.value(VALUES.parse(entry));
     const write: ReplicaWrite = { id, key, expected: random.chance(0.5) ? known : undefined, value: id };
     this.checker.began(write, this.#nowMs);
     const { expected } = write;
-    const expect =
-      expected === undefined ? [] : [[key, expected === null ? null : textOf(expected)] as const];
-    process.propose([id, ["update", expect, [], [[key, textOf(id)]], null]], (result) =>
+    const expect: [string, number | null][] =
+      expected === undefined ? [] : [[key, expected === null ? 0 : null]];
+    const values = [...(expected == null ? [] : [expected]), id].map(textOf);
+    process.propose(id, ["update", MAP, [expect, [], [key], null, false]], values, (result) =>
       this.checker.ended(id, result, this.#nowMs, process, this.nodeIds.length),
     );
   }
@@ -239,23 +210,18 @@ export class ReplicaWorkload implements Workload, ReplicaContext {
       scheduler.settlePromises();
       const isMissing = (node: SimulatedNode) => !this.#living().some((process) => process.node === node);
       const running = this.#cluster.nodes.filter(({ alive, paused }) => alive && !paused);
-      if (this.#ended) for (const node of running.filter(isMissing)) this.#startProcess(node);
+      if (this.#operations.ended) for (const node of running.filter(isMissing)) this.#startProcess(node);
       const living = this.#living();
       const isReady = ({ replica, isClosing }: ReplicaProcess) => replica.isReady && !isClosing;
-      if (living.every(isReady) && !running.some(isMissing))
-        living.find(({ version, node }) => version < this.#version && !node.paused)?.close();
       const isSettled = living.every(
-        (process) =>
-          isReady(process) &&
-          process.replica.readOnlyReason === null &&
-          process.replica.unsettled.length === 0,
+        (process) => isReady(process) && process.replica.readOnlyReason === null && process.replica.isIdle,
       );
       // Once all nodes vote, the others are a majority without node 1, so its disk can be lost.
       if (isSettled && this.mode === "disk" && living.length === this.nodeIds.length && living.length > 2)
         if (living.every(({ replica }) => replica.members.length === living.length))
           this.#backup ??= this.#disks.get(1)!.backUp();
       for (const process of living) {
-        if (this.#ended) process.stepClock();
+        if (this.#operations.ended) process.stepClock();
         const answering = living.filter(
           ({ node }) => !node.paused && process.ringNodes.includes(node.nodeId),
         );
@@ -263,7 +229,7 @@ export class ReplicaWorkload implements Workload, ReplicaContext {
           process.majorityMs = process.monotonicMs();
         if (process.node.paused) continue;
         // Ticks make heartbeats, but at the end an idle ring has to stay quiet.
-        if (this.#ended && isSettled) process.replica.flush(true);
+        if (this.#operations.ended && isSettled) process.replica.flush(true);
         else process.tick();
         this.#check(process);
       }
@@ -275,7 +241,6 @@ export class ReplicaWorkload implements Workload, ReplicaContext {
     const { order, epoch, compared, pid, replica } = process;
     this.checker.compare(process, order === compared.order && epoch === compared.epoch ? compared.count : 0);
     process.compared = { count: order.length, order, epoch };
-    this.checker.version(pid, process.version, replica.state.version);
     if (replica.readOnlyReason === null)
       this.checker.writable(pid, process.monotonicMs() - process.majorityMs);
     // No simulated clock runs twice as fast as it should.

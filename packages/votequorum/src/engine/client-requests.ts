@@ -1,8 +1,8 @@
 import type { ByteSpan, Struct } from "@corosync/codec";
 import { tryDecode } from "@corosync/codec/internal";
 import type { RequestOutcome, ServerConnection } from "@corosync/ipc";
-import { type CsErrorName, type RequestHandler, responseHeader } from "@corosync/service";
-import { CS_OK, csErrorCode } from "@corosync/service/internal";
+import type { CsErrorName, RequestHandler } from "@corosync/service";
+import { answer, answerWith } from "@corosync/service/internal";
 import {
   DEVICE_NODE_ID,
   INFO_FLAG,
@@ -101,13 +101,9 @@ export class ClientRequests {
     const fields = tryDecode(getInfoRequest, request);
     const node =
       fields === null ? null : state.find(fields.nodeId === DEVICE_NODE_ID ? state.us.id : fields.nodeId);
-    const { size } = getInfoResponse;
-    const response = server.respond(size).subarray();
-    response.fill(0);
-    if (node !== null) getInfoResponse.encodeInto(nodeInformation(state, node), response);
-    const error =
-      node !== null ? CS_OK : csErrorCode(fields === null ? "CS_ERR_INVALID_PARAM" : "CS_ERR_NOT_EXIST");
-    responseHeader.encodeInto({ id: RESPONSE_ID.getInfo, size, error }, response);
+    const error = fields === null ? "CS_ERR_INVALID_PARAM" : "CS_ERR_NOT_EXIST";
+    if (node === null) answer(server, RESPONSE_ID.getInfo, error, getInfoResponse.size);
+    else answerWith(server, RESPONSE_ID.getInfo, getInfoResponse, nodeInformation(state, node));
   }
 
   /** Refuses expected votes that are fewer than the votes present, or that would end quorum. */
@@ -156,10 +152,7 @@ export class ClientRequests {
 
 /** Answers with a status alone. */
 export function respondStatus(server: ServerConnection, error: CsErrorName | null): void {
-  const { size } = responseHeader;
-  const number = error === null ? CS_OK : csErrorCode(error);
-  const header = { id: RESPONSE_ID.status, size, error: number };
-  responseHeader.encodeInto(header, server.respond(size).subarray());
+  answer(server, RESPONSE_ID.status, error);
 }
 
 /** The answer of `getinfo` about a node (spec services-quorum-cmap-cfg 3.11). */

@@ -1,6 +1,5 @@
 import type { ServerConnection } from "@corosync/ipc";
-import { responseHeader } from "@corosync/service";
-import { CS_OK } from "@corosync/service/internal";
+import { reserveEvent } from "@corosync/service/internal";
 import {
   EXPECTED_VOTES_EVENT_BYTES,
   nodeListEventLength,
@@ -55,14 +54,14 @@ export class Notifications {
 
   notifyExpectedVotes(): void {
     for (const { server, context } of this.#trackers) {
-      const event = reserve(server, EVENT_ID.expectedVotes, EXPECTED_VOTES_EVENT_BYTES);
+      const event = reserveEvent(server, EVENT_ID.expectedVotes, EXPECTED_VOTES_EVENT_BYTES);
       writeExpectedVotesEvent(event, context, this.state.us.expectedVotes);
     }
   }
 
   sendNodeList({ server, context }: Tracker): void {
     const event = { ringId: this.state.ringId, nodeIds: this.state.members };
-    writeNodeListEvent(reserve(server, EVENT_ID.nodeList, nodeListEventLength(event)), context, event);
+    writeNodeListEvent(reserveEvent(server, EVENT_ID.nodeList, nodeListEventLength(event)), context, event);
   }
 
   sendQuorum({ server, context }: Tracker): void {
@@ -70,12 +69,6 @@ export class Notifications {
     const nodes = Array.from(known, ({ id, state }) => ({ nodeId: id, state: state as number }));
     if (us.has(NODE_FLAG.deviceRegistered)) nodes.push({ nodeId: DEVICE_NODE_ID, state: device.state });
     const event = { quorate, nodes };
-    writeQuorumEvent(reserve(server, EVENT_ID.quorum, quorumEventLength(event)), context, event);
+    writeQuorumEvent(reserveEvent(server, EVENT_ID.quorum, quorumEventLength(event)), context, event);
   }
-}
-
-function reserve(server: ServerConnection, id: number, size: number): Uint8Array {
-  const event = server.event(size).subarray();
-  responseHeader.encodeInto({ id, size, error: CS_OK }, event);
-  return event;
 }

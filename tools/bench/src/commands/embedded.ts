@@ -1,8 +1,9 @@
-import { execFile, spawn } from "node:child_process";
+import { execFile } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
+import { LabProcess } from "@corosync/lab";
 import { benchCommand } from "../bench-command.ts";
 import { formatTable, type Sample, sampleCells } from "../sample-table.ts";
 
@@ -11,11 +12,11 @@ const BENCH = join(import.meta.dirname, "../../dist/embedded/embedded-bench.js")
 async function measure(): Promise<Sample[]> {
   const folder = mkdtempSync(join(tmpdir(), "bench-embedded-"));
   const args = (node: string) => [BENCH, node, mkdtempSync(join(folder, node))];
-  const peer = spawn(process.execPath, args("2"), { stdio: "ignore" });
+  const peer = new LabProcess([process.execPath, ...args("2")], { stdio: "ignore" });
   try {
     return JSON.parse((await promisify(execFile)(process.execPath, args("1"))).stdout);
   } finally {
-    peer.kill("SIGKILL");
+    await peer.kill();
     rmSync(folder, { recursive: true });
   }
 }

@@ -51,9 +51,18 @@ async function startStores(lab: Lab, storage: boolean): Promise<Map<string, Stor
     writers: await Promise.all(hosts.map((host) => startWriter(host, ...argumentsOf(host)))),
     servers,
   });
-  const addresses = hosts.map(({ address }) => address);
+  // The daemons have the usual port.
+  const peers = hosts.map(({ address }) => `${address}:5415`);
   const stores = new Map([["map", await startMap(daemons, () => ["map"])]]);
-  stores.set("embedded", await startMap([], ({ number }) => ["embedded", `${number}`, ...addresses]));
+  stores.set(
+    "embedded",
+    await startMap([], ({ number, directory }) => [
+      "embedded",
+      join(directory, "instance"),
+      peers[number - 1]!,
+      ...peers,
+    ]),
+  );
   if (storage)
     stores.set("on disk", await startMap(daemons, ({ directory }) => ["map", join(directory, "map")]));
   if (isInstalled("etcd")) stores.set("etcd", await startEtcd(lab));
@@ -79,7 +88,12 @@ async function measureRound(
   for (const count of CALLERS)
     await measureRow(`writes a second, ${count} on each node`, ({ writers }) => total(writers, "set", count));
   const one = ({ writers }: Store) => [writers[node - 1]!];
-  await measureRow("writes a second, 1 on one node", (store) => total(one(store), "set", 1));
+  for (const count of CALLERS)
+    await measureRow(`writes a second, ${count} on one node`, (store) => total(one(store), "set", count));
+  const medianMs = async (store: Store, call: string) =>
+    (await measure(one(store)[0]!, call, 50, seconds)).medianMs;
+  await measureRow("median ms of a write, at 50 a second", (store) => medianMs(store, "steady"));
+  await measureRow("median ms of a read, at 50 a second", (store) => medianMs(store, "steady-read"), "NATS");
   // A read of NATS may be answered by a replica that is behind.
   for (const count of CALLERS)
     await measureRow(

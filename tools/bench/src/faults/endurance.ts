@@ -1,7 +1,6 @@
-import { spawn } from "node:child_process";
 import { availableParallelism, setPriority } from "node:os";
 import { setTimeout as pause } from "node:timers/promises";
-import { type ConfigOptions, createLab, watchStall } from "@corosync/lab";
+import { type ConfigOptions, createLab, LabProcess, watchStall } from "@corosync/lab";
 import { FAULT_MS, runScenario } from "@corosync/simulator";
 import { USUAL_FAILURE_TIMEOUT_MS } from "@corosync/totem/internal";
 
@@ -31,12 +30,12 @@ export async function runBesideBusyPrograms(
   const formed = () => nodes.reduce((sum, { ring }) => sum + ring.formedCount, 0);
   const before = formed();
   const end = await watchStall([lab.host(1)], 50);
-  const spin = () => spawn("sh", ["-c", "while :; do :; done"], { stdio: "ignore" });
+  const spin = () => new LabProcess(["sh", "-c", "while :; do :; done"], { stdio: "ignore" });
   const spinning = Array.from({ length: 2 * availableParallelism() }, spin);
   try {
     await pause(BUSY_MINUTES * 60_000);
   } finally {
-    for (const program of spinning) program.kill();
+    for (const program of spinning) program.signal("SIGTERM");
   }
   return { rings: formed() - before, stallMs: (await end()).stallMs };
 }

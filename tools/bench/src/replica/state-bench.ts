@@ -30,7 +30,10 @@ const [role, megabytes = "0", host = ""] = process.argv.slice(2);
 const valueCount = (Number(megabytes) * 1e6) / VALUE_BYTES;
 
 async function openMap(): Promise<ReplicatedMap<string>> {
-  return await replicatedMap<string>(await connect(), "large", { nodes: [1, 3] });
+  return await replicatedMap<string>(await connect(), "large", {
+    nodes: [1, 3],
+    maxStoreBytes: 1.5 * 2 ** 30,
+  });
 }
 
 async function fill(): Promise<void> {

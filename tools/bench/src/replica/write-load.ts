@@ -42,9 +42,10 @@ export async function measureCalls(
   };
 }
 
-/** Writes at a steady rate. */
-export async function writeSteadily(
+/** Calls at a steady rate. */
+export async function callSteadily(
   store: SharedStore,
+  call: "set" | "read",
   perSecond: number,
   seconds: number,
 ): Promise<CallRate> {
@@ -56,7 +57,7 @@ export async function writeSteadily(
   for (let i = 0; i < count; i++) {
     await pause(startMs + ((i + phase) * 1000) / perSecond - performance.now());
     const beganMs = performance.now();
-    await store.set(KEYS[i % KEYS.length]!, VALUE);
+    await store[call]!(KEYS[i % KEYS.length]!, VALUE);
     tookMs.push(performance.now() - beganMs);
   }
   return { perSecond: count / seconds, medianMs: median(tookMs) };

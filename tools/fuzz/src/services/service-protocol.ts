@@ -210,7 +210,7 @@ function lockServiceProtocol(): ServiceProtocol {
       bare(REQUEST.renew),
     ],
     messages: Object.values(MESSAGE).map(() => decode),
-    readEvent: eventReader({ [EVENT.granted]: decode, [EVENT.lost]: decode, [EVENT.renewed]: decode }),
+    readEvent: eventReader(Object.fromEntries(Object.values(EVENT).map((id) => [id, decode]))),
   };
 }
 

@@ -3,12 +3,12 @@ import { requestHeader } from "@corosync/service";
 import { TestNode } from "@corosync/service/testing";
 import type { SeededRandom } from "@corosync/simulator/seeded-random";
 import type { Member } from "@corosync/totem";
-import { embedded } from "../internals.ts";
+import { embedded, StoreState } from "../internals.ts";
 import { decodeSteps, encodeSteps, mutateSteps, packetStep, StepKind, step } from "../steps.ts";
 import { check, type Target } from "../target.ts";
 
-const { byAge, parsePeer, readJson, PeerDiscovery, PeerService, Problems } = embedded;
-type Saved = ConstructorParameters<typeof PeerService>[0]["store"]["saved"];
+const { parsePeer, readJson, PeerDiscovery, PeerService, Problems } = embedded;
+type Store = ConstructorParameters<typeof PeerService>[0]["store"];
 
 /** The node under test is the first. */
 const NAMES: PeerOptions["peers"] = ["10.0.0.1:5405", "10.0.0.2:5405", "[fd00::3]:5405", "web-4.web:5406"];
@@ -16,15 +16,18 @@ const PEERS = NAMES.map((name) => parsePeer(name, "peers"));
 const SELF = PEERS[0]!;
 const THREE = NAMES.slice(0, 3);
 const LONGEST = Array.from({ length: embedded.PEERS_MAX }, (_, at) => `${"w".repeat(100)}-${10 + at}:5405`);
-const VOTERS = { founders: THREE, version: 1, current: THREE, previous: null, ring: 0 };
+const IDS = PEERS.map(({ nodeId }) => nodeId);
+const TERM = { epoch: 1, number: 1, current: IDS.slice(0, 3), previous: [] };
+/** It stays empty, because nothing is committed. */
+const STATE = new StoreState(1);
 const RING = 8;
 const PACKET_BYTES = 1200;
 
 /** What a mutation puts in place of a part of a message. */
 const VALUES: readonly unknown[] = [
-  ...[null, true, -1, 0, 0.5, 2, RING, 2 ** 32, 1e300, "", "never", "all", "majority", "0.0.0.0:1", [], {}],
+  ...[null, true, -1, 0, 0.5, 2, RING, 2 ** 32, 1e300, "", "0.0.0.0:1", [], {}],
   ...[...NAMES, NAMES, NAMES.slice(0, 1), NAMES.slice(1), NAMES.toReversed(), THREE, LONGEST],
-  ...[VOTERS, { ...VOTERS, version: 2, current: NAMES, previous: THREE, ring: 4 }],
+  ...[IDS, IDS.slice(1), TERM, { ...TERM, number: 2, current: IDS, previous: TERM.current }],
 ];
 
 const json = (value: unknown) => new TextEncoder().encode(JSON.stringify(value));
@@ -69,7 +72,7 @@ const announcementTarget: Target = {
   seeds: [encodeSteps(0, [announcement(1, NAMES), announcement(3, NAMES), announcement(2, LONGEST)])],
   mutate,
   run: (input) => {
-    const discovery = new PeerDiscovery(SELF, SELF.host, NAMES.slice(0, 2), new Problems(() => undefined));
+    const discovery = new PeerDiscovery(SELF, SELF.host, new Problems(() => undefined));
     let hear: (nodeId: number, payload: Uint8Array, address: string) => void = () => undefined;
     const channel = {
       payloadBytes: PACKET_BYTES,
@@ -79,7 +82,11 @@ const announcementTarget: Target = {
       send: (_to: unknown, _kind: string, { length }: Uint8Array) =>
         check(length <= PACKET_BYTES, `sends ${length} bytes`),
     };
-    const ring = { members: discovery.initialMembers(), totem: { members: [SELF.nodeId] }, channel };
+    const ring = {
+      members: discovery.initialMembers(NAMES.slice(0, 2)),
+      totem: { members: [SELF.nodeId] },
+      channel,
+    };
     const setMemberList = (members: readonly Member[]) => {
       ring.members = members;
       // A campaign never yields, so the callbacks of a settled promise would pile up in memory.
@@ -105,8 +112,8 @@ const announcementTarget: Target = {
 };
 
 const status = (from: number, fields: object) => {
-  const usual = { name: NAMES[from], wanted: THREE, request: null, voters: null, founding: "all" };
-  return packetStep(json({ ring: RING, status: { ...usual, ...fields } }), from - 1);
+  const usual = { ring: RING, name: NAMES[from], option: THREE, term: null };
+  return packetStep(json({ ...usual, ...fields }), from - 1);
 };
 
 /** A ring of all four nodes, in which the others report these fields. */
@@ -122,40 +129,39 @@ const wholeRing = (fields: object) => [
  */
 const statusTarget: Target = {
   name: "peer-status",
-  covers: ["peer-service", "peer-status", "peer-problems", "publish-node-list", "voters"].map(
+  covers: ["peer-service", "peer-status", "peer-problems", "publish-node-list"].map(
     (file) => `packages/embedded/dist/${file}.js`,
   ),
   seeds: [
     encodeSteps(0, [...wholeRing({}), step(StepKind.send, 0b1111), ...wholeRing({})]),
-    encodeSteps(1, [...wholeRing({ voters: VOTERS, wanted: NAMES }), step(StepKind.time, 255)]),
+    encodeSteps(1, [...wholeRing({ term: TERM, option: NAMES }), step(StepKind.time, 255)]),
     encodeSteps(1, [
       step(StepKind.events, 0b11),
-      status(1, { request: NAMES }),
+      status(1, { term: { ...TERM, epoch: 2 } }),
       step(StepKind.acknowledge, 0),
     ]),
   ],
   mutate,
   run: (input) => {
-    const saved: Saved = { option: THREE, wanted: THREE, voters: (input[0] ?? 0) % 2 === 0 ? null : VOTERS };
+    const voters = { current: TERM.current.map((nodeId) => [nodeId, `${nodeId}`]), previous: null };
+    const lastTerm = (input[0] ?? 0) % 2 === 0 ? null : { epoch: 1, term: 1, voters };
+    const replica = { lastTerm, isOpen: lastTerm !== null, members: [] };
+    const ignore = () => undefined;
+    STATE.observers.clear();
     const store = {
-      saved,
-      save: (change: Partial<Saved>) => {
-        const before = store.saved.voters;
-        store.saved = { ...store.saved, ...change };
-        const { wanted, voters } = store.saved;
-        check(
-          isValid(embedded.NAMES, wanted) && (voters === null || isValid(embedded.VOTERS, voters)),
-          "stores what it could not read",
-        );
-        check(before === null || (voters !== null && byAge(voters, before) >= 0), "stores older voters");
-      },
-    };
+      state: STATE,
+      replica,
+      listeners: new Set(),
+      setNodeList: ignore,
+      propose: ignore,
+    } as unknown as Store;
     const node = new TestNode(SELF.nodeId);
     const problems = new Problems(() => undefined);
     problems.publishIn(node.map);
     const service = node.start(
       new PeerService({
         self: SELF.name,
+        option: THREE,
         problems,
         store,
         discovery: {
@@ -167,15 +173,11 @@ const statusTarget: Target = {
             ),
         },
         requestRing: () => undefined,
-        fail: (error) => {
-          throw error;
-        },
       }),
     );
     const peersIn = (mask: number) => PEERS.filter((_, at) => ((mask | 1) >> at) % 2 === 1);
     let members = peersIn(0);
     for (const { kind, flags, value, packet } of decodeSteps(input)) {
-      const before = store.saved.voters;
       if (kind === StepKind.packet) {
         const message = Buffer.concat([new Uint8Array(requestHeader.size), packet]);
         node.receive(PEERS[1 + (flags % 3)]!.nodeId, 0, message);
@@ -198,13 +200,8 @@ const statusTarget: Target = {
         node.synchronizing = false;
         service.synchronized();
       }
-      // A member is trusted in the voters that it reports, so only those that this ring has decided on are checked.
-      if (!service.isQuorate || kind === StepKind.time || store.saved.voters === before) continue;
-      const { current, previous } = store.saved.voters!;
-      for (const names of [current, previous ?? current]) {
-        const present = members.filter(({ name }) => names.includes(name));
-        check(2 * present.length > names.length, "is quorate without a majority");
-      }
+      // A member is trusted in the voters that it reports, so only a ring without others is checked.
+      if (members.length === 1) check(!service.isQuorate, "is quorate without a majority");
     }
   },
 };

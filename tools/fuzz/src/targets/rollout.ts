@@ -166,6 +166,7 @@ export const rolloutTarget: Target = {
     encodeSteps(0, change(file.text, THEIRS)),
     encodeSteps(0, change(file.text, OURS)),
     encodeSteps(0, catchUp(file)),
+    encodeSteps(0, catchUp(file).slice(0, 2)),
     encodeSteps(0, [
       ...change(file.text, THEIRS).slice(0, 2),
       json({ type: "abort", id: THEIRS, result: "rolled-back", reason: { code: "lost", nodeIds: [3] } }),

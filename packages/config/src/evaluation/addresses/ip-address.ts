@@ -48,6 +48,11 @@ export function isIpv4Loopback(address: IpAddress): boolean {
   return address.family === "ipv4" && address.bytes[0] === 127;
 }
 
+/** Whether an address, written as the system writes it, is a loopback address of either family. */
+export function isLoopback(address: string | null): boolean {
+  return address?.startsWith("127.") || address === "::1";
+}
+
 function ipv6Bytes(text: string): Uint8Array {
   const [head, tail = []] = shortened(text)
     .split("::")

@@ -1,6 +1,5 @@
-import { spawn } from "node:child_process";
-import { once } from "node:events";
 import { closeSync, existsSync, mkdirSync, openSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { LabProcess } from "@corosync/lab-process";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { ProtocolError } from "../../protocol/frame.ts";
 import type { RingBufferPaths } from "../../protocol/handshake.ts";
@@ -66,13 +65,12 @@ it("removes the files of a dead daemon, even while it is a zombie", async () => 
   expect(existsSync(header)).toBe(true);
 
   // `sleep` never reaps the child that the shell started, so the child stays a zombie.
-  const parent = spawn("sh", ["-c", "true & echo $!; exec sleep 60"]);
-  const [dead] = await once(parent.stdout, "data");
-  const folder = `/dev/shm/qb-${Number(dead)}-1-2-test`;
+  await using parent = new LabProcess(["sh", "-c", "true & echo $!; exec sleep 60"]);
+  const dead = await parent.waitForLog(/^\d+$/);
+  const folder = `/dev/shm/qb-${dead}-1-2-test`;
   mkdirSync(folder);
   await vi.waitUntil(() => {
     removeLeftovers(ringsIn(folder));
     return !existsSync(folder);
   });
-  parent.kill();
 });

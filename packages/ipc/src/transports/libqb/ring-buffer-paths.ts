@@ -10,6 +10,7 @@ import {
   unlinkSync,
 } from "node:fs";
 import { basename, dirname } from "node:path";
+import { processExists } from "../../processes.ts";
 import { ProtocolError } from "../../protocol/frame.ts";
 import type { RingBufferPaths } from "../../protocol/handshake.ts";
 
@@ -65,17 +66,7 @@ function isRunning(pid: number): boolean {
     const fields = readFileSync(`/proc/${pid}/stat`, "latin1").split(") ").at(-1)!.split(" ");
     return fields[0] !== "Z" && (Number(fields[6]) & EXITING) === 0;
   } catch {
-    return exists(pid);
-  }
-}
-
-/** Whether a process exists. This works even when /proc hides the processes of other users. */
-function exists(pid: number): boolean {
-  try {
-    process.kill(pid, 0);
-    return true;
-  } catch (error) {
-    return (error as NodeJS.ErrnoException).code !== "ESRCH";
+    return processExists(pid);
   }
 }
 

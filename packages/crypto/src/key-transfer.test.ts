@@ -1,0 +1,24 @@
+import { expect, it } from "vitest";
+import { generateAuthkey } from "./authkey.ts";
+import { encryptAuthkey, KeyRecipient } from "./key-transfer.ts";
+import { fillSystemRandom } from "./system-random.ts";
+
+const key = generateAuthkey(256, fillSystemRandom);
+const bytes = key.withBytes((content) => Buffer.from(content));
+
+it("encrypts a key so that only its recipient can read it", () => {
+  const recipient = new KeyRecipient();
+  const encrypted = encryptAuthkey(key, recipient.publicKey);
+  expect(Buffer.from(encrypted, "base64url").includes(bytes.subarray(0, 8))).toBe(false);
+  expect(recipient.decrypt(encrypted).withBytes((content) => bytes.equals(content))).toBe(true);
+  expect(() => new KeyRecipient().decrypt(encrypted)).toThrow("the new key cannot be decrypted");
+});
+
+it("refuses a key that was altered or cut", () => {
+  const recipient = new KeyRecipient();
+  const encrypted = Buffer.from(encryptAuthkey(key, recipient.publicKey), "base64url");
+  for (const at of [0, 20, 60, encrypted.length - 1]) {
+    for (const bad of [encrypted.with(at, encrypted[at]! ^ 1), encrypted.subarray(0, at)])
+      expect(() => recipient.decrypt(Buffer.from(bad).toString("base64url"))).toThrow("cannot be decrypted");
+  }
+});

@@ -1,0 +1,116 @@
+import { setTimeout as delay } from "node:timers/promises";
+import {
+  type Cluster,
+  type ConnectOptions,
+  connect,
+  type Health,
+  type MetricsRegistry,
+  registerMetrics,
+} from "@corosync/client";
+import { CsError } from "@corosync/ipc";
+import { STORE_HOST, type StoreHost, storesOf } from "@corosync/replica/internal";
+import { PROBLEM_PREFIX } from "./problems.ts";
+
+/** The cluster, as seen by a node inside this program. `openCluster` returns it. */
+export interface EmbeddedCluster extends Cluster {
+  /** The absolute path of the option `stateDirectory`; undefined if the node was opened without that option. */
+  readonly stateDirectory: string | undefined;
+  /**
+   * Changes the list of all instances; one call on any instance that stays is enough. Resolves when the instances that
+   * it lacks may be stopped, which needs a majority of both lists to be running. It outlasts restarts until the option `peers` changes.
+   * @param options `signal` ends the wait, but not the change
+   * @throws TypeError or RangeError as for the option `peers`; CsError CS_ERR_INTERRUPT when another call replaces the
+   *   list first, CS_ERR_NOT_SUPPORTED when the node was opened without `peers`, CS_ERR_LIBRARY when it has stopped; the
+   *   signal's reason
+   */
+  setPeers(peers: readonly string[], options?: { readonly signal?: AbortSignal }): Promise<void>;
+  /**
+   * Adds the metrics of `corosync-exporter` to a prom-client registry. Returns a function that removes them.
+   * @throws the registry's error if it has these metrics already
+   */
+  registerMetrics(registry: MetricsRegistry): () => void;
+}
+
+/** What a node adds to its client. */
+interface NodeParts {
+  /** Ends the node, when the cluster is closed or cannot be reached. */
+  end(): Promise<unknown>;
+  readonly stateDirectory?: string | undefined;
+  readonly setPeers?: EmbeddedCluster["setPeers"];
+  readonly storeHost?: StoreHost;
+}
+
+/** How much longer than the check the reading of the problems may take. */
+const GRACE_MS = 100;
+const STORE_GAUGES = [
+  ["corosync_store_bytes", "bytes", "Memory that the entries of a store take"],
+  [
+    "corosync_store_permanent_bytes",
+    "permanentBytes",
+    "The same without caches; writes are refused at the limit",
+  ],
+  ["corosync_store_limit_bytes", "limitBytes", "The limit of a store"],
+  [
+    "corosync_store_disk_full",
+    "isDiskFull",
+    "Whether this instance's disk has no room for the store to grow",
+  ],
+] as const;
+
+/** Connects to the program's own node. */
+export async function connectNode(options: ConnectOptions, node: NodeParts): Promise<EmbeddedCluster> {
+  const client = await connect(options).catch(async (error) => {
+    await node.end();
+    throw error;
+  });
+  const close = async () => {
+    await client.close();
+    await node.end();
+  };
+  const gauges = STORE_GAUGES.map(([name, field, help]) => ({
+    name,
+    help,
+    samples: () =>
+      [...storesOf(cluster)].flatMap(([store, { status, error }]) =>
+        status && !error ? { labels: { store }, value: Number(status.usage[field]) } : [],
+      ),
+  }));
+  const cluster: EmbeddedCluster = {
+    ...client,
+    get connected() {
+      return client.connected;
+    },
+    stateDirectory: node.stateDirectory,
+    setPeers: node.setPeers ?? withoutPeers,
+    health: (health) => withProblems(client, client.health(health)),
+    registerMetrics: (registry) => registerMetrics(client, registry, gauges),
+    close,
+    [Symbol.asyncDispose]: close,
+    ...(node.storeHost && { [STORE_HOST]: node.storeHost }),
+  };
+  return cluster;
+}
+
+async function withoutPeers(): Promise<never> {
+  const advice = "Open the cluster with the options self and peers.";
+  throw new CsError("CS_ERR_NOT_SUPPORTED", "setPeers", { advice });
+}
+
+/**
+ * Adds the mistakes that the node has noticed, such as a wrong secret, to the reasons why it is not ready. They are read
+ * during the check, so that they hardly delay its answer.
+ */
+async function withProblems({ cmap }: Cluster, checking: Promise<Health>): Promise<Health> {
+  const checked = new AbortController();
+  const problems: string[] = [];
+  const read = async () => {
+    for await (const [, { value }] of cmap.entries(PROBLEM_PREFIX, { signal: checked.signal }))
+      problems.push(`${value}`);
+  };
+  // If the node cannot answer, the check says so.
+  const reading = read().catch(() => undefined);
+  const health = await checking;
+  if (!health.ready) await Promise.race([reading, delay(GRACE_MS, undefined, { ref: false })]);
+  checked.abort();
+  return health.ready ? health : { ...health, reasons: [...health.reasons, ...problems] };
+}

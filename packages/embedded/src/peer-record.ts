@@ -1,0 +1,72 @@
+import type { CommandHead, StoreState } from "@corosync/replica/internal/engine";
+import * as v from "valibot";
+import { NAMES, type Names, readJson } from "./peer-status.ts";
+
+/** The namespace of the store that no program can open. */
+const NAMESPACE = "";
+const PEERS_KEY = "peers";
+/** The list of the last `setPeers`, and its caller's option `peers`. */
+const PEERS = v.object({ names: NAMES, replaces: NAMES });
+/** The option `peers` of an instance, and the revision of the list that this option has overridden. */
+const OPTION = v.object({ names: NAMES, overrides: v.number() });
+
+/**
+ * The lists that the store holds. An instance wants the list of the last `setPeers`, unless its own option has changed
+ * since. The store's voters follow when a majority of them wants the same list.
+ */
+export class PeerRecord {
+  constructor(readonly state: StoreState) {}
+
+  /** The list of the last `setPeers`. */
+  get requested(): Names | null {
+    return this.#read(PEERS_KEY, PEERS)?.names ?? null;
+  }
+
+  /** Every name that any list in the store has. */
+  get names(): Names {
+    const { table } = this.state;
+    const keys = Array.from(table.slotsOf(table.find(0, NAMESPACE)), (slot) => table.key(slot));
+    return keys.flatMap((key) => this.#read(key, v.object({ names: NAMES }))?.names ?? []);
+  }
+
+  wantedBy(name: string, option: Names): Names {
+    const peers = this.#read(PEERS_KEY, PEERS);
+    const { overrides } = this.#recordOf(name, option);
+    return peers === null || peers.revision === overrides ? option : peers.names;
+  }
+
+  /** Returns the command that records an instance's option, or null if the store has it already. */
+  recording(name: string, option: Names): string[] | null {
+    const { isStored, overrides } = this.#recordOf(name, option);
+    return isStored ? null : command(`option ${name}`, { names: option, overrides });
+  }
+
+  /** Returns the command of a `setPeers`. */
+  requesting(names: Names, option: Names): string[] {
+    return command(PEERS_KEY, { names, replaces: option });
+  }
+
+  #recordOf(name: string, option: Names): { readonly isStored: boolean; readonly overrides: number } {
+    const record = this.#read(`option ${name}`, OPTION);
+    if (record !== null && `${record.names}` === `${option}`)
+      return { isStored: true, overrides: record.overrides };
+    const peers = this.#read(PEERS_KEY, PEERS);
+    // An instance of the first list may be slower than a call that replaces it. Its option has not changed.
+    const isReplaced = record === null && `${peers?.replaces}` === `${option}`;
+    return { isStored: false, overrides: isReplaced ? 0 : (peers?.revision ?? 0) };
+  }
+
+  /** This is the thread that writes the table, so it reads without the lock. */
+  #read<Value>(key: string, schema: v.GenericSchema<unknown, Value>): (Value & { revision: number }) | null {
+    const { table } = this.state;
+    const slot = table.find(table.find(0, NAMESPACE) || -1, key);
+    const value = slot === 0 ? null : readJson(schema, table.value(slot));
+    return value && { ...value, revision: table.revision(slot) };
+  }
+}
+
+/** The list must be able to change while the store is full. */
+function command(key: string, value: unknown): string[] {
+  const head: CommandHead = ["update", NAMESPACE, [[], [], [key], null, true]];
+  return [JSON.stringify(head), JSON.stringify(value)];
+}

@@ -1,0 +1,49 @@
+import { OpenFailure, type PacketEnvelope } from "@corosync/crypto";
+import { describe, expect, it } from "vitest";
+import { checkSecrets, secretEnvelope } from "./secret.ts";
+
+const [NEW, OLD, OTHER] = ["n", "o", "x"].map((letter) => letter.repeat(32)) as [string, string, string];
+
+/** Sends a packet, and returns the result of opening it. */
+function send(from: PacketEnvelope, to: PacketEnvelope): number {
+  const sealed = new Uint8Array(from.sealedLength(5));
+  from.seal(new Uint8Array(5), 0, 5, sealed, 0);
+  return to.open(sealed, 0, sealed.length, new Uint8Array(100), 0);
+}
+
+describe("a list of secrets", () => {
+  it.each([
+    ["in two rounds", [[NEW, OLD], [NEW]]],
+    ["in the three rounds that cookies need", [[OLD, NEW], [NEW, OLD], [NEW]]],
+    ["and takes the change back", [[NEW, OLD], [OLD]]],
+  ])("changes the secret %s, while all instances hear each other", (_, rounds) => {
+    const instances = [0, 1, 2].map(() => secretEnvelope([OLD]));
+    const exchange = () => instances.flatMap((from) => instances.map((to) => send(from, to)));
+    for (const secrets of rounds) {
+      for (const restarted of instances.keys()) {
+        instances[restarted] = secretEnvelope(secrets);
+        // The ring repeats its first packets.
+        exchange();
+        expect(new Set(exchange())).toEqual(new Set([5]));
+      }
+    }
+  });
+
+  it("does not return to the old secret, and refuses one that it lacks", () => {
+    const both = secretEnvelope([NEW, OLD]);
+    expect([NEW, OLD, OTHER].map((secret) => send(secretEnvelope([secret]), both))).toEqual([
+      5,
+      5,
+      OpenFailure.InvalidDigest,
+    ]);
+    expect(send(both, secretEnvelope([OLD]))).toBe(OpenFailure.InvalidDigest);
+  });
+
+  it("is checked entry by entry", () => {
+    expect(checkSecrets([`${NEW}\n`, OLD], false)).toEqual([NEW, OLD]);
+    expect(() => checkSecrets([NEW, "short"], false)).toThrow("secret[1]: has 5 characters");
+    expect(() => checkSecrets([undefined, OLD], false)).toThrow("secret[0]: must be a string");
+    expect(() => checkSecrets([], false)).toThrow("secret: is missing");
+    expect(() => checkSecrets([NEW], true)).toThrow("cannot be combined");
+  });
+});

@@ -1,0 +1,64 @@
+import { execFile } from "node:child_process";
+import { randomInt } from "node:crypto";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { replicatedMap } from "@corosync/replica";
+import { expect, it, onTestFinished, vi } from "vitest";
+import { type EmbeddedCluster, openCluster } from "../src/index.ts";
+
+const ROOT = join(import.meta.dirname, "../../..");
+const PAGE = readFileSync(join(ROOT, "docs/operations.md"), "utf8");
+
+it("does what each command on the page about operations says", { timeout: 120_000 }, async () => {
+  vi.spyOn(process, "emitWarning").mockReturnValue();
+  const cwd = mkdtempSync(join(tmpdir(), "operations-"));
+  const prefix = `127.${randomInt(1, 255)}.${randomInt(255)}`;
+  const peers = [1, 2].map((at) => `${prefix}.${at}:${randomInt(10_000, 30_000)}`);
+  const clusters: EmbeddedCluster[] = [];
+  const stop = () => Promise.all(clusters.splice(0).map((cluster) => cluster.close()));
+  onTestFinished(async () => {
+    await stop();
+    vi.restoreAllMocks();
+    rmSync(cwd, { recursive: true });
+  });
+  const emptyDirectories = () => {
+    for (const at of peers.keys()) rmSync(join(cwd, `state${at}`), { recursive: true, force: true });
+    for (const at of peers.keys()) mkdirSync(join(cwd, `state${at}`));
+  };
+  const start = async () => {
+    for (const [at, self] of peers.entries()) {
+      const directories = { stateDirectory: join(cwd, `state${at}`), socketDirectory: join(cwd, `run${at}`) };
+      clusters.push(await openCluster({ self, peers, insecure: true, ...directories }));
+    }
+  };
+  const blocks = new Map(
+    [...PAGE.matchAll(/```sh (\w+)\n(.*?)```/gs)].map(([, name, text]) => [name, text!]),
+  );
+  const run = async (name: string) => {
+    const script = blocks
+      .get(name)!
+      .replaceAll("/run/web", join(cwd, "run0"))
+      .replaceAll("/var/lib/web", "state0")
+      .replaceAll("npx corosync-map", `${process.execPath} ${ROOT}/packages/replica/bin/corosync-map.js`);
+    blocks.delete(name);
+    return (await promisify(execFile)("/bin/sh", ["-ec", script], { cwd })).stdout;
+  };
+
+  emptyDirectories();
+  await start();
+  const orders = await replicatedMap(clusters[1]!, "orders");
+  expect(await run("look")).toBe("paid\n42\t'paid'\n");
+  await run("dump");
+  expect(await orders.read("42")).toBe("paid");
+  await run("backup");
+  await orders.set("43", "after the backup");
+  await stop();
+  emptyDirectories();
+  await run("restore");
+  await start();
+  expect(await run("recover")).toBe("42\t'paid'\n");
+  await (await replicatedMap(clusters[1]!, "orders")).set("43", "again");
+  expect([...blocks.keys()]).toEqual([]);
+});

@@ -1,0 +1,30 @@
+import { existsSync } from "node:fs";
+import { dirname, extname, join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { type Transferable, Worker } from "node:worker_threads";
+
+/** The module that a package runs in a thread, and exports as `thread`. */
+export interface ThreadModule {
+  readonly packageName: string;
+  /** Its file in the installed package; "" in a CommonJS bundle, where `import.meta` is empty. */
+  readonly installed: URL | "";
+  /** Bundlers do not follow `new Worker`, so a bundle needs the module as a second file of this name beside it. */
+  readonly bundledName: string;
+}
+
+/** @throws Error when the program was bundled without the thread's module */
+export function startThread(
+  thread: ThreadModule,
+  workerData: unknown,
+  transferList: Transferable[] = [],
+): Worker {
+  const { packageName, installed, bundledName } = thread;
+  const own = import.meta.url ? fileURLToPath(import.meta.url) : __filename;
+  const bundled = join(dirname(own), `${bundledName}${extname(own) || ".js"}`);
+  const file = [bundled, installed].find((each) => each && existsSync(each));
+  // By default a worker inherits the program's flags and NODE_OPTIONS, and so runs its loaders and agents again.
+  if (file) return new Worker(file, { workerData, transferList, execArgv: [], env: {} });
+  throw new Error(
+    `This program is bundled, and the module of the thread of ${packageName} is missing: ${bundled}. Bundle it as a second entry point, as in "esbuild app.js ${bundledName}=${packageName}/thread --bundle --platform=node --outdir=dist", and deploy both files. In Next.js, add the @corosync packages to serverExternalPackages.`,
+  );
+}

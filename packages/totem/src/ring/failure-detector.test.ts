@@ -1,0 +1,477 @@
+import { describe, expect, it } from "vitest";
+import { FailureDetector, type WatchedNode } from "./failure-detector.ts";
+
+const NEVER = Number.POSITIVE_INFINITY;
+const NOBODY = new Map<number, number>();
+/** The failure timeout of most tests. */
+const T = 1200;
+
+const member = (nodeId: number): WatchedNode => ({ nodeId, answersProbes: true, isMember: true });
+const cNode = (nodeId: number): WatchedNode => ({ ...member(nodeId), answersProbes: false });
+const candidate = (nodeId: number): WatchedNode => ({ ...member(nodeId), isMember: false });
+const members = (count: number) => Array.from({ length: count }, (_, at) => member(at + 2));
+const silent = (...nodeIds: number[]) => nodeIds.map((nodeId) => ({ nodeId, kind: "silent" }));
+const gaps = (times: number[]) => times.slice(1).map((ms, at) => ms - times[at]!);
+
+/** The detector of node 1 at time 0, when all of our nodes have declared the same failure timeout. */
+function detectorOf(timeoutMs: number, nodes = members(2)): FailureDetector {
+  const detector = new FailureDetector(timeoutMs);
+  detector.watch(nodes, 0);
+  for (const { nodeId, answersProbes } of nodes)
+    if (answersProbes) detector.reported(nodeId, timeoutMs, NOBODY, 0);
+  return detector;
+}
+
+/** A detector whose token is overdue at time 100, when it probes all. */
+function probing(timeoutMs = 0, nodes = members(2), ptoMs = 0): FailureDetector {
+  const detector = detectorOf(timeoutMs, nodes);
+  const heldUntilMs = 100 - Math.max(40, 1.5 * ptoMs);
+  detector.tokenPassed(heldUntilMs, heldUntilMs, ptoMs);
+  expect(detector.poll(100)).toHaveLength(nodes.length);
+  return detector;
+}
+
+/** Polls as the ring does, and returns when node 2 is probed. `probed` may answer for it. */
+function probeTimes(detector: FailureDetector, fromMs: number, toMs: number, probed?: (ms: number) => void) {
+  const times: number[] = [];
+  for (let nowMs = fromMs; nowMs <= toMs; nowMs += 20) {
+    if (!detector.poll(nowMs).some(({ nodeId }) => nodeId === 2)) continue;
+    times.push(nowMs);
+    probed?.(nowMs);
+  }
+  return times;
+}
+
+const probedAt = (detector: FailureDetector, nowMs: number) =>
+  detector.poll(nowMs).map(({ nodeId }) => nodeId);
+
+/** Checks that a node is first reported as unresponsive at this time. */
+function expectReportedAt(detector: FailureDetector, nowMs: number, nodeId = 2): void {
+  expect([nowMs - 1, nowMs].map((ms) => detector.report(ms).has(nodeId))).toEqual([false, true]);
+}
+
+function expectFailuresAt(detector: FailureDetector, nowMs: number, failures: unknown[]): void {
+  expect([detector.failures(nowMs - 1), detector.failures(nowMs)]).toEqual([[], failures]);
+}
+
+describe("the time of the next poll (spec totem 13.6)", () => {
+  it.each([
+    [10, 140],
+    [100, 250],
+  ])("is when the token is overdue: with a PTO of %i ms, at %i", (ptoMs, overdueMs) => {
+    const detector = detectorOf(0);
+    expect(detector.nextPollMs(0)).toBe(NEVER);
+    detector.tokenReturned(0, 0);
+    detector.tokenPassed(100, 100, ptoMs);
+    expect(detector.nextPollMs(0)).toBe(overdueMs);
+    expect([overdueMs - 1, overdueMs].map((ms) => detector.isTokenOverdue(ms))).toEqual([false, true]);
+  });
+
+  it("is 20 ms after the last one from then on, however often it is asked for", () => {
+    const detector = probing();
+    expect([100, 110].map((ms) => detector.nextPollMs(ms))).toEqual([120, 120]);
+  });
+
+  it("is brought forward, but never put off, when a token is needed", () => {
+    const detector = detectorOf(0);
+    detector.tokenPassed(1000, 1000, 0);
+    for (const ms of [50, 70]) detector.tokenNeeded(ms);
+    expect(detector.nextPollMs(80)).toBe(90);
+  });
+
+  it("is 0.45 failure timeouts after the last rotation began", () => {
+    const detector = detectorOf(T);
+    expect(detector.nextPollMs(0)).toBe(20);
+    detector.tokenReturned(10, 15);
+    expect(detector.nextPollMs(15)).toBe(550);
+  });
+
+  it("is never when no node is watched, so that no poll is late", () => {
+    const detector = probing();
+    detector.nextPollMs(100);
+    detector.watch([member(2)], 100);
+    expect(detector.report(500).size).toBe(0);
+    detector.watch([], 100);
+    expect([detector.nextPollMs(100), detector.report(500).size]).toEqual([NEVER, 2]);
+  });
+});
+
+describe("the failure timeout in effect (spec totem 13.6)", () => {
+  it("is the longest among the members, or none if one has none", () => {
+    const detector = detectorOf(T, [member(2), member(3), candidate(4)]);
+    const declare = (nodeId: number, ms: number) =>
+      detector.reported(nodeId, ms, NOBODY, 0) && detector.timeoutMs;
+    expect([declare(2, 500), declare(3, 2000), declare(4, 0), declare(2, 0)]).toEqual([T, 2000, 2000, 0]);
+    expect([declare(2, 500), declare(3, 500), declare(5, 0)]).toEqual([2000, T, false]);
+    detector.reconfigure(700, 0);
+    expect(detector.timeoutMs).toBe(700);
+  });
+
+  it("is none with a C node", () => {
+    expect(detectorOf(T, [member(2), cNode(3)]).timeoutMs).toBe(0);
+  });
+
+  it("excludes no member before all have declared theirs, but a candidate", () => {
+    const detector = new FailureDetector(T);
+    expect(detector.declaredTimeouts?.size).toBe(0);
+    detector.watch([member(2), member(3), candidate(4)], 0);
+    detector.reported(2, 500, NOBODY, 0);
+    detector.poll(600);
+    expect([detector.timeoutMs, detector.declaredTimeouts, detector.unanswering(5000)]).toEqual([
+      T,
+      null,
+      [],
+    ]);
+    expect([2, 4].map((nodeId) => detector.isSilent(nodeId, 5000))).toEqual([false, true]);
+    for (const nodeId of [3, 4]) detector.reported(nodeId, 600, NOBODY, 0);
+    expect(Object.fromEntries(detector.declaredTimeouts!)).toEqual({ 2: 500, 3: 600, 4: 600 });
+    expect(detector.unanswering(5000)).toEqual([2, 3]);
+  });
+
+  it("is a candidate's own if that is longer, unless the members have none", () => {
+    for (const [timeoutMs, isSilent] of [
+      [T, true],
+      [0, false],
+    ] as const) {
+      const detector = probing(timeoutMs, [candidate(2)]);
+      detector.reported(2, 3000, NOBODY, 0);
+      expect([1099, 1100].map((ms) => detector.isSilent(2, ms))).toEqual([false, isSilent]);
+    }
+  });
+
+  it("is announced to our nodes in a new ring, until each has answered", () => {
+    const detector = detectorOf(T, [member(2), member(3), cNode(4)]);
+    detector.tokenPassed(5000, 5000, 0);
+    detector.nextPollMs(0);
+    detector.installed(10);
+    expect([detector.nextPollMs(10), probedAt(detector, 10)]).toEqual([10, [2, 3]]);
+    detector.answered(2, 10, 11);
+    expect([probedAt(detector, 30), detector.nextPollMs(30)]).toEqual([[3], 50]);
+    detector.answered(3, 30, 31);
+    expect([probedAt(detector, 50), detector.nextPollMs(50)]).toEqual([[], 5040]);
+  });
+
+  it("is announced again when it changes, whatever was answered before", () => {
+    const detector = probing(0, members(1));
+    detector.tokenPassed(5000, 5000, 0);
+    detector.reconfigure(T, 101);
+    detector.answered(2, 100, 102);
+    expect(probedAt(detector, 102)).toEqual([2]);
+  });
+
+  it("is not announced if there is none, or if it stays the same", () => {
+    const [without, same] = [detectorOf(0), detectorOf(T)];
+    without.installed(0);
+    same.reconfigure(T, 0);
+    expect([without.poll(0), same.poll(0)]).toEqual([[], []]);
+  });
+});
+
+describe("probes (spec totem 13.6)", () => {
+  it("begin when the token is overdue, and say whether they are repeated", () => {
+    const detector = detectorOf(0, members(1));
+    detector.tokenPassed(60, 60, 0);
+    expect([99, 100, 120].map((ms) => detector.poll(ms))).toEqual([
+      [],
+      [{ nodeId: 2, isRepeat: false }],
+      [{ nodeId: 2, isRepeat: true }],
+    ]);
+  });
+
+  it("are repeated after half of the time waited, but at least once a second", () => {
+    const times = probeTimes(probing(), 120, 5000);
+    expect(gaps(times)).toEqual([20, 20, 20, 40, 60, 80, 120, 180, 280, 420, 620, 940, 1000, 1000]);
+  });
+
+  it.each([
+    { what: "5 ms for each node", timeoutMs: 0, nodes: 10, rttMs: 0, first: 40, last: 1000 },
+    { what: "the last round trip", timeoutMs: 0, nodes: 2, rttMs: 90, first: 80, last: 1000 },
+    { what: "at most T/20", timeoutMs: 2200, nodes: 2, rttMs: 0, first: 20, last: 100 },
+    { what: "T/20, or 5 ms for each node", timeoutMs: 600, nodes: 14, rttMs: 0, first: 60, last: 60 },
+    { what: "T/20, or half a round trip", timeoutMs: T, nodes: 2, rttMs: 260, first: 120, last: 120 },
+    { what: "T/8 on the slowest line", timeoutMs: T, nodes: 2, rttMs: 900, first: 140, last: 140 },
+  ])("are repeated after $what", ({ timeoutMs, nodes, rttMs, first, last }) => {
+    const detector = probing(timeoutMs, members(nodes));
+    detector.answered(2, 100, 100 + rttMs);
+    const all = gaps(probeTimes(detector, 2000, 7000));
+    expect([all[0], all.at(-1)]).toEqual([first, last]);
+  });
+
+  it.each([
+    { rttMs: 0, expected: [100, 100, 200, 400, 800, 1000, 1000] },
+    { rttMs: 150, expected: [300, 300, 600, 1000, 1000] },
+  ])("ask a node that answers in $rttMs ms again at growing intervals", ({ rttMs, expected }) => {
+    const detector = probing();
+    const answer = (sentMs: number) => detector.answered(2, sentMs, sentMs + rttMs);
+    answer(100);
+    expect(gaps([100, ...probeTimes(detector, 120, 4000, answer)])).toEqual(expected);
+  });
+
+  it("confirm each node after 0.45 failure timeouts, counted from when the token or the last probe was sent", () => {
+    const detector = detectorOf(T, members(1));
+    detector.tokenReturned(20, 100);
+    expect(probeTimes(detector, 100, 1700, (ms) => detector.answered(2, ms, ms + 10))).toEqual([
+      560, 1100, 1640,
+    ]);
+  });
+
+  it("do not flood a node whose answers are too late to confirm it", () => {
+    const detector = probing(T);
+    detector.poll(700);
+    detector.answered(2, 100, 701);
+    expect(probeTimes(detector, 720, 840)).toEqual([840]);
+  });
+
+  it("count as answered only with a time at which one may have been sent", () => {
+    const detector = probing(0, members(1));
+    for (const sentMs of [101, Number.NaN]) detector.answered(2, sentMs, 110);
+    detector.answered(9, 100, 110);
+    expect(detector.poll(120)).toEqual([{ nodeId: 2, isRepeat: true }]);
+  });
+
+  it("end when the token returns", () => {
+    const detector = probing();
+    detector.tokenReturned(60, 110);
+    detector.tokenPassed(1000, 1000, 0);
+    expect(detector.poll(120)).toEqual([]);
+  });
+});
+
+describe("an unresponsive node (spec totem 13.6)", () => {
+  it.each([
+    { what: "100 ms", nodes: 2, ptoMs: 0, atMs: 200 },
+    { what: "the PTO", nodes: 2, ptoMs: 300, atMs: 400 },
+    { what: "one and a half intervals", nodes: 20, ptoMs: 0, atMs: 250 },
+  ])("has not answered for $what", ({ nodes, ptoMs, atMs }) => {
+    const detector = probing(0, members(nodes), ptoMs);
+    expectReportedAt(detector, atMs);
+  });
+
+  it("is reported with the time since it was heard, by a packet or by the token", () => {
+    const detector = detectorOf(0);
+    detector.heard(2, 30);
+    detector.heard(9, 30);
+    detector.tokenReturned(10, 20);
+    detector.tokenPassed(60, 60, 0);
+    detector.poll(100);
+    expect(Object.fromEntries(detector.report(200))).toEqual({ 2: 170, 3: 180 });
+  });
+
+  it("is given three times as long as it was heard without answering", () => {
+    const detector = probing();
+    detector.heard(2, 300);
+    expectReportedAt(detector, 900);
+  });
+
+  it("is given no such time if it was its successor that was heard", () => {
+    const detector = probing();
+    detector.heard(2, 300);
+    detector.suspect(2, "restarted", 300);
+    expectReportedAt(detector, 400);
+  });
+
+  it("is given no more than the failure timeout", () => {
+    const detector = probing(T);
+    detector.heard(2, 1000);
+    expectReportedAt(detector, 2200);
+  });
+
+  it("must itself have found the token overdue, even if it saw the visit before", () => {
+    const detector = detectorOf(0);
+    detector.tokenPassed(60, 500, 0);
+    detector.tokenPassed(60, 60, 0);
+    detector.poll(100);
+    expectReportedAt(detector, 640);
+    detector.tokenPassed(60, 60, 0);
+    expectReportedAt(detector, 200);
+  });
+
+  it("is noticed before this node has had a token", () => {
+    const detector = detectorOf(0);
+    detector.tokenNeeded(0);
+    detector.poll(40);
+    expectReportedAt(detector, 140);
+  });
+
+  it("is cleared by the token, which says nothing about nodes that are watched later", () => {
+    const detector = probing();
+    detector.tokenReturned(110, 120);
+    expect(detector.report(500).size).toBe(0);
+    detector.tokenReturned(130, 140);
+    detector.watch([member(2), member(4)], 0);
+    detector.poll(200);
+    expect(Object.fromEntries(detector.report(500))).toEqual({ 2: 360, 3: NEVER, 4: 500 });
+  });
+
+  it("is reported as failed from when it is not watched until the next ring is installed", () => {
+    const detector = detectorOf(0);
+    detector.watch([member(2)], 0);
+    expect(Object.fromEntries(detector.report(0))).toEqual({ 3: NEVER });
+    detector.installed(0);
+    detector.watch([], 0);
+    expect(Object.fromEntries(detector.report(0))).toEqual({ 2: NEVER });
+  });
+});
+
+describe("a process that was not running (spec totem 13.6)", () => {
+  it("reports and excludes nobody once its poll is more than 20 ms late", () => {
+    const detector = probing(0, members(1));
+    detector.suspect(2, "refused", 100);
+    expect(detector.nextPollMs(180)).toBe(200);
+    expect([220, 221].map((ms) => [detector.report(ms).size, detector.failures(ms).length])).toEqual([
+      [1, 1],
+      [0, 0],
+    ]);
+  });
+
+  it.each([
+    { pollMs: 140, atMs: 200 },
+    { pollMs: 1120, atMs: 1200 },
+  ])("does not count the pause before a poll at $pollMs", ({ pollMs, atMs }) => {
+    const detector = probing();
+    detector.answered(3, 100, 100);
+    detector.tokenPassed(60, 60, 0);
+    detector.nextPollMs(100);
+    detector.tokenPassed(5000, 60, 0);
+    detector.poll(pollMs);
+    expectReportedAt(detector, atMs);
+    expect(detector.report(9000).has(3)).toBe(false);
+  });
+});
+
+describe("evidence that a daemon has ended (spec totem 13.6)", () => {
+  it("is void once the node is heard, or the token has visited it", () => {
+    const detector = detectorOf(0);
+    for (const nodeId of [2, 3, 9]) detector.suspect(nodeId, "refused", 10);
+    detector.heard(2, 11);
+    expect([2, 3, 9].map((nodeId) => detector.evidenceAgainst(nodeId))).toEqual([null, "refused", null]);
+    detector.tokenReturned(5, 12);
+    expect(detector.evidenceAgainst(3)).toBeNull();
+  });
+
+  it("excludes a node when it is unresponsive, too", () => {
+    const detector = probing(0, members(1));
+    expect(detector.failures(5000)).toEqual([]);
+    detector.suspect(2, "refused", 100);
+    expectFailuresAt(detector, 200, [{ nodeId: 2, kind: "refused" }]);
+  });
+
+  it("gives a restarted daemon a second to join, from when it was first seen", () => {
+    const detector = probing(0, members(1));
+    detector.suspect(2, "refused", 100);
+    for (const ms of [150, 500]) detector.suspect(2, "restarted", ms);
+    expectFailuresAt(detector, 1150, [{ nodeId: 2, kind: "restarted" }]);
+  });
+});
+
+describe("a silent node (spec totem 13.6)", () => {
+  it("is excluded after the failure timeout, unless the token has returned", () => {
+    const detector = probing(T, members(1));
+    detector.heard(2, 50);
+    expectFailuresAt(detector, 1250, silent(2));
+    detector.tokenReturned(60, 1250);
+    expect(detector.failures(1250)).toEqual([]);
+  });
+
+  it("must have been probed for a third of that time", () => {
+    const detector = detectorOf(T, members(1));
+    detector.poll(1000);
+    expectFailuresAt(detector, 1400, silent(2));
+  });
+
+  it("counts as silent after that third, if another node excludes it", () => {
+    const detector = probing(T);
+    detector.heard(2, 200);
+    expect([599, 600].map((ms) => detector.isSilent(2, ms))).toEqual([false, true]);
+    expect([detector.isSilent(9, 600), probing().isSilent(2, 9000)]).toEqual([false, false]);
+  });
+
+  it("is told from a member that is heard, but does not answer", () => {
+    const detector = probing(T, [member(2), candidate(3)]);
+    detector.heard(2, 1290);
+    expect([1299, 1300].map((ms) => detector.unanswering(ms))).toEqual([[], [2]]);
+    expect(probing().unanswering(9000)).toEqual([]);
+  });
+});
+
+describe("the other nodes (spec totem 13.6)", () => {
+  const refused = (...nodeIds: number[]) => nodeIds.map((nodeId) => ({ nodeId, kind: "refused" }));
+  const naming = (silentMs: number, ...nodeIds: number[]) => new Map(nodeIds.map((id) => [id, silentMs]));
+
+  it("must all name every suspect, in a report since its first probe, unless they are C nodes", () => {
+    const detector = probing(0, [...members(4), cNode(6)]);
+    for (const nodeId of [2, 3]) detector.suspect(nodeId, "refused", 100);
+    const failuresAfter = (nodeId: number, report: Map<number, number>, atMs: number) =>
+      detector.reported(nodeId, 0, report, atMs) && detector.failures(200);
+    expect(failuresAfter(4, naming(100, 2, 3), 200)).toEqual([]);
+    expect(failuresAfter(5, naming(100, 2), 200)).toEqual([]);
+    expect(failuresAfter(5, naming(100, 2, 3), 99)).toEqual([]);
+    expect(failuresAfter(5, naming(100, 2, 3), 100)).toEqual(refused(2, 3));
+  });
+
+  it.each([
+    { hasEvidence: false, silentMs: T - 1, failures: [] },
+    { hasEvidence: false, silentMs: T, failures: silent(2) },
+    { hasEvidence: true, silentMs: 100, failures: refused(2) },
+  ])("must have missed it for the failure timeout, or there must be evidence: %j", (row) => {
+    const detector = probing(T);
+    if (row.hasEvidence) detector.suspect(2, "refused", 100);
+    detector.answered(3, 100, 100);
+    detector.reported(3, T, naming(row.silentMs, 2), T);
+    expect(detector.failures(T)).toEqual(row.failures);
+  });
+
+  it("are asked again and again until they agree, less often the longer the last suspect has been quiet", () => {
+    const detector = probing(0, members(4));
+    detector.heard(4, 180);
+    for (const nodeId of [3, 4]) detector.suspect(nodeId, "refused", 180);
+    detector.answered(5, 100, 100);
+    const answer = (sentMs: number) => detector.answered(2, sentMs, sentMs);
+    answer(100);
+    expect(probeTimes(detector, 120, 800, answer)).toEqual([200, 240, 300, 400, 500, 660]);
+    detector.reported(2, 0, naming(100, 3, 4), 800);
+    expect(probeTimes(detector, 820, 1300, answer)).toEqual([1220]);
+  });
+});
+
+describe("a node that has lost the majority (spec totem 13.6)", () => {
+  /** The last token that returned was sent at time 20. These nodes still answer. */
+  function cutOff(nodes: WatchedNode[], answering: number[], probedMs = 600): FailureDetector {
+    const detector = detectorOf(T, nodes);
+    detector.tokenReturned(20, 500);
+    detector.poll(probedMs);
+    for (const nodeId of answering) detector.answered(nodeId, probedMs, probedMs);
+    return detector;
+  }
+
+  it("gives the others up 0.9 failure timeouts after it sent what they last confirmed", () => {
+    expectFailuresAt(cutOff(members(4), [2]), 1100, silent(3, 4, 5));
+  });
+
+  it("must have probed them for a third of the timeout", () => {
+    expectFailuresAt(cutOff(members(2), [], 900), 1300, silent(2, 3));
+  });
+
+  it("has not lost it with half of the members, whatever the candidates do", () => {
+    expect(cutOff([...members(3), candidate(5), candidate(6)], [2]).failures(1300)).toEqual([]);
+  });
+
+  it("forms a ring of one at 0.95 failure timeouts, if the minority has formed none", () => {
+    const detector = cutOff(members(4), [2]);
+    expect(detector.failures(1200)).toEqual(silent(3, 4, 5));
+    detector.watch([member(2)], 1100);
+    expectFailuresAt(detector, 1160, silent(2));
+  });
+
+  it("counts members that others have excluded, although it has not probed them", () => {
+    const detector = detectorOf(T, members(4));
+    detector.watch([member(2), member(3)], 0);
+    detector.poll(600);
+    detector.answered(2, 600, 600);
+    expectFailuresAt(detector, 1080, silent(3));
+  });
+
+  it("gives nobody up without a failure timeout", () => {
+    expect(probing().failures(9000)).toEqual([]);
+  });
+});

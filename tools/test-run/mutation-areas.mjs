@@ -1,0 +1,27 @@
+// @ts-check
+
+/**
+ * The areas of mutation testing: patterns of the files to mutate, and of the tests that must notice. The tests run once
+ * for each mutant, so they must be fast and start no process. The packages that the patterns name are loaded from their
+ * sources, and all others from the build. `mutation/survivors/AREA.json` has the reasons why mutants may survive.
+ *
+ * @type {Record<string, { files: string[], tests: string[] }>}
+ */
+export const AREAS = {
+  leases: {
+    files: ["packages/lock/src/{lock-leases,lock-session,locks}.ts"],
+    tests: ["packages/lock/test/{lease-table,leases,locks,session}.test.ts"],
+  },
+  protocol: {
+    files: ["packages/replica/src/protocol/*.ts"],
+    tests: ["packages/replica/test/protocol/*.test.ts", "packages/replica/src/protocol/*.test.ts"],
+  },
+  storage: {
+    files: ["packages/replica/src/storage/{log-file,log-writer}.ts"],
+    tests: ["packages/replica/test/storage/*.test.ts"],
+  },
+  "failure-detector": {
+    files: ["packages/totem/src/ring/failure-detector.ts"],
+    tests: ["packages/totem/src/ring/failure-detector.test.ts"],
+  },
+};
