@@ -1,5 +1,6 @@
 import { lstatSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { processExists } from "@corosync/ipc/internal";
 
 export const FOLDER_PREFIX = "corosync-";
 /** The file with the pid of the process that removes the folder on exit. A folder that is to be kept has none. */
@@ -25,15 +26,5 @@ function isAbandoned(path: string): boolean {
   const status = lstatSync(path);
   if (!status.isDirectory() || status.uid !== process.getuid?.()) return false;
   const text = readFileSync(join(path, OWNER_FILE), "utf8");
-  return /^\d{1,9}\n$/.test(text) && !isAlive(Number(text));
-}
-
-function isAlive(pid: number): boolean {
-  try {
-    process.kill(pid, 0);
-    return true;
-  } catch (error) {
-    // EPERM means that the process exists and belongs to another user.
-    return !(error instanceof Error && "code" in error && error.code === "ESRCH");
-  }
+  return /^\d{1,9}\n$/.test(text) && !processExists(Number(text));
 }

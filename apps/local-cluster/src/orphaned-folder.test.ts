@@ -1,8 +1,8 @@
-import { spawn } from "node:child_process";
-import { once } from "node:events";
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { LabProcess } from "@corosync/lab-process";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 
 const MODULE = new URL("../dist/orphaned-folder.js", import.meta.url).href;
@@ -22,22 +22,28 @@ async function owner(more: string) {
   const program = `import { removeWhenOrphaned } from ${JSON.stringify(MODULE)};
     const release = removeWhenOrphaned(${JSON.stringify(folder)});
     ${more}`;
-  const child = spawn(process.execPath, ["--input-type=module", "--eval", program], {
-    stdio: ["ignore", "pipe", "inherit"],
-  });
-  await once(child.stdout, "data");
+  const child = new LabProcess([process.execPath, "--input-type=module", "--eval", program]);
+  await child.waitForLog(/^(guarded|released)$/);
   return child;
 }
 
 it("removes the folder when the process is killed", async () => {
   const child = await owner(`console.log("guarded"); setInterval(() => undefined, 1000);`);
   expect(existsSync(folder)).toBe(true);
-  child.kill("SIGKILL");
+  child.signal("SIGKILL");
+  await vi.waitFor(() => expect(existsSync(folder)).toBe(false), { timeout: 10_000 });
+});
+
+it("removes the folder although another process still adds files to it", async () => {
+  const child = await owner(`console.log("guarded"); setInterval(() => undefined, 1000);`);
+  child.signal("SIGKILL");
+  for (let i = 0, endMs = performance.now() + 1000; performance.now() < endMs && existsSync(folder); i++)
+    await writeFile(join(folder, `${i}`), "").catch(() => undefined);
   await vi.waitFor(() => expect(existsSync(folder)).toBe(false), { timeout: 10_000 });
 });
 
 it("keeps no process alive, and leaves the folder when it is released", async () => {
   const child = await owner(`release(); console.log("released");`);
-  await once(child, "close");
+  await child.exited;
   expect(existsSync(folder)).toBe(true);
 });

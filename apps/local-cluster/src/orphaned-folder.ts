@@ -2,15 +2,17 @@ import { spawn } from "node:child_process";
 import type { Socket } from "node:net";
 
 /**
- * The source of the guard process. Its standard input ends when its parent is gone. It removes the folder twice,
- * because the daemons may still write to it while they stop.
+ * The source of the guard process. Its standard input ends when its parent is gone. The daemons may still add files
+ * while they stop, and the retries of `rmSync` do not list a directory again.
  */
 const GUARD = `
 const { rmSync } = require("node:fs");
-const remove = () => rmSync(process.argv[1], { recursive: true, force: true, maxRetries: 5 });
-process.stdin.resume().on("end", () => {
-  remove();
-  setTimeout(remove, 3000);
+process.stdin.resume().on("end", function remove() {
+  try {
+    rmSync(process.argv[1], { recursive: true, force: true });
+  } catch (error) {
+    if (error.code === "ENOTEMPTY") setTimeout(remove, 100);
+  }
 });
 `;
 

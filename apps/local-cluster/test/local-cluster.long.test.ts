@@ -91,11 +91,13 @@ describe("the cluster on this machine", { timeout: 60_000 }, () => {
     expect(existsSync(run.folder)).toBe(false);
   });
 
-  it("runs two copies of the README's program in one group", async () => {
+  it("runs two copies of the tutorial's program in one group", async () => {
     const run = start("--seconds", "600", "--nodes", "2");
     const printed = /COROSYNC_SOCKET_DIR=(\S+)/;
     await vi.waitFor(() => expect(run.output).toMatch(printed), { timeout: 30_000 });
-    const program = /```js\n(import \{ connect .*?)```/s.exec(readFileSync(`${ROOT}/README.md`, "utf8"))![1]!;
+    const program = /```js\n(import \{ connect .*?)```/s.exec(
+      readFileSync(`${ROOT}/docs/local-cluster.md`, "utf8"),
+    )![1]!;
     const options = {
       cwd: ROOT,
       env: { ...process.env, COROSYNC_SOCKET_DIR: printed.exec(run.output)![1]! },

@@ -1,5 +1,4 @@
-import { spawn } from "node:child_process";
-import { once } from "node:events";
+import { LabProcess } from "@corosync/lab-process";
 import { expect, it } from "vitest";
 
 it("exits silently when its output pipe is closed", async () => {
@@ -9,13 +8,8 @@ it("exits silently when its output pipe is closed", async () => {
   const program = `const PIPE_EXIT_CODE = 141; ${endWithClosedPipe}
     endWithClosedPipe();
     setInterval(() => process.stdout.write("line\\n".repeat(10_000)), 1);`;
-  const child = spawn(process.execPath, ["--eval", program], { stdio: ["ignore", "pipe", "pipe"] });
-  let stderr = "";
-  child.stderr.on("data", (chunk: Buffer) => {
-    stderr += chunk.toString();
-  });
-  await once(child.stdout, "data");
-  child.stdout.destroy();
-  const [code] = await once(child, "close");
-  expect([code, stderr]).toEqual([141, ""]);
+  const writer = new LabProcess([process.execPath, "--eval", program]);
+  await writer.waitForLog(/^line$/);
+  writer.child.stdout!.destroy();
+  expect([(await writer.exited).code, writer.errors.text]).toEqual([141, ""]);
 });

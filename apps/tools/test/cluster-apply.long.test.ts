@@ -20,6 +20,7 @@ import type { ChangeContext, ChangeFlags } from "../src/cluster/change-command.t
 import { changeConfiguration } from "../src/cluster/change-configuration.ts";
 import { addNode, configVersion, withConfigVersion } from "../src/cluster/edit-configuration.ts";
 import { remove } from "../src/cluster/remove.ts";
+import { rotateKey } from "../src/cluster/rotate-key.ts";
 import { checkLine } from "./json-lines.ts";
 
 const DAEMON = join(import.meta.dirname, "../../corosync/bin/corosync.js");
@@ -168,6 +169,25 @@ describe("corosync-cluster with a daemon", () => {
         "The outcome is not known, because the daemon of this node does not answer",
       ),
     ]);
+  });
+
+  it("refuses a new key while a node is away, and offers one when that node is removed", async () => {
+    const { folder, network, cluster, context, output } = await start();
+    const key = () => readFileSync(join(folder, "authkey"));
+    const old = key();
+    await changeConfiguration(cluster, {
+      edit: (text) => addNode(text, { name: "absent", addresses: [`${network}.2`] }),
+    });
+    await expect(rotateKey({ ...FLAGS, force: true }, context)).rejects.toThrow("absent is away");
+    const questions: string[] = [];
+    const confirm = async (question: string) => questions.push(question) > 0;
+    await remove("absent", { ...FLAGS, yes: false, force: true }, { ...context, confirm });
+    expect(questions).toEqual(["Make this change?", "Change the key now?"]);
+    expect(output.at(-1)).toContain("All nodes run with the new key");
+    expect([key().length, key().equals(old)]).toEqual([256, false]);
+    expect(statSync(join(folder, "authkey")).mode & 0o777).toBe(0o400);
+    await rotateKey({ ...FLAGS, dryRun: true, json: true }, context);
+    checkLine("corosync-cluster", output.at(-1)!);
   });
 
   it("says why it changes nothing on a ring that is not authenticated", async () => {

@@ -224,7 +224,10 @@ describe("join", () => {
     const { alpha, beta, gamma, token } = await invitedHosts();
     const before = alpha.text;
     const refusals: [Partial<NewNode>, string][] = [
-      [{ name: "alpha" }, "already has a node named alpha"],
+      [
+        { name: "alpha" },
+        'at 127.0.0.1. If this host replaces it, first run "corosync-cluster remove alpha"',
+      ],
       [{ addresses: ["127.0.0.1"] }, "127.0.0.1 belongs to alpha"],
       [{ addresses: ["127.0.0.2", "127.0.1.2"] }, "one address for each link"],
       [{ addresses: ["fd00::2"] }, "Link 0 uses IPv4"],

@@ -1,10 +1,9 @@
-import { spawn } from "node:child_process";
-import { once } from "node:events";
 import { mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { encodeFlightData, FlightRecorder } from "@corosync/blackbox";
-import { afterEach, beforeEach, describe, expect, it, onTestFinished } from "vitest";
+import { LabProcess } from "@corosync/lab-process";
+import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { runBlackbox } from "../src/blackbox/corosync-blackbox.ts";
 import { checkedOutput } from "./json-lines.ts";
 
@@ -71,9 +70,8 @@ describe("corosync-blackbox", () => {
 
   it("asks a C daemon through cmap, and waits while it replaces the link", async () => {
     // A shell plays the C daemon.
-    const daemon = spawn("sh", ["-c", "printf corosync > /proc/$$/comm; echo; read line"]);
-    onTestFinished(() => void daemon.kill());
-    await once(daemon.stdout, "data");
+    await using daemon = new LabProcess(["sh", "-c", "printf corosync > /proc/$$/comm; echo; read line"]);
+    await daemon.waitForLog(/^$/);
     writeFileSync(join(folder, "pid"), `${daemon.pid}\n`);
     point(writeDump("fdata-1", "old"));
     const { stdout, stderr } = await run(here(), undefined, (key) => {

@@ -46,6 +46,14 @@ const PROBLEMS: readonly (readonly [CauseName, string, Difference])[] = [
       file: { findings: [finding("error", "Missing closing brace")] },
     },
   ],
+  [
+    "node-removed",
+    "a node that was removed",
+    {
+      silent: { state: "absent", reason: "nobody answers", exits: [] },
+      file: { isRemoved: true, findings: [finding("error", "No valid name found for local host")] },
+    },
+  ],
   ["file-refused", "an invalid file", { file: { findings: [finding("error", "Missing closing brace")] } }],
   ["daemon-stopped", "a stopped process", { silent: { state: "silent", pid: 7, stopped: true } }],
   ["daemon-silent", "a daemon that hangs", { silent: { state: "silent", pid: 7, stopped: false } }],

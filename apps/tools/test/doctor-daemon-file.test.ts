@@ -1,6 +1,6 @@
-import { spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { LabProcess } from "@corosync/lab-process";
 import { expect, it, onTestFinished } from "vitest";
 import { configurationFile } from "../src/doctor/gather-evidence.ts";
 import { daemonPair } from "./daemon-pair.ts";
@@ -17,8 +17,7 @@ it("finds the file of our daemon, whose process is still named corosync", async 
 
 it("resolves a relative path against the directory in which the daemon was started", async () => {
   const args = ["-e", "console.log(); process.stdin.resume()", "--", "-c", "my.conf"];
-  const child = spawn(process.execPath, args, { cwd: "/", env: { PWD: "/srv/cluster" } });
-  onTestFinished(() => void child.kill());
-  await new Promise((resolve) => child.stdout.once("data", resolve));
-  expect(configurationFile({ pid: child.pid! })).toBe("/srv/cluster/my.conf");
+  await using child = new LabProcess([process.execPath, ...args], { cwd: "/", env: { PWD: "/srv/cluster" } });
+  await child.waitForLog(/^$/);
+  expect(configurationFile({ pid: child.pid })).toBe("/srv/cluster/my.conf");
 });

@@ -127,6 +127,7 @@ export function evidence(difference: Difference = {}): Evidence {
       path: "/etc/corosync/corosync.conf",
       findings: [],
       configVersion: 1,
+      isRemoved: false,
       keyWarning: null,
       notLoaded: [],
       ...file,

@@ -1,2 +1,3 @@
+export { debootstrap } from "./debootstrap.ts";
 export { LabProcess, type ProcessExit } from "./lab-process.ts";
 export { LineLog, WaitError, type WaitOptions } from "./line-log.ts";

@@ -1,5 +1,4 @@
-import { spawn } from "node:child_process";
-import { once } from "node:events";
+import { LabProcess } from "@corosync/lab-process";
 import { describe, expect, it } from "vitest";
 import { isAlive, LabIdentity, processOwner } from "./lab-identity.ts";
 
@@ -30,12 +29,11 @@ describe("LabIdentity", () => {
 
 describe("processOwner", () => {
   it("distinguishes a running process from a dead one and from a reused pid", async () => {
-    const child = spawn("sleep", ["60"]);
-    const owner = processOwner(child.pid!)!;
+    const child = new LabProcess(["sleep", "60"]);
+    const owner = processOwner(child.pid)!;
     expect(isAlive(owner)).toBe(true);
     expect(isAlive({ ...owner, startTimeTicks: "1" })).toBe(false);
-    child.kill();
-    await once(child, "exit");
+    await child.kill();
     expect(isAlive(owner)).toBe(false);
   });
 });

@@ -14,7 +14,7 @@ const VALUE = " ".repeat(400_000);
 
 const [stateDirectory = "", self = "", ...peers] = process.argv.slice(2);
 const cluster = await openCluster({ self, peers, secret: "0123456789abcdef".repeat(4), stateDirectory });
-const map = await replicatedMap<string>(cluster, "map", { storage: `${stateDirectory}/map` });
+const map = await replicatedMap<string>(cluster, "map");
 console.log("ready");
 for await (const line of createInterface({ input: process.stdin })) {
   const [command, key = ""] = line.split(" ");

@@ -7,7 +7,7 @@
  */
 import { createInterface } from "node:readline";
 import { connect } from "@corosync/client";
-import { replicate } from "@corosync/replica";
+import { replicate, replicatedMap } from "@corosync/replica";
 
 const WRITERS = 16;
 
@@ -17,15 +17,10 @@ const machine = {
   initial: () => [] as string[],
   apply: (items: string[], item: string) => items.push(item),
 };
-/** Makes the state large enough to travel over TCP. */
-const padded = {
-  ...machine,
-  snapshot: (items: string[]) => [items, " ".repeat(2_000_000)],
-  restore: ([items]: Iterable<string[]>) => items!,
-};
-const list = await (storage === undefined
-  ? replicate(cluster, "list", padded)
-  : replicate(cluster, "list", machine, { storage }));
+const list = await replicate(cluster, "list", machine, storage === undefined ? {} : { storage });
+// This makes the store large enough to travel over TCP.
+if (storage === undefined)
+  await (await replicatedMap(cluster, "padding")).compareAndSet("key", undefined, " ".repeat(2_000_000));
 console.log("ready");
 let adds = true;
 createInterface({ input: process.stdin }).on("line", (line) => {

@@ -1,7 +1,6 @@
-import { type ChildProcess, spawn } from "node:child_process";
-import { once } from "node:events";
 import { resolve } from "node:path";
 import { createInterface } from "node:readline";
+import { LabProcess } from "@corosync/lab-process";
 import { type Browser, chromium, type Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 
@@ -12,7 +11,7 @@ const INSTANCES = [1, 2, 3].map((offset) => `127.0.0.1:${PORT + offset}`);
 const TIMEOUT = { timeout: 30_000 };
 
 describe("the chat example in Chromium", () => {
-  let chat: ChildProcess;
+  let chat: LabProcess;
   let browser: Browser;
   let ada: Page;
   let bob: Page;
@@ -52,8 +51,8 @@ describe("the chat example in Chromium", () => {
 
   beforeAll(async () => {
     const env = { ...process.env, PORT: `${PORT}`, NIGHTLY: "* * * * * *" };
-    chat = spawn(process.execPath, [START], { env, stdio: ["ignore", "pipe", "inherit"] });
-    createInterface({ input: chat.stdout! }).on("line", (line) => {
+    chat = new LabProcess([process.execPath, START], { env, stdio: ["ignore", "pipe", "inherit"] });
+    createInterface({ input: chat.child.stdout! }).on("line", (line) => {
       const [, instance, pid] = /^(\S+) has started.*kill -9 (\d+)/.exec(line) ?? [];
       if (instance !== undefined) pids.set(instance, Number(pid));
     });
@@ -61,8 +60,7 @@ describe("the chat example in Chromium", () => {
   });
   afterAll(async () => {
     await browser?.close();
-    chat.kill();
-    await once(chat, "exit");
+    await chat.kill("SIGTERM");
   });
 
   it("logs users in, refuses a wrong password, and shows a message to all", async () => {

@@ -99,15 +99,21 @@ async function endAndRestart(cluster: InteropCluster, host: number): Promise<voi
 
   await cluster.node(host).stop();
   await cluster.waitForRing(others);
-  const [first, second, third] = doomed as [StressClient, StressClient, StressClient];
-  // The newest connection first, one event each.
-  await callbacks.expect(
-    witnesses,
-    departure([...witnesses, first, second], [third], "procDown"),
-    departure([...witnesses, first], [second], "procDown"),
-    departure(witnesses, [first], "procDown"),
-    totem(cluster, ...others),
-  );
+  const ring = totem(cluster, ...others);
+  /** The callbacks if the daemon has sent this many leaves: the newest connection first, one event each. */
+  const afterLeaves = (count: number) => {
+    const unsent = doomed.slice(0, doomed.length - count);
+    const leaves = doomed.map((one, i) =>
+      departure([...witnesses, ...doomed.slice(0, i)], [one], "procDown"),
+    );
+    const rest = unsent.length > 0 ? [departure(witnesses, unsent, "nodeDown")] : [];
+    return [...leaves.slice(unsent.length).reverse(), ...rest, ring];
+  };
+  // Ours waits until its leaves are delivered. C sends them only if it gets the token before it exits.
+  const counts = cluster.mix[host - 1] === "c" ? [3, 2, 1, 0] : [3];
+  const [seen, seenByOther] = await Promise.all(witnesses.map((one) => callbacks.until(one, ring)));
+  expect(counts.map(afterLeaves)).toContainEqual(seen);
+  expect(seenByOther).toEqual(seen);
 
   cluster.start(host);
   await cluster.waitForRing(cluster.numbers);

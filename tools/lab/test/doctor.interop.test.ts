@@ -18,8 +18,10 @@ it("corosync-doctor diagnoses ten random faults", { timeout: 120_000 }, async ()
     const left = detectable(FAULTS, kind).filter((fault) => fault.cluster === cluster);
     return Array.from({ length: count }, (): Fault => left.splice(random.next() * left.length, 1)[0]!);
   });
-  const results = await runFaults(faults, kind, (line) => console.log(line));
-  expect(results.filter(({ passed }) => !passed).map(({ fault }) => fault.title)).toEqual([]);
+  const lines = [`COROSYNC_DOCTOR_SEED=${seed}`];
+  const results = await runFaults(faults, kind, (line) => lines.push(line));
+  const failed = results.filter(({ passed }) => !passed).map(({ fault }) => fault.title);
+  expect(failed, lines.join("\n")).toEqual([]);
 });
 
 it.concurrent.for(["knet", "udpu"] as const)(

@@ -18,8 +18,12 @@ const KNET: ConfigOptions = {
   crypto: { cipher: "aes256", hash: "sha256" },
   tokenTimeoutMs: 3000,
   votequorum: true,
+  // If a link comes up while libknet before 1.34 waits for the answer to a probe, it measures no MTU for this interval.
+  totem: { knet_pmtud_interval: 2 },
 };
 const TWO_LINKS: ConfigOptions = { ...KNET, links: 2 };
+/** What knet's headers and this cipher and hash leave of 1,500 bytes. */
+const DATA_MTU = 1397;
 const MESSAGES = 20_000;
 const LARGEST_BYTES = 5000;
 const LIMIT = { timeout: 60_000 };
@@ -74,6 +78,14 @@ describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("a running ring
     }
   }
 
+  async function untilMtusKnown(number: number): Promise<void> {
+    const check = async () => {
+      const text = await says(running(), number, "c", ["corosync-cfgtool", "-n"]);
+      expect(text.match(/mtu: \d+/g), `links of node ${number}`).toEqual(Array(4).fill(`mtu: ${DATA_MTU}`));
+    };
+    await vi.waitFor(check, { timeout: 20_000, interval: 200 });
+  }
+
   it("adds a node by reload, and logs which node has a different key", LIMIT, async () => {
     const cluster = running();
     const { lab } = cluster;
@@ -119,6 +131,8 @@ describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("a running ring
 
   it("shows the same with the tools of either kind", LIMIT, async () => {
     const cluster = running();
+    // The new link's MTU changes when its discovery ends, which must not be between the calls that are compared.
+    for (const number of cluster.numbers) await untilMtusKnown(number);
     for (const command of [
       ["corosync-cfgtool", "-s"],
       ["corosync-cfgtool", "-n"],
@@ -151,13 +165,9 @@ describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("a running ring
         });
       return lines.sort();
     };
-    const compare = async () => {
-      const [first, second] = await Promise.all([1, 2].map(statistics));
-      expect(first!.length).toBeGreaterThan(100);
-      expect(first).toEqual(second);
-    };
-    // C discovers a link's MTU only after the link is up.
-    await vi.waitFor(compare, { timeout: 20_000, interval: 500 });
+    const [first, second] = await Promise.all([1, 2].map(statistics));
+    expect(first!.length).toBeGreaterThan(100);
+    expect(first).toEqual(second);
   });
 
   it("removes a link by reload", LIMIT, () => reloadUnderLoad(KNET, theirs, () => untilAllLinked(1)));

@@ -76,13 +76,17 @@ describe.concurrent("two nodes that do not hear each other, while a third hears 
         await cluster.startAll();
         const before = formedCounts();
         await lab.cut([2], [3]);
-        await cluster.waitForRing([1, 2]);
-        await cluster.waitForRing([3]);
+        // Node 3 goes, unless node 2 still waits for a commit token when node 1 decides, and so sends no joins.
+        await cluster.node(1).waitForLog(/left: node [23] \(partial partition/);
+        const [kept, excluded] = cluster.node(1).log.text.includes("left: node 2") ? [3, 2] : [2, 3];
+        await cluster.waitForRing([1, kept]);
+        await cluster.waitForRing([excluded]);
         // These calls outlast a token timeout and a consensus timeout, after which an unstable ring would have formed
         // anew.
-        await waitForCalls(lab.host(3), CALLS);
-        // Node 3 tries once to join the new ring, which takes no notice of it.
-        expect(formedCounts().map((count, at) => count - before[at]!)).toEqual([1, 1, 2]);
+        await waitForCalls(lab.host(excluded), CALLS);
+        // The excluded node tries once to join the new ring, which takes no notice of it.
+        const formed = formedCounts().map((count, at) => count - before[at]!);
+        expect(formed).toEqual(numbers.map((number) => (number === excluded ? 2 : 1)));
         await lab.heal();
         await cluster.waitForRing(numbers);
 
@@ -91,8 +95,10 @@ describe.concurrent("two nodes that do not hear each other, while a third hears 
         const reasons = recorded.match(/The ring was formed because .*/g) ?? [];
         expect(reasons).toHaveLength(cluster.node(1).ring.formedCount);
         expect(reasons[0]).toContain("this node has started");
-        expect(reasons[before[0]!]).toContain("left: node 3 (partial partition: cut off from node 2)");
-        expect(reasons.at(-1)).toMatch(/joined: .*node 3 \(came from /);
+        expect(reasons[before[0]!]).toContain(
+          `left: node ${excluded} (partial partition: cut off from node ${kept})`,
+        );
+        expect(reasons.at(-1)).toMatch(new RegExp(`joined: .*node ${excluded} \\(came from `));
       }),
   );
 });

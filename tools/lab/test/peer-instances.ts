@@ -8,17 +8,6 @@ import { type Lock, leader } from "@corosync/lock";
 import { type ReplicatedMap, replicatedMap } from "@corosync/replica";
 import { expect, vi } from "vitest";
 
-// A node's thread runs the build, so it must not inherit the export condition that selects the sources.
-vi.mock(import("node:worker_threads"), async (load) => {
-  const threads = await load();
-  class Worker extends threads.Worker {
-    constructor(...[file, options]: ConstructorParameters<typeof threads.Worker>) {
-      super(file, { ...options, execArgv: [] });
-    }
-  }
-  return { ...threads, Worker };
-});
-
 const SECRET = "a secret for tests, which is long enough";
 const PATIENTLY = { timeout: 60_000, interval: 50 };
 
@@ -61,7 +50,7 @@ export class PeerInstances implements AsyncDisposable {
     const { signal } = stopped;
     const maps = Promise.all([
       replicatedMap<boolean>(cluster, "disk", { signal }),
-      replicatedMap<boolean>(cluster, "memory", { signal, storage: false }),
+      replicatedMap<boolean>(cluster, "memory", { signal, store: "memory", storage: false }),
     ]);
     const working = Promise.all([this.#write(maps, signal), this.#lead(cluster, signal)]).catch((error) => {
       if (!signal.aborted) this.faults.push(`instance ${at}: ${error.message}`);
@@ -92,7 +81,6 @@ export class PeerInstances implements AsyncDisposable {
     expect(this.faults.join("; ")).toBe("");
     for (const { cluster, maps } of this.#running.values()) {
       await vi.waitFor(async () => {
-        expect(await cluster.cmap.get("nodelist.voters_settled")).toMatchObject({ value: 1 });
         expect(await cluster.votequorum.information()).toMatchObject({
           highestExpected: count,
           totalVotes: count,

@@ -11,6 +11,7 @@ import {
   writeSync,
 } from "node:fs";
 import { strerror } from "@corosync/codec/internal";
+import { processName } from "@corosync/ipc/internal";
 import type { Native } from "@corosync/native";
 import { DaemonExit, EXIT } from "../exit.ts";
 
@@ -81,11 +82,7 @@ export function alreadyRunning(cause?: unknown): DaemonExit {
 
 /** Whether `/proc` shows a process of that id that calls itself corosync, as ours and C's do. */
 export function isCorosyncProcess(pid: number): boolean {
-  try {
-    return readFileSync(`/proc/${pid}/comm`, "latin1").trim() === "corosync";
-  } catch {
-    return false;
-  }
+  return processName(pid) === "corosync";
 }
 
 function createNew(path: string): number | null {

@@ -1,9 +1,10 @@
 import { createHash } from "node:crypto";
-import { constants, realpathSync } from "node:fs";
-import { access, type FileHandle, link, readFile, realpath, rename, rm, stat } from "node:fs/promises";
+import { realpathSync } from "node:fs";
+import { link, readFile, rename, rm, stat } from "node:fs/promises";
 import { dirname } from "node:path";
 import {
   type ConfigurationStore,
+  type EncryptedKeys,
   type FileCheck,
   hasInlineKey,
   type StagedFile,
@@ -11,6 +12,7 @@ import {
 } from "@corosync/cfg/internal";
 import { strerror } from "@corosync/codec/internal";
 import {
+  type AuthkeyFile,
   ConfigError,
   type Configuration,
   checkFile,
@@ -23,19 +25,20 @@ import {
   readConfiguration,
   readConfigurationFiles,
 } from "@corosync/config/internal";
+import { Authkey } from "@corosync/crypto";
 import type { StoreHost } from "@corosync/executive/internal";
 import { nodeKey } from "@corosync/icmap";
 import { NODE_PREFIX, parseNodeKey } from "@corosync/icmap/internal";
 import { replaceFile, syncDirectory, writeNewFile } from "@corosync/ipc/internal";
 import { startFaults } from "../config-check/start-faults.ts";
+import { KeyFile } from "./key-file.ts";
+import { checkReplaceable, STAGED, targetOf, unless, writeStaged } from "./staged-file.ts";
 
 /** The endings of the files beside corosync.conf. docs/daemon.md describes them. */
-const STAGED = ".staged";
 const REPLACES = ".replaces";
 const PREVIOUS = ".previous";
 const SAVED = ".saved.";
 const RECORD = ".committed";
-const PROBE = ".probe";
 
 const IDENTITY_KEYS = ["nodeid", "name", "ring0_addr"];
 
@@ -46,6 +49,7 @@ const IDENTITY_KEYS = ["nodeid", "name", "ring0_addr"];
 export class ConfigurationFile implements ConfigurationStore {
   #host: StoreHost | null = null;
   #running!: StampedFile;
+  #key!: KeyFile;
   #staged: StagedFile | null = null;
   /** The text that reloads use instead of the file, while it is being tried, restored or installed. */
   #loaded: string | null = null;
@@ -65,6 +69,7 @@ export class ConfigurationFile implements ConfigurationStore {
   /** Begins to serve as the store of a node, which has just started with the file. */
   open(host: StoreHost): this {
     this.#host = host;
+    this.#key = new KeyFile(() => host.running());
     this.#running = this.#stamped(readOrEmpty(this.path), host.running());
     const replaces = readOrEmpty(this.path + REPLACES).trim();
     const staged = replaces === "" ? "" : readOrEmpty(realpathSync(this.path) + STAGED);
@@ -78,6 +83,12 @@ export class ConfigurationFile implements ConfigurationStore {
     const content = loaded === null ? readConfigurationFiles(this.path).main.content : Buffer.from(loaded);
     this.#read = loaded === null ? Buffer.from(content).toString() : null;
     return readConfiguration(this.path, { ...this.#options, content });
+  }
+
+  /** Returns the key that a reload must use in place of the key file, or null. The caller wipes it. */
+  loadedKey(): AuthkeyFile | null {
+    const key = this.#loaded === null ? null : this.#key.keyOf(this.#loaded);
+    return key && { key: key.withBytes((bytes) => new Authkey(bytes)), warning: null };
   }
 
   /** Called after each reload, with null if it failed. */
@@ -102,21 +113,14 @@ export class ConfigurationFile implements ConfigurationStore {
     void this.#check(text).then(done);
   }
 
-  stage(text: string, replaces: string, done: (error: string | null) => void): void {
+  stage(text: string, replaces: string, done: (error: string | null) => void, keys?: EncryptedKeys): void {
     this.#staged = { digest: this.digest(text), replaces };
     this.#write(done, async () => {
-      const path = await this.#target();
-      const old = await stat(path).catch(() => null);
-      const mode = (old?.mode ?? 0o644) & (hasInlineKey(text) ? 0o600 : 0o666);
+      const path = await targetOf(this.path);
       // In this order, a crash leaves no staged file beside the digest that belongs to another.
       await this.#removeStaged();
-      const write = async (staged: FileHandle) => {
-        await staged.writeFile(text);
-        // A daemon that is not root cannot give the file away, and stays its owner.
-        if (old !== null) await staged.chown(old.uid, old.gid).catch(unless("EPERM"));
-        await staged.chmod(mode);
-      };
-      await writeNewFile(path + STAGED, write, 0o600);
+      if (keys !== undefined) await this.#key.stage(text, keys);
+      await writeStaged(path, text, hasInlineKey(text) ? 0o600 : 0o666);
       await writeNewFile(this.path + REPLACES, `${replaces}\n`, 0o600);
       await syncDirectory(dirname(path));
     });
@@ -144,8 +148,10 @@ export class ConfigurationFile implements ConfigurationStore {
     this.#running = file;
     this.#loaded = file.text;
     this.#write(done, async () => {
-      const path = await this.#target();
-      // The record comes first, so that an installed file is always known as committed and is passed on.
+      const path = await targetOf(this.path);
+      // A node that has the key can get the file from the others, but not the other way round.
+      await this.#key.install(file.text);
+      // The record comes before the file, so that an installed file is always known as committed and is passed on.
       await this.#record(file);
       const present = await this.#diskDigest();
       if (present !== replaces)
@@ -184,7 +190,8 @@ export class ConfigurationFile implements ConfigurationStore {
 
   async #removeStaged(): Promise<void> {
     await rm(this.path + REPLACES, { force: true });
-    await rm((await this.#target()) + STAGED, { force: true });
+    await this.#key.discard();
+    await rm((await targetOf(this.path)) + STAGED, { force: true });
   }
 
   async #record({ stamp }: StampedFile): Promise<void> {
@@ -197,11 +204,6 @@ export class ConfigurationFile implements ConfigurationStore {
     if (digest !== null) await link(path, path + SAVED + digest.slice(0, 8)).catch(unless("EEXIST"));
     await rm(path + PREVIOUS, { force: true });
     await link(path, path + PREVIOUS);
-  }
-
-  /** If corosync.conf is a symbolic link, the file that it points to is replaced. */
-  async #target(): Promise<string> {
-    return (await realpath(this.path).catch(unless("ENOENT"))) ?? this.path;
   }
 
   #write(done: (error: string | null) => void, work: () => Promise<unknown>): void {
@@ -223,6 +225,7 @@ export class ConfigurationFile implements ConfigurationStore {
       nodeIds: null,
       diskDigest: await this.#diskDigest(),
       dependents: host.dependents(),
+      publicKey: this.#key.publicKey,
     };
     // A mistyped name must not reach all nodes, although a daemon would start with it.
     const options = { ...this.#options, allowUnresolved: false, content: Buffer.from(text) };
@@ -252,7 +255,9 @@ export class ConfigurationFile implements ConfigurationStore {
 
   /** Returns why the file could not be replaced, or null. */
   #writeFault(): Promise<string | null> {
-    return new Promise((resolve) => this.#write(resolve, async () => checkReplaceable(await this.#target())));
+    return new Promise((resolve) =>
+      this.#write(resolve, async () => checkReplaceable(await targetOf(this.path))),
+    );
   }
 }
 
@@ -293,27 +298,6 @@ function findingText({ line, text, suggestion }: Finding): string {
   return `${line === null ? "" : `line ${line}: `}${text}${suggestion === null ? "" : ` (did you mean: ${suggestion})`}`;
 }
 
-/**
- * Makes a node vote against a change that it would fail to install after the others have committed. A file that is a
- * mount point, as in many containers, or that is immutable, can be neither linked nor replaced.
- */
-async function checkReplaceable(path: string): Promise<void> {
-  await access(dirname(path), constants.W_OK).catch((cause: unknown) => {
-    throw new Error(`the daemon cannot write to ${dirname(path)}: ${strerror(cause)}`, { cause });
-  });
-  await rm(path + PROBE, { force: true });
-  await link(path, path + PROBE).catch((cause: NodeJS.ErrnoException) => {
-    if (cause.code === "ENOENT") return;
-    if (cause.code !== "EXDEV" && cause.code !== "EPERM") throw cause;
-    const fault =
-      cause.code === "EXDEV"
-        ? "is a mount point; mount its directory instead"
-        : "is immutable, or cannot be linked";
-    throw new Error(`the file cannot be replaced, because it ${fault}`, { cause });
-  });
-  await rm(path + PROBE, { force: true });
-}
-
 /** A file that cannot be read has no digest in common with any that was committed. */
 function readOrEmpty(path: string): string {
   try {
@@ -321,13 +305,6 @@ function readOrEmpty(path: string): string {
   } catch {
     return "";
   }
-}
-
-/** Returns a handler of rejections that throws again unless the error has this code. */
-function unless(code: string): (error: NodeJS.ErrnoException) => undefined {
-  return (error) => {
-    if (error.code !== code) throw error;
-  };
 }
 
 function ignore(): void {}

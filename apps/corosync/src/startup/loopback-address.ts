@@ -1,4 +1,5 @@
 import type { Configuration } from "@corosync/config";
+import { isLoopback } from "@corosync/config/internal";
 import { nodeKey } from "@corosync/icmap";
 
 /** Describes a node whose address no other machine can reach. */
@@ -31,8 +32,4 @@ export function loopbackFault({
       : `The name ${name} resolves to it, usually through /etc/hosts. Map the name to an address that the other nodes can reach, or put that address in the nodelist.`;
   const text = `This node has the address ${own.address}, which no other machine can reach, but node ${other.nodeId} has ${other.address}. This node will run alone.`;
   return { key, text, reason };
-}
-
-function isLoopback(address: string | null): boolean {
-  return address?.startsWith("127.") || address === "::1";
 }

@@ -102,7 +102,7 @@ function daemonPlatform({ nodeId, map, file }: NodeSettings, daemon: DaemonConte
     }),
     reload: {
       readConfiguration: daemon.readConfiguration,
-      readKeyFile,
+      readKeyFile: (path, directory) => configurationFile?.loadedKey() ?? readKeyFile(path, directory),
       reloaded: (configuration) => configurationFile?.reloaded(configuration),
       applyLogging: (settings) => {
         try {

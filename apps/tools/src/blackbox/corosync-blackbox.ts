@@ -4,6 +4,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { flightDataText, readFlightData } from "@corosync/blackbox";
 import { FlightDataError, levelName } from "@corosync/blackbox/internal";
 import { strerrorWithNumber } from "@corosync/codec/internal";
+import { processName } from "@corosync/ipc/internal";
 import { isCProgram } from "../c-program.ts";
 import { getopt, type OptionSyntax } from "../getopt.ts";
 import { ToolFailure } from "../tool-failure.ts";
@@ -99,16 +100,8 @@ function daemonPid(pidFile: string): number {
   const pid = /^\d{1,10}\n?$/.test(text) ? Number.parseInt(text, 10) : 0;
   if (pid === 0) throw new Error("the file contains no pid");
   // The signal ends programs that do not expect it.
-  if (commandName(pid) !== "corosync") throw new Error(`process ${pid} is not corosync`);
+  if (processName(pid) !== "corosync") throw new Error(`process ${pid} is not corosync`);
   return pid;
-}
-
-function commandName(pid: number): string | null {
-  try {
-    return readFileSync(`/proc/${pid}/comm`, "latin1").trim();
-  } catch {
-    return null;
-  }
 }
 
 /** Returns a string that changes whenever the link is replaced. */

@@ -1,4 +1,5 @@
 import { type Cluster, CsError } from "@corosync/client";
+import { attempt } from "../daemon-call.ts";
 import { type FoundOption, getopt, type OptionSyntax } from "../getopt.ts";
 import { SUCCESS_JSON, ToolFailure } from "../tool-failure.ts";
 import { awaitRing } from "./ring-timeout.ts";
@@ -92,12 +93,11 @@ async function perform(options: CfgtoolOptions, io: CfgtoolIo): Promise<number> 
     return 0;
   }
   if (!options.json) io.stdout(firstLine(options));
-  const cluster = await io.connect().catch((error: unknown) => {
-    if (!(error instanceof CsError)) throw error;
-    const byName = options.action === "R" || options.action === "L";
-    const which = byName ? error.code : error.number;
-    throw new ToolFailure(`Could not initialize corosync configuration API error ${which}`, error.code);
-  });
+  const byName = options.action === "R" || options.action === "L";
+  const cluster = await attempt(
+    () => io.connect(),
+    ({ code, number }) => `Could not initialize corosync configuration API error ${byName ? code : number}`,
+  );
   try {
     return await act(cluster, options, io);
   } finally {
@@ -254,23 +254,6 @@ async function shutDownWithRetries(cluster: Cluster, force: boolean, io: Cfgtool
     }
     io.waitFor("a client that is delaying the shutdown");
     await io.pause(SHUTDOWN_PAUSE_MS);
-  }
-}
-
-/**
- * Waits for the daemon's answer.
- * @throws ToolFailure with the given message and exit code when the daemon refuses
- */
-async function attempt<T>(
-  ask: () => Promise<T>,
-  message: (error: CsError) => string,
-  exitCode: (error: CsError) => number = () => 1,
-): Promise<T> {
-  try {
-    return await ask();
-  } catch (error) {
-    if (!(error instanceof CsError)) throw error;
-    throw new ToolFailure(message(error), error.code, exitCode(error));
   }
 }
 

@@ -5,7 +5,7 @@ import type { ChangePlan } from "./change-plan.ts";
 import { configVersion } from "./edit-configuration.ts";
 import { planText } from "./plan-text.ts";
 
-/** The options that `apply` and `remove` share. */
+/** The options that `apply`, `remove` and `rotate-key` share. */
 export interface ChangeFlags {
   /** Does not ask. */
   readonly yes: boolean;
@@ -14,7 +14,7 @@ export interface ChangeFlags {
   readonly json: boolean;
 }
 
-/** What `apply` and `remove` use of their process. */
+/** What these commands use of their process. */
 export interface ChangeContext {
   /** The connection to this node's daemon. The caller closes it. */
   readonly cluster: Cluster;
@@ -26,14 +26,15 @@ export interface ChangeContext {
 /**
  * Shows a change, asks, makes it, and prints the result.
  * @param unchanged what to print if there is nothing to change
+ * @returns the plan of the change
  * @throws ChangeError, for the caller to print; CsError when the daemon does not answer
  */
 export async function runChange(
-  change: Pick<ChangeOptions, "edit" | "isWholeFile">,
+  change: Pick<ChangeOptions, "edit" | "isWholeFile" | "rotatesKey">,
   { yes, force, dryRun, json }: ChangeFlags,
   { cluster, stdout, confirm }: ChangeContext,
   unchanged = () => "The nodes already have this file.",
-): Promise<void> {
+): Promise<ChangePlan> {
   const ask = async () => {
     if (confirm !== null && !json) return await confirm("Make this change?");
     throw new ChangeError(
@@ -53,14 +54,17 @@ export async function runChange(
     const { difference, changes, nodes, quorum, hazards, warnings } = plan;
     const details = { difference, changes, nodes, quorum, warnings: [...hazards, ...warnings], copyTo };
     stdout(`${JSON.stringify({ ok: true, changed, dryRun, configVersion: version, ...details })}\n`);
-    return;
+    return plan;
   }
   const copy = `Copy ${plan.path} to ${copyTo.join(", ")}, then run "corosync-cfgtool -R".`;
   const lines = copyTo.length > 0 ? [copy] : [];
   if (!changed) lines.unshift(`Nothing to change. ${unchanged()}`);
   else if (dryRun) lines.splice(0, 1, "Nothing was changed, because this is a dry run.");
+  else if (change.rotatesKey)
+    lines.unshift(`All nodes run with the new key, and with config_version ${version}.`);
   else lines.unshift(`The cluster runs with config_version ${version}.`, ...remainingSteps(plan));
   stdout(`${lines.join("\n")}\n`);
+  return plan;
 }
 
 /** What is left for the administrator to do. */
@@ -74,5 +78,8 @@ function remainingSteps({ changes, nodes }: ChangePlan): readonly string[] {
     ...removed.map(
       (name) => `On ${name}, run "systemctl disable --now corosync". That host still has the cluster's key.`,
     ),
+    ...(removed.length > 0
+      ? ['To change the key, run "corosync-cluster rotate-key" on a remaining node.']
+      : []),
   ];
 }

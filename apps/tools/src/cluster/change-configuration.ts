@@ -2,6 +2,8 @@ import { access } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import {
   describeRolloutReasons,
+  type EncryptedKeys,
+  type NodeVote,
   type Proposal,
   type RolloutClient,
   type RolloutOutcome,
@@ -9,11 +11,14 @@ import {
   rollout,
 } from "@corosync/cfg/internal";
 import { type Cluster, CsError } from "@corosync/client";
+import { fillSystemRandom, generateAuthkey } from "@corosync/crypto";
+import { DEFAULT_AUTHKEY_BYTES, encryptAuthkey } from "@corosync/crypto/internal";
 import { readVoteSituation } from "../exporter/vote-situation.ts";
 import { ChangeError } from "./change-error.ts";
 import {
   type ChangePlan,
   changesOnlyNodes,
+  obstaclesToNewKey,
   type PlanOptions,
   PROXMOX_FILE,
   planChange,
@@ -148,33 +153,44 @@ class Change {
     const copyTo = await this.#whileAnswering((signal) => this.#copyTo(plan, signal));
     const result = { changed: plan.changed, text: plan.text, copyTo, plan };
     if (!plan.changed) return result;
+    const obstacles = options.rotatesKey ? obstaclesToNewKey(plan) : [];
+    if (obstacles.length > 0)
+      throw new ChangeError("refused", ["Nothing was changed.", ...obstacles].join("\n"));
     await this.#review(plan, checked);
     if (options.dryRun) return result;
 
     const holdMs = changesOnlyNodes(plan.changes) ? NODELIST_HOLD_MS : HOLD_MS;
     const needsQuorum = situation !== null && (plan.quorum?.after.quorate ?? plan.hazards.length === 0);
     const replaces = votes.map(({ diskDigest }) => diskDigest);
+    const advice = options.rotatesKey ? KEY_ADVICE : FILE_ADVICE;
     const outcome = await this.#propose({
       ...proposal,
       replaces,
       isDryRun: false,
       holdMs,
       needsQuorum,
+      ...(options.rotatesKey && { keys: newKeyFor(votes) }),
     }).catch((cause: unknown) => {
-      if (cause instanceof ChangeError) throw uncertain("the daemon of this node does not answer", cause);
+      if (cause instanceof ChangeError)
+        throw uncertain("the daemon of this node does not answer", advice, cause);
       if (!(cause instanceof CsError) || cause.code !== "CS_ERR_LIBRARY") throw cause;
-      throw uncertain("the daemon of this node has stopped", cause);
+      throw uncertain("the daemon of this node has stopped", advice, cause);
     });
     const reason = describeRolloutReasons(outcome.reasons, nameIn(plan));
     if (outcome.result === "busy") return reason;
     if (outcome.result === "refused") throw refusal(outcome, plan);
-    if (outcome.result === "unknown") throw uncertain(reason);
+    if (outcome.result === "unknown") throw uncertain(reason, advice);
     if (outcome.result === "rolled-back")
-      throw new ChangeError("rolled-back", `The nodes keep the old file, because ${reason}.`);
+      throw new ChangeError(
+        "rolled-back",
+        `The nodes keep the old ${options.rotatesKey ? "key" : "file"}, because ${reason}.`,
+      );
     if (outcome.reasons.length > 0)
       throw new ChangeError(
         "unknown",
-        `The cluster has the new file, but ${reason}. See the log of that node.`,
+        options.rotatesKey
+          ? `The cluster has the new key, but ${reason}. ${KEY_ADVICE}`
+          : `The cluster has the new file, but ${reason}. See the log of that node.`,
       );
     return result;
   }
@@ -261,6 +277,19 @@ const NOT_AUTHENTICATED =
   "The daemon does not distribute files, because its ring was not authenticated when it started, and anyone on the " +
   `network could send one. Set totem.crypto_hash and restart the daemons, or ${BY_HAND}`;
 
+const FILE_ADVICE =
+  "If any node has installed the new file, all get it when they meet again. Then repeat this command.";
+const KEY_ADVICE =
+  "Compare the authkey of all nodes with sha256sum. Where it differs, copy it from a quorate node and restart the " +
+  "daemon. Then repeat this command.";
+
+/** Makes a key, and encrypts it for each node that has voted. */
+function newKeyFor(votes: readonly NodeVote[]): EncryptedKeys {
+  const key = generateAuthkey(DEFAULT_AUTHKEY_BYTES, fillSystemRandom);
+  const recipients = votes.flatMap(({ publicKey }) => publicKey ?? []);
+  return Object.fromEntries(recipients.map((recipient) => [recipient, encryptAuthkey(key, recipient)]));
+}
+
 function refusal({ reasons, votes }: RolloutOutcome, plan?: ChangePlan): ChangeError {
   const errors = votes.flatMap(({ nodeId, error }) =>
     error === null ? [] : `${nameIn(plan)(nodeId)}: ${error}`,
@@ -271,9 +300,7 @@ function refusal({ reasons, votes }: RolloutOutcome, plan?: ChangePlan): ChangeE
   );
 }
 
-function uncertain(reason: string, cause?: unknown): ChangeError {
-  const advice =
-    "If any node has installed the new file, all get it when they meet again. Then repeat this command.";
+function uncertain(reason: string, advice: string, cause?: unknown): ChangeError {
   return new ChangeError("unknown", `The outcome is not known, because ${reason}. ${advice}`, { cause });
 }
 

@@ -2,7 +2,7 @@ import { createHash } from "node:crypto";
 import type { NodeVote } from "@corosync/cfg/internal";
 import type { CmapValue, VoteInformation } from "@corosync/client";
 import { describe, expect, it } from "vitest";
-import { type PlanInput, planChange } from "./change-plan.ts";
+import { obstaclesToNewKey, type PlanInput, planChange } from "./change-plan.ts";
 import { addNode, listNodes, removeNode, withConfigVersion } from "./edit-configuration.ts";
 import { planText } from "./plan-text.ts";
 import { parseText } from "./setting-changes.ts";
@@ -254,5 +254,25 @@ Quorum:
   after:  quorate with 3 of 3 votes, 2 needed
 
 `);
+  });
+});
+
+describe("the plan of a new key", () => {
+  const rotation = (text: string, circumstances: Circumstances = {}) =>
+    plan(text, (same) => same, { ...circumstances, options: { rotatesKey: true } });
+
+  it("is a change although the file stays the same", () => {
+    const planned = rotation(cluster(3));
+    expect([planned.changed, planned.hazards, obstaclesToNewKey(planned)]).toEqual([true, [], []]);
+    expect(planText(planned, false)).toContain("all nodes get a new key");
+  });
+
+  it("names the nodes that would be left with the old key, and a key that is not in a file", () => {
+    expect(obstaclesToNewKey(rotation(cluster(4), { members: [1, 2, 3], cMembers: [2] }))).toEqual([
+      expect.stringMatching(/^beta runs C Corosync/),
+      expect.stringMatching(/^delta is away/),
+    ]);
+    const inline = setting("totem", `key: ${"k".repeat(127)}`)(cluster(3));
+    expect(obstaclesToNewKey(rotation(inline))).toEqual([expect.stringContaining("Change totem.key")]);
   });
 });

@@ -49,6 +49,8 @@ export interface PlanOptions {
   readonly isWholeFile?: boolean;
   /** Whether the nodes outside the ring are known not to be quorate. */
   readonly areAbsentNodesDown?: boolean;
+  /** Whether the nodes also get a new authkey. */
+  readonly rotatesKey?: boolean;
 }
 
 /** What a plan is made from. */
@@ -73,6 +75,14 @@ export const PROXMOX_FILE = "/etc/pve/corosync.conf";
 const VOTE_KEYS: readonly string[] = ["quorum.two_node", "quorum.expected_votes"];
 /** The keys in which the daemons must agree in order to hear each other. */
 const NETWORK_KEY = /^totem\.(transport|interface\.\d+\.(mcastport|mcastaddr|broadcast))$/;
+
+/** A new key in the key file, among the changes of a plan. */
+export const NEW_KEY: SettingChange = {
+  key: "authkey",
+  before: "(hidden)",
+  after: "(hidden)",
+  meaning: null,
+};
 
 /** Describes a change, from the votes of a dry run. */
 export function planChange(input: PlanInput): ChangePlan {
@@ -102,12 +112,12 @@ export function planChange(input: PlanInput): ChangePlan {
     );
   const differing = votes.filter((vote) => hasOtherFile(vote, input)).map(({ nodeId }) => nodeId);
   const base = { path: state.path, nodes, quorum: null, hazards: [], warnings: [] };
-  if (isSameText && !replacesFile && configVersion(edited) <= configVersion(state.text))
+  if (isSameText && !replacesFile && !input.rotatesKey && configVersion(edited) <= configVersion(state.text))
     return { ...base, changed: false, text: state.text, difference: "", changes: [] };
 
   const restartKeys = votes.flatMap((vote) => vote.restartKeys);
   const old = parseText(state.text);
-  const changes = settingChanges(old, next).map((change) => ({
+  const changes = [...settingChanges(old, next), ...(input.rotatesKey ? [NEW_KEY] : [])].map((change) => ({
     ...change,
     needsRestart: restartKeys.some((key) => change.key === key || change.key.startsWith(`${key}.`)),
   }));
@@ -139,6 +149,20 @@ export function planChange(input: PlanInput): ChangePlan {
       "A file that removes a running node cannot be rolled back. Remove the node in a change of its own.",
     );
   return { ...plan, quorum: quorum.figures, hazards, warnings };
+}
+
+/** Returns the reasons why the cluster cannot get a new key. No force overrides them, because it would split the cluster. */
+export function obstaclesToNewKey({ nodes, text }: ChangePlan): readonly string[] {
+  const obstacles = nodes.flatMap(({ name, state }) => {
+    if (state === "away")
+      return `${name} is away, and could not return with the old key. Start it or remove it first.`;
+    if (state !== "by-hand") return [];
+    return `${name} runs C Corosync, which cannot receive a key. Copy a new key to all nodes by hand; see corosync-cluster(8).`;
+  });
+  const settings = parseText(text);
+  if (settings.get("totem.key") !== undefined && settings.get("totem.keyfile") === undefined)
+    obstacles.push('The key is in corosync.conf. Change totem.key with "corosync-cluster apply".');
+  return obstacles;
 }
 
 /** Whether the change would replace a file that is not the cluster's, an earlier one of the cluster's, or the new one. */

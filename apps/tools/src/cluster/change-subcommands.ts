@@ -1,12 +1,14 @@
 import { createInterface } from "node:readline/promises";
 import type { CsErrorName } from "@corosync/client";
 import { ToolFailure } from "../tool-failure.ts";
+import type { ToolStreams } from "../tool-streams.ts";
 import { apply as applyFile } from "./apply.ts";
-import type { ChangeContext, ChangeFlags } from "./change-command.ts";
+import type { ChangeContext } from "./change-command.ts";
 import { ChangeError, type ChangeErrorCode } from "./change-error.ts";
 import { connectToDaemon } from "./local-daemon.ts";
 import { remove as removeNode } from "./remove.ts";
-import type { Subcommand } from "./subcommand.ts";
+import { rotateKey as rotateClusterKey } from "./rotate-key.ts";
+import type { JsonCommand, Subcommand } from "./subcommand.ts";
 
 /** The error of the JSON output. */
 const ERROR_NAMES: Readonly<Record<ChangeErrorCode, CsErrorName>> = {
@@ -21,42 +23,42 @@ const ERROR_NAMES: Readonly<Record<ChangeErrorCode, CsErrorName>> = {
   unknown: "CS_ERR_TIMEOUT",
 };
 
-export const apply = subcommand(
-  "<file>",
-  "make a file the corosync.conf of all nodes, or of none",
-  applyFile,
-);
-export const remove = subcommand(
-  "<name>",
-  "take a node out of the cluster, whether it runs or not",
-  removeNode,
-);
+export const apply: Subcommand = (command, streams) =>
+  withFlags(command, "make a file the corosync.conf of all nodes, or of none")
+    .argument("<file>")
+    .action((file, flags) => withDaemon(streams, (context) => applyFile(file, flags, context)));
 
-function subcommand(
-  operand: "<file>" | "<name>",
-  summary: string,
-  change: (operand: string, flags: ChangeFlags, context: ChangeContext) => Promise<void>,
-): Subcommand {
-  return (command, streams) =>
-    command
-      .description(summary)
-      .argument(operand)
-      .option("-y, --yes", "do not ask", false)
-      .option("--dry-run", "only show what would change", false)
-      .option("--force", "make the change even if it endangers quorum or may undo another change", false)
-      .action(async (given, flags) => {
-        const stdout = (text: string) => streams.stdout(text);
-        const cluster = await connectToDaemon();
-        try {
-          await change(given, flags, { cluster, stdout, confirm: process.stdin.isTTY ? confirm : null });
-        } catch (error) {
-          throw error instanceof ChangeError
-            ? new ToolFailure(error.message, ERROR_NAMES[error.code])
-            : error;
-        } finally {
-          await cluster.close();
-        }
-      });
+export const remove: Subcommand = (command, streams) =>
+  withFlags(command, "take a node out of the cluster, whether it runs or not")
+    .argument("<name>")
+    .action((name, flags) => withDaemon(streams, (context) => removeNode(name, flags, context)));
+
+export const rotateKey: Subcommand = (command, streams) =>
+  withFlags(command, "give all nodes a new key, while the cluster runs").action((flags) =>
+    withDaemon(streams, (context) => rotateClusterKey(flags, context)),
+  );
+
+function withFlags(command: JsonCommand, summary: string) {
+  return command
+    .description(summary)
+    .option("-y, --yes", "do not ask", false)
+    .option("--dry-run", "only show what would change", false)
+    .option("--force", "make the change even if it endangers quorum or may undo another change", false);
+}
+
+async function withDaemon(
+  streams: ToolStreams,
+  change: (context: ChangeContext) => Promise<void>,
+): Promise<void> {
+  const stdout = (text: string) => streams.stdout(text);
+  const cluster = await connectToDaemon();
+  try {
+    await change({ cluster, stdout, confirm: process.stdin.isTTY ? confirm : null });
+  } catch (error) {
+    throw error instanceof ChangeError ? new ToolFailure(error.message, ERROR_NAMES[error.code]) : error;
+  } finally {
+    await cluster.close();
+  }
 }
 
 /** The end of the input, and Ctrl-C, count as no. */

@@ -3,14 +3,14 @@ import { CsError } from "@corosync/client";
 import { toolCommand, usageExitCode } from "../tool-command.ts";
 import { failureJson, ToolFailure } from "../tool-failure.ts";
 import type { ToolStreams } from "../tool-streams.ts";
-import { apply, remove } from "./change-subcommands.ts";
+import { apply, remove, rotateKey } from "./change-subcommands.ts";
 import { init } from "./init.ts";
 import { invite } from "./invite.ts";
 import { join } from "./join.ts";
 import { usageFailure } from "./subcommand.ts";
 
 const PROGRAM = "corosync-cluster";
-const SUBCOMMANDS = { init, join, invite, apply, remove };
+const SUBCOMMANDS = { init, join, invite, apply, remove, "rotate-key": rotateKey };
 
 /**
  * corosync-cluster: sets up a cluster and changes it.

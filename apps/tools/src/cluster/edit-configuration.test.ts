@@ -64,7 +64,7 @@ describe("edits of corosync.conf", () => {
   });
 
   it.each([
-    [node("alpha", 2), "already has a node named alpha"],
+    [node("alpha", 2), 'If this host replaces it, first run "corosync-cluster remove alpha"'],
     [node("beta", 1), "The address 192.0.2.1 belongs to alpha"],
     [{ name: "beta", addresses: ["192.0.2.2"] }, "the cluster has 2, beta has 1"],
     [node("beta\nnodeid: 9", 2), "is not a valid name or address"],

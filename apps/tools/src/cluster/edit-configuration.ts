@@ -108,7 +108,11 @@ function checkNewNode(node: NewNode, nodes: readonly ListedNode[], linkCount: nu
   for (const other of nodes) {
     const address = node.addresses.find((one) => other.addresses.includes(one));
     const owner = other.name ?? other.addresses[0];
-    if (other.name === node.name) throw refuse(`The cluster already has a node named ${node.name}.`);
+    if (other.name === node.name)
+      throw refuse(
+        `The cluster already has a node named ${node.name}, at ${other.addresses.join(", ")}. If this host replaces it, ` +
+          `first run "corosync-cluster remove ${node.name}" on a node. Otherwise choose another --name.`,
+      );
     if (address !== undefined) throw refuse(`The address ${address} belongs to ${owner}.`);
   }
 }

@@ -13,6 +13,7 @@ import { createHash } from "node:crypto";
 import { isIP } from "node:net";
 import type { CsErrorName } from "@corosync/client";
 import { MAX_AUTHKEY_BYTES, MIN_AUTHKEY_BYTES } from "@corosync/crypto/internal";
+import * as v from "valibot";
 import { ToolFailure } from "../tool-failure.ts";
 import type { NewNode } from "./edit-configuration.ts";
 import type { Message } from "./join-connection.ts";
@@ -31,26 +32,31 @@ export function keyDigest(key: Uint8Array): string {
   return createHash("sha256").update(key).digest("hex");
 }
 
+const ADDRESS = v.pipe(
+  v.string(),
+  v.check((text) => isIP(text) !== 0 && !text.includes("%")),
+);
+const REQUEST = v.object({
+  type: v.literal("request"),
+  name: v.pipe(v.string(), v.check(isValidName)),
+  addresses: v.array(ADDRESS),
+  hostName: v.string(),
+  keyDigest: v.nullable(v.string()),
+});
+const FILES = v.object({ type: v.literal("files"), configuration: v.string(), key: v.string() });
+
 /** Returns null if the message is not a valid request. */
 export function readRequest(message: Message | null): JoinRequest | null {
-  const { type, name, addresses, hostName, keyDigest } = message ?? {};
-  const isAddress = (one: unknown) => typeof one === "string" && isIP(one) !== 0 && !one.includes("%");
-  const isValid =
-    type === "request" &&
-    typeof name === "string" &&
-    isValidName(name) &&
-    Array.isArray(addresses) &&
-    addresses.every(isAddress) &&
-    typeof hostName === "string" &&
-    (keyDigest === null || typeof keyDigest === "string");
-  return isValid ? { name, addresses, hostName, keyDigest } : null;
+  if (!v.is(REQUEST, message)) return null;
+  const { name, addresses, hostName, keyDigest } = message;
+  return { name, addresses, hostName, keyDigest };
 }
 
 /** Returns null if the message does not hold valid files. */
 export function readFiles(message: Message | null): { configuration: string; key: Buffer } | null {
-  const { type, configuration, key: encoded } = message ?? {};
-  if (type !== "files" || typeof configuration !== "string" || typeof encoded !== "string") return null;
-  const key = Buffer.from(encoded, "base64");
+  if (!v.is(FILES, message)) return null;
+  const { configuration } = message;
+  const key = Buffer.from(message.key, "base64");
   return key.length >= MIN_AUTHKEY_BYTES && key.length <= MAX_AUTHKEY_BYTES ? { configuration, key } : null;
 }
 

@@ -1,5 +1,5 @@
 import type { QuorumFigures } from "@corosync/votequorum/internal";
-import type { ChangePlan, NodePlan } from "./change-plan.ts";
+import { type ChangePlan, NEW_KEY, type NodePlan } from "./change-plan.ts";
 import { isNode } from "./setting-changes.ts";
 
 const STATES: Readonly<Record<NodePlan["state"], string>> = {
@@ -32,6 +32,7 @@ export function planText(
 }
 
 function changeLine({ key, before, after, meaning, needsRestart }: ChangePlan["changes"][number]): string {
+  if (key === NEW_KEY.key) return "all nodes get a new key, which takes effect at once";
   if (isNode(key)) return after === null ? `node ${before} is removed` : `node ${after} is added`;
   const effect = needsRestart ? "needs a restart" : "takes effect at once";
   return `${key}: ${before ?? "not set"} -> ${after ?? "not set"}, ${effect}${meaning === null ? "" : ` (${meaning})`}`;

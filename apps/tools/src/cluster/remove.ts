@@ -1,8 +1,11 @@
 import { type ChangeContext, type ChangeFlags, runChange } from "./change-command.ts";
+import { obstaclesToNewKey } from "./change-plan.ts";
 import { hasNode, nodeNames, removeNode } from "./edit-configuration.ts";
+import { rotateKey } from "./rotate-key.ts";
 
 /**
- * `corosync-cluster remove NAME`: takes a node out of the cluster, whether it runs or not.
+ * `corosync-cluster remove NAME`: takes a node out of the cluster, whether it runs or not. At a terminal it then offers a
+ * new key, since the node still has the old one.
  * @throws ChangeError, for the caller to print; CsError when the daemon does not answer
  */
 export async function remove(name: string, flags: ChangeFlags, context: ChangeContext): Promise<void> {
@@ -12,10 +15,17 @@ export async function remove(name: string, flags: ChangeFlags, context: ChangeCo
     // A node that is already gone is not an error, so that the command can be repeated.
     return hasNode(text, name) ? removeNode(text, name) : text;
   };
-  await runChange(
+  const plan = await runChange(
     { edit },
     flags,
     context,
     () => `The cluster has no node ${name}. Its nodes are: ${nodes}.`,
   );
+  const { cluster, confirm } = context;
+  if (confirm === null || flags.yes || flags.json || flags.dryRun || !plan.changed) return;
+  // If this node is the removed one, its daemon is stopping or has stopped.
+  const self = await cluster.cfg.localNodeId().catch(() => null);
+  const remains = plan.nodes.some(({ nodeId, state }) => nodeId === self && state === "accepts");
+  if (!remains || obstaclesToNewKey(plan).length > 0) return;
+  if (await confirm("Change the key now?")) await rotateKey({ ...flags, yes: true }, context);
 }

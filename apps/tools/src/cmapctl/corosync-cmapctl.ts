@@ -1,5 +1,6 @@
 import { type Cluster, type CmapClient, CsError, type CsErrorName } from "@corosync/client";
 import { strerror } from "@corosync/codec/internal";
+import { attempt } from "../daemon-call.ts";
 import { getopt } from "../getopt.ts";
 import { SUCCESS_JSON, ToolFailure } from "../tool-failure.ts";
 import { type Action, type CmapctlCommand, readCommand, SYNTAX } from "./options.ts";
@@ -46,10 +47,7 @@ export async function runCmapctl(args: readonly string[], io: CmapctlIo): Promis
 }
 
 async function perform(command: CmapctlCommand, io: CmapctlIo): Promise<number> {
-  const cluster = await io.connect().catch((error: unknown) => {
-    if (!(error instanceof CsError)) throw error;
-    throw new ToolFailure(`Failed to initialize the cmap API. Error ${error.code}`, error.code);
-  });
+  const cluster = await request("Failed to initialize the cmap API.", () => io.connect());
   try {
     const map = command.map === "icmap" ? cluster.cmap : cluster.cmap.statistics;
     await new Cmapctl(map, command, io).run();
@@ -117,7 +115,7 @@ class Cmapctl {
   }
 
   async #get(key: string): Promise<void> {
-    const value = await this.#attempt(`Can't get key ${key}.`, () => this.map.get(key));
+    const value = await request(`Can't get key ${key}.`, () => this.map.get(key));
     this.io.stdout(keyLine(key, value, this.command));
   }
 
@@ -126,13 +124,13 @@ class Cmapctl {
     if (type === undefined) throw invalid(`Unknown type ${typeName}`);
     const what = `Failed to set key ${key}.`;
     if (type === "str") {
-      await this.#attempt(what, () => this.map.set(key, type, given));
+      await request(what, () => this.map.set(key, type, given));
       return;
     }
     const text = typeof given === "string" ? given : new TextDecoder().decode(given);
     if (type === "bin") {
       const bytes = await this.#inputFile(text);
-      await this.#attempt(what, () => {
+      await request(what, () => {
         // libcmap refuses empty data too, because it is passed a null pointer.
         if (bytes.length === 0) throw new CsError("CS_ERR_INVALID_PARAM", "cmap set");
         return this.map.set(key, type, bytes);
@@ -141,7 +139,7 @@ class Cmapctl {
     }
     try {
       const number = readNumber(text, type);
-      await this.#attempt(what, () => this.map.set(key, type, number as never));
+      await request(what, () => this.map.set(key, type, number as never));
     } catch (error) {
       if (error instanceof ValueError) throw invalid(error.message);
       throw error;
@@ -157,7 +155,7 @@ class Cmapctl {
   }
 
   async #delete(key: string): Promise<void> {
-    await this.#attempt(`Can't delete key ${key}.`, () => this.map.delete(key));
+    await request(`Can't delete key ${key}.`, () => this.map.delete(key));
   }
 
   /** Deletes a key. On failure, it reports the key and continues. */
@@ -198,7 +196,7 @@ class Cmapctl {
 
   async #track(keys: readonly string[], prefix: boolean): Promise<void> {
     const what = `Failed to add tracking function.`;
-    const tracking = await this.#attempt(what, () => this.map.track(keys, { prefix }));
+    const tracking = await request(what, () => this.map.track(keys, { prefix }));
     if (!this.command.json) this.io.stdout(Buffer.from('Type "q" to finish\n'));
     const signal = this.io.quit();
     try {
@@ -229,16 +227,11 @@ class Cmapctl {
     this.io.stdout(Buffer.from(`${event}> `));
     this.io.stdout(keyLine(key, shown, this.command));
   }
+}
 
-  /** @throws ToolFailure that begins with `what` and names the error */
-  async #attempt<T>(what: string, call: () => Promise<T>): Promise<T> {
-    try {
-      return await call();
-    } catch (error) {
-      if (error instanceof CsError) throw new ToolFailure(`${what} Error ${error.code}`, error.code);
-      throw error;
-    }
-  }
+/** @throws ToolFailure that begins with `what` and names the error */
+function request<T>(what: string, call: () => Promise<T>): Promise<T> {
+  return attempt(call, ({ code }) => `${what} Error ${code}`);
 }
 
 /** An error for input that cannot be used. */

@@ -1,5 +1,6 @@
 import { isUtf8 } from "node:buffer";
 import { type Cluster, CsError, type GroupEntry } from "@corosync/client";
+import { attempt } from "../daemon-call.ts";
 import { type FoundOption, getopt } from "../getopt.ts";
 import { ToolFailure } from "../tool-failure.ts";
 
@@ -51,7 +52,10 @@ export async function runCpgtool(args: readonly string[], io: CpgtoolIo): Promis
       io.stdout(Buffer.from(USAGE));
       return 0;
     }
-    cluster = await connected(io);
+    const connected = await request("Could not initialize corosync cpg API", () => io.connect());
+    cluster = connected;
+    // C connects to cfg at the start, even if no addresses are needed.
+    await request("Could not initialize corosync configuration API", () => connected.cfg.localNodeId());
     await print(cluster, options, io);
     return 0;
   } catch (error) {
@@ -64,24 +68,9 @@ export async function runCpgtool(args: readonly string[], io: CpgtoolIo): Promis
   }
 }
 
-/** Converts a CsError to a failure with the C tool's message. @throws any other error */
-function failure(what: string, error: unknown): ToolFailure {
-  if (!(error instanceof CsError)) throw error;
-  return new ToolFailure(`${what} error ${error.number}`, error.code);
-}
-
-/** Connects to both cpg and cfg at the start, as C does, even if no addresses are needed. */
-async function connected(io: CpgtoolIo): Promise<Cluster> {
-  const cluster = await io.connect().catch((error: unknown) => {
-    throw failure("Could not initialize corosync cpg API", error);
-  });
-  try {
-    await cluster.cfg.localNodeId();
-    return cluster;
-  } catch (error) {
-    await cluster.close();
-    throw failure("Could not initialize corosync configuration API", error);
-  }
+/** @throws ToolFailure with the C tool's message, in place of a CsError */
+function request<T>(what: string, call: () => Promise<T>): Promise<T> {
+  return attempt(call, ({ number }) => `${what} error ${number}`);
 }
 
 /** @throws ToolFailure for the first invalid option */
@@ -102,9 +91,7 @@ function readOptions(found: readonly FoundOption[], json: boolean): CpgtoolOptio
 async function print(cluster: Cluster, options: CpgtoolOptions, io: CpgtoolIo): Promise<void> {
   const groups = cluster.cpg.groups({ namesOnly: options.namesOnly })[Symbol.asyncIterator]();
   // Nothing is printed when the iteration cannot begin.
-  const first = await groups.next().catch((error: unknown) => {
-    throw failure("Cannot initialize cpg iterator", error);
-  });
+  const first = await request("Cannot initialize cpg iterator", () => groups.next());
   const entries = all(first, groups);
   if (options.json) await printJson(cluster, entries, options, io);
   else if (options.namesOnly) await printNames(entries, options, io);
@@ -117,9 +104,7 @@ async function* all(
 ): AsyncGenerator<GroupEntry, void, undefined> {
   for (let step = first; step.done !== true; ) {
     yield step.value;
-    step = await groups.next().catch((error: unknown) => {
-      throw failure("cpg iteration", error);
-    });
+    step = await request("cpg iteration", () => groups.next());
   }
 }
 

@@ -7,6 +7,7 @@ import type { Evidence } from "./evidence.ts";
 export const CAUSES = {
   // Causes on this node.
   "access-refused": "present",
+  "node-removed": "present",
   "daemon-stopped": "present",
   "file-error": "present",
   "state-directory": "present",

@@ -40,6 +40,8 @@ export interface FileEvidence {
   readonly findings: readonly FileFinding[];
   /** The file's `config_version`, or 0. */
   readonly configVersion: number;
+  /** Whether the last change by corosync-cluster took this host out of the nodelist. */
+  readonly isRemoved: boolean;
   /** A warning about the key file, or null. */
   readonly keyWarning: string | null;
   /** Keys whose value in the file is not the one that the daemon runs with. */

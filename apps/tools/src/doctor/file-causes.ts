@@ -10,7 +10,7 @@ const OWN_PACKETS = "The key, cipher and hash on disk do not open the packets th
 export function causesInFiles(evidence: Evidence): readonly Cause[] {
   const { file } = evidence;
   return [
-    ...(file === null ? [] : causesInOwnFile(file, evidence)),
+    ...(file === null || file.isRemoved ? [] : causesInOwnFile(file, evidence)),
     ...notLoaded(evidence),
     ...conflict(evidence),
   ];
@@ -21,11 +21,16 @@ export function isAboutStateDirectory({ text }: FileFinding): boolean {
   return text.startsWith("Cannot chdir to state directory");
 }
 
+/** Whether a finding is that no node of the list is this machine. */
+export function isAboutLocalNode({ text }: Pick<FileFinding, "text">): boolean {
+  return text.startsWith("No valid name found for local host");
+}
+
 /** Whether a finding is that no node of the list is this machine, while the daemon runs with an address that is gone. */
-function followsFromLostAddress({ text }: FileFinding, { settings, host }: Evidence): boolean {
+function followsFromLostAddress(finding: FileFinding, { settings, host }: Evidence): boolean {
   const address = settings?.links[0]?.localAddress ?? null;
   return (
-    text.startsWith("No valid name found for local host") &&
+    isAboutLocalNode(finding) &&
     address !== null &&
     !host.interfaces.some(({ addresses }) => addresses.includes(address))
   );

@@ -11,10 +11,12 @@ import { parseNodeKey } from "@corosync/icmap/internal";
 import { type Asked, askDaemon } from "./ask-daemon.ts";
 import { readDaemonLog } from "./daemon-log.ts";
 import type { DaemonEvidence, Evidence, FileEvidence, LogEvidence, Probe } from "./evidence.ts";
+import { isAboutLocalNode } from "./file-causes.ts";
 import { type DaemonProcess, findDaemon, readHost, unlessStalled } from "./host-evidence.ts";
 import { listen } from "./listen.ts";
 import { isSuspect, type PeerLink, peerLinks } from "./peer-link.ts";
 import { arrivesWhole, isPortClosed } from "./probe.ts";
+import { wasRemoved } from "./removed-node.ts";
 import { fileSettings, runningSettings } from "./settings.ts";
 
 const DEFAULT_FILE = "/etc/corosync/corosync.conf";
@@ -73,6 +75,7 @@ export async function gatherEvidence(
     path: filePath,
     findings: findings.map(fileFinding).filter(({ text }) => isRoot || !text.includes(DENIED)),
     configVersion: Number(configuration?.configVersion ?? 0),
+    isRemoved: asked.state === "absent" && findings.some(isAboutLocalNode) && (await wasRemoved(filePath)),
     keyWarning: warning,
     notLoaded: configuration === null || keys === null ? [] : notLoaded(configuration, keys),
   };

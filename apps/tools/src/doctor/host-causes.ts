@@ -1,3 +1,4 @@
+import { isLoopback } from "@corosync/config/internal";
 import { type Cause, here, problem } from "./cause.ts";
 import type { DaemonEvidence, DirectoryFault, Evidence } from "./evidence.ts";
 import { isAboutStateDirectory } from "./file-causes.ts";
@@ -21,6 +22,16 @@ function whyAbsent(
     return problem("daemon-absent", "No node answers in the directory that COROSYNC_SOCKET_DIR names.", [
       reason,
     ]);
+  if (file.isRemoved)
+    return problem(
+      "node-removed",
+      "This node was removed from the cluster, so its daemon has stopped and will not start.",
+      [`corosync-cluster wrote ${file.path}, which no longer lists this host.`],
+      here("systemctl disable corosync   # if the host is to stay out"),
+      here(
+        'corosync-cluster join TOKEN --link ADDRESS --force   # or else, with a token from "corosync-cluster invite"',
+      ),
+    );
   const exit = exits.at(-1);
   const errors = log?.lastErrors ?? [];
   const [, newest, own] =
@@ -143,8 +154,4 @@ function addressCauses({ host, file, settings }: Evidence, onlyLink?: number): r
       ),
     ];
   });
-}
-
-function isLoopback(address: string): boolean {
-  return address.startsWith("127.") || address === "::1";
 }

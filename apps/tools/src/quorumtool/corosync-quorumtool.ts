@@ -1,5 +1,6 @@
 import { type Cluster, CsError, type QuorumChange, type VoteInformation } from "@corosync/client";
 import { presentQuorum } from "@corosync/client/internal";
+import { attempt } from "../daemon-call.ts";
 import { SUCCESS_JSON, ToolFailure } from "../tool-failure.ts";
 import { historyJson, historyText } from "./history.ts";
 import { type NodeNaming, nodeNames } from "./node-names.ts";
@@ -90,13 +91,11 @@ async function openServices(
 }
 
 /** @throws ToolFailure with the given message in place of a CsError */
-async function opened<T>(message: string, answer: Promise<T>): Promise<T> {
-  try {
-    return await answer;
-  } catch (error) {
-    if (!(error instanceof CsError)) throw error;
-    throw new ToolFailure(message, error.code);
-  }
+function opened<T>(message: string, answer: Promise<T>): Promise<T> {
+  return attempt(
+    () => answer,
+    () => message,
+  );
 }
 
 class Tool {
@@ -260,12 +259,10 @@ class Tool {
   }
 
   /** @throws ToolFailure whose message is `what` followed by the name of the CsError */
-  async #attempt<T>(what: string, attempt: Promise<T>): Promise<T> {
-    try {
-      return await attempt;
-    } catch (error) {
-      if (!(error instanceof CsError)) throw error;
-      throw new ToolFailure(`${what}: ${error.code}`, error.code);
-    }
+  #attempt<T>(what: string, answer: Promise<T>): Promise<T> {
+    return attempt(
+      () => answer,
+      ({ code }) => `${what}: ${code}`,
+    );
   }
 }

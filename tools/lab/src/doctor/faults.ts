@@ -392,7 +392,10 @@ export const FAULTS: readonly Fault[] = [
     cluster: "knet",
     expected: { 1: "token-short" },
     inject: (cluster) => cluster.reload({ tokenTimeoutMs: 250 }),
-    heal: (cluster) => cluster.reload(),
+    // At a reload C derives the ping timers from the token timeout that it had before, and its links would then flap.
+    heal: async (cluster) => {
+      for (const number of cluster.numbers) await cluster.restart(number);
+    },
   },
 
   {

@@ -34,7 +34,7 @@ export async function runFaults(
       const wanted = passed ? "" : `, expected ${JSON.stringify(fault.expected)}`;
       log(`${passed ? "ok" : "FAILED"} ${seconds} s  ${fault.title}: ${answers.join(", ")}${wanted}`);
       for (const [node, one] of diagnoses)
-        if (!isExpected(fault, node, one)) log(`  node ${node}: ${one.text}`);
+        if (!isExpected(fault, node, one)) log(`  node ${node}: ${one.output}`);
     }
   }
   return results;

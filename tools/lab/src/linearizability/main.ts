@@ -9,10 +9,11 @@ const program = labProgram("npm run test:linearizability --")
   .option("--minutes <count>", "length of the run", number(0, 120), 10)
   .option("--seed <number>", "chooses the faults", integer(0, 2 ** 32 - 1), 1)
   .option("--c-daemons", "run on C Corosync", false)
+  .option("--embedded", "run on embedded instances, without daemons", false)
   .option("--memory", "keep the map in memory, and never cut the power of all hosts", false)
-  .action(async ({ minutes, seed, cDaemons, memory }) => {
-    const kinds = Array(3).fill(cDaemons ? "c" : "ts");
-    const options = { kinds, storage: !memory, seed, seconds: minutes * 60, report: console.log };
+  .action(async ({ minutes, seed, cDaemons, embedded, memory }) => {
+    const kinds = embedded ? null : Array(3).fill(cDaemons ? "c" : "ts");
+    const options = { kinds, storage: embedded || !memory, seed, seconds: minutes * 60, report: console.log };
     const { faults, reads, writes, unknownWrites, problems } = await runLinearizability(options);
     for (const problem of problems.slice(0, 20)) console.log(problem);
     const verdict = problems.length === 0 ? "linearizable" : `${problems.length} problems`;

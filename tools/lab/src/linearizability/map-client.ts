@@ -1,20 +1,25 @@
 /**
- * map-client NAME SKEW_MS [STORAGE]
+ * map-client NAME SKEW_MS [STORAGE [SELF PEER...]]
  *
  * Reads and writes random keys of a replicated map, with a wall clock that is wrong by SKEW_MS. It prints a line before
  * each write and after each call, with the time of the machine's monotonic clock. It closes the map on SIGTERM.
+ * With SELF it is an embedded instance, which passes each line of its input to `setPeers`.
  */
-import { writeSync } from "node:fs";
+import { mkdirSync, writeSync } from "node:fs";
+import { createInterface } from "node:readline";
 import { setTimeout as pause } from "node:timers/promises";
 import { connect } from "@corosync/client";
+import { openCluster } from "@corosync/embedded";
 import { replicatedMap } from "@corosync/replica";
 
 const KEYS = 24;
+/** The smallest limit. A member then keeps so little of the log that one which was away often needs a snapshot. */
+const STORE_BYTES = 2 ** 20;
 const CALLERS = 3;
 /** Far longer than a key goes without a write, so an entry expires only if the shared time jumps. */
 const OPTIONS = { ttlMs: 600_000, waitMs: 1500 };
 
-const [name, skewMs, storage] = process.argv.slice(2);
+const [name, skewMs, storage, self, ...peers] = process.argv.slice(2);
 const rightTime = Date.now;
 Date.now = () => rightTime() + Number(skewMs);
 const nowMs = () => Number(process.hrtime.bigint() / 1000n) / 1000;
@@ -30,8 +35,27 @@ function print(line: string): void {
     }
 }
 
-const cluster = await connect({ reconnect: { initialMs: 50, maxMs: 300 } });
-const map = await replicatedMap<string>(cluster, "registers", storage === undefined ? {} : { storage });
+async function openInstance(self: string, stateDirectory: string) {
+  mkdirSync(stateDirectory, { recursive: true });
+  const instance = await openCluster({
+    self,
+    peers,
+    stateDirectory,
+    insecure: true,
+    maxStoreBytes: STORE_BYTES,
+  });
+  createInterface({ input: process.stdin }).on("line", (line) =>
+    instance.setPeers(line.split(" ")).then(() => print("changed")),
+  );
+  return instance;
+}
+
+const cluster = await (self === undefined
+  ? connect({ reconnect: { initialMs: 50, maxMs: 300 } })
+  : openInstance(self, storage!));
+const options =
+  self === undefined ? { maxStoreBytes: STORE_BYTES, storage: storage ?? (false as const) } : {};
+const map = await replicatedMap<string>(cluster, "registers", options);
 process.on("SIGTERM", () => void cluster.close().then(() => process.exit(0)));
 void map.replicated.ended.then(
   ({ code, message }) => code === "CS_ERR_BAD_HANDLE" || print(`stopped ${message}`),

@@ -14,8 +14,8 @@ const SKEWS_MS = [3_600_000, -3_600_000, 0];
 const LIMIT = { timeoutMs: 60_000 };
 
 export interface RunOptions {
-  /** The daemon of each of the three hosts. */
-  readonly kinds: readonly DaemonKind[];
+  /** The daemon of each of the three hosts, or null for embedded instances, which are always on disk. */
+  readonly kinds: readonly DaemonKind[] | null;
   /** Whether the map is on disk. Only then do all hosts lose power at once. */
   readonly storage: boolean;
   readonly seed: number;
@@ -47,13 +47,16 @@ export async function runLinearizability({
   const clients = new Map<number, LabProcess>();
   const directoryOf = (host: number) => join(lab.host(host).directory, "map");
   const hold = () => pause(200 + random.below(3000));
+  const addressesOf = (hosts: readonly number[]) => hosts.map((host) => lab.host(host).address);
   const startClient = (host: number) => {
     const args = [`c${everyClient.length}`, `${SKEWS_MS[host - 1]}`, ...(storage ? [directoryOf(host)] : [])];
+    if (kinds === null) args.push(...addressesOf([host, ...HOSTS]));
     const client = lab.host(host).spawn([process.execPath, CLIENT, ...args], args[0]);
     everyClient.push(client);
     clients.set(host, client);
   };
   const startDaemon = async (host: number) => {
+    if (kinds === null) return;
     await lab
       .host(host)
       .start(kinds[host - 1]!)
@@ -64,7 +67,7 @@ export async function runLinearizability({
   const cutPower = async (hosts: readonly number[]) => {
     await Promise.all(
       hosts
-        .flatMap((host) => [clients.get(host)!, lab.node(host).process])
+        .flatMap((host) => [clients.get(host)!, ...(kinds === null ? [] : [lab.node(host).process])])
         .map((each) => each.kill("SIGKILL")),
     );
     await hold();
@@ -87,14 +90,32 @@ export async function runLinearizability({
   const faults: Record<string, (host: number) => Promise<unknown>> = {
     "kill a program": (host) => restartClient(host, "SIGKILL"),
     "close a program": (host) => restartClient(host, "SIGTERM"),
-    "kill a daemon": (host) =>
-      lab
-        .node(host)
-        .process.kill("SIGKILL")
-        .then(hold)
-        .then(() => startDaemon(host)),
     "pause a program": (host) => suspend(clients.get(host)!),
-    "pause a daemon": (host) => suspend(lab.node(host).process),
+    ...(kinds === null
+      ? {
+          "change the peers, and change them back": async (host) => {
+            const setPeers = (hosts: readonly number[]) =>
+              clients.get(host)!.ask(addressesOf(hosts).join(" "), /^changed/, LIMIT);
+            await setPeers(HOSTS.filter((other) => other === host || random.chance(0.5)));
+            await (random.chance(0.5)
+              ? hold()
+              : split(
+                  [host],
+                  HOSTS.filter((other) => other !== host),
+                ));
+            await allWrite();
+            await setPeers(HOSTS);
+          },
+        }
+      : {
+          "kill a daemon": (host) =>
+            lab
+              .node(host)
+              .process.kill("SIGKILL")
+              .then(hold)
+              .then(() => startDaemon(host)),
+          "pause a daemon": (host) => suspend(lab.node(host).process),
+        }),
     "cut off a host": (host) =>
       split(
         [host],

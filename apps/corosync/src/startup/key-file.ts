@@ -1,0 +1,66 @@
+import { rename, rm } from "node:fs/promises";
+import { dirname, resolve } from "node:path";
+import type { EncryptedKeys } from "@corosync/cfg/internal";
+import type { Configuration } from "@corosync/config";
+import type { Authkey } from "@corosync/crypto";
+import { KeyRecipient } from "@corosync/crypto/internal";
+import { syncDirectory } from "@corosync/ipc/internal";
+import { checkReplaceable, STAGED, targetOf, writeStaged } from "./staged-file.ts";
+
+/** The authkey of a running daemon, as far as a rollout replaces it. Calls must not overlap. */
+export class KeyFile {
+  readonly #recipient = new KeyRecipient();
+  readonly #running: () => Configuration;
+  /** The staged key, and the text of corosync.conf that it came with. */
+  #next: { readonly key: Authkey; readonly text: string } | null = null;
+
+  constructor(running: () => Configuration) {
+    this.#running = running;
+  }
+
+  /** The key for which a new authkey must be encrypted. */
+  get publicKey(): string {
+    return this.#recipient.publicKey;
+  }
+
+  /** Returns the key that came with a text of corosync.conf, or null if it came with none. */
+  keyOf(text: string): Authkey | null {
+    return this.#next?.text === text ? this.#next.key : null;
+  }
+
+  /** Writes this node's copy of a new key beside the present one. @throws Error that says why it cannot be used */
+  async stage(text: string, keys: EncryptedKeys): Promise<void> {
+    const path = await this.#target();
+    if (path === null) throw new Error("this node does not take its key from a file");
+    const key = this.#recipient.decrypt(keys[this.publicKey] ?? "");
+    this.#next = { key, text };
+    await checkReplaceable(path).catch((cause: Error) => {
+      throw Object.assign(cause, { path });
+    });
+    const bytes = key.withBytes((content) => content.slice());
+    await writeStaged(path, bytes, 0o600).finally(() => bytes.fill(0));
+    await syncDirectory(dirname(path));
+  }
+
+  /** Replaces the present key, if a new one came with this text. No copy of the old key is kept. */
+  async install(text: string): Promise<void> {
+    if (this.keyOf(text) === null) return;
+    const path = (await this.#target())!;
+    await rename(path + STAGED, path);
+    await syncDirectory(dirname(path));
+  }
+
+  /** Deletes a staged key, also one from before a restart. */
+  async discard(): Promise<void> {
+    this.#next?.key.wipe();
+    this.#next = null;
+    const path = await this.#target();
+    if (path !== null) await rm(path + STAGED, { force: true });
+  }
+
+  async #target(): Promise<string | null> {
+    const { crypto, system } = this.#running();
+    const source = crypto.keySource;
+    return source.from === "file" ? await targetOf(resolve(system.stateDirectory, source.path)) : null;
+  }
+}

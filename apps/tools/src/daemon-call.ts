@@ -1,0 +1,19 @@
+import { CsError } from "@corosync/client";
+import { ToolFailure } from "./tool-failure.ts";
+
+/**
+ * Waits for the daemon's answer.
+ * @throws ToolFailure with the given message and exit code, in place of a CsError
+ */
+export async function attempt<T>(
+  ask: () => Promise<T>,
+  message: (error: CsError) => string,
+  exitCode: (error: CsError) => number = () => 1,
+): Promise<T> {
+  try {
+    return await ask();
+  } catch (error) {
+    if (!(error instanceof CsError)) throw error;
+    throw new ToolFailure(message(error), error.code, exitCode(error));
+  }
+}
