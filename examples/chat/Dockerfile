@@ -2,6 +2,7 @@
 FROM node:22-slim AS build
 COPY . /checkout
 WORKDIR /checkout
+RUN npm run build
 RUN cp -r examples/chat /app \
   && npm run install-into -- /app @corosync/adapters @corosync/embedded @corosync/lock @corosync/replica
 

@@ -1,5 +1,4 @@
 # Three instances on ports 8081 to 8083. README.md says how to start them.
-name: chat
 
 x-environment: &environment
   PEERS: chat-0,chat-1,chat-2

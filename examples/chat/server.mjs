@@ -25,7 +25,7 @@ const WAIT = { waitMs: 3000 };
 const cluster = await openCluster({
   self: SELF,
   peers: PEERS?.split(","),
-  secret: CLUSTER_SECRET,
+  secret: CLUSTER_SECRET?.split(","), // "new,old" while it is changed
   stateDirectory: STATE_DIRECTORY,
 });
 

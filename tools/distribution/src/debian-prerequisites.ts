@@ -6,6 +6,7 @@ const PROGRAMS: ReadonlyArray<readonly [program: string, debianPackage: string]>
   ["lintian", "lintian"],
   ["logrotate", "logrotate"],
   ["man", "man-db"],
+  ["objdump", "binutils"],
   ["systemd-analyze", "systemd"],
 ];
 

@@ -3,8 +3,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { buildDebianPackage } from "./debian-package.ts";
 import { renderManPages } from "./man-page.ts";
+import { nodeRuntime } from "./node-runtime.ts";
 import { layOutNpmPackage, packFolders } from "./npm-package.ts";
-import { readManifest } from "./package-closure.ts";
+import { packageClosure, readManifest } from "./package-closure.ts";
+import { buildRpmPackage } from "./rpm-package.ts";
 
 export interface DistributionOptions {
   /** The root folder of the workspace, which must have been built. */
@@ -15,20 +17,30 @@ export interface DistributionOptions {
   readonly epoch: number;
   /** Whether to make a Debian package too, which needs `dpkg-deb`. */
   readonly debian: boolean;
+  /** Whether to make an RPM package too, which needs `rpmbuild`. */
+  readonly rpm: boolean;
+  /** Whether to compress these two, which takes longer than all the rest because of the runtime. */
+  readonly compress: boolean;
 }
 
 /** The paths of the finished packages. */
 export interface Distribution {
   readonly tarball: string;
   readonly debianPackage: string | null;
+  readonly rpmPackage: string | null;
 }
 
-/** Builds the packages that administrators install. Throws if the workspace is not built or packing fails. */
+/**
+ * Builds the packages that administrators install. The .deb and the .rpm carry the Node that runs this function.
+ * @throws if the workspace is not built or packing fails
+ */
 export async function makeDistribution({
   root,
   out,
   epoch,
   debian,
+  rpm,
+  compress,
 }: DistributionOptions): Promise<Distribution> {
   const work = mkdtempSync(join(tmpdir(), "distribution-"));
   try {
@@ -37,18 +49,14 @@ export async function makeDistribution({
     const manPages = renderManPages(root, join(work, "man"), version, date);
     const npmPackage = await layOutNpmPackage(root, join(work, "npm"), manPages);
     const [tarball] = packFolders([npmPackage.folder], out);
+    if (!debian && !rpm) return { tarball: tarball!, debianPackage: null, rpmPackage: null };
+    const koffi = packageClosure(join(root, "packages/native"), ["koffi"], true);
+    const runtime = nodeRuntime(process.execPath);
+    const options = { root, npmPackage, koffi, runtime, manPages, destination: out, epoch, compress };
     return {
       tarball: tarball!,
-      debianPackage: debian
-        ? buildDebianPackage({
-            root,
-            npmPackage,
-            manPages,
-            stage: join(work, "deb"),
-            destination: out,
-            epoch,
-          })
-        : null,
+      debianPackage: debian ? buildDebianPackage(options, join(work, "deb")) : null,
+      rpmPackage: rpm ? buildRpmPackage(options, join(work, "rpm")) : null,
     };
   } finally {
     rmSync(work, { recursive: true, force: true });

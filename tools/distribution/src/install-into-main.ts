@@ -8,7 +8,7 @@ const [project, ...names] = new Command("install-into").arguments("<project> <pa
 
 try {
   // npm runs scripts in the workspace's root; INIT_CWD is where the user typed the command.
-  installInto(root, resolve(process.env["INIT_CWD"] ?? ".", project!), names);
+  await installInto(root, resolve(process.env["INIT_CWD"] ?? ".", project!), names);
 } catch (error) {
   console.error(error instanceof Error ? error.message : error);
   process.exitCode = 1;

@@ -1,6 +1,7 @@
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
+import { withPublished } from "./library-package.ts";
 import { packFolders } from "./npm-package.ts";
 import { packageClosure } from "./package-closure.ts";
 
@@ -12,7 +13,7 @@ import { packageClosure } from "./package-closure.ts";
  * @param root the root folder of the built workspace
  * @throws when `project` has no package.json, a name is unknown, or npm fails
  */
-export function installInto(root: string, project: string, names: readonly string[]): void {
+export async function installInto(root: string, project: string, names: readonly string[]): Promise<void> {
   if (!existsSync(join(project, "package.json")))
     throw new Error(`${project} has no package.json; create one with "npm init"`);
   const unknown = names.find(
@@ -23,6 +24,6 @@ export function installInto(root: string, project: string, names: readonly strin
   const vendor = join(project, "vendor", "corosync");
   mkdirSync(vendor, { recursive: true });
   const folders = packageClosure(root, names).flatMap(({ own, folder }) => (own ? [folder] : []));
-  const tarballs = packFolders(folders, vendor);
+  const tarballs = await withPublished(root, folders, (copies) => packFolders(copies, vendor));
   execFileSync("npm", ["install", "--prefix", project, ...tarballs], { cwd: project, stdio: "inherit" });
 }

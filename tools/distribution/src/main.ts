@@ -1,4 +1,4 @@
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import { mkdirSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -6,11 +6,12 @@ import { Command } from "commander";
 import { makeDistribution } from "./index.ts";
 
 const root = fileURLToPath(new URL("../../..", import.meta.url));
-const values = new Command("package")
+const command = new Command("package")
   .option("--out <directory>", "where to put the packages", join(root, "tools/distribution/dist/packages"))
-  .option("--npm-only", "make no Debian package")
-  .parse()
-  .opts<{ out: string; npmOnly?: true }>();
+  .option("--npm-only", "make neither the .deb nor the .rpm")
+  .option("--no-rpm", "make no .rpm")
+  .parse();
+const values = command.opts<{ out: string; npmOnly?: true; rpm: boolean }>();
 
 /** SOURCE_DATE_EPOCH if it is set, or else the time of the last commit (reproducible-builds.org). */
 function sourceDateEpoch(): number {
@@ -19,13 +20,17 @@ function sourceDateEpoch(): number {
   return Number(execFileSync("git", ["log", "-1", "--format=%ct"], { cwd: root, encoding: "utf8" }));
 }
 
+const rpm = values.rpm && !values.npmOnly;
+if (rpm && spawnSync("rpmbuild", ["--version"]).error !== undefined)
+  command.error("rpmbuild is missing. Run apt-get install rpm, or add --no-rpm.");
 const out = resolve(values.out);
 mkdirSync(out, { recursive: true });
-const { tarball, debianPackage } = await makeDistribution({
+const { tarball, debianPackage, rpmPackage } = await makeDistribution({
   root,
   out,
   epoch: sourceDateEpoch(),
   debian: !values.npmOnly,
+  rpm,
+  compress: true,
 });
-console.log(tarball);
-if (debianPackage !== null) console.log(debianPackage);
+for (const file of [tarball, debianPackage, rpmPackage]) if (file !== null) console.log(file);

@@ -9,9 +9,15 @@ export const root = fileURLToPath(new URL("../../..", import.meta.url));
 /** 2026-01-02, an arbitrary fixed date. */
 const EPOCH = 1_767_312_000;
 
-/** Builds the programs and packs them into a temporary folder, which the caller removes. */
-export async function buildDistribution(debian: boolean): Promise<Distribution & { folder: string }> {
+/**
+ * Builds the programs and packs them into a temporary folder, which the caller removes.
+ * @param options by default there is no .rpm, and the .deb is not compressed
+ */
+export async function buildDistribution(
+  debian: boolean,
+  { rpm = false, compress = false } = {},
+): Promise<Distribution & { folder: string }> {
   execFileSync("npx", ["tsc", "-b", "tools/distribution"], { cwd: root });
   const folder = mkdtempSync(join(tmpdir(), "distribution-test-"));
-  return { ...(await makeDistribution({ root, out: folder, epoch: EPOCH, debian })), folder };
+  return { ...(await makeDistribution({ root, out: folder, epoch: EPOCH, debian, rpm, compress })), folder };
 }

@@ -6,7 +6,6 @@ import {
   mkdtempSync,
   readdirSync,
   readFileSync,
-  realpathSync,
   rmSync,
   statSync,
   writeFileSync,
@@ -14,8 +13,13 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { DEBIAN_NAME } from "../src/index.ts";
+import { PACKAGE_NAME } from "../src/index.ts";
+import { nodeRuntime } from "../src/node-runtime.ts";
 import { buildDistribution } from "./build-distribution.ts";
+import { expectLintianAccepts } from "./lintian.ts";
+import { unpackedProgram } from "./unpacked-program.ts";
+
+const RUNTIME = `usr/lib/${PACKAGE_NAME}/runtime`;
 
 let folder: string;
 let file: string;
@@ -23,7 +27,7 @@ let file: string;
 let system: string;
 
 function dpkg(...args: string[]): void {
-  // That root has neither Node nor a shell, so the scripts run outside it, with DPKG_ROOT set.
+  // That root has no shell, so the scripts run outside it, with DPKG_ROOT set.
   const force = "--force-depends,script-chrootless";
   const result = spawnSync("dpkg", [`--root=${system}`, force, ...args], { encoding: "utf8" });
   if (result.status !== 0) throw new Error(`dpkg ${args.join(" ")}: ${result.stdout}${result.stderr}`);
@@ -31,8 +35,9 @@ function dpkg(...args: string[]): void {
 
 /** Every file and folder of the package, as tar lists them. */
 function contents(): string[] {
-  const tar = execFileSync("dpkg-deb", ["--fsys-tarfile", file], { maxBuffer: 1 << 28 });
-  const list = execFileSync("tar", ["-t"], { input: tar, encoding: "utf8", maxBuffer: 1 << 28 });
+  const list = execFileSync("sh", ["-c", 'dpkg-deb --fsys-tarfile "$0" | tar -t', file], {
+    encoding: "utf8",
+  });
   return list.split("\n").filter((path) => path.length > "./".length);
 }
 
@@ -58,14 +63,13 @@ describe("the Debian package", () => {
     }
   });
 
-  it("has no errors and no warnings by lintian", () => {
-    // Lintian leaves files behind in its temporary folder.
-    const { stdout, status } = spawnSync("lintian", ["--allow-root", "--fail-on", "warning", file], {
-      encoding: "utf8",
-      env: { ...process.env, TMPDIR: folder },
-    });
-    expect(stdout).toBe("");
-    expect(status).toBe(0);
+  // Lintian takes four times as long with the runtime. debian-12.scenarios.ts checks the whole package.
+  it("has no errors and no warnings by lintian, apart from its runtime", () => {
+    const stage = join(folder, "without-runtime");
+    execFileSync("dpkg-deb", ["--raw-extract", file, stage]);
+    rmSync(join(stage, RUNTIME, "node"));
+    execFileSync("dpkg-deb", ["--root-owner-group", "-Zgzip", "-z1", "--build", stage, `${stage}.deb`]);
+    expectLintianAccepts(`${stage}.deb`);
   });
 
   it("installs into an empty system, with the modes of Corosync's files", () => {
@@ -77,26 +81,44 @@ describe("the Debian package", () => {
       expect(statSync(join(system, path)).mode & 0o7777, path).toBe(0o644);
   });
 
+  it("carries Node with its licence, and depends on none", () => {
+    expect(readFileSync(join(system, RUNTIME, "LICENSE"), "utf8")).toMatch(/^Node\.js is licensed/);
+    expect(execFileSync("dpkg-deb", ["--field", file, "Depends"], { encoding: "utf8" })).not.toContain(
+      "node",
+    );
+    for (const name of readdirSync(join(system, "usr/sbin")))
+      expect(unpackedProgram(system, `usr/sbin/${name}`)[0], name).toBe(join(system, RUNTIME, "node"));
+  });
+
+  it("is not made with a runtime that needs the libraries of this distribution", () => {
+    expect(() => nodeRuntime("/usr/bin/dpkg-deb")).toThrow(/needs lib\S+, which other hosts may lack/);
+  });
+
   it("has programs that run from where they are installed", () => {
-    const version = spawnSync(realpathSync(join(system, "usr/sbin/corosync")), ["-v"], { encoding: "utf8" });
-    expect(version.stdout).toMatch(/^Corosync Cluster Engine, version/);
+    const run = (name: string, ...args: string[]) => {
+      const [program, ...first] = unpackedProgram(system, `usr/sbin/${name}`);
+      return execFileSync(program!, [...first, ...args], { encoding: "utf8" });
+    };
+    expect(run("corosync", "-v")).toMatch(/^Corosync Cluster Engine, version/);
     const key = join(folder, "key");
-    const keygen = join(system, "usr/sbin/corosync-keygen");
-    expect(spawnSync(keygen, ["-k", key]).status).toBe(0);
+    run("corosync-keygen", "-k", key);
     expect(statSync(key).size).toBe(256);
   });
 
   it("has koffi for the daemon, which imports it, and for the tools, which require it", () => {
     const load = 'require("koffi").load(null); import("koffi").then((koffi) => koffi.default.load(null))';
-    const cwd = join(system, "usr/lib", DEBIAN_NAME);
-    const { stderr, status } = spawnSync(process.execPath, ["-e", load], { cwd, encoding: "utf8" });
+    const cwd = join(system, "usr/lib", PACKAGE_NAME);
+    const { stderr, status } = spawnSync(join(system, RUNTIME, "node"), ["-e", load], {
+      cwd,
+      encoding: "utf8",
+    });
     expect([stderr, status]).toEqual(["", 0]);
   });
 
   it("installs another package with npm as a service, without fetching its own", () => {
     const unpacked = join(folder, "unpacked");
     execFileSync("dpkg-deb", ["-x", file, unpacked]);
-    const programs = join(unpacked, "usr/lib", DEBIAN_NAME);
+    const programs = join(unpacked, "usr/lib", PACKAGE_NAME);
     const other = join(folder, "other");
     mkdirSync(other);
     writeFileSync(join(other, "package.json"), '{ "name": "other", "version": "1.0.0" }');
@@ -158,11 +180,11 @@ describe("the Debian package", () => {
       contents().filter((path) => !path.endsWith("/") && existsSync(join(system, path)));
     writeFileSync(join(system, "etc/corosync/authkey"), "");
     writeFileSync(join(system, "var/lib/corosync/ringid_1"), "");
-    dpkg("--remove", DEBIAN_NAME);
+    dpkg("--remove", PACKAGE_NAME);
     expect(left()).toEqual(["./etc/logrotate.d/corosync"]);
     expect(existsSync(join(system, "etc/corosync/corosync.conf"))).toBe(true);
     expect(existsSync(join(system, "var/lib/corosync/ringid_1"))).toBe(true);
-    dpkg("--purge", DEBIAN_NAME);
+    dpkg("--purge", PACKAGE_NAME);
     const remains = readdirSync(system, { recursive: true, encoding: "utf8" }).filter((path) =>
       /corosync/.test(path),
     );

@@ -11,7 +11,7 @@ const MAKE_ROOT = `
 set -e
 mount -t tmpfs changes /mnt
 mkdir /mnt/upper /mnt/work /mnt/root
-mount -t overlay -o lowerdir=/,upperdir=/mnt/upper,workdir=/mnt/work machine /mnt/root
+mount -t overlay -o lowerdir="$2",upperdir=/mnt/upper,workdir=/mnt/work machine /mnt/root
 cd /mnt/root
 mount -t proc processes proc
 mount -t tmpfs run run
@@ -20,13 +20,15 @@ hostname "$1"
 ip link set lo up
 `;
 
+/** Commands take the root of this process, so before the chroot they would change this machine instead of its copy. */
 const SLEEP = `
 mount --rbind /dev dev
 mount -t tmpfs -o mode=1777 memory dev/shm
-echo ready
-exec chroot . sleep infinity
+exec chroot . sh -c 'echo ready; exec sleep infinity'
 `;
 
+/** The PATH of a test begins with the checkout's programs, which would hide those of an installed package. */
+const PATH = "PATH=/usr/sbin:/usr/bin:/sbin:/bin";
 const NAMESPACES = ["--mount", "--pid", "--net", "--ipc", "--uts"];
 
 /**
@@ -46,24 +48,42 @@ export class MachineCopy {
 
   /** @throws Error when the system refuses namespaces or the overlay */
   static start(hostName: string): Promise<MachineCopy> {
-    return MachineCopy.#start(hostName, SLEEP, null);
+    return MachineCopy.#start(hostName, SLEEP, null, "/");
   }
 
-  /** Like `start`, with systemd as the first process. It is still starting when this resolves. */
-  static startWithSystemd(hostName: string): Promise<MachineCopy> {
+  /**
+   * Like `start`, with systemd as the first process. It is still starting when this resolves.
+   * @param system the root folder to copy, if it is not this machine's
+   */
+  static startWithSystemd(hostName: string, system = "/"): Promise<MachineCopy> {
     const mounts = execFileSync("findmnt", ["-n", "-t", "cgroup2", "-o", "TARGET"], { encoding: "utf8" });
     const cgroup = mkdtempSync(join(mounts.split("\n")[0]!, "machine-copy-"));
     return MachineCopy.#start(
       hostName,
       readFileSync(join(import.meta.dirname, "boot-systemd.sh"), "utf8"),
       cgroup,
+      system,
     );
   }
 
-  static async #start(hostName: string, script: string, cgroup: string | null): Promise<MachineCopy> {
+  static async #start(
+    hostName: string,
+    script: string,
+    cgroup: string | null,
+    system: string,
+  ): Promise<MachineCopy> {
     const inCgroup = cgroup === null ? [] : ["sh", "-ec", 'echo $$ >"$0/cgroup.procs"; exec "$@"', cgroup];
     const unshare = ["unshare", ...NAMESPACES, "--cgroup", "--fork", "--kill-child"];
-    const [file, ...args] = [...inCgroup, ...unshare, "sh", "-c", MAKE_ROOT + script, "first", hostName];
+    const [file, ...args] = [
+      ...inCgroup,
+      ...unshare,
+      "sh",
+      "-c",
+      MAKE_ROOT + script,
+      "first",
+      hostName,
+      system,
+    ];
     const child = spawn(file!, args, { stdio: ["ignore", "pipe", "inherit"] });
     const ended = once(child, "exit").then(([code]) => {
       throw new Error(`the copy of this machine ended with ${code}`);
@@ -108,6 +128,6 @@ export class MachineCopy {
   }
 
   #enter(command: readonly string[]): string[] {
-    return ["nsenter", "--target", this.#pid, ...NAMESPACES, "--root", "--wd", "--", ...command];
+    return ["nsenter", "--target", this.#pid, ...NAMESPACES, "--root", "--wd", "--", "env", PATH, ...command];
   }
 }

@@ -1,6 +1,6 @@
 import { rmSync } from "node:fs";
 import { expect, it, onTestFinished } from "vitest";
-import { install, provideNode } from "./apt.ts";
+import { install } from "./apt.ts";
 import { buildDistribution } from "./build-distribution.ts";
 import { MachineCopy } from "./machine-copy.ts";
 
@@ -41,7 +41,6 @@ it("with only the Debian package, a cluster is set up and changed without restar
   for (const name of NAMES) {
     const machine = await start(name);
     machine.plugInto(network, "bridge", `192.0.2.${machines.push(machine)}/24`);
-    provideNode(machine, folder);
     install(machine, debianPackage!);
   }
   const [alpha, beta, gamma, delta] = machines as [MachineCopy, MachineCopy, MachineCopy, MachineCopy];

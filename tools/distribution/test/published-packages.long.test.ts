@@ -84,8 +84,7 @@ beforeAll(async () => {
   registry = await startRegistry(join(folder, "registry"));
   const names = PUBLISHED.map((name) => `@corosync/${name}`);
   const thirdParty = packageClosure(root, names, true).filter(({ own }) => !own);
-  // Without its scripts, `release` does not rebuild the files that other tests are running.
-  const release = run(root, "npm", "run", "release", "--ignore-scripts", "--", "--registry", registry.url);
+  const release = run(root, "npm", "run", "release:npm", "--", "--registry", registry.url);
   for (const dependency of thirdParty) await mirror(registry, dependency);
   await release;
   const host = emptyProject("host");
@@ -131,6 +130,14 @@ describe("a published package, installed alone into an empty project", { timeout
       );
     },
   );
+
+  it("@corosync/embedded is bundled, with the licences of what it has copied", () => {
+    const dist = join(folder, "alone-embedded/node_modules/@corosync/embedded/dist");
+    expect(readFileSync(join(dist, "thread-main.js"), "utf8")).not.toMatch(
+      /^import .*"(\.|@corosync|valibot)/m,
+    );
+    expect(readFileSync(join(dist, "COPYRIGHT"), "utf8")).toContain("The package valibot:");
+  });
 
   it("@corosync/client brings neither totem, knet nor crypto", () => {
     const installed = installedIn(join(folder, "alone-client"));

@@ -1,6 +1,6 @@
 import { rmSync } from "node:fs";
 import { expect, it, onTestFinished } from "vitest";
-import { install, provideNode } from "./apt.ts";
+import { install } from "./apt.ts";
 import { buildDistribution } from "./build-distribution.ts";
 import { MachineCopy } from "./machine-copy.ts";
 
@@ -17,7 +17,6 @@ it("under systemd and without real-time scheduling, the daemon starts, logs, and
     .poll(() => machine.run(["systemctl", "is-active", "multi-user.target"]), WAIT)
     .toBe("active\n");
   machine.run(["ip", "address", "add", "192.0.2.1/24", "dev", "lo"]);
-  provideNode(machine, folder);
   install(machine, debianPackage!);
 
   machine.run(["corosync-cluster", "init", "shop", "--link", "192.0.2.1", "--no-invite"]);

@@ -1,7 +1,7 @@
 import { rmSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { DEBIAN_NAME } from "../src/index.ts";
-import { install, provideNode } from "./apt.ts";
+import { PACKAGE_NAME } from "../src/index.ts";
+import { install } from "./apt.ts";
 import { buildDistribution } from "./build-distribution.ts";
 import { MachineCopy } from "./machine-copy.ts";
 
@@ -38,7 +38,6 @@ beforeAll(async () => {
   const built = await buildDistribution(true);
   folder = built.folder;
   machine = await MachineCopy.start(NODE);
-  provideNode(machine, folder);
   machine.run(["cp", "/usr/sbin/corosync-cmapctl", C_CMAPCTL]);
   machine.run(["tee", "/etc/corosync/corosync.conf"], CONFIGURATION);
   before = installed();
@@ -54,7 +53,7 @@ describe("the Debian package, installed by apt on a node that runs Pacemaker", (
   it("replaces Debian's corosync and keeps the packages that depend on it", () => {
     expect(before).toEqual(expect.arrayContaining(["corosync", "pacemaker"]));
     const others = before.filter((name) => name !== "corosync");
-    expect(new Set(installed())).toEqual(new Set([...others, DEBIAN_NAME]));
+    expect(new Set(installed())).toEqual(new Set([...others, PACKAGE_NAME]));
   });
 
   it("keeps the node's configuration", () => {

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { LabProcess } from "@corosync/lab-process";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { buildDistribution } from "./build-distribution.ts";
+import { unpackedProgram } from "./unpacked-program.ts";
 
 /** Stands in for systemd as the receiver of a `Type=notify` unit's datagrams, and prints each as a line. */
 const RECEIVER = `
@@ -56,7 +57,7 @@ service {\n name: @corosync/lock\n}\n`,
 
     const options = `-c ${configuration} -l ${join(folder, "corosync.pid")}`;
     const args = command!.replace("$COROSYNC_OPTIONS", options).split(" ");
-    await using daemon = start([join(folder, "system", args[0]!), ...args.slice(1)], {
+    await using daemon = start([...unpackedProgram(join(folder, "system"), args[0]!), ...args.slice(1)], {
       NOTIFY_SOCKET: socket,
       STATE_DIRECTORY: state,
     });

@@ -1,0 +1,42 @@
+import { spawnSync } from "node:child_process";
+import { createHash } from "node:crypto";
+import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { Command } from "commander";
+import { billOfMaterials } from "./sbom.ts";
+
+const root = fileURLToPath(new URL("../../..", import.meta.url));
+const out = join(root, "tools/distribution/dist/packages/release");
+const command = new Command("release")
+  .description("Makes the files of a release, and then publishes the packages to npm's configured registry.")
+  .option("--dry-run", "make and check everything, but publish nothing")
+  .option("--tag <tag>", "the Git tag, such as v0.1.0; it must name the version of the packages")
+  .parse();
+const { dryRun, tag } = command.opts<{ dryRun?: true; tag?: string }>();
+
+function npmRun(script: string, ...args: string[]): void {
+  const { status } = spawnSync("npm", ["run", script, "--", ...args], { cwd: root, stdio: "inherit" });
+  if (status !== 0) command.error(`npm run ${script} failed`);
+}
+
+const bill = billOfMaterials(root, process.versions.node);
+const { version } = bill.metadata.component;
+if (tag !== undefined && tag !== `v${version}`)
+  command.error(`The tag is ${tag}, but the packages have version ${version}. Correct one of them.`);
+
+rmSync(out, { recursive: true, force: true });
+npmRun("package", "--out", out);
+writeFileSync(join(out, `corosync-${version}.cdx.json`), `${JSON.stringify(bill, null, 2)}\n`);
+const checksums = readdirSync(out)
+  .sort()
+  .map((name) => {
+    const bytes = readFileSync(join(out, name));
+    return `${createHash("sha256").update(bytes).digest("hex")}  ${name}\n`;
+  })
+  .join("");
+writeFileSync(join(out, "SHA256SUMS"), checksums);
+
+// This comes last, because it cannot be undone.
+npmRun("release:npm", ...(dryRun ? ["--dry-run", "--offline"] : []));
+console.log(`\n${checksums}\nThe files are in ${out}.${dryRun ? " Nothing was published." : ""}`);

@@ -1,0 +1,18 @@
+import { fileURLToPath } from "node:url";
+import { expect, it } from "vitest";
+import { billOfMaterials } from "./sbom.ts";
+
+it("lists what runs, with Node, and none of the developers' tools", () => {
+  const { components } = billOfMaterials(fileURLToPath(new URL("../../..", import.meta.url)), "24.11.0");
+  const names = components.map(({ name }) => name);
+  expect(names).toEqual(
+    expect.arrayContaining(["@corosync/embedded", "pino", "sonic-boom", "koffi", "node"]),
+  );
+  expect(names.filter((name) => ["vitest", "rolldown", "@corosync/lab-process"].includes(name))).toEqual([]);
+  expect(components).toContainEqual(
+    expect.objectContaining({
+      purl: expect.stringMatching(/^pkg:npm\/%40noble\/hashes@\d/),
+      licenses: [{ expression: "MIT" }],
+    }),
+  );
+});
