@@ -5,6 +5,32 @@ const ALL = "{packages,apps,tools}/*/{src,test}/**/*.interop.test.ts";
 /** These do not depend on how quickly a token comes round, so two of them run at a time. */
 const TOLERANT =
   "{packages,tools}/*/test/{stress,debian-package,unit-start,config-fuzz,libqb,example-page,chat-example,replicas}.interop.test.ts";
+/**
+ * Each of these runs one cluster at a time, sends little and mostly waits. Three of them run side by side, which is as
+ * many clusters as a file with `describe.concurrent` runs.
+ */
+const WAITING = [
+  "addressing",
+  "cfg",
+  "configuration-map",
+  "corosync-2-file",
+  "cpg-partitions",
+  "cpg-processes",
+  "daemon-log",
+  "firewall",
+  "interface-late",
+  "knet-live",
+  "member-list",
+  "membership",
+  "pacemaker",
+  "partition",
+  "quorum-votes",
+  "rollout",
+  "tools-without-ring",
+  "transports",
+  "unlisted-member",
+  "ykd",
+].map((name) => `tools/lab/test/${name}.interop.test.ts`);
 /** These compare speeds, so nothing may run beside them, not even in the background. */
 const SPEED = "tools/bench/test/*.interop.test.ts";
 
@@ -17,8 +43,8 @@ class StressFirst extends BaseSequencer {
 }
 
 /**
- * Tests with C Corosync. They lay out network namespaces and start daemons, so most run one file
- * at a time, and wait for real token timeouts. Within a file some run side by side: `describe.concurrent`.
+ * Tests with C Corosync. They lay out network namespaces and start daemons, and wait for real token timeouts.
+ * A file that is not listed above runs alone. Within a file some tests run side by side: `describe.concurrent`.
  */
 export default defineConfig({
   ssr: { resolve: { conditions: ["@corosync/source"] } },
@@ -36,17 +62,21 @@ export default defineConfig({
       },
       {
         extends: true,
+        test: { name: "waiting", include: WAITING, maxWorkers: 3, sequence: { groupOrder: 2 } },
+      },
+      {
+        extends: true,
         test: {
           name: "interop",
           include: [ALL],
-          exclude: [TOLERANT, SPEED],
+          exclude: [TOLERANT, ...WAITING, SPEED],
           maxWorkers: 1,
-          sequence: { groupOrder: 2 },
+          sequence: { groupOrder: 3 },
         },
       },
       {
         extends: true,
-        test: { name: "speed", include: [SPEED], maxWorkers: 1, sequence: { groupOrder: 3 } },
+        test: { name: "speed", include: [SPEED], maxWorkers: 1, sequence: { groupOrder: 4 } },
       },
     ],
   },

@@ -1,10 +1,30 @@
 import { readdirSync, readFileSync } from "node:fs";
+import { Converter } from "typedoc";
 
 const packages = new URL("../../packages/", import.meta.url);
 
+const manifests = readdirSync(packages).map((folder) =>
+  JSON.parse(readFileSync(new URL(`${folder}/package.json`, packages), "utf8")),
+);
+
+/** Names each module as a program imports it. TypeDoc would name it after its file, such as `totem/src`. */
+function nameModules(app) {
+  const specifiers = new Map(
+    manifests.flatMap(({ name, exports }) =>
+      Object.entries(exports).map(([subpath, entry]) => [
+        name.replace("@corosync/", "") + entry["@corosync/source"]?.replace(/^\.|(\/index)?\.ts$/g, ""),
+        name + subpath.slice(1),
+      ]),
+    ),
+  );
+  app.converter.on(Converter.EVENT_RESOLVE_BEGIN, ({ project }) => {
+    for (const module of project.children) module.name = specifiers.get(module.name) ?? module.name;
+  });
+}
+
 /** @type {Partial<import("typedoc").TypeDocOptions>} */
 export default {
-  name: "Corosync",
+  name: "Corosync API reference",
   entryPoints: [
     "../../packages/*/src/index.ts",
     "../../packages/*/src/testing/index.ts",
@@ -13,7 +33,14 @@ export default {
   ],
   tsconfig: "tsconfig.docs.json",
   out: "dist",
-  readme: "../../README.md",
+  // The result is published as the folder api of the site, in tools/site.
+  readme: "none",
+  plugin: [nameModules],
+  // Its page lacks some of the anchors that other pages link to.
+  includeHierarchySummary: false,
+  favicon: "favicon.svg",
+  navigation: { includeFolders: false },
+  navigationLinks: { Documentation: process.env["DOCS_BASE"] ?? "/" },
   // The build has checked the types, with a much faster compiler.
   skipErrorChecking: true,
   excludePrivate: true,
@@ -23,7 +50,5 @@ export default {
   // Public declarations need a description; fields that their name and type explain do not.
   requiredToBeDocumented: ["Class", "Interface", "TypeAlias", "Enum", "Function", "Variable"],
   // By default, TypeDoc would check only this package.
-  packagesRequiringDocumentation: readdirSync(packages).map(
-    (folder) => JSON.parse(readFileSync(new URL(`${folder}/package.json`, packages), "utf8")).name,
-  ),
+  packagesRequiringDocumentation: manifests.map(({ name }) => name),
 };

@@ -1,0 +1,99 @@
+// @ts-check
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { MANUAL_PAGE, pageOf } from "./pages.mjs";
+
+/**
+ * A document by its path, all documents that match a pattern and are not named anywhere, or a group.
+ *
+ * @typedef {string | RegExp | { text: string, entries: Entry[] }} Entry
+ */
+/** @typedef {{ text: string, link?: string, collapsed?: boolean, items?: Item[] }} Item */
+
+/** @type {{ text: string, entries: Entry[] }[]} */
+const SECTIONS = [
+  {
+    text: "Tutorials",
+    entries: ["docs/local-cluster.md", "docs/first-cluster.md", "examples/chat/README.md", /^examples\//],
+  },
+  {
+    text: "How-to guides",
+    // A new file in docs/ appears here, until it is named in another section.
+    entries: ["docs/deployment.md", /^docs\/(?!protocol\/)/, "docs/writing-a-service.md", "CONTRIBUTING.md"],
+  },
+  {
+    text: "Reference",
+    entries: [
+      "docs/daemon.md",
+      "docs/compatibility.md",
+      { text: "Manual pages", entries: [MANUAL_PAGE] },
+      {
+        text: "Packages",
+        entries: [
+          ...["embedded", "adapters", "replica", "lock", "client"].map(
+            (name) => `packages/${name}/README.md`,
+          ),
+          /^(packages|apps|tools)\/.*README\.md$/,
+        ],
+      },
+      {
+        text: "Specification",
+        entries: ["docs/protocol/README.md", "docs/protocol/totem.md", /^docs\/protocol\//],
+      },
+      "docs/tool-output.md",
+      "docs/membership-order.md",
+      "docs/glossary.md",
+      "CHANGELOG.md",
+      {
+        text: "Appendices",
+        entries: ["docs/compatibility-appendix.md", "docs/performance-appendix.md", "docs/dependencies.md"],
+      },
+    ],
+  },
+  {
+    text: "Explanation",
+    entries: [
+      "docs/architecture.md",
+      "docs/failures.md",
+      "docs/performance.md",
+      "docs/comparison.md",
+      "SECURITY.md",
+      "docs/doctor.md",
+      "docs/fuzzing.md",
+    ],
+  },
+];
+
+/**
+ * The site's sidebar. Each document is listed under its first heading.
+ *
+ * @param {string} root
+ * @param {string[]} documents paths relative to `root`
+ * @returns {Item[]}
+ */
+export function sidebar(root, documents) {
+  const named = SECTIONS.flatMap(namedIn);
+  /** @param {string} path @returns {Item} */
+  const page = (path) => ({ text: title(root, path), link: `/${pageOf(path)}` });
+  /** @param {Entry} entry @returns {Item[]} */
+  const items = (entry) => {
+    if (typeof entry === "string") return [page(entry)];
+    if (entry instanceof RegExp)
+      return documents.filter((path) => entry.test(path) && !named.includes(path)).map(page);
+    return [{ text: entry.text, collapsed: true, items: entry.entries.flatMap(items) }];
+  };
+  return SECTIONS.map(({ text, entries }) => ({ text, items: entries.flatMap(items) }));
+}
+
+/** @param {Entry} entry @returns {string[]} */
+function namedIn(entry) {
+  if (entry instanceof RegExp) return [];
+  return typeof entry === "string" ? [entry] : entry.entries.flatMap(namedIn);
+}
+
+/** The first heading, without the description that follows the name of a manual page. @param {string} root @param {string} path */
+function title(root, path) {
+  const heading = /^# (.*)/m.exec(readFileSync(join(root, path), "utf8"))?.[1];
+  if (heading === undefined) throw new Error(`${path} has no title: begin it with a line "# Title"`);
+  return heading.replace(/ -- .*/, "").replaceAll("`", "");
+}

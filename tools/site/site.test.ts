@@ -1,0 +1,77 @@
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { describe, expect, it, onTestFinished } from "vitest";
+import { deadLinks } from "./dead-links.mjs";
+import { type Item, sidebar } from "./navigation.mjs";
+import { listDocuments, pageOf, stagePages } from "./pages.mjs";
+import { stallChart } from "./stall-chart.mjs";
+
+const root = fileURLToPath(new URL("../../", import.meta.url));
+const read = (path: string) => readFileSync(join(root, path), "utf8");
+
+function links(items: Item[]): string[] {
+  return items.flatMap((item) => item.link ?? links(item.items ?? []));
+}
+
+describe("the sidebar", () => {
+  it("has four sections, which list every document but the front page once", () => {
+    const documents = listDocuments(root);
+    const sections = sidebar(root, documents);
+    expect(sections.map(({ text }) => text)).toEqual([
+      "Tutorials",
+      "How-to guides",
+      "Reference",
+      "Explanation",
+    ]);
+    expect([...links(sections), "/index.md"].sort()).toEqual(
+      documents.map((path) => `/${pageOf(path)}`).sort(),
+    );
+  });
+});
+
+describe("staging", () => {
+  /** Stages a README beside a source file. @returns a function that reads a staged page */
+  function stage(readme: string): (page: string) => string {
+    const folder = mkdtempSync(join(tmpdir(), "site-"));
+    onTestFinished(() => rmSync(folder, { recursive: true }));
+    mkdirSync(join(folder, "src"));
+    writeFileSync(join(folder, "src/app.mjs"), "run();\n");
+    writeFileSync(join(folder, "README.md"), readme);
+    stagePages(folder, ["README.md"], join(folder, "pages"));
+    return (page) => readFileSync(join(folder, "pages", page), "utf8");
+  }
+
+  it("makes a page of a linked source file, and leaves code alone", () => {
+    const page = stage("[app](src/app.mjs) [top](README.md#top) `calls[0](x)`");
+    expect(page("index.md")).toBe("[app](./src/app.mjs.md) [top](./index.md#top) `calls[0](x)`");
+    expect(page("src/app.mjs.md")).toContain("```js\nrun();\n```");
+  });
+
+  it("refuses a link to a file that does not exist", () => {
+    expect(() => stage("[gone](gone.md)")).toThrow("README.md links to gone.md, which is not a file");
+  });
+});
+
+it("finds dead files and anchors, also on pages to which nothing links", () => {
+  const folder = mkdtempSync(join(tmpdir(), "site-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const alive = ["../", "/index.html#top", "#self", "https://example.org/gone"];
+  const dead = ["../#gone", "#top", "gone.html"];
+  const anchors = [...alive, ...dead].map((link) => `<a class="x" href="${link}">`).join("");
+  mkdirSync(join(folder, "api"));
+  writeFileSync(join(folder, "index.html"), '<h1 id="top">');
+  writeFileSync(join(folder, "api/page.html"), `<p id="self">${anchors}<img src="gone.png">`);
+  expect(deadLinks(folder)).toEqual([...dead, "gone.png"].map((link) => ({ page: "/api/page.html", link })));
+});
+
+it("has a chart of the stalls that shows the measured table; vitest -u draws it again", async () => {
+  await expect(stallChart(read("docs/performance-appendix.md"))).toMatchFileSnapshot(
+    join(root, "docs/stalls.svg"),
+  );
+});
+
+it.each(["README.md", "docs/performance.md", "docs/compatibility.md"])("%s has at most 800 words", (path) => {
+  expect(read(path).trim().split(/\s+/).length).toBeLessThanOrEqual(800);
+});
