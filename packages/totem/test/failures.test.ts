@@ -194,6 +194,23 @@ describe("evidence that a daemon has died (spec totem 13.6)", () => {
     },
   );
 
+  it("needs no confirmation from a C member whose joins have all been lost", () => {
+    const ids = [1, 2, 3, 4];
+    const network = new VirtualNetwork();
+    network.behaviourOf = (id) => (id === 2 ? TOTEM_BEHAVIOUR : C_TOTEM_BEHAVIOUR);
+    // Only the representative has to hear all nodes, so the ring can form before this link is up.
+    network.filter = ({ from, to }) => from !== 4 || to !== 2;
+    const nodes = ids.map((id) => network.add(id, ids, TRUST));
+    for (const node of nodes) node.start();
+    network.runUntil(() => network.isRing(ids));
+    network.filter = () => true;
+    nodes[2]!.crash();
+    network.run(20);
+    nodes[1]!.totem.suspect(3, "refused");
+    network.run(300);
+    expect(network.isRing([1, 2, 4])).toBe(true);
+  });
+
   it("is ignored by default if it is a closed port", () => {
     expect(killed("refused").stallMs).toBeGreaterThan(7900);
   });

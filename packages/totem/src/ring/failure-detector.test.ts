@@ -475,3 +475,22 @@ describe("a node that has lost the majority (spec totem 13.6)", () => {
     expect(probing().failures(9000)).toEqual([]);
   });
 });
+
+describe("a member whose kind is unknown (spec totem 13.6)", () => {
+  const nodes = [member(2), { ...member(3), answersProbes: null }];
+
+  it("has to confirm a failure only if it has sent a probe or an answer", () => {
+    const detector = probing(0, nodes);
+    detector.suspect(2, "refused", 100);
+    expect(detector.failures(200)).toEqual([{ nodeId: 2, kind: "refused" }]);
+    detector.reported(3, 0, NOBODY, 200);
+    expect(detector.failures(200)).toEqual([]);
+  });
+
+  it("is told the failure timeout, which meanwhile applies to this node", () => {
+    const detector = detectorOf(T, nodes);
+    detector.installed(0);
+    expect(probedAt(detector, 0)).toEqual([2, 3]);
+    expect([detector.timeoutMs, detector.declaredTimeouts]).toEqual([T, null]);
+  });
+});

@@ -50,8 +50,8 @@ export interface Failure {
 /** A node to watch. */
 export interface WatchedNode {
   readonly nodeId: number;
-  /** False for a C node. */
-  readonly answersProbes: boolean;
+  /** False for a C node, and null if the node's kind is unknown. */
+  readonly answersProbes: boolean | null;
   /** Whether it is in the last ring that this node has installed. */
   readonly isMember: boolean;
 }
@@ -65,7 +65,7 @@ export interface Probe {
 
 /** What is known about another node. All times are on this node's clock. */
 class NodeRecord {
-  answersProbes = false;
+  answersProbes: boolean | null = null;
   isMember = false;
   /** When this node sent the last packet that the other is known to have received. */
   confirmedMs: number;
@@ -144,7 +144,7 @@ export class FailureDetector {
       this.#records.set(nodeId, record);
       record.answersProbes = answersProbes;
       record.isMember = isMember;
-      if (!answersProbes) record.timeoutMs = 0;
+      if (answersProbes === false) record.timeoutMs = 0;
       return record;
     });
     if (nodes.length === 0) this.#pollMs = NEVER;
@@ -167,7 +167,7 @@ export class FailureDetector {
   }
 
   #announce(nowMs: number): void {
-    for (const record of this.#watched) record.needsTimeout = record.answersProbes;
+    for (const record of this.#watched) record.needsTimeout = record.answersProbes !== false;
     this.#announcesSinceMs = nowMs;
     this.#pollMs = Math.min(this.#pollMs, nowMs);
   }
@@ -312,7 +312,8 @@ export class FailureDetector {
     const suspects = this.#watched.filter((record) => this.#failureOf(record, nowMs) !== null);
     const dissenters = this.#watched.filter(
       (witness) =>
-        witness.answersProbes &&
+        // A node of unknown kind is one of ours if it has sent a probe or an answer.
+        (witness.answersProbes ?? witness.reportMs > -NEVER) &&
         !suspects.includes(witness) &&
         !suspects.every((suspect) => this.#agrees(witness, suspect, nowMs)),
     );

@@ -47,6 +47,7 @@ function peerOf(core: RingCore, nodeId: number): Peer {
   const peer = {
     heardMs: 0,
     ringSequence: 0,
+    hasSentJoin: false,
     answeredMs: 0,
     gaveUp: false,
     unlisted: [],
@@ -67,6 +68,7 @@ function noteJoin(core: RingCore, peer: Peer, join: Join): void {
       `Node ${id} cannot join: it is not in the nodelist of node ${systemFrom}. Add it there and reload.`,
     );
   }
+  peer.hasSentJoin = true;
   peer.unlisted = unlisted;
   // The join that gave the reason for an exclusion may have overtaken this one.
   const excluded = peer.unheard.filter((id) => core.gather.failed.includes(id) && !failed.includes(id));
@@ -292,14 +294,15 @@ export function isMissed({ reachability: { peers }, members, nodeId }: RingCore)
   return false;
 }
 
-/** Whether another node runs this implementation, as its joins show. */
-export function isOurNode({ reachability: { peers } }: RingCore, nodeId: number): boolean {
-  return (peers.get(nodeId)?.unlisted ?? null) !== null;
+/** Whether another node runs this implementation, as its joins show; null if none of them has arrived. */
+export function isOurNode({ reachability: { peers } }: RingCore, nodeId: number): boolean | null {
+  const peer = peers.get(nodeId);
+  return peer?.hasSentJoin ? peer.unlisted !== null : null;
 }
 
-/** Whether no member is a C node. */
+/** Whether no member is known to be a C node. */
 export function hasNoCMember(core: RingCore): boolean {
-  return core.members.every((id) => id === core.nodeId || isOurNode(core, id));
+  return core.members.every((id) => isOurNode(core, id) !== false);
 }
 
 /** The nodes that a join names as unreachable. One-way links are omitted, because each node can detect its own. */

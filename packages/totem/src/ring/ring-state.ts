@@ -226,6 +226,8 @@ export class Reachability {
 export interface Peer {
   heardMs: number;
   ringSequence: number;
+  /** Whether a join of the peer has arrived. A ring can form without that, since only its representative needs all. */
+  hasSentJoin: boolean;
   /** When a join last showed that the peer hears this node; 0 if its latest join does not show that. */
   answeredMs: number;
   /** Whether the peer's latest join lists itself as failed, because it could not get a message. */
