@@ -46,14 +46,37 @@ export class PeerRecord {
     return command(PEERS_KEY, { names, replaces: option });
   }
 
+  /** Whether another store of this name has been created on disk. */
+  hasStore(name: string): boolean {
+    return this.#read(`store ${name}`, v.object({})) !== null;
+  }
+
+  /** Returns the command that records such a store. */
+  recordingStore(name: string): string[] {
+    return command(`store ${name}`, {});
+  }
+
   #recordOf(name: string, option: Names): { readonly isStored: boolean; readonly overrides: number } {
     const record = this.#read(`option ${name}`, OPTION);
+    const peers = this.#read(PEERS_KEY, PEERS);
+    if (peers !== null && record?.overrides !== peers.revision && this.#isListedAgain(name, peers))
+      return { isStored: false, overrides: peers.revision };
     if (record !== null && `${record.names}` === `${option}`)
       return { isStored: true, overrides: record.overrides };
-    const peers = this.#read(PEERS_KEY, PEERS);
     // An instance of the first list may be slower than a call that replaces it. Its option has not changed.
     const isReplaced = record === null && `${peers?.replaces}` === `${option}`;
     return { isStored: false, overrides: isReplaced ? 0 : (peers?.revision ?? 0) };
+  }
+
+  /**
+   * Whether `setPeers` has removed an instance, and most of those that stayed have since got an option that names it. If
+   * the instances that return still wanted the shorter list, the voters could alternate between the two for ever.
+   */
+  #isListedAgain(name: string, { names, revision }: { names: Names; revision: number }): boolean {
+    const listing = names
+      .map((other) => this.#read(`option ${other}`, OPTION))
+      .filter((record) => record?.overrides === revision && record.names.includes(name));
+    return !names.includes(name) && 2 * listing.length > names.length;
   }
 
   /** This is the thread that writes the table, so it reads without the lock. */

@@ -98,7 +98,17 @@ export class PeerService implements ServiceEngine, SyncCallbacks {
   /** Makes another store follow the voters of the node's own. */
   adopt(store: Store): void {
     this.#otherStores.add(store);
-    store.setNodeList(this.#nodeList);
+    this.#updateOther(store);
+    let isRecorded = store.settings.storage === false || this.#record.hasStore(store.settings.store);
+    const flushed = (isTick: boolean) => {
+      if (isTick) this.#updateOther(store);
+      if (isRecorded || !store.replica.isOpen) return;
+      isRecorded = true;
+      this.#environment.store.propose(this.#record.recordingStore(store.settings.store), false, (outcome) => {
+        isRecorded = outcome !== "unknown";
+      });
+    };
+    store.listeners.add({ flushed });
     void store.released.finally(() => this.#otherStores.delete(store));
   }
 
@@ -211,7 +221,7 @@ export class PeerService implements ServiceEngine, SyncCallbacks {
       voters: term?.current ?? wanted.map(idOf),
       mayCreate: term?.previous.length === 0,
     };
-    for (const other of this.#otherStores) other.setNodeList(this.#nodeList);
+    for (const other of this.#otherStores) this.#updateOther(other);
     discovery.setOwn(
       peers.map(({ name }) => name),
       term !== null,
@@ -238,6 +248,14 @@ export class PeerService implements ServiceEngine, SyncCallbacks {
       "peers.",
       listProblems({ self, option, agreed, requested, wishes, absent, hasCluster: term !== null }),
     );
+  }
+
+  /** A store that was closed while the voters changed may be on none of the new ones, which must not create it again. */
+  #updateOther(other: Store): void {
+    const { replica, settings } = other;
+    const isNew = this.#environment.store.replica.isOpen && !this.#record.hasStore(settings.store);
+    const mayCreate = replica.lastTerm !== null || replica.recovers || isNew;
+    other.setNodeList({ ...this.#nodeList, mayCreate: this.#nodeList.mayCreate && mayCreate });
   }
 
   /** Records this instance's option, and ends the calls of `setPeers` whose change is committed. */

@@ -144,6 +144,41 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
     expect(map!.replicated.voters).toHaveLength(1);
   });
 
+  it("do not create another store again that was closed while one grew to three", async (context) => {
+    const { list, start } = network(context);
+    const open = ({ cluster }: typeof a, options = {}) =>
+      replicatedMap(cluster, "m", { store: "shop", ...options });
+    const a = await start(1);
+    for (const store of ["shop", "dispensable"]) {
+      await using map = await open(a, { store });
+      await map.set("paid", "old");
+    }
+    const added = await Promise.all([start(2, list(1, 2, 3)), start(3, list(1, 2, 3))]);
+    await a.setPeers(list(1, 2, 3));
+    const waits = (node: typeof a) =>
+      context.expect(open(node, { waitMs: 3000 })).rejects.toThrow("waiting for a peer that has the store");
+    await Promise.all(added.map(waits));
+    const [map] = await Promise.all([...added, a].map((node) => open(node)));
+    expect(await map!.read("paid")).toBe("old");
+    await Promise.all(added.map((node) => open(node, { store: "dispensable", recover: true })));
+  });
+
+  it("grow to three by restarts after setPeers has left one of them", async (context) => {
+    const { list, start } = network(context);
+    const startAll = () => Promise.all([1, 2, 3].map((at) => start(at, list(1, 2, 3))));
+    const first = await startAll();
+    await first[0]!.setPeers(list(1));
+    for (const { cluster } of first) await cluster.close();
+    const alone = await start(1);
+    await (await replicatedMap(alone.cluster, "m")).set("key", 1);
+    await alone.cluster.close();
+    const [a, b, c] = await startAll();
+    const [map] = await Promise.all([b!, c!].map(({ cluster }) => replicatedMap(cluster, "m")));
+    await until(() => expect([map!.replicated.voters.length, b!.problems()]).toEqual([3, []]));
+    expect(await map!.increment("key")).toBe(2);
+    await until(() => expect(a!.problems()).toEqual([]));
+  });
+
   it("do not warn that the lists differ while setPeers waits for the new instances", async (context) => {
     const { list, name, start } = network(context);
     const a = await start(1);

@@ -33,6 +33,20 @@ describe("an instance wants", () => {
     expect(start("a:1", OTHER)).toEqual(THREE);
   });
 
+  it("to stay removed until most of those that stayed list it again, and from then on its option", () => {
+    const { start, setPeers } = recordWith();
+    for (const name of THREE) start(name, THREE);
+    setPeers(TWO, THREE);
+    expect(start("c:1", THREE)).toEqual(TWO);
+    for (const name of TWO) start(name, TWO);
+    start("a:1", THREE);
+    expect(start("c:1", THREE)).toEqual(TWO);
+    start("b:1", THREE);
+    expect(start("c:1", THREE)).toEqual(THREE);
+    start("a:1", OTHER);
+    expect(start("c:1", THREE)).toEqual(THREE);
+  });
+
   it("its option if it is new, unless that is the very list which setPeers has replaced", () => {
     const { start, setPeers } = recordWith();
     setPeers(THREE, TWO);

@@ -8,7 +8,8 @@ const SENTENCES = {
   catchingUp: () => "this member is catching up",
   majorityCatchingUp: () => "a majority is catching up",
   noMajority: (nodes) => `there is no majority; waiting for ${nodes}`,
-  noVoters: () => "there is no majority; waiting for the peers to agree on their list",
+  noVoters: () =>
+    "there is no majority; waiting for a peer that has the store, or for the peers to agree on their list",
   noProgram: (nodes) => `there is no majority; waiting for a program on ${nodes}`,
   otherOptions: (nodes) =>
     `there is no majority; waiting for a program on ${nodes}, with the same options nodes and storage`,
