@@ -209,6 +209,19 @@ describe("a replicated state", () => {
     ]);
   });
 
+  it("keeps the state of the majority when the program that would save the snapshot differs", async () => {
+    const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => undefined);
+    const members = await Promise.all([sumOn(1), sumOn(2), sumOn(3)]);
+    const [wrong] = members;
+    await wrong.propose(1);
+    wrong.state.sum = 99;
+    const replaced = Promise.any(members.map((member) => new Promise((done) => member.on("replaced", done))));
+    await untilSnapshot(wrong);
+    await replaced;
+    expect(members.map(({ state }) => state.sum)).toEqual([1, 1, 1]);
+    expect(warn).toHaveBeenCalledTimes(1);
+  });
+
   it("refuses merge, and options that differ from those of the open store", async () => {
     const { cluster } = nodes[0]!;
     await expect(replicate(cluster, "sum", { ...counter, ...{ merge: Math.max } })).rejects.toThrow("merge");

@@ -14,6 +14,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { type Cluster, connect } from "@corosync/client";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { Namespace } from "../src/api/namespace.ts";
 import { replicate, replicatedMap, type StateMachine } from "../src/index.ts";
 import { LogFile } from "../src/storage/log-file.ts";
 import { InProcessDaemons, type MemoryNode } from "./in-process-daemons.ts";
@@ -181,6 +182,41 @@ describe("a state machine's old commands", () => {
     const state = await replicate(cluster, "last", last);
     for (let i = 0; i < 50; i++) await state.propose("x".repeat(10_000));
     await expect(state.propose("x".repeat(200_000))).rejects.toMatchObject({ code: "CS_ERR_NO_SPACE" });
+  });
+
+  it("give way at a later command if saving the snapshot was interrupted", async () => {
+    const { cluster } = nodes[0]!;
+    const map = await replicatedMap(cluster, "m", { nodes: [1], maxStoreBytes: 2 ** 20 });
+    await map.set("most", "x".repeat(900_000));
+    const state = await replicate(cluster, "last", last);
+    const fill = async () => {
+      for (let i = 0; i < 50; i++) await state.propose("x".repeat(10_000));
+    };
+    const { write } = Namespace.prototype;
+    vi.spyOn(Namespace.prototype, "write").mockImplementation(function (this: Namespace, head, ...rest) {
+      return head[0] === "update"
+        ? Promise.reject(new Error("interrupted"))
+        : write.call(this, head, ...rest);
+    });
+    await expect(fill()).rejects.toMatchObject({ code: "CS_ERR_NO_SPACE" });
+    vi.restoreAllMocks();
+    await fill();
+  });
+
+  it("do not grow beyond the limit while the state cannot be serialized", async () => {
+    const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => undefined);
+    const broken = {
+      initial: () => [] as unknown[],
+      apply: (state: unknown[], _: string) => state.push(Math.max),
+    };
+    const state = await replicate(nodes[0]!.cluster, "broken", broken, {
+      nodes: [1],
+      maxStoreBytes: 2 ** 20,
+    });
+    await state.propose("x");
+    for (let i = 0; i < 3; i++)
+      await expect(state.propose("x".repeat(2 ** 20))).rejects.toMatchObject({ code: "CS_ERR_NO_SPACE" });
+    expect(warn).toHaveBeenCalledTimes(1);
   });
 
   it("do not pile up when each program closes after one command", async () => {

@@ -33,7 +33,7 @@ export interface Replicated<State, Command, Result> extends Replication {
   propose(command: Command, options?: WaitOptions): Promise<Result>;
 }
 
-/** The state after one command, at which all programs compute a checksum, and the command's proposer saves a snapshot. */
+/** The state after one command, at which all programs store a checksum, and the command's proposer saves a snapshot. */
 interface Checkpoint {
   readonly index: number;
   readonly timeMs: number;
@@ -52,6 +52,8 @@ const PROGRAMS_KEY = "programs";
 const CHECKPOINT_BYTES = 128 * 1024;
 /** A small state also has one at the first command after this time, so that differences are found soon. */
 const CHECKPOINT_MS = 10_000;
+/** How long a snapshot waits for the checksums of programs that are busy. */
+const COMPARISON_MS = 10_000;
 const SMALL_LENGTH = 1024 * 1024;
 const NO_LIMIT = { waitMs: Number.POSITIVE_INFINITY };
 
@@ -82,8 +84,9 @@ class ReplicatedState<State, Command, Result>
   #programs: Programs = {};
   /** The snapshots that this program is saving. */
   #saving: Promise<unknown> = Promise.resolve();
-  /** The last command after which the store dropped all commands, and this program's request for that. */
-  #compactedIndex = 0;
+  /** The last command after which the state could not be serialized. */
+  #unserializableIndex = 0;
+  /** This program's request that the store drops all commands. */
   #compacting: Promise<unknown> | null = null;
   #isOpen = false;
   #isAnnouncing = false;
@@ -114,6 +117,7 @@ class ReplicatedState<State, Command, Result>
       queueMicrotask(() => {
         isDue = false;
         if (this.#isOpen) this.#follow();
+        else this.handle("status");
       });
     };
     Atomics.store(this.watch(changed), WATCHERS, 1);
@@ -130,7 +134,8 @@ class ReplicatedState<State, Command, Result>
     if (this.#waitsForOlder) await this.until(() => !this.#waitsForOlder, options);
     return (await this.#append(text, options).catch(async (error: unknown) => {
       const isFull = error instanceof CsError && error.code === "CS_ERR_NO_SPACE" && !this.usage.isDiskFull;
-      if (!isFull || (this.#compacting === null && this.#index <= this.#compactedIndex)) throw error;
+      const mayShrink = this.#index > this.#unserializableIndex && this.#text(`${this.#index}`) !== undefined;
+      if (!isFull || (this.#compacting === null && !mayShrink)) throw error;
       // The old commands may be what fills the store, and without new ones there would be no checkpoint.
       this.#compacting ??= this.#append("", NO_LIMIT)
         .then(() => this.#saving, ignore)
@@ -252,24 +257,24 @@ class ReplicatedState<State, Command, Result>
     this.#commandBytes += entryBytes("", line.length);
     const { timeMs, length } = this.#last;
     const isOld = length < SMALL_LENGTH && context.timeMs >= timeMs + CHECKPOINT_MS;
-    if (text === "") this.#compactedIndex = context.index;
     if (
       text === "" ||
       (this.#state.version > before && context.index > 1) ||
       isOld ||
       this.#commandBytes > Math.max(CHECKPOINT_BYTES, length)
     )
-      this.#checkpoint(context.timeMs, tag.startsWith(this.#program));
+      this.#checkpoint(context.timeMs, tag.startsWith(this.#program), text === "");
     return true;
   }
 
-  #checkpoint(timeMs: number, isOwn: boolean): void {
+  #checkpoint(timeMs: number, isOwn: boolean, dropsAll: boolean): void {
     this.#commandBytes = 0;
     this.#last.timeMs = timeMs;
     let chunks: string[];
     try {
       chunks = this.#state.chunks();
     } catch (error) {
+      this.#unserializableIndex = this.#index;
       // All programs have the same state, so stopping would end them all.
       const warning = `${this.name} gets no snapshot until a command corrects its state: ${error}`;
       process.emitWarning(warning, "ReplicaWarning");
@@ -286,28 +291,61 @@ class ReplicatedState<State, Command, Result>
       chunks: chunks.length,
       sum,
     };
+    const work = isOwn
+      ? this.#save(checkpoint, chunks, dropsAll)
+      : this.#update(`${this.#index}.${this.#program}`, `${sum}`);
     // If this fails, the next checkpoint saves a snapshot and removes what is left of this one.
-    if (isOwn)
-      this.#saving = Promise.all([this.#saving, this.#save(checkpoint, chunks).catch(ignore)]).then(ignore);
+    this.#saving = Promise.all([this.#saving, work.catch(ignore)]).then(ignore);
+  }
+
+  /**
+   * Waits until half of the programs have the same checksum, or all have one.
+   * @returns a program with the most common checksum, which in a tie is this one
+   */
+  async #compare({ index, sum }: Checkpoint): Promise<string> {
+    let winner = this.#program;
+    const isDecided = () => {
+      const sums = new Map<string, string | undefined>([[this.#program, `${sum}`]]);
+      for (const [name, [session]] of Object.entries(this.#programs))
+        if (!sums.has(name) && this.status.sessions.includes(session) && this.#text(name) !== undefined)
+          sums.set(name, this.#text(`${index}.${name}`));
+      const known = [...sums.values()].filter((each) => each !== undefined);
+      const countOf = (name: string) => known.filter((each) => each === sums.get(name)).length;
+      winner = [...sums.keys()].reduce((best, name) => (countOf(name) > countOf(best) ? name : best));
+      return 2 * countOf(winner) >= sums.size || known.length === sums.size || this.#snapshotIndex >= index;
+    };
+    await this.until(isDecided, { waitMs: COMPARISON_MS }).catch(ignore);
+    return winner;
+  }
+
+  /** Sets a key and deletes others, also in a store that is full. @param expected for the key of the snapshot */
+  #update(key: string, value: string, expected?: string, deleted: string[] = []): Promise<boolean> {
+    const condition: [string, number | null][] =
+      key !== SNAPSHOT_KEY ? [] : [[key, expected === undefined ? 0 : null]];
+    const values = expected === undefined ? [value] : [expected, value];
+    return this.write(
+      ["update", this.name, [condition, deleted, [key], null, true]],
+      values,
+      "bookkeeping",
+      NO_LIMIT,
+    );
   }
 
   /** The commands since the snapshot before stay, so that a member which was away for a moment gets their results. */
-  async #save(checkpoint: Checkpoint, chunks: readonly string[]): Promise<void> {
-    const { index } = checkpoint;
-    const dropsAll = index === this.#compactedIndex;
-    const update = (expected: string | undefined, deleted: string[], key: string, value: string) => {
-      const condition: [string, number | null][] =
-        key !== SNAPSHOT_KEY ? [] : [[key, expected === undefined ? 0 : null]];
-      const values = expected === undefined ? [value] : [expected, value];
-      return this.write(
-        ["update", this.name, [condition, deleted, [key], null, true]],
-        values,
+  async #save(checkpoint: Checkpoint, chunks: readonly string[], dropsAll: boolean): Promise<void> {
+    const { index, version } = checkpoint;
+    const winner = await this.#compare(checkpoint);
+    if (this.#snapshotIndex >= index) return;
+    // This state is wrong. A command in the winner's name makes that one save its own, which then replaces this.
+    if (winner !== this.#program)
+      return await this.write(
+        ["append", this.name, [true]],
+        [`${version} ${winner}.0 `],
         "bookkeeping",
         NO_LIMIT,
       );
-    };
-    for (const [at, chunk] of chunks.entries()) await update(undefined, [], `${index}.${at}`, chunk);
-    for (let isSaved: unknown = false; !isSaved; ) {
+    for (const [at, chunk] of chunks.entries()) await this.#update(`${index}.${at}`, chunk);
+    for (let isSaved = false; !isSaved; ) {
       const before = this.#text(SNAPSHOT_KEY);
       const beforeIndex = before === undefined ? 0 : (JSON.parse(before) as Checkpoint).index;
       if (beforeIndex >= index) return;
@@ -319,7 +357,7 @@ class ReplicatedState<State, Command, Result>
           ? Number.parseInt(key, 10) < index
           : Number(key) <= (dropsAll ? index : beforeIndex),
       );
-      isSaved = await update(before, obsolete, SNAPSHOT_KEY, JSON.stringify(checkpoint));
+      isSaved = await this.#update(SNAPSHOT_KEY, JSON.stringify(checkpoint), before, obsolete);
     }
   }
 
