@@ -12,7 +12,7 @@ export type CommandLine =
       readonly report: "explain" | "json" | null;
     }
   | { readonly kind: "version" }
-  | { readonly kind: "wrong"; readonly text: string };
+  | { readonly kind: "wrong"; readonly reason: string; readonly text: string };
 
 const USAGE = `usage:
         -c     : Corosync config file path.
@@ -66,6 +66,6 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
   return { kind: "run", foreground, testOnly, configPath, lockPath, report };
 }
 
-function wrong(text: string): CommandLine {
-  return { kind: "wrong", text: `corosync: ${text}\n${USAGE}` };
+function wrong(reason: string): CommandLine {
+  return { kind: "wrong", reason, text: `corosync: ${reason}\n${USAGE}` };
 }

@@ -38,11 +38,12 @@ export async function openStateDirectory(
 }
 
 function refusal(path: string, error: unknown): Error {
-  const { code, message, errno } = ((error as CsError).cause ?? error) as NodeJS.ErrnoException;
+  const cause = ((error as CsError).cause ?? error) as NodeJS.ErrnoException;
+  const { code = (error as CsError).code, message, errno } = cause;
   const problem = (): string => {
     if ((error as CsError).code === "CS_ERR_BUSY")
       return "is in use by another instance. Stop that one, or give each instance its own directory.";
-    if (errno === undefined) return `cannot be used: ${message.replace(/^storage .* cannot be used: /, "")}`;
+    if (errno === undefined) return `cannot be used: ${message}`;
     // Creating it would hide a volume that is not mounted, whose data would then seem lost.
     if (code === "ENOENT") return "does not exist. Create it, or mount its volume.";
     if (code === "ENOTDIR")

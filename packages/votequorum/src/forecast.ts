@@ -1,7 +1,7 @@
 // Predicts votequorum's decisions. The functions are pure, and use the engine's own reading of the configuration, its
 // arithmetic and its rules. test/forecast.test.ts compares them with running engines.
 import { Icmap, type IcmapValue } from "@corosync/icmap";
-import { plainValue } from "@corosync/icmap/internal";
+import { parseNodeKey, plainValue } from "@corosync/icmap/internal";
 import type { VoteInformation } from "./client/vote-information.ts";
 import { QuorumConfigurationError, readConfiguration } from "./engine/configuration.ts";
 import { SharedVerdict } from "./engine/shared-verdict.ts";
@@ -163,7 +163,7 @@ export function areAllQuorate(
 /** Returns the nodes that have an id, with their votes. */
 export function listedNodes(rules: VoteRules): { readonly nodeId: number; readonly votes: number }[] {
   return [...rules].flatMap(([key, id]) => {
-    if (!/^nodelist\.node\.\d+\.nodeid$/.test(key)) return [];
+    if (parseNodeKey(key)?.name !== "nodeid") return [];
     const votes = rules.get(key.replace(/nodeid$/, "quorum_votes"));
     return [{ nodeId: Number(plainValue(id)), votes: votes ? Number(plainValue(votes)) : 1 }];
   });

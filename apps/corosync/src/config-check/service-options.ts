@@ -6,7 +6,7 @@ import { parseCommandLine } from "../command-line.ts";
  */
 export function serviceOptionFault(args: readonly string[], configPath: string): string | null {
   const command = parseCommandLine(args);
-  if (command.kind === "wrong") return command.text.split("\n")[0]!.replace(/^corosync: /, "");
+  if (command.kind === "wrong") return command.reason;
   if (command.kind === "version") return "-v only prints the version: the service will not start";
   if (command.testOnly) return "these options only test the configuration: the service will not start";
   if (command.configPath === null || command.configPath === configPath) return null;

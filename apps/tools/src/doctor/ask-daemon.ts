@@ -140,8 +140,7 @@ function unanswered(
 ): DaemonEvidence {
   if (error?.code === "CS_ERR_ACCESS") return { state: "refuses", reason: error.message };
   // A daemon that breaks the connection has exited.
-  if ((process === null || wasConnected) && error?.code === "CS_ERR_LIBRARY")
+  if (error !== null && (process === null || (wasConnected && error.code === "CS_ERR_LIBRARY")))
     return { state: "absent", reason: error.message, exits: [] };
-  if (process === null && error !== null) return { state: "absent", reason: error.message, exits: [] };
   return { state: "silent", pid: process?.pid ?? null, stopped: process?.stopped ?? false };
 }

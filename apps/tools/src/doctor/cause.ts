@@ -105,23 +105,14 @@ export function there(node: number, line: string): Command {
   return { node, line };
 }
 
-export function problem(
-  name: CauseName,
-  text: string,
-  evidence: readonly string[],
-  ...commands: readonly Command[]
-): Cause {
-  return { name, severity: "problem", text, evidence, commands };
-}
+const withSeverity =
+  (severity: Cause["severity"]) =>
+  (name: CauseName, text: string, evidence: readonly string[], ...commands: readonly Command[]): Cause => {
+    return { name, severity, text, evidence, commands };
+  };
 
-export function advice(
-  name: CauseName,
-  text: string,
-  evidence: readonly string[],
-  ...commands: readonly Command[]
-): Cause {
-  return { name, severity: "advice", text, evidence, commands };
-}
+export const problem = withSeverity("problem");
+export const advice = withSeverity("advice");
 
 /** Returns a command for any node, this one included. */
 export function onNode({ settings }: Evidence, node: number, line: string): Command {

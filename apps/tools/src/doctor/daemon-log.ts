@@ -1,11 +1,9 @@
-import { execFile } from "node:child_process";
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
-import { promisify } from "node:util";
 import type { LogEvidence, RingChange } from "./evidence.ts";
+import { output } from "./host-evidence.ts";
 
 const TAIL_BYTES = 256 * 1024;
 const JOURNAL_LINES = 2000;
-const LIMIT_MS = 3000;
 const ERRORS_MAX = 3;
 const DAY_MS = 86_400_000;
 const NEW_RING =
@@ -22,11 +20,8 @@ export async function readDaemonLog(file: string | null): Promise<LogEvidence | 
   try {
     if (file !== null) return logEvidence(tail(file), new Date());
     const args = ["-u", "corosync", "-n", String(JOURNAL_LINES), "-o", "short-precise", "--no-pager", "-q"];
-    const { stdout } = await promisify(execFile)("journalctl", args, {
-      timeout: LIMIT_MS,
-      maxBuffer: 1 << 24,
-    });
-    return stdout === "" ? null : logEvidence(stdout.split("\n"), new Date());
+    const text = await output("journalctl", args);
+    return text ? logEvidence(text.split("\n"), new Date()) : null;
   } catch {
     return null;
   }

@@ -201,8 +201,7 @@ export interface Packets {
 
 /** A packet's protocol and encryption. `crypto` is `as-configured`, or says what differs. */
 export type PacketKind =
-  | { readonly protocol: "knet" | "totem"; readonly crypto: "as-configured" | "none" }
-  /** The packet opens with our key, but with the cipher and hash named in `crypto`. */
+  /** What differs is `none`, or the cipher and hash with which the packet opens under our key. */
   | { readonly protocol: "knet" | "totem"; readonly crypto: string }
   /** The packet uses another key, or is not a cluster packet. */
   | { readonly protocol: "unknown"; readonly crypto: "unreadable" };

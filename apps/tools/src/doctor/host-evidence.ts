@@ -27,7 +27,7 @@ export function unlessStalled<T>(call: Promise<T>, late: T): Promise<T> {
 }
 
 /** Returns a program's output, or null if the program is missing, fails or times out. */
-async function output(program: string, args: readonly string[]): Promise<string | null> {
+export async function output(program: string, args: readonly string[]): Promise<string | null> {
   try {
     const path = `${process.env["PATH"] ?? ""}:/usr/sbin:/sbin`;
     const options = { timeout: LIMIT_MS, maxBuffer: 1 << 24, env: { ...process.env, PATH: path } };

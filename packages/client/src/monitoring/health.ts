@@ -1,4 +1,4 @@
-import { abortable } from "@corosync/service";
+import { abortable, whenAborted } from "@corosync/service";
 import type { Cpg } from "../cpg.ts";
 import { readNodes, type StatusServices } from "./read-status.ts";
 
@@ -110,9 +110,7 @@ export class HealthMonitor {
 /** Runs a check. One that ignores the signal is abandoned a turn after the others have had their say. */
 async function runCheck(check: ReadinessCheck, signal: AbortSignal): Promise<Unready | null> {
   const abandoned = new Promise<string>((resolve) => {
-    signal.addEventListener("abort", () =>
-      setTimeout(resolve, 0, "a readiness check did not answer in time"),
-    );
+    whenAborted(signal, () => setTimeout(resolve, 0, "a readiness check did not answer in time"));
   });
   try {
     return await Promise.race([check(signal), abandoned]);

@@ -237,8 +237,9 @@ export class LogFile {
   }
 
   #refusal(why: string): CsError {
-    const advice = `The directory cannot be used: ${why}.`;
-    return new CsError("CS_ERR_INVALID_PARAM", `storage ${this.directory.path}`, { advice });
+    const cause = new Error(`${why}.`);
+    const advice = `The directory cannot be used: ${cause.message}`;
+    return new CsError("CS_ERR_INVALID_PARAM", `storage ${this.directory.path}`, { advice, cause });
   }
 }
 
