@@ -57,9 +57,9 @@ describe("turbo boundaries, with the rules of this repository", () => {
     const files = {
       "package.json": { name: "root", packageManager, workspaces: ["packages/*"] },
       "package-lock.json": { lockfileVersion: 3, packages: {} },
-      "packages/user/package.json": { name: "user", dependencies: { used: "0.1.0" } },
+      "packages/user/package.json": { name: "user", dependencies: { used: "0.2.0" } },
       "packages/user/turbo.json": { extends: ["//"], tags: [`layer-${userLayer}`] },
-      "packages/used/package.json": { name: "used", version: "0.1.0" },
+      "packages/used/package.json": { name: "used", version: "0.2.0" },
       "packages/used/turbo.json": { extends: ["//"], tags: [`layer-${usedLayer}`] },
     };
     for (const [file, content] of Object.entries(files)) {
