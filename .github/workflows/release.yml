@@ -27,12 +27,15 @@ jobs:
         with:
           # The .deb and the .rpm carry this Node.
           node-version: 24
-          registry-url: https://registry.npmjs.org
           package-manager-cache: false
       - run: sudo apt-get update -q && sudo apt-get install -q -y --no-install-recommends rpm
       - run: npm ci
       - name: Name this repository in the packages, as provenance requires
         run: npm pkg set --workspaces repository.type=git "repository.url=git+$GITHUB_SERVER_URL/$GITHUB_REPOSITORY.git"
+      - name: Let npm take the token for its registry from the environment
+        run: |
+          registry=$(npm config get registry)
+          echo "${registry#https:}:_authToken=\${NODE_AUTH_TOKEN}" >> ~/.npmrc
       - run: npm run release -- --tag "$GITHUB_REF_NAME"
         env:
           NODE_AUTH_TOKEN: ${{ secrets.NPM_TOKEN }}
