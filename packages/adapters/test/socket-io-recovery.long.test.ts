@@ -128,6 +128,28 @@ describe.concurrent("connection state recovery", () => {
     context.expect((await connect(servers[1])).recovered).toBe(false);
   });
 
+  it("restores a session on the majority after an instance was killed", async (context) => {
+    const { cluster, servers, socket, connect, drop } = await start(context);
+    await drop(socket);
+    await servers[0].fetchSockets();
+    await cluster.kill(cluster.nodes[0]!);
+    context.expect((await connect(servers[1])).recovered).toBe(true);
+  });
+
+  it("restores on a server that is cut off only the sessions that began after the cut", async (context) => {
+    const { cluster, servers, socket, connect, drop } = await start(context);
+    await drop(socket);
+    await servers[0].fetchSockets();
+    await cluster.cut(cluster.nodes[1]!);
+    servers[2].emit("event", "not on the second server");
+    const fresh = await connect(servers[1]);
+    context.expect(fresh.recovered).toBe(false);
+    fresh.emit("event", "gives an offset");
+    await fresh.timeout(20_000).emitWithAck("barrier");
+    await drop(fresh);
+    context.expect((await connect(servers[1])).recovered).toBe(true);
+  });
+
   it("does not restore a session on a server that has missed events in a partition", async (context) => {
     const { cluster, servers, socket, connect, drop, untilJoined } = await start(context);
     await drop(socket);

@@ -69,12 +69,17 @@ export class History {
   /** A message of this server will not be ordered. The next one shows the gap to all servers. */
   dropped(sequence: number): void {
     this.#unordered.delete(sequence);
-    this.#forget(this.#entries.length);
+    this.clear();
   }
 
   /** This server has lost its node, and with it the messages that were on their way. */
   disconnected(): void {
     this.#unordered.clear();
+    this.clear();
+  }
+
+  /** Messages may be missing, so no earlier offset can be served. */
+  clear(): void {
     this.#forget(this.#entries.length);
   }
 
@@ -85,7 +90,7 @@ export class History {
   ordered(message: Numbered, bytes: number, timeMs: number): void {
     const { server, sequence } = message;
     // After a partition or an overload, a client from before it cannot be given all that it has missed.
-    if (sequence !== (this.#sequences.get(server) ?? 0) + 1) this.#forget(this.#entries.length);
+    if (sequence !== (this.#sequences.get(server) ?? 0) + 1) this.clear();
     this.#sequences.set(server, sequence);
     if (server === this.#server) this.#unordered.delete(sequence);
     this.#ordered = message;

@@ -75,8 +75,14 @@ export class ServerGroup {
           if (self !== undefined) this.#id = idOf(self);
           this.#setPeers(members.filter((member) => member !== self).map(idOf), left.map(idOf));
           for (const { pid } of left) this.history.left(pid);
-          // The number tells those who have joined whether they have missed anything of this server.
-          if (joined.length > 0 && this.history.lastSequence > 0) this.record("", { kind: "mark" });
+          // A cut looks like a crash. Only a majority may assume that the lost servers have sent nothing since.
+          const isCutOff =
+            nodeCount(left.filter(({ reason }) => reason === "nodeDown")) >= nodeCount(members);
+          if (isCutOff) this.history.clear();
+          // The number tells those who have joined whether they have missed anything of this server, and an empty
+          // history needs a message that offsets can name.
+          if ((joined.length > 0 || isCutOff) && this.history.lastSequence > 0)
+            this.record("", { kind: "mark" });
         },
         disconnected: () => {
           this.#setPeers([], this.#peers);
@@ -252,6 +258,10 @@ export class ServerGroup {
     const line = this.#warnings.admit("", `${this.#name} ${text}`, performance.now());
     if (line !== null) process.emitWarning(line, "ClusterWarning");
   }
+}
+
+function nodeCount(members: readonly CpgMember[]): number {
+  return new Set(members.map(({ nodeId }) => nodeId)).size;
 }
 
 function idOf({ nodeId, pid }: CpgMember): string {
