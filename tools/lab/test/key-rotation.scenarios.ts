@@ -92,7 +92,10 @@ describe.each(["knet", "udpu"] as const)(
       const path = "/etc/corosync/authkey";
       await host(3).run(["mount", "--bind", path, path]);
       onTestFinished(async () => void (await host(3).run(["umount", path])));
-      await expect(rotate()).rejects.toThrow(new RegExp(`${name(3)}: ${path}: .*is a mount point`));
+      for (const options of [["--dry-run"], []])
+        await expect(rotate(...options)).rejects.toThrow(
+          new RegExp(`${name(3)}: ${path}: .*is a mount point`),
+        );
       expect(keys()).toEqual(old);
       await expect.poll(staged).toEqual([]);
     });

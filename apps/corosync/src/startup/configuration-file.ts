@@ -109,8 +109,8 @@ export class ConfigurationFile implements ConfigurationStore {
     return digestOf(text);
   }
 
-  check(text: string, done: (check: FileCheck) => void): void {
-    void this.#check(text).then(done);
+  check(text: string, done: (check: FileCheck) => void, hasKey = false): void {
+    void this.#check(text, hasKey).then(done);
   }
 
   stage(text: string, replaces: string, done: (error: string | null) => void, keys?: EncryptedKeys): void {
@@ -215,10 +215,10 @@ export class ConfigurationFile implements ConfigurationStore {
       .then(done);
   }
 
-  async #check(text: string): Promise<FileCheck> {
+  async #check(text: string, hasKey: boolean): Promise<FileCheck> {
     const host = this.#host!;
     const check: FileCheck = {
-      error: await this.#writeFault(),
+      error: await this.#writeFault(hasKey),
       warnings: [],
       restartKeys: [],
       version: "0",
@@ -253,10 +253,13 @@ export class ConfigurationFile implements ConfigurationStore {
     };
   }
 
-  /** Returns why the file could not be replaced, or null. */
-  #writeFault(): Promise<string | null> {
+  /** Returns why the file or the key could not be replaced, or null. */
+  #writeFault(hasKey: boolean): Promise<string | null> {
     return new Promise((resolve) =>
-      this.#write(resolve, async () => checkReplaceable(await targetOf(this.path))),
+      this.#write(resolve, async () => {
+        await checkReplaceable(await targetOf(this.path));
+        if (hasKey) await this.#key.check();
+      }),
     );
   }
 }

@@ -28,15 +28,20 @@ export class KeyFile {
     return this.#next?.text === text ? this.#next.key : null;
   }
 
-  /** Writes this node's copy of a new key beside the present one. @throws Error that says why it cannot be used */
-  async stage(text: string, keys: EncryptedKeys): Promise<void> {
+  /** @throws Error that says why this node cannot take a new key */
+  async check(): Promise<void> {
     const path = await this.#target();
     if (path === null) throw new Error("this node does not take its key from a file");
-    const key = this.#recipient.decrypt(keys[this.publicKey] ?? "");
-    this.#next = { key, text };
     await checkReplaceable(path).catch((cause: Error) => {
       throw Object.assign(cause, { path });
     });
+  }
+
+  /** After `check`, writes this node's copy of a new key beside the present one. */
+  async stage(text: string, keys: EncryptedKeys): Promise<void> {
+    const path = (await this.#target())!;
+    const key = this.#recipient.decrypt(keys[this.publicKey] ?? "");
+    this.#next = { key, text };
     const bytes = key.withBytes((content) => content.slice());
     await writeStaged(path, bytes, 0o600).finally(() => bytes.fill(0));
     await syncDirectory(dirname(path));

@@ -128,7 +128,12 @@ class Change {
       );
     const situation = await this.#whileAnswering((signal) => readVoteSituation(cluster, signal));
     const proposal = { text, base: state.stamp, ring: state.ring, holdMs: 0, needsQuorum: false };
-    const checked = await this.#propose({ ...proposal, replaces: [], isDryRun: true });
+    const checked = await this.#propose({
+      ...proposal,
+      replaces: [],
+      isDryRun: true,
+      ...(options.rotatesKey && { keys: {} }),
+    });
     if (checked.result !== "checked" && checked.result !== "refused")
       return describeRolloutReasons(checked.reasons);
     if (checked.votes.length === 0) throw refusal(checked);

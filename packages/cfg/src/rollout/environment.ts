@@ -28,8 +28,8 @@ export interface ConfigurationStore {
   readonly staged: StagedFile | null;
   /** Returns the SHA-256 of a text, in hexadecimal. */
   digest(text: string): string;
-  /** Checks that the node could reload a text and start with it. */
-  check(text: string, done: (check: FileCheck) => void): void;
+  /** Checks that the node could reload a text and start with it, and with `hasKey` that it could replace its authkey. */
+  check(text: string, done: (check: FileCheck) => void, hasKey?: boolean): void;
   /**
    * Writes a text beside corosync.conf and syncs it.
    * @param replaces see `StagedFile`

@@ -70,7 +70,10 @@ export interface Proposal {
   readonly holdMs: number;
   /** Whether the nodes roll back if the ring is not quorate with the new file. */
   readonly needsQuorum: boolean;
-  /** A new authkey, which is staged, tried and installed together with the file. Nodes that are away never get it. */
+  /**
+   * A new authkey, which is staged, tried and installed together with the file. Nodes that are away never get it.
+   * In a dry run it is empty, and asks whether the nodes could take one.
+   */
   readonly keys?: EncryptedKeys;
 }
 

@@ -29,7 +29,7 @@ export function prepareVote(
     done({ ...UNCHECKED, diskDigest: digest, error: describeRolloutReasons([refusal]) });
     return;
   }
-  store.check(text, (check) => {
+  const checked = (check: FileCheck) => {
     const isNewer = BigInt(check.version) > BigInt(version);
     const error = check.error ?? (isNewer ? null : `config_version must be higher than ${version}`);
     if (error !== null || isDryRun) done({ ...check, error });
@@ -37,7 +37,8 @@ export function prepareVote(
       done({ ...check, error: `${store.path} has been changed since the change was planned` });
     else if (isWanted())
       store.stage(text, check.diskDigest, (failure) => done({ ...check, error: failure }), keys);
-  });
+  };
+  store.check(text, checked, keys !== undefined);
 }
 
 /** Counts the votes of all participants. Returns the members that the file removes, and why it is refused or null. */
