@@ -190,6 +190,17 @@ describe("corosync-cluster with a daemon", () => {
     checkLine("corosync-cluster", output.at(-1)!);
   });
 
+  it("refuses a new key while the key file is not the one that the daemon runs with", async () => {
+    const { folder, cluster, context } = await start();
+    rmSync(join(folder, "authkey"));
+    writeFileSync(join(folder, "authkey"), randomBytes(256), { mode: 0o400 });
+    await expect(rotateKey({ ...FLAGS, force: true }, context)).rejects.toThrow(
+      "authkey: the daemon runs with another key",
+    );
+    await cluster.cfg.reload();
+    await rotateKey(FLAGS, context);
+  });
+
   it("says why it changes nothing on a ring that is not authenticated", async () => {
     const { cluster } = await start("crypto_hash: none");
     await expect(changeConfiguration(cluster, { edit: (text) => text })).rejects.toThrow(

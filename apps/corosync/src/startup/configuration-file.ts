@@ -69,7 +69,7 @@ export class ConfigurationFile implements ConfigurationStore {
   /** Begins to serve as the store of a node, which has just started with the file. */
   open(host: StoreHost): this {
     this.#host = host;
-    this.#key = new KeyFile(() => host.running());
+    this.#key = new KeyFile(host);
     this.#running = this.#stamped(readOrEmpty(this.path), host.running());
     const replaces = readOrEmpty(this.path + REPLACES).trim();
     const staged = replaces === "" ? "" : readOrEmpty(realpathSync(this.path) + STAGED);

@@ -1,21 +1,22 @@
 import { rename, rm } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
 import type { EncryptedKeys } from "@corosync/cfg/internal";
-import type { Configuration } from "@corosync/config";
+import { readAuthkey } from "@corosync/config";
 import type { Authkey } from "@corosync/crypto";
-import { KeyRecipient } from "@corosync/crypto/internal";
+import { KeyRecipient, suiteFingerprint } from "@corosync/crypto/internal";
+import type { StoreHost } from "@corosync/executive/internal";
 import { syncDirectory } from "@corosync/ipc/internal";
 import { checkReplaceable, STAGED, targetOf, writeStaged } from "./staged-file.ts";
 
 /** The authkey of a running daemon, as far as a rollout replaces it. Calls must not overlap. */
 export class KeyFile {
   readonly #recipient = new KeyRecipient();
-  readonly #running: () => Configuration;
+  readonly #host: StoreHost;
   /** The staged key, and the text of corosync.conf that it came with. */
   #next: { readonly key: Authkey; readonly text: string } | null = null;
 
-  constructor(running: () => Configuration) {
-    this.#running = running;
+  constructor(host: StoreHost) {
+    this.#host = host;
   }
 
   /** The key for which a new authkey must be encrypted. */
@@ -32,9 +33,21 @@ export class KeyFile {
   async check(): Promise<void> {
     const path = await this.#target();
     if (path === null) throw new Error("this node does not take its key from a file");
-    await checkReplaceable(path).catch((cause: Error) => {
-      throw Object.assign(cause, { path });
-    });
+    try {
+      await checkReplaceable(path);
+      // A rollback reloads the key file, so another key in it would split this node off.
+      const { cipher, hash } = this.#host.running().crypto;
+      const { key } = readAuthkey(path);
+      const fingerprint = suiteFingerprint({ cipher, hash, key });
+      key.wipe();
+      if (fingerprint !== this.#host.fingerprint())
+        throw new Error(
+          "the daemon runs with another key, and could not return to it after a failure. " +
+            'Give all nodes the same key file, and run "corosync-cfgtool -R"',
+        );
+    } catch (error) {
+      throw Object.assign(error as Error, { path });
+    }
   }
 
   /** After `check`, writes this node's copy of a new key beside the present one. */
@@ -64,7 +77,7 @@ export class KeyFile {
   }
 
   async #target(): Promise<string | null> {
-    const { crypto, system } = this.#running();
+    const { crypto, system } = this.#host.running();
     const source = crypto.keySource;
     return source.from === "file" ? await targetOf(resolve(system.stateDirectory, source.path)) : null;
   }

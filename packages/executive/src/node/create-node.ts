@@ -239,6 +239,7 @@ class RunningNode implements ClusterNode {
     if (!platform.rollout || !reloader || !crypto || crypto.protection === "none") return null;
     const store = platform.rollout.openStore({
       running: () => reloader.running,
+      fingerprint: () => crypto.fingerprint,
       preview: (files, environment) => reloader.preview(files, environment),
       reload: (done) =>
         cfg.reloadLocally(({ error }) =>

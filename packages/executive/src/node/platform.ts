@@ -48,6 +48,8 @@ export interface ReloadPlatform {
 export interface StoreHost {
   /** The configuration that the node runs with. */
   running(): Configuration;
+  /** The `suiteFingerprint` of the cipher, hash and key that the node sends with. */
+  fingerprint(): number;
   /** Returns what a reload of these files would do. */
   preview(files: ConfigMap, environment: ConfigEnvironment): ReloadPreview;
   /** Reloads this node alone, and calls `done` with null or with the reason for a failure. */
