@@ -27,7 +27,7 @@ const DAEMON = join(import.meta.dirname, "../../corosync/bin/corosync.js");
 const FLAGS: ChangeFlags = { yes: true, force: false, dryRun: false, json: false };
 
 /** Starts a daemon that is the only node of its cluster. Its corosync.conf is a link into the folder `real`. */
-async function start(crypto = "crypto_cipher: aes256\ncrypto_hash: sha256") {
+async function start(crypto = "crypto_cipher: aes256\ncrypto_hash: sha256", env = process.env) {
   const folder = mkdtempSync(join(tmpdir(), "corosync-apply-"));
   const network = `127.${randomInt(1, 255)}.${randomInt(0, 256)}`;
   const path = join(folder, "corosync.conf");
@@ -43,7 +43,10 @@ async function start(crypto = "crypto_cipher: aes256\ncrypto_hash: sha256") {
   };
   const text = Object.entries(sections).map(([name, keys]) => `${name} {\n${keys}\n}\n`);
   writeFileSync(path, text.join(""), { mode: 0o640 });
-  const daemon = new LabProcess([DAEMON, "-f", "-c", path, "-l", join(folder, "pid")], { stdio: "inherit" });
+  const daemon = new LabProcess([DAEMON, "-f", "-c", path, "-l", join(folder, "pid")], {
+    stdio: "inherit",
+    env,
+  });
   const clusters: Cluster[] = [];
   onTestFinished(async () => {
     await Promise.all(clusters.map((one) => one.close()));
@@ -199,6 +202,15 @@ describe("corosync-cluster with a daemon", () => {
     );
     await cluster.cfg.reload();
     await rotateKey(FLAGS, context);
+  });
+
+  it("starts and changes its file where OpenSSL refuses X25519, and refuses only a new key", async () => {
+    const preload = `import crypto from "node:crypto"; import module from "node:module";
+      crypto.generateKeyPairSync = () => { throw new Error("unsupported"); }; module.syncBuiltinESMExports();`;
+    const NODE_OPTIONS = `--import=data:text/javascript,${encodeURIComponent(preload)}`;
+    const { cluster, context } = await start(undefined, { ...process.env, NODE_OPTIONS });
+    await expect(rotateKey(FLAGS, context)).rejects.toThrow("OpenSSL refuses X25519");
+    await changeConfiguration(cluster, { edit: (text) => `# New\n${text}` });
   });
 
   it("says why it changes nothing on a ring that is not authenticated", async () => {

@@ -225,7 +225,7 @@ export class ConfigurationFile implements ConfigurationStore {
       nodeIds: null,
       diskDigest: await this.#diskDigest(),
       dependents: host.dependents(),
-      publicKey: this.#key.publicKey,
+      ...(this.#key.publicKey !== undefined && { publicKey: this.#key.publicKey }),
     };
     // A mistyped name must not reach all nodes, although a daemon would start with it.
     const options = { ...this.#options, allowUnresolved: false, content: Buffer.from(text) };

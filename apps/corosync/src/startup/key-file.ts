@@ -10,7 +10,8 @@ import { checkReplaceable, STAGED, targetOf, writeStaged } from "./staged-file.t
 
 /** The authkey of a running daemon, as far as a rollout replaces it. Calls must not overlap. */
 export class KeyFile {
-  readonly #recipient = new KeyRecipient();
+  /** Made when first needed, because OpenSSL may refuse it, as in FIPS mode. */
+  #recipient: KeyRecipient | null = null;
   readonly #host: StoreHost;
   /** The staged key, and the text of corosync.conf that it came with. */
   #next: { readonly key: Authkey; readonly text: string } | null = null;
@@ -19,9 +20,9 @@ export class KeyFile {
     this.#host = host;
   }
 
-  /** The key for which a new authkey must be encrypted. */
-  get publicKey(): string {
-    return this.#recipient.publicKey;
+  /** The key for which a new authkey must be encrypted, once `check` has passed. */
+  get publicKey(): string | undefined {
+    return this.#recipient?.publicKey;
   }
 
   /** Returns the key that came with a text of corosync.conf, or null if it came with none. */
@@ -45,6 +46,7 @@ export class KeyFile {
           "the daemon runs with another key, and could not return to it after a failure. " +
             'Give all nodes the same key file, and run "corosync-cfgtool -R"',
         );
+      this.#recipient ??= newRecipient();
     } catch (error) {
       throw Object.assign(error as Error, { path });
     }
@@ -53,7 +55,7 @@ export class KeyFile {
   /** After `check`, writes this node's copy of a new key beside the present one. */
   async stage(text: string, keys: EncryptedKeys): Promise<void> {
     const path = (await this.#target())!;
-    const key = this.#recipient.decrypt(keys[this.publicKey] ?? "");
+    const key = this.#recipient!.decrypt(keys[this.publicKey!] ?? "");
     this.#next = { key, text };
     const bytes = key.withBytes((content) => content.slice());
     await writeStaged(path, bytes, 0o600).finally(() => bytes.fill(0));
@@ -80,5 +82,13 @@ export class KeyFile {
     const { crypto, system } = this.#host.running();
     const source = crypto.keySource;
     return source.from === "file" ? await targetOf(resolve(system.stateDirectory, source.path)) : null;
+  }
+}
+
+function newRecipient(): KeyRecipient {
+  try {
+    return new KeyRecipient();
+  } catch (cause) {
+    throw new Error(`a new key must be copied by hand, because OpenSSL refuses X25519 (${cause})`, { cause });
   }
 }
