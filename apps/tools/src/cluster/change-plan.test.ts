@@ -267,6 +267,16 @@ describe("the plan of a new key", () => {
     expect(planText(planned, false)).toContain("all nodes get a new key");
   });
 
+  it("is refused if no nodelist says which nodes are away, or if one without an id is", () => {
+    const obstacles = (text: string, members: number[]) => obstaclesToNewKey(rotation(text, { members }));
+    expect(obstacles(ONE.replace(/^nodelist.*?^}\n/ms, ""), [1])).toEqual([
+      expect.stringContaining("Without a nodelist"),
+    ]);
+    const withoutIds = cluster(3).replace(/.*nodeid.*\n/g, "");
+    expect(obstacles(withoutIds, [1, 2])).toEqual([expect.stringContaining("is away")]);
+    expect(obstacles(withoutIds, [1, 2, 3])).toEqual([]);
+  });
+
   it("names the nodes that would be left with the old key, and a key that is not in a file", () => {
     expect(obstaclesToNewKey(rotation(cluster(4), { members: [1, 2, 3], cMembers: [2] }))).toEqual([
       expect.stringMatching(/^beta runs C Corosync/),

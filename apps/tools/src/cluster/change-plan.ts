@@ -159,6 +159,14 @@ export function obstaclesToNewKey({ nodes, text }: ChangePlan): readonly string[
     if (state !== "by-hand") return [];
     return `${name} runs C Corosync, which cannot receive a key. Copy a new key to all nodes by hand; see corosync-cluster(8).`;
   });
+  const listed = listNodes(text).length;
+  if (listed === 0)
+    obstacles.push(
+      "Without a nodelist, a node may be away unnoticed. Copy a new key to all nodes by hand; see corosync-cluster(8).",
+    );
+  // The plan has a node without a nodeid only while it is a member.
+  else if (listed > nodes.length)
+    obstacles.push("A node is away, and could not return with the old key. Start it or remove it first.");
   const settings = parseText(text);
   if (settings.get("totem.key") !== undefined && settings.get("totem.keyfile") === undefined)
     obstacles.push('The key is in corosync.conf. Change totem.key with "corosync-cluster apply".');
