@@ -213,6 +213,20 @@ describe("corosync-cluster with a daemon", () => {
     await changeConfiguration(cluster, { edit: (text) => `# New\n${text}` });
   });
 
+  it("does not force the new key that a forced removal offers", async () => {
+    const { network, path, cluster, context, read } = await start();
+    await changeConfiguration(cluster, {
+      edit: (text) => addNode(text, { name: "absent", addresses: [`${network}.2`] }),
+    });
+    const confirm = async (question: string) => {
+      if (question.includes("key")) writeFileSync(path, `# By hand\n${read()}`);
+      return true;
+    };
+    await expect(
+      remove("absent", { ...FLAGS, yes: false, force: true }, { ...context, confirm }),
+    ).rejects.toThrow("differs from the file");
+  });
+
   it("says why it changes nothing on a ring that is not authenticated", async () => {
     const { cluster } = await start("crypto_hash: none");
     await expect(changeConfiguration(cluster, { edit: (text) => text })).rejects.toThrow(

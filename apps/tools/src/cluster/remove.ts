@@ -27,5 +27,6 @@ export async function remove(name: string, flags: ChangeFlags, context: ChangeCo
   const self = await cluster.cfg.localNodeId().catch(() => null);
   const remains = plan.nodes.some(({ nodeId, state }) => nodeId === self && state === "accepts");
   if (!remains || obstaclesToNewKey(plan).length > 0) return;
-  if (await confirm("Change the key now?")) await rotateKey({ ...flags, yes: true }, context);
+  // The user has seen the hazards of the removal, but not those of this change.
+  if (await confirm("Change the key now?")) await rotateKey({ ...flags, yes: true, force: false }, context);
 }
