@@ -365,6 +365,17 @@ describe("a diagnosis", () => {
     expect([verdict, causes[0]?.name]).toEqual(["unknown", "access-refused"]);
   });
 
+  it.each([
+    [20, "healthy"],
+    [25, "problem"],
+  ])("takes another node's word for a shutdown 20 s ago: with a loss %i s ago, %s", (agoSeconds, verdict) => {
+    const reports = {
+      1: { rings: [ring(20, { cause: "shutDown", ...left(3, "shutDown") })] },
+      2: { rings: [ring(agoSeconds, { cause: "joinReceived", ...left(3, "silent") })] },
+    };
+    expect(diagnose(evidence({ reports })).verdict).toBe(verdict);
+  });
+
   it("finds nothing after each node was restarted once", () => {
     const rings = [2, 3].flatMap((nodeId) => [
       ring(20 * nodeId, { cause: "shutDown", ...left(nodeId, "shutDown") }),

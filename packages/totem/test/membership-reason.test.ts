@@ -87,6 +87,20 @@ describe("the reason for a membership change", () => {
     );
   });
 
+  it.each(["commit", "recovery"])(
+    "is the node that shut down if its leave message arrives in %s",
+    (state) => {
+      const network = ring();
+      const two = network.nodes.get(2)!;
+      const late: Uint8Array[] = [];
+      network.filter = ({ from, to, bytes }) => from !== 3 || to !== 2 || late.push(bytes) === 0;
+      network.nodes.get(3)!.totem.leave();
+      network.runUntil(() => two.totem.state === state);
+      for (const bytes of late) two.receive(bytes, "node 3");
+      expect(reasons(network, [1, 2])[1]!.left).toMatchObject([{ kind: "shutDown", nodeIds: [3] }]);
+    },
+  );
+
   it("is silence on both sides of a partition, and another ring after it heals", () => {
     const network = ring();
     network.split([1, 2], [3]);

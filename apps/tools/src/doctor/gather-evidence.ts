@@ -15,7 +15,7 @@ import { isAboutLocalNode } from "./file-causes.ts";
 import { type DaemonProcess, findDaemon, readHost, unlessStalled } from "./host-evidence.ts";
 import { listen } from "./listen.ts";
 import { isSuspect, type PeerLink, peerLinks } from "./peer-link.ts";
-import { arrivesWhole, isPortClosed } from "./probe.ts";
+import { arrivesWhole, isRefused } from "./probe.ts";
 import { wasRemoved } from "./removed-node.ts";
 import { fileSettings, runningSettings } from "./settings.ts";
 
@@ -223,5 +223,5 @@ async function hasClosedPort(peer: PeerLink): Promise<boolean> {
   const { address, port, traffic, report } = peer;
   if (!isSuspect(peer)) return false;
   if (traffic?.closedPorts.includes(port)) return true;
-  return report === null && !traffic?.received.total && isPortClosed(address, port, PORT_PROBE_MS);
+  return report === null && !traffic?.received.total && isRefused(address, port, 0, PORT_PROBE_MS);
 }

@@ -7,6 +7,7 @@ const RECENT_MS = 120_000;
 const REPEATED_MIN = 3;
 /** The error of the times that different nodes give for one event. */
 const SLACK_MS = 4000;
+const SAME_RING_MS = 1000;
 const FAILURE_CAUSES = [
   "tokenLost",
   "noAnswer",
@@ -23,11 +24,19 @@ export function isAlarming(agesMs: readonly number[]): boolean {
   return agesMs.length >= REPEATED_MIN || agesMs.some((agoMs) => agoMs <= RECENT_MS);
 }
 
-/** Whether a ring was formed because something failed. */
-function isFailure({ cause, left }: RingChange): boolean {
-  return (
-    left.some(({ kind }) => !PLANNED.includes(kind)) || (left.length === 0 && FAILURE_CAUSES.includes(cause))
-  );
+/** Whether a ring was formed because something failed. A leave message is sent once, so it is enough that one node got it. */
+function isFailure(daemon: DaemonAnswers, { cause, left, agoMs }: RingChange): boolean {
+  if (left.length === 0) return FAILURE_CAUSES.includes(cause);
+  const isSameRing = (atMs: number) => Math.abs(atMs - agoMs) <= SAME_RING_MS;
+  return left.some(({ nodeId }) => !departures(daemon, nodeId, PLANNED).some(isSameRing));
+}
+
+/** How long ago any node has seen this one leave for one of these reasons. */
+function departures(daemon: DaemonAnswers, nodeId: number, kinds: readonly string[]): number[] {
+  return reportsOf(daemon)
+    .flatMap(({ rings }) => rings ?? [])
+    .filter(({ left }) => left.some((one) => one.nodeId === nodeId && kinds.includes(one.kind)))
+    .map(({ agoMs }) => agoMs);
 }
 
 /**
@@ -45,7 +54,7 @@ export function unplannedRings(daemon: DaemonAnswers): { nodeId: number; rings: 
       isIdle(ring)
         ? rings.filter(isIdle).length >= REPEATED_MIN
         : ring.left.some((one) => timesLeft(one.nodeId) >= REPEATED_MIN);
-    return { nodeId, rings: rings.filter((ring) => isFailure(ring) || isRepeated(ring)) };
+    return { nodeId, rings: rings.filter((ring) => isFailure(daemon, ring) || isRepeated(ring)) };
   });
   return found.reduce((most, one) => (one.rings.length > most.rings.length ? one : most));
 }
@@ -79,17 +88,9 @@ function wasAway(daemon: DaemonAnswers, nodeId: number, agoMs: number): boolean 
   const report = reportOf(daemon, nodeId);
   // A failure is noticed within a token timeout, and the next ring takes a consensus timeout more.
   const isNear = (atMs: number) => Math.abs(atMs - agoMs) <= 2.2 * tokenMs + SLACK_MS;
-  const hasEnded = ({ rings }: NodeReport) =>
-    rings?.some(
-      (ring) =>
-        isNear(ring.agoMs) &&
-        ring.left.some(
-          (one) => one.nodeId === nodeId && ["shutDown", "refused", "restarted"].includes(one.kind),
-        ),
-    );
   const covers = (pause: Pause) => isDuring(agoMs, pause);
   return (
-    reportsOf(daemon).some(hasEnded) ||
+    departures(daemon, nodeId, ["shutDown", "refused", "restarted"]).some(isNear) ||
     (report !== null &&
       (longPauses(report).some(covers) || agoMs >= (report.uptimeMs ?? Number.POSITIVE_INFINITY) - SLACK_MS))
   );

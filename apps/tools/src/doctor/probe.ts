@@ -26,13 +26,8 @@ export async function arrivesWhole(
   return small ? large : null;
 }
 
-/** Tests whether a machine reports that nothing listens on a UDP port. It sends empty datagrams, which daemons ignore. */
-export function isPortClosed(address: string, port: number, limitMs: number): Promise<boolean> {
-  return isRefused(address, port, 0, limitMs);
-}
-
-/** Sends datagrams to a port until the system reports an error or the time is up. */
-function isRefused(address: string, port: number, lengthBytes: number, limitMs: number): Promise<boolean> {
+/** Sends datagrams until a machine reports that nothing listens on the port, or the time is up. Daemons ignore empty ones. */
+export function isRefused(address: string, port: number, bytes: number, limitMs: number): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = createSocket(isIPv6(address) ? "udp6" : "udp4");
     let isOpen = true;
@@ -46,7 +41,7 @@ function isRefused(address: string, port: number, lengthBytes: number, limitMs: 
     };
     const limit = setTimeout(() => end(null), limitMs);
     const send = () => {
-      if (isOpen) socket.send(new Uint8Array(Math.max(0, lengthBytes)), (error) => error && end(error));
+      if (isOpen) socket.send(new Uint8Array(Math.max(0, bytes)), (error) => error && end(error));
     };
     const again = setInterval(send, RESEND_INTERVAL_MS);
     socket.on("error", end);

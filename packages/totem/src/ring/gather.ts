@@ -125,6 +125,9 @@ export function receiveJoin(core: RingCore, packet: ByteSpan): void {
   const older = join.ringSequence < core.ringId.sequence;
   noteHeard(core, join.systemFrom, join.ringSequence, join);
   if (!join.leave) core.detector.heard(join.systemFrom, core.nowMs);
+  // The ring that the other members form in response may have overtaken a leave message.
+  else if (core.state !== "operational" && core.members.includes(join.systemFrom))
+    core.gather.leavers.add(join.systemFrom);
   switch (core.state) {
     case "operational":
       if (join.failed.includes(core.nodeId)) return;
