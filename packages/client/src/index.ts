@@ -47,7 +47,6 @@ export type {
 } from "@corosync/quorum/internal";
 export {
   CsError,
-  type CsErrorCode,
   type CsErrorName,
   type Disconnected,
   type Events,

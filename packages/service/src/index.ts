@@ -2,7 +2,7 @@ export type { LogLevel } from "@corosync/codec/internal";
 export { abortable, whenAborted } from "@corosync/codec/internal";
 export type { ClientConnection, ServerConnection } from "@corosync/ipc";
 export { CsError } from "@corosync/ipc";
-export type { CsErrorCode, CsErrorName } from "@corosync/ipc/internal";
+export type { CsErrorName } from "@corosync/ipc/internal";
 export { EventStream, type Events, type IterationOptions } from "./client/event-stream.ts";
 export type { ListenOptions } from "./client/listeners.ts";
 export { ask, decodeResponse, encodeRequest } from "./client/requests.ts";
