@@ -61,6 +61,8 @@ const WITHDRAW_MS = 200;
 const RELEASE_MS = 2000;
 /** `health` warns when a store has this share of its limit. */
 const NEARLY_FULL = 0.8;
+/** V8 begins a full garbage collection when buffers have grown by 64 MiB since the last. */
+const COLLECTION_BYTES = 128 * 2 ** 20;
 
 const clients = new WeakMap<Cluster, Map<string, StoreClient>>();
 
@@ -314,7 +316,7 @@ export class StoreClient {
         this.#watches.get(report[1])?.(report[2]);
         return;
       case "table":
-        this.table = new Table(report[1]);
+        this.#replaceTable(new Table(report[1]));
         return;
       case "status":
         this.status = report[1];
@@ -337,6 +339,16 @@ export class StoreClient {
         this.#stop(this.error!);
         return;
     }
+  }
+
+  /**
+   * Only a full garbage collection frees the old table. V8 does not count memory that another thread has shared, so a
+   * quiet program would keep one table for each snapshot. It does count a buffer, which takes no memory while untouched.
+   */
+  #replaceTable(table: Table): void {
+    const hadData = this.status?.usage.bytes;
+    this.table = table;
+    if (hadData) Buffer.allocUnsafeSlow(COLLECTION_BYTES);
   }
 
   #stop(error: CsError): void {
