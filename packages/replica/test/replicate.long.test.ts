@@ -6,6 +6,7 @@ import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { connect } from "@corosync/client";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { Namespace } from "../src/api/namespace.ts";
 import { storesOf } from "../src/api/store-client.ts";
 import {
   type MapChange,
@@ -222,6 +223,48 @@ describe("a replicated state", () => {
     expect(warn).toHaveBeenCalledTimes(1);
   });
 
+  describe("whose only writer has a wrong state", () => {
+    const LENGTH = 2_000_000;
+    const large = {
+      initial: () => ({ text: "x".repeat(LENGTH) as unknown }),
+      apply: (_state: unknown, _command: string) => undefined,
+    };
+    const openAll = () => Promise.all(nodes.map(({ cluster }) => replicate(cluster, "large", large)));
+    /** Enough for a checkpoint of a small state. */
+    const COMMAND = "x".repeat(140_000);
+    beforeEach(() => void vi.spyOn(process, "emitWarning").mockImplementation(() => undefined));
+
+    it("keeps the right one, although the wrong one is much smaller and has more checkpoints due", async () => {
+      const [wrong, ...others] = await openAll();
+      wrong!.state.text = "";
+      while (wrong!.state.text === "") await wrong!.propose(COMMAND);
+      // Closing waits for the snapshots that the program still wants to save.
+      await wrong!.close();
+      for (const other of others) await other.sync();
+      expect(others.map(({ state }) => `${state.text}`.length)).toEqual([LENGTH, LENGTH]);
+    });
+
+    it("replaces one that cannot be serialized", async () => {
+      const [wrong] = await openAll();
+      wrong!.state.text = Math.max;
+      await wrong!.propose(COMMAND);
+      await expect.poll(() => typeof wrong!.state.text, { timeout: 10_000 }).toBe("string");
+    });
+
+    it("saves no snapshot while the other programs report no checksum", async () => {
+      const [wrong, other] = await openAll();
+      const { write } = Namespace.prototype;
+      vi.spyOn(Namespace.prototype, "write").mockImplementation(function (this: Namespace, ...args) {
+        return this.id === wrong!.id ? write.apply(this, args) : Promise.reject(new Error("busy"));
+      });
+      wrong!.state.text = "";
+      await wrong!.propose(COMMAND);
+      await wrong!.close();
+      await other!.sync();
+      expect(`${other!.state.text}`.length).toBe(LENGTH);
+    });
+  });
+
   it("refuses merge, and options that differ from those of the open store", async () => {
     const { cluster } = nodes[0]!;
     await expect(replicate(cluster, "sum", { ...counter, ...{ merge: Math.max } })).rejects.toThrow("merge");
@@ -327,15 +370,19 @@ describe("a replicated map", () => {
       ["map", "idle"].map((name) => replicatedMap(cluster, name, options)),
     );
     expect(idle!.size).toBe(0);
-    const memory = new WeakRef(storesOf(cluster).get("default")!.table.memory.blocks);
+    const freed = vi.fn();
+    const registry = new FinalizationRegistry(freed);
+    registry.register(storesOf(cluster).get("default")!.table.memory.blocks, null, freed);
+    // After this, the little that the test allocates causes no full collection.
+    setFlagsFromString("--expose-gc");
+    runInNewContext("gc")();
     await nodes[2]!.die();
     // This is more of the log than the others keep.
     for (let i = 0; i < 10; i++) await one.set("key", `${i}`.repeat(100_000));
     await ring.start(3);
     expect(await busy!.read("key")).toMatch(/^9/);
-    setFlagsFromString("--expose-gc");
-    runInNewContext("gc")();
-    expect(memory.deref()).toBeUndefined();
+    await expect.poll(() => freed.mock.calls.length, { timeout: 10_000 }).toBe(1);
+    registry.unregister(freed);
     expect(idle!.size).toBe(0);
   });
 

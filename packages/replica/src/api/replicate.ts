@@ -52,8 +52,10 @@ const PROGRAMS_KEY = "programs";
 const CHECKPOINT_BYTES = 128 * 1024;
 /** A small state also has one at the first command after this time, so that differences are found soon. */
 const CHECKPOINT_MS = 10_000;
-/** How long a snapshot waits for the checksums of programs that are busy. */
+/** How long a snapshot waits for the checksums of programs that are busy, before it is left to the next checkpoint. */
 const COMPARISON_MS = 10_000;
+/** The checksum of a state that cannot be serialized. It agrees with none. */
+const NO_SUM = -1;
 const SMALL_LENGTH = 1024 * 1024;
 const NO_LIMIT = { waitMs: Number.POSITIVE_INFINITY };
 
@@ -72,6 +74,8 @@ class ReplicatedState<State, Command, Result>
   #index = 0;
   #last = { timeMs: 0, length: 0 };
   #commandBytes = 0;
+  /** The length of this program's commands that are on their way. */
+  #pendingLength = 0;
   /** The checksums of the checkpoints since the store's snapshot. */
   readonly #sums = new Map<number, number>();
   #snapshotIndex = 0;
@@ -185,10 +189,14 @@ class ReplicatedState<State, Command, Result>
   async #append(text: string, options: WaitOptions | undefined): Promise<unknown> {
     const tag = `${this.#program}.${++this.#count}`;
     this.#outcomes.set(tag, null);
+    // All programs go by the proposer's estimate of the state's length, so that one with a wrong state has its checkpoints
+    // at the same commands. The commands before this one may have added to the state by then.
+    const length = this.#last.length + Math.floor(this.#pendingLength / 2);
+    this.#pendingLength += text.length;
     try {
       await this.write(
         ["append", this.name, [text === ""]],
-        [`${this.#state.ownVersion} ${tag} ${text}`],
+        [`${this.#state.ownVersion} ${tag} ${length} ${text}`],
         "grows",
         options,
       );
@@ -201,6 +209,7 @@ class ReplicatedState<State, Command, Result>
       return outcome.value;
     } finally {
       this.#outcomes.delete(tag);
+      this.#pendingLength -= text.length;
     }
   }
 
@@ -241,8 +250,8 @@ class ReplicatedState<State, Command, Result>
         ? undefined
         : (this.#reported.get(this.#index + 1) ?? this.#text(`${this.#index + 1}`));
     if (line === undefined) return false;
-    const [time = "", version = "", tag = ""] = line.split(" ", 3);
-    const text = line.slice(time.length + version.length + tag.length + 3);
+    const [time = "", version = "", tag = "", estimate = ""] = line.split(" ", 4);
+    const text = line.slice(time.length + version.length + tag.length + estimate.length + 4);
     const context = { index: ++this.#index, timeMs: Number(time) };
     if (context.index === 1) this.#last.timeMs = context.timeMs;
     const { version: before } = this.#state;
@@ -255,8 +264,8 @@ class ReplicatedState<State, Command, Result>
     }
     if (this.#outcomes.has(tag)) this.#outcomes.set(tag, outcome);
     this.#commandBytes += entryBytes("", line.length);
-    const { timeMs, length } = this.#last;
-    const isOld = length < SMALL_LENGTH && context.timeMs >= timeMs + CHECKPOINT_MS;
+    const length = Number(estimate);
+    const isOld = length < SMALL_LENGTH && context.timeMs >= this.#last.timeMs + CHECKPOINT_MS;
     if (
       text === "" ||
       (this.#state.version > before && context.index > 1) ||
@@ -270,19 +279,19 @@ class ReplicatedState<State, Command, Result>
   #checkpoint(timeMs: number, isOwn: boolean, dropsAll: boolean): void {
     this.#commandBytes = 0;
     this.#last.timeMs = timeMs;
-    let chunks: string[];
+    let chunks: string[] = [];
+    let sum = NO_SUM;
     try {
       chunks = this.#state.chunks();
+      sum = chunks.reduce((before, chunk) => crc32(chunk, before), 0);
+      this.#last.length = chunks.reduce((total, { length }) => total + length, 0);
     } catch (error) {
       this.#unserializableIndex = this.#index;
-      // All programs have the same state, so stopping would end them all.
+      // All programs may have the same state, so stopping would end them all.
       const warning = `${this.name} gets no snapshot until a command corrects its state: ${error}`;
       process.emitWarning(warning, "ReplicaWarning");
       this.handle({ type: "unserializable", error });
-      return;
     }
-    const sum = chunks.reduce((before, chunk) => crc32(chunk, before), 0);
-    this.#last.length = chunks.reduce((total, { length }) => total + length, 0);
     this.#sums.set(this.#index, sum);
     const checkpoint = {
       ...this.#last,
@@ -301,20 +310,25 @@ class ReplicatedState<State, Command, Result>
   /**
    * Waits until half of the programs have the same checksum, or all have one.
    * @returns a program with the most common checksum, which in a tie is this one
+   * @throws CsError CS_ERR_TRY_AGAIN if too many are busy
    */
   async #compare({ index, sum }: Checkpoint): Promise<string> {
     let winner = this.#program;
+    const others = Object.entries(this.#programs).filter(([name]) => name !== this.#program);
     const isDecided = () => {
       const sums = new Map<string, string | undefined>([[this.#program, `${sum}`]]);
-      for (const [name, [session]] of Object.entries(this.#programs))
-        if (!sums.has(name) && this.status.sessions.includes(session) && this.#text(name) !== undefined)
-          sums.set(name, this.#text(`${index}.${name}`));
+      for (const [name, [session]] of others) {
+        const other = this.#text(`${index}.${name}`);
+        const isRunning = this.status.sessions.includes(session) && this.#text(name) !== undefined;
+        if (other !== undefined || isRunning) sums.set(name, other);
+      }
       const known = [...sums.values()].filter((each) => each !== undefined);
-      const countOf = (name: string) => known.filter((each) => each === sums.get(name)).length;
+      const countOf = (name: string) =>
+        known.filter((each) => each === sums.get(name) && each !== `${NO_SUM}`).length;
       winner = [...sums.keys()].reduce((best, name) => (countOf(name) > countOf(best) ? name : best));
       return 2 * countOf(winner) >= sums.size || known.length === sums.size || this.#snapshotIndex >= index;
     };
-    await this.until(isDecided, { waitMs: COMPARISON_MS }).catch(ignore);
+    await this.until(isDecided, { waitMs: COMPARISON_MS });
     return winner;
   }
 
@@ -340,10 +354,11 @@ class ReplicatedState<State, Command, Result>
     if (winner !== this.#program)
       return await this.write(
         ["append", this.name, [true]],
-        [`${version} ${winner}.0 `],
+        [`${version} ${winner}.0 0 `],
         "bookkeeping",
         NO_LIMIT,
       );
+    if (checkpoint.sum === NO_SUM) return;
     for (const [at, chunk] of chunks.entries()) await this.#update(`${index}.${at}`, chunk);
     for (let isSaved = false; !isSaved; ) {
       const before = this.#text(SNAPSHOT_KEY);
