@@ -5,6 +5,7 @@ import { NAMES, type Names, readJson } from "./peer-status.ts";
 /** The namespace of the store that no program can open. */
 const NAMESPACE = "";
 const PEERS_KEY = "peers";
+const STORE_PREFIX = "store ";
 /** The list of the last `setPeers`, and its caller's option `peers`. */
 const PEERS = v.object({ names: NAMES, replaces: NAMES });
 /** The option `peers` of an instance, and the revision of the list that this option has overridden. */
@@ -24,9 +25,7 @@ export class PeerRecord {
 
   /** Every name that any list in the store has. */
   get names(): Names {
-    const { table } = this.state;
-    const keys = Array.from(table.slotsOf(table.find(0, NAMESPACE)), (slot) => table.key(slot));
-    return keys.flatMap((key) => this.#read(key, v.object({ names: NAMES }))?.names ?? []);
+    return this.#keys.flatMap((key) => this.#read(key, v.object({ names: NAMES }))?.names ?? []);
   }
 
   wantedBy(name: string, option: Names): Names {
@@ -46,14 +45,19 @@ export class PeerRecord {
     return command(PEERS_KEY, { names, replaces: option });
   }
 
-  /** Whether another store of this name has been created on disk. */
-  hasStore(name: string): boolean {
-    return this.#read(`store ${name}`, v.object({})) !== null;
+  /** The names of the other stores that have been created on disk. */
+  get stores(): string[] {
+    return this.#keys.flatMap((key) => (key.startsWith(STORE_PREFIX) ? key.slice(STORE_PREFIX.length) : []));
   }
 
   /** Returns the command that records such a store. */
   recordingStore(name: string): string[] {
-    return command(`store ${name}`, {});
+    return command(STORE_PREFIX + name, {});
+  }
+
+  get #keys(): string[] {
+    const { table } = this.state;
+    return Array.from(table.slotsOf(table.find(0, NAMESPACE)), (slot) => table.key(slot));
   }
 
   #recordOf(name: string, option: Names): { readonly isStored: boolean; readonly overrides: number } {

@@ -99,9 +99,9 @@ export class PeerService implements ServiceEngine, SyncCallbacks {
   adopt(store: Store): void {
     this.#otherStores.add(store);
     this.#updateOther(store);
-    let isRecorded = store.settings.storage === false || this.#record.hasStore(store.settings.store);
+    let isRecorded = store.settings.storage === false || this.#record.stores.includes(store.settings.store);
     const flushed = (isTick: boolean) => {
-      if (isTick) this.#updateOther(store);
+      if (isTick && store.replica.lastTerm === null) this.#updateOther(store);
       if (isRecorded || !store.replica.isOpen) return;
       isRecorded = true;
       this.#environment.store.propose(this.#record.recordingStore(store.settings.store), false, (outcome) => {
@@ -253,7 +253,7 @@ export class PeerService implements ServiceEngine, SyncCallbacks {
   /** A store that was closed while the voters changed may be on none of the new ones, which must not create it again. */
   #updateOther(other: Store): void {
     const { replica, settings } = other;
-    const isNew = this.#environment.store.replica.isOpen && !this.#record.hasStore(settings.store);
+    const isNew = this.#environment.store.replica.isOpen && !this.#record.stores.includes(settings.store);
     const mayCreate = replica.lastTerm !== null || replica.recovers || isNew;
     other.setNodeList({ ...this.#nodeList, mayCreate: this.#nodeList.mayCreate && mayCreate });
   }
@@ -275,13 +275,23 @@ export class PeerService implements ServiceEngine, SyncCallbacks {
       const isDone = stores.every((store) => this.#hasMoved(store, names.map(idOf)));
       if (!isReplaced && !isDone) continue;
       this.#calls.delete(settle);
+      const closed = this.#record.stores.filter(
+        (one) => !stores.some(({ settings }) => settings.store === one),
+      );
+      if (!isReplaced && closed.length > 0)
+        this.#environment.problems.warn(
+          `peers: setPeers has not waited for the stores that are closed here: "${closed.join('", "')}". To keep their data, open them on all instances and call it again before you stop any.`,
+        );
       settle(isReplaced ? requested : null);
     }
   }
 
   /** A listed instance that is still catching up has no vote yet, and the others could not do without one of theirs. */
-  #hasMoved({ replica: { lastTerm, isOpen, members } }: Store, nodes: readonly number[]): boolean {
-    if (lastTerm === null) return true;
+  #hasMoved({ replica, settings }: Store, nodes: readonly number[]): boolean {
+    const { lastTerm, isOpen, members } = replica;
+    if (settings.nodes !== null) return true;
+    // Without a term it has yet to be fetched, unless an election has found that it has never been created.
+    if (lastTerm === null) return replica.readOnlyReason?.code === "noProgram";
     const { current, previous } = lastTerm.voters;
     const holdsVote = ([nodeId, holder]: (typeof current)[number]) =>
       !this.#members.includes(nodeId) || members.includes(holder);

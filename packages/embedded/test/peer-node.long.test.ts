@@ -144,6 +144,23 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
     expect(map!.replicated.voters).toHaveLength(1);
   });
 
+  it("wait in setPeers for a store that the caller lacks yet, but not for one with nodes of its own", async (context) => {
+    const { list, start } = network(context);
+    const a = await start(1);
+    const open = ({ cluster }: typeof a) => replicatedMap(cluster, "m", { store: "shop" });
+    const map = await open(a);
+    await map.set("paid", "old");
+    await map.close();
+    const b = await start(2, list(1, 2));
+    const opening = open(b);
+    await replicatedMap(b.cluster, "m", { store: "own", nodes: [list(2)[0]!.nodeId] });
+    const changing = b.setPeers(list(1, 2));
+    expect(await Promise.race([changing, delay(3000, "waits")])).toBe("waits");
+    await open(a);
+    await changing;
+    expect(await (await opening).read("paid")).toBe("old");
+  });
+
   it("do not create another store again that was closed while one grew to three", async (context) => {
     const { list, start } = network(context);
     const open = ({ cluster }: typeof a, options = {}) =>
@@ -155,6 +172,7 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
     }
     const added = await Promise.all([start(2, list(1, 2, 3)), start(3, list(1, 2, 3))]);
     await a.setPeers(list(1, 2, 3));
+    expect(a.warnings.at(-1)).toMatch(/^peers: setPeers has not waited for .*"shop", "dispensable"/);
     const waits = (node: typeof a) =>
       context.expect(open(node, { waitMs: 3000 })).rejects.toThrow("waiting for a peer that has the store");
     await Promise.all(added.map(waits));
