@@ -227,7 +227,7 @@ describe("a replicated state", () => {
     const LENGTH = 2_000_000;
     const large = {
       initial: () => ({ text: "x".repeat(LENGTH) as unknown }),
-      apply: (_state: unknown, _command: string) => undefined,
+      apply: (_state: { text: unknown }, _command: string) => undefined,
     };
     const openAll = () => Promise.all(nodes.map(({ cluster }) => replicate(cluster, "large", large)));
     /** Enough for a checkpoint of a small state. */
