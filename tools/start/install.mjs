@@ -1,5 +1,5 @@
 // @ts-check
-// Runs before `npm run build`, so that every command works in a fresh clone.
+// The first step of `npm run build`, so that every command works in a fresh clone.
 import { fileURLToPath } from "node:url";
 import { installPackages } from "./installation.mjs";
 

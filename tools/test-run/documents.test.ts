@@ -2,6 +2,7 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { describe, expect, it } from "vitest";
+import { listSuites, selectSuites } from "./suites.mjs";
 
 const root = fileURLToPath(new URL("../../", import.meta.url));
 
@@ -90,10 +91,13 @@ describe("the documents", () => {
     expect(named.filter((path) => !paths.some((known) => `/${known}`.endsWith(`/${path}`)))).toEqual([]);
   });
 
+  const suites = listSuites(root);
   const workflows = readdirSync(join(root, ".github/workflows")).map((name) => `.github/workflows/${name}`);
   it.each([...documents, ...workflows, ".ci/run"])("%s names commands that exist", (document) => {
     const scripts = manifests()[0]?.scripts ?? {};
     const named = [...read(document).matchAll(/npm run ([a-z:-]+)/g)].map((match) => match[1] ?? "");
     expect(named.filter((name) => !(name in scripts))).toEqual([]);
+    for (const [, name = ""] of read(document).matchAll(/npm test -- ([a-z][a-z\d-]*)(?![\w-])/g))
+      expect(() => selectSuites(suites, [name])).not.toThrow();
   });
 });

@@ -1,13 +1,11 @@
 // @ts-check
-// The script behind `npm test`: it builds, runs the checks and tests, and prints a summary.
-// It is plain JavaScript, because nothing is installed or built yet.
+// `npm test` without arguments: it builds, runs the checks and tests, and prints a summary.
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
 import { installPackages } from "../start/installation.mjs";
 import { root, run, vitestOnNode } from "./commands.mjs";
 import { interopLacks, namespaceFault, whyNoInterop } from "./interop-needs.mjs";
-import { readPart } from "./part.mjs";
 import { countRun, summary } from "./totals.mjs";
 
 /** @import { RunOptions } from "./commands.mjs" */
@@ -28,12 +26,9 @@ const WHEN_IDLE = { background: true, idle: true };
 
 /** @type {Totals[]} */
 const runs = [];
-const part = partOrUsage();
 installPackages(root);
 if (await step("build", ["turbo", "run", "build"])) {
-  if (part === "--unit") await (mustRunAll ? unit().then(() => simulations({})) : unit());
-  else if (part === "--interop") await interop();
-  else if (mustRunAll) await everything();
+  if (mustRunAll) await everything();
   else {
     await Promise.all([unit(), checks([], { background: true })]);
     console.log(
@@ -44,22 +39,13 @@ if (await step("build", ["turbo", "run", "build"])) {
 console.log(summary(runs));
 process.exitCode = runs.some((totals) => totals.failures.length > 0) ? 1 : 0;
 
-/** Reads the arguments, and exits with 2 if they are wrong. */
-function partOrUsage() {
-  try {
-    return readPart(process.argv.slice(2));
-  } catch (error) {
-    console.error(/** @type {Error} */ (error).message);
-    process.exit(2);
-  }
-}
-
 /** The interop tests mostly wait for timeouts, so all that only computes runs meanwhile, on one processor. */
 async function everything() {
   await unit();
   await interop(async () => {
-    await checks(["api-docs", "check:unused"], WHEN_IDLE);
-    await simulations(WHEN_IDLE);
+    await checks(["api-docs"], WHEN_IDLE);
+    await step("unused code", ["knip", "--no-config-hints"], WHEN_IDLE);
+    await vitest("simulations", [UNIT, "--project=simulator", ".long.test.ts", "--maxWorkers=1"], WHEN_IDLE);
     // The fuzzer prints its random seed, and how to replay what it finds.
     const fuzzer = ["node", "tools/fuzz/dist/main.js", "--seconds", "60"];
     if (await step("fuzzing", fuzzer, WHEN_IDLE)) runs.push({ passed: 1, failures: [], skipped: 0 });
@@ -68,7 +54,7 @@ async function everything() {
 
 /** @param {string[]} more tasks of turbo @param {RunOptions} options */
 async function checks(more, options) {
-  const tasks = ["check:types", "lint", ...more];
+  const tasks = ["typecheck", "lint", ...more];
   await step("checks", ["turbo", "run", ...tasks, "--continue", "--concurrency=1"], options);
   await step("layers", ["turbo", "boundaries"], options);
 }
@@ -82,22 +68,15 @@ async function unit() {
   await vitest(`unit tests on Node ${NEWEST_NODE}`, packages, WITHOUT_LONG, vitestOnNode(NEWEST_NODE));
 }
 
-/** @param {RunOptions} options */
-function simulations(options) {
-  const workers = options.background ? ["--maxWorkers=1"] : [];
-  return vitest("simulations", [UNIT, "--project=simulator", ".long.test.ts", ...workers], options);
-}
-
 /**
  * Runs the tests with C Corosync and Debian's tools. Most create their own hosts.
  *
- * @param {() => Promise<void>} [meanwhile] runs beside those that measure no speed
+ * @param {() => Promise<void>} meanwhile runs beside those that measure no speed
  */
-async function interop(meanwhile = async () => {}) {
+async function interop(meanwhile) {
   const reason = whyNoInterop(await interopLacks(root), namespaceFault);
   if (reason !== undefined) {
-    if (mustRunAll) fail(`the interop tests are required when CI is set, but cannot run: ${reason}`);
-    else console.log(`skipping the interop tests: ${reason}`);
+    fail(`the interop tests are required when CI is set, but cannot run: ${reason}`);
     return meanwhile();
   }
   await Promise.all([vitest("interop tests", [INTEROP, "--project=!speed"]), meanwhile()]);

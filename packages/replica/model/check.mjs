@@ -1,5 +1,5 @@
 // @ts-check
-// The script behind `npm run test:model`: it has Spin search replica.pml once for each check, and compares the verdicts.
+// The script behind `npm test -- model`: it has Spin search replica.pml once for each check, and compares the verdicts.
 import { spawnSync } from "node:child_process";
 import { copyFileSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -43,7 +43,7 @@ const names = process.argv.slice(2);
 const unknown = names.find((name) => !CHECKS.some((check) => check.name === name));
 if (unknown !== undefined) {
   const known = CHECKS.map(({ name }) => name).join(", ");
-  console.error(`there is no check ${unknown}\nusage: npm run test:model -- [CHECK]...\nchecks: ${known}`);
+  console.error(`there is no check ${unknown}\nusage: npm test -- model [CHECK]...\nchecks: ${known}`);
   process.exit(2);
 }
 

@@ -7,7 +7,7 @@ import { WorkingCopy } from "./working-copy.mjs";
 
 const NAME_WIDTH = 56;
 
-const values = new Command("simulate:mutants")
+const values = new Command("npm test -- mutants")
   .option("--only <text,...>", "only the mutants whose name contains one of the texts", "")
   .option("--workers <count>", "how many mutants run at once", "2")
   .parse()

@@ -15,7 +15,7 @@ async function expectNotWorse(scenario: Scenario): Promise<void> {
   expect(comparison.c.deliveries).toBeGreaterThan(0);
 }
 
-/** `npm run simulate:differential -- --seeds 1000` runs many more. */
+/** `npm test -- differential --seeds 1000` runs many more. */
 describe("our nodes do no worse than nodes with the timing of C", () => {
   it.each(Object.entries(KNOWN_CASES))("%s", (_, scenario) => expectNotWorse(scenario));
 

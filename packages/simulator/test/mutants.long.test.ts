@@ -11,7 +11,7 @@ const MUTANTS = [
   "link up after one answer",
 ];
 
-/** The whole list takes a quarter of an hour: `npm run simulate:mutants`. */
+/** The whole list takes a quarter of an hour: `npm test -- mutants`. */
 it("kills a mutant of each kind within its budget", () => {
   const { status, stdout, stderr } = spawnSync(process.execPath, [program, "--only", MUTANTS.join()], {
     encoding: "utf8",

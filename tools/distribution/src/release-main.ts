@@ -11,13 +11,14 @@ const out = join(root, "tools/distribution/dist/packages/release");
 const command = new Command("release")
   .description("Makes the files of a release, and then publishes the packages to npm's configured registry.")
   .option("--dry-run", "make and check everything, but publish nothing")
-  .option("--tag <tag>", "the Git tag, such as v0.1.0; it must name the version of the packages")
+  .option("--tag <tag>", "the Git tag, such as v0.2.0; it must name the version of the packages")
   .parse();
 const { dryRun, tag } = command.opts<{ dryRun?: true; tag?: string }>();
 
-function npmRun(script: string, ...args: string[]): void {
-  const { status } = spawnSync("npm", ["run", script, "--", ...args], { cwd: root, stdio: "inherit" });
-  if (status !== 0) command.error(`npm run ${script} failed`);
+function run(file: string, ...args: string[]): void {
+  const program = `tools/distribution/dist/${file}`;
+  const { status } = spawnSync(process.execPath, [program, ...args], { cwd: root, stdio: "inherit" });
+  if (status !== 0) command.error(`node ${program} failed`);
 }
 
 const bill = billOfMaterials(root, process.versions.node);
@@ -26,7 +27,7 @@ if (tag !== undefined && tag !== `v${version}`)
   command.error(`The tag is ${tag}, but the packages have version ${version}. Correct one of them.`);
 
 rmSync(out, { recursive: true, force: true });
-npmRun("package", "--out", out);
+run("main.js", "--out", out);
 writeFileSync(join(out, `corosync-${version}.cdx.json`), `${JSON.stringify(bill, null, 2)}\n`);
 const checksums = readdirSync(out)
   .sort()
@@ -38,5 +39,5 @@ const checksums = readdirSync(out)
 writeFileSync(join(out, "SHA256SUMS"), checksums);
 
 // This comes last, because it cannot be undone.
-npmRun("release:npm", ...(dryRun ? ["--dry-run", "--offline"] : []));
+run("publish-main.js", ...(dryRun ? ["--dry-run", "--offline"] : []));
 console.log(`\n${checksums}\nThe files are in ${out}.${dryRun ? " Nothing was published." : ""}`);

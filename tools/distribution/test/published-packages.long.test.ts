@@ -84,7 +84,13 @@ beforeAll(async () => {
   registry = await startRegistry(join(folder, "registry"));
   const names = PUBLISHED.map((name) => `@corosync/${name}`);
   const thirdParty = packageClosure(root, names, true).filter(({ own }) => !own);
-  const release = run(root, "npm", "run", "release:npm", "--", "--registry", registry.url);
+  const release = run(
+    root,
+    process.execPath,
+    "tools/distribution/dist/publish-main.js",
+    "--registry",
+    registry.url,
+  );
   for (const dependency of thirdParty) await mirror(registry, dependency);
   await release;
   const host = emptyProject("host");

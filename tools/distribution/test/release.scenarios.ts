@@ -28,6 +28,8 @@ it("npm run release -- --dry-run makes every file, with checksums that hold", {
 });
 
 it("refuses a tag of another version", { timeout: 60_000 }, async () => {
-  const args = ["run", "release", "--ignore-scripts", "--", "--dry-run", "--tag", "v0.0.1"];
-  await expect(run("npm", args, options)).rejects.toThrow("The tag is v0.0.1, but the packages have version");
+  const args = ["tools/distribution/dist/release-main.js", "--dry-run", "--tag", "v0.0.1"];
+  await expect(run(process.execPath, args, options)).rejects.toThrow(
+    "The tag is v0.0.1, but the packages have version",
+  );
 });

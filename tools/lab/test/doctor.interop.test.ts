@@ -6,7 +6,7 @@ import { FAULTS } from "../src/doctor/faults.ts";
 import type { Fault } from "../src/doctor/run-faults.ts";
 import { detectable, runFaults } from "../src/doctor/run-faults.ts";
 
-/** Five faults in a running cluster and five in files. `npm run test:doctor` tests all of them. */
+/** Five faults in a running cluster and five in files. `npm test -- doctor` tests all of them. */
 const DRAWN = { knet: 5, files: 5 } as const;
 
 it("corosync-doctor diagnoses ten random faults", { timeout: 120_000 }, async () => {

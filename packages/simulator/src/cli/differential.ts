@@ -13,7 +13,7 @@ async function main(): Promise<void> {
     timings,
     trace,
     noise,
-  } = newParser("simulate:differential")
+  } = newParser("npm test -- differential")
     .description(
       'Compares a ring of our nodes with one that has the timing of C. Figures are shown as "ours : C".',
     )

@@ -4,7 +4,7 @@ import { runChurn } from "./churn-run.ts";
 import { checkChurn } from "./verdict.ts";
 
 const positive = number(Number.MIN_VALUE, Number.MAX_VALUE);
-const program = labProgram("npm run churn --")
+const program = labProgram("npm test -- churn")
   .option(
     "--warm-up <count>",
     "unmeasured membership changes at the start, ten a second",

@@ -10,7 +10,7 @@ import { detectable, runFaults } from "./run-faults.ts";
 
 const PAGE = resolve(import.meta.dirname, "../../../../docs/doctor.md");
 
-const values = new Command("test:doctor")
+const values = new Command("npm test -- doctor")
   .addOption(new Option("--kind <kind>", "test only our daemon, or only C's").choices(["ts", "c"] as const))
   .option("--only <pattern>", 'test only faults whose "cluster: title" matches, such as "^knet: .*key"', "")
   .parse()

@@ -2,7 +2,7 @@
 import { integer, labProgram, number, runProgram } from "../lab-program.ts";
 import { runLinearizability } from "./run.ts";
 
-const program = labProgram("npm run test:linearizability --")
+const program = labProgram("npm test -- linearizability")
   .description(
     "Reads and writes of a replicated map under kills, pauses, partitions, wrong clocks and power cuts",
   )

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { integer, labProgram, number, oneOf, runProgram } from "../lab-program.ts";
 import { runStress } from "./stress-run.ts";
 
-const program = labProgram("npm run stress --")
+const program = labProgram("npm test -- stress")
   .option("--minutes <count>", "duration of the faults in each run", number(0, 10_000), 5)
   .option("--runs <count>", "number of runs, with consecutive seeds", integer(1, 10_000), 1)
   .option(

@@ -1,11 +1,11 @@
 // @ts-check
-// The script behind `npm run test:nightly`: it runs the suites that CI does not, one after the other, and prints a table.
+// `npm test -- SUITE...`: it runs the suites one after the other, and prints a table.
 import { existsSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { installPackages } from "../start/installation.mjs";
 import { root, run } from "./commands.mjs";
 import { interopLacks, namespaceFault, whyNoInterop } from "./interop-needs.mjs";
-import { nightlySuites, selectSuites } from "./nightly-suites.mjs";
+import { listSuites, selectSuites } from "./suites.mjs";
 
 const suites = suitesOrUsage();
 installPackages(root);
@@ -29,14 +29,14 @@ console.log(["", row("suite", "minutes", "result"), ...rows].join("\n"));
 /** Reads the arguments, and exits with 2 if they are wrong. */
 function suitesOrUsage() {
   try {
-    return selectSuites(nightlySuites(root), process.argv.slice(2));
+    return selectSuites(listSuites(root), process.argv.slice(2));
   } catch (error) {
     console.error(/** @type {Error} */ (error).message);
     process.exit(2);
   }
 }
 
-/** @param {import("./nightly-suites.mjs").Suite} suite @returns {string | undefined} what to provide for it */
+/** @param {import("./suites.mjs").Suite} suite @returns {string | undefined} what to provide for it */
 function whyNot({ needsLab, programs = [] }) {
   const folders = (process.env["PATH"] ?? "").split(delimiter);
   const missing = programs.filter((program) => !folders.some((folder) => existsSync(join(folder, program))));

@@ -1,0 +1,117 @@
+// @ts-check
+import { existsSync, readdirSync } from "node:fs";
+import { join } from "node:path";
+import { vitestOnNode } from "./commands.mjs";
+import { AREAS } from "./mutation-areas.mjs";
+
+/**
+ * @typedef {object} Suite
+ * @property {string} name
+ * @property {string[]} command
+ * @property {boolean} [needsLab] whether it needs root and the packages of the interop tests
+ * @property {string[]} [programs] what it needs besides, each from the Debian package of that name, or from docker.io
+ * @property {boolean} [nightly] whether `npm test -- nightly` runs it
+ */
+
+const SCENARIOS = ".scenarios.ts";
+/** @type {Record<string, string[]>} */
+const PROGRAMS = {
+  newest: ["debootstrap"],
+  "debian-12": ["debootstrap"],
+  "rpm-package": ["rpm", "rpmlint"],
+  containers: ["debootstrap", "dockerd", "docker-compose"],
+};
+
+/**
+ * Lists everything that `npm test -- SUITE` can run.
+ *
+ * @param {string} root folder of the workspace
+ * @returns {Suite[]}
+ */
+export function listSuites(root) {
+  const unit = ["run", "--config", "vitest.workspace.ts"];
+  const withoutLong = ["env", "TESTS_LEFT_OUT=**/*.long.test.ts"];
+  /** @param {string} name @param {string} program @param {string[]} args @returns {Suite} */
+  const inLab = (name, program, ...args) => ({
+    name,
+    command: ["node", `tools/lab/dist/${program}/main.js`, ...args],
+    needsLab: true,
+  });
+  const differential = ["node", "--max-semi-space-size=32", "packages/simulator/dist/cli/differential.js"];
+  /** @type {Suite[]} */
+  const nightly = [
+    { name: "mutants", command: ["node", "packages/simulator/mutants/main.mjs"] },
+    ...Object.keys(AREAS).map((area) => ({
+      name: `mutation-${area}`,
+      command: ["node", "tools/test-run/mutation.mjs", area],
+    })),
+    { name: "differential", command: [...differential, "--seeds", "100"] },
+    { name: "model", command: ["node", "packages/replica/model/check.mjs"], programs: ["spin", "gcc"] },
+    { name: "node-24", command: [...withoutLong, ...vitestOnNode(24), ...unit, join(root, "packages/")] },
+    ...scenarios(root),
+    inLab("doctor", "doctor"),
+    inLab("linearizability", "linearizability"),
+    inLab("linearizability-embedded", "linearizability", "--embedded"),
+    inLab("linearizability-on-c", "linearizability", "--c-daemons"),
+  ];
+  return [
+    { name: "unit", command: [...withoutLong, "vitest", ...unit] },
+    { name: "long", command: ["vitest", ...unit, ".long.test.ts"] },
+    { name: "interop", command: ["vitest", "run", "--config", "vitest.interop.ts"], needsLab: true },
+    inLab("stress", "stress"),
+    inLab("churn", "churn"),
+    ...nightly.map((suite) => ({ ...suite, nightly: true })),
+  ];
+}
+
+/**
+ * Every `*.scenarios.ts` file is a suite, so that none can be forgotten.
+ *
+ * @param {string} root
+ * @returns {Suite[]}
+ */
+function scenarios(root) {
+  return readdirSync(join(root, "tools"))
+    .map((tool) => `tools/${tool}/test`)
+    .filter((folder) => existsSync(join(root, folder)))
+    .flatMap((folder) =>
+      readdirSync(join(root, folder), { recursive: true, encoding: "utf8" })
+        .filter((file) => file.endsWith(SCENARIOS))
+        .map((file) => ({
+          name: file.slice(0, -SCENARIOS.length),
+          command: ["vitest", "run", "--config", "vitest.scenarios.ts", `${folder}/${file}`],
+          needsLab: true,
+          programs: PROGRAMS[file.slice(0, -SCENARIOS.length)] ?? [],
+        })),
+    );
+}
+
+/**
+ * Reads the arguments of `npm test`: the names of suites, or one name and the arguments of that suite.
+ *
+ * @param {Suite[]} suites
+ * @param {string[]} args
+ * @returns {Suite[]}
+ * @throws {Error} that lists the suites, if a name is unknown
+ */
+export function selectSuites(suites, args) {
+  /** @param {string} name */
+  const named = (name) =>
+    suites.filter((suite) => (name === "nightly" ? suite.nightly : suite.name === name));
+  const unknown = args.find((name) => named(name).length === 0);
+  if (unknown === undefined) return args.flatMap(named);
+  const first = suites.find(({ name }) => name === args[0]);
+  if (first !== undefined && unknown === args[1])
+    return [{ ...first, command: [...first.command, ...args.slice(1)] }];
+  /** @param {boolean} nightly */
+  const names = (nightly) =>
+    suites.flatMap((suite) => ((suite.nightly ?? false) === nightly ? suite.name : [])).join(", ");
+  throw new Error(
+    [
+      ...(unknown === "--help" ? [] : [`there is no suite ${unknown}`]),
+      "usage: npm test [-- SUITE... | -- SUITE ARGUMENT...]",
+      `suites: ${names(false)}, nightly`,
+      `nightly runs these suites: ${names(true)}`,
+    ].join("\n"),
+  );
+}

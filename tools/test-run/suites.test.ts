@@ -1,0 +1,35 @@
+import { execFileSync } from "node:child_process";
+import { existsSync } from "node:fs";
+import { describe, expect, it } from "vitest";
+import { root } from "./commands.mjs";
+import { listSuites, selectSuites } from "./suites.mjs";
+
+const suites = listSuites(root);
+const select = (...args: string[]) => selectSuites(suites, args);
+
+describe("the suites", () => {
+  it("run every file of scenarios in the repository at night", () => {
+    const files = execFileSync("git", ["ls-files", "*.scenarios.ts"], { cwd: root, encoding: "utf8" });
+    const words = select("nightly").flatMap(({ command }) => command);
+    expect(words).toEqual(expect.arrayContaining(files.trim().split("\n")));
+  });
+
+  it("have different names, and start programs that exist", () => {
+    expect(new Set(suites.map(({ name }) => name)).size).toBe(suites.length);
+    const programs = suites.flatMap(({ command }) => command.filter((word) => /^\w.*\.m?js$/.test(word)));
+    expect(programs.filter((program) => !existsSync(`${root}${program}`))).toEqual([]);
+  });
+
+  it("are selected by name", () => {
+    expect(select("doctor", "mutants").map(({ name }) => name)).toEqual(["doctor", "mutants"]);
+    expect(() => select("doc")).toThrow(/^there is no suite doc\nusage: .*\nsuites: unit, /);
+  });
+
+  it("take arguments only when one is selected", () => {
+    expect(select("doctor", "--only", "unit").map(({ command }) => command.slice(-2))).toEqual([
+      ["--only", "unit"],
+    ]);
+    expect(() => select("doctor", "mutants", "--only")).toThrow("there is no suite --only");
+    expect(() => select("nightly", "--only")).toThrow("there is no suite --only");
+  });
+});
