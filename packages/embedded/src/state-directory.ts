@@ -2,7 +2,7 @@ import { readdirSync } from "node:fs";
 import { access } from "node:fs/promises";
 import type { CsError } from "@corosync/ipc";
 import type { StoreSettings } from "@corosync/replica/internal";
-import { Store, VERSION_01_ADVICE } from "@corosync/replica/internal/engine";
+import { Store } from "@corosync/replica/internal/engine";
 import { whenAborted } from "@corosync/service";
 import type { Peer } from "./peer-list.ts";
 
@@ -21,7 +21,8 @@ export async function openStateDirectory(
 ): Promise<Store> {
   let store: Store;
   try {
-    if (readdirSync(path).includes("peers.json")) throw new Error(`${VERSION_01_ADVICE}.`);
+    // The store would create a directory that is missing.
+    readdirSync(path);
     store = await Store.open(settings, { ...self, reconnectMs: 0 }, warn);
   } catch (error) {
     throw refusal(path, error);

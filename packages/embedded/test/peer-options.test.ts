@@ -87,7 +87,7 @@ describe("the state directory", () => {
     await expect(open()).rejects.toThrow(/^stateDirectory: .* cannot be written .* write access/);
   });
 
-  it("is refused, and left as it is, when it is in use, another node's, damaged or of version 0.1", async () => {
+  it("is refused, and left as it is, when it is in use, another node's or damaged", async () => {
     const close = await open();
     await expect(open()).rejects.toThrow("is in use by another instance");
     await close();
@@ -100,7 +100,5 @@ describe("the state directory", () => {
     writeFileSync(log, "{");
     await expect(open()).rejects.toThrow(/^stateDirectory: .* is damaged at byte 0. Move the directory away/);
     expect(readFileSync(log, "utf8")).toBe("{");
-    writeFileSync(join(path, "peers.json"), "{}");
-    await expect(open()).rejects.toThrow(/^stateDirectory: .* version 0\.1.* dump.* restore/);
   });
 });

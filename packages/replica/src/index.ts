@@ -1,5 +1,4 @@
-export type { ReplicateOptions, Replication } from "./api/namespace.ts";
-export { type Replicated, replicate } from "./api/replicate.ts";
+export type { Replication } from "./api/namespace.ts";
 export {
   type ChangesOptions,
   type MapEntry,
@@ -9,8 +8,6 @@ export {
   replicatedMap,
   type SetOptions,
 } from "./api/replicated-map.ts";
-export type { Serializer } from "./api/serializer.ts";
-export type { CommandContext, StateMachine } from "./api/state-machine.ts";
 export type { WaitOptions } from "./api/wait-limit.ts";
 export type { ReplicaEvent } from "./protocol/host.ts";
 export type { ReadOnlyReason } from "./protocol/read-only-reason.ts";

@@ -11,7 +11,6 @@ import fs, {
 import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { crc32 } from "node:zlib";
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from "vitest";
 import { openDirectory } from "../src/storage/directory.ts";
 import { LogFile, storageError } from "../src/storage/log-file.ts";
@@ -103,15 +102,6 @@ it("removes an unfinished snapshot, when it is given up and at the next start", 
   writeFileSync(`${file}.new`, "the start of a snapshot");
   expect((await read()).texts).toEqual(ALL);
   expect(fs.readdirSync(directory)).not.toContain("log.new");
-});
-
-it("refuses a directory of version 0.1, and says how to move its data", async () => {
-  const checked = (bytes: Buffer) =>
-    Buffer.concat([new Uint8Array(Uint32Array.of(crc32(bytes)).buffer), bytes]);
-  const owner = Buffer.from('{"name":"map:orders","nodeId":1,"format":1,"identity":"1 2"}');
-  const frame = checked(Buffer.concat([Buffer.of(owner.length, 0, 0, 0, 1), owner]));
-  writeFileSync(file, Buffer.concat([Buffer.concat([checked(Buffer.alloc(6))], HEADER_BYTES), frame]));
-  await expect(read()).rejects.toThrow(/CS_ERR_INVALID_PARAM.* version 0\.1.* dump.* restore/);
 });
 
 it.each([[["log", "stamp"]], [["log"]]])(

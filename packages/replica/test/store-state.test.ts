@@ -155,10 +155,7 @@ describe("at the limit", () => {
     const { state, run, set } = stateWith(4 * SIZE);
     expect(["a", "b", "c", "d"].map((key) => set("m", key))).toEqual([1, 2, 3, "full"]);
     expect([set("m", "a", "w"), set("m", "a", "w".repeat(100))]).toEqual([4, "full"]);
-    expect([run(["increment", "m", ["n", 1, null]]), run(["append", "m", [false]], ["x"])]).toEqual([
-      "full",
-      "full",
-    ]);
+    expect(run(["increment", "m", ["n", 1, null]])).toBe("full");
     const update = (deleted: string[], keys: string[]) =>
       run(["update", "m", [[], deleted, keys, null, false]], keys);
     expect([update(["a", "a"], ["d", "e"]), update(["a"], ["d"])]).toEqual(["full", true]);

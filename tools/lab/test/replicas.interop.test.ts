@@ -7,7 +7,6 @@ import { runLinearizability } from "../src/linearizability/run.ts";
 const MEMBER = resolve(import.meta.dirname, "../dist/replica-member.js");
 const KINDS: readonly DaemonKind[] = ["c", "ts", "c"];
 const ALL = [1, 2, 3];
-/** Shorter than the time between two comparisons of states, which would repair replicas that differ. */
 const SOON = { timeout: 3000 };
 
 /** Types a line, and waits for the next output that matches. */

@@ -3,16 +3,12 @@ import { type EventOf, type EventType, Listeners } from "@corosync/service/inter
 import type { ReplicaEvent } from "../protocol/host.ts";
 import { because, type ReadOnlyReason } from "../protocol/read-only-reason.ts";
 import type { CommandKind, StoreStatus, StoreUsage } from "../store/store-messages.ts";
-import type { StoreOptions } from "../store/store-settings.ts";
 import type { CommandHead, MapChange } from "../store/store-state.ts";
 import type { Table } from "../store/table.ts";
 import { type StoreClient, type StoreUser, timeoutError } from "./store-client.ts";
 import { onLimit, type WaitOptions } from "./wait-limit.ts";
 
-/** The options of `replicate` and `replicatedMap`. Their `waitMs` is also the default for all later calls. */
-export interface ReplicateOptions extends StoreOptions, WaitOptions {}
-
-/** What a map and a program's own state have in common: their member of the store, and its events. */
+/** A map's member of the store, and its events. */
 export interface Replication extends AsyncDisposable {
   /** The shared time, in milliseconds since 1970, as a command would get it now. */
   readonly timeMs: number;
@@ -64,11 +60,11 @@ export interface Replication extends AsyncDisposable {
 const COMMAND_CHARACTERS = 64 * 1024 * 1024;
 /** How long opening a state waits before it prints a warning with the reason for the delay. */
 const WARNING_MS = 4000;
-export const LEAVE_MS = 30_000;
+const LEAVE_MS = 30_000;
 /** How long a program that has given up opening a state still waits for the others. */
 const SHUTDOWN_MS = 1000;
 
-/** A namespace of a store, as one call of `replicate` or `replicatedMap` has opened it. */
+/** A namespace of a store, as one call of `replicatedMap` has opened it. */
 export class Namespace implements Replication, StoreUser {
   created = false;
   readonly waitMs: number | undefined;
@@ -130,12 +126,8 @@ export class Namespace implements Replication, StoreUser {
     return this.status.usage;
   }
 
-  /** Waits until the store has a majority, creates the namespace if necessary, and runs `prepare`. Closes it on failure. */
-  async open(
-    { signal: given, waitMs }: WaitOptions,
-    isCache: boolean | null,
-    prepare?: (limit: WaitOptions) => Promise<void>,
-  ): Promise<void> {
+  /** Waits until the store has a majority, and creates the namespace if necessary. Closes it on failure. */
+  async open({ signal: given, waitMs }: WaitOptions, isCache: boolean | null): Promise<void> {
     const aborter = new AbortController();
     const limit = { signal: aborter.signal, waitMs: Number.POSITIVE_INFINITY };
     const waiting = () => `${this.name} is waiting: ${this.readOnlyReason?.message ?? "no answer yet"}`;
@@ -154,7 +146,6 @@ export class Namespace implements Replication, StoreUser {
       this.#isCache = isCache;
       this.#epoch = this.status.epoch;
       if (this.created || isCache !== null) await abortable(this.#create(), aborter.signal);
-      await prepare?.(limit);
     } catch (error) {
       await this.close({ waitMs: SHUTDOWN_MS });
       throw error;
@@ -173,7 +164,6 @@ export class Namespace implements Replication, StoreUser {
     });
   }
 
-  /** @throws the errors of `Replicated.propose` */
   write<Result>(
     head: CommandHead,
     values: string[],
@@ -185,11 +175,6 @@ export class Namespace implements Replication, StoreUser {
     if (length > COMMAND_CHARACTERS)
       return Promise.reject(new CsError("CS_ERR_TOO_BIG", `propose of ${length} characters to ${this.name}`));
     return this.#refusal() ?? this.#client.propose(this, command, kind, options);
-  }
-
-  /** Proposes bookkeeping that nobody waits for. It is applied even after `close`, if the member stays. */
-  post(head: CommandHead): void {
-    this.#client.post(["propose", 0, [JSON.stringify(head)], "bookkeeping"]);
   }
 
   sync(options?: WaitOptions): Promise<void> {

@@ -2,9 +2,10 @@ import type { Cluster } from "@corosync/client";
 import { CsError, EventStream } from "@corosync/service";
 import { readChunk } from "../store/snapshot-chunk.ts";
 import { sizeOfChange, WATCHERS } from "../store/store-messages.ts";
+import type { StoreOptions } from "../store/store-settings.ts";
 import type { MapChange, Ttl } from "../store/store-state.ts";
 import type { Table } from "../store/table.ts";
-import { Namespace, type ReplicateOptions, type Replication } from "./namespace.ts";
+import { Namespace, type Replication } from "./namespace.ts";
 import { VALUES } from "./serializer.ts";
 import { StoreClient } from "./store-client.ts";
 import type { WaitOptions } from "./wait-limit.ts";
@@ -37,8 +38,8 @@ export interface MapUpdate<Value> {
   readonly ttlMs?: number | null;
 }
 
-/** The options of `replicatedMap`. */
-export interface MapOptions extends ReplicateOptions {
+/** The options of `replicatedMap`. Its `waitMs` is also the default for all later calls. */
+export interface MapOptions extends StoreOptions, WaitOptions {
   /**
    * Makes the map a cache: when the store is full, a write evicts the entries that were set or touched longest ago, the
    * same on all members. The map stays a cache until it is opened with `false`.
@@ -65,7 +66,9 @@ type Watch = EventStream<MapChange<string>>;
 
 /**
  * A map that every member has a copy of. Create one with `replicatedMap`. Each read returns a new copy of the value, and
- * none returns an expired entry. Methods that write throw the errors of `Replicated.propose`.
+ * none returns an expired entry. Methods that write throw CsError CS_ERR_NO_SPACE when the store or its disk is full,
+ * CS_ERR_TRY_AGAIN when `waitMs` is over and the write will not be applied, and CS_ERR_LIBRARY when it was sent and its
+ * outcome is unknown; or the signal's reason when it aborts before the write is sent.
  */
 export class ReplicatedMap<Value> implements AsyncDisposable {
   /** The map's member of the store, which emits the events and reports whether the map is writable. */
@@ -377,7 +380,11 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
 
 /**
  * Shares a map with all programs of the cluster that call this with the same name.
- * @throws the same errors as `replicate`
+ * @throws CsError CS_ERR_TRY_AGAIN when `waitMs` is over, CS_ERR_NOT_EXIST when the store was lost meanwhile,
+ *   CS_ERR_EXIST when `storage` holds writes that the others lack, CS_ERR_INVALID_PARAM when the others differ in
+ *   `storage` or the directory is not this member's, CS_ERR_BUSY when it is in use, CS_ERR_FAILED_OPERATION when it is
+ *   damaged, CS_ERR_NO_SPACE when the map is new and the store is full; TypeError for an invalid option; the signal's
+ *   reason when it aborts
  */
 export function replicatedMap<Value>(
   cluster: Cluster,

@@ -1,8 +1,8 @@
 /// <reference lib="es2024.string" />
 import { parse, stringify } from "devalue";
 
-/** Turns values into text and back. `JSON` is one. */
-export interface Serializer {
+/** Turns values into text and back. */
+interface Serializer {
   /** Returns one line of well-formed Unicode. @throws for a value that `parse` would not give back as it is */
   stringify(value: unknown): string;
   /** Returns a new copy of the value. */

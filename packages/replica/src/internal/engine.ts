@@ -5,7 +5,6 @@ export { joinFields, splitFields } from "../protocol/fields.ts";
 export type { ReplicaHost } from "../protocol/host.ts";
 export type { Mode } from "../protocol/log.ts";
 export { Replica, type ReplicaOptions, TICK_MS } from "../protocol/replica.ts";
-export { VERSION_01_ADVICE } from "../storage/log-file.ts";
 export { SimulatedDisk } from "../storage/simulated-disk.ts";
 export type { NodeList } from "../store/node-list.ts";
 export { StoreServer, serveStore } from "../store/serve-store.ts";

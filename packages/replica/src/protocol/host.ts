@@ -27,17 +27,13 @@ export interface GroupMember extends Process {
 /**
  * What happens to a replica. `majorityLost`: the copies of a majority seem gone, and only `recover` may help.
  * `recovered`: the state goes on without them. `conflict`: a member of another node has writes that this state lacks,
- * and has stopped. Two concern only a program's own state machine. `replaced`: its state differed from the snapshot of
- * another program, and was replaced by that. `unserializable`: `apply` has put something into the state that the
- * serializer refuses, so no snapshot can be made until a command removes it.
+ * and has stopped.
  */
 export type ReplicaEvent<Why extends ReadOnlyCause = ReadOnlyReason> =
   | { readonly type: "writable" }
   | { readonly type: "readOnly"; readonly reason: Why }
   | { readonly type: "majorityLost"; readonly reason: Why }
   | { readonly type: "recovered" }
-  | { readonly type: "replaced" }
-  | { readonly type: "unserializable"; readonly error: unknown }
   | { readonly type: "conflict"; readonly nodeId: number };
 
 /** The environment of a replica. Its methods must not call back into the replica before they return. */

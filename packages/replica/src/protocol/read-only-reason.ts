@@ -19,7 +19,6 @@ const SENTENCES = {
   memberSilent: () => "a member that may have the state does not answer",
   stateElsewhere: (nodes) => `the state exists; waiting for ${nodes}`,
   stateLost: () => "all programs that had the state ended before another one had a copy",
-  olderVersion: () => "another program runs an older version",
 } satisfies Record<string, (nodes: string) => string>;
 
 /** Why commands have to wait. */

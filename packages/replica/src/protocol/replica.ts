@@ -136,11 +136,6 @@ export class Replica {
     return this.#copy.session;
   }
 
-  /** The same for all members that are in the group. */
-  get sessions(): number[] {
-    return this.#group.members.flatMap(({ lastStatus }) => lastStatus?.session ?? []);
-  }
-
   /** The nodes that vote. */
   get voters(): number[] {
     return this.#copy.log.lastTerm?.voters.current.map(([nodeId]) => nodeId) ?? [];

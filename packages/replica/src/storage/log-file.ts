@@ -40,10 +40,6 @@ const CHECKSUM_BYTES = 4;
 const FRAME_HEAD_BYTES = CHECKSUM_BYTES + 4 + 1;
 const KIND = { owner: 1, chunk: 2, record: 3 } as const;
 
-/** What to do with a directory of the first release, which kept each state by itself. */
-export const VERSION_01_ADVICE =
-  "it was written by version 0.1. With that version, save each map by map.dump() or corosync-map NAME dump. Then start this version with an empty directory, and load them by map.restore() or corosync-map NAME restore";
-
 /** What a log file needs of its thread. */
 export interface Scheduler {
   nowMs(): number;
@@ -70,7 +66,7 @@ export class LogFile {
 
   /**
    * Passes the contents to a replica, one frame at a time. A directory that is refused is not changed.
-   * @throws CsError CS_ERR_INVALID_PARAM when it belongs to another store or node, is of version 0.1 or holds other
+   * @throws CsError CS_ERR_INVALID_PARAM when it belongs to another store or node or holds other
    *   files; Error when it is damaged or cannot be read
    */
   load(persistence: Pick<Persistence, "load">): void {
@@ -81,7 +77,6 @@ export class LogFile {
       this.#identity = stats;
       const frames = this.#frames(this.#file, stats.size);
       const { format, owner, identity } = JSON.parse(`${frames.next().value!.payload}`) as FileHead;
-      if (format === 1) throw this.#refusal(VERSION_01_ADVICE);
       if (format !== FORMAT) throw this.#refusal(`it has format ${format}, but this program reads ${FORMAT}`);
       if (owner !== this.owner) throw this.#refusal(`it belongs to ${owner}, not to ${this.owner}`);
       persistence.load(frames, () => !isSameFile(identity, stats) || this.#isRolledBack());

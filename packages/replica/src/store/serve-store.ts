@@ -112,7 +112,7 @@ export class StoreServer implements StoreListener, StateObserver {
           this.#proposals.delete(id);
           this.#reports.push(["answer", id, outcome === "unknown" ? outcome : (outcome.value as number)]);
         });
-        if (id !== 0) this.#proposals.set(id, proposal);
+        this.#proposals.set(id, proposal);
         return;
       }
       case "withdraw": {
@@ -165,13 +165,11 @@ export class StoreServer implements StoreListener, StateObserver {
 
   #updateStatus(): void {
     const { replica, state, readOnlyReason, isDiskFull, settings } = this.store;
-    const { id, session, sessions, members, voters, epoch, isReady, lastTerm } = replica;
+    const { id, members, voters, epoch, isReady, lastTerm } = replica;
     const limitBytes = lastTerm?.limitBytes ?? settings.maxStoreBytes;
     const usage = { bytes: state.bytes, permanentBytes: state.permanentBytes, limitBytes, isDiskFull };
     const status: StoreStatus = {
       id,
-      session,
-      sessions,
       members,
       voters,
       epoch,

@@ -33,7 +33,6 @@ export function sizeOfChange(change: MapChange<string>): number {
 export type CommandKind = "grows" | "shrinks" | "bookkeeping";
 
 export type Request =
-  /** With the id 0 nobody waits for the command, and it outlasts the connection. */
   | readonly ["propose", id: number, command: readonly string[], kind: CommandKind]
   | readonly ["withdraw", id: number]
   /** Stands for all reads up to this id. */
@@ -48,9 +47,6 @@ export type Request =
 /** The state of the member, as a program sees it. */
 export interface StoreStatus {
   readonly id: string;
-  /** The random number of this run of the member, and those of all members that are here. */
-  readonly session: number;
-  readonly sessions: readonly number[];
   readonly members: readonly string[];
   readonly voters: readonly number[];
   readonly epoch: number;

@@ -53,7 +53,7 @@ export type StoreSettings = Required<Omit<StoreOptions, "nodes" | "recover">> & 
 
 export const DEFAULT_STORE = "default";
 const MIB = 2 ** 20;
-/** The rest of a table is for snapshots of state machines, which the limit does not refuse. */
+/** The rest of a table is for bookkeeping, which the limit does not refuse. */
 const STORE_BYTES_MAX = 0.75 * TABLE_BYTES_MAX;
 
 /**

@@ -31,8 +31,6 @@ const ARGUMENTS = {
   clear: v.tuple([TEXT]),
   /** Removes these keys if they have expired. */
   expire: v.tuple([v.array(TEXT)]),
-  /** Stores its time and its value under the next number, which is kept under `LAST_KEY`, and may ignore the limit. */
-  append: v.tuple([v.boolean()]),
   /**
    * The keys that must have a revision or, with null, the next value; the keys to delete; those to set to the remaining
    * values; their time to live; and whether the limit is ignored.
@@ -53,7 +51,6 @@ export type CommandHead = {
 }[Verb];
 /** A string says why the command has changed nothing. */
 export type CommandResult = number | boolean | "full" | "notNumber" | "malformed";
-const LAST_KEY = "last";
 
 const CHUNK_BYTES = 64 * 1024;
 
@@ -279,15 +276,6 @@ export class StoreState implements Application {
       case "expire":
         for (const key of args[0]) this.#live(namespace, key);
         return true;
-      case "append": {
-        const last = table.find(namespace.slot, LAST_KEY);
-        const number = 1 + (last === 0 ? 0 : Number(`${table.value(last)}`));
-        const value = Buffer.concat([Buffer.from(`${this.#nowMs} `), values[0]!]);
-        if (!args[0] && !this.#fits(namespace, [`${number}`], [value])) return "full";
-        this.#set(namespace, `${number}`, value, null);
-        this.#set(namespace, LAST_KEY, Buffer.from(`${number}`), null);
-        return number;
-      }
       case "update": {
         const [expected, deleted, keys, ttl, isExempt] = args;
         let at = 0;
@@ -416,7 +404,7 @@ function parseHead(field: Buffer | undefined, valueCount: number): CommandHead |
     const needed =
       head[0] === "update"
         ? head[2][0].filter(([, revision]) => revision === null).length + head[2][2].length
-        : Number(verb === "set" || verb === "append");
+        : Number(verb === "set");
     return needed === valueCount ? head : null;
   } catch {
     return null;

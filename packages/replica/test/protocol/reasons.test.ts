@@ -9,7 +9,7 @@ it.each(["noMajority", "noProgram", "otherOptions", "copiesGone", "stateElsewher
 );
 
 it("has a different sentence for each reason without nodes", () => {
-  const ofMember = ["joining", "stopped", "disconnected", "stalled", "catchingUp", "olderVersion"] as const;
+  const ofMember = ["joining", "stopped", "disconnected", "stalled", "catchingUp"] as const;
   const ofVoters = ["election", "majorityCatchingUp", "noVoters", "logsConflict"] as const;
   const codes = [...ofMember, ...ofVoters, "noState", "memberSilent", "stateLost"] as const;
   const messages = codes.map((code) => describe(because(code)).message).filter(Boolean);

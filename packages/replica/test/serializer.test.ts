@@ -1,26 +1,9 @@
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import { VALUES } from "../src/api/serializer.ts";
-import { VersionedState } from "../src/api/state-machine.ts";
 
-const listOf = (items: readonly unknown[]) =>
-  new VersionedState({
-    initial: () => items,
-    apply: () => undefined,
-    snapshot: (list) => list,
-    restore: (list) => [...list],
-  });
-
-function roundTrip(items: readonly unknown[]): readonly unknown[] {
-  const copy = listOf([]);
-  copy.restore(
-    1,
-    listOf(items)
-      .chunks()
-      .map((chunk) => `${Buffer.from(chunk)}`),
-  );
-  return copy.current;
-}
+const roundTrip = (items: readonly unknown[]) =>
+  items.map((item) => VALUES.parse(`${Buffer.from(VALUES.stringify(item))}`));
 
 it("round-trips any value through UTF-8", () => {
   const key = fc.oneof(fc.string(), fc.constant("__proto__"));
@@ -85,21 +68,4 @@ it.each([
   ["a promise", Promise.resolve()],
 ])("refuses %s, however deep it is", (_, value) => {
   expect(() => VALUES.stringify({ list: [new Set([value])] })).toThrow(TypeError);
-});
-
-it("cuts many items into several chunks", () => {
-  const items = Array.from({ length: 50_000 }, (_, i) => (i % 2 === 0 ? `item ${i}` : i));
-  expect(listOf(items).chunks().length).toBeGreaterThan(1);
-  expect(roundTrip(items)).toEqual(items);
-});
-
-it("rejects a state that does not survive serialization, and versions that do not increase", () => {
-  const machine = { initial: () => ({}), apply: () => undefined };
-  expect(() => new VersionedState({ ...machine, initial: () => [new AbortController()] })).toThrow(
-    "AbortController",
-  );
-  expect(() => new VersionedState({ ...machine, previous: machine, migrate: () => ({}) })).toThrow(
-    "a higher version",
-  );
-  expect(() => new VersionedState({ ...machine, version: 2, previous: machine })).toThrow("needs migrate");
 });

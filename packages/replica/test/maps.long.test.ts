@@ -1,31 +1,14 @@
 import { execFile } from "node:child_process";
 import { setTimeout as pause } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-import { promisify } from "node:util";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { connect } from "@corosync/client";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { Namespace } from "../src/api/namespace.ts";
 import { storesOf } from "../src/api/store-client.ts";
-import {
-  type MapChange,
-  type ReplicateOptions,
-  replicate,
-  replicatedMap,
-  type StateMachine,
-} from "../src/index.ts";
+import { type MapChange, type MapOptions, replicatedMap } from "../src/index.ts";
 import { PeerTransport } from "../src/store/peer-transport.ts";
 import { InProcessDaemons, type MemoryNode } from "./in-process-daemons.ts";
-
-const counter: StateMachine<{ sum: number }, number, number> = {
-  initial: () => ({ sum: 0 }),
-  apply: (state, command) => {
-    if (command < 0) throw new RangeError("only upwards");
-    state.sum += command;
-    return state.sum;
-  },
-};
 
 let ring: InProcessDaemons;
 let nodes: MemoryNode[];
@@ -38,36 +21,31 @@ afterEach(() => {
   return ring.stop();
 });
 
-const sumOn = (nodeId: number, options?: ReplicateOptions) =>
-  replicate(nodes[nodeId - 1]!.cluster, "sum", counter, options);
-const mapOn = <Value>(nodeId: number, options?: ReplicateOptions) =>
+const mapOn = <Value>(nodeId: number, options?: MapOptions) =>
   replicatedMap<Value>(nodes[nodeId - 1]!.cluster, "map", options);
-/** Proposes commands without effect that take more than 128 KiB of the store, and waits for the snapshot. */
-async function untilSnapshot(member: Awaited<ReturnType<typeof sumOn>>): Promise<void> {
-  await Promise.all(Array.from({ length: 1100 }, () => member.propose(0)));
-  // Its chunk, and then its head.
-  for (let writes = 0; writes < 2; writes++) await member.sync();
-}
-const twoMaps = <Value>(options?: ReplicateOptions) =>
+const twoMaps = <Value>(options?: MapOptions) =>
   Promise.all([mapOn<Value>(1, options), mapOn<Value>(2, options)]);
 
-describe("a replicated state", () => {
+describe("a store", () => {
   it("starts with a majority while a node is down, and transfers the state to members that join later", async () => {
     await nodes[2]!.die();
-    const [one, two] = await Promise.all([sumOn(1), sumOn(2)]);
-    expect(await one.propose(4)).toBe(4);
-    await expect(two.propose(-1)).rejects.toThrow("only upwards");
+    const [one, two] = await Promise.all([mapOn(1), mapOn(2)]);
+    expect(await one.increment("sum", 4)).toBe(4);
     await two.close();
-    const again = await sumOn(2);
-    expect([again.state, one.created || two.created, again.created]).toEqual([{ sum: 4 }, true, false]);
-    expect(await again.propose(1)).toBe(5);
+    const again = await mapOn(2);
+    expect([
+      again.get("sum"),
+      one.replicated.created || two.replicated.created,
+      again.replicated.created,
+    ]).toEqual([4, true, false]);
+    expect(await again.increment("sum", 1)).toBe(5);
   });
 
   it("lets two programs with the same pid join on one node", async () => {
     await using second = await connect({ socketDirectory: nodes[0]!.socketDirectory });
-    const [one, other] = await Promise.all([sumOn(1), replicate(second, "sum", counter), sumOn(2)]);
-    await one.propose(1);
-    expect(await other.propose(1)).toBe(2);
+    const [one, other] = await Promise.all([mapOn(1), replicatedMap(second, "map"), mapOn(2)]);
+    await one.increment("sum", 1);
+    expect(await other.increment("sum", 1)).toBe(2);
     await nodes[0]!.cluster.cpg.join("plain", { pid: 1 });
     await expect(nodes[0]!.cluster.cpg.join("plain", { pid: 1 })).rejects.toThrow(/CS_ERR_EXIST.*containers/);
   });
@@ -77,19 +55,19 @@ describe("a replicated state", () => {
     const clusters = await Promise.all(
       nodes.map(({ socketDirectory }) => connect({ socketDirectory, reconnect })),
     );
-    const owners = await Promise.all(clusters.map((cluster) => replicate(cluster, "sum", counter)));
-    await owners[0]!.propose(100);
+    const owners = await Promise.all(clusters.map((cluster) => replicatedMap(cluster, "map")));
+    await owners[0]!.increment("sum", 100);
     await Promise.all(nodes.map((node) => node.die()));
     nodes = await Promise.all([1, 2, 3].map((nodeId) => ring.start(nodeId)));
-    const reader = await sumOn(1);
-    expect([reader.state.sum, await owners[1]!.propose(1)]).toEqual([100, 101]);
+    const reader = await mapOn(1);
+    expect([reader.get("sum"), await owners[1]!.increment("sum", 1)]).toEqual([100, 101]);
     await Promise.all(clusters.map((cluster) => cluster.close()));
   });
 
   it("follows a change of the configuration's nodes", async () => {
-    const [one] = await Promise.all([sumOn(1), sumOn(2), sumOn(3)]);
+    const [one] = await Promise.all([mapOn(1), mapOn(2), mapOn(3)]);
     for (const { map } of nodes) map.delete("nodelist.node.2.nodeid");
-    await expect.poll(() => one.voters, { timeout: 10_000 }).toEqual([1, 2]);
+    await expect.poll(() => one.replicated.voters, { timeout: 10_000 }).toEqual([1, 2]);
   });
 
   it("takes a large state from another member when the first one dies half-way", async () => {
@@ -121,154 +99,13 @@ describe("a replicated state", () => {
     expect(death).not.toBeNull();
   });
 
-  it("hands over a state that is one long text, and refuses a command that fits into no message", async () => {
-    const list = {
-      initial: () => [] as string[],
-      apply: (items: string[], item: string) => items.push(item),
-    };
-    const one = await replicate(nodes[0]!.cluster, "list", list, { nodes: [1] });
-    await one.propose("+\u{1d11e}".repeat(500_000));
-    const two = await replicate(nodes[1]!.cluster, "list", list, { nodes: [1] });
-    expect(two.state[0] === one.state[0]).toBe(true);
-    await expect(one.propose("x".repeat(2 ** 26))).rejects.toMatchObject({ code: "CS_ERR_TOO_BIG" });
+  it("refuses a command that fits into no message", async () => {
+    const map = await mapOn(1, { nodes: [1] });
+    await expect(map.set("key", "x".repeat(2 ** 26))).rejects.toMatchObject({ code: "CS_ERR_TOO_BIG" });
   });
 
-  it("refuses a member that cannot restore the state", async () => {
-    const [one] = await Promise.all([sumOn(1), sumOn(2)]);
-    await untilSnapshot(one);
-    const restore = (): { sum: number } => {
-      throw new RangeError("no sum");
-    };
-    await expect(
-      replicate(nodes[2]!.cluster, "sum", { ...counter, snapshot: (state) => [state], restore }),
-    ).rejects.toMatchObject({
-      code: "CS_ERR_FAILED_OPERATION",
-      cause: { message: "no sum" },
-    });
-    expect(await one.propose(1)).toBe(1);
-  });
-
-  it("keeps only the recent commands in the store, and starts a later program from the snapshot", async () => {
-    const [one] = await Promise.all([sumOn(1), sumOn(2)]);
-    for (let round = 0; round < 4; round++) await untilSnapshot(one);
-    const results = await Promise.all([one.propose(2), one.propose(3)]);
-    await pause(200);
-    expect(one.usage.bytes).toBeLessThan(300 * 1024);
-    expect([results, (await sumOn(3)).state]).toEqual([[2, 5], { sum: 5 }]);
-  });
-
-  it("gives a program the results of its commands although it computes through many snapshots", async () => {
-    const program = `
-      import { connect } from "@corosync/client";
-      import { replicate } from "@corosync/replica";
-      import { readSync } from "node:fs";
-      const cluster = await connect({ socketDirectory: process.argv[1] });
-      const sum = await replicate(cluster, "sum", { initial: () => ({ sum: 0 }), apply: (state, n) => (state.sum += n) });
-      const proposing = sum.propose(5);
-      await new Promise(setImmediate);
-      readSync(0, Buffer.alloc(1));
-      console.log(await proposing);
-      await cluster.close();`;
-    const [one] = await Promise.all([sumOn(1), sumOn(2)]);
-    const args = ["--input-type=module", "-e", program, nodes[2]!.socketDirectory];
-    const running = promisify(execFile)(process.execPath, args, { cwd: import.meta.dirname });
-    await expect.poll(() => one.state.sum, { timeout: 30_000 }).toBe(5);
-    for (let round = 0; round < 3; round++) await untilSnapshot(one);
-    running.child.stdin!.end();
-    expect((await running).stdout).toBe("5\n");
-  });
-
-  it("applies every command in a program that was away while another saved a snapshot", async () => {
-    const reconnect = { initialMs: 50, maxMs: 50 };
-    await using cluster = await connect({ socketDirectory: nodes[2]!.socketDirectory, reconnect });
-    const apply = vi.fn(counter.apply);
-    const [one, away] = await Promise.all([
-      sumOn(1),
-      replicate(cluster, "sum", { ...counter, apply }),
-      sumOn(2),
-    ]);
-    await one.propose(0);
-    await away.sync();
-    await nodes[2]!.die();
-    await untilSnapshot(one);
-    await ring.start(3);
-    await away.sync();
-    expect(apply).toHaveBeenCalledTimes(1101);
-  });
-
-  it("replaces a state that differs from the snapshot, and says so", async () => {
-    const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => undefined);
-    const [one, two] = await Promise.all([sumOn(1), sumOn(2)]);
-    await two.propose(1);
-    two.state.sum = 99;
-    const replaced = new Promise((resolve) => two.on("replaced", resolve));
-    await untilSnapshot(one);
-    await replaced;
-    expect([one.state, two.state]).toEqual([{ sum: 1 }, { sum: 1 }]);
-    expect(warn.mock.calls).toEqual([
-      [expect.stringContaining("Make apply deterministic"), "ReplicaWarning"],
-    ]);
-  });
-
-  it("keeps the state of the majority when the program that would save the snapshot differs", async () => {
-    const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => undefined);
-    const members = await Promise.all([sumOn(1), sumOn(2), sumOn(3)]);
-    const [wrong] = members;
-    await wrong.propose(1);
-    wrong.state.sum = 99;
-    const replaced = Promise.any(members.map((member) => new Promise((done) => member.on("replaced", done))));
-    await untilSnapshot(wrong);
-    await replaced;
-    expect(members.map(({ state }) => state.sum)).toEqual([1, 1, 1]);
-    expect(warn).toHaveBeenCalledTimes(1);
-  });
-
-  describe("whose only writer has a wrong state", () => {
-    const LENGTH = 2_000_000;
-    const large = {
-      initial: () => ({ text: "x".repeat(LENGTH) as unknown }),
-      apply: (_state: { text: unknown }, _command: string) => undefined,
-    };
-    const openAll = () => Promise.all(nodes.map(({ cluster }) => replicate(cluster, "large", large)));
-    /** Enough for a checkpoint of a small state. */
-    const COMMAND = "x".repeat(140_000);
-    beforeEach(() => void vi.spyOn(process, "emitWarning").mockImplementation(() => undefined));
-
-    it("keeps the right one, although the wrong one is much smaller and has more checkpoints due", async () => {
-      const [wrong, ...others] = await openAll();
-      wrong!.state.text = "";
-      while (wrong!.state.text === "") await wrong!.propose(COMMAND);
-      // Closing waits for the snapshots that the program still wants to save.
-      await wrong!.close();
-      for (const other of others) await other.sync();
-      expect(others.map(({ state }) => `${state.text}`.length)).toEqual([LENGTH, LENGTH]);
-    });
-
-    it("replaces one that cannot be serialized", async () => {
-      const [wrong] = await openAll();
-      wrong!.state.text = Math.max;
-      await wrong!.propose(COMMAND);
-      await expect.poll(() => typeof wrong!.state.text, { timeout: 10_000 }).toBe("string");
-    });
-
-    it("saves no snapshot while the other programs report no checksum", async () => {
-      const [wrong, other] = await openAll();
-      const { write } = Namespace.prototype;
-      vi.spyOn(Namespace.prototype, "write").mockImplementation(function (this: Namespace, ...args) {
-        return this.id === wrong!.id ? write.apply(this, args) : Promise.reject(new Error("busy"));
-      });
-      wrong!.state.text = "";
-      await wrong!.propose(COMMAND);
-      await wrong!.close();
-      await other!.sync();
-      expect(`${other!.state.text}`.length).toBe(LENGTH);
-    });
-  });
-
-  it("refuses merge, and options that differ from those of the open store", async () => {
-    const { cluster } = nodes[0]!;
-    await expect(replicate(cluster, "sum", { ...counter, ...{ merge: Math.max } })).rejects.toThrow("merge");
-    await sumOn(1, { nodes: [1] });
+  it("refuses options that differ from those of the open store", async () => {
+    await mapOn(1, { nodes: [1] });
     await expect(mapOn(1, { nodes: [1, 2] })).rejects.toThrow(
       "nodes is [1,2], but the store is open with [1]",
     );
@@ -279,14 +116,14 @@ describe("a replicated state", () => {
 
   it("continues after a lost majority when the program decides to", async () => {
     const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => undefined);
-    const [one] = await Promise.all([sumOn(1), sumOn(2)]);
-    await one.propose(7);
+    const [one] = await Promise.all([mapOn(1), mapOn(2)]);
+    await one.increment("sum", 7);
     await nodes[1]!.die();
     nodes[1] = await ring.start(2);
-    const joining = sumOn(2);
-    await new Promise((resolve) => one.on("majorityLost", resolve));
-    await one.recover();
-    expect((await joining).state).toEqual({ sum: 7 });
+    const joining = mapOn(2);
+    await new Promise((resolve) => one.replicated.on("majorityLost", resolve));
+    await one.replicated.recover();
+    expect((await joining).get("sum")).toBe(7);
     expect(warn).toHaveBeenCalledWith(
       expect.stringContaining("the copies on node 2 are gone"),
       "ReplicaWarning",
@@ -295,11 +132,11 @@ describe("a replicated state", () => {
 });
 
 describe("every wait can be ended", () => {
-  it("in replicate, which says for which nodes it waits", async () => {
-    await expect(sumOn(1, { waitMs: 200 })).rejects.toThrow(
+  it("in replicatedMap, which says for which nodes it waits", async () => {
+    await expect(mapOn(1, { waitMs: 200 })).rejects.toThrow(
       /CS_ERR_TRY_AGAIN.*waiting for a program on nodes 2, 3/,
     );
-    await expect(sumOn(1, { signal: AbortSignal.timeout(100) })).rejects.toMatchObject({
+    await expect(mapOn(1, { signal: AbortSignal.timeout(100) })).rejects.toMatchObject({
       name: "TimeoutError",
     });
   });
