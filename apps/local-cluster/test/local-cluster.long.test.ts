@@ -95,7 +95,7 @@ describe("the cluster on this machine", { timeout: 60_000 }, () => {
     const run = start("--seconds", "600", "--nodes", "2");
     const printed = /COROSYNC_SOCKET_DIR=(\S+)/;
     await vi.waitFor(() => expect(run.output).toMatch(printed), { timeout: 30_000 });
-    const program = /```js\n(import \{ connect .*?)```/s.exec(
+    const program = /```js no-run\n(import \{ connect .*?)```/s.exec(
       readFileSync(`${ROOT}/docs/local-cluster.md`, "utf8"),
     )![1]!;
     const options = {

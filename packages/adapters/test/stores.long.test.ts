@@ -208,7 +208,9 @@ describe.concurrent("programs", () => {
     "run the README's examples as .%s, and end after cluster.close()",
     async (extension, context) => {
       const readme = readFileSync(new URL("../README.md", import.meta.url), "utf8");
-      const examples = [...readme.matchAll(/```js\n(.*?)```/gs)].map(([, source]) => source).join("");
+      const examples = [...readme.matchAll(/```js (?:continued )?no-run\n(.*?)```/gs)]
+        .map(([, source]) => source)
+        .join("");
       const esm = `${examples.replace("listen(3000)", 'listen(0, "127.0.0.1")')}
       if (!server.listening) await new Promise((resolve) => server.on("listening", resolve));
       const url = "http://127.0.0.1:" + server.address().port;

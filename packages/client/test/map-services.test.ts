@@ -27,7 +27,7 @@ it("tracks the node's resources as in the README", async () => {
   const node = ring.start(1, createCmapEngine(), createMonEngine(machine));
   ring.form(1);
   await using cluster = await connect({ open: node.open });
-  const example = /```ts resources\n(.*?)```/s.exec(README)![1]!;
+  const example = /## Watch memory and load.*?```ts[^\n]*\n(.*?)```/s.exec(README)![1]!;
   const AsyncFunction = (async () => undefined).constructor as FunctionConstructor;
   const said = new Promise<unknown[]>((resolve) => {
     const print = { log: (...args: unknown[]) => resolve(args) };

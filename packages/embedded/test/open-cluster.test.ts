@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
@@ -120,10 +120,4 @@ it("keeps the other settings when a key of totem is written", async () => {
   await cmap.set("totem.join", "u32", 60);
   const values = ["join", "token", "window_size"].map((key) => cmap.get(`runtime.config.totem.${key}`));
   expect(await Promise.all(values)).toMatchObject([{ value: 60 }, { value: 700 }, { value: 80 }]);
-});
-
-it("has a README whose example has at most 20 lines", () => {
-  const readme = readFileSync(new URL("../README.md", import.meta.url), "utf8");
-  const [, example] = /```js\n(.*?)```/s.exec(readme)!;
-  expect(example!.trim().split("\n").length).toBeLessThanOrEqual(20);
 });

@@ -51,7 +51,7 @@ async function instances(count: number) {
 
 beforeAll(async () => {
   cpSync(new URL("frameworks", import.meta.url), project, { recursive: true });
-  for (const [, file, code] of (RECIPES + ADAPTERS).matchAll(/```js (\S+)\n(.*?)```/gs)) {
+  for (const [, file, code] of (RECIPES + ADAPTERS).matchAll(/```js (\S+js)\n(.*?)```/gs)) {
     mkdirSync(dirname(join(project, file!)), { recursive: true });
     writeFileSync(join(project, file!), code!);
   }

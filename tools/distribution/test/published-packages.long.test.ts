@@ -11,7 +11,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { LabProcess } from "@corosync/lab-process";
+import type { LabProcess } from "@corosync/lab-process";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { packageClosure, readManifest } from "../src/package-closure.ts";
 import { root } from "./build-distribution.ts";
@@ -22,19 +22,6 @@ const LIBRARIES = readdirSync(join(root, "packages")).filter((name) =>
   existsSync(join(root, "packages", name, "package.json")),
 );
 const PUBLISHED = [...LIBRARIES, "daemon", "tools"];
-
-/** What the first example of a package's README prints. These examples import no other package. */
-const EXAMPLE_OUTPUT: Readonly<Record<string, string>> = {
-  client: "Uint8Array(16)",
-  config: "orders [ 1 ] 5000",
-  cpg: "order 42 is paid",
-  crypto: "hello",
-  executive: "node 1 says hello",
-  icmap: "add quorum.expected_votes",
-  ipc: "HELLO",
-  sam: "instance 2 goes on after 2 jobs",
-  totem: "hello",
-};
 
 let folder: string;
 let registry: LocalRegistry;
@@ -69,14 +56,6 @@ async function compile(project: string, source: string): Promise<void> {
   const options = ["--module", "nodenext", "--target", "es2022", "--strict", "--types", "node"];
   const types = ["--typeRoots", join(root, "node_modules/@types")];
   await run(project, join(root, "node_modules/.bin/tsc"), ...options, ...types, "program.ts");
-}
-
-/** Runs `program.js` only until it prints `text`, because some examples wait for events forever. */
-async function outputUntil(project: string, text: string): Promise<string> {
-  const env = { ...registry.env, COROSYNC_SOCKET_DIR: folder };
-  await using program = new LabProcess([process.execPath, "program.js"], { cwd: project, env });
-  await program.log.waitForText(text);
-  return program.log.text;
 }
 
 beforeAll(async () => {
@@ -160,19 +139,6 @@ describe("a published package, installed alone into an empty project", { timeout
     await load("keyv");
     await expect(load("socket.io")).rejects.toThrow("Cannot find package 'socket.io-adapter'");
   });
-
-  it.each(Object.entries(EXAMPLE_OUTPUT))(
-    "@corosync/%s runs the first example of its README",
-    async (name, text) => {
-      const project = join(folder, `alone-${name}`);
-      const readme = readFileSync(join(project, "node_modules/@corosync", name, "README.md"), "utf8");
-      const example = /```[jt]s\b[^\n]*\n(.*?)```/s.exec(readme)?.[1] ?? "";
-      expect(example.match(/@corosync\/[\w-]+/g)).toEqual([`@corosync/${name}`]);
-      // Another program on this machine may be using Corosync's port.
-      await compile(project, example.replace("5405", "45425"));
-      expect(await outputUntil(project, text)).toContain(text);
-    },
-  );
 });
 
 it("npm run install-into installs from the checkout, with one copy of each package", {

@@ -134,7 +134,7 @@ describe("the document's workers", () => {
     const cwd = join(folder, name);
     mkdirSync(cwd);
     symlinkSync(join(ROOT, "node_modules"), join(cwd, "node_modules"));
-    for (const [, file, code] of DOCUMENT.matchAll(/```js (\S+)\n(.*?)```/gs)) {
+    for (const [, file, code] of DOCUMENT.matchAll(/```js (\S+js)\n(.*?)```/gs)) {
       const edited = code!
         .replace(/127\.0\.0\.1:(540\d)/g, (_, usual) => peers[Number(usual) - 5405]!)
         .replace("listen(3000", `listen(${port}`);
