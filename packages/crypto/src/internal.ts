@@ -12,3 +12,4 @@ export { CIPHER_NAMES, HASH_NAMES } from "./envelope/cipher-suite.ts";
 export { openFailureReason } from "./envelope/open-failure-reason.ts";
 export { suiteFingerprint } from "./envelope/suite-fingerprint.ts";
 export { encryptAuthkey, KeyRecipient } from "./key-transfer.ts";
+export { checkSecrets, secretEnvelope } from "./secret.ts";

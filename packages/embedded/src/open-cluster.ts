@@ -1,10 +1,10 @@
 import { resolve } from "node:path";
+import { checkSecrets } from "@corosync/crypto/internal";
 import { DEFAULT_STORE, storeDirectory, storeSettings } from "@corosync/replica/internal";
 import type { Logger, TotemSettings } from "@corosync/totem";
 import { connectNode, type EmbeddedCluster } from "./embedded-cluster.ts";
 import { connectThread } from "./node-thread.ts";
 import { parsePeer, parsePeers, requireSelf } from "./peer-list.ts";
-import { checkSecrets } from "./secret.ts";
 import type { NodeOptions, NodeOverrides } from "./start-node.ts";
 import { portWaitMs } from "./wait-for-port.ts";
 import { watchLoop } from "./watch-loop.ts";

@@ -1,4 +1,5 @@
 import { connect } from "@corosync/client";
+import { secretEnvelope } from "@corosync/crypto/internal";
 import type { Listen } from "@corosync/executive";
 import { ringLoop } from "@corosync/ipc/internal";
 import { service as lockService } from "@corosync/lock";
@@ -11,7 +12,6 @@ import { PeerDiscovery } from "./peer-discovery.ts";
 import type { Peer } from "./peer-list.ts";
 import { PeerService } from "./peer-service.ts";
 import { Problems } from "./problems.ts";
-import { secretEnvelope } from "./secret.ts";
 import { type StartedNode, startNode } from "./start-node.ts";
 import { openStateDirectory } from "./state-directory.ts";
 import { waitForPort } from "./wait-for-port.ts";

@@ -1,13 +1,13 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { checkSecrets, secretEnvelope } from "@corosync/crypto/internal";
 import { leader } from "@corosync/lock";
 import { storeDirectory, storeSettings } from "@corosync/replica/internal";
 import { CsError } from "@corosync/service";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { openCluster, type PeerOptions } from "../src/index.ts";
 import { parsePeer } from "../src/peer-list.ts";
-import { checkSecrets, secretEnvelope } from "../src/secret.ts";
 import { openStateDirectory } from "../src/state-directory.ts";
 
 const GOOD = { self: "a", peers: ["a", "b"], secret: "s".repeat(32), stateDirectory: "/var/lib/web" };

@@ -1,4 +1,5 @@
 import { abortable } from "@corosync/codec/internal";
+import { checkSecrets, secretEnvelope } from "@corosync/crypto/internal";
 import { openTotem } from "../driver.ts";
 import { type Logger, subsystemLogs } from "../logger.ts";
 import { requireDistinctAddresses } from "../member-list.ts";
@@ -19,6 +20,13 @@ export interface CreateRingOptions {
   /** All nodes that may be in the ring, this one included: at most 384, each with an address of its own. */
   readonly members: readonly Member[];
   readonly transport: OpenTransport;
+  /**
+   * At least 32 random characters, the same for all members; `openssl rand -hex 32` makes one. Packets are encrypted and
+   * authenticated with a key that is derived from it. To change it, restart the members one by one with `[new, old]`,
+   * and then again with `new` alone. Without this option packets are not protected. The value undefined, as from an
+   * environment variable that is not set, is refused.
+   */
+  readonly secret?: string | readonly string[] | undefined;
   /** Timeouts, window size and other settings. Omitted ones get Corosync's defaults. */
   readonly settings?: TotemSettings;
   /**
@@ -42,14 +50,15 @@ export interface CreateRingOptions {
  * processes. Resolves when the first ring, perhaps of this node alone, is formed. All members must
  * use `createRing`: nothing here answers the services of a Corosync daemon.
  *
- * @throws RangeError for an invalid option, RingIdFileError, the transport's error when it cannot be
+ * @throws TypeError or RangeError for an invalid option, RingIdFileError, the transport's error when it cannot be
  *   opened, or the signal's reason
  */
 export async function createRing(options: CreateRingOptions): Promise<JoinedRing> {
-  const { nodeId, members, settings = {}, transport, signal, ringIdDirectory } = options;
+  const { nodeId, members, settings = {}, signal, ringIdDirectory } = options;
   signal?.throwIfAborted();
   if (options.maxQueuedBytes !== undefined) checkQueuedBytes(options.maxQueuedBytes);
   requireDistinctAddresses(members);
+  const transport = "secret" in options ? encrypted(options.transport, options.secret) : options.transport;
   const log = subsystemLogs(options.logger);
   const running = await openTotem({
     nodeId,
@@ -62,13 +71,32 @@ export async function createRing(options: CreateRingOptions): Promise<JoinedRing
     onFatal: (error) => ring.fail(new RingError("CS_ERR_LIBRARY", error.message, { cause: error })),
   });
   const ring = new JoinedRing(running, settings, options.maxQueuedBytes);
-  const formed = ring.formed();
   try {
     running.start();
-    await abortable(formed, signal);
+    await abortable(ring.formed(), signal);
   } catch (error) {
     await ring.leave();
     throw error;
   }
   return ring;
+}
+
+/** Gives the transport an envelope for the secret, and refuses a transport that does not take it. */
+function encrypted(open: OpenTransport, secret: unknown): OpenTransport {
+  const secrets = checkSecrets(secret, false, "leave the option out");
+  return async (input) => {
+    let isTaken = false;
+    const transport = await open({
+      ...input,
+      envelope: (format) => {
+        isTaken = true;
+        return secretEnvelope(secrets, format);
+      },
+    });
+    if (isTaken) return transport;
+    await transport.close();
+    throw new TypeError(
+      "secret: the transport does not use it. Remove the transport's own envelope; a transport of your own must call input.envelope.",
+    );
+  };
 }

@@ -69,6 +69,7 @@ export class KnetTransport implements Transport {
     const opened = await openKnet({
       log: input.log,
       ...settings,
+      envelope: settings.envelope ?? input.envelope?.("knet") ?? null,
       hostId: input.nodeId,
       hosts: hostsOf(input.members),
       received: (message, from) => {

@@ -7,7 +7,7 @@ const WAITING_MAX = 4096;
 
 /** A network in memory, for tests and examples. All rings that use it reach each other. */
 export interface MemoryNetwork {
-  /** The `transport` option for `createRing`. It ignores the members' addresses. */
+  /** The `transport` option for `createRing`. It ignores the members' addresses and the secret. */
   readonly transport: OpenTransport;
 }
 
@@ -18,6 +18,8 @@ export function createMemoryNetwork(): MemoryNetwork {
     transport: async (input) => {
       const { nodeId } = input;
       if (ends.has(nodeId)) throw new RangeError(`memory network: node ${nodeId} is already open`);
+      // Packets stay within the process, so the envelope is accepted and not used.
+      input.envelope?.("corosync2");
       return new MemoryEnd(input, ends);
     },
   };

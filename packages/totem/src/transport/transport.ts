@@ -1,5 +1,6 @@
 import type { ByteSpan } from "@corosync/codec";
 import type { LogLevel } from "@corosync/codec/internal";
+import type { PacketEnvelope, PacketFormat } from "@corosync/crypto";
 import type { PacketBatch } from "../ring/environment.ts";
 import type { TotemConfig } from "../ring/totem-config.ts";
 
@@ -31,6 +32,11 @@ export interface TransportInput {
   readonly config: TotemConfig;
   /** Receives the transport's log lines. */
   readonly log: (level: LogLevel, text: string) => void;
+  /**
+   * Present if the ring has a secret. The transport must then call it while it opens, and protect every packet with the
+   * envelope that it returns.
+   */
+  readonly envelope?: (format: PacketFormat) => PacketEnvelope;
 }
 
 /**

@@ -13,7 +13,7 @@ export interface SocketSettings {
   readonly port: number;
   /** This node's numeric address. Default: the one that the member list has for it. */
   readonly bindAddress?: string;
-  /** Encrypts and authenticates every packet; from `createEnvelope` of `@corosync/crypto`, the same at all members. */
+  /** Protects packets with a key of Corosync's, from `createEnvelope` of `@corosync/crypto`, in place of a `secret`. */
   readonly envelope?: PacketEnvelope | null;
 }
 
@@ -103,10 +103,10 @@ export function unlisted(peers: readonly Peer[], other: readonly Peer[]): readon
 }
 
 /** @throws RangeError for addresses that are not numeric or not of one family */
-export function udpOptions(
-  { port, bindAddress, envelope = null }: SocketSettings,
-  { nodeId, members, config, log }: TransportInput,
-): UdpOptions {
+export function udpOptions(settings: SocketSettings, input: TransportInput): UdpOptions {
+  const { port, bindAddress } = settings;
+  const { nodeId, members, config, log } = input;
+  const envelope = settings.envelope ?? input.envelope?.("corosync2") ?? null;
   const self = members.find((member) => member.nodeId === nodeId);
   const own = bindAddress ?? self?.addresses[0] ?? "";
   const peers = peersOf(own, port, members);

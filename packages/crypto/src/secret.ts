@@ -1,7 +1,10 @@
-import { authkeyFromBytes, createEnvelope, fillSystemRandom, type PacketEnvelope } from "@corosync/crypto";
-import { MIN_AUTHKEY_BYTES } from "@corosync/crypto/internal";
 import { hkdf } from "@noble/hashes/hkdf.js";
 import { sha256 } from "@noble/hashes/sha2.js";
+import { authkeyFromBytes, MIN_AUTHKEY_BYTES } from "./authkey.ts";
+import type { PacketFormat } from "./envelope/envelope-options.ts";
+import { createEnvelope } from "./envelope/openssl-envelope.ts";
+import type { PacketEnvelope } from "./envelope/packet-envelope.ts";
+import { fillSystemRandom } from "./system-random.ts";
 
 /** HKDF does not slow down guessing, so the secret itself must be too long to guess. */
 const SECRET_CHARACTERS_MIN = 32;
@@ -12,9 +15,14 @@ const PUBLIC_SECRET = "insecure";
 /**
  * Returns the secrets that keys are derived from, the newest first. Surrounding white space, such as a file's line end,
  * does not count.
+ * @param withoutSecret how the caller's options say that no secret is wanted
  * @throws TypeError when there is none, or one together with `insecure`; RangeError when one is too short
  */
-export function checkSecrets(secret: unknown, insecure: boolean | undefined): readonly string[] {
+export function checkSecrets(
+  secret: unknown,
+  insecure: boolean | undefined,
+  withoutSecret = "pass insecure: true",
+): readonly string[] {
   const isList = Array.isArray(secret);
   const isMissing =
     secret === undefined || secret === null || secret === "" || (isList && secret.length === 0);
@@ -24,7 +32,7 @@ export function checkSecrets(secret: unknown, insecure: boolean | undefined): re
   }
   if (isMissing) {
     throw new TypeError(
-      `secret: is missing; is its environment variable set? ${ADVICE} To run without one, pass insecure: true.`,
+      `secret: is missing; is its environment variable set? ${ADVICE} To run without one, ${withoutSecret}.`,
     );
   }
   return isList
@@ -46,8 +54,11 @@ function checkSecret(secret: unknown, option: string): string {
  * been restarted still need, until a packet arrives under an earlier one: its sender may have dropped the later ones.
  * So `[new, old]` can be rolled out beside `old`, and then `new` beside that.
  */
-export function secretEnvelope(secrets: readonly string[]): PacketEnvelope {
-  const envelopes = secrets.map(derivedEnvelope);
+export function secretEnvelope(
+  secrets: readonly string[],
+  format: PacketFormat = "corosync2",
+): PacketEnvelope {
+  const envelopes = secrets.map((secret) => derivedEnvelope(secret, format));
   let sealing = envelopes.length - 1;
   return {
     overheadBytes: envelopes[0]!.overheadBytes,
@@ -73,7 +84,7 @@ export function secretEnvelope(secrets: readonly string[]): PacketEnvelope {
 }
 
 /** Returns an envelope with AES-256 and HMAC-SHA-256, whose key is derived from the secret by HKDF. */
-function derivedEnvelope(secret: string): PacketEnvelope {
+function derivedEnvelope(secret: string, format: PacketFormat): PacketEnvelope {
   const bytes = (text: string) => new TextEncoder().encode(text);
   const derived = hkdf(
     sha256,
@@ -83,5 +94,5 @@ function derivedEnvelope(secret: string): PacketEnvelope {
     MIN_AUTHKEY_BYTES,
   );
   const key = authkeyFromBytes(derived, "secret");
-  return createEnvelope({ cipher: "aes256", hash: "sha256", key, fillRandom: fillSystemRandom })!;
+  return createEnvelope({ cipher: "aes256", hash: "sha256", key, format, fillRandom: fillSystemRandom })!;
 }

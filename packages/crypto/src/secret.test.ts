@@ -1,5 +1,5 @@
-import { OpenFailure, type PacketEnvelope } from "@corosync/crypto";
 import { describe, expect, it } from "vitest";
+import { OpenFailure, type PacketEnvelope } from "./envelope/packet-envelope.ts";
 import { checkSecrets, secretEnvelope } from "./secret.ts";
 
 const [NEW, OLD, OTHER] = ["n", "o", "x"].map((letter) => letter.repeat(32)) as [string, string, string];

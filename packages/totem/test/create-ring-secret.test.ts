@@ -1,0 +1,45 @@
+import { describe, expect, it } from "vitest";
+import { createRing, knet, type OpenTransport, udpu } from "../src/index.ts";
+import { cleanups, envelope, freePort, openTransport, until } from "./socket-ring.ts";
+
+const [SECRET, OTHER] = ["s".repeat(32), "o".repeat(32)];
+const settings = { tokenTimeoutMs: 300, consensusMs: 360, joinMs: 30, mergeMs: 50 };
+const members = [1, 2, 3, 4].map((nodeId) => ({ nodeId, addresses: [`127.0.0.${nodeId}`] }));
+
+const TRANSPORTS: Record<string, (port: number) => OpenTransport> = {
+  udpu: (port) => udpu({ port }),
+  udp: (port) => openTransport("udp", { port }),
+  knet: (port) => knet({ links: [{ port, pingIntervalMs: 50 }] }),
+};
+
+describe("createRing with a secret", () => {
+  it.each(Object.keys(TRANSPORTS))("admits only the members that have it, over %s", async (name) => {
+    const transport = TRANSPORTS[name]!(await freePort("127.0.0.1"));
+    const open = async (nodeId: number, options: { secret?: string | string[] }) => {
+      const ring = await createRing({ nodeId, members, transport, settings, ...options });
+      cleanups.push(() => ring.close());
+      return ring;
+    };
+    const strangers = [await open(3, { secret: OTHER }), await open(4, {})];
+    const first = await open(1, { secret: SECRET });
+    const second = await open(2, { secret: ["n".repeat(32), `${SECRET}\n`] });
+    const received: string[] = [];
+    second.on("message", ({ data }) => received.push(`${Buffer.from(data)}`));
+    await until(() => first.members.includes(2) && second.members.includes(1), "a ring of two");
+    await first.multicast(Buffer.from("hello"));
+    await until(() => received.includes("hello"), "the message");
+    expect([first, ...strangers].map((ring) => ring.members)).toEqual([[1, 2], [3], [4]]);
+  });
+
+  it("refuses one that is missing or short, or that the transport would not use", async () => {
+    const port = await freePort("127.0.0.1");
+    const open = (secret: string | undefined, transport = udpu({ port })) =>
+      createRing({ nodeId: 1, members, transport, secret });
+    await expect(open(undefined)).rejects.toThrow(/^secret: is missing.* leave the option out/);
+    await expect(open("short")).rejects.toThrow("secret: has 5 characters");
+    const unused = "secret: the transport does not use it";
+    await expect(open(SECRET, udpu({ port, envelope: envelope(1) }))).rejects.toThrow(unused);
+    const unaware: OpenTransport = ({ envelope: _, ...input }) => udpu({ port })(input);
+    await expect(open(SECRET, unaware)).rejects.toThrow(unused);
+  });
+});
