@@ -4,7 +4,7 @@ import { messageHandler, Outbox, requestHandler } from "@corosync/service";
 import { LeaseTable } from "./lock-leases.ts";
 import { Session } from "./lock-session.ts";
 import { LockTable } from "./lock-table.ts";
-import { CLAIMS_MAX, decode, encode, type LockMessage, MESSAGE } from "./protocol.ts";
+import { CLAIMS_MAX, type Format, MESSAGE, type Message, REQUEST, STATUS_ANSWER } from "./protocol.ts";
 
 /** The maximum number of locks that the clients of one node may hold or wait for. */
 const REQUESTS_MAX = 16_384;
@@ -22,20 +22,21 @@ export class LockEngine implements ServiceEngine {
     const session = claim.nodeId === this.host.nodeId ? this.#sessions.get(claim.client) : undefined;
     if (session?.requests.has(claim.number)) session[event](claim);
   });
+  /** In the order of the ids, like `messages`. */
   readonly requests = [
-    requestHandler(true, ({ id }, bytes) => this.#acquire(id, decode(bytes))),
-    requestHandler(false, ({ id }, bytes) => this.#sessions.get(id)!.release(decode(bytes))),
-    requestHandler(false, (_, bytes) => this.#status(decode(bytes).name)),
-    requestHandler(false, ({ id }, bytes) => this.#sessions.get(id)!.renew(decode(bytes))),
+    requestHandler(true, ({ id }, bytes) => this.#acquire(id, REQUEST.acquire.decode(bytes))),
+    requestHandler(false, ({ id }, bytes) => this.#session(id).release(REQUEST.release.decode(bytes).number)),
+    requestHandler(false, (_, bytes) => this.#status(REQUEST.status.decode(bytes).name)),
+    requestHandler(false, ({ id }, bytes) => this.#session(id).renew(REQUEST.renew.decode(bytes).askedAtMs)),
   ];
   readonly messages = [
-    messageHandler(this, (nodeId, bytes) => this.sync.acquired(nodeId, decode(bytes))),
-    messageHandler(this, (nodeId, bytes) => this.sync.released(nodeId, decode(bytes))),
-    messageHandler(this, (nodeId, bytes) => this.sync.claimed(nodeId, decode(bytes))),
-    messageHandler(this, (nodeId, bytes) => this.sync.stated(nodeId, decode(bytes))),
-    messageHandler(this, (nodeId, bytes) => this.#confirm(nodeId, decode(bytes))),
-    messageHandler(this, (nodeId, bytes) => this.#confirmed(nodeId, decode(bytes))),
-    messageHandler(this, (_, bytes) => this.leases.reserve(decode(bytes))),
+    this.#handler(MESSAGE.acquire, (sender, request) => this.sync.acquired(sender, request)),
+    this.#handler(MESSAGE.release, (sender, release) => this.sync.released(sender, release)),
+    this.#handler(MESSAGE.claim, (sender, claim) => this.sync.claimed(sender, claim)),
+    this.#handler(MESSAGE.state, (sender, state) => this.sync.stated(sender, state)),
+    this.#handler(MESSAGE.renew, (sender, renewal) => this.#confirm(sender, renewal)),
+    this.#handler(MESSAGE.confirm, (sender, confirmation) => this.#confirmed(sender, confirmation)),
+    this.#handler(MESSAGE.lease, (_, lease) => this.leases.reserve(lease)),
   ];
   readonly configurationChanged = ({ members }: { members: readonly number[] }) => this.sync.remain(members);
   host!: ServiceHost;
@@ -50,7 +51,7 @@ export class LockEngine implements ServiceEngine {
     this.host = host;
     this.#outbox = new Outbox(host);
     this.leases = new LeaseTable(host, this.leaseMs);
-    host.quorum.subscribe(() => this.#outbox.post(MESSAGE.state, () => this.sync.state()));
+    host.quorum.subscribe(() => this.#outbox.post(MESSAGE.state.id, () => this.sync.state()));
   }
 
   synchronized(): void {
@@ -68,36 +69,46 @@ export class LockEngine implements ServiceEngine {
     this.#sessions.delete(id);
   }
 
-  #acquire(client: number, { number, flag, name }: LockMessage): RequestResult {
-    const { requests } = this.#sessions.get(client)!;
+  #handler<T>(format: Format<T>, handle: (sender: number, message: T) => void) {
+    return messageHandler(this, (sender, bytes) => handle(sender, format.decode(bytes)));
+  }
+
+  #session(client: number): Session {
+    return this.#sessions.get(client)!;
+  }
+
+  #acquire(client: number, { number, waits, name }: Omit<Message<"acquire">, "client">): RequestResult {
+    const { requests } = this.#session(client);
     const count = [...this.#sessions.values()].reduce((sum, other) => sum + other.requests.size, 0);
     if (name === "") return "CS_ERR_INVALID_PARAM";
     if (requests.has(number)) return "CS_ERR_EXIST";
     if (count >= REQUESTS_MAX) return "CS_ERR_NO_RESOURCES";
-    const message = new ByteSpan(encode({ client, number, flag, name }));
-    if (!this.host.multicast(MESSAGE.acquire, message)) return "later";
+    const message = new ByteSpan(MESSAGE.acquire.encode({ client, number, waits, name }));
+    if (!this.host.multicast(MESSAGE.acquire.id, message)) return "later";
     requests.set(number, null);
     return "CS_OK";
   }
 
   /** A renewal covers all locks that the table has granted to its program by now. */
-  #confirm(nodeId: number, renewal: LockMessage): void {
+  #confirm(nodeId: number, renewal: Message<"renew">): void {
     const durationMs = this.leases.ownMs;
     this.leases.extend(nodeId, durationMs);
-    if (this.#outbox.length < CLAIMS_MAX)
-      this.#post(MESSAGE.confirm, { ...renewal, number: nodeId, durationMs });
+    if (this.#outbox.length < CLAIMS_MAX) this.#post(MESSAGE.confirm, { ...renewal, nodeId, durationMs });
   }
 
-  #confirmed(nodeId: number, confirm: LockMessage): void {
-    if (confirm.number === this.host.nodeId) this.#sessions.get(confirm.client)?.confirmed(nodeId, confirm);
+  #confirmed(member: number, confirmation: Message<"confirm">): void {
+    if (confirmation.nodeId !== this.host.nodeId) return;
+    this.#sessions.get(confirmation.client)?.confirmed(member, confirmation);
   }
 
-  readonly #post = (fn: number, fields: Partial<LockMessage>) => this.#outbox.post(fn, () => encode(fields));
+  readonly #post = <T>(format: Format<T>, message: T): void =>
+    this.#outbox.post(format.id, () => format.encode(message));
 
   #status(name: string): RequestResult {
     const queue = this.sync.queue(name);
     const [first] = queue;
-    if (first === undefined || first.token === 0n) return encode({ ticket: BigInt(queue.size) });
-    return encode({ flag: 1, number: first.nodeId, token: first.token, ticket: BigInt(queue.size - 1) });
+    if (first === undefined || first.token === 0n)
+      return STATUS_ANSWER.encode({ nodeId: 0, token: 0n, waiting: queue.size });
+    return STATUS_ANSWER.encode({ nodeId: first.nodeId, token: first.token, waiting: queue.size - 1 });
   }
 }

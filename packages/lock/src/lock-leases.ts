@@ -1,12 +1,18 @@
 import { nodeKey } from "@corosync/icmap";
 import type { OutgoingMessage, ServiceHost } from "@corosync/service";
-import { CLAIMS_MAX, type Claim, encode, type LockMessage, MESSAGE } from "./protocol.ts";
+import { CLAIMS_MAX, MESSAGE, type Message } from "./protocol.ts";
 
 /** The time to exclude a silent node if the map has no timeouts: a little more than the defaults for three nodes. */
 const EXCLUSION_MS = 8500;
 /** Longer than any lease, and the most that a message can say. */
 const ALWAYS_MS = 2 ** 32 - 1;
 const OPEN_KEY = "nodelist.open";
+
+/** One grant of a lock. */
+interface Grant {
+  readonly name: string;
+  readonly token: bigint;
+}
 
 /** Returns the default length of a lease, in ms. It outlasts the time for which a silent node stalls the ring. */
 function defaultLeaseMs({ map }: ServiceHost): number {
@@ -47,7 +53,7 @@ export class LeaseTable {
   }
 
   /** For how long another holder of the lock may still have a lease. */
-  waitMs({ name, token }: Claim): number {
+  waitMs({ name, token }: Grant): number {
     const former = this.#former.get(name);
     const formerMs = former?.token === token ? 0 : this.#until(former?.endMs);
     return Math.max(formerMs, this.#until(this.#knownSinceMs + this.#longestMs));
@@ -58,16 +64,21 @@ export class LeaseTable {
   }
 
   /** Keeps others from a lock that its holder has not released. Later renewals of that holder do not prolong this. */
-  reserve({ name, token, durationMs }: LockMessage): void {
-    if (durationMs === 0) return;
+  reserve({ name, token, leftMs }: Message<"lease">): void {
+    if (leftMs === 0) return;
+    if (this.#former.size >= CLAIMS_MAX) {
+      // A lease for which there is no room counts as forgotten, so all locks wait for it.
+      this.#knownSinceMs = this.host.nowMs();
+      return;
+    }
     const known = this.#former.get(name);
     const knownMs = this.#until(known?.endMs);
-    const endMs = this.host.nowMs() + Math.max(durationMs, knownMs);
-    if (this.#former.size >= CLAIMS_MAX) this.#knownSinceMs = this.host.nowMs();
-    else this.#former.set(name, { token: knownMs === 0 || known!.token === token ? token : 0n, endMs });
+    const isOnlyHolder = knownMs === 0 || known!.token === token;
+    const endMs = this.host.nowMs() + Math.max(leftMs, knownMs);
+    this.#former.set(name, { token: isOnlyHolder ? token : 0n, endMs });
   }
 
-  released({ name, token }: LockMessage): void {
+  released({ name, token }: Grant): void {
     if (token !== 0n && this.#former.get(name)?.token === token) this.#former.delete(name);
   }
 
@@ -76,8 +87,8 @@ export class LeaseTable {
     for (const nodeId of this.#nodes.keys()) if (this.leftMs(nodeId) === 0) this.#nodes.delete(nodeId);
     for (const [name, { endMs }] of this.#former) if (this.#until(endMs) === 0) this.#former.delete(name);
     return [...this.#former].map(([name, { token, endMs }]) => ({
-      fn: MESSAGE.lease,
-      message: () => encode({ name, token, durationMs: this.#until(endMs) }),
+      fn: MESSAGE.lease.id,
+      message: () => MESSAGE.lease.encode({ name, token, leftMs: this.#until(endMs) }),
     }));
   }
 
@@ -86,11 +97,11 @@ export class LeaseTable {
   }
 
   /** Takes over what the members of a new ring may have forgotten. It does not matter if no holder can be away. */
-  merge(states: readonly LockMessage[]): void {
-    const intact = states.filter(({ isIntact }) => isIntact === 1);
+  merge(states: readonly Pick<Message<"state">, "isIntact" | "knownForMs" | "leaseMs">[]): void {
+    const intact = states.filter(({ isIntact }) => isIntact);
     const knownMs = (intact.length > 0 ? intact : states).map(({ knownForMs }) => knownForMs);
     this.#knownSinceMs = this.host.nowMs() - Math.min(ALWAYS_MS, ...(this.#hasAllNodes() ? [] : knownMs));
-    this.#longestMs = Math.max(...states.map(({ durationMs }) => durationMs));
+    this.#longestMs = Math.max(...states.map(({ leaseMs }) => leaseMs));
   }
 
   #until(endMs = Number.NEGATIVE_INFINITY): number {

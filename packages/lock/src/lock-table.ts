@@ -3,14 +3,20 @@ import { nodeKey } from "@corosync/icmap";
 import type { ServiceHost, SyncCallbacks, SyncStart } from "@corosync/service";
 import { multicastAll, type OutgoingMessage } from "@corosync/service";
 import type { LeaseTable } from "./lock-leases.ts";
-import { CLAIMS_MAX, type Claim, encode, type LockMessage, MESSAGE } from "./protocol.ts";
+import { CLAIMS_MAX, type Claim, MESSAGE, type Message } from "./protocol.ts";
 
 /** Both halves of a two_node cluster grant locks, so a token's low bits identify which side granted it. */
 const SIDES = 64n;
 /** This side and the next are reserved for the halves of a cluster of two nodes. */
 const FIRST_HALF = 61;
-const keyOf = (nodeId: number, { client, number }: LockMessage) => `${nodeId}/${client}/${number}`;
-const max = (a: bigint, b: bigint) => (a > b ? a : b);
+
+function keyOf(nodeId: number, { client, number }: { client: number; number: number }): string {
+  return `${nodeId}/${client}/${number}`;
+}
+
+function max(a: bigint, b: bigint): bigint {
+  return a > b ? a : b;
+}
 
 /**
  * Returns the low bits of a ring's tokens. Node ids do not fit there, so each half of a cluster of two takes its rank
@@ -32,17 +38,17 @@ export class LockTable implements SyncCallbacks {
   readonly #claims = new Map<string, Claim>();
   /** The queue of claims for each lock. Only the first claim can hold the lock. */
   readonly #queues = new Map<string, Set<Claim>>();
-  /** The last ticket or token. */
+  /** The last position in a queue, or the high bits of the last token. */
   #counter = 0n;
   #lastToken = 0n;
   #granting = false;
-  /** 1 while all members of a ring that granted locks have stayed together, so that no other ring can have done so. */
-  #isIntact = 0;
-  #ring = 0n;
+  /** Whether all members of a ring that granted locks have stayed together, so that no other ring can have done so. */
+  #isIntact = false;
+  #ring = 0;
   /** The last ring in which this node could see locks granted. */
-  #lastGrantingRing = 0n;
+  #lastGrantingRing = 0;
   /** The latest state that each member has sent in this ring. */
-  readonly #states = new Map<number, LockMessage>();
+  readonly #states = new Map<number, Message<"state">>();
   readonly #reported = new Map<string, Claim>();
   #unsent: OutgoingMessage[] = [];
 
@@ -57,20 +63,21 @@ export class LockTable implements SyncCallbacks {
   }
 
   /** Puts a claim at the end of its queue, and grants the lock if it is free. */
-  acquired(nodeId: number, message: LockMessage): void {
+  acquired(nodeId: number, message: Message<"acquire">): void {
     const key = keyOf(nodeId, message);
     if (message.name === "" || this.#claims.has(key))
       throw new CodecError("lock acquire", "number", `claim ${key} already exists or has no name`);
-    const claim = { ...message, nodeId, ticket: ++this.#counter, token: 0n };
+    const claim = { ...message, nodeId, position: ++this.#counter, token: 0n };
     this.#insert(claim);
     this.#grant(claim.name);
-    if (this.#claims.size <= CLAIMS_MAX && (claim.token !== 0n || claim.flag !== 0)) return;
+    const mayStay = this.#claims.size <= CLAIMS_MAX && (claim.token !== 0n || claim.waits);
+    if (mayStay) return;
     this.released(nodeId, claim);
     this.changed(claim, "lost");
   }
 
   /** Removes a claim, if it exists, which may pass the lock to the next in the queue. */
-  released(nodeId: number, message: LockMessage): void {
+  released(nodeId: number, message: Message<"release">): void {
     this.engine.leases.released(message);
     const key = keyOf(nodeId, message);
     const claim = this.#claims.get(key);
@@ -82,32 +89,38 @@ export class LockTable implements SyncCallbacks {
     this.#grant(claim.name);
   }
 
-  claimed(nodeId: number, claim: LockMessage): void {
+  claimed(nodeId: number, { ring, leaseLeftMs, ...claim }: Message<"claim">): void {
     if (claim.name === "") throw new CodecError("lock claim", "name", "is empty");
-    if (claim.ring !== this.#ring || this.#reported.size >= CLAIMS_MAX) return;
+    if (ring !== this.#ring || this.#reported.size >= CLAIMS_MAX) return;
     this.#reported.set(keyOf(nodeId, claim), { ...claim, nodeId });
-    this.engine.leases.extend(nodeId, claim.durationMs);
+    this.engine.leases.extend(nodeId, leaseLeftMs);
   }
 
-  stated(nodeId: number, state: LockMessage): void {
+  stated(nodeId: number, state: Message<"state">): void {
     if (state.ring !== this.#ring) return;
     this.#states.set(nodeId, state);
-    this.#counter = max(this.#counter, state.token / SIDES);
+    this.#counter = max(this.#counter, state.highestToken / SIDES);
     if (!this.engine.host.synchronizing) this.decide();
   }
 
   /** The message in which this node reports its state. */
   state(): Uint8Array {
     const { host, leases } = this.engine;
-    const table = { ring: this.#ring, ticket: this.#lastGrantingRing, token: this.#counter * SIDES };
-    const known = { isIntact: this.#isIntact, knownForMs: leases.knownForMs, durationMs: leases.ownMs };
-    return encode({ ...table, ...known, flag: Number(host.quorum.quorate) });
+    return MESSAGE.state.encode({
+      ring: this.#ring,
+      lastGrantingRing: this.#lastGrantingRing,
+      highestToken: this.#counter * SIDES,
+      isQuorate: host.quorum.quorate,
+      isIntact: this.#isIntact,
+      leaseMs: leases.ownMs,
+      knownForMs: leases.knownForMs,
+    });
   }
 
   /** Locks are held and granted while all members say that they are quorate. */
   decide(): void {
-    this.#granting = this.engine.leases.members.every((nodeId) => this.#states.get(nodeId)?.flag === 1);
-    this.#isIntact = Number(this.#granting);
+    this.#granting = this.engine.leases.members.every((nodeId) => this.#states.get(nodeId)?.isQuorate);
+    this.#isIntact = this.#granting;
     if (this.#granting) this.#lastGrantingRing = this.#ring;
     else this.#rebuild([...this.#claims.values()], () => false);
     for (const name of this.#queues.keys()) this.#grant(name);
@@ -115,24 +128,26 @@ export class LockTable implements SyncCallbacks {
 
   /** The holders on nodes that have left keep their locks until their leases end. */
   remain(members: readonly number[]): void {
-    if (this.engine.leases.members.some((nodeId) => !members.includes(nodeId))) this.#isIntact = 0;
+    if (this.engine.leases.members.some((nodeId) => !members.includes(nodeId))) this.#isIntact = false;
     for (const claim of this.#claims.values()) if (!members.includes(claim.nodeId)) this.#reserve(claim);
   }
 
   init({ members, ringId }: SyncStart): void {
     const { host, leases } = this.engine;
-    this.#ring = BigInt(ringId.sequence);
+    this.#ring = ringId.sequence;
     leases.members = members;
     this.#states.clear();
     this.#reported.clear();
     // Ring sequences grow in steps of four, and every member writes them to disk before the ring forms.
-    this.#counter = max(this.#counter, (this.#ring / 4n) << 24n);
+    this.#counter = max(this.#counter, (BigInt(this.#ring) / 4n) << 24n);
     this.#unsent = leases.report();
     for (const claim of this.#claims.values()) {
-      const message = () => encode({ ...claim, ring: this.#ring, durationMs: leases.leftMs(host.nodeId) });
-      if (claim.nodeId === host.nodeId) this.#unsent.push({ fn: MESSAGE.claim, message });
+      if (claim.nodeId !== host.nodeId) continue;
+      const message = () =>
+        MESSAGE.claim.encode({ ...claim, ring: this.#ring, leaseLeftMs: leases.leftMs(host.nodeId) });
+      this.#unsent.push({ fn: MESSAGE.claim.id, message });
     }
-    this.#unsent.push({ fn: MESSAGE.state, message: () => this.state() });
+    this.#unsent.push({ fn: MESSAGE.state.id, message: () => this.state() });
   }
 
   process(): boolean {
@@ -141,10 +156,13 @@ export class LockTable implements SyncCallbacks {
 
   /** Holders whose nodes missed the last ring that granted locks lose them, since others may hold them now. */
   activate(): void {
-    const last = [...this.#states.values()].map(({ ticket }) => ticket).reduce(max, 0n);
-    this.#lastGrantingRing = last;
-    this.engine.leases.merge([...this.#states.values()]);
-    this.#rebuild([...this.#reported.values()], ({ nodeId }) => this.#states.get(nodeId)?.ticket === last);
+    const states = [...this.#states.values()];
+    this.#lastGrantingRing = Math.max(0, ...states.map(({ lastGrantingRing }) => lastGrantingRing));
+    this.engine.leases.merge(states);
+    this.#rebuild(
+      [...this.#reported.values()],
+      ({ nodeId }) => this.#states.get(nodeId)?.lastGrantingRing === this.#lastGrantingRing,
+    );
   }
 
   abort(): void {}
@@ -154,16 +172,16 @@ export class LockTable implements SyncCallbacks {
     const before = [...this.#claims];
     this.#claims.clear();
     this.#queues.clear();
-    claims.sort((a, b) => Number(b.token - a.token) || Number(a.ticket - b.ticket));
+    claims.sort((a, b) => Number(b.token - a.token) || Number(a.position - b.position));
     for (const claim of claims)
       if (claim.token === 0n || (valid(claim) && !this.#queues.has(claim.name))) this.#insert(claim);
       else this.#reserve(claim);
     for (const [key, claim] of before) if (!this.#claims.has(key)) this.changed(claim, "lost");
   }
 
-  #reserve(claim: Claim): void {
+  #reserve({ name, token, nodeId }: Claim): void {
     const { leases } = this.engine;
-    if (claim.token !== 0n) leases.reserve({ ...claim, durationMs: leases.leftMs(claim.nodeId) });
+    if (token !== 0n) leases.reserve({ name, token, leftMs: leases.leftMs(nodeId) });
   }
 
   #insert(claim: Claim): void {

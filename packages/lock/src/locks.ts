@@ -1,7 +1,8 @@
+import type { ByteSpan } from "@corosync/codec";
 import type { ClientConnection, ServiceConnector } from "@corosync/service";
 import { abortable, ask, CsError, SharedConnection, whenAborted } from "@corosync/service";
 import { type Clock, SYSTEM_CLOCK } from "./clock.ts";
-import { decode, EVENT, encode, type LockMessage, REQUEST } from "./protocol.ts";
+import { EVENT, REQUEST, STATUS_ANSWER } from "./protocol.ts";
 
 /** The longest delay of a Node timer, about 24 days. A timer with a longer one expires at once. */
 const TIMER_MAX_MS = 2 ** 31 - 1;
@@ -31,8 +32,14 @@ export interface AcquireOptions {
   readonly signal?: AbortSignal;
 }
 
-/** `loss` aborts when the wait fails for any reason or, later, when the lock is lost. */
-type Request = { name: string; loss: AbortController; grant(token: bigint): void; isGranted?: true };
+/** A request for a lock that has not been released. */
+interface Request {
+  readonly name: string;
+  /** Aborts when the wait fails for any reason or, later, when the lock is lost. */
+  readonly loss: AbortController;
+  readonly grant: (token: bigint) => void;
+  isGranted?: true;
+}
 
 /**
  * Locks that only one program in the cluster can hold at a time. They share one lease, and a program loses them all
@@ -51,7 +58,7 @@ export class Locks {
     this.#clock = clock;
     this.#connection = new SharedConnection(connector, {
       resume: async (connection) => {
-        connection.onEvent = (event) => this.#handle(decode(event.copy()), connection);
+        connection.onEvent = (event) => this.#handle(event, connection);
       },
       lost: (reason) => {
         this.#lease.stopTimer();
@@ -67,12 +74,12 @@ export class Locks {
    *   the lock is lost as soon as it is granted; the signal's reason when it aborts
    */
   acquire(name: string, options: AcquireOptions = {}): Promise<Lock> {
-    return this.#request(name, 1, options);
+    return this.#request(name, true, options);
   }
 
   /** Returns the lock if it is free and nobody waits for it, else null. Without quorum no lock is free. */
   tryAcquire(name: string, options: AcquireOptions = {}): Promise<Lock | null> {
-    return this.#request(name, 0, options).catch((error: unknown) => {
+    return this.#request(name, false, options).catch((error: unknown) => {
       if (error instanceof CsError && error.code === "CS_ERR_BUSY") return null;
       throw error;
     });
@@ -80,13 +87,13 @@ export class Locks {
 
   /** Returns the node and the token of the holder, or null, and how many requests wait. */
   async status(name: string, signal?: AbortSignal) {
-    const request = encode({ id: REQUEST.status, name });
+    const request = REQUEST.status.encode({ name });
     const answer = await ask(await this.#connection.get(signal), request, `status of lock ${name}`, signal);
-    const { flag, number: nodeId, token, ticket } = decode(answer);
-    return { holder: flag === 0 ? null : { nodeId, token }, waiting: Number(ticket) };
+    const { nodeId, token, waiting } = STATUS_ANSWER.decode(answer);
+    return { holder: token === 0n ? null : { nodeId, token }, waiting };
   }
 
-  async #request(name: string, flag: 0 | 1, { signal, waitMs = Infinity }: AcquireOptions): Promise<Lock> {
+  async #request(name: string, waits: boolean, { signal, waitMs = Infinity }: AcquireOptions): Promise<Lock> {
     signal?.throwIfAborted();
     const loss = new AbortController();
     const expire = () => loss.abort(new CsError("CS_ERR_TIMEOUT", `lock ${name}`));
@@ -96,17 +103,16 @@ export class Locks {
       const connection = await this.#connection.get(loss.signal);
       const number = ++this.#lastNumber >>> 0;
       const granted = new Promise<bigint>((grant) => this.#requests.set(number, { name, loss, grant }));
-      const leave = async () =>
-        this.#requests.delete(number) && send(connection, REQUEST.release, { number });
+      const withdraw = async () => {
+        if (this.#requests.delete(number)) await send(connection, REQUEST.release.encode({ number }));
+      };
       // The program's own listeners run first.
-      whenAborted(loss.signal, () => queueMicrotask(leave));
-      await ask(connection, encode({ id: REQUEST.acquire, number, flag, name }), `lock ${name}`, loss.signal);
+      whenAborted(loss.signal, () => queueMicrotask(withdraw));
+      await ask(connection, REQUEST.acquire.encode({ number, waits, name }), `lock ${name}`, loss.signal);
       const token = await abortable(granted, loss.signal);
       loss.signal.throwIfAborted();
       const isHeld = () => this.#requests.has(number) && !loss.signal.aborted && this.#hasLease;
-      // This does not wait for an engine that hangs.
-      const limit = (done: () => void) => this.#clock.setTimer(this.#lease.durationMs, done);
-      const release = () => new Promise<void>((done) => leave().then(limit(done)).then(done));
+      const release = () => this.#withinLease(withdraw());
       return {
         name,
         token,
@@ -130,22 +136,53 @@ export class Locks {
     return this.#clock.nowMs() < this.#lease.endMs;
   }
 
-  #handle(event: LockMessage, connection: ClientConnection): void {
-    const { id, number, token, ticket, durationMs } = event;
+  /** Waits for `work`, but for no longer than a lease lasts, because the engine may hang. */
+  #withinLease(work: Promise<void>): Promise<void> {
+    return new Promise((resolve) => {
+      const stopTimer = this.#clock.setTimer(this.#lease.durationMs, resolve);
+      void work.then(stopTimer).then(resolve);
+    });
+  }
+
+  #handle(event: ByteSpan, connection: ClientConnection): void {
+    const bytes = event.subarray();
+    switch (event.i32(0)) {
+      case EVENT.due.id:
+        void send(connection, REQUEST.renew.encode({ askedAtMs: Math.floor(this.#clock.nowMs()) }));
+        break;
+      case EVENT.renewed.id:
+        this.#renewed(EVENT.renewed.decode(bytes));
+        break;
+      case EVENT.granted.id:
+        this.#granted(EVENT.granted.decode(bytes));
+        break;
+      case EVENT.lost.id:
+        this.#lost(EVENT.lost.decode(bytes));
+    }
+  }
+
+  #renewed({ askedAtMs, durationMs }: { askedAtMs: number; durationMs: number }): void {
+    if (!this.#hasLease) this.#expire();
+    this.#lease.stopTimer();
+    // The lease counts from the moment at which this program asked, which is before any node confirmed.
+    const endMs = askedAtMs + USED_SHARE * durationMs;
+    const stopTimer = this.#clock.setTimer(Math.max(0, endMs - this.#clock.nowMs()), () => this.#expire());
+    this.#lease = { durationMs, endMs, stopTimer };
+  }
+
+  #granted({ number, token }: { number: number; token: bigint }): void {
     const request = this.#requests.get(number);
-    const nowMs = this.#clock.nowMs();
-    if (id === EVENT.due) void send(connection, REQUEST.renew, { ticket: BigInt(Math.floor(nowMs)) });
-    else if (id === EVENT.renewed) {
-      if (!this.#hasLease) this.#expire();
-      this.#lease.stopTimer();
-      // The lease counts from the moment at which this program asked, which is before any node confirmed.
-      const endMs = Number(ticket) + USED_SHARE * durationMs;
-      const stopTimer = this.#clock.setTimer(Math.max(0, endMs - nowMs), () => this.#expire());
-      this.#lease = { durationMs, endMs, stopTimer };
-    } else if (request !== undefined && id === EVENT.granted && this.#hasLease) {
-      request.isGranted = true;
-      request.grant(token);
-    } else request?.loss.abort(new CsError(token ? "CS_ERR_INTERRUPT" : "CS_ERR_BUSY", "lock"));
+    if (request === undefined || !this.#hasLease) {
+      this.#lost({ number, token });
+      return;
+    }
+    request.isGranted = true;
+    request.grant(token);
+  }
+
+  #lost({ number, token }: { number: number; token: bigint }): void {
+    const code = token === 0n ? "CS_ERR_BUSY" : "CS_ERR_INTERRUPT";
+    this.#requests.get(number)?.loss.abort(new CsError(code, "lock"));
   }
 
   #expire(): void {
@@ -156,5 +193,6 @@ export class Locks {
 }
 
 /** A broken connection is reported on its own. */
-const send = (connection: ClientConnection, id: number, fields: Partial<LockMessage>) =>
-  connection.request(encode({ ...fields, id })).catch(() => undefined);
+async function send(connection: ClientConnection, request: Uint8Array): Promise<void> {
+  await connection.request(request).catch(() => undefined);
+}

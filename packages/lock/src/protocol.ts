@@ -1,60 +1,150 @@
-import { CodecError, i32, struct, u32, u64Bits } from "@corosync/codec";
+// The requests, answers, events and ring messages of the lock service. Requests and ring messages have a header of 16
+// bytes, answers and events one of 24. A lock's name follows the fields, in up to 255 bytes of UTF-8.
+import { CodecError, type Field, i32, type Struct, struct, u32, u64, u64Bits } from "@corosync/codec";
 
-/** Request ids. In `acquire`, `flag` 1 means wait. In the answer to `status`, `flag` 1 means the lock is held. */
-export const REQUEST = { acquire: 0, release: 1, status: 2, renew: 3 } as const;
-/** A request that does not wait and gets no lock is `lost` with token 0. A client answers `due` with `renew`. */
-export const EVENT = { granted: 0, lost: 1, renewed: 2, due: 3 } as const;
-/**
- * Ring message ids. In `state`, `flag` 1 means quorate, `ticket` is the last ring that granted locks and `token` the
- * highest token. In `confirm`, `number` is the node that sent `renew`.
- */
-export const MESSAGE = { acquire: 0, release: 1, claim: 2, state: 3, renew: 4, confirm: 5, lease: 6 };
 /** The limit on claims in a ring, far above normal use. A claim beyond it is lost at once. */
 export const CLAIMS_MAX = 100_000;
+const NAME_BYTES_MAX = 255;
 
-/** The layout of every request, answer, event and message. The lock's name follows in up to 255 bytes of UTF-8. */
-const layout = struct("lock message", 64, {
-  id: [0, i32],
-  size: [8, i32],
-  /** The connection that made the request. Only ring messages use it; answers and events have their header here. */
-  client: [16, u32],
-  /** In `state`, 1 if the sender has been in a ring that granted locks, and no member has left since. */
-  isIntact: [20, u32],
-  /** The request number, or a node id. A client that reuses a number might receive events for an earlier request. */
-  number: [24, u32],
-  flag: [28, u32],
-  /** The sequence of the ring that a claim or state is meant for. */
-  ring: [32, u64Bits],
-  /**
-   * The position of a request in its queue; in the answer to `status`, the number of waiting requests; in a renewal,
-   * the time on the client's clock at which it asked.
-   */
-  ticket: [40, u64Bits],
-  /** The fencing token, or 0 while the request waits. */
-  token: [48, u64Bits],
-  /** The length of a lease; in `claim` and `lease`, what is left of it. */
-  durationMs: [56, u32],
-  /** In `state`, for how long the sender is sure that no lease has been forgotten. */
-  knownForMs: [60, u32],
-});
-
-/** @throws CodecError if the message is too short, its name is too long, or its token is 2^63 or more */
-export function decode(bytes: Uint8Array) {
-  const name = bytes.subarray(layout.size);
-  if (name.length > 255) throw new CodecError("lock message", "name", `${name.length} bytes`);
-  const fields = layout.decode(bytes);
-  if (fields.token >> 63n !== 0n) throw new CodecError("lock message", "token", `${fields.token}`);
-  return { ...fields, name: new TextDecoder().decode(name) };
+/** One kind of message. */
+export interface Format<T> {
+  readonly id: number;
+  encode(value: T): Uint8Array;
+  /** @throws CodecError if the message is too short, or a field is out of range */
+  decode(bytes: Uint8Array): T;
 }
 
-export type LockMessage = ReturnType<typeof decode>;
-/** A lock request that the ring has delivered. */
-export type Claim = LockMessage & { readonly nodeId: number };
-const ZEROS = layout.decode(new Uint8Array(layout.size));
+const boolean: Field<boolean> = {
+  size: u32.size,
+  read: (view, at) => u32.read(view, at) !== 0,
+  write: (view, at, value) => u32.write(view, at, Number(value)),
+};
 
-export function encode(fields: Partial<LockMessage>): Uint8Array {
-  const name = new TextEncoder().encode(fields.name);
-  const bytes = layout.encode({ ...ZEROS, ...fields, size: layout.size + name.length }, name.length);
-  bytes.set(name, layout.size);
+/** A fencing token, or 0 for none. It is below 2^63, so that the next ones fit as well. */
+const token: Field<bigint> = {
+  ...u64Bits,
+  read(view, at) {
+    const value = u64Bits.read(view, at);
+    if (value >> 63n !== 0n) throw new CodecError("lock message", "token", `${value} is 2^63 or more`);
+    return value;
+  },
+};
+
+/** What a program asks of its node. It numbers its requests for locks, and must not use a number twice. */
+export const REQUEST = {
+  acquire: named(0, struct("lock acquire request", 24, { number: [16, u32], waits: [20, boolean] })),
+  release: unnamed(1, struct("lock release request", 20, { number: [16, u32] })),
+  status: named(2, struct("lock status request", 16, {})),
+  /** The answer to the event `due`. The time is that of the program's clock, and identifies the renewal. */
+  renew: unnamed(3, struct("lock renew request", 24, { askedAtMs: [16, u64] })),
+};
+
+/** The answer to `status`: the holder's node and token, both 0 if there is none, and how many requests wait. */
+export const STATUS_ANSWER = unnamed(
+  REQUEST.status.id,
+  struct("lock status answer", 40, { nodeId: [24, u32], waiting: [28, u32], token: [32, token] }),
+);
+
+/** What a node tells a program. */
+export const EVENT = {
+  granted: unnamed(0, struct("lock granted event", 40, { number: [24, u32], token: [32, token] })),
+  /** The token is 0 if the request never had the lock. */
+  lost: unnamed(1, struct("lock lost event", 40, { number: [24, u32], token: [32, token] })),
+  /** The program's lease lasts for `durationMs` from the time at which it asked. */
+  renewed: unnamed(2, struct("lock renewed event", 36, { askedAtMs: [24, u64], durationMs: [32, u32] })),
+  due: unnamed(3, struct("lock due event", 24, {})),
+};
+
+/** A request for a lock is identified by its node, the connection there, and its number. */
+const REQUEST_KEY = { client: [16, u32], number: [20, u32] } as const;
+
+/** What the nodes multicast. */
+export const MESSAGE = {
+  acquire: named(0, struct("lock acquire", 28, { ...REQUEST_KEY, waits: [24, boolean] })),
+  /** The token is 0 and the name is empty, unless the request has had the lock. */
+  release: named(1, struct("lock release", 32, { ...REQUEST_KEY, token: [24, token] })),
+  /** In a synchronization, a request of one of the sender's programs. */
+  claim: named(
+    2,
+    struct("lock claim", 56, {
+      ...REQUEST_KEY,
+      waits: [24, boolean],
+      /** What is left of the lease of the sender's programs. */
+      leaseLeftMs: [28, u32],
+      /** The sequence of the ring that is being synchronized. */
+      ring: [32, u64],
+      /** Waiting requests get a lock in the order of their positions. */
+      position: [40, u64Bits],
+      token: [48, token],
+    }),
+  ),
+  /** The last message of a node's synchronization. It is sent again whenever the node gains or loses quorum. */
+  state: unnamed(
+    3,
+    struct("lock state", 56, {
+      ring: [16, u64],
+      /** The last ring in which the sender could see locks granted. */
+      lastGrantingRing: [24, u64],
+      highestToken: [32, token],
+      isQuorate: [40, boolean],
+      /** Whether the sender has been in a ring that granted locks, and no member has left since. */
+      isIntact: [44, boolean],
+      /** The length of the leases that the sender confirms. */
+      leaseMs: [48, u32],
+      /** For how long the sender is sure that no lease has been forgotten. */
+      knownForMs: [52, u32],
+    }),
+  ),
+  renew: unnamed(4, struct("lock renew", 32, { client: [16, u32], askedAtMs: [24, u64] })),
+  /** Each member's answer to the `renew` of node `nodeId`. */
+  confirm: unnamed(
+    5,
+    struct("lock confirm", 36, {
+      client: [16, u32],
+      nodeId: [20, u32],
+      askedAtMs: [24, u64],
+      durationMs: [32, u32],
+    }),
+  ),
+  /** In a synchronization, the lease of a former holder that may not know that it has lost its lock. */
+  lease: named(6, struct("lock lease", 28, { token: [16, token], leftMs: [24, u32] })),
+};
+
+/** The fields of a kind of ring message. */
+export type Message<Kind extends keyof typeof MESSAGE> = ReturnType<(typeof MESSAGE)[Kind]["decode"]>;
+
+/** A request for a lock that the ring has delivered. Its token is 0 while it waits. */
+export type Claim = Readonly<Message<"acquire"> & { nodeId: number; position: bigint }> & { token: bigint };
+
+const requestHeader = struct("request header", 16, { id: [0, i32], size: [8, i32] });
+
+/** Writes the header of a request. The service host replaces it in all other messages. */
+function withHeader(id: number, bytes: Uint8Array): Uint8Array {
+  requestHeader.encodeInto({ id, size: bytes.length }, bytes);
   return bytes;
+}
+
+function unnamed<T>(id: number, layout: Struct<T>): Format<T> {
+  return {
+    id,
+    encode: (value) => withHeader(id, layout.encode(value)),
+    decode: (bytes) => layout.decode(bytes),
+  };
+}
+
+function named<T>(id: number, layout: Struct<T>): Format<T & { name: string }> {
+  return {
+    id,
+    encode(value) {
+      const name = new TextEncoder().encode(value.name);
+      const bytes = layout.encode(value, name.length);
+      bytes.set(name, layout.size);
+      return withHeader(id, bytes);
+    },
+    decode(bytes) {
+      const name = bytes.subarray(layout.size);
+      if (name.length > NAME_BYTES_MAX) throw new CodecError(layout.name, "name", `has ${name.length} bytes`);
+      return { ...layout.decode(bytes), name: new TextDecoder().decode(name) };
+    },
+  };
 }

@@ -1,10 +1,9 @@
 import { describe, expect, it } from "vitest";
 import type { LockEngine } from "../src/lock-engine.ts";
-import { CLAIMS_MAX, type Claim, decode, encode } from "../src/protocol.ts";
+import { CLAIMS_MAX, MESSAGE } from "../src/protocol.ts";
 import { LockNode } from "./lock-cluster.ts";
 
-const EMPTY = { ...decode(encode({})), nodeId: 1, name: "a" };
-const claim = (token: bigint, durationMs = 0): Claim => ({ ...EMPTY, token, durationMs });
+const claim = (token: bigint, leftMs = 0) => ({ name: "a", token, leftMs });
 
 /** Node 1 of two, which has just started. */
 function start() {
@@ -56,8 +55,8 @@ describe("the lease table", () => {
     leases.reserve(claim(64n, 500));
     leases.reserve({ ...claim(128n, 200), name: "b" });
     node.pass(200);
-    const passed = leases.report().map(({ message }) => decode(message()));
-    expect(passed).toMatchObject([{ name: "a", token: 64n, durationMs: 300 }]);
+    const passed = leases.report().map(({ message }) => MESSAGE.lease.decode(message()));
+    expect(passed).toMatchObject([{ name: "a", token: 64n, leftMs: 300 }]);
   });
 
   it("treats a lease for which it has no room as forgotten", () => {
@@ -78,7 +77,7 @@ describe("the lease table", () => {
     const { node, leases } = start();
     node.map.setString(key, "x");
     leases.members = [1, 2];
-    leases.merge([300, 5000].map((knownForMs) => ({ ...EMPTY, knownForMs, durationMs: 1000 })));
+    leases.merge([300, 5000].map((knownForMs) => ({ isIntact: false, knownForMs, leaseMs: 1000 })));
     node.pass(1);
     expect(leases.waitMs(claim(64n))).toBe(Math.max(0, waitMs - 1));
     expect(leases.knownForMs).toBe(waitMs === 0 ? 2 ** 32 - 1 : 301);

@@ -213,7 +213,7 @@ describe("a lease", () => {
   it("is the longest time for which a release waits for an engine that hangs", async () => {
     const [holder] = await holderAndCandidate();
     const { requests } = cluster.node(1).engine;
-    vi.spyOn(requests[REQUEST.release]!, "handle").mockReturnValue("later");
+    vi.spyOn(requests[REQUEST.release.id]!, "handle").mockReturnValue("later");
     const released = vi.fn();
     void holder.lock!.release().then(released);
     await pass(LEASE_MS - STEP_MS);

@@ -1,6 +1,6 @@
 import { service } from "@corosync/lock";
 import { type RingMessage, TestClient, TestNode, TotalOrder } from "@corosync/service/testing";
-import { decode, EVENT, encode, REQUEST } from "../src/protocol.ts";
+import { EVENT, MESSAGE, type Message, REQUEST, STATUS_ANSWER } from "../src/protocol.ts";
 
 /** The message with which a member announces that it has sent all of its state. */
 const BARRIER: RingMessage = { fn: -1, bytes: new Uint8Array(0) };
@@ -21,6 +21,12 @@ export interface LockRequest {
 
 /** The default without any timeouts in the map. */
 export const LEASE_MS = 13_750;
+
+/** Encodes the state of a quorate node that has seen no lock granted, with these changes. */
+export function stateMessage(changes: Partial<Message<"state">>): Uint8Array {
+  const table = { ring: 0, lastGrantingRing: 0, highestToken: 0n, isIntact: false };
+  return MESSAGE.state.encode({ ...table, isQuorate: true, leaseMs: 0, knownForMs: 0, ...changes });
+}
 
 let asked = 0;
 
@@ -44,14 +50,14 @@ export class LockClient extends TestClient {
       token: 0n,
       ring: 0,
     };
-    wanted.answer = this.request(encode({ id: REQUEST.acquire, number, flag: wait ? 1 : 0, name }))!;
+    wanted.answer = this.request(REQUEST.acquire.encode({ number, waits: wait, name }))!;
     if (wanted.answer === 1) this.wanted.push(wanted);
     return wanted;
   }
 
   release(wanted: LockRequest): number | "later" {
     if (wanted.state !== "lost") wanted.state = "released";
-    return this.request(encode({ id: REQUEST.release, number: wanted.number }))!;
+    return this.request(REQUEST.release.encode({ number: wanted.number }))!;
   }
 
   override close(): void {
@@ -69,15 +75,16 @@ export class LockClient extends TestClient {
 
   hear(): void {
     for (const event of this.takeEvents()) {
-      const { id, number, token } = decode(event);
-      if (id === EVENT.due) super.ask(encode({ id: REQUEST.renew, ticket: BigInt(++this.#renewals) }));
-      if (id === EVENT.due || id === EVENT.renewed) continue;
+      const [id] = event;
+      if (id === EVENT.due.id) super.ask(REQUEST.renew.encode({ askedAtMs: ++this.#renewals }));
+      if (id === EVENT.due.id || id === EVENT.renewed.id) continue;
+      const { number, token } = (id === EVENT.granted.id ? EVENT.granted : EVENT.lost).decode(event);
       const one = this.wanted.find((wanted) => wanted.number === number)!;
       if (one === undefined || one.state === "lost") throw new Error(`event ${id} about nothing`);
       if (one.state === "released") continue;
-      if (id === EVENT.granted && one.state !== "asked") throw new Error(`granted a second time`);
-      one.state = id === EVENT.granted ? "held" : "lost";
-      if (id === EVENT.lost) super.ask(encode({ id: REQUEST.release, number }));
+      if (id === EVENT.granted.id && one.state !== "asked") throw new Error(`granted a second time`);
+      one.state = id === EVENT.granted.id ? "held" : "lost";
+      if (id === EVENT.lost.id) super.ask(REQUEST.release.encode({ number }));
       else Object.assign(one, { token, ring: this.node.ring!.id.sequence });
     }
     if (this.events.length > 0) this.hear();
@@ -118,9 +125,9 @@ export class LockNode extends TestNode {
   /** Returns the status of a lock as this node reports it. */
   status(name: string) {
     const client = new LockClient(this);
-    const response = client.ask(encode({ id: REQUEST.status, name }));
+    const response = client.ask(REQUEST.status.encode({ name }));
     client.close();
-    return decode(response as Uint8Array);
+    return STATUS_ANSWER.decode(response as Uint8Array);
   }
 
   /** Puts the queued messages on the ring. Application messages wait until the synchronization ends. */

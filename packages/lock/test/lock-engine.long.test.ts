@@ -1,7 +1,7 @@
 import { csErrorCode } from "@corosync/service/internal";
 import { beforeEach, describe, expect, it } from "vitest";
-import { encode, MESSAGE, REQUEST } from "../src/protocol.ts";
-import { LockCluster, LockNode } from "./lock-cluster.ts";
+import { MESSAGE, type Message, REQUEST } from "../src/protocol.ts";
+import { LockCluster, LockNode, stateMessage } from "./lock-cluster.ts";
 
 let cluster: LockCluster;
 beforeEach(() => {
@@ -12,9 +12,18 @@ beforeEach(() => {
 
 /** Returns the status of a lock as node `id` reports it. */
 function status(id: number, name: string) {
-  const { flag, number, token, ticket } = cluster.node(id).status(name);
-  return { held: flag, nodeId: number, token, waiting: Number(ticket) };
+  const answer = cluster.node(id).status(name);
+  return { held: Number(answer.token !== 0n), ...answer };
 }
+
+/** Encodes a waiting request of connection 7, as a synchronization reports it. */
+function claimMessage(changes: Partial<Message<"claim">>): Uint8Array {
+  const request = { client: 7, number: 99, waits: true, name: "" };
+  return MESSAGE.claim.encode({ ...request, ring: 0, position: 1n, token: 0n, leaseLeftMs: 0, ...changes });
+}
+
+const releaseMessage = (client: number) =>
+  MESSAGE.release.encode({ client, number: 99, name: "", token: 0n });
 
 describe("the lock engine", () => {
   it("grants in the order of the ring, one at a time, with growing tokens", () => {
@@ -43,7 +52,13 @@ describe("the lock engine", () => {
 
   it("limits the claims of a node that keeps making them", () => {
     for (let number = 0; number < 100_010; number++)
-      cluster.node(1).receive(2, MESSAGE.acquire, encode({ client: 7, number, flag: 1, name: "a" }));
+      cluster
+        .node(1)
+        .receive(
+          2,
+          MESSAGE.acquire.id,
+          MESSAGE.acquire.encode({ client: 7, number, waits: true, name: "a" }),
+        );
     expect(status(1, "a")).toMatchObject({ held: 1, waiting: 99_999 });
     const oneMore = cluster.node(1).connect().acquire("b");
     cluster.node(1).send();
@@ -60,11 +75,9 @@ describe("the lock engine", () => {
     pair.settle();
     pair.form([1, 2]);
     const { log, id } = pair.node(1).ring!;
-    const claim = encode({ client: 7, flag: 1, name: "b", ring: BigInt(id.sequence), ticket: 1n });
     for (let number = 0; number < 100_000; number++) {
-      const bytes = claim.slice();
-      new DataView(bytes.buffer).setUint32(24, number, true);
-      log.push({ sender: 1, message: { fn: MESSAGE.claim, bytes } });
+      const bytes = claimMessage({ number, name: "b", ring: id.sequence });
+      log.push({ sender: 1, message: { fn: MESSAGE.claim.id, bytes } });
     }
     pair.settle();
     expect([held.state, waiting.state]).toEqual(["lost", "lost"]);
@@ -177,8 +190,8 @@ describe("the lock engine", () => {
   it("continues from the highest token, even if one ring exceeded its token range", () => {
     cluster.form([1, 2, 3]);
     const ring = cluster.node(2).ring!;
-    const state = { ring: BigInt(ring.id.sequence), flag: 1, token: 1n << 50n };
-    ring.log.push({ sender: 2, message: { fn: MESSAGE.state, bytes: encode(state) } });
+    const state = { ring: ring.id.sequence, highestToken: 1n << 50n };
+    ring.log.push({ sender: 2, message: { fn: MESSAGE.state.id, bytes: stateMessage(state) } });
     cluster.settle();
     const held = cluster.node(1).connect().acquire("a");
     cluster.settle();
@@ -226,8 +239,8 @@ describe("the lock engine", () => {
   it("carries no claim from an aborted synchronization into the next", () => {
     cluster.form([1, 2, 3]);
     const ring = cluster.node(2).ring!;
-    const claim = { number: 99, name: "ghost", ticket: 1n, ring: BigInt(ring.id.sequence - 4) };
-    ring.log.push({ sender: 2, message: { fn: MESSAGE.claim, bytes: encode(claim) } });
+    const claim = { name: "ghost", ring: ring.id.sequence - 4 };
+    ring.log.push({ sender: 2, message: { fn: MESSAGE.claim.id, bytes: claimMessage(claim) } });
     cluster.settle();
     expect(status(1, "ghost")).toEqual({ held: 0, nodeId: 0, token: 0n, waiting: 0 });
   });
@@ -235,19 +248,12 @@ describe("the lock engine", () => {
   it("frees a lock whose claim arrived twice in a synchronization", () => {
     cluster.form([1, 2, 3]);
     const ring = cluster.node(2).ring!;
-    const claim = {
-      client: 7,
-      number: 99,
-      flag: 1,
-      name: "twice",
-      ticket: 1n,
-      ring: BigInt(ring.id.sequence),
-    };
+    const claim = { name: "twice", ring: ring.id.sequence };
     for (let i = 0; i < 2; i++)
-      ring.log.push({ sender: 2, message: { fn: MESSAGE.claim, bytes: encode(claim) } });
+      ring.log.push({ sender: 2, message: { fn: MESSAGE.claim.id, bytes: claimMessage(claim) } });
     cluster.settle();
     expect(status(1, "twice")).toMatchObject({ held: 1, nodeId: 2, waiting: 0 });
-    ring.log.push({ sender: 2, message: { fn: MESSAGE.release, bytes: encode({ client: 7, number: 99 }) } });
+    ring.log.push({ sender: 2, message: { fn: MESSAGE.release.id, bytes: releaseMessage(7) } });
     cluster.settle();
     expect(status(1, "twice")).toEqual({ held: 0, nodeId: 0, token: 0n, waiting: 0 });
   });
@@ -321,9 +327,9 @@ describe("bad input", () => {
     const client = cluster.node(1).connect();
     client.acquire("a", true, 7);
     expect(client.acquire("b", true, 7).answer).toBe(csErrorCode("CS_ERR_EXIST"));
-    const release = encode({ id: REQUEST.release, number: 8 });
+    const release = REQUEST.release.encode({ number: 8 });
     expect(client.request(release)).toBe(csErrorCode("CS_ERR_NOT_EXIST"));
-    const others = encode({ id: REQUEST.release, client: client.id, number: 7 });
+    const others = REQUEST.release.encode({ number: 7 });
     const other = cluster.node(1).connect();
     expect(other.request(others)).toBe(csErrorCode("CS_ERR_NOT_EXIST"));
   });
@@ -331,18 +337,15 @@ describe("bad input", () => {
   it("refuses one lock too many", () => {
     const client = cluster.node(1).connect();
     const many = Array.from({ length: 16_384 }, (_, number) => number);
-    for (const number of many) client.request(encode({ id: REQUEST.acquire, number, flag: 1, name: "a" }));
+    for (const number of many) client.request(REQUEST.acquire.encode({ number, waits: true, name: "a" }));
     expect(client.acquire("a", true, 16_384).answer).toBe(csErrorCode("CS_ERR_NO_RESOURCES"));
   });
 
-  it.each([0, 15, 16, 55])("answers a request of %i bytes with an error", (length) => {
-    const bytes = encode({ name: "a" }).subarray(0, length);
+  it.each([16, 19])("answers a request that is cut to %i bytes with an error", (length) => {
     const client = cluster.node(1).connect();
-    for (const id of [0, 1, 2]) {
-      const padded = new Uint8Array(Math.max(length, 16));
-      padded.set(bytes);
-      padded[0] = id;
-      expect(client.request(padded)).toBe(csErrorCode("CS_ERR_INVALID_PARAM"));
+    for (const { id } of [REQUEST.acquire, REQUEST.release, REQUEST.renew]) {
+      const request = new Uint8Array(length).fill(id, 0, 1);
+      expect(client.request(request)).toBe(csErrorCode("CS_ERR_INVALID_PARAM"));
     }
   });
 
@@ -351,14 +354,22 @@ describe("bad input", () => {
     const client = cluster.node(2).connect();
     const held = client.acquire("a");
     cluster.settle();
-    for (const fn of Object.values(MESSAGE)) node.receive(2, fn, new Uint8Array(20));
-    node.receive(2, MESSAGE.acquire, encode({ client: client.id, number: 0, flag: 1, name: "again" }));
-    node.receive(2, MESSAGE.acquire, encode({ number: 9, flag: 1 }));
-    node.receive(2, MESSAGE.release, encode({ number: 99 }));
-    node.receive(3, MESSAGE.claim, encode({ number: 1, name: "a", token: 1n, ring: 1n }));
-    node.receive(3, MESSAGE.state, encode({ ring: 1n, flag: 1 }));
-    node.receive(2, MESSAGE.claim, encode({ number: 9 }));
-    node.receive(2, MESSAGE.state, encode({ flag: 1, token: 2n ** 64n - 1n }));
+    for (const { id } of Object.values(MESSAGE)) node.receive(2, id, new Uint8Array(20));
+    node.receive(
+      2,
+      MESSAGE.acquire.id,
+      MESSAGE.acquire.encode({ client: client.id, number: 0, waits: true, name: "again" }),
+    );
+    node.receive(
+      2,
+      MESSAGE.acquire.id,
+      MESSAGE.acquire.encode({ client: 0, number: 9, waits: true, name: "" }),
+    );
+    node.receive(2, MESSAGE.release.id, releaseMessage(0));
+    node.receive(3, MESSAGE.claim.id, claimMessage({ number: 1, name: "a", token: 1n, ring: 1 }));
+    node.receive(3, MESSAGE.state.id, stateMessage({ ring: 1 }));
+    node.receive(2, MESSAGE.claim.id, claimMessage({ name: "" }));
+    node.receive(2, MESSAGE.state.id, stateMessage({ highestToken: 2n ** 64n - 1n }));
     expect(node.log).toHaveLength(Object.keys(MESSAGE).length + 4);
     expect(status(1, "a")).toEqual({ held: 1, nodeId: 2, token: held.token, waiting: 0 });
   });

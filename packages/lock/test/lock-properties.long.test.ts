@@ -155,10 +155,10 @@ class Watch {
   #checkStatus(): void {
     for (const name of NAMES) {
       const held = [...this.#wanted()].filter(({ one }) => one.name === name && one.state === "held");
-      const expected = held.map(({ of, one }) => ({ flag: 1, number: of.nodeId, token: one.token }))[0];
+      const expected = held.map(({ of, one }) => ({ nodeId: of.nodeId, token: one.token }))[0];
       for (const of of this.cluster.nodes.values()) {
-        const { flag, number, token } = of.status(name);
-        expect({ flag, number, token }).toEqual(expected ?? { flag: 0, number: 0, token: 0n });
+        const { nodeId, token } = of.status(name);
+        expect({ nodeId, token }).toEqual(expected ?? { nodeId: 0, token: 0n });
       }
     }
   }

@@ -1,8 +1,8 @@
 import { csErrorCode } from "@corosync/service/internal";
 import { TestClient } from "@corosync/service/testing";
 import { beforeEach, describe, expect, it } from "vitest";
-import { decode, EVENT, encode, type LockMessage, MESSAGE, REQUEST } from "../src/protocol.ts";
-import { LEASE_MS, LockCluster, type LockNode } from "./lock-cluster.ts";
+import { EVENT, type Format, MESSAGE, REQUEST } from "../src/protocol.ts";
+import { LEASE_MS, LockCluster, type LockNode, stateMessage } from "./lock-cluster.ts";
 
 const [OK, UNKNOWN] = [1, csErrorCode("CS_ERR_NOT_EXIST")];
 const NAMES = Object.keys(EVENT);
@@ -12,22 +12,26 @@ let node: LockNode;
 /** A program on node 1 that does only what the test says. It has been told to renew for its request 1. */
 let client: TestClient;
 
-const ask = (id: number, fields: Partial<LockMessage>) => client.request(encode({ ...fields, id }));
-const events = () => client.takeEvents().map((event) => NAMES[decode(event).id]);
-const isFree = (name: string) => node.status(name).ticket + node.status(name).token === 0n;
+const ask = <T>(format: Format<T>, request: T) => client.request(format.encode(request));
+const events = () => client.takeEvents().map((event) => NAMES[event[0]!]);
+const isFree = (name: string) => node.status(name).waiting === 0 && node.status(name).token === 0n;
 
 function acquire(number: number, name: string): void {
-  ask(REQUEST.acquire, { number, name, flag: 1 });
+  ask(REQUEST.acquire, { number, name, waits: true });
   cluster.settle();
 }
 
-function renew(ticket: bigint): void {
-  expect(ask(REQUEST.renew, { ticket })).toBe(OK);
+function renew(askedAtMs: number): void {
+  expect(ask(REQUEST.renew, { askedAtMs })).toBe(OK);
   cluster.settle();
 }
 
-function confirm(nodeId: number, ticket: bigint): void {
-  node.receive(nodeId, MESSAGE.confirm, encode({ number: 1, client: client.id, ticket, durationMs: 900 }));
+function confirm(nodeId: number, askedAtMs: number): void {
+  node.receive(
+    nodeId,
+    MESSAGE.confirm.id,
+    MESSAGE.confirm.encode({ nodeId: 1, client: client.id, askedAtMs, durationMs: 900 }),
+  );
 }
 
 beforeEach(() => {
@@ -42,25 +46,25 @@ beforeEach(() => {
 
 describe("the engine's session of a program", () => {
   it("counts a renewal when each member has confirmed that very one", () => {
-    ask(REQUEST.renew, { ticket: 7n });
-    for (const [nodeId, ticket] of [[1, 7n] as const, [1, 7n] as const, [2, 6n] as const, [3, 7n] as const])
-      confirm(nodeId, ticket);
+    ask(REQUEST.renew, { askedAtMs: 7 });
+    for (const [nodeId, askedAtMs] of [[1, 7] as const, [1, 7] as const, [2, 6] as const, [3, 7] as const])
+      confirm(nodeId, askedAtMs);
     expect(events()).toEqual([]);
-    for (let times = 0; times < 2; times++) confirm(2, 7n);
+    for (let times = 0; times < 2; times++) confirm(2, 7);
     expect(events()).toEqual(["renewed", "granted"]);
   });
 
   it("asks for one renewal at a time, and refuses one that it has not asked for", () => {
     acquire(2, "b");
-    ask(REQUEST.renew, { ticket: 7n });
-    expect([events(), ask(REQUEST.renew, { ticket: 8n })]).toEqual([[], UNKNOWN]);
+    ask(REQUEST.renew, { askedAtMs: 7 });
+    expect([events(), ask(REQUEST.renew, { askedAtMs: 8 })]).toEqual([[], UNKNOWN]);
   });
 
   it("begins a lock that was granted during a renewal with the next one, at once", () => {
-    ask(REQUEST.acquire, { number: 2, name: "b", flag: 1 });
-    renew(7n);
+    ask(REQUEST.acquire, { number: 2, name: "b", waits: true });
+    renew(7);
     expect(events()).toEqual(["renewed", "granted", "due"]);
-    renew(8n);
+    renew(8);
     node.pass(LEASE_MS / 5 - 1);
     expect(events()).toEqual(["renewed", "granted"]);
     node.pass(1);
@@ -69,22 +73,22 @@ describe("the engine's session of a program", () => {
 
   it("does not begin a lock that is released or lost during the renewal", () => {
     acquire(2, "b");
-    ask(REQUEST.renew, { ticket: 7n });
+    ask(REQUEST.renew, { askedAtMs: 7 });
     expect([1, 1].map((number) => ask(REQUEST.release, { number }))).toEqual([OK, UNKNOWN]);
-    node.receive(2, MESSAGE.state, encode({ ring: BigInt(node.ring!.id.sequence) }));
-    for (const nodeId of [1, 2]) confirm(nodeId, 7n);
+    node.receive(2, MESSAGE.state.id, stateMessage({ ring: node.ring!.id.sequence, isQuorate: false }));
+    for (const nodeId of [1, 2]) confirm(nodeId, 7);
     expect(events()).toEqual(["lost", "renewed"]);
   });
 
   it("asks again in a new ring, and sends no renewal for it before it is synchronized", () => {
     cluster.form([1, 2]);
-    renew(7n);
+    renew(7);
     expect(events()).toEqual(["due"]);
-    expect(node.ring!.log.filter(({ message }) => message.fn === MESSAGE.renew)).toEqual([]);
+    expect(node.ring!.log.filter(({ message }) => message.fn === MESSAGE.renew.id)).toEqual([]);
   });
 
   it("does not blame the program for a ring that stands still", () => {
-    ask(REQUEST.renew, { ticket: 7n });
+    ask(REQUEST.renew, { askedAtMs: 7 });
     node.pass(2 * LEASE_MS);
     expect(events()).toEqual([]);
   });
@@ -105,7 +109,7 @@ describe("the engine's session of a program", () => {
   });
 
   it("does not take them before the end of the lease", () => {
-    renew(7n);
+    renew(7);
     acquire(2, "b");
     node.pass(LEASE_MS - 1);
     expect(events()).toEqual(["renewed", "granted", "due"]);
@@ -114,9 +118,9 @@ describe("the engine's session of a program", () => {
   });
 
   it("asks for no renewal while the program only waits", () => {
-    renew(7n);
+    renew(7);
     const waiter = new TestClient(node.engine);
-    waiter.request(encode({ id: REQUEST.acquire, number: 1, name: "a", flag: 1 }));
+    waiter.request(REQUEST.acquire.encode({ number: 1, name: "a", waits: true }));
     cluster.settle();
     cluster.form([1, 2]);
     cluster.settle();
@@ -132,7 +136,7 @@ describe("the engine's session of a program", () => {
     client.open = isOpen;
     node.engine.connectionClosed!(client);
     cluster.settle();
-    expect(node.status("a")).toMatchObject({ ticket: 0n, token: isOpen ? token : 0n });
+    expect(node.status("a")).toMatchObject({ waiting: 0, token: isOpen ? token : 0n });
     expect(node.timers).toEqual([]);
   });
 });

@@ -201,16 +201,16 @@ function votequorumProtocol(): ServiceProtocol {
 }
 
 function lockServiceProtocol(): ServiceProtocol {
-  const { decode, EVENT, MESSAGE, REQUEST } = lockProtocol;
+  const { EVENT, MESSAGE, REQUEST, STATUS_ANSWER } = lockProtocol;
   return {
     responses: [
-      bare(REQUEST.acquire),
-      bare(REQUEST.release),
-      { id: REQUEST.status, maxBytes: 64, read: decode },
-      bare(REQUEST.renew),
+      bare(REQUEST.acquire.id),
+      bare(REQUEST.release.id),
+      { id: STATUS_ANSWER.id, maxBytes: 40, read: STATUS_ANSWER.decode },
+      bare(REQUEST.renew.id),
     ],
-    messages: Object.values(MESSAGE).map(() => decode),
-    readEvent: eventReader(Object.fromEntries(Object.values(EVENT).map((id) => [id, decode]))),
+    messages: Object.values(MESSAGE).map(({ decode }) => decode),
+    readEvent: eventReader(Object.fromEntries(Object.values(EVENT).map(({ id, decode }) => [id, decode]))),
   };
 }
 

@@ -73,12 +73,6 @@ function quorum(node: ServiceNode): ServiceEngine {
   return engine;
 }
 
-function lockRequest(id: number, fields: Parameters<typeof lockProtocol.encode>[0]): Uint8Array {
-  const request = lockProtocol.encode(fields);
-  request[0] = id;
-  return request;
-}
-
 /** Makes a message from node 2, with the id that the service host would write. */
 function ringMessage(service: number, fn: number, bytes: Uint8Array): RingMessage {
   bytes[0] = fn;
@@ -102,6 +96,12 @@ function leakedGroups({ groups, processes, departures }: CpgSizes): number {
 }
 
 const { REQUEST, MESSAGE } = lockProtocol;
+/** The fields of all the lock service's ring messages. */
+const LOCK_FIELDS = {
+  ...{ nodeId: 1, client: 0, number: 1, waits: true, name: "a", position: 1n, token: 1n, askedAtMs: 1 },
+  ...{ ring: 8, lastGrantingRing: 4, highestToken: 1n, isQuorate: true, isIntact: false },
+  ...{ durationMs: 0, leftMs: 0, leaseLeftMs: 0, leaseMs: 0, knownForMs: 0 },
+};
 const votes = recordedRingMessages("votequorum", "exec-ring", "votequorum");
 
 const VOTE_KEYS: ServiceFixture["keys"] = [
@@ -182,21 +182,15 @@ export const SERVICES: readonly ServiceFixture[] = [
     ],
     requests: [
       [
-        lockRequest(REQUEST.acquire, { number: 1, flag: 1, name: "a" }),
-        lockRequest(REQUEST.acquire, { number: 2, flag: 1, name: "a" }),
-        lockRequest(REQUEST.acquire, { number: 3, name: "a" }),
-        lockRequest(REQUEST.status, { name: "a" }),
-        lockRequest(REQUEST.renew, { number: 1, flag: 1, ticket: 1n }),
-        lockRequest(REQUEST.release, { number: 1 }),
+        REQUEST.acquire.encode({ number: 1, waits: true, name: "a" }),
+        REQUEST.acquire.encode({ number: 2, waits: true, name: "a" }),
+        REQUEST.acquire.encode({ number: 3, waits: false, name: "a" }),
+        REQUEST.status.encode({ name: "a" }),
+        REQUEST.renew.encode({ askedAtMs: 1 }),
+        REQUEST.release.encode({ number: 1 }),
       ],
     ],
-    ringMessages: Object.values(MESSAGE).map((fn) =>
-      ringMessage(
-        16,
-        fn,
-        lockProtocol.encode({ number: 1, flag: 1, name: "a", ring: 8n, ticket: 1n, token: 1n }),
-      ),
-    ),
+    ringMessages: Object.values(MESSAGE).map(({ id, encode }) => ringMessage(16, id, encode(LOCK_FIELDS))),
     keys: [],
     engines: () => [lock.createEngine(new Map())],
   },
