@@ -30,7 +30,7 @@ const SECTIONS = [
       {
         text: "Packages",
         entries: [
-          ...["embedded", "adapters", "replica", "lock", "client"].map(
+          ...["totem", "cpg", "client", "sam", "executive", "config", "crypto", "ipc"].map(
             (name) => `packages/${name}/README.md`,
           ),
           /^(packages|apps|tools)\/.*README\.md$/,

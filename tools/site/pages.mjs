@@ -4,6 +4,8 @@ import { cpSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from
 import { basename, dirname, extname, join, relative } from "node:path";
 
 const CODE_OR_LOCAL_LINK = /```[\s\S]*?```|`[^`\n]*`|\]\((?![a-z]+:|#)([^)#\s]+)(#[^)\s]*)?\)/g;
+/** The generator takes no HTML, and would show a comment as text. */
+const COMMENT = /^<!--.*?-->$/gms;
 const IMAGE = /\.(png|svg)$/;
 export const MANUAL_PAGE = /\/man\/[^/]+\.[1-9]\.md$/;
 
@@ -48,7 +50,7 @@ export function stagePages(root, documents, folder) {
   rmSync(folder, { recursive: true, force: true });
   const manuals = documents.filter((path) => MANUAL_PAGE.test(path));
   for (const document of documents) {
-    const source = readFileSync(join(root, document), "utf8");
+    const source = readFileSync(join(root, document), "utf8").replace(COMMENT, "");
     const linked = manuals.includes(document) ? linkManuals(source, document, manuals) : source;
     const text = linked.replace(CODE_OR_LOCAL_LINK, (all, target, anchor = "") => {
       if (target === undefined) return all;

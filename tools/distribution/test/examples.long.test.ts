@@ -1,4 +1,4 @@
-/** Every example of every document, in a project outside the repository that has the packages as they are published. */
+/** Every example of every document, and two of `examples/`, in a project outside the repository that has the packages as they are published. */
 import { execFileSync, spawnSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -27,6 +27,9 @@ const documents = filesOfRepository("*.md")
     }
   })
   .filter(({ examples }) => examples.length > 0);
+
+const RING = "examples/ring/ring.mjs";
+const WORKER = "examples/supervised-group/worker.mjs";
 
 let folder: string;
 let project: string;
@@ -105,6 +108,7 @@ beforeAll(async () => {
       if (program !== null) write(join("src", path, `run-${file}`), onFreePorts(program));
     }
   }
+  for (const path of [RING, WORKER]) write(join("src", path), readFileSync(join(root, path), "utf8"));
   diagnostics = compile();
   const command = join(root, "apps/corosync", readManifest(join(root, "apps/corosync")).bin!["corosync"]!);
   daemon = await startDaemon(command, folder, Number(daemonPort), process.env);
@@ -115,8 +119,15 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-it("has no compiler errors outside the examples", () => {
-  expect(diagnostics.filter((message) => !message.startsWith("src/"))).toEqual([]);
+/** Starts a compiled example beside the daemon. */
+function start(path: string, args: string[] = [], variables = {}): LabProcess {
+  const file = join(project, "out", path);
+  const env = { PATH: process.env["PATH"], COROSYNC_SOCKET_DIR: folder, ...variables };
+  return new LabProcess([process.execPath, file, ...args], { cwd: dirname(file), env, title: path });
+}
+
+it("has no compiler errors outside the documents", () => {
+  expect(diagnostics.filter((message) => !/^src\/\S+\.md\//.test(message))).toEqual([]);
 });
 
 describe.for(documents.map(({ path, examples }) => [path, examples] as const))("%s", ([path, examples]) => {
@@ -127,9 +138,7 @@ describe.for(documents.map(({ path, examples }) => [path, examples] as const))("
   it.for(examples.filter(({ program }) => program !== null))(
     "has a program at line $line that prints what it says, and ends",
     async ({ file, program }) => {
-      const env = { PATH: process.env["PATH"], COROSYNC_SOCKET_DIR: folder };
-      const command = [process.execPath, `run-${file.replace(/ts$/, "js")}`];
-      await using run = new LabProcess(command, { cwd: join(project, "out", path), env });
+      await using run = start(join(path, `run-${file.replace(/ts$/, "js")}`));
       expect(await run.waitForExit("its start"), run.errors.text + run.log.text).toEqual({
         code: 0,
         signal: null,
@@ -141,4 +150,37 @@ describe.for(documents.map(({ path, examples }) => [path, examples] as const))("
       }
     },
   );
+});
+
+it(`${RING} delivers lines in one order, and reports a crash`, async () => {
+  const [PORT] = await freePorts(1);
+  await using one = start(RING, ["1"], { PORT });
+  await using two = start(RING, ["2"], { PORT });
+  const onBoth = (text: string) => Promise.all([one, two].map(({ log }) => log.waitForText(text)));
+  await onBoth("members: 1, 2");
+  one.write("a");
+  two.write("b");
+  await onBoth("node 1: a");
+  await onBoth("node 2: b");
+  expect(one.log.lines.slice(-2)).toEqual(two.log.lines.slice(-2));
+
+  const from = one.log.lines.length;
+  await two.kill();
+  await one.waitForLog(/^members: 1$/, { from });
+  one.endInput();
+  expect(await one.waitForExit("the end of its input")).toEqual({ code: 0, signal: null });
+});
+
+it(`${WORKER} gets a new leader when the leader hangs, and replaces it`, async () => {
+  await using one = start(WORKER);
+  await one.waitForLog(/leads a group of 1/);
+  await using two = start(WORKER);
+  const leader = (await two.waitForLog(/leads a group of 2/)).split(" ")[1]!;
+  const [hung, other] = one.log.text.includes(`has pid ${leader}\n`) ? [one, two] : [two, one];
+
+  const from = other.log.lines.length;
+  process.kill(Number(leader), "SIGUSR2");
+  await hung.waitForLog(/^instance 2 /);
+  expect(await other.waitForLog(/leads a group of 1/, { from })).not.toContain(`pid ${leader} `);
+  await other.waitForLog(/leads a group of 2/, { from });
 });

@@ -1,24 +1,28 @@
 import { connectStream, serviceAddress } from "@corosync/ipc";
 import { soleConnection } from "@corosync/service";
 import { CpgGroup } from "./cpg-group.ts";
-import type { CpgGroupOptions } from "./group-options.ts";
+import type { JoinOptions } from "./group-options.ts";
 import type { GroupName } from "./queries.ts";
 
 /**
  * Joins a group as this process, on a connection of its own to the local daemon. Unlike `connect()` of
  * `@corosync/client`, it does not reconnect.
  *
- * @param options `socketDirectory` is the daemon's `system.ipc_socket_dir`; default: `COROSYNC_SOCKET_DIR`, if set
+ * @param options `pid` defaults to that of this process. `socketDirectory` is the daemon's `system.ipc_socket_dir`;
+ *   default: `COROSYNC_SOCKET_DIR`, if set
  * @throws CsError CS_ERR_LIBRARY when no daemon listens, or an error of `CpgGroup.join`
  */
 export async function joinGroup(
   name: GroupName,
-  options: CpgGroupOptions & { readonly socketDirectory?: string } = {},
+  options: Partial<JoinOptions> & { readonly socketDirectory?: string } = {},
 ): Promise<CpgGroup> {
   const directory = options.socketDirectory ?? (process.env["COROSYNC_SOCKET_DIR"] || undefined);
   const connection = await connectStream({ address: serviceAddress("cpg", directory) });
   try {
-    return await CpgGroup.join(soleConnection(connection), name, { ...options, pid: process.pid });
+    return await CpgGroup.join(soleConnection(connection), name, {
+      ...options,
+      pid: options.pid ?? process.pid,
+    });
   } catch (error) {
     await connection.close();
     throw error;
