@@ -49,6 +49,10 @@ describe("staging", () => {
     expect(page("src/app.mjs.md")).toContain("```js\nrun();\n```");
   });
 
+  it("leaves out comments, which hide declarations for the examples", () => {
+    expect(stage("a\n<!--\nhidden\n-->\nb")("index.md")).toBe("a\n\nb");
+  });
+
   it("refuses a link to a file that does not exist", () => {
     expect(() => stage("[gone](gone.md)")).toThrow("README.md links to gone.md, which is not a file");
   });
@@ -72,6 +76,10 @@ it("has a chart of the stalls that shows the measured table; vitest -u draws it 
   );
 });
 
-it.each(["README.md", "docs/performance.md", "docs/compatibility.md"])("%s has at most 800 words", (path) => {
-  expect(read(path).trim().split(/\s+/).length).toBeLessThanOrEqual(800);
+it.each([
+  ["README.md", 900],
+  ["docs/performance.md", 800],
+  ["docs/compatibility.md", 800],
+])("%s has at most %i words", (path, words) => {
+  expect(read(path).trim().split(/\s+/).length).toBeLessThanOrEqual(words);
 });

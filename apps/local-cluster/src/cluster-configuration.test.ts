@@ -29,10 +29,14 @@ describe("corosyncConf", () => {
       "127.0.0.3",
     ]);
     expect([...text.matchAll(/ name: (.*)/g)].map((match) => match[1])).toEqual([
-      "node1.invalid",
+      "node1",
       "box",
-      "node3.invalid",
+      "node3",
     ]);
+  });
+
+  it("gives no other node the name of a machine that is called node1", () => {
+    expect(corosyncConf({ ...settings, hostName: "node1" }, layout).match(/name: node1/g)).toHaveLength(1);
   });
 
   it("configures two encrypted knet links on the given ports, and the node's own folders", () => {

@@ -35,9 +35,11 @@ export function nodeAddress(node: number, link = 0): string {
  * config 3.4); several on one machine are distinguished by giving that name to a different node in each file.
  */
 export function corosyncConf(settings: ClusterSettings, layout: NodeLayout): string {
+  // No other node may have the machine's name.
+  const prefix = /^node/i.test(settings.hostName) ? "peer" : "node";
   const nodes = Array.from({ length: settings.nodeCount }, (_, index) => {
     const node = index + 1;
-    return nodeSection(node, node === layout.number ? settings.hostName : `node${node}.invalid`);
+    return nodeSection(node, node === layout.number ? settings.hostName : `${prefix}${node}`);
   });
   return `totem {
   version: 2

@@ -98,12 +98,14 @@ describe("the site in Chromium", { timeout: 120_000 }, () => {
     await page.locator('#tsd-search-results a[href$=".openCluster.html"]').click();
     await heading(page, "Function openCluster");
     await page.getByRole("link", { name: "Documentation", exact: true }).click();
-    await heading(page, "For administrators");
+    await heading(page, "Deploy the daemon");
   });
 
-  it("shows the chart of the stalls", async () => {
-    const page = await open("docs/performance.html");
-    expect(await page.evaluate("document.querySelector('main img').naturalWidth")).toBeGreaterThan(0);
+  it.each(["", "docs/performance.html"])("shows the pictures of /%s", async (path) => {
+    const page = await open(path);
+    const widths = await page.evaluate("[...document.querySelectorAll('main img')].map((img) => img.naturalWidth)");
+    expect(widths).not.toEqual([]);
+    expect(widths).not.toContain(0);
   });
 
   it.each(["totem", "knet", "ipc", "services-cpg-sam", "services-quorum-cmap-cfg"])(

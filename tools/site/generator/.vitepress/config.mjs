@@ -47,8 +47,9 @@ export default defineConfig({
   },
   themeConfig: {
     nav: [
-      { text: "Administrators", link: "/docs/first-cluster" },
-      { text: "Node programmers", link: "/packages/embedded/" },
+      { text: "The ring", link: "/packages/totem/" },
+      { text: "The daemon", link: "/docs/first-cluster" },
+      { text: "Services", link: "/docs/writing-a-service" },
       api,
     ],
     sidebar: sections,
