@@ -162,6 +162,24 @@ describe("every policy of SAM under every failure, with our daemon", { timeout: 
     await expectStates(all, ["running", "running", null, "running"]);
   });
 
+  it("daemon restarted, with programs that connect before and after they start their health checks", async () => {
+    const client = new URL("../../../packages/client/dist/index.js", import.meta.url).href;
+    const connecting = `await (await import("${client}")).connect({ reconnect: true });`;
+    const orders = [`${connecting} await sam.start();`, `await sam.start(); ${connecting}`];
+    const all = orders.map((order, index) => {
+      const file = join(folder, `connects-${index}.mjs`);
+      writeFileSync(file, PROGRAM.replace("await sam.start();", order));
+      return new SupervisedProgram([file, "restart", "1", "0", `${INTERVAL_MS}`], node.socketDirectory);
+    });
+    programs.push(...all);
+    await allRun(all);
+    await node.stop("SIGKILL");
+    await Promise.all([all[0]!.errors.waitForText("CS_ERR_LIBRARY"), all[1]!.waitForLog(/^2 up/)]);
+    await node.start();
+    const fates = () => all.map(({ fate }) => fate);
+    await expect.poll(fates, { timeout: SETTLED_MS, interval: 50 }).toEqual(["next", "next"]);
+  });
+
   it("no quorum from the start: a start waits with the quorum policies, and only with them", async () => {
     await other.stop();
     const all = beginAll("quorum regained");

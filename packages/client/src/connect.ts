@@ -2,9 +2,9 @@ import { CfgClient } from "@corosync/cfg";
 import { connectStream, serviceAddress } from "@corosync/ipc";
 import { Quorum } from "@corosync/quorum";
 import { CsError, type ListenOptions, type ServiceClient } from "@corosync/service";
-import type { EventOf, EventType } from "@corosync/service/internal";
+import { type EventOf, type EventType, pause } from "@corosync/service/internal";
 import { Votequorum } from "@corosync/votequorum";
-import type { ReconnectOptions } from "./back-off.ts";
+import { BackOff, type ReconnectOptions } from "./back-off.ts";
 import { Cmap, Pload } from "./cmap.ts";
 import { type ClusterEvent, Connections, type OpenConnection } from "./connections.ts";
 import { Cpg } from "./cpg.ts";
@@ -22,11 +22,12 @@ export interface ConnectOptions {
    * the names that Corosync usually listens on.
    */
   readonly socketDirectory?: string;
-  /** Whether `connect` waits while the executive runs but has no ring yet. Default true. */
+  /** Whether `connect` waits for an executive that has no ring yet or, with `reconnect`, does not run. Default true. */
   readonly waitUntilReady?: boolean;
   /**
    * Whether to reconnect when the executive is lost. Groups are then rejoined and tracking resumes automatically. The
-   * default is false, in which case groups and subscriptions end with CS_ERR_LIBRARY.
+   * default is false, in which case groups and subscriptions end with CS_ERR_LIBRARY. If no executive runs at
+   * the start, `connect` emits a process warning and waits for one, until `signal` aborts.
    */
   readonly reconnect?: boolean | ReconnectOptions;
   /** Opens the connections in another way, for example to an executive in the same process. */
@@ -99,19 +100,22 @@ export interface Cluster extends AsyncDisposable {
 
 /**
  * Connects to the executive of this node, which is the daemon unless `options` name another one.
- * @throws CsError CS_ERR_LIBRARY when none runs (CS_ERR_NOT_EXIST when its socket directory has no socket),
- *   CS_ERR_ACCESS when this user may not connect, CS_ERR_TRY_AGAIN when it is not ready and `waitUntilReady` is false;
- *   the signal's reason when it aborts
+ * @throws CsError CS_ERR_LIBRARY when none runs and `reconnect` is off (CS_ERR_NOT_EXIST when its socket directory has
+ *   no socket), CS_ERR_ACCESS when this user may not connect, CS_ERR_TRY_AGAIN when it is not ready and `waitUntilReady`
+ *   is false; the signal's reason when it aborts
  */
 export async function connect(options: ConnectOptions = {}): Promise<Cluster> {
   const { reconnect = false, socketDirectory = process.env["COROSYNC_SOCKET_DIR"] || undefined } = options;
+  const { waitUntilReady = true, signal } = options;
   const connections = new Connections({
     open: options.open ?? streams(socketDirectory),
-    waitUntilReady: options.waitUntilReady ?? true,
+    waitUntilReady,
     reconnect: reconnect === false ? null : reconnect === true ? {} : reconnect,
   });
+  const find = () => findExecutive(connections, options.services ?? SERVICES, signal);
   try {
-    await findExecutive(connections, options.services ?? SERVICES, options.signal);
+    if (connections.reconnect === null || !waitUntilReady) await find();
+    else await waitForExecutive(find, new BackOff(connections.reconnect), signal);
   } catch (error) {
     await connections.close();
     throw error;
@@ -172,12 +176,35 @@ async function findExecutive(
     } catch (error) {
       signal?.throwIfAborted();
       if (index === 0) first = error;
-      const absent =
-        error instanceof CsError && (error.code === "CS_ERR_LIBRARY" || error.code === "CS_ERR_NOT_EXIST");
-      if (!absent) throw error;
+      if (!isAbsent(error)) throw error;
     }
   }
   throw first;
+}
+
+/** A program that survives a restart of the executive must also survive being started during one. */
+async function waitForExecutive(
+  find: () => Promise<void>,
+  backOff: BackOff,
+  signal = new AbortController().signal,
+): Promise<void> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await find();
+    } catch (error) {
+      if (!isAbsent(error) || signal.aborted) throw error;
+      if (attempt === 1)
+        process.emitWarning(
+          `Waiting for Corosync, because reconnect is set: ${error.message}`,
+          "ClusterWarning",
+        );
+    }
+    await pause(backOff.next(), signal);
+  }
+}
+
+function isAbsent(error: unknown): error is CsError {
+  return error instanceof CsError && (error.code === "CS_ERR_LIBRARY" || error.code === "CS_ERR_NOT_EXIST");
 }
 
 function streams(directory: string | undefined): OpenConnection {

@@ -9,7 +9,11 @@ const RECONNECT = { initialMs: 50, maxMs: 2_000 };
  * @param options as for `connect` of `@corosync/client`
  */
 export function daemonCluster(options: ConnectOptions = {}): SamCluster {
-  const open = (service: string) => connect({ ...options, reconnect: RECONNECT, services: [service] });
+  const open = async (service: string) => {
+    // As in libsam, the call fails if no daemon runs. With `reconnect` it would wait for one.
+    await (await connect({ ...options, services: [service] })).close();
+    return await connect({ ...options, reconnect: RECONNECT, services: [service] });
+  };
   return {
     async watchQuorum(changed) {
       const cluster = await open("quorum");
