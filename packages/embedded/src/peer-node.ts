@@ -58,7 +58,9 @@ export async function startPeerNode(options: PeerNodeOptions, host: PeerNodeHost
   const { self, peers, secret, stateDirectory, settings } = options;
   const problems = new Problems(host.warn);
   const address = await ownAddress(self, peers, problems);
-  await waitForPort(address, self.port, options.waitForPortMs, host.warn);
+  const refuse = (error: Error) => Promise.reject(bindError(self, address, error));
+  // This comes first, because the store marks a new directory as belonging to this address and port.
+  await waitForPort(address, self.port, options.waitForPortMs, host.warn).catch(refuse);
   const fail = (error: Error): void =>
     void setImmediate(() => starting.then(({ stop }) => stop(error), ignore));
   // The store is read before the ring starts, which would otherwise wait for it.
@@ -90,7 +92,7 @@ export async function startPeerNode(options: PeerNodeOptions, host: PeerNodeHost
     onRefused: (from, reason) => discovery.refused(from, reason),
   });
   const transport: OpenTransport = async (input) => {
-    const opened = await open(input).catch((error) => Promise.reject(bindError(self, address, error)));
+    const opened = await open(input).catch(refuse);
     const unwatch = watchOwnAddress(self, address, fail);
     const close = opened.close.bind(opened);
     // The ring has stopped by then. A successor that waits for the port must find the directory free.

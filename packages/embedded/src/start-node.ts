@@ -19,9 +19,8 @@ import {
   openTotem,
   type TotemConfig,
   type TotemSettings,
-  totemConfig,
 } from "@corosync/totem";
-import { subsystemLogs, USUAL_FAILURE_TIMEOUT_MS } from "@corosync/totem/internal";
+import { ringConfig, subsystemLogs, USUAL_FAILURE_TIMEOUT_MS } from "@corosync/totem/internal";
 import { socketListener } from "./socket-directory.ts";
 
 /** The options of a node that runs inside a program. */
@@ -107,7 +106,7 @@ const STOP_REASONS = {
 
 /**
  * Runs a node in this thread. Where a daemon would exit, the node stops and a process warning is emitted.
- * @throws RangeError for an invalid member list; RingIdFileError; the transport's error when it cannot be opened
+ * @throws RangeError for an invalid member list or setting; RingIdFileError; the transport's error when it cannot be opened
  */
 export async function startNode(
   options: NodeOptions,
@@ -121,7 +120,7 @@ export async function startNode(
   const { nodeId, members, transport, settings = {}, services = [] } = options;
   // A program that sets a token timeout has chosen how long a node may be silent.
   const failureTimeoutMs = settings.tokenTimeoutMs === undefined ? USUAL_FAILURE_TIMEOUT_MS : 0;
-  const totem = totemConfig(members.length, { failureTimeoutMs, trustPortUnreachable: true, ...settings });
+  const totem = ringConfig(members.length, { failureTimeoutMs, trustPortUnreachable: true, ...settings });
   const map = configurationMap(options, {
     ...settings,
     failureTimeoutMs: totem.failureTimeoutMs,

@@ -8,7 +8,7 @@ import { connectNode, type EmbeddedCluster } from "./embedded-cluster.ts";
 import { startNode } from "./start-node.ts";
 
 /** Short timeouts are safe here: the nodes share one thread, so whatever delays one of them delays all. */
-const SETTINGS = { failureTimeoutMs: 200, joinMs: 10, mergeMs: 20 } satisfies TotemSettings;
+const SETTINGS = { failureTimeoutMs: 200, joinMs: 30, mergeMs: 30 } satisfies TotemSettings;
 const NODES_MAX = 32;
 const POLL_MS = 2;
 

@@ -8,7 +8,7 @@ it("waits until the port is free, but no longer than the limit", async () => {
   await once(holder, "listening");
   const wait = (waitMs: number) => waitForPort("127.0.0.1", holder.address().port, waitMs, () => undefined);
   const long = wait(60_000).then(() => "long");
-  expect(await Promise.race([long, wait(60).then(() => "short")])).toBe("short");
+  expect(await Promise.race([long, wait(60).catch(({ code }) => code)])).toBe("EADDRINUSE");
   holder.close();
   await long;
 });

@@ -21,8 +21,9 @@ export function portWaitMs(option: number | undefined): number {
 }
 
 /**
- * Waits until a UDP port is free, or the time is over. A reload starts the new worker of an instance before it stops the
- * old one. The port is the last thing that a node releases, so its directories are free by then too.
+ * Waits until a UDP port is free. A reload starts the new worker of an instance before it stops the old one. The port is
+ * the last thing that a node releases, so its directories are free by then too.
+ * @throws the system's error when the time is over, or the port cannot be bound for another reason
  */
 export async function waitForPort(
   address: string,
@@ -30,24 +31,30 @@ export async function waitForPort(
   waitMs: number,
   warn: (text: string) => void,
 ): Promise<void> {
-  if (waitMs === 0) return;
   const text = `self: waiting for another process to release UDP port ${port} of ${address}. Unless that one is being replaced, give each worker a port and a stateDirectory of its own.`;
   const warning = setTimeout(warn, WARNING_MS, text);
   const endMs = performance.now() + waitMs;
-  while ((await isInUse(address, port)) && performance.now() < endMs) await delay(RETRY_MS);
-  clearTimeout(warning);
+  try {
+    for (;;) {
+      const error = await bindError(address, port);
+      if (error === null) return;
+      if (error.code !== "EADDRINUSE" || performance.now() >= endMs) throw error;
+      await delay(RETRY_MS);
+    }
+  } finally {
+    clearTimeout(warning);
+  }
 }
 
-/** Other errors are left to the transport, which meets and reports them next. */
-async function isInUse(address: string, port: number): Promise<boolean> {
+async function bindError(address: string, port: number): Promise<NodeJS.ErrnoException | null> {
   const socket = createSocket(isIPv6(address) ? "udp6" : "udp4");
   try {
     const listening = once(socket, "listening");
     socket.bind({ address, port, exclusive: true });
     await listening;
-    return false;
+    return null;
   } catch (error) {
-    return (error as NodeJS.ErrnoException).code === "EADDRINUSE";
+    return error as NodeJS.ErrnoException;
   } finally {
     await new Promise<void>((resolve) => socket.close(resolve));
   }

@@ -137,7 +137,14 @@ class RunningExecutive implements Executive {
       configurationChanged: (change) => this.#configurationChanged(change),
     });
     this.#router = new MessageRouter(totem, this.#rareLog, this.map, services);
-    for (const engine of options.services) this.#start(engine);
+    try {
+      for (const engine of options.services) this.#start(engine);
+    } catch (error) {
+      // The caller gets no executive that it could close.
+      for (const engine of this.#engines) engine.stop?.();
+      for (const timers of this.#timers.values()) timers.cancelAll();
+      throw error;
+    }
     this.#engines.sort((a, b) => a.id - b.id);
     const callbacks = new Map<number, SyncCallbacks>();
     for (const { id, sync } of this.#engines) if (sync !== null) callbacks.set(id, sync);

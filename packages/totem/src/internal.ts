@@ -1,5 +1,6 @@
 // For the other packages of this project. Any release may change these.
 export type { ConfigurationChange, ProcessGroups, TotemGroup } from "@corosync/virtual-synchrony";
+export { ringConfig } from "./create-ring/ring-settings.ts";
 export { SYSTEM_LOOP } from "./driver.ts";
 export type { GroupCounters } from "./group/totem-groups.ts";
 export { subsystemLogs } from "./logger.ts";

@@ -75,7 +75,10 @@ class SharedSession implements SessionHandler {
     this.#isEnded = true;
     this.#forget();
     const closed = new CsError("CS_ERR_BAD_HANDLE", "the connection was closed");
-    const failed = cause instanceof CsError ? cause : new CsError("CS_ERR_LIBRARY", "connect", { cause });
+    const failed =
+      cause instanceof CsError
+        ? cause
+        : new CsError("CS_ERR_LIBRARY", "connect", { cause, advice: `${cause?.message}.` });
     const error = cause === null ? closed : failed;
     this.#reject(error);
     this.#options.lost?.(error);

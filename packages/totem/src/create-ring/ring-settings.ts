@@ -49,7 +49,8 @@ export function ringConfig(memberCount: number, settings: TotemSettings): TotemC
     if (!known) throw new RangeError(`settings: unknown setting "${name}"`);
   }
   const config = totemConfig(memberCount, settings);
-  checkLimits(config);
+  // The token timeout that was given may have been raised to the failure timeout.
+  checkLimits({ ...config, ...settings });
   for (const name of Object.keys(SWITCHES)) {
     const value = config[name as Switch];
     if (typeof value !== "boolean")

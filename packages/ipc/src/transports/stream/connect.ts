@@ -66,7 +66,10 @@ function connectError(
   const cause = Object.assign(new Error(`connect ${code} ${address}`), { code, errno, syscall: "connect" });
   const notListening = code === "ECONNREFUSED" || code === "ENOENT";
   const advice = `Nothing is listening on ${address}. Start the daemon with "systemctl start corosync" or "corosync -f"; if it is running, it does not provide this service. To reach the cluster of "npm start", set COROSYNC_SOCKET_DIR to the directory that it printed.`;
-  return new CsError(csErrorOfErrno(code), operation, notListening ? { cause, advice } : { cause });
+  return new CsError(csErrorOfErrno(code), operation, {
+    cause,
+    advice: notListening ? advice : `Cannot connect to ${address} (${code}).`,
+  });
 }
 
 /** Chooses how messages travel: through the socket, or the ring buffers of a C daemon. */
