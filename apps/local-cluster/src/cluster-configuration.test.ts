@@ -28,11 +28,7 @@ describe("corosyncConf", () => {
       "127.0.0.2",
       "127.0.0.3",
     ]);
-    expect([...text.matchAll(/ name: (.*)/g)].map((match) => match[1])).toEqual([
-      "node1",
-      "box",
-      "node3",
-    ]);
+    expect([...text.matchAll(/ name: (.*)/g)].map((match) => match[1])).toEqual(["node1", "box", "node3"]);
   });
 
   it("gives no other node the name of a machine that is called node1", () => {

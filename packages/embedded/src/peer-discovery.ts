@@ -35,7 +35,8 @@ interface Announced {
 /**
  * Keeps the ring's member list. A ring can only hold nodes that all list each other, so instances with different lists
  * would form several. Therefore each one announces the names that it knows for as long as one of them is outside its
- * ring, and lists whatever an instance with the secret announces. Being listed gives no vote.
+ * ring, and lists whatever an instance with the secret announces. A node that is listed in this way may join
+ * the ring, but does not count towards a majority.
  */
 export class PeerDiscovery {
   readonly #announced = new Map<string, Announced>();

@@ -103,7 +103,9 @@ describe("the site in Chromium", { timeout: 120_000 }, () => {
 
   it.each(["", "docs/performance.html"])("shows the pictures of /%s", async (path) => {
     const page = await open(path);
-    const widths = await page.evaluate("[...document.querySelectorAll('main img')].map((img) => img.naturalWidth)");
+    const widths = await page.evaluate(
+      "[...document.querySelectorAll('main img')].map((img) => img.naturalWidth)",
+    );
     expect(widths).not.toEqual([]);
     expect(widths).not.toContain(0);
   });
