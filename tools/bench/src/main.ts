@@ -3,13 +3,8 @@ import { Command } from "@commander-js/extra-typings";
 import { runProgram } from "@corosync/lab";
 import { adaptersCommand } from "./commands/adapters.ts";
 import { cClientsCommand } from "./commands/c-clients.ts";
-import { changeCommand } from "./commands/change.ts";
-import { clientsCommand } from "./commands/clients.ts";
-import { cmapCommand } from "./commands/cmap.ts";
-import { embeddedCommand } from "./commands/embedded.ts";
 import { faultsCommand } from "./commands/faults.ts";
 import { joinCommand } from "./commands/join.ts";
-import { pageCommand } from "./commands/page.ts";
 import { replicaCommand } from "./commands/replica.ts";
 import { restartsCommand } from "./commands/restarts.ts";
 import { ringCommand } from "./commands/ring.ts";
@@ -21,17 +16,12 @@ const program = new Command("npm run bench --")
   .description("Benchmarks. `help <command>` lists the options of one; docs/performance.md has results.")
   .addCommand(throughputCommand, { isDefault: true })
   .addCommand(faultsCommand)
-  .addCommand(changeCommand)
   .addCommand(ringCommand)
-  .addCommand(cmapCommand)
   .addCommand(cClientsCommand)
-  .addCommand(clientsCommand)
-  .addCommand(embeddedCommand)
   .addCommand(storeCommand)
   .addCommand(startupCommand)
   .addCommand(restartsCommand)
   .addCommand(adaptersCommand)
-  .addCommand(pageCommand)
   .addCommand(replicaCommand)
   .addCommand(joinCommand);
 await runProgram(program);

@@ -19,7 +19,6 @@ export type CProgram =
   | "cpg-files"
   | "cpg-in-turn"
   | "cpg-latency"
-  | "cpg-members"
   | "cpg-stall"
   | "cpg-stress"
   | "cpg-zero-copy"

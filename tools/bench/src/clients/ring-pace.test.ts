@@ -1,6 +1,5 @@
 import { expect, it } from "vitest";
-import { sampleCells } from "../sample-table.ts";
-import { keptPace, paceSamples, paceTables } from "./ring-pace.ts";
+import { keptPace, paceSamples } from "./ring-pace.ts";
 
 it("parses the client's output and takes the median of the rounds", () => {
   const output = [
@@ -22,7 +21,4 @@ it("parses the client's output and takes the median of the rounds", () => {
     donePerSecond: 80.4,
   });
   expect(keptPace({ samples }, "groups")).toBeCloseTo(0.75);
-  const { rotations, done } = paceTables({ samples });
-  expect(sampleCells("", rotations)[1]!.slice(1)).toEqual(["3 000", "6 000", "0.50"]);
-  expect(sampleCells("", done)[2]!.slice(1)).toEqual(["800 (700..900)"]);
 });

@@ -1,18 +1,11 @@
 import { resolve } from "node:path";
 import { createLab, type Lab } from "@corosync/lab";
 import { inTurns } from "../bench-command.ts";
-import { median, type Sample } from "../sample-table.ts";
+import { median } from "../sample-table.ts";
 import { keepBusy, keepOnProcessor, usableProcessors } from "./processors.ts";
 
-/** The client loads and their titles, in the order of the table. */
-const LOADS = {
-  churn: "beside a client that joins and dies in a loop",
-  readers: "beside 20 clients of a group that gets 1,000 messages of 1 kB a second",
-  stalled: "the same, and none of the 20 ever reads",
-  groups: "beside 1,000 clients in 50 groups, a message a second each",
-} as const;
-
-export type ClientLoad = keyof typeof LOADS;
+/** The loads that clients-bench.ts makes. */
+export type ClientLoad = "churn" | "readers" | "stalled" | "groups";
 
 /** One load in one round. */
 export interface PaceSample {
@@ -82,19 +75,4 @@ export function keptPace({ samples }: Pick<RingPace, "samples">, load: ClientLoa
       .filter((sample) => sample.load === load)
       .map((sample) => sample.besidePerSecond / sample.alonePerSecond),
   );
-}
-
-/** How often the token goes round, and what the clients do meanwhile, for tables. */
-export function paceTables({ samples }: Pick<RingPace, "samples">): { rotations: Sample[]; done: Sample[] } {
-  return {
-    rotations: samples.flatMap(({ load, besidePerSecond, alonePerSecond }) => [
-      { row: LOADS[load], column: "beside them", value: besidePerSecond },
-      { row: LOADS[load], column: "alone", value: alonePerSecond },
-    ]),
-    done: samples.map(({ load, donePerSecond }) => ({
-      row: LOADS[load],
-      column: "deaths or messages a second",
-      value: donePerSecond,
-    })),
-  };
 }

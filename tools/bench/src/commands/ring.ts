@@ -20,12 +20,6 @@ export const ringCommand = benchCommand(
   .option("--token <ms>", "token timeout, the same for all", integer(100, 60_000), 1000)
   .option("--full-load-nodes <count>", "largest cluster with clients on all nodes", integer(0, 200), 8)
   .option(
-    "--members <count>",
-    "spread this many CPG members over the nodes, and measure only the synchronization after partitions and merges",
-    integer(0, 10_000),
-    0,
-  )
-  .option(
     "--contenders <names>",
     "ours-rt is ours started with SCHED_RR 99; the last one is the baseline",
     list(oneOf("ours", "ours-rt", "C")),

@@ -63,23 +63,6 @@ export class RingCluster implements AsyncDisposable {
     return Math.max(...rings.map(({ formedAtMs }) => formedAtMs));
   }
 
-  /** Waits until these nodes have synchronized their ring, and returns how long the slowest of them took. */
-  async synchronized(members: readonly number[]): Promise<number> {
-    const rings = await this.#lab.waitForRing(members, RING_LIMIT_MS);
-    return Math.max(...rings.map(({ formedAtMs, completedAtMs }) => completedAtMs - formedAtMs));
-  }
-
-  /** Starts a process on each host. Together they have `count` members, each host's in groups of their own. */
-  async joinMembers(count: number): Promise<void> {
-    const client = await clientCommand(this.#contender.kind, "cpg-members");
-    const hosts = this.#lab.hosts.length;
-    for (const [index, host] of this.#lab.hosts.entries()) {
-      const share = Math.floor(count / hosts) + (index < count % hosts ? 1 : 0);
-      const process = host.spawn([...client, "--count", String(share)], `cpg-members on host ${host.number}`);
-      await process.waitForLog(/^ready$/, { timeoutMs: RING_LIMIT_MS });
-    }
-  }
-
   /** Rings formed so far, as the watched node knows them. */
   get ringCount(): number {
     return this.node(WATCHED_HOST).ring.formedCount;

@@ -13,8 +13,6 @@ export interface RoundSettings {
   readonly seconds: number;
   /** Largest cluster with clients on all nodes. */
   readonly fullLoadNodes: number;
-  /** The total number of process group members. If it is above 0, only synchronization is measured. */
-  readonly members: number;
 }
 
 /** A round's measurements by name, in milliseconds. A value is undefined if the ring was lost throughout. */
@@ -23,8 +21,6 @@ export type RingMeasures = Readonly<Record<string, number | undefined>>;
 const SINGLE_MESSAGES = 5;
 /** How often each node is lost in each way, in each round. */
 const LOSSES = 3;
-/** The number of node losses after which V8 has compiled the synchronization code. */
-const WARM_UP_LOSSES = 10;
 /** Longer than the rotations after a message and the hold that follows. */
 const SINGLE_PAUSE_MS = 1000;
 
@@ -32,12 +28,11 @@ const SINGLE_PAUSE_MS = 1000;
 export async function measureRound(
   lab: Lab,
   contender: Contender,
-  { token, size, seconds, fullLoadNodes, members }: RoundSettings,
+  { token, size, seconds, fullLoadNodes }: RoundSettings,
 ): Promise<RingMeasures> {
   await using cluster = new RingCluster(lab, contender, token);
   const { startedMs, upMs, formedMs } = await cluster.startAll();
   await cluster.settle();
-  if (members > 0) return await synchronizations(lab, cluster, members);
 
   const ringsBefore = cluster.ringCount;
   const loadedRotation = await cluster.loaded(1, size, seconds);
@@ -67,29 +62,6 @@ export async function measureRound(
     "token rotation, one client sending": loadedRotation,
     "token rotation, clients on all nodes sending": fullRotation,
     "rings formed anew under load (a count)": lostRings,
-  };
-}
-
-/** Measures synchronization while the last node, with its group members, is cut off and comes back. */
-async function synchronizations(lab: Lab, cluster: RingCluster, members: number): Promise<RingMeasures> {
-  await cluster.joinMembers(members);
-  const partitioned: number[] = [];
-  const merged: number[] = [];
-  const all = [...cluster.others, cluster.last];
-  for (let loss = 0; loss < WARM_UP_LOSSES + LOSSES; loss++) {
-    await cluster.settle();
-    await lab.cut(cluster.others, [cluster.last]);
-    partitioned.push(await cluster.synchronized(cluster.others));
-    await cluster.synchronized([cluster.last]);
-    await cluster.settle();
-    await lab.heal();
-    merged.push(await cluster.synchronized(all));
-  }
-  return {
-    "one was cut off: the first synchronizations of a young cluster": median(partitioned.slice(0, LOSSES)),
-    "it came back: the first synchronizations of a young cluster": median(merged.slice(0, LOSSES)),
-    "one was cut off: synchronization after ten such changes": median(partitioned.slice(WARM_UP_LOSSES)),
-    "it came back: synchronization after ten such changes": median(merged.slice(WARM_UP_LOSSES)),
   };
 }
 
