@@ -44,7 +44,7 @@ spec:
             matchLabels: { app: chat }
       containers:
         - name: chat
-          image: registry.example/chat:0.1.0
+          image: registry.example/chat:1.0.0
           ports:
             - { name: http, containerPort: 8080 }
             - { name: cluster, containerPort: 5405, protocol: UDP }

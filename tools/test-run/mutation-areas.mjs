@@ -13,7 +13,8 @@ export const AREAS = {
     tests: ["packages/lock/test/{lease-table,leases,locks,session}.test.ts"],
   },
   protocol: {
-    files: ["packages/replica/src/protocol/*.ts"],
+    // The file that is left out only words messages.
+    files: ["packages/replica/src/protocol/*.ts", "!packages/replica/src/protocol/read-only-reason.ts"],
     tests: ["packages/replica/test/protocol/*.test.ts", "packages/replica/src/protocol/*.test.ts"],
   },
   storage: {

@@ -20,7 +20,9 @@ const NOTICED = ["Killed", "Timeout", "RuntimeError"];
  */
 export function judge({ files }, reasons) {
   const mutants = Object.entries(files).flatMap(([file, { source, mutants }]) =>
-    mutants.map((mutant) => ({ ...mutant, file, change: changeOf(source, mutant) })),
+    mutants
+      .filter(({ status }) => status !== "Ignored")
+      .map((mutant) => ({ ...mutant, file, change: changeOf(source, mutant) })),
   );
   const survivors = mutants.filter(({ status }) => !NOTICED.includes(status));
   const unused = Object.values(reasons).flat();

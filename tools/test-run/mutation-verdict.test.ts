@@ -14,6 +14,7 @@ it("lets each written reason excuse one surviving mutant, and names the reasons 
     mutant("Timeout", "false", [1, 5, 1, 10]),
     mutant("Survived", "a <= b", [1, 5, 1, 10]),
     mutant("Survived", "a <= b", [2, 5, 2, 10]),
+    mutant("Ignored", "false", [2, 5, 2, 10]),
     mutant("NoCoverage", "{}", [1, 12, 3, 2]),
   ];
   const reasons = { "They are never equal.": ["a < b -> a <= b", "a < b -> true"] };

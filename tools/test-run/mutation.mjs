@@ -22,9 +22,13 @@ const reasonsFile = `${TOOLS}/survivors/${name}.json`;
 const reasons = existsSync(join(root, reasonsFile)) ? readJson(join(root, reasonsFile)) : {};
 
 const mutate = isRepeat ? lastSurvivors() : [...area.files, "!**/*.test.ts"];
-const packages = [...new Set([...area.files, ...area.tests].map((path) => path.split("/", 2).join("/")))];
+const packages = [
+  ...new Set([...area.files, ...area.tests].map((path) => path.replace("!", "").split("/", 2).join("/"))),
+];
 const options = {
   mutate,
+  // Tests should not pin the wording of messages, and the compiler checks the other strings.
+  mutator: { excludedMutations: ["StringLiteral"] },
   // Only these are copied to the folder in which the mutants run.
   ignorePatterns: [
     "/*/*/**",

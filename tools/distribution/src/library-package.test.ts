@@ -16,7 +16,7 @@ const WORKSPACE = {
   "packages/inner/package.json": manifest("@corosync/inner", "./dist/index.js", { native: "^1.0.0" }),
   "packages/inner/dist/index.js": 'export { word } from "native";',
   "packages/outer/package.json": manifest("@corosync/outer", "./dist/api/index.js", {
-    "@corosync/inner": "0.1.0",
+    "@corosync/inner": "1.2.3",
   }),
   "packages/outer/dist/api/index.js": 'export { start } from "../store/start.js";',
   "packages/outer/dist/store/start.js": `import { Worker } from "node:worker_threads";
@@ -40,7 +40,7 @@ it("gives a worker a file of its own, and declares the third-party packages that
 
   const files = readdirSync(join(target, "dist"), { recursive: true, encoding: "utf8" });
   expect(files.filter((file) => file.endsWith(".js")).sort()).toEqual(["api/index.js", "store/worker.js"]);
-  expect(readManifest(target).dependencies).toEqual({ "@corosync/inner": "0.1.0", native: "^1.0.0" });
+  expect(readManifest(target).dependencies).toEqual({ "@corosync/inner": "1.2.3", native: "^1.0.0" });
   const program = 'import("./dist/api/index.js").then(({ start }) => start())';
   expect(execFileSync(process.execPath, ["-e", program], { cwd: target, encoding: "utf8" })).toBe("native\n");
 });

@@ -62,7 +62,7 @@ export const SCENARIO_LIMIT_MS = 180_000;
 
 /** Scenarios of corosync 3.1.7 (spec services-quorum-cmap-cfg 8). */
 const recorded: readonly Scenario[] = JSON.parse(
-  readFileSync(new URL("vectors/votequorum-scenarios.json", import.meta.url), "utf8"),
+  readFileSync(new URL("../../../packages/votequorum/test/vectors/scenarios.json", import.meta.url), "utf8"),
 ).scenarios;
 
 /** The titles of all scenarios that can be replayed. */
