@@ -49,6 +49,7 @@ class StressFirst extends BaseSequencer {
 export default defineConfig({
   ssr: { resolve: { conditions: ["@corosync/source"] } },
   test: {
+    globalSetup: "tools/test-run/seed.ts",
     // More would keep two processors busy, and nodes would miss tokens.
     maxConcurrency: 3,
     testTimeout: 120_000,

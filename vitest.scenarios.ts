@@ -7,6 +7,7 @@ import { defineConfig } from "vitest/config";
 export default defineConfig({
   ssr: { resolve: { conditions: ["@corosync/source"] } },
   test: {
+    globalSetup: "tools/test-run/seed.ts",
     name: "scenarios",
     include: ["tools/*/test/**/*.scenarios.ts"],
     fileParallelism: false,

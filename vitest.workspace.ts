@@ -52,7 +52,7 @@ const byFolder = () =>
  */
 export default defineConfig({
   test: {
-    globalSetup: "tools/test-run/build.ts",
+    globalSetup: ["tools/test-run/build.ts", "tools/test-run/seed.ts"],
     // One less than there are processors, which is the default, leaves one of two idle: many tests wait for daemons.
     maxWorkers: Math.max(2, availableParallelism() - 1),
     projects: process.argv.some((arg) => arg.startsWith("--project")) ? byFolder() : byKind(),

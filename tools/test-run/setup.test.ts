@@ -1,3 +1,4 @@
+import fc from "fast-check";
 import { expect, it } from "vitest";
 
 it("the quick comparison of bytes accepts only what vitest's own accepts", () => {
@@ -5,4 +6,8 @@ it("the quick comparison of bytes accepts only what vitest's own accepts", () =>
   expect(Uint8Array.of(1, 2)).not.toEqual(Uint8Array.of(1, 3));
   expect(Uint8Array.of(1, 2)).not.toEqual(Uint8Array.of(1, 2, 0));
   expect(Uint8Array.of(1, 2)).not.toStrictEqual(Buffer.of(1, 2));
+});
+
+it("fast-check uses the seed that the run has printed", () => {
+  expect(`${fc.check(fc.property(fc.nat(), () => true)).seed}`).toBe(process.env["TEST_SEED"]);
 });

@@ -1,5 +1,9 @@
 // Runs before each file of unit tests.
+import fc from "fast-check";
 import { afterAll, expect, vi } from "vitest";
+
+// Mutation testing sets no seed, and needs the same tests for every mutant.
+fc.configureGlobal({ seed: Number(process.env["TEST_SEED"] ?? 1) });
 
 /** Recognizes equal bytes at once; vitest takes microseconds for each. It still compares, and shows, those that differ. */
 function equalBytes(a: unknown, b: unknown): true | undefined {

@@ -1,4 +1,3 @@
-import { randomInt } from "node:crypto";
 import { once } from "node:events";
 import { existsSync, mkdtempSync, readdirSync, rmSync, truncateSync } from "node:fs";
 import { connect, type Socket } from "node:net";
@@ -11,6 +10,8 @@ import type { SharedMemory } from "../src/transports/libqb/shared-memory.ts";
 import { ASK, Echo } from "./echo.ts";
 import { connectLibqb, memoryOfFiles, ownCredentials, withoutMagic } from "./libqb-transport.ts";
 import { isReply, request } from "./messages.ts";
+
+const SEED = Number(process.env["TEST_SEED"]);
 
 let directory: string;
 let echo: Echo;
@@ -74,7 +75,7 @@ const ATTEMPTS: readonly [string, (paths: LibqbReply["paths"]) => Uint8Array, Re
   [
     "truncates its requests",
     ({ request }) => {
-      truncateSync(`${request}-data`, randomInt(4096));
+      truncateSync(`${request}-data`, SEED % 4096);
       return Uint8Array.of(1);
     },
     /it truncated its ring buffer files|not in the ring buffer/,
@@ -82,7 +83,7 @@ const ATTEMPTS: readonly [string, (paths: LibqbReply["paths"]) => Uint8Array, Re
   [
     "truncates the header of its requests",
     ({ request }) => {
-      truncateSync(`${request}-header`, randomInt(4));
+      truncateSync(`${request}-header`, SEED % 4);
       return Uint8Array.of(1);
     },
     /an announced message is not in the ring buffer/,
@@ -91,7 +92,7 @@ const ATTEMPTS: readonly [string, (paths: LibqbReply["paths"]) => Uint8Array, Re
     "truncates everything",
     ({ request, response, event }) => {
       for (const ring of [request, response, event])
-        for (const part of ["header", "data"]) truncateSync(`${ring}-${part}`, randomInt(4));
+        for (const part of ["header", "data"]) truncateSync(`${ring}-${part}`, SEED % 4);
       return Uint8Array.of(1);
     },
     /it truncated its ring buffer files/,

@@ -40,7 +40,7 @@ describe("replicas in the simulator", () => {
   });
 
   it.each(["replicas", "disks"] as const)("pass all checks with fresh random seeds of %s", async (name) => {
-    const first = Date.now() >>> 0;
+    const first = Number(process.env["TEST_SEED"]);
     for (let i = 0; i < 6; i++) {
       const seed = (first + i) >>> 0;
       const { result } = await run(seed, 3 + (i % 4), name, 20);

@@ -24,7 +24,7 @@ describe("whole clusters under a seeded scheduler", () => {
   });
 
   it.each(FRESH)("keep them under %i fresh random seeds of %s", async (count, profile) => {
-    const first = Date.now() >>> 0;
+    const first = Number(process.env["TEST_SEED"]);
     for (let i = 0; i < count; i++) await expectSeedPasses((first + i) >>> 0, profile, 15, 2 + (i % 8));
   });
 
@@ -47,7 +47,7 @@ describe("whole clusters under a seeded scheduler", () => {
       [81, 5, 4],
     ] as const)
       await expectSeedPasses(seed, "quorum", seconds, nodes);
-    const first = Date.now() >>> 0;
+    const first = Number(process.env["TEST_SEED"]);
     for (let i = 0; i < 12; i++) await expectSeedPasses((first + i) >>> 0, "quorum", 5, 2 + (i % 6));
   });
 

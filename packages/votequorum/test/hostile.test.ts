@@ -29,7 +29,7 @@ const info = (nodeId: number, votes = 1, flags = 0): RingMessage => ({
 describe("hostile messages on the ring", () => {
   it("device votes count only from nodes that have sent their own nodeinfo", () => {
     const node = startNode();
-    const votes = 1 + Math.floor(Math.random() * 9);
+    const votes = 1 + (Number(process.env["TEST_SEED"]) % 9);
     node.deliver(9, info(0, votes));
     expect(node.client().info()).toMatchObject({ deviceVotes: 0, expectedVotes: 3 });
     expect(node.log.at(-1)).toContain("from node 9, which has not sent its nodeinfo");

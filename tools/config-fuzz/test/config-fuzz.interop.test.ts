@@ -1,5 +1,4 @@
 import { spawnSync } from "node:child_process";
-import { randomInt } from "node:crypto";
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { describe, expect, it } from "vitest";
@@ -21,7 +20,7 @@ describe("corosync -t of both daemons on generated files", () => {
   it("judges a fixed set and a fresh one without an unexplained difference", {
     timeout: LIMIT_MS * 2,
   }, () => {
-    const seed = randomInt(2 ** 31);
+    const seed = Number(process.env["TEST_SEED"]);
     for (const first of [1, seed]) {
       const { status, stdout } = fuzz(first, 200);
       console.log(stdout.trimEnd());

@@ -1,4 +1,3 @@
-import { randomInt } from "node:crypto";
 import { SeededRandom } from "@corosync/simulator/seeded-random";
 import { expect, it } from "vitest";
 import { FaultCluster } from "../src/doctor/fault-cluster.ts";
@@ -10,15 +9,14 @@ import { detectable, runFaults } from "../src/doctor/run-faults.ts";
 const DRAWN = { knet: 5, files: 5 } as const;
 
 it("corosync-doctor diagnoses ten random faults", { timeout: 120_000 }, async () => {
-  const seed = Number(process.env["COROSYNC_DOCTOR_SEED"] ?? randomInt(2 ** 31));
+  const seed = Number(process.env["TEST_SEED"]);
   const random = new SeededRandom(seed);
   const kind = random.next() < 0.5 ? "ts" : "c";
-  console.log(`COROSYNC_DOCTOR_SEED=${seed}`);
   const faults = Object.entries(DRAWN).flatMap(([cluster, count]) => {
     const left = detectable(FAULTS, kind).filter((fault) => fault.cluster === cluster);
     return Array.from({ length: count }, (): Fault => left.splice(random.next() * left.length, 1)[0]!);
   });
-  const lines = [`COROSYNC_DOCTOR_SEED=${seed}`];
+  const lines = [`TEST_SEED=${seed}`];
   const results = await runFaults(faults, kind, (line) => lines.push(line));
   const failed = results.filter(({ passed }) => !passed).map(({ fault }) => fault.title);
   expect(failed, lines.join("\n")).toEqual([]);

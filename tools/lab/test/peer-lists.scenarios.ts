@@ -2,8 +2,7 @@ import fc from "fast-check";
 import { describe, it } from "vitest";
 import { PeerInstances } from "./peer-instances.ts";
 
-/** PEERS_SEED and PEERS_ORDERS select other orders, and more of them. */
-const seed = Number(process.env["PEERS_SEED"] ?? 1);
+const seed = Number(process.env["TEST_SEED"]);
 const numRuns = Number(process.env["PEERS_ORDERS"] ?? 12);
 const order = fc.shuffledSubarray([0, 1, 2, 3, 4], { minLength: 5 });
 const orders = fc.sample(fc.tuple(order, order, fc.boolean()), { seed, numRuns });

@@ -1,9 +1,8 @@
 import { expect, it } from "vitest";
 import { runStress } from "../src/index.ts";
 
-/** Set COROSYNC_STRESS_SEED to repeat a run, and COROSYNC_STRESS_MINUTES to change its length. */
-const seed = Number(process.env["COROSYNC_STRESS_SEED"] ?? Math.floor(Math.random() * 1e9));
-const minutes = Number(process.env["COROSYNC_STRESS_MINUTES"] ?? 2);
+const seed = Number(process.env["TEST_SEED"]);
+const minutes = 2;
 /** Extra time for starting, settling and comparing the clients' histories. */
 const MARGIN_MS = 300_000;
 
