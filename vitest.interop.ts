@@ -31,13 +31,13 @@ const WAITING = [
   "unlisted-member",
   "ykd",
 ].map((name) => `tools/lab/test/${name}.interop.test.ts`);
-/** These compare speeds, so nothing may run beside them, not even in the background. */
-const SPEED = "tools/bench/test/*.interop.test.ts";
 
-/** The stress test lasts for minutes and is mostly idle, so other files should run beside it. */
-class StressFirst extends BaseSequencer {
+/** These short files last long and are mostly idle. Vitest would start them last, with nothing left to run beside them. */
+const SLOW = /\/(stress|pacemaker|partition|ykd)\.interop\.test\.ts$/;
+
+class SlowFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const rank = ({ moduleId }: TestSpecification) => Number(!moduleId.endsWith("/stress.interop.test.ts"));
+    const rank = ({ moduleId }: TestSpecification) => Number(!SLOW.test(moduleId));
     return (await super.sort(files)).sort((a, b) => rank(a) - rank(b));
   }
 }
@@ -49,13 +49,13 @@ class StressFirst extends BaseSequencer {
 export default defineConfig({
   ssr: { resolve: { conditions: ["@corosync/source"] } },
   test: {
-    globalSetup: "tools/test-run/seed.ts",
+    globalSetup: ["tools/test-run/build.ts", "tools/test-run/seed.ts"],
     // More would keep two processors busy, and nodes would miss tokens.
     maxConcurrency: 3,
     testTimeout: 120_000,
     hookTimeout: 120_000,
     teardownTimeout: 60_000,
-    sequence: { sequencer: StressFirst },
+    sequence: { sequencer: SlowFirst },
     projects: [
       {
         extends: true,
@@ -70,14 +70,10 @@ export default defineConfig({
         test: {
           name: "interop",
           include: [ALL],
-          exclude: [TOLERANT, ...WAITING, SPEED],
+          exclude: [TOLERANT, ...WAITING],
           maxWorkers: 1,
           sequence: { groupOrder: 3 },
         },
-      },
-      {
-        extends: true,
-        test: { name: "speed", include: [SPEED], maxWorkers: 1, sequence: { groupOrder: 4 } },
       },
     ],
   },

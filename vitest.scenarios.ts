@@ -1,13 +1,10 @@
 import { defineConfig } from "vitest/config";
 
-/**
- * Tests with C Corosync that run when somebody asks: recorded scenarios the other way round than the interop tests have
- * them, and the newest release of C.
- */
+/** The nightly tests. Each file is a suite: `npm test -- NAME`. */
 export default defineConfig({
   ssr: { resolve: { conditions: ["@corosync/source"] } },
   test: {
-    globalSetup: "tools/test-run/seed.ts",
+    globalSetup: ["tools/test-run/build.ts", "tools/test-run/seed.ts"],
     name: "scenarios",
     include: ["tools/*/test/**/*.scenarios.ts"],
     fileParallelism: false,

@@ -5,8 +5,10 @@ import { randomInt } from "node:crypto";
  * generator of their own read it from the environment.
  */
 export default function chooseSeed(): void {
-  process.env["TEST_SEED"] ||= `${randomInt(2 ** 31)}`;
-  const seed = process.env["TEST_SEED"];
-  if (!/^\d{1,10}$/.test(seed)) throw new RangeError(`TEST_SEED must be a whole number, but is "${seed}"`);
-  console.log(`To repeat the random tests of this run, set TEST_SEED=${seed}`);
+  const given = process.env["TEST_SEED"];
+  if (given && !/^\d{1,10}$/.test(given))
+    throw new RangeError(`TEST_SEED must be a whole number, but is "${given}"`);
+  if (given) return;
+  process.env["TEST_SEED"] = `${randomInt(2 ** 31)}`;
+  console.log(`To repeat the random tests of this run, set TEST_SEED=${process.env["TEST_SEED"]}`);
 }

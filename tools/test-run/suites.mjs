@@ -30,6 +30,7 @@ const PROGRAMS = {
  */
 export function listSuites(root) {
   const unit = ["run", "--config", "vitest.workspace.ts"];
+  const interop = ["vitest", "run", "--config", "vitest.interop.ts"];
   const withoutLong = ["env", "TESTS_LEFT_OUT=**/*.long.test.ts"];
   /** @param {string} name @param {string} program @param {string[]} args @returns {Suite} */
   const inLab = (name, program, ...args) => ({
@@ -47,7 +48,11 @@ export function listSuites(root) {
     })),
     { name: "differential", command: [...differential, "--seeds", "100"] },
     { name: "model", command: ["node", "packages/replica/model/check.mjs"], programs: ["spin", "gcc"] },
-    { name: "node-24", command: [...withoutLong, ...vitestOnNode(24), ...unit, join(root, "packages/")] },
+    ...[24, 26].map((version) => ({
+      name: `node-${version}`,
+      command: [...withoutLong, ...vitestOnNode(version), ...unit, join(root, "packages/")],
+    })),
+    { name: "interop-all", command: ["env", "COROSYNC_INTEROP_ALL=1", ...interop], needsLab: true },
     ...scenarios(root),
     inLab("doctor", "doctor"),
     inLab("linearizability", "linearizability"),
@@ -57,7 +62,7 @@ export function listSuites(root) {
   return [
     { name: "unit", command: [...withoutLong, "vitest", ...unit] },
     { name: "long", command: ["vitest", ...unit, ".long.test.ts"] },
-    { name: "interop", command: ["vitest", "run", "--config", "vitest.interop.ts"], needsLab: true },
+    { name: "interop", command: interop, needsLab: true },
     inLab("stress", "stress"),
     inLab("churn", "churn"),
     ...nightly.map((suite) => ({ ...suite, nightly: true })),

@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
 import { installPackages } from "../start/installation.mjs";
-import { root, run, vitestOnNode } from "./commands.mjs";
+import { root, run } from "./commands.mjs";
 import { interopLacks, namespaceFault, whyNoInterop } from "./interop-needs.mjs";
 import { countRun, summary } from "./totals.mjs";
 
@@ -13,9 +13,6 @@ import { countRun, summary } from "./totals.mjs";
 
 /** With CI set, nothing may be skipped. Without it, the run is quick enough to repeat after every change. */
 const mustRunAll = /^(1|true)$/i.test(process.env["CI"] ?? "");
-
-/** The tests of all packages must pass on this version, too. The nightly run has one in between. */
-const NEWEST_NODE = 26;
 
 const UNIT = "vitest.workspace.ts";
 const INTEROP = "vitest.interop.ts";
@@ -64,14 +61,12 @@ async function unit() {
   // Most long tests wait for daemons, so there is one worker more than there are processors.
   const workers = `--maxWorkers=${availableParallelism() + 1}`;
   await vitest("unit tests and long tests", [UNIT, workers], { env: { TESTS_LEFT_OUT: SIMULATIONS } });
-  const packages = [UNIT, join(root, "packages/")];
-  await vitest(`unit tests on Node ${NEWEST_NODE}`, packages, WITHOUT_LONG, vitestOnNode(NEWEST_NODE));
 }
 
 /**
  * Runs the tests with C Corosync and Debian's tools. Most create their own hosts.
  *
- * @param {() => Promise<void>} meanwhile runs beside those that measure no speed
+ * @param {() => Promise<void>} meanwhile runs beside them
  */
 async function interop(meanwhile) {
   const reason = whyNoInterop(await interopLacks(root), namespaceFault);
@@ -79,8 +74,7 @@ async function interop(meanwhile) {
     fail(`the interop tests are required when CI is set, but cannot run: ${reason}`);
     return meanwhile();
   }
-  await Promise.all([vitest("interop tests", [INTEROP, "--project=!speed"]), meanwhile()]);
-  await vitest("interop tests of speed", [INTEROP, "--project=speed"]);
+  await Promise.all([vitest("interop tests", [INTEROP]), meanwhile()]);
 }
 
 /**
@@ -103,14 +97,13 @@ async function step(title, command, options) {
  * @param {string} title
  * @param {string[]} args the configuration file, and further arguments
  * @param {RunOptions} [options]
- * @param {string[]} [starter] the command that starts vitest
  */
-async function vitest(title, args, options = {}, starter = ["vitest"]) {
+async function vitest(title, args, options = {}) {
   const folder = mkdtempSync(join(tmpdir(), "test-run-"));
   const report = join(folder, "report.json");
   try {
     const reporters = ["--reporter=default", "--reporter=json", `--outputFile.json=${report}`];
-    const command = [...starter, "run", "--config", ...args, ...reporters];
+    const command = ["vitest", "run", "--config", ...args, ...reporters];
     // Other tests may be running the built programs, so the build must not be touched again.
     const exitCode = await run(title, command, { ...options, env: { ...options.env, TESTS_BUILT: "1" } });
     const totals = countRun(readText(report), exitCode);

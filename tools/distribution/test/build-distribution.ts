@@ -1,4 +1,3 @@
-import { execFileSync } from "node:child_process";
 import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -10,14 +9,13 @@ export const root = fileURLToPath(new URL("../../..", import.meta.url));
 const EPOCH = 1_767_312_000;
 
 /**
- * Builds the programs and packs them into a temporary folder, which the caller removes.
+ * Packs the built programs into a temporary folder, which the caller removes.
  * @param options by default there is no .rpm, and the .deb is not compressed
  */
 export async function buildDistribution(
   debian: boolean,
   { rpm = false, compress = false } = {},
 ): Promise<Distribution & { folder: string }> {
-  execFileSync("npx", ["tsc", "-b", "tools/distribution"], { cwd: root });
   const folder = mkdtempSync(join(tmpdir(), "distribution-test-"));
   return { ...(await makeDistribution({ root, out: folder, epoch: EPOCH, debian, rpm, compress })), folder };
 }

@@ -1,7 +1,7 @@
-import { execFileSync, spawnSync } from "node:child_process";
+import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { beforeAll, describe, expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
 import { manPageSources, renderManPage } from "../src/index.ts";
 import { root } from "./build-distribution.ts";
 
@@ -12,10 +12,6 @@ const names = pages.map(({ name }) => name);
 const programs = ["apps/corosync", "apps/tools"].flatMap((folder) =>
   Object.keys((JSON.parse(readFileSync(join(root, folder, "package.json"), "utf8")) as { bin: object }).bin),
 );
-
-beforeAll(() => {
-  execFileSync("npx", ["tsc", "-b", "apps/corosync", "apps/tools"], { cwd: root });
-}, 120_000);
 
 describe("manual pages", () => {
   it("exist for every program, the configuration and the overviews", () => {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { cfgtool, reloadFrom } from "./cfgtool.ts";
-import { type InteropCluster, MIXES, mixTitle, withCluster } from "./interop-cluster.ts";
+import { type InteropCluster, MIXES, mixTitle, oneIn, withCluster } from "./interop-cluster.ts";
 import { expectSameKeys, LATE_IN_C } from "./map-keys.ts";
 
 const LIMIT_MS = 120_000;
@@ -17,7 +17,7 @@ function formations(cluster: InteropCluster): number[] {
   );
 }
 
-describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("cfg in %s", (_title, mix) => {
+describe.each(oneIn(2, MIXES).map((mix) => [mixTitle(mix), mix] as const))("cfg in %s", (_title, mix) => {
   it("shows the same nodes with the tool of either kind", { timeout: LIMIT_MS }, () =>
     withCluster(mix, TOKEN, async (cluster) => {
       await cluster.startAll();

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import type { ConfigOptions, Host } from "../src/index.ts";
-import { type InteropCluster, MIXES, mixTitle, withCluster } from "./interop-cluster.ts";
+import { type InteropCluster, MIXES, mixTitle, oneIn, withCluster } from "./interop-cluster.ts";
 
 const TOKEN_MS = 1000;
 /** The time limit for merging and synchronizing. C states one second for the merge. */
@@ -25,7 +25,7 @@ function expectLogged(cluster: InteropCluster, host: number, text: string, times
   expect(lines.filter((line) => line.includes(text)).length, text).toBe(times);
 }
 
-describe.concurrent.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("%s", (_title, mix) => {
+describe.concurrent.each(oneIn(2, MIXES).map((mix) => [mixTitle(mix), mix] as const))("%s", (_title, mix) => {
   it.each(NETWORKS)(
     "survives its interface going down and up, and being replaced, %s",
     { timeout: 60_000 },

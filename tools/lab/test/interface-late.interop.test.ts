@@ -1,9 +1,9 @@
 import { describe, it } from "vitest";
-import { MIXES, mixTitle, withCluster } from "./interop-cluster.ts";
+import { MIXES, mixTitle, oneIn, withCluster } from "./interop-cluster.ts";
 
 const LIMIT_MS = 60_000;
 
-describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("%s", (_title, mix) => {
+describe.each(oneIn(2, MIXES).map((mix) => [mixTitle(mix), mix] as const))("%s", (_title, mix) => {
   it("starts while its interface is down, and joins when it comes up", { timeout: LIMIT_MS }, () =>
     withCluster(mix, { tokenTimeoutMs: 1000 }, async (cluster) => {
       const [ours] = cluster.ofKind("ts");

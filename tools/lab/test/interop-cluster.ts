@@ -20,6 +20,16 @@ export const MIXES: readonly Mix[] = (process.env["COROSYNC_INTEROP_MIXES"] ?? "
   .split(",")
   .map((letters) => [...letters].map((letter) => (letter === "t" ? "ts" : "c")));
 
+/**
+ * Returns every `step`th of some variants of a test, chosen by the run's seed. The nightly suite `interop-all` gets all
+ * of them. Use it where the variants differ only in which hosts run C, or repeat what unit tests replay.
+ */
+export function oneIn<T>(step: number, variants: readonly T[]): readonly T[] {
+  if (process.env["COROSYNC_INTEROP_ALL"]) return variants;
+  const first = Number(process.env["TEST_SEED"]) % Math.min(step, variants.length);
+  return variants.filter((_, index) => index % step === first);
+}
+
 export function mixTitle(mix: Mix): string {
   return mix.map((kind) => (kind === "ts" ? "ours" : "C")).join(" + ");
 }

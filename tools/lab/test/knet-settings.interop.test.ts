@@ -2,7 +2,7 @@ import { describe, it } from "vitest";
 import type { ConfigOptions } from "../src/index.ts";
 import { untilLinks } from "./cfgtool.ts";
 import { expectOneOrder } from "./delivery-check.ts";
-import { type Mix, mixTitle, withCluster } from "./interop-cluster.ts";
+import { type Mix, mixTitle, oneIn, withCluster } from "./interop-cluster.ts";
 
 const MIXES: readonly Mix[] = [
   ["ts", "c"],
@@ -20,21 +20,24 @@ const SETTINGS: readonly (readonly [string, ConfigOptions])[] = [
   ["over IPv6", { family: "ipv6", crypto: { cipher: "aes256", hash: "sha256" } }],
 ];
 
-describe.concurrent.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("knet, %s", (_title, mix) => {
-  it.each(SETTINGS)("is one ring %s", { timeout: 60_000 }, (_name, settings) =>
-    withCluster(mix, { transport: "knet", tokenTimeoutMs: 1000, ...settings }, async (cluster) => {
-      const links = settings.links ?? 1;
-      if (links > 1) await cluster.lab.addLink(1);
-      await cluster.startAll();
-      for (const [number, state] of [
-        [1, "n3"],
-        [2, "3n"],
-      ] as const)
-        await untilLinks(cluster, number, Array(links).fill(state).join(" "));
-      const clients = await cluster.joinAll(LARGEST_BYTES);
-      for (const client of clients) client.send(COUNT);
-      const sent = clients.map((by) => ({ by, count: COUNT }));
-      await expectOneOrder(clients, sent, 30_000);
-    }),
-  );
-});
+describe.concurrent.each(oneIn(2, MIXES).map((mix) => [mixTitle(mix), mix] as const))(
+  "knet, %s",
+  (_title, mix) => {
+    it.each(SETTINGS)("is one ring %s", { timeout: 60_000 }, (_name, settings) =>
+      withCluster(mix, { transport: "knet", tokenTimeoutMs: 1000, ...settings }, async (cluster) => {
+        const links = settings.links ?? 1;
+        if (links > 1) await cluster.lab.addLink(1);
+        await cluster.startAll();
+        for (const [number, state] of [
+          [1, "n3"],
+          [2, "3n"],
+        ] as const)
+          await untilLinks(cluster, number, Array(links).fill(state).join(" "));
+        const clients = await cluster.joinAll(LARGEST_BYTES);
+        for (const client of clients) client.send(COUNT);
+        const sent = clients.map((by) => ({ by, count: COUNT }));
+        await expectOneOrder(clients, sent, 30_000);
+      }),
+    );
+  },
+);

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import type { DaemonNode } from "../src/index.ts";
-import { type InteropCluster, MIXES, mixTitle, withCluster } from "./interop-cluster.ts";
+import { type InteropCluster, MIXES, mixTitle, oneIn, withCluster } from "./interop-cluster.ts";
 
 const LIMIT_MS = 120_000;
 const COUNT = 3000;
@@ -39,7 +39,7 @@ async function outcome(node: DaemonNode, ends: boolean): Promise<number | null> 
   return (await node.process.exited).code;
 }
 
-const STARTERS = MIXES.flatMap((mix) =>
+const STARTERS = oneIn(2, MIXES).flatMap((mix) =>
   (["c", "ts"] as const).map((kind) => [mixTitle(mix), kind === "c" ? "C" : "ours", kind, mix] as const),
 );
 

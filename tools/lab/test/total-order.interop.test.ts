@@ -1,13 +1,13 @@
 import { describe, it } from "vitest";
 import { expectOneOrder, expectSameLines } from "./delivery-check.ts";
-import { MIXES, mixTitle, withCluster } from "./interop-cluster.ts";
+import { MIXES, mixTitle, oneIn, withCluster } from "./interop-cluster.ts";
 
 /** The messages have 1 B to 900 kB, with a mean near 6.8 kB: about 140 MB in all. */
 const MESSAGE_COUNT = 20_000;
 const LARGEST_LOSSY_BYTES = 65_536;
 const LOSSY_COUNT = 200;
 
-describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("%s", (_title, mix) => {
+describe.each(oneIn(2, MIXES).map((mix) => [mixTitle(mix), mix] as const))("%s", (_title, mix) => {
   it(`delivers ${MESSAGE_COUNT} messages, sent by all at once, in one order`, { timeout: 300_000 }, () =>
     withCluster(mix, {}, async (cluster) => {
       await cluster.startAll();

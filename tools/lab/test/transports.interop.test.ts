@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
 import type { ConfigOptions } from "../src/index.ts";
 import { expectOneOrder } from "./delivery-check.ts";
-import { MIXES, mixTitle, withCluster } from "./interop-cluster.ts";
+import { MIXES, mixTitle, oneIn, withCluster } from "./interop-cluster.ts";
 
 const COUNT = 1000;
 const LOSSY_COUNT = 50;
@@ -17,7 +17,7 @@ const NETWORKS: readonly (readonly [string, ConfigOptions])[] = [
   ["udp multicast over IPv6", { transport: "udp", family: "ipv6" }],
 ];
 
-describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("%s", (_title, mix) => {
+describe.each(oneIn(2, MIXES).map((mix) => [mixTitle(mix), mix] as const))("%s", (_title, mix) => {
   it.each(NETWORKS)(`${COUNT} messages in one order over %s`, { timeout: 120_000 }, (_name, config) =>
     withCluster(mix, config, async (cluster) => {
       await cluster.startAll();
