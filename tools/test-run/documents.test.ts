@@ -84,9 +84,7 @@ describe("the documents", () => {
     const named = [...read(document).matchAll(/`([\w./-]+?)\/?`/g)]
       .map((match) => match[1] ?? "")
       .filter((path) => /^(packages|apps|tools|examples|docs)\/|\w\/src\b|\w\.tsx?$/.test(path))
-      .filter((path) => !path.split("/").some((name) => GENERATED.test(name)))
-      // These are the examples of what `npm run create-service` creates.
-      .filter((path) => !["packages/NAME", "packages/votes"].includes(path));
+      .filter((path) => !path.split("/").some((name) => GENERATED.test(name)));
     // A path may be given relative to any folder that the text around it has named.
     expect(named.filter((path) => !paths.some((known) => `/${known}`.endsWith(`/${path}`)))).toEqual([]);
   });

@@ -81,7 +81,7 @@ describe("a service section", { timeout: START_MS }, () => {
     const { code, stderr } = await start().outcome;
     expect(code).toBe(20);
     expect(stderr).toMatch(
-      /error {3}\[SERV {2}\] Service engine '@nobody\/nothing' failed to load for reason '\/.*corosync\.conf:\d+: Cannot find module '@nobody\/nothing''\n/,
+      /error {3}\[SERV {2}\] Service engine '@nobody\/nothing' failed to load for reason '\/.*corosync\.conf:\d+: \/usr\/local\/lib\/node_modules\/@nobody\/nothing does not exist\. .*'\n/,
     );
   });
 

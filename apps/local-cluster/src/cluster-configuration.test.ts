@@ -8,6 +8,7 @@ const settings = {
   tokenTimeoutMs: 1_000,
   nodeCount: 3,
   hostName: "box",
+  services: [],
 };
 const layout: NodeLayout = {
   number: 2,

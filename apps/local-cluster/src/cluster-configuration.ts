@@ -20,6 +20,8 @@ export interface ClusterSettings {
   readonly nodeCount: number;
   /** Name of this machine. */
   readonly hostName: string;
+  /** The absolute paths of the services to load. */
+  readonly services: readonly string[];
 }
 
 /** The number of networks that every node is on. */
@@ -73,7 +75,7 @@ logging {
   to_syslog: no
   logfile: ${layout.logPath}
 }
-`;
+${settings.services.map((path) => `\nservice {\n  name: ${path}\n}\n`).join("")}`;
 }
 
 function interfaceSection(port: number, link: number): string {

@@ -33,7 +33,11 @@ export interface ClusterFolder {
  *
  * @param keep whether the folder outlives this process
  */
-export async function createClusterFolder(nodeCount: number, keep: boolean): Promise<ClusterFolder> {
+export async function createClusterFolder(
+  nodeCount: number,
+  keep: boolean,
+  services: readonly string[] = [],
+): Promise<ClusterFolder> {
   removeAbandonedFolders(tmpdir());
   const links = Array.from({ length: LINK_COUNT }, (_, link) => link);
   const ports = await Promise.all(
@@ -54,6 +58,7 @@ export async function createClusterFolder(nodeCount: number, keep: boolean): Pro
     tokenTimeoutMs: TOKEN_TIMEOUT_MS,
     nodeCount,
     hostName: hostname(),
+    services,
   };
   const nodes = numbersTo(nodeCount).map((number) => nodeLayout(path, number));
   for (const layout of nodes) {

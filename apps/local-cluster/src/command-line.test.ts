@@ -5,17 +5,29 @@ afterEach(() => vi.restoreAllMocks());
 
 describe("the arguments", () => {
   it("default to three nodes, interactive on a terminal and automatic otherwise", () => {
-    expect(parseArguments([], true)).toEqual({ nodes: 3, seconds: null, keep: false, run: null });
-    expect(parseArguments([], false)).toEqual({ nodes: 3, seconds: 10, keep: false, run: null });
+    expect(parseArguments([], true)).toEqual({
+      nodes: 3,
+      seconds: null,
+      keep: false,
+      run: null,
+      services: [],
+    });
+    expect(parseArguments([], false)).toEqual({
+      nodes: 3,
+      seconds: 10,
+      keep: false,
+      run: null,
+      services: [],
+    });
   });
 
   it("take a number of nodes and seconds", () => {
-    const expected = { nodes: 8, seconds: 3, keep: true, run: null };
+    const expected = { nodes: 8, seconds: 3, keep: true, run: null, services: [] };
     expect(parseArguments(["--nodes", "8", "--seconds=3", "--keep"], true)).toEqual(expected);
   });
 
   it("stay interactive with --run, even without a terminal", () => {
-    const expected = { nodes: 3, seconds: null, keep: false, run: "orders.mjs" };
+    const expected = { nodes: 3, seconds: null, keep: false, run: "orders.mjs", services: [] };
     expect(parseArguments(["--run", "orders.mjs"], false)).toEqual(expected);
   });
 
@@ -24,6 +36,7 @@ describe("the arguments", () => {
     ["--nodes", "9"],
     ["--nodes", "3x"],
     ["--seconds", "-1"],
+    ["--service", "no-such-folder"],
     ["extra", "args"],
   ])("refuse %s %s with exit code 1 and say why", (...args) => {
     const exit = vi.spyOn(process, "exit").mockImplementation((code) => {

@@ -1,3 +1,5 @@
+import { existsSync } from "node:fs";
+import { resolve } from "node:path";
 import { Command, InvalidArgumentError } from "commander";
 
 export interface LocalClusterArguments {
@@ -8,6 +10,8 @@ export interface LocalClusterArguments {
   readonly keep: boolean;
   /** A program to run beside each daemon, or null. */
   readonly run: string | null;
+  /** The absolute paths of the services that each daemon loads. */
+  readonly services: readonly string[];
 }
 
 const MAX_NODES = 8;
@@ -34,16 +38,30 @@ export function parseArguments(args: readonly string[], terminal: boolean): Loca
     )
     .option("--keep", "keep the folder with configurations and logs")
     .option("--run <program>", "run a Node program on each node, with a free port in PORT")
+    .option("--service <folder>", "load the service of a package or module; may be repeated", addService, [])
     .allowExcessArguments(false)
     .parse(args, { from: "user" });
-  const options = command.opts<{ nodes: number; seconds?: number; keep?: boolean; run?: string }>();
+  const options = command.opts<{
+    nodes: number;
+    seconds?: number;
+    keep?: boolean;
+    run?: string;
+    service: string[];
+  }>();
   return {
     nodes: options.nodes,
     // With --run, the user decides when to stop, even if the input is a pipe.
     seconds: options.seconds ?? (terminal || options.run !== undefined ? null : DEFAULT_SECONDS),
     keep: options.keep ?? false,
     run: options.run ?? null,
+    services: options.service,
   };
+}
+
+function addService(arg: string, before: readonly string[]): string[] {
+  const path = resolve(arg);
+  if (!existsSync(path)) throw new InvalidArgumentError(`${path} does not exist.`);
+  return [...before, path];
 }
 
 function wholeNumber(limit: number) {

@@ -13,7 +13,7 @@ import { Prompt } from "./prompt.ts";
 
 /** Runs a cluster until the user quits or the time is up. @returns the exit code */
 export async function runLocalCluster(args: LocalClusterArguments, signal: AbortSignal): Promise<number> {
-  const folder = await createClusterFolder(args.nodes, args.keep);
+  const folder = await createClusterFolder(args.nodes, args.keep, args.services);
   // Also remove the folder when a second signal ends the process at once.
   const remove = () => folder.remove();
   if (!args.keep) process.once("exit", remove);

@@ -36,6 +36,7 @@ export class Connections implements SessionEnvironment {
   readonly #options: ConnectionsOptions;
   readonly #abort = new AbortController();
   readonly #sessions = new Set<ReconnectingSession>();
+  readonly #connectors = new Map<string, ServiceConnector>();
   readonly #shared = new Map<string, SharedConnection>();
   /** The sessions that are trying to reconnect. */
   readonly #reconnecting = new Set<ReconnectingSession>();
@@ -57,12 +58,14 @@ export class Connections implements SessionEnvironment {
     return !this.#lost && !this.#abort.signal.aborted;
   }
 
-  /** Connections for the client of one service. */
+  /** Connections for the clients of one service, which recognize each other by this object. */
   of(service: string): ServiceConnector {
-    return {
+    const connector = this.#connectors.get(service) ?? {
       shared: (signal) => this.#sharedConnection(service, signal),
       session: (handler, signal) => this.#openSession(service, handler, signal),
     };
+    this.#connectors.set(service, connector);
+    return connector;
   }
 
   /** This is not async, because every request passes through here and each async function adds three microtasks. */

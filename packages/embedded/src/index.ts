@@ -1,4 +1,5 @@
 export type { EmbeddedCluster } from "./embedded-cluster.ts";
+export type { ServiceModule, ServiceOption } from "./load-services.ts";
 export {
   type OpenClusterOptions,
   openCluster,

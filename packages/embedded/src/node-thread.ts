@@ -5,6 +5,7 @@ import { connectPort, startThread } from "@corosync/ipc/internal";
 import { abortable } from "@corosync/service";
 import type { Logger } from "@corosync/totem";
 import { connectNode, type EmbeddedCluster } from "./embedded-cluster.ts";
+import { notLoaded } from "./load-services.ts";
 import { parsePeers, requireSelf } from "./peer-list.ts";
 import type { PeerNodeOptions } from "./peer-node.ts";
 import type { FromThread, ThreadData, ToThread } from "./thread-messages.ts";
@@ -37,11 +38,12 @@ export async function connectThread(
   const ended = (operation: string) =>
     new CsError("CS_ERR_LIBRARY", operation, { advice: "The thread of this node has ended." });
   const children = new Map<string, Logger>();
-  let isReady = false;
+  /** Null until the node is ready. */
+  let services: readonly string[] | null = null;
   const ready = new Promise<void>((resolve, reject) => {
     worker.on("message", (message: FromThread) => {
       if (message.type === "ready") {
-        isReady = true;
+        services = message.services;
         resolve();
       } else if (message.type === "warning") process.emitWarning(message.text, message.name);
       else {
@@ -53,7 +55,7 @@ export async function connectThread(
     });
     worker.on("error", (error) => {
       // To the program, a later error looks like a daemon that has died.
-      if (isReady)
+      if (services !== null)
         process.emitWarning(`The thread of this node has failed: ${error.message}`, "ClusterWarning");
       else reject(error);
     });
@@ -68,6 +70,7 @@ export async function connectThread(
   const post = (message: ToThread) => worker.postMessage(message, "port" in message ? [message.port] : []);
   const open = (service: string) => {
     if (!runs) return Promise.reject(ended(`connect to ${service}`));
+    if (!services?.includes(service)) return Promise.reject(notLoaded(service));
     const { port1, port2 } = new MessageChannel();
     post({ type: "connect", service, port: port2 });
     return connectPort(port1, service);

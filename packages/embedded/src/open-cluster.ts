@@ -3,6 +3,7 @@ import { checkSecrets } from "@corosync/crypto/internal";
 import { DEFAULT_STORE, storeDirectory, storeSettings } from "@corosync/replica/internal";
 import type { Logger, TotemSettings } from "@corosync/totem";
 import { connectNode, type EmbeddedCluster } from "./embedded-cluster.ts";
+import { checkServices, type ServiceModule, type ServiceOption } from "./load-services.ts";
 import { connectThread } from "./node-thread.ts";
 import { parsePeer, parsePeers, requireSelf } from "./peer-list.ts";
 import type { NodeOptions, NodeOverrides } from "./start-node.ts";
@@ -40,6 +41,8 @@ export interface PeerOptions {
    * and the successor of one that hangs waits for all of it. Default: 2200 with the default `settings`.
    */
   readonly leaseMs?: number;
+  /** Your own services. They run in the node's thread, which imports their modules; those must be JavaScript. */
+  readonly services?: readonly ServiceOption<ServiceModule>[];
   /** Timeouts and other ring settings, as in `NodeOptions`. `netMtuBytes` is 1280 by default. */
   readonly settings?: TotemSettings;
   /** A pino logger. Each subsystem logs to a child, such as `{ subsys: "TOTEM" }`. */
@@ -65,15 +68,18 @@ export interface OpenClusterOptions extends NodeOptions {
  * leaves the cluster. The argument is one of:
  *
  * - `PeerOptions`: the node runs in its own thread, with encryption and the lock service.
- * - nothing: a cluster of one for development, with the lock service. It uses no port and no file.
+ * - nothing, or `{ services }` alone: a cluster of one for development, with the lock service. It uses no port and no file.
  * - `OpenClusterOptions`: the node shares the program's thread. When the program blocks it for longer than the failure
  *   timeout (0.8 s by default), the other nodes consider it dead, and a process warning is emitted.
  * @throws TypeError or RangeError naming an invalid option; RingIdFileError; the transport's error when it cannot be
  *   opened; the signal's reason
  */
-export async function openCluster(options?: PeerOptions | OpenClusterOptions): Promise<EmbeddedCluster> {
-  if (options === undefined) return await openAlone();
-  return "members" in options ? await openInThisThread(options) : await openPeer(options);
+export async function openCluster(
+  options?: PeerOptions | OpenClusterOptions | Required<Pick<NodeOptions, "services">>,
+): Promise<EmbeddedCluster> {
+  if (options === undefined || Object.keys(options).join() === "services")
+    return await openAlone(options?.services ?? []);
+  return "members" in options ? await openInThisThread(options) : await openPeer(options as PeerOptions);
 }
 
 async function openPeer(options: PeerOptions): Promise<EmbeddedCluster> {
@@ -94,14 +100,26 @@ async function openPeer(options: PeerOptions): Promise<EmbeddedCluster> {
     ...(tcpPort !== undefined && { tcpPort }),
   };
   const store = storeSettings(storeOptions, storeDirectory(stateDirectory, DEFAULT_STORE));
+  const services = checkServices(options.services, "own");
   const waitForPortMs = portWaitMs(options.waitForPortMs);
   return await connectThread(
-    { self, peers, secret, stateDirectory, store, leaseMs, settings, socketDirectory, waitForPortMs },
+    {
+      self,
+      peers,
+      secret,
+      stateDirectory,
+      store,
+      services,
+      leaseMs,
+      settings,
+      socketDirectory,
+      waitForPortMs,
+    },
     options,
   );
 }
 
-async function openAlone(): Promise<EmbeddedCluster> {
+async function openAlone(services: readonly ServiceOption[]): Promise<EmbeddedCluster> {
   const { createMemoryNetwork } = await import("@corosync/totem");
   const { service: lockService } = await import("@corosync/lock");
   const options = {
@@ -109,10 +127,13 @@ async function openAlone(): Promise<EmbeddedCluster> {
     members: [{ nodeId: 1, addresses: ["127.0.0.1"] }],
     transport: createMemoryNetwork().transport,
     ringIdDirectory: "",
-    services: [lockService.createEngine(new Map())],
+    services,
   };
   const ringIds = () => ({ load: () => 0, store: () => undefined });
-  return await openInThisThread(options, { platform: { ringIds } });
+  return await openInThisThread(options, {
+    engines: [lockService.createEngine(new Map())],
+    platform: { ringIds },
+  });
 }
 
 async function openInThisThread(

@@ -7,6 +7,7 @@ import type { StoreConnection, StoreSettings } from "@corosync/replica/internal"
 import { StoreServer, serveStore } from "@corosync/replica/internal/engine";
 import { CsError, whenAborted } from "@corosync/service";
 import { type Logger, type OpenTransport, type TotemSettings, udpu } from "@corosync/totem";
+import type { ServiceOption } from "./load-services.ts";
 import { ownAddress, watchOwnAddress } from "./own-address.ts";
 import { PeerDiscovery } from "./peer-discovery.ts";
 import type { Peer } from "./peer-list.ts";
@@ -27,6 +28,7 @@ export interface PeerNodeOptions {
   /** An absolute path. */
   readonly stateDirectory: string;
   readonly store: StoreSettings;
+  readonly services: readonly ServiceOption[];
   readonly leaseMs: number | undefined;
   readonly settings: TotemSettings;
   readonly socketDirectory: string | undefined;
@@ -113,10 +115,11 @@ export async function startPeerNode(options: PeerNodeOptions, host: PeerNodeHost
       settings: { netMtuBytes: NET_MTU_BYTES, ...settings },
       ringIdDirectory: stateDirectory,
       socketDirectory: options.socketDirectory,
-      services: [lockService.createEngine(lockSettings), service],
+      services: options.services,
       ...(host.logger && { logger: host.logger }),
     },
     {
+      engines: [lockService.createEngine(lockSettings), service],
       warn: host.warn,
       transportName: "udpu",
       loop: ringLoop,

@@ -21,6 +21,7 @@ import {
   type TotemSettings,
 } from "@corosync/totem";
 import { ringConfig, subsystemLogs, USUAL_FAILURE_TIMEOUT_MS } from "@corosync/totem/internal";
+import { checkServices, loadServices, notLoaded, type ServiceOption } from "./load-services.ts";
 import { socketListener } from "./socket-directory.ts";
 
 /** The options of a node that runs inside a program. */
@@ -38,8 +39,8 @@ export interface NodeOptions {
   readonly settings?: TotemSettings;
   /** The directory that stores the last ring number, so that none is reused. It must persist across restarts. */
   readonly ringIdDirectory: string;
-  /** Additional services, such as that of `@corosync/lock`. They must be the same on all nodes. */
-  readonly services?: readonly ServiceEngine[];
+  /** Additional services, such as that of `@corosync/lock` or your own. They must be the same on all nodes. */
+  readonly services?: readonly ServiceOption[];
   /** A pino logger. Each subsystem logs to a child, such as `{ subsys: "TOTEM" }`, with Corosync's wording. */
   readonly logger?: Logger;
   /**
@@ -65,6 +66,8 @@ export interface StartedNode {
 export interface NodeOverrides {
   /** Receives the warnings. Default: they are process warnings. */
   readonly warn?: (text: string) => void;
+  /** Engines that are started before those of `services`. */
+  readonly engines?: readonly ServiceEngine[];
   readonly platform?: Partial<NodePlatform>;
   /** The event loop of the connections from this thread. */
   readonly loop?: EventLoop;
@@ -112,12 +115,14 @@ export async function startNode(
   options: NodeOptions,
   {
     warn = (text) => process.emitWarning(text, "ClusterWarning"),
+    engines = [],
     platform,
     transportName,
     loop,
   }: NodeOverrides = {},
 ): Promise<StartedNode> {
-  const { nodeId, members, transport, settings = {}, services = [] } = options;
+  const { nodeId, members, transport, settings = {} } = options;
+  const services = checkServices(options.services, "this");
   // A program that sets a token timeout has chosen how long a node may be silent.
   const failureTimeoutMs = settings.tokenTimeoutMs === undefined ? USUAL_FAILURE_TIMEOUT_MS : 0;
   const totem = ringConfig(members.length, { failureTimeoutMs, trustPortUnreachable: true, ...settings });
@@ -143,7 +148,7 @@ export async function startNode(
     {
       ...systemPlatform(nodeId, options.ringIdDirectory, subsystemLogs(options.logger)),
       openRing: (ring) => openTotem({ ...ring, transport }),
-      services: () => services,
+      services: (builtIn) => loadServices(services, engines, builtIn),
       listen: (service, handler) =>
         transports.set(service, memoryTransport(handler, { service, ...(loop && { loop }) })).get(service)!
           .server,
@@ -159,7 +164,7 @@ export async function startNode(
       throw error;
     });
   }
-  const open = (service: string) => transports.get(service)!.connect();
+  const open = (service: string) => transports.get(service)?.connect() ?? Promise.reject(notLoaded(service));
   return { node, map, open, stop, leave: () => (stopping ??= node.leave()) };
 }
 

@@ -5,6 +5,7 @@ import type { ClusterNode } from "@corosync/executive/internal";
 import { service as lockService } from "@corosync/lock";
 import { createMemoryNetwork, type Member, type TotemSettings } from "@corosync/totem";
 import { connectNode, type EmbeddedCluster } from "./embedded-cluster.ts";
+import type { ServiceOption } from "./load-services.ts";
 import { startNode } from "./start-node.ts";
 
 /** Short timeouts are safe here: the nodes share one thread, so whatever delays one of them delays all. */
@@ -16,6 +17,8 @@ const POLL_MS = 2;
 export interface TestClusterOptions {
   /** Ring settings. By default a node that is cut off or killed is excluded after 200 ms. */
   readonly settings?: TotemSettings;
+  /** Your own services, which every node runs. */
+  readonly services?: readonly ServiceOption[];
   /**
    * A directory in which each node gets its own `stateDirectory`, so that replicated states are kept on disk and
    * survive the loss of a majority. Remove it after the test. By default they are in memory.
@@ -141,7 +144,7 @@ class MemoryCluster implements TestCluster {
 
   async #start(host: Host): Promise<TestNode> {
     const { nodeId } = host;
-    const { settings, stateDirectory: parent } = this.#options;
+    const { settings, services = [], stateDirectory: parent } = this.#options;
     const stateDirectory = parent === undefined ? undefined : resolve(parent, `node-${nodeId}`);
     if (stateDirectory !== undefined) await mkdir(stateDirectory, { recursive: true });
     const { node, leave, open } = await startNode(
@@ -155,9 +158,10 @@ class MemoryCluster implements TestCluster {
         },
         settings: { ...SETTINGS, ...settings },
         ringIdDirectory: "",
-        services: [lockService.createEngine(new Map())],
+        services,
       },
       {
+        engines: [lockService.createEngine(new Map())],
         platform: {
           ringIds: () => ({
             load: () => host.ringSequence,

@@ -50,7 +50,7 @@ function serve(node: PeerNode): void {
   });
   // When the ring has failed there is nothing left to do here, and the thread ends.
   program.unref();
-  post({ type: "ready" });
+  post({ type: "ready", services: [...servers.keys()] });
 }
 
 const { options, queuedLines } = workerData as ThreadData;

@@ -21,6 +21,6 @@ export type ToThread =
 export type LoggerMethod = Exclude<keyof Logger, "child">;
 
 export type FromThread =
-  | { readonly type: "ready" }
+  | { readonly type: "ready"; readonly services: readonly string[] }
   | { readonly type: "warning"; readonly text: string; readonly name: string }
   | { readonly type: "log"; readonly subsys: string; readonly level: LoggerMethod; readonly text: string };

@@ -34,7 +34,7 @@ function network({ onTestFinished }: TestContext) {
     const options = { self: parsePeer(self, "self"), peers, secret, stateDirectory, settings: {} };
     const store = storeSettings({}, storeDirectory(stateDirectory, "default"));
     const started = await startPeerNode(
-      { ...options, store, leaseMs: undefined, socketDirectory: undefined, waitForPortMs: 0 },
+      { ...options, store, services: [], leaseMs: undefined, socketDirectory: undefined, waitForPortMs: 0 },
       {
         listen: (service, handler) => {
           transports.set(service, memoryTransport(handler, { service }));

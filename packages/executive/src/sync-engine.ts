@@ -118,6 +118,7 @@ export class SyncEngine {
 
   #barrierDelivered(nodeId: number): void {
     if (this.#phase !== "barrier" && this.#phase !== "process") return;
+    this.#current?.memberDone?.(nodeId);
     if (!this.#heardFromAll(nodeId)) return;
     this.#current?.activate();
     // This service has completed, even if the synchronization is aborted during a later service.

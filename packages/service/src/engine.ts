@@ -33,6 +33,8 @@ export interface SyncCallbacks {
   init(start: SyncStart): void;
   /** Multicasts this node's state. Returns false if the queue is full, to be called again after the next token. */
   process(): boolean;
+  /** A member has multicast all its state. Members that lack the service are reported too. */
+  memberDone?(nodeId: number): void;
   /** Every member's state has been delivered: make it the new state. */
   activate(): void;
   /** Cancels the synchronization, because the membership has changed again. */

@@ -3,6 +3,13 @@ export { abortable, whenAborted } from "@corosync/codec/internal";
 export type { ClientConnection, ServerConnection } from "@corosync/ipc";
 export { CsError } from "@corosync/ipc";
 export type { CsErrorName } from "@corosync/ipc/internal";
+export {
+  type CallOptions,
+  type CallParameters,
+  type ClientMethod,
+  type DefinedClient,
+  ServiceError,
+} from "./client/defined-client.ts";
 export { EventStream, type Events, type IterationOptions } from "./client/event-stream.ts";
 export type { ListenOptions } from "./client/listeners.ts";
 export { ask, decodeResponse, encodeRequest } from "./client/requests.ts";
@@ -21,6 +28,18 @@ export {
   type SubscriptionOptions,
   subscribe,
 } from "./client/subscription.ts";
+export { type DefinedService, defineService } from "./define-service.ts";
+export type {
+  ArgumentOf,
+  ChangeContext,
+  CommandContext,
+  Commands,
+  Queries,
+  Schemas,
+  ServiceDefinition,
+  StatePart,
+  Synchronized,
+} from "./defined/definition.ts";
 export type {
   MessageHandler,
   RequestHandler,

@@ -362,7 +362,7 @@ export const mutants = [
   ),
   mutant(
     "replica: a Buffer comes back as a Uint8Array",
-    `${replica}/api/serializer.ts`,
+    "service/src/serializer.ts",
     'name === "Buffer" ? bytes :',
     'name === "Buffer" ? new Uint8Array(bytes) :',
   ),

@@ -5,4 +5,6 @@ export { checkScenario, FAILURE_SCENARIOS } from "./faults/failure-scenarios.ts"
 export type { Fault } from "./faults/fault.ts";
 export { FAULT_MS, runScenario, type Scenario } from "./faults/scenario.ts";
 export { PROFILES } from "./profile.ts";
+export type { SeededRandom } from "./runtime/seeded-random.ts";
+export { type ServiceSimulation, simulateService } from "./simulate-service.ts";
 export { runSimulation, type SimulationOptions } from "./simulation.ts";

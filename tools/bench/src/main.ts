@@ -8,6 +8,7 @@ import { joinCommand } from "./commands/join.ts";
 import { replicaCommand } from "./commands/replica.ts";
 import { restartsCommand } from "./commands/restarts.ts";
 import { ringCommand } from "./commands/ring.ts";
+import { serviceCommand } from "./commands/service.ts";
 import { startupCommand } from "./commands/startup.ts";
 import { storeCommand } from "./commands/store.ts";
 import { throughputCommand } from "./commands/throughput.ts";
@@ -15,6 +16,7 @@ import { throughputCommand } from "./commands/throughput.ts";
 const program = new Command("npm run bench --")
   .description("Benchmarks. `help <command>` lists the options of one; docs/performance.md has results.")
   .addCommand(throughputCommand, { isDefault: true })
+  .addCommand(serviceCommand)
   .addCommand(faultsCommand)
   .addCommand(ringCommand)
   .addCommand(cClientsCommand)

@@ -20,6 +20,8 @@ export interface ConfigOptions {
   readonly totem?: Readonly<Record<string, string | number>>;
   /** Further keys of the system section, written verbatim. */
   readonly system?: Readonly<Record<string, string | number>>;
+  /** The name or path of a service to load. */
+  readonly service?: string;
   /** Whether corosync_votequorum is configured. Default false. */
   readonly votequorum?: boolean;
   /** Keys of the quorum section, written verbatim. They override `votequorum`. */
@@ -90,6 +92,7 @@ export function corosyncConf(
     nodelist: { node: hosts.map(node) },
     system: options.realTime === true ? options.system : { sched_rr: "no", ...options.system },
     quorum: quorum && { ...quorum, device: options.quorumDevice },
+    service: options.service === undefined ? undefined : { name: options.service },
   });
 }
 

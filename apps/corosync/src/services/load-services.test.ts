@@ -73,7 +73,8 @@ describe("loadServices", () => {
   });
 
   it("ends with 20 and names file and line when there is no such package", async () => {
-    const text = "corosync.conf:3: Cannot find module '@nobody/nothing'";
+    const text =
+      "corosync.conf:3: /usr/local/lib/node_modules/@nobody/nothing does not exist. Copy the package there with its node_modules, or give its absolute path as the name";
     await expect(load("@nobody/nothing")).rejects.toMatchObject({ exitCode: 20, message: text });
     expect(lines).toEqual([`error Service engine '@nobody/nothing' failed to load for reason '${text}'`]);
   });

@@ -1,19 +1,31 @@
-import { readFileSync, realpathSync, statSync } from "node:fs";
+import { existsSync, readFileSync, realpathSync, statSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, isAbsolute, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
+/** Where administrators install services. It is the folder of `npm install -g --prefix /usr/local`. */
+const SERVICES_FOLDER = "/usr/local/lib/node_modules";
+
 /**
- * Returns the file of a package's module. A name is resolved from the daemon's installation, like the daemon's own
- * packages. An absolute path or `file:` URL names a module or the folder of a package.
+ * Returns the file of a package's module. A name is that of a package in `folder`, or of one that is installed with
+ * the daemon. An absolute path or `file:` URL names a module or the folder of a package.
  *
  * @throws Error with the reason
  */
-export function packageModule(name: string): string {
+export function packageModule(name: string, folder = SERVICES_FOLDER): string {
   if (name.startsWith("file:")) return fileOrFolder(fileURLToPath(name));
   if (isAbsolute(name)) return fileOrFolder(name);
   if (name.startsWith(".")) throw new Error("the path must be absolute");
-  return resolved(() => createRequire(import.meta.url).resolve(name));
+  const installed = join(folder, name);
+  if (existsSync(installed)) return fileOrFolder(installed);
+  try {
+    return createRequire(import.meta.url).resolve(name);
+  } catch (cause) {
+    throw new Error(
+      `${installed} does not exist. Copy the package there with its node_modules, or give its absolute path as the name`,
+      { cause },
+    );
+  }
 }
 
 function fileOrFolder(path: string): string {

@@ -1,12 +1,12 @@
 import type { Cluster } from "@corosync/client";
 import { CsError, EventStream } from "@corosync/service";
+import { VALUES } from "@corosync/service/internal";
 import { readChunk } from "../store/snapshot-chunk.ts";
 import { sizeOfChange, WATCHERS } from "../store/store-messages.ts";
 import type { StoreOptions } from "../store/store-settings.ts";
 import type { MapChange, Ttl } from "../store/store-state.ts";
 import type { Table } from "../store/table.ts";
 import { Namespace, type Replication } from "./namespace.ts";
-import { VALUES } from "./serializer.ts";
 import { StoreClient } from "./store-client.ts";
 import type { WaitOptions } from "./wait-limit.ts";
 

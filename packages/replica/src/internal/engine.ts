@@ -1,5 +1,4 @@
 // For the node's thread of an embedded node, and for simulations. Any release may change these.
-export { VALUES } from "../api/serializer.ts";
 export type { Application } from "../protocol/copy.ts";
 export { joinFields, splitFields } from "../protocol/fields.ts";
 export type { ReplicaHost } from "../protocol/host.ts";

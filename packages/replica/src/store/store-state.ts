@@ -1,6 +1,7 @@
 /** The state machine of a store: namespaces of keys and values, with expiry, a size limit and eviction. */
+
+import { VALUES } from "@corosync/service/internal";
 import * as v from "valibot";
-import { VALUES } from "../api/serializer.ts";
 import type { Application } from "../protocol/copy.ts";
 import { joinFields, splitFields } from "../protocol/fields.ts";
 import { type ChunkHead, readChunk } from "./snapshot-chunk.ts";

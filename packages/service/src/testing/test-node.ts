@@ -40,6 +40,8 @@ export class TestNode implements OrderedNode<RingMessage> {
   /** The members of the latest transitional configuration, including this node. */
   transitional: readonly number[] = [];
   nowMs = 0;
+  /** What `host.random` returns. */
+  random = 0xdeadbeef;
   timers: Timer[] = [];
   /** Work that engines do after a token. */
   works: (() => boolean)[] = [];
@@ -157,7 +159,7 @@ export class TestNode implements OrderedNode<RingMessage> {
       quorum: this.quorum,
       nowMs: () => this.nowMs,
       setTimer: (ms, expired) => this.setTimer(ms, expired),
-      random: () => 0xdeadbeef,
+      random: () => this.random,
       log,
       logRarely: (level, _subject, text) => log(level, text),
     };

@@ -4,7 +4,7 @@ import { TotalOrder } from "./total-order.ts";
 /** A pause in a synchronization: a service has exchanged its state, but has not activated it yet. */
 export interface Exchanged {
   readonly service: string;
-  /** The nodes whose `process` returned false. It is called once more before the activation. */
+  /** The nodes whose `process` returned false. It is called again until it returns true. */
   readonly waiting: readonly number[];
 }
 
@@ -29,15 +29,19 @@ export class TestRing<Node extends TestNode> extends TotalOrder<RingMessage, Nod
       });
       this.settle();
       yield { service, waiting: states.filter(({ ready }) => !ready).map(({ nodeId }) => nodeId) };
-      for (const { nodeId, sync, ready } of states)
-        if (!ready && !sync!.process())
-          throw new Error(`${service} on node ${nodeId} did not finish synchronizing`);
+      let waiting = states.filter(({ ready }) => !ready);
+      for (let rotations = 0; waiting.length > 0; rotations++) {
+        if (rotations === 10_000)
+          throw new Error(`${service} on node ${waiting[0]!.nodeId} did not finish synchronizing`);
+        waiting = waiting.filter(({ sync }) => !sync!.process());
+        this.settle();
+      }
       for (const { sync } of states) sync?.activate();
       this.settle();
     }
     for (const node of nodes) {
-      for (const engine of node.engines) engine.synchronized?.();
       node.setSynchronizing(false);
+      for (const engine of node.engines) engine.synchronized?.();
     }
     this.settle();
   }

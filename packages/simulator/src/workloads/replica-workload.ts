@@ -1,4 +1,5 @@
-import { type Mode, SimulatedDisk, TICK_MS, VALUES } from "@corosync/replica/internal/engine";
+import { type Mode, SimulatedDisk, TICK_MS } from "@corosync/replica/internal/engine";
+import { VALUES } from "@corosync/service/internal";
 import { ReplicaChecker, type ReplicaWrite, valueOfWrite } from "../checkers/replica-checker.ts";
 import { Violation } from "../checkers/violation.ts";
 import type { Cluster } from "../cluster.ts";

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { VALUES } from "../src/api/serializer.ts";
+import { VALUES } from "./serializer.ts";
 
 const roundTrip = (items: readonly unknown[]) =>
   items.map((item) => VALUES.parse(`${Buffer.from(VALUES.stringify(item))}`));

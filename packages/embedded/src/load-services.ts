@@ -1,0 +1,78 @@
+import { isAbsolute } from "node:path";
+import { pathToFileURL } from "node:url";
+import { CsError, type ServiceEngine, type ServicePackage } from "@corosync/service";
+import { createEngineOf } from "@corosync/service/internal";
+
+/** The URL or absolute path of a module that exports `service`, such as `import.meta.resolve("./votes.js")`. */
+export type ServiceModule = string | URL;
+
+/** An element of the option `services`. `settings` stands for the keys of a `service` section of corosync.conf. */
+export type ServiceOption<Source = ServiceModule | ServicePackage> =
+  | Source
+  | { readonly service: Source; readonly settings: Readonly<Record<string, string>> };
+
+/** A checked element of `services`. If `service` is a URL, it can be sent to a thread. */
+interface ServiceEntry {
+  readonly service: string | ServicePackage;
+  readonly settings: Readonly<Record<string, string>>;
+}
+
+/**
+ * @param thread where the node runs
+ * @throws TypeError that names the invalid element
+ */
+export function checkServices(
+  services: readonly ServiceOption[] = [],
+  thread: "this" | "own",
+): ServiceEntry[] {
+  if (!Array.isArray(services)) throw new TypeError("services: must be an array.");
+  return services.map((option: ServiceOption, index) => {
+    const hasSettings = typeof option === "object" && option !== null && "settings" in option;
+    const source = hasSettings ? option.service : option;
+    const settings = hasSettings ? option.settings : {};
+    if (source instanceof URL) return { service: source.href, settings };
+    if (typeof source === "string" && isAbsolute(source))
+      return { service: pathToFileURL(source).href, settings };
+    if (typeof source === "string" ? URL.canParse(source) : thread === "this")
+      return { service: source, settings };
+    const why =
+      typeof source === "string"
+        ? `"${source}" is not a URL or an absolute path`
+        : "the node runs in a thread of its own, which has to import the service";
+    throw new TypeError(
+      `services[${index}]: ${why}. Pass the URL of its module, such as import.meta.resolve("./votes.js").`,
+    );
+  });
+}
+
+/**
+ * Returns `own` and the engines of the entries.
+ * @throws Error that names the entry which cannot be loaded
+ */
+export async function loadServices(
+  entries: readonly ServiceEntry[],
+  own: readonly ServiceEngine[],
+  builtIn: readonly ServiceEngine[],
+): Promise<ServiceEngine[]> {
+  const engines = [...own];
+  for (const [index, { service: source, settings }] of entries.entries()) {
+    try {
+      const isModule = typeof source === "string";
+      const service = isModule ? (await import(/* webpackIgnore: true */ source)).service : source;
+      engines.push(
+        createEngineOf(service, isModule ? source : "it", new Map(Object.entries(settings)), [
+          ...builtIn,
+          ...engines,
+        ]),
+      );
+    } catch (cause) {
+      throw new Error(`services[${index}]: ${cause instanceof Error ? cause.message : cause}`, { cause });
+    }
+  }
+  return engines;
+}
+
+export function notLoaded(service: string): CsError {
+  const advice = "This node does not run the service. Add it to the option services.";
+  return new CsError("CS_ERR_NOT_EXIST", `connect to ${service}`, { advice });
+}

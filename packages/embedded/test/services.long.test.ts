@@ -1,0 +1,87 @@
+import { createSocket } from "node:dgram";
+import { once } from "node:events";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { createMemoryNetwork } from "@corosync/totem";
+import { describe, expect, it, onTestFinished } from "vitest";
+import { openCluster, type PeerOptions } from "../src/index.ts";
+import { openTestCluster } from "../src/testing.ts";
+import { service } from "./ledger-service.mjs";
+
+const MODULE = new URL("./ledger-service.mjs", import.meta.url);
+
+function directory(): string {
+  const path = mkdtempSync(join(tmpdir(), "services-"));
+  onTestFinished(() => rmSync(path, { recursive: true }));
+  return path;
+}
+
+async function freePeers(count: number): Promise<string[]> {
+  const sockets = Array.from({ length: count }, () => createSocket("udp4").bind(0, "127.0.0.1"));
+  await Promise.all(sockets.map((socket) => once(socket, "listening")));
+  const peers = sockets.map((socket) => `127.0.0.1:${socket.address().port}`);
+  for (const socket of sockets) socket.close();
+  return peers;
+}
+
+function openPeer(self: string, peers: string[], services: NonNullable<PeerOptions["services"]>) {
+  return openCluster({ self, peers, insecure: true, stateDirectory: directory(), services });
+}
+
+describe("the option services", () => {
+  it("gives a state of 10 MB to an instance that joins, without a further ring", async () => {
+    const peers = await freePeers(2);
+    await using first = await openPeer(peers[0]!, peers, [{ service: MODULE, settings: { title: "first" } }]);
+    const ledger = first.service(service);
+    for (let step = 0; step < 10; step++) await ledger.open(10_000);
+    const rings = (await first.membershipHistory())!.length;
+
+    await using second = await openPeer(peers[1]!, peers, [MODULE]);
+    const summary = () => second.service(service).summary();
+    await expect.poll(summary, { timeout: 50_000 }).toEqual({ title: "first", size: 100_000 });
+    expect(await second.service(service).open(1)).toBe(100_001);
+    expect((await first.membershipHistory())!.length).toBe(rings + 1);
+  });
+
+  it("takes the service itself in a cluster of one and in a test cluster", async () => {
+    await using alone = await openCluster({ services: [service] });
+    expect(await alone.service(service).open(2)).toBe(2);
+    await using cluster = await openTestCluster(3, { services: [service] });
+    await cluster.nodes[0]!.service(service).open(3);
+    const restarted = await cluster.restart(cluster.nodes[0]!);
+    expect(await restarted.service(service).open(1)).toBe(4);
+  });
+
+  it("keeps the calls of several clients of one cluster object in order", async () => {
+    await using alone = await openCluster({ services: [service] });
+    const [one, other] = [alone.service(service), alone.service(service)];
+    expect(await Promise.all([one.open(1), other.open(1), one.open(1), other.open(1)])).toEqual([1, 2, 3, 4]);
+  });
+
+  it("may be missing on a member, whose program is told so", async () => {
+    const { transport } = createMemoryNetwork();
+    const members = [1, 2].map((nodeId) => ({ nodeId, addresses: ["127.0.0.1"] }));
+    const node = { members, transport, ringIdDirectory: directory() };
+    await using first = await openCluster({ ...node, nodeId: 1, services: [service] });
+    await using second = await openCluster({ ...node, nodeId: 2 });
+    await expect.poll(async () => (await second.health()).ready, { timeout: 30_000 }).toBe(true);
+    expect(await first.service(service).open(1)).toBe(1);
+    await expect(second.service(service).open(1)).rejects.toThrow("This node does not run the service.");
+
+    const peers = await freePeers(1);
+    await using peer = await openPeer(peers[0]!, peers, []);
+    await expect(peer.service(service).open(1)).rejects.toThrow("This node does not run the service.");
+  });
+
+  it.each([
+    [[service], "services[0]: the node runs in a thread of its own"],
+    [["./ledger.js"], 'services[0]: "./ledger.js" is not a URL or an absolute path'],
+    [["/no/such/module.js"], "services[0]: Cannot find module '/no/such/module.js'"],
+    [["node:os"], 'services[0]: node:os exports no "service"'],
+    [[MODULE, MODULE], "services[1]: its id 20 is already used by ledger"],
+  ])("refuses %o", async (services, text) => {
+    const peers = await freePeers(1);
+    await expect(openPeer(peers[0]!, peers, services as string[])).rejects.toThrow(text);
+  });
+});

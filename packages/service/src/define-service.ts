@@ -1,0 +1,105 @@
+import { createDefinedClient, type DefinedClient } from "./client/defined-client.ts";
+import type { TypedEvent } from "./client/listeners.ts";
+import { DefinedEngine } from "./defined/defined-engine.ts";
+import type { Schemas, ServiceDefinition } from "./defined/definition.ts";
+import { initialState } from "./defined/replicated-state.ts";
+import type { ServiceClient, ServicePackage } from "./service-package.ts";
+
+/** What `defineService` returns. Export it under the name `service`. */
+export interface DefinedService<State, Client> extends ServicePackage, ServiceClient<Client> {
+  /** Carries the type of the state for `simulateService`. It is never set. */
+  readonly stateType?: State;
+}
+
+/** The other ids belong to Corosync, or to the services of this project. */
+const FIRST_ID = 18;
+const LAST_ID = 62;
+const OPTIONS = [
+  "name",
+  "id",
+  "version",
+  "requireQuorum",
+  "events",
+  "initial",
+  "commands",
+  "queries",
+  "schemas",
+  "merge",
+  "nodesLeft",
+];
+
+/**
+ * Makes a service whose state is the same on all nodes of a ring, and its client. The daemon, `openCluster` and the
+ * simulator can load it. The state is in memory, and has the guarantees of extended virtual synchrony and no more: it is
+ * lost when all nodes stop, and a command that has resolved may be missing on the other side of a partition.
+ *
+ * @throws TypeError or RangeError that names the invalid option
+ */
+export function defineService<
+  State extends object,
+  Commands,
+  Event extends TypedEvent = never,
+  Queries = unknown,
+  const Validators extends Schemas<Commands & Queries> = Record<never, never>,
+>(
+  definition: ServiceDefinition<State, Event, Commands, Queries, Validators>,
+): DefinedService<State, DefinedClient<Commands & Queries, Validators, Event>>;
+export function defineService(definition: ServiceDefinition): DefinedService<object, object> {
+  checkDefinition(definition);
+  return {
+    ipcName: definition.name,
+    createEngine: (settings) =>
+      new DefinedEngine(definition, releaseOf(definition), initialState(definition, settings)),
+    createClient: (connector) => createDefinedClient(definition, connector),
+  };
+}
+
+function checkDefinition(definition: ServiceDefinition): void {
+  const { name, id, version = 1, requireQuorum = false, commands, queries = {}, schemas = {} } = definition;
+  const unknown = Object.keys(definition).find((key) => !OPTIONS.includes(key));
+  if (unknown !== undefined)
+    throw new TypeError(
+      `${unknown} is not an option of defineService; the options are ${OPTIONS.join(", ")}`,
+    );
+  if (typeof name !== "string" || !/^[a-z0-9_-]{1,64}$/.test(name))
+    throw new TypeError(`name must be 1 to 64 characters from a-z 0-9 _ -, but is ${JSON.stringify(name)}`);
+  if (!Number.isInteger(id) || id < FIRST_ID || id > LAST_ID)
+    throw new RangeError(`id must be an integer between ${FIRST_ID} and ${LAST_ID}, but is ${id}`);
+  if (version !== version >>> 0 || version === 0)
+    throw new RangeError(`version must be a positive integer, but is ${JSON.stringify(version)}`);
+  if (typeof requireQuorum !== "boolean") throw new TypeError("requireQuorum must be true or false");
+  if (typeof commands !== "object" || commands === null)
+    throw new TypeError("commands must be an object of functions");
+
+  const { initial, merge, nodesLeft = () => undefined } = definition;
+  const operations = [...Object.entries(commands), ...Object.entries(queries)];
+  for (const [key, value] of [...Object.entries({ initial, merge, nodesLeft }), ...operations])
+    if (Object.prototype.toString.call(value) !== "[object Function]")
+      throw new TypeError(`${key} must be a synchronous function`);
+  // `then` would make the client look like a promise.
+  const taken = new Set(["subscribe", "then"]);
+  for (const [key] of operations) {
+    if (taken.has(key) || key.includes(" "))
+      throw new TypeError(`"${key}" cannot name a command or query: it is in use, or has a space`);
+    taken.add(key);
+  }
+  for (const [key, schema] of Object.entries(schemas)) {
+    if (!operations.some(([other]) => other === key))
+      throw new TypeError(`schemas.${key} names no command or query`);
+    if (typeof schema?.["~standard"]?.validate !== "function")
+      throw new TypeError(`schemas.${key} is not a Standard Schema validator`);
+  }
+}
+
+/** Names the code. A node that lacks a command would skip it, so their names count even if there is a version. */
+function releaseOf({ version, commands, merge, nodesLeft }: ServiceDefinition): string {
+  const names = Object.keys(commands).sort();
+  if (version !== undefined) return `version ${version} (commands ${fnv1a(names.join())})`;
+  return `source ${fnv1a([...names, ...names.map((name) => commands[name]), merge, nodesLeft].join())}`;
+}
+
+function fnv1a(text: string): string {
+  let hash = 0x811c9dc5;
+  for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193);
+  return (hash >>> 0).toString(16).padStart(8, "0");
+}

@@ -1,0 +1,131 @@
+/**
+ * Serializes a state in slices, because a node that spends a second on all of it at once is excluded from the ring.
+ *
+ * Objects are numbered as they are met, breadth first, so shared references and cycles survive. A slice is a JSON array
+ * of runs. A run is the number of a container followed by some of its items, which for a map or an object are keys and
+ * values in turn. Container 0 is an array that holds the state.
+ */
+import { VALUES } from "../serializer.ts";
+
+/** A JSON value as it is; `[kind]`, a new container; `[number]`, an object met before; or any other value, serialized. */
+type Item = string | number | boolean | null | [string | number] | { readonly value: string };
+
+/** The approximate length of a slice. A single string is never split. */
+const SLICE_CHARACTERS = 64 * 1024;
+const ITEM_CHARACTERS = 8;
+
+const KINDS = new Map<unknown, string>([
+  [Array.prototype, "array"],
+  [Object.prototype, "object"],
+  [null, "bare"],
+  [Map.prototype, "map"],
+  [Set.prototype, "set"],
+]);
+
+const CREATE = new Map<unknown, () => object>([
+  ["array", () => []],
+  ["object", () => ({})],
+  ["bare", () => Object.create(null)],
+  ["map", () => new Map()],
+  ["set", () => new Set()],
+]);
+
+/**
+ * Yields the slices of a state, which must not change meanwhile.
+ * @throws TypeError for a value that `VALUES` refuses
+ */
+export function* writeSlices(state: object): Generator<string, void, undefined> {
+  const root = [state];
+  const numbers = new Map<object, number>([[root, 0]]);
+  const containers: object[] = [root];
+  let runs: Item[][] = [];
+  let characters = 0;
+
+  const item = (value: unknown): Item => {
+    characters += ITEM_CHARACTERS + (typeof value === "string" ? value.length : 0);
+    if (typeof value === "string" || typeof value === "boolean" || value === null) return value;
+    if (typeof value === "number" && Number.isFinite(value) && !Object.is(value, -0)) return value;
+    if (typeof value === "object") {
+      const known = numbers.get(value);
+      if (known !== undefined) return [known];
+      numbers.set(value, numbers.size);
+      const kind = KINDS.get(Object.getPrototypeOf(value));
+      if (kind !== undefined) {
+        containers.push(value);
+        return [kind];
+      }
+    }
+    const text = VALUES.stringify(value);
+    characters += text.length;
+    return { value: text };
+  };
+
+  for (const container of containers) {
+    const number = numbers.get(container)!;
+    const isList = Array.isArray(container) || container instanceof Set;
+    const keys = isList ? container : container instanceof Map ? container.keys() : Object.keys(container);
+    let run: Item[] = [number];
+    runs.push(run);
+    for (const key of keys) {
+      run.push(item(key));
+      if (!isList)
+        run.push(item(container instanceof Map ? container.get(key) : Reflect.get(container, key)));
+      if (characters < SLICE_CHARACTERS) continue;
+      yield JSON.stringify(runs);
+      run = [number];
+      runs = [run];
+      characters = 0;
+    }
+  }
+  yield JSON.stringify(runs);
+}
+
+/** Builds a state from its slices. */
+export class SliceReader {
+  readonly #root: unknown[] = [];
+  readonly #objects: unknown[] = [this.#root];
+
+  /** The state, which is complete after the last slice. Null if the slices held no object. */
+  get state(): object | null {
+    const [state] = this.#root;
+    return typeof state === "object" ? state : null;
+  }
+
+  /** @throws Error if the slice is malformed */
+  read(slice: string): void {
+    for (const [number, ...items] of JSON.parse(slice) as Item[][]) {
+      const container = this.#known(number);
+      const values = items.map((item) => this.#value(item));
+      if (Array.isArray(container)) for (const value of values) container.push(value);
+      else if (container instanceof Set) for (const value of values) container.add(value);
+      else for (let i = 0; i < values.length; i += 2) put(container, values[i], values[i + 1]);
+    }
+  }
+
+  #value(item: Item): unknown {
+    if (typeof item !== "object" || item === null) return item;
+    if (Array.isArray(item) && !CREATE.has(item[0])) return this.#known(item[0]);
+    const value = Array.isArray(item) ? CREATE.get(item[0])!() : VALUES.parse(item.value);
+    if (typeof value === "object") this.#objects.push(value);
+    return value;
+  }
+
+  #known(number: unknown): object {
+    const known = typeof number === "number" ? this.#objects[number] : undefined;
+    if (typeof known === "object" && known !== null) return known;
+    throw new RangeError("a slice refers to an object that it has not defined");
+  }
+}
+
+function put(container: object, key: unknown, value: unknown): void {
+  if (container instanceof Map) container.set(key, value);
+  // An assignment to this key would change the object's prototype.
+  else if (String(key) === "__proto__")
+    Object.defineProperty(container, "__proto__", {
+      value,
+      writable: true,
+      enumerable: true,
+      configurable: true,
+    });
+  else Reflect.set(container, String(key), value);
+}

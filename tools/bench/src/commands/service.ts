@@ -1,0 +1,45 @@
+import { resolve } from "node:path";
+import { createLab, integer, list } from "@corosync/lab";
+import { benchCommand, inTurns, secondsOption } from "../bench-command.ts";
+import { ratesIn } from "../client-command.ts";
+import { formatTable, type Sample, sampleCells } from "../sample-table.ts";
+
+const built = (file: string) => resolve(import.meta.dirname, "../../dist", file);
+const CLIENTS = [
+  { column: "commands", program: built("defined-service/command-bench.js") },
+  { column: "messages of a group", program: built("cpg-bench.js") },
+];
+
+export const serviceCommand = benchCommand(
+  "service",
+  "Commands of a service of defineService, compared with CPG",
+  { rounds: 3 },
+)
+  .option(
+    "--sizes <bytes>",
+    "sizes of a message, and of a command's string",
+    list(integer(1, 100_000)),
+    [64, 1000, 8000],
+  )
+  .addOption(secondsOption())
+  .action(async ({ sizes, rounds, seconds, markdown }) => {
+    const lab = await createLab(3);
+    try {
+      const crypto = { cipher: "aes256", hash: "sha256" };
+      lab.writeConfig({ transport: "knet", crypto, service: built("defined-service/settings-service.js") });
+      for (const host of lab.hosts) host.start("ts");
+      await lab.waitForRing();
+      const samples: Sample[] = [];
+      for (const { column, program } of inTurns(rounds, CLIENTS))
+        for (const size of sizes) {
+          const args = `--size ${size} --seconds ${seconds} --warmup 1`.split(" ");
+          const output = await lab
+            .host(1)
+            .run([process.execPath, program, ...args], { timeoutMs: seconds * 1000 + 30_000 });
+          samples.push({ row: `${size} B, a second`, column, value: ratesIn(output)[0]![1] });
+        }
+      console.log(formatTable(sampleCells("", samples), markdown));
+    } finally {
+      await lab.teardown();
+    }
+  });

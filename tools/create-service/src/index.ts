@@ -1,1 +1,0 @@
-export { createService, type ServiceOptions } from "./create-service.ts";

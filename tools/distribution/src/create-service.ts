@@ -1,0 +1,50 @@
+import { execFileSync } from "node:child_process";
+import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { basename, join } from "node:path";
+import { installInto } from "./install-into.ts";
+
+/** The name in examples/service, which is the template. */
+const EXAMPLE_NAME = "addresses";
+
+/**
+ * Makes a project with a service that is named after its folder, installs its packages, and builds it.
+ * @param root the root folder of the built workspace
+ * @throws Error if the folder exists or its name is invalid, or if a step fails; nothing is left behind
+ */
+export async function createService(root: string, folder: string): Promise<void> {
+  const name = basename(folder);
+  if (!/^[a-z0-9][a-z0-9_-]{0,63}$/.test(name))
+    throw new Error(
+      `"${name}" is not a valid name for a service: use up to 64 lowercase letters, digits, "-" and "_"`,
+    );
+  if (existsSync(folder)) throw new Error(`${folder} exists already. Name a new folder.`);
+  const { devDependencies } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
+  const manifest = {
+    name,
+    version: "1.0.0",
+    type: "module",
+    exports: "./dist/service.js",
+    scripts: { build: "tsc", test: "tsc && node --test dist/service.test.js" },
+    dependencies: { valibot: "^1.6.0" },
+    devDependencies: {
+      "@types/node": devDependencies["@types/node"],
+      typescript: devDependencies.typescript,
+    },
+  };
+  const rename = (file: string, before: string) => {
+    const path = join(folder, file);
+    writeFileSync(path, readFileSync(path, "utf8").replaceAll(before + EXAMPLE_NAME, before + name));
+  };
+  try {
+    cpSync(join(root, "examples", "service"), folder, { recursive: true });
+    rename("src/service.ts", 'name: "');
+    rename("README.md", "../");
+    writeFileSync(join(folder, "package.json"), `${JSON.stringify(manifest, null, 2)}\n`);
+    writeFileSync(join(folder, ".gitignore"), "node_modules/\ndist/\n");
+    await installInto(root, folder, ["@corosync/service", "@corosync/client", "@corosync/simulator"]);
+    execFileSync("npm", ["run", "build", "--silent", "--prefix", folder], { stdio: "inherit" });
+  } catch (error) {
+    rmSync(folder, { recursive: true, force: true });
+    throw error;
+  }
+}

@@ -1,0 +1,53 @@
+import { execFile } from "node:child_process";
+import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { LabProcess } from "@corosync/lab-process";
+import { afterAll, describe, expect, it } from "vitest";
+
+const ROOT = join(import.meta.dirname, "../../..");
+const parent = mkdtempSync(join(tmpdir(), "create-service-"));
+afterAll(() => rmSync(parent, { recursive: true }));
+
+const run = promisify(execFile);
+const create = (folder: string, env = {}) =>
+  run(process.execPath, [join(ROOT, "tools/distribution/dist/create-service-main.js"), folder], {
+    env: { ...process.env, INIT_CWD: parent, ...env },
+  });
+
+describe("npm run create-service", () => {
+  it("makes a project outside the checkout, which passes its test and runs on three daemons", {
+    timeout: 300_000,
+  }, async () => {
+    expect((await create("my-pool")).stdout).toContain(
+      "npm start -- --service my-pool --run my-pool/dist/main.js",
+    );
+    const project = join(parent, "my-pool");
+    expect(readFileSync(join(project, "src/service.ts"), "utf8")).toContain('name: "my-pool"');
+    expect((await run("npm", ["test", "--prefix", project])).stdout).toMatch(/ pass 1\n/);
+
+    const start = [process.execPath, join(ROOT, "apps/local-cluster/dist/main.js")];
+    await using cluster = new LabProcess([
+      ...start,
+      "--service",
+      project,
+      "--run",
+      join(project, "dist/main.js"),
+    ]);
+    const addresses = () =>
+      [...cluster.log.text.matchAll(/my address is (\S+)/g)].map(([, address]) => address).sort();
+    await expect.poll(addresses, { timeout: 60_000 }).toEqual(["192.0.2.1", "192.0.2.2", "192.0.2.3"]);
+    await cluster.kill("SIGTERM");
+  });
+
+  it("refuses an invalid name and a folder that exists", async () => {
+    await expect(create("My Pool")).rejects.toThrow('"My Pool" is not a valid name for a service');
+    await expect(create(join(ROOT, "docs"))).rejects.toThrow("exists already");
+  });
+
+  it("leaves nothing behind when npm fails", async () => {
+    await expect(create("broken", { PATH: parent })).rejects.toThrow("npm");
+    expect(existsSync(join(parent, "broken"))).toBe(false);
+  });
+});
