@@ -1,3 +1,4 @@
+import { readFileSync } from "node:fs";
 import { isAbsolute } from "node:path";
 import { pathToFileURL } from "node:url";
 import { CsError, type ServiceEngine, type ServicePackage } from "@corosync/service";
@@ -59,11 +60,10 @@ export async function loadServices(
     try {
       const isModule = typeof source === "string";
       const service = isModule ? (await import(/* webpackIgnore: true */ source)).service : source;
+      const text = isModule && source.startsWith("file:") ? readFileSync(new URL(source), "utf8") : undefined;
+      const module = { name: isModule ? source : "it", text };
       engines.push(
-        createEngineOf(service, isModule ? source : "it", new Map(Object.entries(settings)), [
-          ...builtIn,
-          ...engines,
-        ]),
+        createEngineOf(service, module, new Map(Object.entries(settings)), [...builtIn, ...engines]),
       );
     } catch (cause) {
       throw new Error(`services[${index}]: ${cause instanceof Error ? cause.message : cause}`, { cause });

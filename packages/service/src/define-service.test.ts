@@ -27,7 +27,7 @@ function journal(
       ),
       addSlowly: v.pipeAsync(
         v.string(),
-        v.checkAsync(() => new Promise((resolve) => setImmediate(resolve, true))),
+        v.checkAsync((line) => new Promise((resolve) => line === "hangs" || setImmediate(resolve, true))),
       ),
     },
     commands: {
@@ -37,6 +37,7 @@ function journal(
       },
       addLength: ({ lines }, length: number) => lines.push(length),
       addSlowly: ({ lines }, line: string) => lines.push(line),
+      addRandom: ({ lines }) => lines.push(Math.random()),
       addFunction: ({ lines }) => lines.push(() => undefined),
       caller: (_state, _argument, { nodeId, members }) => ({ nodeId, members }),
       fail() {
@@ -153,6 +154,63 @@ describe("commands and queries", () => {
     expect(await a.all()).toEqual([4]);
   });
 
+  it("are not sent with an argument so deep that parsing it could fail on some nodes", async () => {
+    const [, a] = JournalRing.of();
+    const nested = (depth: number) => JSON.parse(`${"[".repeat(depth)}${"]".repeat(depth)}`);
+    await expect(a.add(nested(201))).rejects.toThrow("nested more than 200 levels deep");
+    expect(await a.add(nested(200))).toBe(1);
+  });
+
+  it("do not wait for the validator of a call that was aborted", async () => {
+    const [, a] = JournalRing.of();
+    const abort = new AbortController();
+    const calls = [a.addSlowly("hangs", abort).catch(() => "aborted"), a.add("next")];
+    abort.abort();
+    expect(await Promise.all(calls)).toEqual(["aborted", 1]);
+  });
+
+  it("leave most queries that wait for a command in their connection", async () => {
+    const [ring, a] = JournalRing.of();
+    ring.flows = false;
+    let answered = 0;
+    void a.add("first");
+    for (let i = 0; i < 500; i++)
+      a.count().then(
+        () => answered++,
+        () => undefined,
+      );
+    await ring.untilSent(1, 1);
+    ring.settle();
+    await expect.poll(() => answered).toBeGreaterThan(0);
+    expect(answered).toBeLessThan(100);
+  });
+
+  it("are refused in a quorate ring in which too few nodes run a service that requires quorum", async () => {
+    const [ring, a] = JournalRing.of(journal({ requireQuorum: true }));
+    const { quorum, map, engines } = ring.nodes.get(1)!;
+    for (const nodeId of [1, 2, 3]) map.setNumber(`nodelist.node.${nodeId - 1}.nodeid`, "u32", nodeId);
+    quorum.provide();
+    // Node 3 does not run the service, and sends only its barrier.
+    const withNode3 = (...nodeIds: number[]) => {
+      ring.install(nodeIds);
+      const nodes = nodeIds.map((nodeId) => ring.nodes.get(nodeId)!);
+      const [members, ringId] = [[...nodeIds, 3], nodes[0]!.ring!.id];
+      const syncs = nodes.map(({ engines }) => engines[0]!.sync!);
+      for (const sync of syncs) sync.init({ transitional: nodeIds, members, ringId });
+      for (const sync of syncs) sync.process();
+      for (const sync of syncs) sync.memberDone!(3);
+      ring.settle();
+      quorum.report(members, true, ringId);
+      for (const sync of syncs) sync.activate();
+      for (const node of nodes) node.setSynchronizing(false);
+      engines[0]!.synchronized!();
+    };
+    withNode3(1, 2);
+    expect(await a.add("two of three")).toBe(1);
+    withNode3(1);
+    await expect(a.add("one of three")).rejects.toThrow("does not run on a majority of the cluster's nodes");
+  });
+
   it("say so when their result or event is too large", async () => {
     const [, a, b] = JournalRing.of();
     const events = await b.subscribe();
@@ -217,6 +275,17 @@ describe("when the members change", () => {
     ring.form(1);
     ring.form(1, 2, 3);
     expect(await restarted.all()).toEqual([`x${long}`]);
+  });
+
+  it("a node whose state has come to differ says so, and takes the one that is sent", async () => {
+    const [ring, a, b] = JournalRing.of();
+    await a.addRandom();
+    ring.start(4);
+    ring.form(1, 2, 4);
+    expect(ring.nodes.get(2)!.log).toEqual([
+      expect.stringContaining("differs from that on node 1, which replaces it"),
+    ]);
+    expect(await b.all()).toEqual(await a.all());
   });
 
   it("no state is sent if no node lacks it", async () => {
@@ -299,6 +368,13 @@ describe("versions", () => {
     await expect(a.add("line")).rejects.toThrow(
       /CS_ERR_VERSION\. Its versions differ: source \w+ on nodes 1, 2; source \w+ on node 3/,
     );
+  });
+
+  it("are told apart by the text of their module if none is declared", () => {
+    const describe = (version: object, text: string) =>
+      journal(version).createEngine(new Map(), text).description;
+    expect(describe({}, "const SIZE = 1;")).not.toBe(describe({}, "const SIZE = 2;"));
+    expect(describe({ version: 1 }, "const SIZE = 1;")).toBe(describe({ version: 1 }, "const SIZE = 2;"));
   });
 
   it("of a program and its node must be the same", async () => {

@@ -48,8 +48,8 @@ export function defineService(definition: ServiceDefinition): DefinedService<obj
   checkDefinition(definition);
   return {
     ipcName: definition.name,
-    createEngine: (settings) =>
-      new DefinedEngine(definition, releaseOf(definition), initialState(definition, settings)),
+    createEngine: (settings, moduleText) =>
+      new DefinedEngine(definition, releaseOf(definition, moduleText), initialState(definition, settings)),
     createClient: (connector) => createDefinedClient(definition, connector),
   };
 }
@@ -92,10 +92,10 @@ function checkDefinition(definition: ServiceDefinition): void {
 }
 
 /** Names the code. A node that lacks a command would skip it, so their names count even if there is a version. */
-function releaseOf({ version, commands, merge, nodesLeft }: ServiceDefinition): string {
+function releaseOf({ version, commands, merge, nodesLeft }: ServiceDefinition, moduleText?: string): string {
   const names = Object.keys(commands).sort();
   if (version !== undefined) return `version ${version} (commands ${fnv1a(names.join())})`;
-  return `source ${fnv1a([...names, ...names.map((name) => commands[name]), merge, nodesLeft].join())}`;
+  return `source ${fnv1a([...names, ...names.map((name) => commands[name]), merge, nodesLeft, moduleText].join())}`;
 }
 
 function fnv1a(text: string): string {

@@ -41,7 +41,11 @@ export async function createService(root: string, folder: string): Promise<void>
     rename("README.md", "../");
     writeFileSync(join(folder, "package.json"), `${JSON.stringify(manifest, null, 2)}\n`);
     writeFileSync(join(folder, ".gitignore"), "node_modules/\ndist/\n");
-    await installInto(root, folder, ["@corosync/service", "@corosync/client", "@corosync/simulator"]);
+    await installInto(
+      root,
+      folder,
+      ["service", "client", "embedded", "simulator"].map((each) => `@corosync/${each}`),
+    );
     execFileSync("npm", ["run", "build", "--silent", "--prefix", folder], { stdio: "inherit" });
   } catch (error) {
     rmSync(folder, { recursive: true, force: true });

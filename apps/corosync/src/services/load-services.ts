@@ -1,3 +1,4 @@
+import { readFileSync } from "node:fs";
 import { pathToFileURL } from "node:url";
 import type { ServiceSection } from "@corosync/config";
 import type { ServiceEngine } from "@corosync/service";
@@ -59,7 +60,8 @@ async function loadEngine(
       `${file} is not loaded: ${path} is writable by users other than root and the daemon's user`,
     );
   }
-  return createEngineOf((await importModule(file, stopped))["service"], file, settings, others);
+  const { service } = await importModule(file, stopped);
+  return createEngineOf(service, { name: file, text: readFileSync(file, "utf8") }, settings, others);
 }
 
 async function importModule(file: string, stopped: AbortSignal): Promise<Readonly<Record<string, unknown>>> {

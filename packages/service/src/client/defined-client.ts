@@ -86,6 +86,7 @@ interface Call {
 /** The most bytes of requests that are unanswered on a connection. Each counts as at least `CALL_BYTES`. */
 const WINDOW_BYTES = 2 * 1024 * 1024;
 const CALL_BYTES = 256;
+const MAX_DEPTH = 200;
 
 /** Sends the calls of one connector in order, and keeps them below the limits of its connection. */
 class CallQueue {
@@ -109,7 +110,7 @@ class CallQueue {
       for (const call of this.#waiting.splice(0)) {
         try {
           if (typeof call.text !== "string" || this.#unansweredBytes >= WINDOW_BYTES) connection = null;
-          const text = typeof call.text === "string" ? call.text : await call.text;
+          const text = typeof call.text === "string" ? call.text : await abortable(call.text, call.signal);
           if (this.#unansweredBytes >= WINDOW_BYTES)
             await new Promise<void>((resolve) => {
               this.#onRoom = resolve;
@@ -193,13 +194,26 @@ function callText(
       throw new CsError("CS_ERR_INVALID_PARAM", operation, { advice, cause: checked.issues });
     }
     try {
-      return `${name} ${VALUES.stringify(checked.value)}`;
+      const text = VALUES.stringify(checked.value);
+      // Each level takes more than one character.
+      if (text.length > MAX_DEPTH) checkDepth(checked.value, 0, new Set());
+      return `${name} ${text}`;
     } catch (cause) {
       throw new CsError("CS_ERR_INVALID_PARAM", operation, { advice: (cause as Error).message, cause });
     }
   };
   const checked = schema === undefined ? { value: argument } : schema["~standard"].validate(argument);
   return checked instanceof Promise ? checked.then(encode) : encode(checked);
+}
+
+/** Parsing is recursive. Near the limit of the stack, it would fail on some nodes and succeed on others. */
+function checkDepth(value: unknown, depth: number, seen: Set<object>): void {
+  if (typeof value !== "object" || value === null || ArrayBuffer.isView(value) || seen.has(value)) return;
+  if (depth === MAX_DEPTH) throw new RangeError(`The argument is nested more than ${MAX_DEPTH} levels deep.`);
+  seen.add(value);
+  const items =
+    value instanceof Map ? [...value].flat() : value instanceof Set ? value : Object.values(value);
+  for (const item of items) checkDepth(item, depth + 1, seen);
 }
 
 function describeIssue({ path = [], message }: StandardSchemaV1.Issue): string {

@@ -1,4 +1,5 @@
 import { ByteSpan } from "@corosync/codec";
+import { type Icmap, nodeKey } from "@corosync/icmap";
 import type { RequestOutcome, ServerConnection } from "@corosync/ipc";
 import type { CsErrorName } from "@corosync/ipc/internal";
 import type { TypedEvent } from "../client/listeners.ts";
@@ -43,10 +44,18 @@ type Outcome = { readonly result: unknown } | { readonly thrown: unknown } | Ref
 /** The most calls of all clients that wait for their answers, and the most bytes of them. Further ones wait in their connections. */
 const MAX_CALLS = 16_384;
 const MAX_CALL_BYTES = 8 * 1024 * 1024;
+/** Queries that wait for a command are all answered in one turn, when it has come back. */
+const MAX_QUERIES = 64;
 
 const NO_QUORUM: Refusal = {
   code: "CS_ERR_TRY_AGAIN",
   advice: "This node is not quorate. The command was not applied.",
+};
+
+const TOO_FEW_NODES: Refusal = {
+  code: "CS_ERR_TRY_AGAIN",
+  advice:
+    "The ring is quorate, but the service does not run on a majority of the cluster's nodes. The command was not applied.",
 };
 
 /**
@@ -107,9 +116,12 @@ export class DefinedEngine implements ServiceEngine {
   #calls: Call[] = [];
   #first = 0;
   #callBytes = 0;
+  #queries = 0;
   /** How many of these calls have been sent in this ring, or need no sending. */
   #sent = 0;
   #waitsForRoom = false;
+  /** Two quorate rings share a node, but that carries the state from one to the other only if it runs the service. */
+  #isOnEnoughNodes = false;
   readonly #unanswered = new Map<ServerConnection, number>();
   readonly #subscribers = new Set<ServerConnection>();
 
@@ -155,16 +167,25 @@ export class DefinedEngine implements ServiceEngine {
       host: this.#host,
       emit: (event) => this.#emit(event),
     });
+    const ringSize = this.#exchange!.members.length;
     this.#exchange = null;
     this.onChange?.(this.#replicated, "a change of the members");
     if (this.#replicated.name !== "running") return;
-    const event = { type: "synchronized", members: this.#replicated.context.members };
+    const { members } = this.#replicated.context;
+    const nodeCount = Math.max(ringSize, listedNodeCount(this.#host.map));
+    this.#isOnEnoughNodes = members.length === ringSize || 2 * members.length > nodeCount;
+    const event = { type: "synchronized", members };
     this.#emit(event);
   }
 
   #noteQuorum(): void {
     const { quorum, synchronizing } = this.#host;
-    if (this.#replicated.name === "running" && !synchronizing && quorum.hasProvider && quorum.quorate)
+    if (
+      this.#replicated.name === "running" &&
+      !synchronizing &&
+      quorum.hasProvider &&
+      this.#quorumRefusal() === null
+    )
       this.#replicated.part.quorateSequence = this.#ring.sequence;
   }
 
@@ -177,7 +198,8 @@ export class DefinedEngine implements ServiceEngine {
       return "done";
     }
     const isFull = this.#calls.length - this.#first >= MAX_CALLS || this.#callBytes >= MAX_CALL_BYTES;
-    if (isFull || this.#waitsForRoom) return "later";
+    if (isFull || this.#waitsForRoom || this.#queries >= MAX_QUERIES) return "later";
+    if (id !== REQUEST.command) this.#queries++;
     this.#calls.push({ connection, id, version, bytes: new ByteSpan(request.copy()), refusal: null });
     this.#callBytes += request.length;
     this.#unanswered.set(connection, unanswered + 1);
@@ -222,7 +244,12 @@ export class DefinedEngine implements ServiceEngine {
 
   #commandRefusal(): Refusal | null {
     if (this.#replicated.name === "suspended") return this.#replicated.refusal;
-    return this.#definition.requireQuorum === true && !this.#host.quorum.quorate ? NO_QUORUM : null;
+    return this.#definition.requireQuorum === true ? this.#quorumRefusal() : null;
+  }
+
+  #quorumRefusal(): Refusal | null {
+    const { quorate, hasProvider } = this.#host.quorum;
+    return !quorate ? NO_QUORUM : hasProvider && !this.#isOnEnoughNodes ? TOO_FEW_NODES : null;
   }
 
   #command(nodeId: number, text: string): void {
@@ -252,6 +279,7 @@ export class DefinedEngine implements ServiceEngine {
   #takeCall(): Call {
     const call = this.#calls[this.#first++]!;
     this.#sent--;
+    if (call.id !== REQUEST.command) this.#queries--;
     this.#callBytes -= call.bytes.length;
     if (2 * this.#first >= this.#calls.length) {
       this.#calls = this.#calls.slice(this.#first);
@@ -289,6 +317,12 @@ export class DefinedEngine implements ServiceEngine {
       for (const subscriber of this.#subscribers) subscriber.close(reason);
     }
   }
+}
+
+function listedNodeCount(map: Icmap): number {
+  let count = 0;
+  while (["nodeid", "name", "ring0_addr"].some((field) => map.has(nodeKey(count, field)))) count++;
+  return count;
 }
 
 /** @param text the name of a command or query, a space, and its argument */

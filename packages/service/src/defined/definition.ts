@@ -68,7 +68,7 @@ export interface ServiceDefinition<
   readonly id: number;
   /**
    * A positive integer. While the nodes of a ring have different versions, all of them refuse commands. Without it,
-   * any difference in the source text of `commands`, `merge` and `nodesLeft` counts as a different version.
+   * any difference in the text of the module, or of `commands`, `merge` and `nodesLeft`, counts as a different version.
    */
   readonly version?: number;
   /** Whether a node that is not quorate refuses commands, with CS_ERR_TRY_AGAIN. Default: false. */

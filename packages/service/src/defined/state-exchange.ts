@@ -35,6 +35,8 @@ interface PlannedPart {
   /** The beginning of a slice that takes several messages. */
   pieces: string;
   isComplete: boolean;
+  /** The slices of this node's own copy, while they equal those received. Null if there is nothing to compare. */
+  ownSlices: Iterator<string, void, undefined> | null;
 }
 
 interface Message {
@@ -54,7 +56,7 @@ const MAX_PARTS = 64;
  * Gives all nodes of a new ring each other's states. Every node announces the parts that it has. Once all members have
  * been heard, each works out the same plan from the announcements: a part that some node lacks is multicast by the
  * lowest node that has it. All nodes, the sender too, then use the copy that they received, so that nothing which
- * serialization changes can make them differ.
+ * serialization changes can make them differ. A node that had the state compares it with what it receives.
  */
 export class StateExchange {
   /** Null for a member that does not run the service. */
@@ -143,11 +145,16 @@ export class StateExchange {
     if (plan.length > MAX_PARTS)
       this.#failure ??= `There are ${plan.length} states; the limit is ${MAX_PARTS}.`;
     this.#plan = this.#failure === null ? plan : [];
-    this.#outgoing = this.#ownSlices(this.#plan);
+    this.#outgoing = this.#messages(this.#plan);
+    for (const part of this.#plan) {
+      const own = this.parts.find(({ id }) => id === part.description.id);
+      if (own !== undefined && own.origin !== "unmerged" && part.sender !== this.host.nodeId)
+        part.ownSlices = writeSlices(own.state);
+    }
   }
 
   /** An empty slice ends each part. */
-  *#ownSlices(plan: readonly PlannedPart[]): Generator<Message, void, undefined> {
+  *#messages(plan: readonly PlannedPart[]): Generator<Message, void, undefined> {
     try {
       for (const { sender, description } of plan) {
         if (sender !== this.host.nodeId) continue;
@@ -172,7 +179,25 @@ export class StateExchange {
     if (fn === MESSAGE.slicePiece) return;
     if (part.pieces === "") part.isComplete = true;
     else part.reader.read(part.pieces);
+    if (part.ownSlices !== null && nextSlice(part.ownSlices) !== part.pieces) {
+      part.ownSlices = null;
+      const cause =
+        "Either the nodes run different code under one version, or a command depends on more than its arguments.";
+      this.host.log(
+        "error",
+        `The state of the service ${this.own.name} on this node differs from that on node ${nodeId}, which replaces it. ${cause}`,
+      );
+    }
     part.pieces = "";
+  }
+}
+
+/** Returns "" after the last slice, and null if the state cannot be serialized. */
+function nextSlice(slices: Iterator<string, void, undefined>): string | null {
+  try {
+    return slices.next().value ?? "";
+  } catch {
+    return null;
   }
 }
 
@@ -185,7 +210,7 @@ function plannedParts(nodes: ReadonlyMap<number, Announcement>): PlannedPart[] {
     const { nodeId, description } = holders[0]!;
     const intact = holders.filter((holder) => holder.description.origin !== "unmerged");
     const sender = intact.length === nodes.size ? null : nodeId;
-    return { description, sender, reader: new SliceReader(), pieces: "", isComplete: false };
+    return { description, sender, reader: new SliceReader(), pieces: "", isComplete: false, ownSlices: null };
   });
   all.sort(
     ({ description: a }, { description: b }) =>

@@ -37,6 +37,13 @@ it("keeps slices short, and references between them shared", () => {
   expect(copied.self).toBe(copied);
 });
 
+it("keeps the holes of an array, which take no room", () => {
+  const byId = Object.assign([], { 1000000: "last", length: 1_000_002 });
+  expect([...writeSlices({ byId })].join("").length).toBeLessThan(100);
+  const { byId: copied } = copy({ byId });
+  expect([Object.entries(copied), copied.length]).toEqual([[["1000000", "last"]], 1_000_002]);
+});
+
 it.each([[() => 1], [new (class Account {})()], [Symbol("s")]])("refuses %o", (value) => {
   expect(() => copy({ list: [value] })).toThrow(TypeError);
 });

@@ -2,7 +2,7 @@
  * Serializes a state in slices, because a node that spends a second on all of it at once is excluded from the ring.
  *
  * Objects are numbered as they are met, breadth first, so shared references and cycles survive. A slice is a JSON array
- * of runs. A run is the number of a container followed by some of its items, which for a map or an object are keys and
+ * of runs. A run is the number of a container followed by some of its items, which for a map, an object or a sparse array are keys and
  * values in turn. Container 0 is an array that holds the state.
  */
 import { VALUES } from "../serializer.ts";
@@ -24,6 +24,7 @@ const KINDS = new Map<unknown, string>([
 
 const CREATE = new Map<unknown, () => object>([
   ["array", () => []],
+  ["sparse", () => []],
   ["object", () => ({})],
   ["bare", () => Object.create(null)],
   ["map", () => new Map()],
@@ -37,7 +38,7 @@ const CREATE = new Map<unknown, () => object>([
 export function* writeSlices(state: object): Generator<string, void, undefined> {
   const root = [state];
   const numbers = new Map<object, number>([[root, 0]]);
-  const containers: object[] = [root];
+  const containers: [container: object, kind: string][] = [[root, "array"]];
   let runs: Item[][] = [];
   let characters = 0;
 
@@ -49,9 +50,9 @@ export function* writeSlices(state: object): Generator<string, void, undefined> 
       const known = numbers.get(value);
       if (known !== undefined) return [known];
       numbers.set(value, numbers.size);
-      const kind = KINDS.get(Object.getPrototypeOf(value));
+      const kind = kindOf(value);
       if (kind !== undefined) {
-        containers.push(value);
+        containers.push([value, kind]);
         return [kind];
       }
     }
@@ -60,10 +61,15 @@ export function* writeSlices(state: object): Generator<string, void, undefined> 
     return { value: text };
   };
 
-  for (const container of containers) {
+  for (const [container, kind] of containers) {
     const number = numbers.get(container)!;
-    const isList = Array.isArray(container) || container instanceof Set;
-    const keys = isList ? container : container instanceof Map ? container.keys() : Object.keys(container);
+    const isList = kind === "array" || kind === "set";
+    const names = () => [...Object.keys(container), ...(kind === "sparse" ? ["length"] : [])];
+    const keys = isList
+      ? (container as Iterable<unknown>)
+      : container instanceof Map
+        ? container.keys()
+        : names();
     let run: Item[] = [number];
     runs.push(run);
     for (const key of keys) {
@@ -80,10 +86,17 @@ export function* writeSlices(state: object): Generator<string, void, undefined> 
   yield JSON.stringify(runs);
 }
 
+function kindOf(value: object): string | undefined {
+  const kind = KINDS.get(Object.getPrototypeOf(value));
+  // A hole counts as undefined.
+  return kind === "array" && (value as unknown[]).includes(undefined) ? "sparse" : kind;
+}
+
 /** Builds a state from its slices. */
 export class SliceReader {
   readonly #root: unknown[] = [];
   readonly #objects: unknown[] = [this.#root];
+  readonly #sparse = new Set<unknown>();
 
   /** The state, which is complete after the last slice. Null if the slices held no object. */
   get state(): object | null {
@@ -96,7 +109,8 @@ export class SliceReader {
     for (const [number, ...items] of JSON.parse(slice) as Item[][]) {
       const container = this.#known(number);
       const values = items.map((item) => this.#value(item));
-      if (Array.isArray(container)) for (const value of values) container.push(value);
+      if (Array.isArray(container) && !this.#sparse.has(container))
+        for (const value of values) container.push(value);
       else if (container instanceof Set) for (const value of values) container.add(value);
       else for (let i = 0; i < values.length; i += 2) put(container, values[i], values[i + 1]);
     }
@@ -106,6 +120,7 @@ export class SliceReader {
     if (typeof item !== "object" || item === null) return item;
     if (Array.isArray(item) && !CREATE.has(item[0])) return this.#known(item[0]);
     const value = Array.isArray(item) ? CREATE.get(item[0])!() : VALUES.parse(item.value);
+    if (Array.isArray(item) && item[0] === "sparse") this.#sparse.add(value);
     if (typeof value === "object") this.#objects.push(value);
     return value;
   }
