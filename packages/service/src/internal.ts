@@ -2,6 +2,17 @@
 
 export { abortableOpening } from "@corosync/codec/internal";
 export { CS_OK, csErrorCode } from "@corosync/ipc/internal";
+export {
+  BOOLEAN,
+  CHECKED_LATER,
+  checkArgument,
+  checkOptions,
+  NOT_NEGATIVE,
+  type OptionSchemas,
+  POSITIVE,
+  SIGNAL,
+  STRING,
+} from "./client/check-options.ts";
 export { EVENT_BYTES } from "./client/event-stream.ts";
 export { type EventOf, type EventType, Listeners } from "./client/listeners.ts";
 export { pause } from "./client/pause.ts";

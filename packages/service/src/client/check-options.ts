@@ -1,0 +1,50 @@
+/** Checks the options that a program passes. Types do not protect JavaScript, and a misspelled option must not be ignored. */
+import * as v from "valibot";
+
+/** A schema for each option of a call. Its message completes the sentence "NAME must be …". */
+export type OptionSchemas<Options> = { readonly [Name in keyof Options]-?: v.GenericSchema };
+
+export const STRING = v.string("a string");
+export const BOOLEAN = v.boolean("true or false");
+export const POSITIVE = v.message(v.pipe(v.number(), v.gtValue(0)), "a positive number");
+export const NOT_NEGATIVE = v.message(v.pipe(v.number(), v.minValue(0)), "a number that is not negative");
+/** Test frameworks run code in contexts of their own, in which `instanceof` fails. */
+export const SIGNAL = v.object({ aborted: v.boolean("an AbortSignal") }, "an AbortSignal");
+/** For an option that is checked where it is used, or that a message must not show. */
+export const CHECKED_LATER = v.unknown();
+
+/** @throws TypeError that names the argument or option */
+export function checkArgument(name: string, value: unknown, schema: v.GenericSchema): void {
+  const [issue] = v.safeParse(schema, value).issues ?? [];
+  if (issue !== undefined) throw new TypeError(`${name} must be ${issue.message}, but is ${show(value)}`);
+}
+
+/**
+ * The options as a whole, and each of them, may be undefined.
+ * @throws TypeError that names an option which is unknown or invalid
+ */
+export function checkOptions(options: unknown, schemas: Readonly<Record<string, v.GenericSchema>>): void {
+  if (options === undefined) return;
+  if (kindOf(options) !== "Object")
+    throw new TypeError(`options must be an object with ${namesOf(schemas)}, but is ${show(options)}`);
+  for (const [name, value] of Object.entries(options as object)) {
+    if (!Object.hasOwn(schemas, name))
+      throw new TypeError(`"${name}" is not an option; the options are ${namesOf(schemas)}`);
+    if (value !== undefined) checkArgument(name, value, schemas[name]!);
+  }
+}
+
+function namesOf(schemas: object): string {
+  return Object.keys(schemas).join(", ");
+}
+
+function kindOf(value: unknown): string {
+  return Object.prototype.toString.call(value).slice("[object ".length, -1);
+}
+
+function show(value: unknown): string {
+  if (typeof value === "string") return JSON.stringify(value);
+  if (Array.isArray(value))
+    return `[${value.map((item) => (Array.isArray(item) ? "[…]" : show(item))).join(", ")}]`;
+  return Object(value) === value ? `an instance of ${kindOf(value)}` : String(value);
+}
