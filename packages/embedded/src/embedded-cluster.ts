@@ -8,7 +8,7 @@ import {
   registerMetrics,
 } from "@corosync/client";
 import { CsError } from "@corosync/ipc";
-import { STORE_HOST, type StoreHost, storesOf } from "@corosync/replica/internal";
+import { STORE_HOST, type StoreHost, storeOf } from "@corosync/replica/internal";
 import { PROBLEM_PREFIX } from "./problems.ts";
 
 /** The cluster, as seen by a node inside this program. `openCluster` returns it. */
@@ -43,17 +43,17 @@ interface NodeParts {
 /** How much longer than the check the reading of the problems may take. */
 const GRACE_MS = 100;
 const STORE_GAUGES = [
-  ["corosync_store_bytes", "bytes", "Memory that the entries of a store take"],
+  ["corosync_store_bytes", "bytes", "The room on disk that the entries of the store take"],
   [
     "corosync_store_permanent_bytes",
     "permanentBytes",
     "The same without caches; writes are refused at the limit",
   ],
-  ["corosync_store_limit_bytes", "limitBytes", "The limit of a store"],
+  ["corosync_store_limit_bytes", "limitBytes", "The limit of the store"],
   [
     "corosync_store_disk_full",
     "isDiskFull",
-    "Whether this instance's disk has no room for the store to grow",
+    "Whether this instance's disk has little room for the store to grow",
   ],
 ] as const;
 
@@ -70,10 +70,12 @@ export async function connectNode(options: ConnectOptions, node: NodeParts): Pro
   const gauges = STORE_GAUGES.map(([name, field, help]) => ({
     name,
     help,
-    samples: () =>
-      [...storesOf(cluster)].flatMap(([store, { status, error }]) =>
-        status && !error ? { labels: { store }, value: Number(status.usage[field]) } : [],
-      ),
+    samples: () => {
+      const { status, error, settings } = storeOf(cluster) ?? {};
+      return status && !error
+        ? [{ labels: { store: settings!.store }, value: Number(status.usage[field]) }]
+        : [];
+    },
   }));
   const cluster: EmbeddedCluster = {
     ...client,

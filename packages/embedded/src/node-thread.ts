@@ -1,7 +1,8 @@
 import { once } from "node:events";
-import { MessageChannel } from "node:worker_threads";
+import { MessageChannel, type Worker } from "node:worker_threads";
 import { CsError } from "@corosync/ipc";
 import { connectPort, startThread } from "@corosync/ipc/internal";
+import { startStoreThread } from "@corosync/replica/internal";
 import { abortable } from "@corosync/service";
 import type { Logger } from "@corosync/totem";
 import { connectNode, type EmbeddedCluster } from "./embedded-cluster.ts";
@@ -27,7 +28,19 @@ export async function connectThread(
     installed: installed || "",
     bundledName: "corosync-thread",
   } as const;
-  const worker = startThread(thread, { options, queuedLines } satisfies ThreadData);
+  const store = startStoreThread();
+  store.worker.on("error", ({ message }) =>
+    process.emitWarning(`The thread of the store has failed: ${message}`, "ReplicaWarning"),
+  );
+  let worker: Worker;
+  try {
+    worker = startThread(thread, { options, queuedLines, store: store.ring } satisfies ThreadData, [
+      store.ring,
+    ]);
+  } catch (error) {
+    store.ring.close();
+    throw error;
+  }
   let runs = true;
   const exited = new Promise<void>((resolve) => {
     worker.once("exit", () => {
@@ -64,7 +77,7 @@ export async function connectThread(
   try {
     await abortable(ready, signal);
   } catch (error) {
-    await worker.terminate();
+    await Promise.all([worker.terminate(), store.worker.terminate()]);
     throw error;
   }
   const post = (message: ToThread) => worker.postMessage(message, "port" in message ? [message.port] : []);
@@ -81,7 +94,7 @@ export async function connectThread(
       stateDirectory: options.stateDirectory,
       storeHost: {
         settings: options.store,
-        connect: (connection) => (runs ? post({ type: "store", ...connection }) : connection.port.close()),
+        connect: (port) => (runs ? post({ type: "store", port }) : port.close()),
       },
       end: () => {
         post({ type: "end" });

@@ -1,6 +1,6 @@
 import { resolve } from "node:path";
 import { checkSecrets } from "@corosync/crypto/internal";
-import { DEFAULT_STORE, storeDirectory, storeSettings } from "@corosync/replica/internal";
+import { storeDirectory, storeSettings } from "@corosync/replica/internal";
 import type { Logger, TotemSettings } from "@corosync/totem";
 import { connectNode, type EmbeddedCluster } from "./embedded-cluster.ts";
 import { checkServices, type ServiceModule, type ServiceOption } from "./load-services.ts";
@@ -30,8 +30,8 @@ export interface PeerOptions {
   /** An existing directory for this instance alone, which persists across restarts. Replicated states are kept in it. */
   readonly stateDirectory: string;
   /**
-   * The memory that the entries of all maps and states may take together, from 1 MiB to 1.5 GiB. The smallest value
-   * among the instances counts. Default: a quarter of what the machine or container has beyond 128 MiB, at most 1 GiB.
+   * The bytes on disk that the maps of a new cluster may take, at least 1 MiB; afterwards only `setLimit` changes it. The
+   * volume needs a little more than twice as much. Default: 1 GiB, or as much as the volume allows.
    */
   readonly maxStoreBytes?: number;
   /** The TCP port on which other instances fetch a store of more than 1 MB; `false` for none. Default: any free one. */
@@ -99,7 +99,7 @@ async function openPeer(options: PeerOptions): Promise<EmbeddedCluster> {
     ...(maxStoreBytes !== undefined && { maxStoreBytes }),
     ...(tcpPort !== undefined && { tcpPort }),
   };
-  const store = storeSettings(storeOptions, storeDirectory(stateDirectory, DEFAULT_STORE));
+  const store = storeSettings(storeOptions, storeDirectory(stateDirectory));
   const services = checkServices(options.services, "own");
   const waitForPortMs = portWaitMs(options.waitForPortMs);
   return await connectThread(

@@ -1,10 +1,11 @@
+import type { MessagePort } from "node:worker_threads";
 import { connect } from "@corosync/client";
 import { secretEnvelope } from "@corosync/crypto/internal";
 import type { Listen } from "@corosync/executive";
 import { ringLoop } from "@corosync/ipc/internal";
 import { service as lockService } from "@corosync/lock";
-import type { StoreConnection, StoreSettings } from "@corosync/replica/internal";
-import { StoreServer, serveStore } from "@corosync/replica/internal/engine";
+import type { StoreSettings } from "@corosync/replica/internal";
+import { StoreLink } from "@corosync/replica/internal/link";
 import { CsError, whenAborted } from "@corosync/service";
 import { type Logger, type OpenTransport, type TotemSettings, udpu } from "@corosync/totem";
 import type { ServiceOption } from "./load-services.ts";
@@ -38,6 +39,8 @@ export interface PeerNodeOptions {
 /** What the node takes from the program. */
 export interface PeerNodeHost {
   readonly listen: Listen;
+  /** Leads to the thread of its store. */
+  readonly store: MessagePort;
   readonly logger: Logger | undefined;
   /** @param name the type of the process warning; by default "ClusterWarning" */
   warn(text: string, name?: string): void;
@@ -47,7 +50,7 @@ export interface PeerNodeHost {
 export interface PeerNode extends StartedNode {
   /** Resolves with null when the list is the cluster's, or with the list of a call that has replaced it. */
   setPeers(peers: readonly Peer[]): Promise<readonly string[] | null>;
-  serveStore(connection: StoreConnection): void;
+  serveStore(port: MessagePort): void;
 }
 
 const namesOf = (peers: readonly Peer[]) => peers.map(({ name }) => name);
@@ -66,10 +69,8 @@ export async function startPeerNode(options: PeerNodeOptions, host: PeerNodeHost
   const fail = (error: Error): void =>
     void setImmediate(() => starting.then(({ stop }) => stop(error), ignore));
   // The store is read before the ring starts, which would otherwise wait for it.
-  const store = await openStateDirectory(stateDirectory, self, options.store, {
-    warn: (text) => host.warn(text, "ReplicaWarning"),
-    emptied: fail,
-  });
+  const store = new StoreLink(host.store, options.store, (text) => host.warn(text, "ReplicaWarning"));
+  await openStateDirectory(stateDirectory, self, store, fail);
   const closeStore = () => {
     store.stop(new CsError("CS_ERR_LIBRARY", "store", { advice: "This node has stopped." }));
     return store.released;
@@ -135,15 +136,11 @@ export async function startPeerNode(options: PeerNodeOptions, host: PeerNodeHost
   whenAborted(store.stopped, () => fail(store.stopped.reason));
   await started.node.executive.serve(host.listen);
   const cluster = await connect({ open: started.open });
-  await store.join(cluster);
+  store.join(cluster);
   return {
     ...started,
     setPeers: (next) => service.setPeers(namesOf(next)),
-    serveStore: (connection) => {
-      if (connection.settings.store === options.store.store)
-        return void new StoreServer(connection.port, store, false);
-      void serveStore(connection, cluster, (other) => service.adopt(other));
-    },
+    serveStore: (port) => store.connect(port, false),
   };
 }
 

@@ -1,11 +1,10 @@
-import type { CommandHead, StoreState } from "@corosync/replica/internal/engine";
+import type { CommandHead, MemberState } from "@corosync/replica/internal/link";
 import * as v from "valibot";
 import { NAMES, type Names, readJson } from "./peer-status.ts";
 
-/** The namespace of the store that no program can open. */
-const NAMESPACE = "";
+/** The map of the store that no program can open, and that can change while the store is full. */
+const NODE_MAP = "";
 const PEERS_KEY = "peers";
-const STORE_PREFIX = "store ";
 /** The list of the last `setPeers`, and its caller's option `peers`. */
 const PEERS = v.object({ names: NAMES, replaces: NAMES });
 /** The option `peers` of an instance, and the revision of the list that this option has overridden. */
@@ -16,7 +15,7 @@ const OPTION = v.object({ names: NAMES, overrides: v.number() });
  * since. The store's voters follow when a majority of them wants the same list.
  */
 export class PeerRecord {
-  constructor(readonly state: StoreState) {}
+  constructor(readonly store: { readonly state: Pick<MemberState, "records"> }) {}
 
   /** The list of the last `setPeers`. */
   get requested(): Names | null {
@@ -25,7 +24,9 @@ export class PeerRecord {
 
   /** Every name that any list in the store has. */
   get names(): Names {
-    return this.#keys.flatMap((key) => this.#read(key, v.object({ names: NAMES }))?.names ?? []);
+    return this.store.state.records.flatMap(
+      ([key]) => this.#read(key, v.object({ names: NAMES }))?.names ?? [],
+    );
   }
 
   wantedBy(name: string, option: Names): Names {
@@ -43,21 +44,6 @@ export class PeerRecord {
   /** Returns the command of a `setPeers`. */
   requesting(names: Names, option: Names): string[] {
     return command(PEERS_KEY, { names, replaces: option });
-  }
-
-  /** The names of the other stores that have been created on disk. */
-  get stores(): string[] {
-    return this.#keys.flatMap((key) => (key.startsWith(STORE_PREFIX) ? key.slice(STORE_PREFIX.length) : []));
-  }
-
-  /** Returns the command that records such a store. */
-  recordingStore(name: string): string[] {
-    return command(STORE_PREFIX + name, {});
-  }
-
-  get #keys(): string[] {
-    const { table } = this.state;
-    return Array.from(table.slotsOf(table.find(0, NAMESPACE)), (slot) => table.key(slot));
   }
 
   #recordOf(name: string, option: Names): { readonly isStored: boolean; readonly overrides: number } {
@@ -83,17 +69,14 @@ export class PeerRecord {
     return !names.includes(name) && 2 * listing.length > names.length;
   }
 
-  /** This is the thread that writes the table, so it reads without the lock. */
   #read<Value>(key: string, schema: v.GenericSchema<unknown, Value>): (Value & { revision: number }) | null {
-    const { table } = this.state;
-    const slot = table.find(table.find(0, NAMESPACE) || -1, key);
-    const value = slot === 0 ? null : readJson(schema, table.value(slot));
-    return value && { ...value, revision: table.revision(slot) };
+    const record = this.store.state.records.find(([each]) => each === key);
+    const value = record === undefined ? null : readJson(schema, Buffer.from(record[1]));
+    return value && { ...value, revision: record![2] };
   }
 }
 
-/** The list must be able to change while the store is full. */
 function command(key: string, value: unknown): string[] {
-  const head: CommandHead = ["update", NAMESPACE, [[], [], [key], null, true]];
+  const head: CommandHead = [NODE_MAP, ["set", [key, null]]];
   return [JSON.stringify(head), JSON.stringify(value)];
 }

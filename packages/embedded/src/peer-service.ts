@@ -1,5 +1,5 @@
 import { ByteSpan, CodecError } from "@corosync/codec";
-import type { NodeList, Store } from "@corosync/replica/internal/engine";
+import type { StoreLink } from "@corosync/replica/internal/link";
 import {
   messageHandler,
   requestHeader,
@@ -25,7 +25,7 @@ export interface PeerEnvironment {
   /** The option `peers`. */
   readonly option: Names;
   readonly problems: Problems;
-  readonly store: Store;
+  readonly store: StoreLink;
   readonly discovery: { readonly hearsCluster: boolean; setOwn(names: Names, isInCluster: boolean): void };
   /** Asks for a new ring, in which the members report their statuses again. */
   requestRing(): void;
@@ -51,9 +51,6 @@ export class PeerService implements ServiceEngine, SyncCallbacks {
   readonly messages = [messageHandler(this, (nodeId, bytes) => this.#receive(nodeId, bytes))];
   readonly sync = this;
   host!: ServiceHost;
-  /** The node's other stores, and the voters that they follow. */
-  readonly #otherStores = new Set<Store>();
-  #nodeList!: NodeList;
   readonly #environment: PeerEnvironment;
   readonly #record: PeerRecord;
   readonly #statuses = new Map<number, PeerStatus>();
@@ -65,11 +62,10 @@ export class PeerService implements ServiceEngine, SyncCallbacks {
   /** Whether the others have had time to answer since this node started. */
   #hasWaited = false;
   #isRecording = false;
-  #isChanged = false;
 
   constructor(environment: PeerEnvironment) {
     this.#environment = environment;
-    this.#record = new PeerRecord(environment.store.state);
+    this.#record = new PeerRecord(environment.store);
   }
 
   get isQuorate(): boolean {
@@ -88,51 +84,21 @@ export class PeerService implements ServiceEngine, SyncCallbacks {
   setPeers(names: Names): Promise<Names | null> {
     const { store, option } = this.#environment;
     return new Promise((resolve) => {
-      store.propose(this.#record.requesting(names, option), true, (outcome) => {
-        if (outcome === "unknown") queueMicrotask(() => resolve(this.setPeers(names)));
-        else this.#calls.set(resolve, names);
+      store.propose(this.#record.requesting(names, option), true, (isApplied) => {
+        if (isApplied) this.#calls.set(resolve, names);
+        else resolve(this.setPeers(names));
       });
     });
-  }
-
-  /** Makes another store follow the voters of the node's own. */
-  adopt(store: Store): void {
-    this.#otherStores.add(store);
-    this.#updateOther(store);
-    let isRecorded = store.settings.storage === false || this.#record.stores.includes(store.settings.store);
-    const flushed = (isTick: boolean) => {
-      if (isTick && store.replica.lastTerm === null) this.#updateOther(store);
-      if (isRecorded || !store.replica.isOpen) return;
-      isRecorded = true;
-      this.#environment.store.propose(this.#record.recordingStore(store.settings.store), false, (outcome) => {
-        isRecorded = outcome !== "unknown";
-      });
-    };
-    store.listeners.add({ flushed });
-    void store.released.finally(() => this.#otherStores.delete(store));
   }
 
   start(host: ServiceHost): void {
     this.host = host;
-    const { state, replica, listeners } = this.#environment.store;
     host.setTimer(FOUNDING_DELAY_MS, () => {
-      this.#hasWaited = this.#isChanged = true;
+      this.#hasWaited = true;
+      this.#update();
     });
-    state.observers.add({
-      isWatched: (namespace) => namespace === "",
-      changed: () => {
-        this.#isChanged = true;
-      },
-    });
-    let [lastTerm, wasOpen] = [replica.lastTerm, false];
-    listeners.add({
-      flushed: (isTick) => {
-        const isSame = lastTerm === replica.lastTerm && wasOpen === replica.isOpen && !this.#isChanged;
-        [lastTerm, wasOpen] = [replica.lastTerm, replica.isOpen];
-        // Announcements and the arrival of members are not reported, so whatever waits for them is polled.
-        if (!isSame || (isTick && (lastTerm === null || this.#calls.size > 0))) this.#update();
-      },
-    });
+    const { store } = this.#environment;
+    store.changed = () => store.stopped.aborted || this.#update();
     this.#update();
   }
 
@@ -165,7 +131,7 @@ export class PeerService implements ServiceEngine, SyncCallbacks {
 
   #status(): PeerStatus {
     const { self, option, store } = this.#environment;
-    const { lastTerm } = store.replica;
+    const { lastTerm } = store.state;
     const nodesOf = (votes: readonly (readonly [number, string])[] | null) =>
       votes?.map(([nodeId]) => nodeId) ?? [];
     const term = lastTerm && {
@@ -195,7 +161,6 @@ export class PeerService implements ServiceEngine, SyncCallbacks {
 
   #update(): void {
     const { self, option, store, discovery, problems } = this.#environment;
-    this.#isChanged = this.host.synchronizing && this.#hasAllStatuses;
     const own = this.#status();
     const others = [...this.#statuses.values()];
     const { term } = own;
@@ -207,26 +172,17 @@ export class PeerService implements ServiceEngine, SyncCallbacks {
     const isNew =
       this.#hasAllStatuses && !discovery.hearsCluster && others.every((other) => other.term === null);
     const isComplete = option.every((name) => this.#members.includes(idOf(name)));
-    const list = {
+    store.setNodeList({
       addresses: new Map(peers.map(({ nodeId, host }) => [nodeId, host])),
       names: new Map(peers.map(({ nodeId, name }) => [nodeId, name])),
-    };
-    store.setNodeList({
-      ...list,
       voters: wanted.map(idOf),
       mayCreate: term !== null || (isNew && (isComplete || this.#hasWaited)),
     });
-    this.#nodeList = {
-      ...list,
-      voters: term?.current ?? wanted.map(idOf),
-      mayCreate: term?.previous.length === 0,
-    };
-    for (const other of this.#otherStores) this.#updateOther(other);
     discovery.setOwn(
       peers.map(({ name }) => name),
       term !== null,
     );
-    if (store.replica.isOpen) this.#advance(own);
+    if (store.state.isOpen) this.#advance(own);
     if (this.host.synchronizing && this.#ring !== 0) return;
     publishNodeList(this.host.map, self, names, agreed);
     if (!this.#hasAllStatuses) return;
@@ -238,7 +194,7 @@ export class PeerService implements ServiceEngine, SyncCallbacks {
       this.#needsRing = true;
     }
     // An instance that has just started, and has not caught up yet, may not know the cluster's latest list.
-    if (!store.replica.isOpen && (this.isQuorate || !this.#hasWaited)) return;
+    if (!store.state.isOpen && (this.isQuorate || !this.#hasWaited)) return;
     const wishes = new Map(
       others.map((other) => [other.name, this.#record.wantedBy(other.name, other.option)]),
     );
@@ -250,14 +206,6 @@ export class PeerService implements ServiceEngine, SyncCallbacks {
     );
   }
 
-  /** A store that was closed while the voters changed may be on none of the new ones, which must not create it again. */
-  #updateOther(other: Store): void {
-    const { replica, settings } = other;
-    const isNew = this.#environment.store.replica.isOpen && !this.#record.stores.includes(settings.store);
-    const mayCreate = replica.lastTerm !== null || replica.recovers || isNew;
-    other.setNodeList({ ...this.#nodeList, mayCreate: this.#nodeList.mayCreate && mayCreate });
-  }
-
   /** Records this instance's option, and ends the calls of `setPeers` whose change is committed. */
   #advance({ name, option }: PeerStatus): void {
     const recording = this.#isRecording ? null : this.#record.recording(name, option);
@@ -265,33 +213,21 @@ export class PeerService implements ServiceEngine, SyncCallbacks {
       this.#isRecording = true;
       this.#environment.store.propose(recording, false, () => {
         this.#isRecording = false;
-        this.#isChanged = true;
       });
     }
     const { requested } = this.#record;
-    const stores = [this.#environment.store, ...this.#otherStores];
     for (const [settle, names] of this.#calls) {
       const isReplaced = `${requested}` !== `${names}`;
-      const isDone = stores.every((store) => this.#hasMoved(store, names.map(idOf)));
-      if (!isReplaced && !isDone) continue;
+      if (!isReplaced && !this.#hasMoved(names.map(idOf))) continue;
       this.#calls.delete(settle);
-      const closed = this.#record.stores.filter(
-        (one) => !stores.some(({ settings }) => settings.store === one),
-      );
-      if (!isReplaced && closed.length > 0)
-        this.#environment.problems.warn(
-          `peers: setPeers has not waited for the stores that are closed here: "${closed.join('", "')}". To keep their data, open them on all instances and call it again before you stop any.`,
-        );
       settle(isReplaced ? requested : null);
     }
   }
 
   /** A listed instance that is still catching up has no vote yet, and the others could not do without one of theirs. */
-  #hasMoved({ replica, settings }: Store, nodes: readonly number[]): boolean {
-    const { lastTerm, isOpen, members } = replica;
-    if (settings.nodes !== null) return true;
-    // Without a term it has yet to be fetched, unless an election has found that it has never been created.
-    if (lastTerm === null) return replica.readOnlyReason?.code === "noProgram";
+  #hasMoved(nodes: readonly number[]): boolean {
+    const { lastTerm, isOpen, members } = this.#environment.store.state;
+    if (lastTerm === null) return false;
     const { current, previous } = lastTerm.voters;
     const holdsVote = ([nodeId, holder]: (typeof current)[number]) =>
       !this.#members.includes(nodeId) || members.includes(holder);

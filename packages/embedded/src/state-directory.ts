@@ -1,8 +1,7 @@
 import { readdirSync } from "node:fs";
 import { access } from "node:fs/promises";
 import type { CsError } from "@corosync/ipc";
-import type { StoreSettings } from "@corosync/replica/internal";
-import { Store } from "@corosync/replica/internal/engine";
+import type { StoreLink } from "@corosync/replica/internal/link";
 import { whenAborted } from "@corosync/service";
 import type { Peer } from "./peer-list.ts";
 
@@ -16,26 +15,25 @@ const CHECK_MS = 2000;
 export async function openStateDirectory(
   path: string,
   self: Peer,
-  settings: StoreSettings,
-  { warn, emptied }: { warn(text: string): void; emptied(error: Error): void },
-): Promise<Store> {
-  let store: Store;
+  store: StoreLink,
+  emptied: (error: Error) => void,
+): Promise<void> {
   try {
     // The store would create a directory that is missing.
     readdirSync(path);
-    store = await Store.open(settings, { ...self, reconnectMs: 0 }, warn);
+    await store.open({ nodeId: self.nodeId, name: self.name, reconnectMs: 0 });
   } catch (error) {
+    store.stop(error as CsError);
     throw refusal(path, error);
   }
   const check = () =>
-    access(`${settings.storage}`).catch(({ code }: NodeJS.ErrnoException) => {
+    access(`${store.settings.storage}`).catch(({ code }: NodeJS.ErrnoException) => {
       const advice = "Restart this instance, and it will fetch the data from the others.";
       if (code === "ENOENT")
         emptied(new Error(`stateDirectory: ${path} was emptied or removed while in use. ${advice}`));
     });
   const timer = setInterval(check, CHECK_MS).unref();
   whenAborted(store.stopped, () => clearInterval(timer));
-  return store;
 }
 
 function refusal(path: string, error: unknown): Error {

@@ -42,7 +42,7 @@ function serve(node: PeerNode): void {
   program.on("message", async (message: ToThread) => {
     if (message.type === "connect") servers.get(message.service)?.accept(message.port);
     else if (message.type === "setPeers") message.port.postMessage(await node.setPeers(message.peers));
-    else if (message.type === "store") node.serveStore(message);
+    else if (message.type === "store") node.serveStore(message.port);
     else {
       await node.leave();
       process.exit();
@@ -53,11 +53,11 @@ function serve(node: PeerNode): void {
   post({ type: "ready", services: [...servers.keys()] });
 }
 
-const { options, queuedLines } = workerData as ThreadData;
+const { options, queuedLines, store } = workerData as ThreadData;
 const logger = queuedLines === null ? undefined : programLogger(queuedLines);
 // There is no top-level await here, because a CommonJS bundle cannot have one.
 // An exception, unlike a rejection, ends the thread and reaches the program whatever options Node has.
-startPeerNode(options, { listen, logger, warn }).then(serve, (error) =>
+startPeerNode(options, { listen, logger, warn, store }).then(serve, (error) =>
   setImmediate(() => {
     throw error;
   }),

@@ -1,5 +1,4 @@
 import type { MessagePort } from "node:worker_threads";
-import type { StoreConnection } from "@corosync/replica/internal";
 import type { Logger } from "@corosync/totem";
 import type { Peer } from "./peer-list.ts";
 import type { PeerNodeOptions } from "./peer-node.ts";
@@ -7,6 +6,8 @@ import type { PeerNodeOptions } from "./peer-node.ts";
 /** What the thread of a node starts with. */
 export interface ThreadData {
   readonly options: PeerNodeOptions;
+  /** Leads to the thread of its store. */
+  readonly store: MessagePort;
   /** Counts the log lines that the program has not taken yet. Null if it has no logger. */
   readonly queuedLines: Int32Array | null;
 }
@@ -15,7 +16,7 @@ export type ToThread =
   | { readonly type: "connect"; readonly service: string; readonly port: MessagePort }
   /** The thread answers on `port` with the result of `PeerNode.setPeers`. */
   | { readonly type: "setPeers"; readonly peers: readonly Peer[]; readonly port: MessagePort }
-  | ({ readonly type: "store" } & StoreConnection)
+  | { readonly type: "store"; readonly port: MessagePort }
   | { readonly type: "end" };
 
 export type LoggerMethod = Exclude<keyof Logger, "child">;

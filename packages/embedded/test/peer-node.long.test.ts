@@ -6,7 +6,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { type MemoryTransport, memoryTransport } from "@corosync/ipc";
 import { leader } from "@corosync/lock";
 import { replicatedMap } from "@corosync/replica";
-import { storeDirectory, storeSettings } from "@corosync/replica/internal";
+import { startStoreThread, storeDirectory, storeSettings } from "@corosync/replica/internal";
 import { describe, expect, it, type TestContext, vi } from "vitest";
 import { connectNode } from "../src/embedded-cluster.ts";
 import { parsePeer, parsePeers } from "../src/peer-list.ts";
@@ -32,7 +32,7 @@ function network({ onTestFinished }: TestContext) {
     const transports = new Map<string, MemoryTransport>();
     const warnings: string[] = [];
     const options = { self: parsePeer(self, "self"), peers, secret, stateDirectory, settings: {} };
-    const store = storeSettings({}, storeDirectory(stateDirectory, "default"));
+    const store = storeSettings({}, storeDirectory(stateDirectory));
     const started = await startPeerNode(
       { ...options, store, services: [], leaseMs: undefined, socketDirectory: undefined, waitForPortMs: 0 },
       {
@@ -40,6 +40,7 @@ function network({ onTestFinished }: TestContext) {
           transports.set(service, memoryTransport(handler, { service }));
           return transports.get(service)!.server;
         },
+        store: startStoreThread().ring,
         logger: undefined,
         warn: (text) => warnings.push(text),
       },

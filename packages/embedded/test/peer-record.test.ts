@@ -1,4 +1,4 @@
-import { joinFields, StoreState } from "@corosync/replica/internal/engine";
+import { Database, joinFields, openSqlite, StoreState } from "@corosync/replica/internal/engine";
 import { describe, expect, it } from "vitest";
 import { PeerRecord } from "../src/peer-record.ts";
 import { isQuorate, type PeerStatus } from "../src/peer-status.ts";
@@ -10,8 +10,12 @@ const [TWO, THREE, OTHER] = [
 ];
 
 function recordWith() {
-  const state = new StoreState(1);
-  const record = new PeerRecord(state);
+  const state = new StoreState(new Database(openSqlite(null)));
+  const record = new PeerRecord({
+    get state() {
+      return { records: state.entriesOf("") };
+    },
+  });
   const apply = (command: string[] | null) => command && state.apply(joinFields(command), 0, 0);
   /** Returns what an instance wants, which must be the same before and after its option is recorded. */
   const start = (name: string, option: string[]) => {

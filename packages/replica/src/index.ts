@@ -1,4 +1,4 @@
-export type { Replication } from "./api/namespace.ts";
+export type { Replication, WriteOptions } from "./api/namespace.ts";
 export {
   type ChangesOptions,
   type MapEntry,
@@ -8,8 +8,16 @@ export {
   replicatedMap,
   type SetOptions,
 } from "./api/replicated-map.ts";
+export {
+  ChangesLostError,
+  ClosedError,
+  LockLostError,
+  NotAppliedError,
+  OutcomeUnknownError,
+  StoreFullError,
+  TooLargeError,
+} from "./api/store-errors.ts";
 export type { WaitOptions } from "./api/wait-limit.ts";
 export type { ReplicaEvent } from "./protocol/host.ts";
 export type { ReadOnlyReason } from "./protocol/read-only-reason.ts";
-export type { StoreUsage } from "./store/store-messages.ts";
-export type { MapChange } from "./store/store-state.ts";
+export type { MapChange, StoreUsage } from "./store/store-messages.ts";

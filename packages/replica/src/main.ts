@@ -74,7 +74,7 @@ const COMMANDS: Readonly<Record<string, MapCommand>> = {
   dump: {
     counts: [0, 0],
     run: async (map) => {
-      for (const line of await map.dump()) await print(line);
+      for await (const line of map.dump()) await print(line);
     },
   },
   restore: { counts: [0, 0], run: (map) => map.restore(createInterface({ input: process.stdin })) },

@@ -5,7 +5,7 @@ import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { connect } from "@corosync/client";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { storesOf } from "../src/api/store-client.ts";
+import { storeOf } from "../src/api/store-client.ts";
 import { type MapChange, type MapOptions, replicatedMap } from "../src/index.ts";
 import { PeerTransport } from "../src/store/peer-transport.ts";
 import { InProcessDaemons, type MemoryNode } from "./in-process-daemons.ts";
@@ -209,7 +209,7 @@ describe("a replicated map", () => {
     expect(idle!.size).toBe(0);
     const freed = vi.fn();
     const registry = new FinalizationRegistry(freed);
-    registry.register(storesOf(cluster).get("default")!.table.memory.blocks, null, freed);
+    registry.register(storeOf(cluster).get("default")!.table.memory.blocks, null, freed);
     // After this, the little that the test allocates causes no full collection.
     setFlagsFromString("--expose-gc");
     runInNewContext("gc")();

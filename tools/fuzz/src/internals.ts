@@ -80,6 +80,3 @@ export const lockProtocol = await part<typeof import("../../../packages/lock/dis
 export const { ServiceEndpoint } = await part<
   typeof import("../../../packages/executive/dist/service-endpoint.js")
 >("executive", "service-endpoint");
-export const { StoreState } = await part<
-  typeof import("../../../packages/replica/dist/store/store-state.js")
->("replica", "store/store-state");

@@ -53,7 +53,7 @@ export function csErrorCode(name: CsErrorName): CsErrorCode {
  * error.
  */
 export class CsError extends Error {
-  override readonly name = "CsError";
+  override readonly name: string = "CsError";
   readonly code: CsErrorName;
   readonly number: number;
 

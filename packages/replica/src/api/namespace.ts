@@ -1,12 +1,35 @@
 import { abortable, CsError, type ListenOptions, whenAborted } from "@corosync/service";
-import { type EventOf, type EventType, Listeners } from "@corosync/service/internal";
+import {
+  checkArgument,
+  checkOptions,
+  type EventOf,
+  type EventType,
+  Listeners,
+} from "@corosync/service/internal";
 import type { ReplicaEvent } from "../protocol/host.ts";
 import { because, type ReadOnlyReason } from "../protocol/read-only-reason.ts";
-import type { CommandKind, StoreStatus, StoreUsage } from "../store/store-messages.ts";
-import type { CommandHead, MapChange } from "../store/store-state.ts";
-import type { Table } from "../store/table.ts";
+import { encodeKey } from "../store/entry.ts";
+import { LIMIT_BYTES } from "../store/store-limits.ts";
+import type { CommandKind, Gap, MapChange, StoreStatus, StoreUsage } from "../store/store-messages.ts";
+import type { CommandHead, Operation } from "../store/store-state.ts";
 import { type StoreClient, type StoreUser, timeoutError } from "./store-client.ts";
-import { onLimit, type WaitOptions } from "./wait-limit.ts";
+import { ClosedError, LockLostError, OutcomeUnknownError } from "./store-errors.ts";
+import type { StoreReader } from "./store-reader.ts";
+import { onLimit, WAIT_OPTIONS, type WaitOptions } from "./wait-limit.ts";
+
+/** The options of calls that write. */
+export interface WriteOptions extends WaitOptions {
+  /**
+   * A lock or a leadership of `@corosync/lock`. The write is refused with a `LockLostError` if the lock is no longer held,
+   * or if a later holder of it has written to the store with this option.
+   */
+  readonly lock?: {
+    readonly name: string;
+    readonly token: bigint;
+    readonly held: boolean;
+    readonly signal: AbortSignal;
+  };
+}
 
 /** A map's member of the store, and its events. */
 export interface Replication extends AsyncDisposable {
@@ -16,7 +39,7 @@ export interface Replication extends AsyncDisposable {
   readonly writable: boolean;
   /** Why commands have to wait, with the nodes that are missing; null while `writable`. */
   readonly readOnlyReason: ReadOnlyReason | null;
-  /** Whether the store did not have the state yet when this program opened it. */
+  /** Whether the store did not have the map yet when this program opened it. */
   readonly created: boolean;
   /** The ids of the store's members that are here. Each program is a member, and its id begins with its node's. */
   readonly members: readonly string[];
@@ -26,19 +49,26 @@ export interface Replication extends AsyncDisposable {
   readonly id: string;
   /** How full the store is. It is up to 100 ms old. */
   readonly usage: StoreUsage;
-  /** Resolves with the reason when the state stops for good. After `close` that is CS_ERR_BAD_HANDLE. */
-  readonly ended: Promise<CsError>;
+  /** Resolves with the reason when the map stops for good. After `close` its code is CS_ERR_BAD_HANDLE. */
+  readonly ended: Promise<ClosedError>;
+  /**
+   * Changes the limit of the store on all members, for good. Below `usage.bytes`, caches give up entries; other entries
+   * stay, and writes that add data are refused.
+   * @param bytes on disk, at least 1 MiB. Each member's volume needs a little more than twice as much.
+   * @throws the errors of a write
+   */
+  setLimit(bytes: number, options?: WaitOptions): Promise<void>;
   /**
    * Resolves when the local copy has every write that any member had acknowledged before this call. Concurrent calls
    * share one round through the ring, which needs a majority but no disk.
-   * @throws CsError CS_ERR_TRY_AGAIN when `waitMs` is over; the signal's reason when it aborts
+   * @throws NotAppliedError when `waitMs` is over; the signal's reason when it aborts
    */
   sync(options?: WaitOptions): Promise<void>;
   /**
    * Goes on with the newest copy of the store that is here, although the majority is lost. Writes that only the lost
-   * copies had are given up, in all its states. It still needs programs on a majority of `nodes`, and does nothing while
+   * copies had are given up, in all its maps. It still needs programs on a majority of `nodes`, and does nothing while
    * there is a quorum.
-   * @throws CsError CS_ERR_TRY_AGAIN when `waitMs` is over; the signal's reason when it aborts
+   * @throws NotAppliedError when `waitMs` is over; the signal's reason when it aborts
    */
   recover(options?: WaitOptions): Promise<void>;
   /** Calls `listener` with each event of that type, until the function it returns is called. */
@@ -48,20 +78,18 @@ export interface Replication extends AsyncDisposable {
     options?: ListenOptions,
   ): () => void;
   /**
-   * Closes the state; its data stays in the store. With its last state a program leaves the store, unless that belongs to
-   * an embedded node with `peers`. A member in memory first hands its node's vote to another one, and waits for that one
-   * to have the data; a member on disk waits for its last writes. When `waitMs` is over, 30 seconds by default, or the
+   * Closes the map; its data stays in the store. With its last map a program leaves the store, unless that belongs to
+   * an embedded node with `peers`. A member without a directory first hands its node's vote to another one, and waits for that one
+   * to have the data; one with a directory waits for its last writes. When `waitMs` is over, 30 seconds by default, or the
    * signal aborts, it leaves regardless. A directory on a disk that hangs stays in use until the disk answers.
    */
   close(options?: WaitOptions): Promise<void>;
 }
 
-/** The longest serialized command. In UTF-8 it always fits into one message of the group. */
-const COMMAND_CHARACTERS = 64 * 1024 * 1024;
-/** How long opening a state waits before it prints a warning with the reason for the delay. */
+/** How long opening a map waits before it prints a warning with the reason for the delay. */
 const WARNING_MS = 4000;
 const LEAVE_MS = 30_000;
-/** How long a program that has given up opening a state still waits for the others. */
+/** How long a program that has given up opening a map still waits for the others. */
 const SHUTDOWN_MS = 1000;
 
 /** A namespace of a store, as one call of `replicatedMap` has opened it. */
@@ -73,13 +101,12 @@ export class Namespace implements Replication, StoreUser {
   readonly #stopped = new AbortController();
   /** Functions that check, after each event, whether a wait is over. */
   readonly #conditions = new Set<() => void>();
-  /** The namespace's slot never changes within a table. */
-  readonly #slots = new WeakMap<Table, number>();
   #wasWritable = false;
-  #isCache: boolean | null = null;
-  /** The epoch in which the namespace was opened. */
-  #epoch: number | null = null;
-  readonly ended = new Promise<CsError>((resolve) => {
+  /** Whether a write creates the map as a cache, if it has been dropped or the store has begun anew. */
+  #isCache = false;
+  /** The name as the database has it. */
+  readonly key: Buffer;
+  readonly ended = new Promise<ClosedError>((resolve) => {
     whenAborted(this.#stopped.signal, () => resolve(this.#stopped.signal.reason));
   });
 
@@ -89,8 +116,15 @@ export class Namespace implements Replication, StoreUser {
     options: WaitOptions,
   ) {
     this.#client = client;
+    this.key = encodeKey(name);
     this.waitMs = options.waitMs;
     client.users.add(this);
+  }
+
+  /** @throws ClosedError after `close` */
+  get reader(): StoreReader {
+    if (!this.#client.users.has(this)) throw this.#stopped.signal.reason;
+    return this.#client.reader;
   }
 
   get timeMs(): number {
@@ -127,7 +161,11 @@ export class Namespace implements Replication, StoreUser {
   }
 
   /** Waits until the store has a majority, and creates the namespace if necessary. Closes it on failure. */
-  async open({ signal: given, waitMs }: WaitOptions, isCache: boolean | null): Promise<void> {
+  async open(
+    { signal: given, waitMs }: WaitOptions,
+    isCache: boolean | null,
+    creates: boolean,
+  ): Promise<void> {
     const aborter = new AbortController();
     const limit = { signal: aborter.signal, waitMs: Number.POSITIVE_INFINITY };
     const waiting = () => `${this.name} is waiting: ${this.readOnlyReason?.message ?? "no answer yet"}`;
@@ -142,10 +180,12 @@ export class Namespace implements Replication, StoreUser {
       );
       await this.until(() => this.#client.status?.isReady === true, limit);
       await this.#client.read(this, limit);
-      this.created = this.locked((_, namespace) => namespace < 0);
-      this.#isCache = isCache;
-      this.#epoch = this.status.epoch;
-      if (this.created || isCache !== null) await abortable(this.#create(), aborter.signal);
+      this.created = !this.reader.hasMap(this.key);
+      this.#isCache = isCache === true;
+      if (this.created && !creates)
+        throw new CsError("CS_ERR_NOT_EXIST", this.name, { advice: "The store has no such map." });
+      if (this.created || isCache !== null)
+        await abortable(this.repeat(["open", [isCache]], limit), aborter.signal);
     } catch (error) {
       await this.close({ waitMs: SHUTDOWN_MS });
       throw error;
@@ -155,43 +195,84 @@ export class Namespace implements Replication, StoreUser {
     }
   }
 
-  /** Reads the table at one moment. `namespace` is -1, which has no keys, if the store lacks it. */
-  locked<Result>(read: (table: Table, namespace: number) => Result): Result {
-    const { table } = this.#client;
-    return table.locked(() => {
-      if (!this.#slots.get(table)) this.#slots.set(table, table.find(0, this.name));
-      return read(table, this.#slots.get(table) || -1);
+  /** @throws the errors that `ReplicatedMap` lists for writes */
+  write<Result>(
+    operation: Operation,
+    values: string[],
+    kind: CommandKind,
+    options: WriteOptions = {},
+  ): Promise<Result> {
+    const { lock } = options;
+    const context = {
+      ...(this.#isCache && { isCache: true }),
+      ...(lock && { lock: [lock.name, `${lock.token}`] satisfies [string, string] }),
+    };
+    const head: CommandHead =
+      this.#isCache || lock ? [this.name, operation, context] : [this.name, operation];
+    const propose = (limit: WaitOptions) =>
+      this.#refusal() ?? this.#client.propose<Result>(this, [JSON.stringify(head), ...values], kind, limit);
+    if (lock === undefined) return propose(options);
+    const lost = () =>
+      new LockLostError(
+        `write to ${this.name}`,
+        `The write was not applied, because the lock "${lock.name}" is no longer held.`,
+      );
+    if (!lock.held) return Promise.reject(lost());
+    const aborter = new AbortController();
+    const hooks = [
+      whenAborted(options.signal, () => aborter.abort(options.signal!.reason)),
+      whenAborted(lock.signal, () => aborter.abort(lost())),
+    ];
+    return propose({ ...options, signal: aborter.signal }).finally(() => {
+      for (const forget of hooks) forget();
     });
   }
 
-  write<Result>(
-    head: CommandHead,
-    values: string[],
-    kind: CommandKind,
-    options?: WaitOptions,
-  ): Promise<Result> {
-    const command = [JSON.stringify(head), ...values];
-    const length = command.reduce((sum, text) => sum + text.length, 0);
-    if (length > COMMAND_CHARACTERS)
-      return Promise.reject(new CsError("CS_ERR_TOO_BIG", `propose of ${length} characters to ${this.name}`));
-    return this.#refusal() ?? this.#client.propose(this, command, kind, options);
+  /** Sends bookkeeping that may be applied twice, so that an outcome which is unknown is no reason to fail. */
+  async repeat<Result>(operation: Operation, limit: WaitOptions): Promise<Result> {
+    const remaining = this.deadline(limit);
+    for (;;) {
+      try {
+        return await this.write<Result>(operation, [], "bookkeeping", remaining());
+      } catch (error) {
+        if (!(error instanceof OutcomeUnknownError)) throw error;
+      }
+    }
   }
 
-  sync(options?: WaitOptions): Promise<void> {
-    return this.#refusal() ?? this.#client.read(this, options);
+  /** For a call of several steps: returns a function that gives the options of the next. That throws when time is over. */
+  deadline<Options extends WaitOptions>(options: Options | undefined): () => Partial<Options> & WaitOptions {
+    const endMs = performance.now() + (options?.waitMs ?? this.waitMs ?? Number.POSITIVE_INFINITY);
+    return () => {
+      const waitMs = endMs - performance.now();
+      if (waitMs <= 0) throw timeoutError(this);
+      return { ...(options as Options), waitMs };
+    };
   }
 
-  /** Returns the chunks of the namespace's entries at one moment. */
-  dump(): Promise<Uint8Array[]> {
-    return this.#refusal() ?? this.#client.dump(this);
+  async setLimit(bytes: number, options?: WaitOptions): Promise<void> {
+    checkArgument("bytes", bytes, LIMIT_BYTES);
+    checkOptions(options, WAIT_OPTIONS);
+    await this.write(["limit", [bytes]], [], "shrinks", options);
+  }
+
+  async sync(options?: WaitOptions): Promise<void> {
+    checkOptions(options, WAIT_OPTIONS);
+    await (this.#refusal() ?? this.#client.read(this, options));
+  }
+
+  /** See `StoreClient.dump`. */
+  dump(): AsyncGenerator<string, void, undefined> {
+    return this.#client.dump(this);
   }
 
   /** See `StoreClient.watch`. */
-  watch(changed: (change: MapChange<string> | null) => void): Int32Array {
+  watch(changed: (change: MapChange<string> | Gap) => void): Int32Array {
     return this.#client.watch(this.name, this.#stopped.signal, changed);
   }
 
   async recover(options?: WaitOptions): Promise<void> {
+    checkOptions(options, WAIT_OPTIONS);
     this.#client.post(["recover", "now"]);
     await this.until(() => this.#client.readOnlyReason === null, options).finally(() =>
       this.#client.post(["recover", "no"]),
@@ -206,10 +287,12 @@ export class Namespace implements Replication, StoreUser {
     return this.#listeners.on(type, listener, options);
   }
 
-  async close({ signal, waitMs = this.waitMs ?? LEAVE_MS }: WaitOptions = {}): Promise<void> {
+  async close(options: WaitOptions = {}): Promise<void> {
+    checkOptions(options, WAIT_OPTIONS);
+    const { signal, waitMs = this.waitMs ?? LEAVE_MS } = options;
     const limit = new AbortController();
-    const forget = onLimit(signal, Math.max(1, waitMs), Error, () => limit.abort());
-    this.handle(new CsError("CS_ERR_BAD_HANDLE", `${this.name} was closed`));
+    const forget = onLimit(signal, waitMs, Error, () => limit.abort());
+    this.handle(new ClosedError(new CsError("CS_ERR_BAD_HANDLE", `${this.name} was closed`)));
     await this.#client.remove(this, this.#stopped.signal.reason, limit.signal).finally(forget);
   }
 
@@ -217,17 +300,12 @@ export class Namespace implements Replication, StoreUser {
     return this.close();
   }
 
-  /** Takes an event, an error that stops the state, or the news that the status has changed. */
-  handle(report: ReplicaEvent | CsError | "status"): void {
-    if (report instanceof CsError) this.#stopped.abort(report);
+  /** Takes an event, an error that stops the map, or the news that the status has changed. */
+  handle(report: ReplicaEvent | ClosedError | "status"): void {
+    if (report instanceof ClosedError) this.#stopped.abort(report);
     else if (report !== "status" && report.type !== "writable" && report.type !== "readOnly")
       this.#listeners.emit(report);
     const reason = this.readOnlyReason;
-    if (reason === null && this.#epoch !== null && this.#epoch !== this.status.epoch) {
-      // A store without writes has given way to another, which may not know that this is a cache.
-      this.#epoch = this.status.epoch;
-      this.#create().catch(() => undefined);
-    }
     const hasChanged = this.#wasWritable !== (reason === null);
     this.#wasWritable = reason === null;
     if (hasChanged)
@@ -235,7 +313,7 @@ export class Namespace implements Replication, StoreUser {
     for (const check of this.#conditions) check();
   }
 
-  /** Waits for a condition, which is checked after each `handle`. @throws the error with which the state stops */
+  /** Waits for a condition, which is checked after each `handle`. @throws the error with which the map stops */
   until(holds: () => boolean, { signal, waitMs = this.waitMs }: WaitOptions = {}): Promise<void> {
     const stopped = this.#stopped.signal;
     return new Promise((resolve, reject) => {
@@ -258,17 +336,6 @@ export class Namespace implements Replication, StoreUser {
       this.#conditions.add(check);
       check();
     });
-  }
-
-  /** The command may be repeated, so an outcome that is unknown is no reason to fail. */
-  async #create(): Promise<void> {
-    const options = { waitMs: Number.POSITIVE_INFINITY };
-    await this.write(["open", this.name, [this.#isCache]], [], "bookkeeping", options).catch(
-      (error: CsError) =>
-        error.code === "CS_ERR_LIBRARY" && !this.#stopped.signal.aborted
-          ? this.#create()
-          : Promise.reject(error),
-    );
   }
 
   #refusal(): Promise<never> | null {

@@ -1,17 +1,26 @@
 import type { Cluster } from "@corosync/client";
-import { CsError, EventStream } from "@corosync/service";
-import { VALUES } from "@corosync/service/internal";
-import { readChunk } from "../store/snapshot-chunk.ts";
-import { sizeOfChange, WATCHERS } from "../store/store-messages.ts";
-import type { StoreOptions } from "../store/store-settings.ts";
-import type { MapChange, Ttl } from "../store/store-state.ts";
-import type { Table } from "../store/table.ts";
-import { Namespace, type Replication } from "./namespace.ts";
+import { type CsError, EventStream } from "@corosync/service";
+import {
+  BOOLEAN,
+  checkArgument,
+  checkOptions,
+  type OptionSchemas,
+  SIGNAL,
+  STRING,
+  VALUES,
+} from "@corosync/service/internal";
+import * as v from "valibot";
+import { decodeKey, dumpLines, type Entry, encodeKey, hasExpired } from "../store/entry.ts";
+import { type Gap, type MapChange, sizeOfChange, WATCHERS } from "../store/store-messages.ts";
+import { STORE_OPTIONS, type StoreOptions } from "../store/store-settings.ts";
+import type { ClearResult, Operation, Ttl } from "../store/store-state.ts";
+import { Namespace, type Replication, type WriteOptions } from "./namespace.ts";
 import { StoreClient } from "./store-client.ts";
-import type { WaitOptions } from "./wait-limit.ts";
+import { ChangesLostError, OutcomeUnknownError, TooLargeError } from "./store-errors.ts";
+import { WAIT_OPTIONS, type WaitOptions } from "./wait-limit.ts";
 
-/** An iteration reads this many entries at one moment. The store's thread cannot apply a command meanwhile. */
-const BATCH_ENTRIES = 1000;
+/** The most keys that one update may name. Every member applies it in one step. */
+const UPDATE_KEYS = 10_000;
 /** How much may wait for a reader of changes. */
 const UNREAD_BYTES = 16 * 1024 * 1024;
 /** `restore` waits for its writes after this many characters. */
@@ -45,6 +54,8 @@ export interface MapOptions extends StoreOptions, WaitOptions {
    * same on all members. The map stays a cache until it is opened with `false`.
    */
   readonly evict?: boolean;
+  /** With `false`, a map that the store does not have is not created: the call fails with CS_ERR_NOT_EXIST. */
+  readonly create?: boolean;
 }
 
 /** The options of `ReplicatedMap.changes`. */
@@ -56,19 +67,50 @@ export interface ChangesOptions {
 }
 
 /** The options of calls that set a key. */
-export interface SetOptions extends WaitOptions {
+export interface SetOptions extends WriteOptions {
   /** The entry expires after this many milliseconds; null for never. */
   readonly ttlMs?: number | null;
 }
+
+const TTL = v.message(
+  v.nullable(v.pipe(v.number(), v.finite(), v.minValue(0))),
+  "a finite number that is not negative, or null",
+);
+const FINITE = v.message(v.pipe(v.number(), v.finite()), "a finite number");
+/** A Map or an array would pass for an object without keys. */
+const BY_KEY = v.custom((value) => Object.prototype.toString.call(value) === "[object Object]", "an object");
+const WRITE_OPTIONS: OptionSchemas<WriteOptions> = {
+  ...WAIT_OPTIONS,
+  lock: v.message(
+    v.object({ name: v.string(), token: v.pipe(v.bigint(), v.minValue(0n)), held: v.boolean() }),
+    "a lock",
+  ),
+};
+const SET_OPTIONS: OptionSchemas<SetOptions> = { ...WRITE_OPTIONS, ttlMs: TTL };
+const MAP_OPTIONS: OptionSchemas<MapOptions> = {
+  ...STORE_OPTIONS,
+  ...WAIT_OPTIONS,
+  evict: BOOLEAN,
+  create: BOOLEAN,
+};
+const UPDATE_FIELDS: OptionSchemas<MapUpdate<unknown>> = {
+  expect: BY_KEY,
+  expectRevision: BY_KEY,
+  set: BY_KEY,
+  delete: v.message(v.array(v.string()), "a list of keys"),
+  ttlMs: TTL,
+};
 
 type DumpEntry = [key: string, value: string, ttl: Ttl];
 type Watch = EventStream<MapChange<string>>;
 
 /**
  * A map that every member has a copy of. Create one with `replicatedMap`. Each read returns a new copy of the value, and
- * none returns an expired entry. Methods that write throw CsError CS_ERR_NO_SPACE when the store or its disk is full,
- * CS_ERR_TRY_AGAIN when `waitMs` is over and the write will not be applied, and CS_ERR_LIBRARY when it was sent and its
- * outcome is unknown; or the signal's reason when it aborts before the write is sent.
+ * none returns an expired entry. Keys are strings.
+ *
+ * Methods that write throw `NotAppliedError`, `OutcomeUnknownError`, `StoreFullError`, `TooLargeError`, `LockLostError` or
+ * `ClosedError`, or the signal's reason when it aborts before the write is sent. All throw a TypeError for an unknown
+ * option or a wrong type.
  */
 export class ReplicatedMap<Value> implements AsyncDisposable {
   /** The map's member of the store, which emits the events and reports whether the map is writable. */
@@ -84,7 +126,7 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
     this.#name = namespace.name;
     this.#counters = namespace.watch((change) => {
       for (const [watch, prefix] of this.#watches)
-        if (change === null) this.#end(watch, overflowError());
+        if (typeof change === "string") this.#end(watch, this.#gapError(change));
         else if (change.key.startsWith(prefix)) watch.push(change);
     });
     void namespace.ended.then((error) => {
@@ -99,20 +141,19 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
     name: string,
     options: MapOptions,
   ): Promise<ReplicatedMap<Value>> {
-    const namespace = new Namespace(StoreClient.of(cluster, options), name, options);
+    checkArgument("name", name, STRING);
+    checkOptions(options, MAP_OPTIONS);
+    const { waitMs: _waitMs, signal: _signal, evict = null, create = true, ...storeOptions } = options;
+    const namespace = new Namespace(StoreClient.of(cluster, storeOptions), `map:${name}`, options);
     const map = new ReplicatedMap<Value>(namespace);
-    await namespace.open(options, options.evict ?? null);
+    await namespace.open(options, evict, create);
     return map;
   }
 
   /** The number of entries in the local copy. */
   get size(): number {
-    return this.#namespace.locked((table, namespace) => {
-      const expired = table
-        .expired(this.replicated.timeMs)
-        .filter((slot) => table.namespaceOf(slot) === namespace);
-      return namespace < 0 ? 0 : table.count(namespace) - expired.length;
-    });
+    const { reader, key, timeMs } = this.#namespace;
+    return reader.size(key, timeMs);
   }
 
   /**
@@ -126,21 +167,30 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
 
   /** Like `get`, with the revision and the expiry time. */
   getEntry(key: string): MapEntry<Value> | undefined {
-    const entry = this.#namespace.locked((table, namespace) =>
-      this.#entry(table, table.find(namespace, `${key}`)),
+    const entry = this.#live(key);
+    return (
+      entry && { value: parse(`${entry.value}`)!, revision: entry.revision, expiresAtMs: entry.expiresAtMs }
     );
-    return entry && { ...entry, value: parse(entry.value)! };
   }
 
   /** Whether the local copy has the key. It may be behind, as with `get`. */
   has(key: string): boolean {
-    return this.#namespace.locked((table, namespace) => this.#isLive(table, table.find(namespace, `${key}`)));
+    return this.#live(key) !== undefined;
   }
 
   /** Returns the latest acknowledged value of a key, whoever wrote it. @throws the errors of `Replication.sync` */
   async read(key: string, options?: WaitOptions): Promise<Value | undefined> {
-    await this.replicated.sync(options);
-    return this.get(key);
+    checkArgument("key", key, STRING);
+    const namespace = this.#namespace;
+    const remaining = namespace.deadline(options);
+    await namespace.sync(options);
+    // A `touch` that is on its way could still prolong an entry that has expired by the clock. Once a command with a later
+    // time has been applied, none can.
+    for (let appliedMs = 0; ; appliedMs = await namespace.repeat(["expire", []], remaining())) {
+      const entry = namespace.reader.entry(namespace.key, key);
+      if (entry === undefined || hasExpired(entry, appliedMs)) return undefined;
+      if (!hasExpired(entry, namespace.timeMs)) return parse(`${entry.value}`);
+    }
   }
 
   /** Brings the local copy up to date, as `read` does. @throws the errors of `Replication.sync` */
@@ -148,17 +198,26 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
     return this.replicated.sync(options);
   }
 
-  /** Iterates over the local copy's keys that begin with `prefix`, in insertion order. */
+  /** Iterates over the local copy's keys that begin with `prefix`, as `entries` does. */
   *keys(prefix = ""): Generator<string, void, undefined> {
-    for (const [key] of this.#live(prefix)) yield key;
+    checkArgument("prefix", prefix, STRING);
+    const namespace = this.#namespace;
+    const start = encodeKey(prefix);
+    for (let from: Buffer | null = start; from !== null; ) {
+      const [rows, next] = namespace.reader.keys(namespace.key, start, from);
+      const { timeMs } = namespace;
+      from = next;
+      for (const [, key, expiresAtMs] of rows) if (!hasExpired({ expiresAtMs }, timeMs)) yield decodeKey(key);
+    }
   }
 
   /**
-   * Iterates over the local copy's entries whose keys begin with `prefix`, in insertion order; a cache moves each key that
-   * is written to the end. A map of up to 1,000 entries is read at one moment, and a larger one in parts of that size.
+   * Iterates over the local copy's entries whose keys begin with `prefix`, in the order of their keys, which is that of
+   * `Array.sort`. Up to 1,000 entries or 16 MiB are read at one moment, and more in parts of that size.
    */
   *entries(prefix = ""): Generator<[string, Value], void, undefined> {
-    for (const [key, { value }] of this.#live(prefix)) yield [key, parse(value)!];
+    checkArgument("prefix", prefix, STRING);
+    for (const { key, value } of this.#entries(prefix)) yield [decodeKey(key), parse(`${value}`)!];
   }
 
   /** The same as `entries()`. */
@@ -172,17 +231,45 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
    * @throws TypeError for a value that would not survive serialization, such as undefined or an instance of your own class
    */
   async set(key: string, value: Value, options?: SetOptions): Promise<number> {
-    return await this.#set(`${key}`, serialize(key, value), ttlOf(options?.ttlMs ?? null), options);
+    checkArgument("key", key, STRING);
+    checkOptions(options, SET_OPTIONS);
+    return await this.#set(key, serialize(key, value), options?.ttlMs ?? null, options);
   }
 
   /** Deletes a key. @returns whether it was there */
-  delete(key: string, options?: WaitOptions): Promise<boolean> {
-    return this.#namespace.write(["delete", this.#name, [`${key}`]], [], "shrinks", options);
+  async delete(key: string, options?: WriteOptions): Promise<boolean> {
+    checkArgument("key", key, STRING);
+    checkOptions(options, WRITE_OPTIONS);
+    return await this.#namespace.write(["delete", [key]], [], "shrinks", options);
   }
 
-  /** Deletes all keys, or those that begin with `prefix`. @returns how many there were */
-  clear(options?: WaitOptions & { readonly prefix?: string }): Promise<number> {
-    return this.#namespace.write(["clear", this.#name, [`${options?.prefix ?? ""}`]], [], "shrinks", options);
+  /**
+   * Deletes all keys, or those that begin with `prefix`. It proceeds in steps of 1,000 keys or 1 MiB, between which other
+   * writes go on; keys that they set stay. If a step other than the first fails, the error is an `OutcomeUnknownError`.
+   * @returns how many there were
+   */
+  async clear(options?: WriteOptions & { readonly prefix?: string }): Promise<number> {
+    checkOptions(options, { ...WRITE_OPTIONS, prefix: STRING });
+    const step = this.#steps(options);
+    let count = 0;
+    let next: ClearResult[1] = null;
+    do {
+      const result: ClearResult = await step(["clear", [options?.prefix ?? "", next]]);
+      count += result[0];
+      next = result[1];
+    } while (next !== null);
+    return count;
+  }
+
+  /**
+   * Deletes all keys, in steps as `clear` does, removes the map from the store, and closes it. Programs that still have it
+   * open see an empty map, which their next write creates again.
+   */
+  async drop(options?: WriteOptions): Promise<void> {
+    checkOptions(options, WRITE_OPTIONS);
+    const step = this.#steps(options);
+    for (let isGone = false; !isGone; ) isGone = await step(["drop", []]);
+    await this.close();
   }
 
   /**
@@ -191,23 +278,18 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
    * @throws TypeError when the key's value or `by` is not a number
    */
   async increment(key: string, by = 1, options?: SetOptions): Promise<number> {
-    if (!Number.isFinite(by)) throw new TypeError(`increment "${key}": ${by} is not a finite number`);
-    return await this.#namespace.write(
-      ["increment", this.#name, [`${key}`, by, ttlOf(options?.ttlMs)]],
-      [],
-      "grows",
-      options,
-    );
+    checkArgument("key", key, STRING);
+    checkArgument("by", by, FINITE);
+    checkOptions(options, SET_OPTIONS);
+    return await this.#namespace.write(["increment", [key, by, ttlOf(options?.ttlMs)]], [], "grows", options);
   }
 
   /** Gives a key a new time to live, or none with null. Its value and revision stay. @returns whether it was there */
-  async touch(key: string, ttlMs: number | null, options?: WaitOptions): Promise<boolean> {
-    return await this.#namespace.write(
-      ["touch", this.#name, [`${key}`, ttlOf(ttlMs)]],
-      [],
-      "shrinks",
-      options,
-    );
+  async touch(key: string, ttlMs: number | null, options?: WriteOptions): Promise<boolean> {
+    checkArgument("key", key, STRING);
+    checkArgument("ttlMs", ttlMs, TTL);
+    checkOptions(options, WRITE_OPTIONS);
+    return await this.#namespace.write(["touch", [key, ttlMs]], [], "shrinks", options);
   }
 
   /**
@@ -215,21 +297,26 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
    * in which the order of properties matters. Without `ttlMs` the entry keeps its expiry time.
    * @returns whether the key was set
    */
-  compareAndSet(
+  async compareAndSet(
     key: string,
     expected: Value | undefined,
     value: Value,
     options: SetOptions = {},
   ): Promise<boolean> {
-    const ttl = options.ttlMs === undefined ? {} : { ttlMs: options.ttlMs };
-    return this.update({ expect: { [key]: expected }, set: { [key]: value }, ...ttl }, options);
+    checkArgument("key", key, STRING);
+    checkOptions(options, SET_OPTIONS);
+    const { ttlMs, ...rest } = options;
+    const ttl = ttlMs === undefined ? {} : { ttlMs };
+    return await this.update({ expect: { [key]: expected }, set: { [key]: value }, ...ttl }, rest);
   }
 
   /**
-   * Changes several keys atomically. If any expectation is not met, nothing changes.
+   * Changes up to 10,000 keys atomically. If any expectation is not met, nothing changes.
    * @returns whether the update was made
    */
-  async update(update: MapUpdate<Value>, options?: WaitOptions): Promise<boolean> {
+  async update(update: MapUpdate<Value>, options?: WriteOptions): Promise<boolean> {
+    checkOptions(update ?? null, UPDATE_FIELDS);
+    checkOptions(options, WRITE_OPTIONS);
     const expected = Object.entries(update.expect ?? {});
     const revisions = Object.entries(update.expectRevision ?? {});
     for (const [key, revision] of revisions)
@@ -243,10 +330,16 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
     const values = [...expected.filter(([, value]) => value !== undefined), ...set].map((pair) =>
       serialize(...pair),
     );
-    const deleted = (update.delete ?? []).map(String);
+    const deleted = [...(update.delete ?? [])];
     const keys = set.map(([key]) => key);
+    const count = new Set([...conditions, ...revisions, ...set].map(([key]) => key).concat(deleted)).size;
+    if (count > UPDATE_KEYS)
+      throw new TooLargeError(
+        `write to ${this.#name}`,
+        `The update names ${count} keys, but the limit is ${UPDATE_KEYS}.`,
+      );
     return await this.#namespace.write(
-      ["update", this.#name, [[...conditions, ...revisions], deleted, keys, ttlOf(update.ttlMs), false]],
+      ["update", [[...conditions, ...revisions], deleted, keys, ttlOf(update.ttlMs)]],
       values,
       keys.length === 0 ? "shrinks" : "grows",
       options,
@@ -254,17 +347,19 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
   }
 
   /**
-   * Returns all entries as they are at one moment after this call, as lines for `restore`, without line ends.
-   * @throws the errors of `Replication.sync`
+   * Yields all entries as they are at one moment after its start, as lines for `restore`, without line ends. It reads
+   * them as they are needed, so the map may be larger than the memory.
+   * @throws the errors of `Replication.sync`; NotAppliedError when 32 MiB of entries have changed before it could read
+   *   them, or the member has taken a snapshot
    */
-  async dump(options?: WaitOptions): Promise<Iterable<string>> {
+  async *dump(options?: WaitOptions): AsyncGenerator<string, void, undefined> {
     await this.replicated.sync(options);
-    return dumpLines(entriesOf(await this.#namespace.dump()), this.replicated.timeMs);
+    yield* this.#namespace.dump();
   }
 
   /** Like `dump`, but from the local copy, which it reads as `entries` does. It needs no majority, and works after this member has stopped. */
   dumpLocal(): Iterable<string> {
-    return dumpLines([...this.#live("")], this.replicated.timeMs);
+    return dumpLines(this.#entries(""), this.replicated.timeMs);
   }
 
   /**
@@ -273,7 +368,8 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
    * @returns the number of entries
    * @throws SyntaxError for a line that is not from a dump
    */
-  async restore(lines: Iterable<string> | AsyncIterable<string>, options?: WaitOptions): Promise<number> {
+  async restore(lines: Iterable<string> | AsyncIterable<string>, options?: WriteOptions): Promise<number> {
+    checkOptions(options, WRITE_OPTIONS);
     const batch: DumpEntry[] = [];
     const send = () => Promise.all(batch.splice(0).map((entry) => this.#set(...entry, options)));
     let count = 0;
@@ -292,16 +388,18 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
 
   /**
    * Iterates over all changes from this call on, in the same order at every member.
-   * @throws CsError CS_ERR_NO_SPACE when more than 16 MiB of changes stay unread; CS_ERR_BAD_HANDLE when the map is
-   *   closed; the error with which the member stopped
+   * @throws ChangesLostError when more than 16 MiB of changes stay unread, or this member was so far behind that it has
+   *   taken a snapshot; ClosedError
    */
-  changes({ prefix = "", signal }: ChangesOptions = {}): AsyncGenerator<MapChange<Value>, void, undefined> {
+  changes(options: ChangesOptions = {}): AsyncGenerator<MapChange<Value>, void, undefined> {
+    checkOptions(options, { prefix: STRING, signal: SIGNAL });
+    const { prefix = "", signal } = options;
     const watch: Watch = new EventStream({ maxBytes: UNREAD_BYTES, sizeOf: sizeOfChange });
     // A member that catches up applies many commands at once, so the reader first gets a chance to take the changes.
     let overflow: NodeJS.Immediate | undefined;
     watch.flow = {
       pause: () => {
-        overflow = setImmediate(() => this.#end(watch, overflowError()));
+        overflow = setImmediate(() => this.#end(watch, this.#gapError("overflow")));
       },
       resume: () => clearImmediate(overflow),
     };
@@ -321,40 +419,48 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
     return this.close();
   }
 
-  #set(key: string, value: string, ttl: Ttl, options: WaitOptions | undefined): Promise<number> {
-    return this.#namespace.write(["set", this.#name, [key, ttl]], [value], "grows", options);
+  #set(key: string, value: string, ttl: Ttl, options: WriteOptions | undefined): Promise<number> {
+    return this.#namespace.write(["set", [key, ttl]], [value], "grows", options);
   }
 
-  #isLive(table: Table, slot: number): boolean {
-    return slot !== 0 && table.expiresAtMs(slot) > this.replicated.timeMs;
+  /** Returns a function that sends the next step of a large delete. */
+  #steps(options: WriteOptions | undefined): <Result>(operation: Operation) => Promise<Result> {
+    const remaining = this.#namespace.deadline(options);
+    let steps = 0;
+    return async (operation) => {
+      try {
+        return await this.#namespace.write(operation, [], "shrinks", steps++ === 0 ? options : remaining());
+      } catch (cause) {
+        if (steps === 1) throw cause;
+        const advice = `Only some of the keys were deleted: ${(cause as Error).message}`;
+        throw new OutcomeUnknownError(`${operation[0]} of ${this.#name}`, advice, { cause });
+      }
+    };
   }
 
-  #entry(table: Table, slot: number): MapEntry<string> | undefined {
-    if (!this.#isLive(table, slot)) return undefined;
-    const expiresAtMs = Number.isFinite(table.expiresAtMs(slot)) ? table.expiresAtMs(slot) : null;
-    return { value: table.value(slot).toString(), revision: table.revision(slot), expiresAtMs };
+  #live(key: string): Entry | undefined {
+    checkArgument("key", key, STRING);
+    const namespace = this.#namespace;
+    const entry = namespace.reader.entry(namespace.key, key);
+    return entry === undefined || hasExpired(entry, namespace.timeMs) ? undefined : entry;
   }
 
-  *#live(prefix: string): Generator<[string, MapEntry<string>], void, undefined> {
-    let remaining: Int32Array = new Int32Array(0);
-    // Slots belong to one table, so the iteration stays with it even if a snapshot replaces it.
-    const [table, namespace] = this.#namespace.locked((...found) => found);
-    let isFirst = true;
-    do {
-      yield* table.locked(() => {
-        if (isFirst && namespace > 0) remaining = table.slotsOf(namespace);
-        const slots = [...remaining.subarray(0, BATCH_ENTRIES)].filter(
-          (slot) => table.namespaceOf(slot) === namespace,
-        );
-        remaining = remaining.subarray(BATCH_ENTRIES);
-        isFirst = false;
-        return slots.flatMap((slot): [string, MapEntry<string>][] => {
-          const key = table.key(slot);
-          const entry = key.startsWith(prefix) && this.#entry(table, slot);
-          return entry ? [[key, entry]] : [];
-        });
-      });
-    } while (remaining.length > 0);
+  *#entries(prefix: string): Generator<Entry, void, undefined> {
+    const namespace = this.#namespace;
+    const start = encodeKey(prefix);
+    for (let from: Buffer | null = start; from !== null; ) {
+      const [entries, next] = namespace.reader.entries(namespace.key, start, from);
+      const { timeMs } = namespace;
+      from = next;
+      yield* entries.filter((entry) => !hasExpired(entry, timeMs));
+    }
+  }
+
+  #gapError(gap: Gap): ChangesLostError {
+    const why =
+      gap === "snapshot" ? "this member was far behind, and has taken a snapshot" : "too many were unread";
+    const advice = `Changes were missed, because ${why}. Call changes() again, and then read the map again.`;
+    return new ChangesLostError(`changes of ${this.#name}`, advice);
   }
 
   async *#iterate(
@@ -380,10 +486,10 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
 
 /**
  * Shares a map with all programs of the cluster that call this with the same name.
- * @throws CsError CS_ERR_TRY_AGAIN when `waitMs` is over, CS_ERR_NOT_EXIST when the store was lost meanwhile,
+ * @throws NotAppliedError when `waitMs` is over; ClosedError with CS_ERR_NOT_EXIST when the store was lost meanwhile,
  *   CS_ERR_EXIST when `storage` holds writes that the others lack, CS_ERR_INVALID_PARAM when the others differ in
  *   `storage` or the directory is not this member's, CS_ERR_BUSY when it is in use, CS_ERR_FAILED_OPERATION when it is
- *   damaged, CS_ERR_NO_SPACE when the map is new and the store is full; TypeError for an invalid option; the signal's
+ *   damaged; StoreFullError when the map is new and the store is full; TypeError for an invalid option; the signal's
  *   reason when it aborts
  */
 export function replicatedMap<Value>(
@@ -391,7 +497,7 @@ export function replicatedMap<Value>(
   name: string,
   options: MapOptions = {},
 ): Promise<ReplicatedMap<Value>> {
-  return ReplicatedMap.open(cluster, `map:${name}`, options);
+  return ReplicatedMap.open(cluster, name, options);
 }
 
 function serialize(key: string, value: unknown): string {
@@ -405,38 +511,15 @@ function parse<Value>(text: string | undefined): Value | undefined {
 }
 
 function ttlOf(ttlMs: number | null | undefined): Ttl {
-  if (ttlMs === undefined) return "keep";
-  if (ttlMs === null || (Number.isFinite(ttlMs) && ttlMs >= 0)) return ttlMs;
-  throw new TypeError(`ttlMs must be a finite, non-negative number or null, but is ${ttlMs}`);
-}
-
-function overflowError(): CsError {
-  return new CsError("CS_ERR_NO_SPACE", "too many unread changes of a map");
-}
-
-function* entriesOf(chunks: readonly Uint8Array[]): Generator<[string, MapEntry<string>], void, undefined> {
-  for (const chunk of chunks) {
-    const [[, , entries], values] = readChunk(Buffer.from(chunk.buffer));
-    for (const [i, [key, revision, expiresAtMs]] of entries.entries())
-      yield [key, { value: `${values[i]}`, revision, expiresAtMs }];
-  }
-}
-
-function* dumpLines(
-  entries: Iterable<[string, MapEntry<string>]>,
-  nowMs: number,
-): Generator<string, void, undefined> {
-  for (const [key, { value, expiresAtMs }] of entries) {
-    const ttlMs = expiresAtMs === null ? null : expiresAtMs - nowMs;
-    if (ttlMs === null || ttlMs > 0) yield JSON.stringify({ key, value, ttlMs });
-  }
+  return ttlMs === undefined ? "keep" : ttlMs;
 }
 
 function parseDumpLine(line: string, number: number): DumpEntry {
   try {
     const { key, value, ttlMs = null } = JSON.parse(line);
     if (typeof key !== "string") throw new TypeError("it has no key");
-    return [key, serialize(key, VALUES.parse(value)), ttlOf(ttlMs)];
+    checkArgument("ttlMs", ttlMs, TTL);
+    return [key, serialize(key, VALUES.parse(value)), ttlMs];
   } catch (cause) {
     throw new SyntaxError(`entry ${number} of the dump is not valid: ${(cause as Error).message}`, { cause });
   }

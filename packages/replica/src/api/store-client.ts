@@ -1,55 +1,64 @@
 import { join, resolve } from "node:path";
-import { MessageChannel, type MessagePort } from "node:worker_threads";
+import { MessageChannel, type MessagePort, type Worker } from "node:worker_threads";
 import type { Cluster, Unready } from "@corosync/client";
 import { startThread } from "@corosync/ipc/internal";
 import { CsError, whenAborted } from "@corosync/service";
 import type { ReplicaEvent } from "../protocol/host.ts";
 import { because, describe, type ReadOnlyReason } from "../protocol/read-only-reason.ts";
 import { SharedClock } from "../protocol/shared-clock.ts";
+import { inMib } from "../store/store-limits.ts";
+import { linkStore } from "../store/store-link.ts";
 import {
   type Answer,
   type CommandKind,
+  type Gap,
+  type MapChange,
+  Outbox,
   type Report,
   type Reports,
   type Request,
-  type StoreConnection,
   type StoreStatus,
   sizeOfChange,
   UNREAD_BYTES,
   type WorkerData,
 } from "../store/store-messages.ts";
+import { type StoreOptions, type StoreSettings, storeSettings } from "../store/store-settings.ts";
 import {
-  DEFAULT_STORE,
-  type StoreOptions,
-  type StoreSettings,
-  storeSettings,
-} from "../store/store-settings.ts";
-import type { MapChange } from "../store/store-state.ts";
-import { Table } from "../store/table.ts";
+  ClosedError,
+  LockLostError,
+  NotAppliedError,
+  OutcomeUnknownError,
+  StoreFullError,
+  TooLargeError,
+} from "./store-errors.ts";
+import { StoreReader } from "./store-reader.ts";
 import { onLimit, type WaitOptions } from "./wait-limit.ts";
 
 /** The key under which the result of `openCluster` has a `StoreHost`. It is the same in every copy of this package. */
 export const STORE_HOST = Symbol.for("@corosync/replica.host");
 
-/** A node in another thread that runs the stores of its program. */
+/** A node in another thread that has opened the store by itself. */
 export interface StoreHost {
-  /** Those of the store that the node has opened by itself. */
   readonly settings: StoreSettings;
-  connect(connection: StoreConnection): void;
+  connect(port: MessagePort): void;
 }
 
-/** A state that is open. */
+/** A map that is open. */
 export interface StoreUser {
   readonly name: string;
   /** The default for its calls. */
   readonly waitMs: number | undefined;
   readonly readOnlyReason: ReadOnlyReason | null;
-  handle(report: ReplicaEvent | CsError | "status"): void;
+  handle(report: ReplicaEvent | ClosedError | "status"): void;
   close(): Promise<void>;
 }
 
 interface Call {
   readonly user: StoreUser;
+  /** The size of its command; 0 for a read. */
+  readonly bytes: number;
+  /** Passes it to the store's thread. */
+  send(): void;
   /** Ends the wait. @param error for a call that will have no effect */
   giveUp(error: unknown): void;
   settle(answer: Answer): void;
@@ -61,52 +70,61 @@ const WITHDRAW_MS = 200;
 const RELEASE_MS = 2000;
 /** `health` warns when a store has this share of its limit. */
 const NEARLY_FULL = 0.8;
-/** V8 begins a full garbage collection when buffers have grown by 64 MiB since the last. */
-const COLLECTION_BYTES = 128 * 2 ** 20;
+/** The most that waits in the queue, and the memory that a call takes there beside its command. */
+const [QUEUE_BYTES, CALL_BYTES] = [64 * 1024 * 1024, 256];
+/**
+ * The most of a program's commands that are sent and not yet applied. Renewals of leases, health checks and the writes
+ * of other programs wait only behind these.
+ */
+const [WINDOW_BYTES, WINDOW_COMMANDS] = [2 * 1024 * 1024, 1000];
 
-const clients = new WeakMap<Cluster, Map<string, StoreClient>>();
+const clients = new WeakMap<Cluster, StoreClient>();
 
-/** The stores that this program has open on a cluster, by name. */
-export function storesOf(cluster: Cluster): Map<string, StoreClient> {
-  return clients.get(cluster) ?? clients.set(cluster, new Map()).get(cluster)!;
+/** The store that this program has open on a cluster, or had open last. */
+export function storeOf(cluster: Cluster): StoreClient | undefined {
+  return clients.get(cluster);
 }
 
-/** A program's connection to a store, which all its states in that store share. */
+/** A program's connection to a store, which all its maps share. */
 export class StoreClient {
   readonly users = new Set<StoreUser>();
-  /** Both are there once the store has answered. */
-  table!: Table;
+  /** It is there once the store has answered. */
   status: StoreStatus | undefined;
   /** Why the store has stopped, or is closing. */
-  error: CsError | null = null;
-  readonly #port: MessagePort;
+  error: ClosedError | null = null;
+  #reader: StoreReader | null = null;
+  readonly #outbox: Outbox<Request>;
   readonly #clock = new SharedClock(() => performance.now());
+  /** The calls that wait for their turn, in order, and those that the store's thread has. */
+  readonly #queue = new Set<Call>();
   readonly #calls = new Map<number, Call>();
   readonly #reads = new Map<number, Call>();
-  readonly #watches = new Map<number, (change: MapChange<string> | null) => void>();
+  readonly #watches = new Map<number, (change: MapChange<string> | Gap) => void>();
   /** Resolves when the store has released its directory. */
   readonly #released: Promise<unknown>;
   /** Resolves when a successor should no longer wait for that. */
   #overdue: Promise<unknown>;
   readonly #removeCheck: () => void;
   readonly #removeHook: () => void;
-  #requests: Request[] = [];
+  #queuedBytes = 0;
+  #sentBytes = 0;
   #lastId = 0;
-  /** The last read that has not been posted, or 0. */
-  #unpostedRead = 0;
-  #isPostDue = false;
 
-  /** @param previous a client of the same store that has ended, and may still hold the directory */
+  /** @param previous a client that has ended, and may still hold the directory */
   private constructor(
     cluster: Cluster,
     readonly settings: StoreSettings,
     previous: StoreClient | undefined,
   ) {
     const { port1, port2 } = new MessageChannel();
-    this.#port = port1.on("message", (reports: Reports) => this.#receive(reports));
+    port1.on("message", (reports: Reports) => this.#receive(reports));
+    this.#outbox = new Outbox((requests) => {
+      const lastRead = requests.findLast(([type]) => type === "read");
+      port1.postMessage(requests.filter((request) => request[0] !== "read" || request === lastRead));
+    });
     const lost = (cause?: unknown) => {
       const advice = cause instanceof Error ? cause.message : "The thread of the store has ended.";
-      this.#stop(new CsError("CS_ERR_LIBRARY", `store ${settings.store}`, { advice }));
+      this.#stop(new ClosedError(new CsError("CS_ERR_BAD_HANDLE", `store ${settings.store}`, { advice })));
     };
     this.#overdue = this.#released = new Promise((resolve) => port1.once("close", resolve)).then(() =>
       lost(),
@@ -117,30 +135,31 @@ export class StoreClient {
     });
     if (previous !== undefined) previous.#removeCheck();
     void Promise.resolve(previous === undefined ? null : previous.#overdue)
-      .then(() => startStore(cluster, { port: port2, settings }, lost))
+      .then(() => connectStore(cluster, port2, settings, lost))
       .catch((error) => {
         lost(error);
         port2.close();
       });
   }
 
-  /** Returns the client of the store that the options name. @throws TypeError for options that it was not opened with */
+  /** Returns the client of the cluster's store. @throws TypeError for options that it was not opened with */
   static of(cluster: Cluster, options: StoreOptions): StoreClient {
-    const name = options.store ?? DEFAULT_STORE;
-    const stores = storesOf(cluster);
-    const known = stores.get(name);
-    const fixed =
-      known?.error === null ? known.settings : name === DEFAULT_STORE ? hostOf(cluster)?.settings : undefined;
-    const directory = cluster.stateDirectory && storeDirectory(cluster.stateDirectory, name);
+    const known = clients.get(cluster);
     const settings = storeSettings(
       { ...options, ...(options.storage && { storage: resolve(options.storage) }) },
-      directory,
-      fixed,
+      cluster.stateDirectory && storeDirectory(cluster.stateDirectory),
+      known?.error === null ? known.settings : hostOf(cluster)?.settings,
     );
     const client = known?.error === null ? known : new StoreClient(cluster, settings, known);
-    stores.set(name, client);
+    clients.set(cluster, client);
     if (options.recover === true) client.post(["recover", "always"]);
     return client;
+  }
+
+  /** It outlasts the store, until the last map is closed. @throws ClosedError */
+  get reader(): StoreReader {
+    if (this.#reader === null) throw this.error;
+    return this.#reader;
   }
 
   get timeMs(): number {
@@ -151,26 +170,26 @@ export class StoreClient {
     return this.status === undefined ? describe(because("joining")) : this.status.readOnlyReason;
   }
 
-  /** Sends a request together with all that the pending promise callbacks add. */
-  post(request?: Request): void {
-    if (request !== undefined) this.#requests.push(request);
-    if (this.#isPostDue) return;
-    this.#isPostDue = true;
-    void Promise.resolve().then(() => process.nextTick(this.#flush));
+  post(request: Request): void {
+    this.#outbox.post(request);
   }
 
-  /** Resolves when the table has every write that was acknowledged before. */
-  read(user: StoreUser, options: WaitOptions | undefined): Promise<void> {
-    return this.#call(user, this.#reads, options, (id) => {
-      this.#unpostedRead = id;
-      this.post();
-    });
+  /** Resolves when the reader has every write that was acknowledged before, and those that this program has queued. */
+  read(user: StoreUser, options: WaitOptions | undefined, isQueued = true): Promise<void> {
+    return this.#call(user, this.#reads, 0, isQueued, options, (id) => ["read", id]);
   }
 
-  dump(user: StoreUser): Promise<Uint8Array[]> {
-    return this.#call(user, this.#calls, { waitMs: Number.POSITIVE_INFINITY }, (id) =>
-      this.post(["dump", id, user.name]),
-    );
+  /** Yields the lines of a map's dump. */
+  async *dump(user: StoreUser): AsyncGenerator<string, void, undefined> {
+    const dump = ++this.#lastId;
+    const limit = { waitMs: Number.POSITIVE_INFINITY };
+    const next = () =>
+      this.#call<string[] | null>(user, this.#calls, 0, false, limit, (id) => ["dump", id, dump, user.name]);
+    try {
+      for (let lines = await next(); lines !== null; lines = await next()) yield* lines;
+    } finally {
+      this.post(["endDump", dump]);
+    }
   }
 
   /** @param command a `CommandHead` in JSON, and its values */
@@ -180,18 +199,28 @@ export class StoreClient {
     kind: CommandKind,
     options?: WaitOptions,
   ): Promise<Result> {
-    return this.#call(user, this.#calls, options, (id) => this.post(["propose", id, command, kind]));
+    const bytes = command.reduce((sum, text) => sum + Buffer.byteLength(text), 0);
+    const { maxWriteBytes } = this.status!.usage;
+    if (bytes > maxWriteBytes) {
+      const advice = `The write has ${bytes} bytes, but the limit for one write is ${maxWriteBytes} bytes (${inMib(maxWriteBytes)}). Split the value, or keep it elsewhere.`;
+      return Promise.reject(new TooLargeError(`write to ${user.name}`, advice));
+    }
+    if (this.#queuedBytes + bytes > QUEUE_BYTES) {
+      const advice = `The write was not applied, because ${inMib(QUEUE_BYTES)} of writes are waiting already. Await some before you make more.`;
+      return Promise.reject(new NotAppliedError(`write to ${user.name}`, advice));
+    }
+    return this.#call(user, this.#calls, bytes, true, options, (id) => ["propose", id, command, kind]);
   }
 
   /**
-   * Passes on the changes of a namespace while its counter of watchers is above 0, or null if some were dropped.
+   * Passes on the changes of a map while its counter of watchers is above 0.
    * @returns the counters
    */
-  watch(name: string, signal: AbortSignal, changed: (change: MapChange<string> | null) => void): Int32Array {
+  watch(name: string, signal: AbortSignal, changed: (change: MapChange<string> | Gap) => void): Int32Array {
     const id = ++this.#lastId;
     const counters = new Int32Array(new SharedArrayBuffer(8));
     this.#watches.set(id, (change) => {
-      if (change !== null) Atomics.sub(counters, UNREAD_BYTES, sizeOfChange(change));
+      if (typeof change !== "string") Atomics.sub(counters, UNREAD_BYTES, sizeOfChange(change));
       changed(change);
     });
     this.post(["watch", id, name, counters]);
@@ -203,11 +232,17 @@ export class StoreClient {
   }
 
   /** Gives up the calls of a user. After the last one, closes the store. @param limit ends the wait for a successor */
-  async remove(user: StoreUser, error: CsError, limit: AbortSignal): Promise<void> {
+  async remove(user: StoreUser, error: ClosedError, limit: AbortSignal): Promise<void> {
+    const giveUp = (calls: Iterable<Call>) => {
+      for (const call of [...calls]) if (call.user === user) call.giveUp(error);
+    };
     this.users.delete(user);
+    giveUp(this.#queue);
     if (this.users.size === 0) {
       this.#removeCheck();
       this.error ??= error;
+      this.#reader?.close();
+      this.#reader = null;
       this.post(["close", true]);
       const overdue = new Promise((resolve) =>
         whenAborted(limit, () => {
@@ -219,87 +254,124 @@ export class StoreClient {
       await Promise.race([this.#released, overdue]);
       this.#removeHook();
     }
-    for (const call of [...this.#reads.values(), ...this.#calls.values()])
-      if (call.user === user) call.giveUp(error);
+    giveUp([...this.#reads.values(), ...this.#calls.values()]);
   }
 
   #call<Result>(
     user: StoreUser,
     calls: Map<number, Call>,
+    bytes: number,
+    isQueued: boolean,
     { signal, waitMs = user.waitMs }: WaitOptions = {},
-    send: (id: number) => void,
+    request: (id: number) => Request,
   ): Promise<Result> {
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted();
-      const id = ++this.#lastId;
-      const isRead = calls === this.#reads;
+      if (this.error !== null) throw this.error;
+      /** 0 while the call is in the queue. */
+      let id = 0;
       let reason: unknown;
+      const send = () => {
+        id = ++this.#lastId;
+        calls.set(id, call);
+        this.#sentBytes += bytes;
+        this.post(request(id));
+      };
       const settle = (answer: Answer) => {
-        if (!calls.delete(id)) return;
+        if (calls.delete(id)) this.#sentBytes -= bytes;
+        else if (!this.#dequeue(call)) return;
         forget?.();
-        if (answer === "withdrawn") reject(reason ?? this.error);
+        if (answer === "withdrawn" || (answer === "unknown" && bytes === 0)) reject(reason ?? this.error);
         else if (typeof answer === "string") reject(this.#refusal(user, answer));
-        else resolve((isRead ? undefined : answer) as Result);
+        else resolve((calls === this.#reads ? undefined : answer) as Result);
       };
       const giveUp = (error: unknown) => {
+        const end = (answer: Answer) => {
+          settle(answer);
+          // Other calls that end at the same moment should not be sent first.
+          if (this.#queue.size > 0) setImmediate(() => this.#sendQueued());
+        };
         reason ??= error;
-        if (isRead) return settle("withdrawn");
+        if (id === 0 || bytes === 0) return end("withdrawn");
         this.post(["withdraw", id]);
         // The store's thread may hang.
-        setTimeout(settle, WITHDRAW_MS, "unknown");
+        setTimeout(end, WITHDRAW_MS, "unknown");
       };
       const timeout = () =>
-        timeoutError(user, isRead ? "Timed out after waitMs" : "The command was not applied");
+        timeoutError(user, bytes === 0 ? "Timed out after waitMs" : "The write was not applied");
       const forget = onLimit(signal, waitMs, timeout, giveUp);
-      calls.set(id, { user, giveUp, settle });
-      send(id);
+      const call = { user, bytes, send, giveUp, settle };
+      if (!isQueued || (this.#queue.size === 0 && this.#hasRoom(call))) return send();
+      this.#queue.add(call);
+      this.#queuedBytes += bytes + CALL_BYTES;
     });
+  }
+
+  #hasRoom({ bytes }: Call): boolean {
+    if (bytes === 0 || this.#sentBytes === 0) return true;
+    const windowBytes = Math.min(WINDOW_BYTES, this.status!.usage.maxWriteBytes);
+    return this.#sentBytes + bytes <= windowBytes && this.#calls.size < WINDOW_COMMANDS;
+  }
+
+  #dequeue(call: Call): boolean {
+    const wasQueued = this.#queue.delete(call);
+    if (wasQueued) this.#queuedBytes -= call.bytes + CALL_BYTES;
+    return wasQueued;
+  }
+
+  #sendQueued(): void {
+    for (const call of this.#queue) {
+      if (!this.#hasRoom(call)) return;
+      this.#dequeue(call);
+      call.send();
+    }
   }
 
   #refusal(
     { name, readOnlyReason }: StoreUser,
     answer: Exclude<Extract<Answer, string>, "withdrawn">,
   ): Error {
-    const operation = `propose to ${name}`;
-    const noSpace = (why: string, remedy: string) => {
-      const advice = `The command was not applied, because ${why}. Delete entries, or ${remedy}.`;
-      return new CsError("CS_ERR_NO_SPACE", operation, { advice });
-    };
+    const operation = `write to ${name}`;
+    const notApplied = (why: string) => `The write was not applied, because ${why}.`;
     const store = `the store "${this.settings.store}"`;
     switch (answer) {
-      case "full":
-        return noSpace(
-          `${store} has reached its limit of ${mib(this.status!.usage.limitBytes)}`,
-          "raise maxStoreBytes on all members",
+      case "full": {
+        const why = `${store} has reached its limit of ${inMib(this.status!.usage.limitBytes)}`;
+        return new StoreFullError(
+          operation,
+          `${notApplied(why)} Delete entries, or raise the limit with setLimit.`,
         );
-      case "diskFull":
-        return noSpace(`the disk of ${store} is full, here or on too many other members`, "make room there");
+      }
+      case "diskFull": {
+        const why = `the disk of ${store} is full, here or on too many other members`;
+        return new StoreFullError(operation, `${notApplied(why)} Delete entries, or make room there.`);
+      }
+      case "lockLost":
+        return new LockLostError(operation, notApplied("a later holder of its lock has written"));
+      case "dumpLost":
+        return new NotAppliedError(
+          `dump of ${name}`,
+          "Too much has changed during the dump. Start it again.",
+        );
       case "notNumber":
         return new TypeError(`increment in ${name}: the value of the key is not a number`);
       case "malformed":
         return new TypeError(`${operation}: the command is malformed`);
       case "unknown": {
-        const advice = `The command was sent, and may or may not be applied${readOnlyReason === null ? "" : `: ${readOnlyReason.message}`}.`;
-        return new CsError("CS_ERR_LIBRARY", operation, { advice });
+        const why = readOnlyReason === null ? "" : `: ${readOnlyReason.message}`;
+        return new OutcomeUnknownError(operation, `The write was sent, and may or may not be applied${why}.`);
       }
     }
   }
-
-  readonly #flush = (): void => {
-    this.#isPostDue = false;
-    if (this.#unpostedRead !== 0) this.#requests.push(["read", this.#unpostedRead]);
-    this.#port.postMessage(this.#requests);
-    this.#requests = [];
-    this.#unpostedRead = 0;
-  };
 
   #receive([timeMs, reports]: Reports): void {
     for (const report of reports)
       if (report[0] === "status" && report[1].epoch !== this.status?.epoch) this.#clock.reset();
     this.#clock.observe(timeMs);
     // The answers to withdrawn commands come before the reason.
-    for (const report of reports) if (report[0] === "stopped") this.error ??= restoreError(report[1]);
+    for (const report of reports) if (report[0] === "stopped") this.error ??= new ClosedError(report[1]);
     for (const report of reports) this.#handle(report);
+    this.#sendQueued();
   }
 
   #handle(report: Report): void {
@@ -315,8 +387,8 @@ export class StoreClient {
       case "change":
         this.#watches.get(report[1])?.(report[2]);
         return;
-      case "table":
-        this.#replaceTable(new Table(report[1]));
+      case "opened":
+        if (this.error === null) this.#openReader(report[1]);
         return;
       case "status":
         this.status = report[1];
@@ -341,20 +413,22 @@ export class StoreClient {
     }
   }
 
-  /**
-   * Only a full garbage collection frees the old table. V8 does not count memory that another thread has shared, so a
-   * quiet program would keep one table for each snapshot. It does count a buffer, which takes no memory while untouched.
-   */
-  #replaceTable(table: Table): void {
-    const hadData = this.status?.usage.bytes;
-    this.table = table;
-    if (hadData) Buffer.allocUnsafeSlow(COLLECTION_BYTES);
+  #openReader(file: string): void {
+    try {
+      this.#reader = new StoreReader(file);
+      this.post(["reading"]);
+    } catch (cause) {
+      const advice = `${(cause as Error).message}.`;
+      this.#stop(
+        new ClosedError(new CsError("CS_ERR_FAILED_OPERATION", `storage ${file}`, { advice, cause })),
+      );
+    }
   }
 
-  #stop(error: CsError): void {
+  #stop(error: ClosedError): void {
     this.error ??= error;
     for (const user of [...this.users]) user.handle(this.error);
-    for (const call of this.#reads.values()) call.settle("withdrawn");
+    for (const call of [...this.#queue, ...this.#reads.values()]) call.settle("withdrawn");
     for (const call of this.#calls.values()) call.settle("unknown");
   }
 
@@ -366,21 +440,24 @@ export class StoreClient {
     if (this.error !== null) return `${subject} has stopped: ${this.error.message}`;
     let reason = this.readOnlyReason?.message;
     // `readOnlyReason` takes up to 2 s to notice a silent majority, so a read asks it now.
-    reason ??= await this.read([...this.users][0]!, { signal, waitMs: Number.POSITIVE_INFINITY }).then(
+    reason ??= await this.read([...this.users][0]!, { signal, waitMs: Number.POSITIVE_INFINITY }, false).then(
       () => undefined,
       () =>
         this.users.size === 0
           ? undefined
           : (this.readOnlyReason?.message ?? "a majority did not answer in time"),
     );
+    const usage = this.status?.usage;
+    if (usage !== undefined && usage.volumeBytes < usage.neededVolumeBytes)
+      return `the volume of ${subject} is too small: it has ${inMib(usage.volumeBytes)}, but the limit of ${inMib(usage.limitBytes)} needs ${inMib(usage.neededVolumeBytes)}. Enlarge it, or lower the limit with setLimit`;
     if (reason !== undefined) return `${subject} is read-only: ${reason}`;
     // A full store is still ready: all members are as full, and they serve reads and deletes.
-    const { permanentBytes, limitBytes, isDiskFull } = this.status!.usage;
+    const { permanentBytes, limitBytes, isDiskFull } = usage!;
     if (isDiskFull)
       return {
-        warning: `the disk of ${subject} is full, here or on too many other members, so this one refuses writes that add data`,
+        warning: `the disk of ${subject} is full, here or on too many other members, so writes that add data evict from caches or are refused`,
       };
-    const share = `${mib(permanentBytes)} of its limit of ${mib(limitBytes)}`;
+    const share = `${inMib(permanentBytes)} of its limit of ${inMib(limitBytes)}`;
     return permanentBytes < NEARLY_FULL * limitBytes ? null : { warning: `${subject} has ${share}` };
   }
 }
@@ -389,47 +466,49 @@ function hostOf(cluster: Cluster): StoreHost | undefined {
   return (cluster as { readonly [STORE_HOST]?: StoreHost })[STORE_HOST];
 }
 
-/** A store runs in the thread of an embedded node, which may be this one, and beside a daemon in a thread of its own. */
-async function startStore(cluster: Cluster, connection: StoreConnection, failed: (error: Error) => void) {
+/** Beside a daemon the store's thread has its own connection. Otherwise the thread of the node links it to the ring. */
+function connectStore(
+  cluster: Cluster,
+  port: MessagePort,
+  settings: StoreSettings,
+  failed: (error: Error) => void,
+) {
   const { connectOptions } = cluster;
   const host = hostOf(cluster);
-  if (host !== undefined) host.connect(connection);
-  else if (connectOptions === null)
-    void (await import("../store/serve-store.ts")).serveStore(connection, cluster);
+  if (host !== undefined) host.connect(port);
+  else if (connectOptions !== null) startWorker({ port, settings, connectOptions }, port).on("error", failed);
   else {
-    const workerData: WorkerData = { ...connection, connectOptions };
-    // This path is valid both from the sources and from the build.
-    const installed = import.meta.url && new URL("../../dist/thread-main.js", import.meta.url);
-    const thread = {
-      packageName: "@corosync/replica",
-      installed: installed || "",
-      bundledName: "corosync-store",
-    } as const;
-    startThread(thread, workerData, [connection.port]).on("error", failed);
+    const { worker, ring } = startStoreThread();
+    worker.on("error", failed);
+    void linkStore(ring, { port, settings }, cluster);
   }
 }
 
-/** Names that differ get directories that differ, also on a file system that ignores case. */
-export function storeDirectory(stateDirectory: string, name: string): string {
-  const escaped = name.replace(/[^a-z0-9_-]/gu, (other) =>
-    Buffer.from(other).toString("hex").replace(/../g, "%$&"),
-  );
-  return join(stateDirectory, `store-${escaped}`);
+/** Starts the thread of a store. `ring` is the port for its `StoreLink`; the thread ends when that is closed. */
+export function startStoreThread(): { readonly worker: Worker; readonly ring: MessagePort } {
+  const { port1, port2 } = new MessageChannel();
+  return { worker: startWorker({ ring: port2 }, port2), ring: port1 };
+}
+
+function startWorker(workerData: WorkerData, port: MessagePort): Worker {
+  // This path is valid both from the sources and from the build.
+  const installed = import.meta.url && new URL("../../dist/thread-main.js", import.meta.url);
+  const thread = {
+    packageName: "@corosync/replica",
+    installed: installed || "",
+    bundledName: "corosync-store",
+  } as const;
+  return startThread(thread, workerData, [port]);
+}
+
+/** The directory of the store under the `stateDirectory` of an embedded node. */
+export function storeDirectory(stateDirectory: string): string {
+  return join(stateDirectory, "store-default");
 }
 
 export function timeoutError(
   { name, readOnlyReason }: StoreUser,
   outcome = "Timed out after waitMs",
 ): CsError {
-  const advice = `${outcome}: ${readOnlyReason?.message ?? "no answer yet"}.`;
-  return new CsError("CS_ERR_TRY_AGAIN", name, { advice });
-}
-
-/** An error loses its class on its way between threads. */
-function restoreError({ code, message }: Pick<CsError, "code" | "message">): CsError {
-  return Object.assign(new CsError(code, ""), { message });
-}
-
-function mib(bytes: number): string {
-  return `${(bytes / 2 ** 20).toFixed(1)} MiB`;
+  return new NotAppliedError(name, `${outcome}: ${readOnlyReason?.message ?? "no answer yet"}.`);
 }

@@ -1,4 +1,5 @@
 import { whenAborted } from "@corosync/service";
+import { type OptionSchemas, POSITIVE, SIGNAL } from "@corosync/service/internal";
 
 /** The longest delay of a Node timer, about 24 days. A timer with a longer one expires at once. */
 const TIMER_MAX_MS = 2 ** 31 - 1;
@@ -11,10 +12,11 @@ export interface WaitOptions {
   readonly signal?: AbortSignal;
 }
 
+export const WAIT_OPTIONS: OptionSchemas<WaitOptions> = { waitMs: POSITIVE, signal: SIGNAL };
+
 /**
  * Calls `reached` when the signal aborts or the time is over.
  * @returns a function that cancels this, or null if there is no limit
- * @throws TypeError for a `waitMs` that is not positive
  */
 export function onLimit(
   signal: AbortSignal | undefined,
@@ -23,7 +25,6 @@ export function onLimit(
   reached: (reason: unknown) => void,
 ): (() => void) | null {
   if (signal === undefined && waitMs === undefined) return null;
-  if (waitMs !== undefined && !(waitMs > 0)) throw new TypeError(`waitMs must be positive, but is ${waitMs}`);
   const timer =
     waitMs === undefined || waitMs > TIMER_MAX_MS ? undefined : setTimeout(() => reached(timeout()), waitMs);
   const forget = whenAborted(signal, () => reached(signal!.reason));

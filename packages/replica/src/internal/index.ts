@@ -1,4 +1,9 @@
 // For the program's thread of an embedded node. Any release may change these.
-export { STORE_HOST, type StoreHost, storeDirectory, storesOf } from "../api/store-client.ts";
-export type { StoreConnection } from "../store/store-messages.ts";
-export { DEFAULT_STORE, type StoreSettings, storeSettings } from "../store/store-settings.ts";
+export {
+  STORE_HOST,
+  type StoreHost,
+  startStoreThread,
+  storeDirectory,
+  storeOf,
+} from "../api/store-client.ts";
+export { type StoreSettings, storeSettings } from "../store/store-settings.ts";

@@ -6,9 +6,10 @@ import type { Proposals } from "./proposals.ts";
 
 /** The state to which a replica applies its log. It must be deterministic. */
 export interface Application {
-  /** The size of the state. Its snapshot is about as large, or smaller. */
-  readonly bytes: number;
-  /** Returns what the command's proposer gets. It must not throw for a command that is malformed. */
+  /**
+   * Returns what the command's proposer gets. It must not throw for a command that is malformed.
+   * @param limitBytes the size limit with which the state was created
+   */
   apply(command: Buffer, timeMs: number, limitBytes: number): unknown;
   /** Yields one chunk or more, with the state as it is when the first is read. Commands may be applied meanwhile. */
   snapshot(): Iterable<Uint8Array>;

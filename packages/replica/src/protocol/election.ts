@@ -180,9 +180,8 @@ function termEntry(
   voters: Voters,
 ): TermEntry {
   const term = Math.max(...reports.map((report) => Math.max(report.promised, termOf(report)))) + 1;
-  // A learner that comes and goes must not lower the limit.
-  const keepers = reports.filter((report) => report === base || report.mode !== null);
-  const limitBytes = Math.min(...keepers.map((report) => report.limitBytes));
+  const founders = reports.filter((report) => report === base || report.mode !== null);
+  const limitBytes = base.lastTerm?.limitBytes ?? Math.min(...founders.map((report) => report.limitBytes));
   const timeMs = startTimeMs(reports, base);
   return { kind: "term", term, id: base.nonce, epoch, mode, voters, limitBytes, timeMs };
 }

@@ -14,7 +14,7 @@ export interface TermEntry {
   readonly epoch: number;
   readonly mode: Mode;
   readonly voters: Voters;
-  /** The size to which the state may grow in this term: the smallest limit of its electors. */
+  /** The size limit with which the state was created. Only a command to the state can change its limit. */
   readonly limitBytes: number;
   readonly timeMs: number;
 }
@@ -76,11 +76,13 @@ export class Log {
   #bytes = 0;
   /** The entries up to here have been handed to the disk. */
   writtenIndex = 0;
+  /** The entries up to here are covered by the sync in progress. */
+  syncingIndex = 0;
   /** The entries up to here survive a power cut. */
   durableIndex = 0;
 
   /** @param keptBytes how much is kept for returning members. Unapplied entries are kept regardless. */
-  constructor(readonly keptBytes: number) {}
+  constructor(public keptBytes: number) {}
 
   /** The index just before the first entry that is kept. */
   get startIndex(): number {
@@ -190,12 +192,13 @@ export class Log {
     this.#certainIndex = Math.min(this.#certainIndex, index);
     this.#pinnedIndex = Math.min(this.#pinnedIndex, index);
     this.writtenIndex = Math.min(this.writtenIndex, index);
+    this.syncingIndex = Math.min(this.syncingIndex, index);
     this.durableIndex = Math.min(this.durableIndex, index);
   }
 
   /**
    * When the log exceeds its limit, drops the oldest entries up to `index` until it is within half of it.
-   * @param isAwaited whether a member that catches up, or the disk, may still need them
+   * @param isAwaited whether a member that catches up may still need them
    */
   compact(index: number, isAwaited: boolean): void {
     if (this.#bytes <= (isAwaited ? CATCH_UP_FACTOR : 1) * this.keptBytes) return;
@@ -219,7 +222,7 @@ export class Log {
     this.#entries = [];
     this.#digests = [digest];
     this.#terms = [...terms];
-    this.#bytes = this.writtenIndex = this.durableIndex = 0;
+    this.#bytes = this.writtenIndex = this.syncingIndex = this.durableIndex = 0;
     for (const entry of later) this.append(entry);
     this.commitTo(index);
   }

@@ -1,7 +1,5 @@
-import { invariantViolated } from "@corosync/codec";
-import type { Copy, IncomingSnapshot } from "./copy.ts";
-import { joinFields, splitFields } from "./fields.ts";
-import { decodeEntry, encodeEntry } from "./messages.ts";
+import type { Copy } from "./copy.ts";
+import type { Entry, LogPrefix, Position } from "./log.ts";
 
 /** What a member must not forget, beside its log. */
 export interface HardState {
@@ -12,119 +10,120 @@ export interface HardState {
   clockOffsetMs: number;
 }
 
-/** The first field of a record. The other fields are entries, which replace all entries after `from`. */
-interface RecordHead extends HardState {
-  readonly from: number;
+/** Where the log and the state stand. It is saved in one transaction with both. */
+export interface RecordHead extends HardState {
+  readonly appliedIndex: number;
   readonly commitIndex: number;
   readonly certainIndex: number;
+  readonly lastIndex: number;
+  readonly timeMs: number;
+  readonly lastWrite: Position | null;
 }
 
-/** Tracks which part of a replica is on its disk. One write is in progress at a time. */
+/** The changes since the last record. */
+export interface LogRecord {
+  readonly head: RecordHead;
+  /** Replaces the entries up to its index, unless it is null. */
+  readonly prefix: LogPrefix | null;
+  /** The entries replace all after `from`. */
+  readonly from: number;
+  readonly entries: readonly Entry[];
+}
+
+/** Tracks which part of a replica is written, and which is durable. One sync is in progress at a time. */
 export class Persistence {
   /** The highest promise that survives a power cut. */
   durablePromised = 0;
-  #writtenPromised = 0;
-  #writtenCommitIndex = 0;
-  #isRecordDue = false;
-  /** The generation of the state that the snapshot on the disk belongs to, with and without the write in progress. */
-  #generation = -1;
-  #durableGeneration = -1;
+  #syncingPromised = 0;
+  #written = { promised: 0, appliedIndex: 0, commitIndex: 0, startIndex: 0, generation: -1 };
+  #syncedCommitIndex = 0;
+  /** Whether a record and a sync are due although no vote or acknowledgement waits for them. */
+  #isRecordDue = true;
+  #isSyncDue = false;
 
   constructor(
     readonly copy: Copy,
     readonly hardState: HardState,
   ) {}
 
-  /** Whether the disk needs a snapshot before it can take records: the state was replaced, or the disk fell behind. */
-  get needsSnapshot(): boolean {
-    const { generation, log } = this.copy;
-    return this.#generation !== generation || log.writtenIndex < log.startIndex;
-  }
-
   /** Whether there is anything to write. */
   get hasChanges(): boolean {
-    const { log } = this.copy;
-    if (this.needsSnapshot || this.#isRecordDue) return true;
-    return log.writtenIndex < log.lastIndex || this.#writtenPromised < this.hardState.promised;
+    const { log, appliedIndex, generation } = this.copy;
+    const written = this.#written;
+    if (this.#isRecordDue || written.generation !== generation || written.appliedIndex < appliedIndex)
+      return true;
+    return log.writtenIndex < log.lastIndex || written.promised < this.hardState.promised;
   }
 
-  /** Has the commit index written, too. It is what shows later that a directory holds acknowledged writes. */
+  /** Applying needs no sync, since a member that loses the transaction applies the entries again. */
+  get needsSync(): boolean {
+    const { log } = this.copy;
+    return (
+      this.#isSyncDue || log.durableIndex < log.writtenIndex || this.durablePromised < this.#written.promised
+    );
+  }
+
+  /** Has the commit index made durable, too. It is what shows later that a directory holds acknowledged writes. */
   requestCommitIndex(): void {
-    this.#isRecordDue ||= this.#writtenCommitIndex < this.copy.log.commitIndex;
+    this.#isRecordDue ||= this.#syncedCommitIndex < this.copy.log.commitIndex;
   }
 
-  /** Returns the changes since the last record or snapshot. */
-  takeRecord(): Uint8Array {
-    const { log } = this.copy;
-    const { writtenIndex: from, commitIndex, certainIndex } = log;
-    if (this.needsSnapshot) invariantViolated(`a record from ${from} does not continue the disk`);
-    const head: RecordHead = { ...this.hardState, from, commitIndex, certainIndex };
-    log.writtenIndex = log.lastIndex;
-    this.#writtenPromised = head.promised;
-    this.#writtenCommitIndex = commitIndex;
+  /** Returns the changes since the last record. */
+  takeRecord(): LogRecord {
+    const { log, appliedIndex, timeMs, lastWrite, generation } = this.copy;
+    const { startIndex, commitIndex, certainIndex, lastIndex } = log;
+    const head = { ...this.hardState, appliedIndex, commitIndex, certainIndex, lastIndex, timeMs, lastWrite };
+    const hasSameStart = this.#written.generation === generation && this.#written.startIndex === startIndex;
+    const from = Math.max(log.writtenIndex, startIndex);
+    log.writtenIndex = lastIndex;
+    this.#written = { promised: head.promised, appliedIndex, commitIndex, startIndex, generation };
+    this.#isSyncDue ||= this.#isRecordDue;
     this.#isRecordDue = false;
-    return joinFields([JSON.stringify(head), ...log.entriesAfter(from).map(encodeEntry)]);
+    return {
+      head,
+      prefix: hasSameStart ? null : log.prefix(startIndex),
+      from,
+      entries: log.entriesAfter(from),
+    };
   }
 
-  /** Returns the chunks of the current state. The next record continues from it, unless `needsSnapshot` by then. */
-  *takeSnapshot(): Generator<Uint8Array, void, undefined> {
-    this.#generation = this.copy.generation;
-    this.copy.log.writtenIndex = this.copy.appliedIndex;
-    yield* this.copy.snapshot();
+  /** Notes that a sync begins, which covers all records so far. */
+  beginSync(): void {
+    this.copy.log.syncingIndex = this.copy.log.writtenIndex;
+    this.#syncingPromised = this.#written.promised;
+    this.#syncedCommitIndex = this.#written.commitIndex;
+    this.#isSyncDue = false;
   }
 
-  /** Notes that the last record is durable. A truncation in the meantime has lowered `writtenIndex`. */
-  written(): void {
-    this.copy.log.durableIndex = this.copy.log.writtenIndex;
-    this.durablePromised = this.#writtenPromised;
-    this.#durableGeneration = this.#generation;
-  }
-
-  /** Notes that the last write has not changed the disk. */
-  notWritten(): void {
-    this.copy.log.writtenIndex = this.copy.log.durableIndex;
-    this.#generation = this.#durableGeneration;
-    this.#isRecordDue = true;
+  /** Notes that the sync has ended. A truncation in the meantime has lowered `syncingIndex`. */
+  synced(): void {
+    this.copy.log.durableIndex = this.copy.log.syncingIndex;
+    this.durablePromised = this.#syncingPromised;
   }
 
   /**
-   * Takes in what a disk holds, before the member joins. It may have been only in the kernel's cache. That is safe,
-   * because the member acknowledges nothing before a later record is durable, and with it all that precedes it.
-   * @param frames the chunks of a snapshot, then one record or more
-   * @param isCopy called afterwards: whether the files were copied here, as from a backup
+   * Takes in what a disk holds, before the member joins; the application has the state at `head.appliedIndex`. It may
+   * have been only in the kernel's cache, so nothing counts as durable before the next sync.
+   * @param isRolledBack whether the disk may have forgotten something, as a backup has
    */
   load(
-    frames: Iterable<{ readonly isRecord: boolean; readonly payload: Buffer }>,
-    isCopy: () => boolean,
+    { head, prefix, entries }: Pick<LogRecord, "head" | "entries"> & { readonly prefix: LogPrefix },
+    isRolledBack: boolean,
   ): void {
     const { copy, hardState } = this;
     const { log } = copy;
-    let snapshot: IncomingSnapshot | undefined;
-    let head: RecordHead | undefined;
-    for (const { isRecord, payload } of frames) {
-      if (snapshot === undefined) snapshot = copy.openSnapshot(payload);
-      else if (!isRecord) snapshot.add(payload);
-      else {
-        if (head === undefined) copy.restore(snapshot, false);
-        const [first, ...entries] = splitFields(payload)!;
-        head = JSON.parse(`${first}`) as RecordHead;
-        log.truncate(head.from);
-        for (const entry of entries) log.append(decodeEntry(entry));
-        log.commitTo(head.commitIndex);
-        log.certainTo(head.certainIndex);
-        copy.applyCommitted(Number.POSITIVE_INFINITY);
-        log.compact(copy.appliedIndex, false);
-      }
-    }
-    if (head === undefined) return;
+    log.restore(prefix);
+    for (const entry of entries) log.append(entry);
+    log.commitTo(head.commitIndex);
+    log.certainTo(head.certainIndex);
+    log.pin();
+    log.writtenIndex = log.lastIndex;
+    copy.appliedIndex = head.appliedIndex;
+    copy.timeMs = head.timeMs;
+    copy.lastWrite = head.lastWrite;
     hardState.promised = head.promised;
     hardState.clockOffsetMs = head.clockOffsetMs;
-    log.pin();
-    log.writtenIndex = log.durableIndex = log.lastIndex;
-    this.#isRecordDue = true;
-    // A backup has forgotten what its member promised later, so it comes back as a new member, which has no vote.
-    if (isCopy()) return;
-    hardState.id = head.id;
-    this.#generation = this.#durableGeneration = copy.generation;
+    // Otherwise it has forgotten what it promised later, so it comes back as a new member, which has no vote.
+    if (!isRolledBack) hardState.id = head.id;
   }
 }

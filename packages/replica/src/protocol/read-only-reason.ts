@@ -3,6 +3,7 @@ const SENTENCES = {
   joining: () => "it has not joined its group yet",
   stopped: () => "this member has stopped",
   disconnected: () => "the engine of this node is unreachable",
+  diskFull: () => "the disk of this member has refused a write; make room there",
   stalled: () => "the ring delivers no messages to this node",
   election: () => "an election is in progress",
   catchingUp: () => "this member is catching up",

@@ -22,7 +22,7 @@ import { holdsVote, isQuorum, type Voters } from "./voters.ts";
 export const TICK_MS = 100;
 /** Votes or a transfer that stall for this long are asked for again. */
 const RETRY_MS = 3000;
-/** A member that catches up applies this much at a time, so that its thread can serve the ring in between. */
+/** A member that catches up applies this much at a time, so that its thread can send heartbeats in between. */
 const APPLY_BYTES = 512 * 1024;
 
 /** The options of a replica. */
@@ -33,9 +33,9 @@ export interface ReplicaOptions {
   readonly nodes: readonly number[];
   /** How long a member that lost its engine may take to return, before its copy counts as lost. */
   readonly returnMs: number;
-  /** The size to which this member lets the state grow. */
+  /** The size limit that this member asks for if the state is created. The smallest counts. */
   readonly limitBytes: number;
-  /** How much of the log is kept in memory for members that were away. One that has missed more gets a snapshot. */
+  /** How much of the log is kept for members that were away. One that has missed more gets a snapshot. */
   readonly keptBytes: number;
 }
 
@@ -44,7 +44,7 @@ export interface ReplicaOptions {
  * total order does the work of Raft's leader. docs/protocol/replica.md describes the protocol.
  */
 export class Replica {
-  /** What a `LogWriter` needs, in the mode "disk". */
+  /** What a `LogStorage` needs, in the mode "disk". */
   readonly persistence: Persistence | null;
   /** Whether to go on without a quorum whenever the majority is lost. */
   recovers = false;
@@ -208,6 +208,11 @@ export class Replica {
     this.#nodes = sorted(nodes);
     this.#mayCreate = mayCreate;
     this.#requestView();
+  }
+
+  /** Changes the option `keptBytes`. */
+  setKeptBytes(bytes: number): void {
+    this.#copy.log.keptBytes = bytes;
   }
 
   /** Hands this member's votes to others, since they would be lost with its memory. See `hasLeft`. */
@@ -417,7 +422,7 @@ export class Replica {
     const { mode } = this.#options;
     if (entry === undefined) this.#report();
     else if (mode !== null && mode !== entry.mode) {
-      const advice = `The store is kept ${MODES[entry.mode]}, but this program opened it ${MODES[mode]}. Give all members a directory or none, pass learner: true, or name another store.`;
+      const advice = `The store is kept ${MODES[entry.mode]}, but this program opened it ${MODES[mode]}. Give all members a directory or none, or pass learner: true.`;
       throw new CsError("CS_ERR_INVALID_PARAM", "replica", { advice });
     }
     // This member's status came too late to count, and it has already voted for this term or a later one.
@@ -555,10 +560,7 @@ export class Replica {
     if (copy.appliedIndex > before) {
       if (this.#clock.isSet) this.#clock.observe(copy.timeMs);
       const isAwaited = this.#group.members.some(({ matchIndex }) => matchIndex === 0);
-      if (this.persistence === null) log.compact(copy.appliedIndex, isAwaited);
-      else log.compact(Math.min(copy.appliedIndex, log.durableIndex, log.writtenIndex), isAwaited);
-      // A disk that is full or slow must not fill the memory. It gets a snapshot in place of the entries.
-      log.compact(copy.appliedIndex, true);
+      log.compact(copy.appliedIndex, isAwaited);
     }
     if (phase.name !== "normal" || phase.isOpen || copy.appliedIndex < phase.term.index) return;
     phase.isOpen = true;
@@ -636,7 +638,7 @@ export class Replica {
     const transfer = this.#transfer;
     if ("ackIndex" in message) sender.matchIndex = Math.max(sender.matchIndex, message.ackIndex);
     if (message.kind !== "fetch")
-      transfer?.hold(sender, message, length, CATCH_UP_FACTOR * this.#options.keptBytes);
+      transfer?.hold(sender, message, length, CATCH_UP_FACTOR * this.#copy.log.keptBytes);
     else if (message.transfer === transfer?.id) transfer.held = [];
   }
 

@@ -1,171 +1,109 @@
-/** For tests and simulations: the real storage code on a disk that loses what was not synced. */
-import type { CsError } from "@corosync/service";
-import type { Persistence } from "../protocol/persistence.ts";
-import type { Directory, File } from "./directory.ts";
-import { LogFile } from "./log-file.ts";
-import { LogWriter } from "./log-writer.ts";
+/** For tests and simulations: the real storage code, and real SQLite, on a disk that loses what was not synced. */
+import { DATABASE, type Directory } from "./directory.ts";
+import { type Connection, openSqlite, type SqlValue } from "./sqlite.ts";
 
-/** A write, or without bytes a truncation. */
-type Change = { readonly position: number; readonly bytes: Uint8Array | null };
+type File = { readonly inode: string; readonly text: string };
 
-interface Inode {
-  readonly number: number;
-  /** What programs read, what the medium has, and the changes between the two. */
-  cached: Bytes;
-  durable: Bytes;
-  pending: Change[];
-}
-
-/** The contents of a file, with room to grow. */
-class Bytes {
-  #buffer = Buffer.alloc(0);
-  length = 0;
-
-  get view(): Buffer {
-    return this.#buffer.subarray(0, this.length);
-  }
-
-  apply({ position, bytes }: Change): this {
-    const end = position + (bytes?.length ?? 0);
-    if (end > this.#buffer.length) this.#buffer = Buffer.concat([this.view], 2 * end);
-    if (bytes === null) this.#buffer.fill(0, end);
-    else this.#buffer.set(bytes, position);
-    this.length = bytes === null ? end : Math.max(this.length, end);
-    return this;
-  }
-
-  copy(): Bytes {
-    return new Bytes().apply({ position: 0, bytes: this.view });
-  }
-}
-
-/** A write of up to this many bytes at the start of a block is never torn. */
-const SECTOR_BYTES = 512;
 let lastInode = 0;
+const newFile = (text = ""): File => ({ inode: `${++lastInode}`, text });
 
-/** One directory on a simulated disk. */
+/**
+ * One directory on a simulated disk. Each transaction is a savepoint of a database in memory, so a power cut can take
+ * back the last ones, as SQLite does with the part of its write-ahead log that follows a missing page.
+ */
 export class SimulatedDisk {
-  capacityBytes = Number.POSITIVE_INFINITY;
-  #names = new Map<string, Inode>();
-  #durableNames = new Map<string, Inode>();
+  readonly #sqlite = openSqlite(null);
+  /** What programs read, and what the medium has. */
+  #files = new Map([[DATABASE, newFile()]]);
+  #durableFiles = new Map(this.#files);
+  /** The numbers of the last transactions that were begun, committed, synced, and released from their savepoints. */
+  #begun = 0;
+  #committed = 0;
+  #synced = 0;
+  #released = 0;
+  #run = 0;
 
-  get usedBytes(): number {
-    return [...this.#names.values()].reduce((sum, { cached }) => sum + cached.length, 0);
-  }
-
-  /**
-   * Loads a replica from the disk, and returns its writer.
-   * @param later schedules the completion of a sync
-   */
-  attach(
-    persistence: Persistence,
-    host: { later(work: () => void): void; nowMs(): number; written(): void; failed(error: CsError): void },
-    slackBytes: number,
-  ): LogWriter {
-    const scheduler = { nowMs: () => host.nowMs(), yield: () => new Promise<void>(host.later) };
-    const file = new LogFile(this.open(host.later), "a simulation", scheduler);
-    file.load(persistence);
-    return new LogWriter(file, persistence, { ...host, slackBytes });
-  }
-
-  /** Opens the directory for one run of a program. */
+  /** Opens the directory for one run of a program. @param later schedules the completion of a sync */
   open(later: (work: () => void) => void): Directory {
-    const [names, durableNames] = [this.#names, this.#durableNames];
-    const afterSync = (work: () => void) => new Promise<void>((resolve) => later(() => resolve(work())));
-    const openFile = (inode: Inode): File => {
-      const change = (each: Change) => {
-        inode.cached.apply(each);
-        inode.pending.push(each);
-      };
-      return {
-        read: (buffer, position) => void inode.cached.view.copy(buffer, 0, position),
-        write: (bytes, position) => {
-          const room = inode.cached.length - position + this.capacityBytes - this.usedBytes;
-          const fits = Math.min(bytes.length, Math.max(room, inode.cached.length - position, 0));
-          if (fits > 0) change({ position, bytes: Uint8Array.from(bytes.subarray(0, fits)) });
-          if (fits < bytes.length)
-            throw Object.assign(new Error("no space left on device"), { code: "ENOSPC" });
-        },
-        truncate: (position) => change({ position, bytes: null }),
-        sync: () => {
-          const covered = new Set(inode.pending);
-          return afterSync(() => {
-            while (covered.has(inode.pending[0]!)) inode.durable.apply(inode.pending.shift()!);
-          });
-        },
-        close: () => undefined,
-      };
+    const run = this.#run;
+    const sqlite = this.#sqlite;
+    const afterSync = (work: () => void) =>
+      new Promise<void>((resolve) => later(() => run === this.#run && resolve(work())));
+    const connection: Connection = {
+      ...sqlite,
+      exec: (sql) => {
+        if (run !== this.#run) throw new Error("a program that has ended writes to its disk");
+        if (sql === "BEGIN") sqlite.exec(`SAVEPOINT t${++this.#begun}`);
+        else if (sql === "COMMIT") this.#committed = this.#begun;
+        else sqlite.exec(sql);
+      },
+      rollBack: () => this.#rollBackTo(this.#committed),
     };
     return {
       path: "simulated",
-      list: () => [...names.keys()],
-      open: (name) => {
-        if (!names.has(name))
-          names.set(name, { number: ++lastInode, cached: new Bytes(), durable: new Bytes(), pending: [] });
-        return openFile(names.get(name)!);
-      },
-      stat: (name) => {
-        const inode = names.get(name);
-        return inode ? { inode: `${inode.number}`.padStart(12), birth: "", size: inode.cached.length } : null;
-      },
-      rename: (from, to) => void names.set(to, names.get(from)!).delete(from),
-      remove: (name) => void names.delete(name),
+      connection,
       sync: () => {
-        const covered = [...names];
+        const covered = this.#committed;
+        return afterSync(() => this.#markSynced(covered));
+      },
+      checkInPlace: () => undefined,
+      identity: (name) => (this.#files.has(name) ? { inode: this.#files.get(name)!.inode, birth: "" } : null),
+      read: (name) => this.#files.get(name)?.text ?? null,
+      overwrite: (name, text) =>
+        void this.#files.set(name, { ...(this.#files.get(name) ?? newFile()), text }),
+      replace: (name, text) => {
+        const { inode } = newFile();
+        const file = { inode, text: text({ inode, birth: "" }) };
         return afterSync(() => {
-          durableNames.clear();
-          for (const [name, inode] of covered) durableNames.set(name, inode);
+          this.#files.set(name, file);
+          this.#durableFiles.set(name, file);
         });
       },
-      freeBytes: () => Math.max(0, this.capacityBytes - this.usedBytes),
-      close: async () => undefined,
     };
   }
 
-  /** The program ends, but the kernel keeps what it has written. Its handles no longer reach this disk. */
+  /** The program ends, but the kernel keeps what it has committed. */
   killProgram(): void {
-    this.#replaceInodes(({ number, cached, durable, pending }) => ({
-      number,
-      cached: cached.copy(),
-      durable: durable.copy(),
-      pending: [...pending],
-    }));
+    this.#run++;
+    this.#rollBackTo(this.#committed);
   }
 
-  /** Each change that was not synced is lost, kept or torn. @param below returns a random integer below its argument */
+  /** Some of the transactions that were not synced are lost. @param below returns a random integer below its argument */
   cutPower(below: (limit: number) => number): void {
-    if (below(2) === 0) this.#durableNames = this.#names;
-    this.#names = this.#durableNames;
-    this.#replaceInodes(({ number, durable, pending }) => {
-      const left = durable.copy();
-      for (const { position, bytes } of pending) {
-        const fate = below(3);
-        const isTorn = fate === 1 && bytes !== null && !(position === 0 && bytes.length <= SECTOR_BYTES);
-        if (fate > 0)
-          left.apply({ position, bytes: isTorn ? bytes.subarray(0, below(bytes.length)) : bytes });
-      }
-      return { number, cached: left, durable: left.copy(), pending: [] };
-    });
+    this.#run++;
+    this.#rollBackTo(this.#synced + below(this.#committed - this.#synced + 1));
+    this.#markSynced(this.#committed);
+    if (below(2) === 0) this.#files = new Map(this.#durableFiles);
+    else this.#durableFiles = new Map(this.#files);
   }
 
   /** Returns a backup of the files. @param isCopy false for an image of a whole volume, which a member cannot detect */
   backUp(isCopy = true): SimulatedDisk {
+    if (this.#begun > this.#committed) throw new Error("a backup is taken during a transaction");
     const backup = new SimulatedDisk();
-    backup.#names = backup.#durableNames = this.#names;
-    backup.#replaceInodes(({ number, cached }) => ({
-      number: isCopy ? ++lastInode : number,
-      cached: cached.copy(),
-      durable: cached.copy(),
-      pending: [],
-    }));
+    backup.#files = new Map(
+      [...this.#files].map(([name, file]) => [name, isCopy ? newFile(file.text) : file]),
+    );
+    backup.#durableFiles = new Map(backup.#files);
+    const schema = "SELECT type, name, sql FROM store.sqlite_master WHERE sql IS NOT NULL ORDER BY type DESC";
+    for (const [type, name, sql] of this.#sqlite.all<[string, string, string]>(schema)) {
+      backup.#sqlite.exec(sql.replace(/(TABLE|INDEX) /, "$1 store."));
+      for (const row of type === "table" ? this.#sqlite.all<SqlValue[]>(`SELECT * FROM ${name}`) : [])
+        backup.#sqlite.run(`INSERT INTO ${name} VALUES (${row.map(() => "?")})`, ...row);
+    }
     return backup;
   }
 
-  #replaceInodes(replace: (inode: Inode) => Inode): void {
-    const inodes = new Set([...this.#names.values(), ...this.#durableNames.values()]);
-    const replaced = new Map([...inodes].map((inode) => [inode, replace(inode)]));
-    const rebuilt = (names: Map<string, Inode>) =>
-      new Map([...names].map(([name, inode]) => [name, replaced.get(inode)!]));
-    [this.#names, this.#durableNames] = [rebuilt(this.#names), rebuilt(this.#durableNames)];
+  #rollBackTo(last: number): void {
+    if (last < this.#begun) this.#sqlite.exec(`ROLLBACK TO t${last + 1}; RELEASE t${last + 1}`);
+    this.#begun = this.#committed = last;
+  }
+
+  #markSynced(last: number): void {
+    this.#synced = Math.max(this.#synced, last);
+    // A savepoint can be released only together with all later ones.
+    if (this.#synced < this.#begun || this.#released === this.#begun) return;
+    this.#sqlite.exec(`RELEASE t${this.#released + 1}`);
+    this.#released = this.#begun;
   }
 }

@@ -1,41 +1,49 @@
+import { join } from "node:path";
 import type { MessagePort } from "node:worker_threads";
-import type { Cluster } from "@corosync/client";
 import { CsError, whenAborted } from "@corosync/service";
 import type { ReplicaEvent } from "../protocol/host.ts";
 import type { Proposal } from "../protocol/proposals.ts";
-import { followNodeList } from "./node-list.ts";
-import { Store, type StoreListener } from "./store.ts";
+import type { Replica } from "../protocol/replica.ts";
+import { DATABASE } from "../storage/directory.ts";
+import { decodeKey, dumpLines, type Entry } from "./entry.ts";
+import type { Store, StoreListener } from "./store.ts";
 import {
+  type Answer,
+  type MapChange,
   type Report,
   type Reports,
   type Request,
-  type StoreConnection,
   type StoreStatus,
+  saveError,
   sizeOfChange,
   UNREAD_BYTES,
   WATCHERS,
 } from "./store-messages.ts";
-import type { MapChange, StateObserver } from "./store-state.ts";
-import type { Table } from "./table.ts";
+import type { StateChange } from "./store-state.ts";
+import { SnapshotLostError } from "./tables.ts";
 
 /** How many bytes of changes may be on their way to a program that is busy. */
-const UNREAD_BYTES_MAX = 64 * 1024 * 1024;
+const UNREAD_BYTES_MAX = 32 * 1024 * 1024;
 
-const phaseOf = ({ readOnlyReason, isOpen, lastTerm }: Store["replica"]) =>
-  readOnlyReason?.code ?? (isOpen && lastTerm);
+interface Watch {
+  readonly map: string;
+  readonly counters: Int32Array;
+  /** Whether the last change was dropped, and the program has been told. */
+  hasDropped: boolean;
+}
 
-/** The store's side of a program's connection. */
-export class StoreServer implements StoreListener, StateObserver {
+/** The store's side of a program's connection. Whatever it reports, the program's own connection can already read. */
+export class StoreServer implements StoreListener {
   readonly #proposals = new Map<number, Proposal>();
   /** For each round of the replica's reads, the last of the program's reads that waits for it. */
   readonly #reads = new Map<number, number>();
-  /** By namespace and id. */
-  readonly #watches = new Map<string, Map<number, { readonly counters: Int32Array; hasDropped: boolean }>>();
-  #reports: Report[] = [];
-  #table: Table | null = null;
+  readonly #watches = new Map<number, Watch>();
+  /** A dump is null after a restart of the member. */
+  readonly #dumps = new Map<number, { readonly timeMs: number; scan: Generator<Entry[], void> | null }>();
+  #reports: Report[];
   #status = "";
-  /** Why the member was read-only at the last status, or else its open term. Other changes may wait for a tick. */
-  #phase: unknown;
+  /** The parts of the last status whose changes must not wait for a tick. */
+  #urgent: readonly unknown[] = [];
   #isLeaving = false;
 
   /** @param isOwner whether the store stops when the program closes it */
@@ -44,43 +52,27 @@ export class StoreServer implements StoreListener, StateObserver {
     readonly store: Store,
     readonly isOwner: boolean,
   ) {
+    this.#reports = [["opened", join(store.directory.path, DATABASE)]];
     store.listeners.add(this);
-    store.state.observers.add(this);
     port.on("message", (requests: Request[]) => {
       for (const request of requests) this.#handle(request);
       store.flushSoon();
     });
     const forget = whenAborted(store.stopped, () => {
-      const { code, message } = store.stopped.reason as CsError;
-      for (const id of this.#proposals.keys()) this.#handle(["withdraw", id]);
-      this.#reports.push(["stopped", { code, message }]);
+      for (const id of this.#proposals.keys()) this.#withdraw(id, store.replica);
+      this.#reports = this.#reports.filter(([type]) => type !== "opened");
+      this.#reports.push(["stopped", saveError(store.stopped.reason)]);
       this.#post();
       void store.released.finally(() => port.close());
     });
     port.on("close", () => {
       forget();
-      for (const id of this.#proposals.keys()) this.#handle(["withdraw", id]);
+      for (const id of this.#proposals.keys()) this.#withdraw(id, store.replica);
+      for (const id of this.#dumps.keys()) this.#handle(["endDump", id]);
       store.listeners.delete(this);
-      store.state.observers.delete(this);
       if (isOwner) this.#stop();
     });
     store.flushSoon();
-  }
-
-  isWatched(namespace: string): boolean {
-    for (const { counters } of this.#watches.get(namespace)?.values() ?? [])
-      if (Atomics.load(counters, WATCHERS) > 0) return true;
-    return false;
-  }
-
-  changed(namespace: string, change: MapChange<string>): void {
-    for (const [id, watch] of this.#watches.get(namespace)!) {
-      if (Atomics.load(watch.counters, WATCHERS) === 0) continue;
-      const drops = Atomics.load(watch.counters, UNREAD_BYTES) > UNREAD_BYTES_MAX;
-      if (!drops) Atomics.add(watch.counters, UNREAD_BYTES, sizeOfChange(change));
-      if (!drops || !watch.hasDropped) this.#reports.push(["change", id, drops ? null : change]);
-      watch.hasDropped = drops;
-    }
   }
 
   notify(event: ReplicaEvent): void {
@@ -89,13 +81,31 @@ export class StoreServer implements StoreListener, StateObserver {
     this.store.flushSoon();
   }
 
-  flushed(isTick: boolean): void {
-    const { replica } = this.store;
-    if (isTick || this.#phase !== phaseOf(replica)) this.#updateStatus();
+  /** The link passes on the warnings of a store that no program owns. */
+  warn(text: string): void {
+    if (this.isOwner) this.#reports.push(["warning", text]);
+  }
+
+  committed(changes: readonly (StateChange | null)[], isTick: boolean): void {
+    const { replica, state, readOnlyReason } = this.store;
+    // A watcher that is not counted yet reads after this transaction, so it misses nothing.
+    for (const [id, watch] of changes.length === 0 ? [] : this.#watches)
+      if (Atomics.load(watch.counters, WATCHERS) > 0) this.#report(id, watch, changes);
+    const urgent = [readOnlyReason?.code, replica.isOpen, replica.lastTerm, state.tables.totals.limitBytes];
+    if (isTick || urgent.some((part, i) => part !== this.#urgent[i])) this.#updateStatus();
+    this.#urgent = urgent;
     for (const [round, id] of this.#reads)
       if (round <= replica.servedRead && this.#reads.delete(round)) this.#reports.push(["read", id]);
     this.#post();
     if (this.#isLeaving && replica.hasLeft) this.#stop();
+  }
+
+  restarted(old: Replica): void {
+    for (const id of this.#proposals.keys()) this.#withdraw(id, old, "diskFull");
+    const lastRead = [...this.#reads.values()].at(-1);
+    this.#reads.clear();
+    if (lastRead !== undefined) this.#handle(["read", lastRead]);
+    for (const dump of this.#dumps.values()) dump.scan = null;
   }
 
   #handle(request: Request): void {
@@ -104,39 +114,40 @@ export class StoreServer implements StoreListener, StateObserver {
     switch (request[0]) {
       case "propose": {
         const [, id, command, kind] = request;
-        if (kind === "grows" && store.isDiskFull) {
+        if (kind === "grows" && !store.makeRoom(command)) {
           this.#updateStatus();
           return void this.#reports.push(["answer", id, "diskFull"]);
         }
         const proposal = store.propose(command, kind !== "bookkeeping", (outcome) => {
           this.#proposals.delete(id);
-          this.#reports.push(["answer", id, outcome === "unknown" ? outcome : (outcome.value as number)]);
+          this.#reports.push(["answer", id, outcome === "unknown" ? outcome : (outcome.value as Answer)]);
         });
-        this.#proposals.set(id, proposal);
-        return;
+        return void this.#proposals.set(id, proposal);
       }
-      case "withdraw": {
-        const proposal = this.#proposals.get(request[1]);
-        if (!this.#proposals.delete(request[1])) return;
-        return void this.#reports.push([
-          "answer",
-          request[1],
-          replica.withdraw(proposal!) ? "withdrawn" : "unknown",
-        ]);
-      }
+      case "withdraw":
+        return void this.#withdraw(request[1], replica);
       case "read":
         return void this.#reads.set(replica.read(), request[1]);
-      case "dump":
-        return void this.#dump(request[1], request[2]);
-      case "watch": {
-        const [, id, name, counters] = request;
-        const watches = this.#watches.get(name) ?? new Map();
-        return void this.#watches.set(name, watches.set(id, { counters, hasDropped: false }));
+      case "reading":
+        return void store.directory.unlink();
+      case "dump": {
+        let answer: Answer = "dumpLost";
+        store.guard(() => {
+          answer = this.#dump(request[2], request[3]);
+        });
+        return void this.#reports.push(["answer", request[1], answer]);
       }
+      case "endDump":
+        this.#dumps.get(request[1])?.scan?.return();
+        return void this.#dumps.delete(request[1]);
+      case "watch":
+        return void this.#watches.set(request[1], {
+          map: request[2],
+          counters: request[3],
+          hasDropped: false,
+        });
       case "unwatch":
-        for (const [name, watches] of this.#watches)
-          if (watches.delete(request[1]) && watches.size === 0) this.#watches.delete(name);
-        return;
+        return void this.#watches.delete(request[1]);
       case "recover":
         if (request[1] === "always") replica.recovers = true;
         else replica.setRecovering(request[1] === "now");
@@ -149,46 +160,54 @@ export class StoreServer implements StoreListener, StateObserver {
     }
   }
 
-  /** The ring may share this thread, so it gets a turn after each chunk. */
-  async #dump(id: number, namespace: string): Promise<void> {
-    const chunks: Uint8Array[] = [];
-    for (const chunk of this.store.state.snapshot(namespace)) {
-      chunks.push(new Uint8Array(chunk));
-      await new Promise(setImmediate);
+  #withdraw(id: number, replica: Replica, ifUnsent: Answer = "withdrawn"): void {
+    const proposal = this.#proposals.get(id);
+    if (this.#proposals.delete(id))
+      this.#reports.push(["answer", id, replica.withdraw(proposal!) ? ifUnsent : "unknown"]);
+  }
+
+  #report(id: number, watch: Watch, changes: readonly (StateChange | null)[]): void {
+    for (const change of changes) {
+      if (change === null) this.#reports.push(["change", id, "snapshot"]);
+      if (change?.map !== watch.map) continue;
+      const drops = Atomics.load(watch.counters, UNREAD_BYTES) > UNREAD_BYTES_MAX;
+      if (!drops) {
+        const decoded = decodeChange(change);
+        Atomics.add(watch.counters, UNREAD_BYTES, sizeOfChange(decoded));
+        this.#reports.push(["change", id, decoded]);
+      } else if (!watch.hasDropped) this.#reports.push(["change", id, "overflow"]);
+      watch.hasDropped = drops;
     }
-    const reports: Reports = [this.store.replica.timeMs, [["answer", id, chunks.slice(1)]]];
-    this.port.postMessage(
-      reports,
-      chunks.slice(1).map(({ buffer }) => buffer as ArrayBuffer),
-    );
+  }
+
+  #dump(id: number, name: string): Answer {
+    const { state, replica } = this.store;
+    const dump = this.#dumps.get(id) ?? {
+      timeMs: replica.timeMs,
+      scan: state.tables.scan(state.tables.maps.get(name)?.id ?? 0),
+    };
+    this.#dumps.set(id, dump);
+    try {
+      const next = dump.scan?.next();
+      return next === undefined ? "dumpLost" : next.done ? null : [...dumpLines(next.value, dump.timeMs)];
+    } catch (error) {
+      if (error instanceof SnapshotLostError) return "dumpLost";
+      throw error;
+    }
   }
 
   #updateStatus(): void {
-    const { replica, state, readOnlyReason, isDiskFull, settings } = this.store;
-    const { id, members, voters, epoch, isReady, lastTerm } = replica;
-    const limitBytes = lastTerm?.limitBytes ?? settings.maxStoreBytes;
-    const usage = { bytes: state.bytes, permanentBytes: state.permanentBytes, limitBytes, isDiskFull };
-    const status: StoreStatus = {
-      id,
-      members,
-      voters,
-      epoch,
-      isReady,
-      readOnlyReason,
-      usage,
-    };
+    const { replica, readOnlyReason, usage } = this.store;
+    const { id, members, voters, epoch, isReady } = replica;
+    const status: StoreStatus = { id, members, voters, epoch, isReady, readOnlyReason, usage };
     const text = JSON.stringify(status);
     if (text !== this.#status) this.#reports.push(["status", status]);
     this.#status = text;
-    this.#phase = phaseOf(replica);
   }
 
   #post(): void {
-    const { replica, state } = this.store;
-    if (state.table !== this.#table) this.#reports.unshift(["table", state.table.memory]);
-    this.#table = state.table;
     if (this.#reports.length === 0) return;
-    this.port.postMessage([replica.timeMs, this.#reports] satisfies Reports);
+    this.port.postMessage([this.store.replica.timeMs, this.#reports] satisfies Reports);
     this.#reports = [];
   }
 
@@ -197,40 +216,8 @@ export class StoreServer implements StoreListener, StateObserver {
   }
 }
 
-/**
- * Opens a store in this thread, and serves it on a port until the program closes it. It does not reject.
- * @param adopt gives the store its nodes from now on; by default it follows the cluster's configuration
- */
-export async function serveStore(
-  { port, settings }: StoreConnection,
-  connecting: Cluster | Promise<Cluster>,
-  adopt: (store: Store, cluster: Cluster) => unknown = followConfiguration,
-): Promise<void> {
-  const post = (report: Report) => port.postMessage([0, [report]] satisfies Reports);
-  let store: Store | undefined;
-  try {
-    const cluster = await connecting;
-    const nodeId = await cluster.cpg.localNodeId();
-    const node = { nodeId, name: `node ${nodeId}`, reconnectMs: cluster.maxReconnectDelayMs };
-    store = await Store.open(settings, node, (text) => post(["warning", text]));
-    new StoreServer(port, store, true);
-    await adopt(store, cluster);
-    await store.join(cluster);
-  } catch (error) {
-    const { code = "CS_ERR_LIBRARY", message } = error as CsError;
-    store?.stop(error as CsError);
-    if (store === undefined) {
-      post(["stopped", { code, message }]);
-      port.close();
-    }
-  }
-  await store?.released;
-}
-
-async function followConfiguration(store: Store, cluster: Cluster): Promise<void> {
-  const { voters } = await followNodeList(cluster, store.stopped, (nodeList) => store.setNodeList(nodeList));
-  if (store.settings.nodes !== null || voters.length > 0) return;
-  const advice =
-    "The configuration has no nodelist with node ids. Name the nodes that vote in the option nodes.";
-  throw new CsError("CS_ERR_INVALID_PARAM", `store ${store.settings.store}`, { advice });
+function decodeChange(change: StateChange): MapChange<string> {
+  const [key, was] = [decodeKey(change.key), change.was?.toString()];
+  if (change.type !== "set") return { type: change.type, key, was: was! };
+  return { type: "set", key, value: change.value.toString(), revision: change.revision, was };
 }

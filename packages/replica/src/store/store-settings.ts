@@ -1,21 +1,22 @@
-import { totalmem } from "node:os";
-import { TABLE_BYTES_MAX } from "./table.ts";
+import { BOOLEAN, checkOptions, type OptionSchemas, STRING } from "@corosync/service/internal";
+import * as v from "valibot";
+import { LIMIT_BYTES } from "./store-limits.ts";
 
 /**
- * The options of a store. The first state that a program opens in it sets them, or `openCluster` does. Later states may
- * leave them out, or repeat them.
+ * The options of a store. The first map that a program opens sets them, or `openCluster` does. Later maps may leave them
+ * out, or repeat them.
  */
 export interface StoreOptions {
   /**
-   * The name of the store that holds the state. Default "default". Each store has its own log, voters and limit, so name
-   * another only for states that need other options, or that belong to another application beside the same daemons.
+   * The name of the store. Default "default". A cluster object has one store; beside a daemon, a name keeps it apart from
+   * the stores of other applications.
    */
   readonly store?: string;
   /**
    * A directory for this member alone, which is created if necessary. A write is acknowledged once a majority has it on
    * disk, so it survives even if all members lose power at once. All members but learners must have a directory, or
-   * none. With `false` the store is in memory, and is lost when its last member ends, unless it is on disk already.
-   * Default: a directory under the `stateDirectory` of `openCluster` if the cluster has one, and otherwise `false`.
+   * none. With `false` the store is in a temporary file, and is lost when its last member ends, unless it has a directory
+   * already. Default: a directory under the `stateDirectory` of `openCluster` if the cluster has one, and otherwise `false`.
    */
   readonly storage?: string | false;
   /**
@@ -30,7 +31,7 @@ export interface StoreOptions {
   readonly learner?: boolean;
   /**
    * Calls `recover` whenever the majority is lost. This risks the acknowledged writes that only the lost copies had, in
-   * all states of the store.
+   * all maps of the store.
    */
   readonly recover?: boolean;
   /**
@@ -40,21 +41,30 @@ export interface StoreOptions {
    */
   readonly tcpPort?: number | false;
   /**
-   * The memory that the store's entries may take, from 1 MiB to 1.5 GiB. The smallest value among the members counts.
-   * Default: a quarter of what the machine or container has beyond 128 MiB, but at least 4 MiB and at most 1 GiB.
+   * The bytes on disk that the entries of a new store may take, at least 1 MiB. The smallest value among the members that
+   * create the store counts; afterwards only `setLimit` changes it. Default: 1 GiB, or as much as the volume allows.
    */
   readonly maxStoreBytes?: number;
 }
 
 /** The checked options of a store. They keep this shape from the program's call to the store's thread. */
-export type StoreSettings = Required<Omit<StoreOptions, "nodes" | "recover">> & {
+export type StoreSettings = Required<Omit<StoreOptions, "nodes" | "recover" | "maxStoreBytes">> & {
   readonly nodes: readonly number[] | null;
+  readonly maxStoreBytes: number | null;
 };
 
-export const DEFAULT_STORE = "default";
-const MIB = 2 ** 20;
-/** The rest of a table is for bookkeeping, which the limit does not refuse. */
-const STORE_BYTES_MAX = 0.75 * TABLE_BYTES_MAX;
+const integerFrom = (least: number, most: number) =>
+  v.pipe(v.number(), v.integer(), v.minValue(least), v.maxValue(most));
+
+export const STORE_OPTIONS: OptionSchemas<StoreOptions> = {
+  store: STRING,
+  storage: v.message(v.union([v.pipe(v.string(), v.nonEmpty()), v.literal(false)]), "a path or false"),
+  nodes: v.message(v.pipe(v.array(integerFrom(1, 2 ** 32 - 1)), v.nonEmpty()), "a list of node ids"),
+  learner: BOOLEAN,
+  recover: BOOLEAN,
+  tcpPort: v.message(v.union([integerFrom(0, 65535), v.literal(false)]), "a port from 0 to 65535 or false"),
+  maxStoreBytes: LIMIT_BYTES,
+};
 
 /**
  * @param directory the default of `storage`
@@ -66,42 +76,21 @@ export function storeSettings(
   directory: string | undefined,
   open?: StoreSettings,
 ): StoreSettings {
-  const {
-    store = DEFAULT_STORE,
-    learner = false,
-    nodes = null,
-    tcpPort = 0,
-    maxStoreBytes = defaultBytes(),
-  } = options;
+  checkOptions(options, STORE_OPTIONS);
+  const { store = "default", learner = false, nodes = null, tcpPort = 0, maxStoreBytes = null } = options;
   const { storage = !learner && (directory ?? false) } = options;
-  const refusal = (text: string) => new TypeError(`The store "${store}": ${text}`);
-  if (storage !== false && learner) throw refusal("storage cannot be combined with learner");
-  if (nodes?.length === 0 || nodes?.every((nodeId) => Number.isInteger(nodeId) && nodeId > 0) === false)
-    throw refusal(`nodes must list node ids, but is [${nodes}]`);
-  if (!Number.isInteger(maxStoreBytes) || maxStoreBytes < MIB || maxStoreBytes > STORE_BYTES_MAX)
-    throw refusal(
-      `maxStoreBytes must be an integer from ${MIB} to ${STORE_BYTES_MAX}, but is ${maxStoreBytes}`,
-    );
-  const settings = { store, storage, learner, nodes, tcpPort, maxStoreBytes };
-  if (open === undefined) return settings;
+  if (storage !== false && learner) throw new TypeError("storage cannot be combined with learner");
+  if (open === undefined) return { store, storage, learner, nodes, tcpPort, maxStoreBytes };
   // A store on disk, and a member that votes, promise more than was asked for.
   const asked = {
     ...options,
     storage: options.storage || undefined,
     learner: open.learner ? learner : undefined,
   };
-  for (const key of ["storage", "learner", "nodes", "tcpPort", "maxStoreBytes"] as const) {
+  for (const key of ["store", "storage", "learner", "nodes", "tcpPort", "maxStoreBytes"] as const) {
     if (asked[key] === undefined || `${asked[key]}` === `${open[key]}`) continue;
     const values = `is ${JSON.stringify(asked[key])}, but the store is open with ${JSON.stringify(open[key])}`;
-    throw refusal(
-      `${key} ${values}. Give all its states the same, or name another store in the option store.`,
-    );
+    throw new TypeError(`${key} ${values}. A cluster object has one store, so give all its maps the same.`);
   }
   return open;
-}
-
-/** A member that catches up holds its old data, the new data and a part of the log at the same time. */
-function defaultBytes(): number {
-  const memoryBytes = Math.min(totalmem(), process.constrainedMemory?.() || Number.POSITIVE_INFINITY);
-  return Math.min(1024, Math.max(4, Math.floor((memoryBytes / MIB - 128) / 4))) * MIB;
 }

@@ -1,410 +1,338 @@
-/** The state machine of a store: namespaces of keys and values, with expiry, a size limit and eviction. */
-
+/** The state machine of a store: maps of keys and values, with expiry, a size limit and eviction. */
 import { VALUES } from "@corosync/service/internal";
 import * as v from "valibot";
 import type { Application } from "../protocol/copy.ts";
-import { joinFields, splitFields } from "../protocol/fields.ts";
-import { type ChunkHead, readChunk } from "./snapshot-chunk.ts";
-import { entryBytes, Table } from "./table.ts";
+import { splitFields } from "../protocol/fields.ts";
+import type { Database } from "../storage/database.ts";
+import {
+  decodeKey,
+  type Entry,
+  encodeKey,
+  entryBytes,
+  hasExpired,
+  hasPrefix,
+  keyAfter,
+  SLICE_ENTRIES,
+} from "./entry.ts";
+import { LIMIT_BYTES } from "./store-limits.ts";
+import { type MapRow, mapBytes, SLICE_BYTES, Tables } from "./tables.ts";
 
-/** A change to a map. `was` is the previous value, if there was one. */
-export type MapChange<Value> =
-  | {
-      readonly type: "set";
-      readonly key: string;
-      readonly value: Value;
-      readonly revision: number;
-      readonly was: Value | undefined;
-    }
-  | { readonly type: "delete" | "expire" | "evict"; readonly key: string; readonly was: Value };
+/** A change to a map, before it is decoded for a watcher. */
+export type StateChange = { readonly map: string; readonly key: Buffer; readonly was: Buffer | undefined } & (
+  | { readonly type: "set"; readonly value: Buffer; readonly revision: number }
+  | { readonly type: "delete" | "expire" | "evict" }
+);
 
 const TEXT = v.string();
+const NUMBER = v.pipe(v.number(), v.finite());
 /** A time to live in milliseconds, null for none, or "keep". */
-const TTL = v.union([v.null(), v.number(), v.literal("keep")]);
+const TTL = v.union([v.null(), NUMBER, v.literal("keep")]);
 /** The arguments of each command. */
 const ARGUMENTS = {
-  /** Creates the namespace, and says whether it is a cache, unless that is null. */
+  /** Creates the map, and says whether it is a cache, unless that is null. */
   open: v.tuple([v.nullable(v.boolean())]),
   set: v.tuple([TEXT, TTL]),
   delete: v.tuple([TEXT]),
-  increment: v.tuple([TEXT, v.number(), TTL]),
+  increment: v.tuple([TEXT, NUMBER, TTL]),
   touch: v.tuple([TEXT, TTL]),
-  clear: v.tuple([TEXT]),
-  /** Removes these keys if they have expired. */
-  expire: v.tuple([v.array(TEXT)]),
   /**
    * The keys that must have a revision or, with null, the next value; the keys to delete; those to set to the remaining
-   * values; their time to live; and whether the limit is ignored.
+   * values; and their time to live.
    */
-  update: v.tuple([
-    v.array(v.tuple([TEXT, v.nullable(v.number())])),
-    v.array(TEXT),
-    v.array(TEXT),
-    TTL,
-    v.boolean(),
-  ]),
+  update: v.tuple([v.array(v.tuple([TEXT, v.nullable(NUMBER)])), v.array(TEXT), v.array(TEXT), TTL]),
+  /** Deletes a slice of the keys with a prefix. Later slices name the key and the revision that the last one returned. */
+  clear: v.tuple([TEXT, v.nullable(v.tuple([TEXT, NUMBER]))]),
+  /** Deletes a slice of the entries, and the map once it is empty. Returns whether it is gone. */
+  drop: v.tuple([]),
+  // These concern the whole store.
+  /** Removes a slice of the entries that have expired. Returns its time. */
+  expire: v.tuple([]),
+  /** Evicts a slice of up to this many bytes, beyond what the limit requires. */
+  evict: v.tuple([NUMBER]),
+  limit: v.tuple([LIMIT_BYTES]),
 };
+/** Whether a map that the command creates is a cache; the name and the token of a lock that it depends on. */
+const CONTEXT = v.optional(
+  v.object({ isCache: v.optional(v.boolean()), lock: v.optional(v.tuple([TEXT, v.pipe(TEXT, v.digits())])) }),
+);
 type Verb = keyof typeof ARGUMENTS;
 export type Ttl = v.InferOutput<typeof TTL>;
-/** A command is this head in JSON, followed by its values, all as fields. */
-export type CommandHead = {
-  [Each in Verb]: readonly [verb: Each, namespace: string, args: v.InferOutput<(typeof ARGUMENTS)[Each]>];
+export type Operation = {
+  [Each in Verb]: readonly [verb: Each, args: v.InferOutput<(typeof ARGUMENTS)[Each]>];
 }[Verb];
+/** A command is this head in JSON, followed by its values, all as fields. */
+export type CommandHead = readonly [map: string, Operation, context?: v.InferOutput<typeof CONTEXT>];
+/** How many keys a slice has deleted, and the argument of the next slice if there are more. */
+export type ClearResult = readonly [count: number, next: [key: string, revision: number] | null];
 /** A string says why the command has changed nothing. */
-export type CommandResult = number | boolean | "full" | "notNumber" | "malformed";
+export type CommandResult = number | boolean | ClearResult | "full" | "lockLost" | "notNumber" | "malformed";
 
-const CHUNK_BYTES = 64 * 1024;
-
-/** Hears of the changes to a state. Its methods are called under the table's lock. */
-export interface StateObserver {
-  isWatched(namespace: string): boolean;
-  changed(namespace: string, change: MapChange<string>): void;
-}
-
-interface Namespace {
-  readonly name: string;
-  readonly slot: number;
-  /** Whether its entries are evicted to make room. Each write then moves its key to the end. */
-  isCache: boolean;
-  bytes: number;
-}
-
-type SavedEntry = readonly [key: string, revision: number, expiresAtMs: number, value: Buffer];
-
-/** One generation of the state. A snapshot builds the next. */
-class Contents {
-  readonly namespaces = new Map<string, Namespace>();
-  /** For each snapshot that is being read, the earlier contents of the slots that have changed since it began. */
-  readonly snapshots = new Set<Map<number, SavedEntry>>();
-  /** Grows with every value that is set. */
-  revision = 0;
-  bytes = 0;
-
-  constructor(readonly table: Table) {}
-
-  get caches(): Namespace[] {
-    return [...this.namespaces.values()].filter(({ isCache }) => isCache);
-  }
-
-  namespace(name: string): Namespace {
-    let namespace = this.namespaces.get(name);
-    if (namespace === undefined) {
-      namespace = { name, slot: this.table.insert(0, name), isCache: false, bytes: 0 };
-      this.table.write(namespace.slot, name, new Uint8Array(0), 0);
-      this.namespaces.set(name, namespace);
-      this.bytes += entryBytes(name, 0);
-    }
-    return namespace;
-  }
-
-  /** @param slot of the key, or 0 if it is new */
-  put(namespace: Namespace, slot: number, [key, revision, expiresAtMs, value]: SavedEntry): void {
-    this.#count(namespace, entryBytes(key, value.length) - this.bytesAt(slot, key));
-    const target = slot || this.table.insert(namespace.slot, key);
-    if (slot !== 0) this.touch(namespace, slot, expiresAtMs);
-    else this.table.setExpiry(target, expiresAtMs);
-    this.table.write(target, key, value, revision);
-  }
-
-  touch(namespace: Namespace, slot: number, expiresAtMs: number): void {
-    this.#preserve(slot);
-    this.table.setExpiry(slot, expiresAtMs);
-    if (namespace.isCache) this.table.moveToEnd(slot);
-  }
-
-  remove(namespace: Namespace, slot: number, key: string): void {
-    this.#preserve(slot);
-    this.#count(namespace, -this.bytesAt(slot, key));
-    this.table.remove(slot);
-  }
-
-  bytesAt(slot: number, key: string): number {
-    return slot === 0 ? 0 : entryBytes(key, this.table.valueBytes(slot));
-  }
-
-  *snapshot(namespaces: readonly Namespace[]): Generator<Uint8Array, void, undefined> {
-    const saved = new Map<number, SavedEntry>();
-    const lists = namespaces.map(({ name, isCache, slot }) => ({
-      name,
-      isCache,
-      slots: this.table.slotsOf(slot),
-    }));
-    this.snapshots.add(saved);
-    try {
-      yield Buffer.from(`${this.revision}`);
-      for (const { name, isCache, slots } of lists) {
-        let at = 0;
-        do {
-          const head: ChunkHead = [name, isCache, []];
-          const values: Buffer[] = [];
-          for (let bytes = 0; bytes < CHUNK_BYTES && at < slots.length; at++) {
-            const [key, revision, expiresAtMs, value] = saved.get(slots[at]!) ?? this.#read(slots[at]!);
-            // JSON writes an infinite time as null.
-            head[2].push([key, revision, expiresAtMs]);
-            values.push(value);
-            bytes += entryBytes(key, value.length);
-          }
-          yield joinFields([JSON.stringify(head), ...values]);
-        } while (at < slots.length);
-      }
-    } finally {
-      this.snapshots.delete(saved);
-    }
-  }
-
-  #read(slot: number): SavedEntry {
-    const { table } = this;
-    return [table.key(slot), table.revision(slot), table.expiresAtMs(slot), Buffer.from(table.value(slot))];
-  }
-
-  #preserve(slot: number): void {
-    for (const saved of this.snapshots) if (!saved.has(slot)) saved.set(slot, this.#read(slot));
-  }
-
-  #count(namespace: Namespace, bytes: number): void {
-    namespace.bytes += bytes;
-    this.bytes += bytes;
-  }
-}
+/** The map of an embedded node's own records. They must be able to change while the store is full. */
+export const NODE_MAP = "";
+/** The map that has, for each lock, the highest token with which a write was made. */
+const LOCKS_MAP = "locks";
+const DAY_MS = 24 * 3600 * 1000;
+/** A program sends no write once its lock is lost, so a token needs to be remembered only for those on their way. */
+const TOKEN_MS = 7 * DAY_MS;
 
 /** All members apply the same commands at the same shared times, so they also refuse and evict the same. */
 export class StoreState implements Application {
-  readonly observers = new Set<StateObserver>();
-  #contents: Contents;
-  /** The time and the limit of the command that is being applied. */
+  readonly tables: Tables;
+  /** The time of the command that is being applied, and its limit. */
   #nowMs = 0;
   #limitBytes = 0;
+  #createsCache = false;
 
-  constructor(readonly seed: number) {
-    this.#contents = new Contents(Table.create(seed));
+  /** @param changed is called with each change, and with null when a snapshot has replaced all. @throws DamageError */
+  constructor(
+    database: Database,
+    readonly changed: (change: StateChange | null) => void = () => undefined,
+  ) {
+    this.tables = new Tables(database);
   }
 
-  /** Is another one after a snapshot has been installed. */
-  get table(): Table {
-    return this.#contents.table;
+  /** The size of the entries of caches, which give way to all others. */
+  get cacheBytes(): number {
+    let bytes = 0;
+    for (const map of this.tables.maps.values()) bytes += map.isCache ? map.bytes : 0;
+    return bytes;
   }
 
-  get bytes(): number {
-    return this.#contents.bytes;
+  hasExpired(nowMs: number): boolean {
+    return (
+      this.tables.database.connection.get("SELECT 1 FROM entries WHERE expires <= ?", nowMs) !== undefined
+    );
   }
 
-  /** The size without the caches, which give way to it. */
-  get permanentBytes(): number {
-    return this.#contents.caches.reduce((bytes, cache) => bytes - cache.bytes, this.bytes);
-  }
-
-  /** Returns commands that remove entries which have expired by that time: all of them, or at least `enough`. */
-  expiryCommands(nowMs: number, enough: number): CommandHead[] {
-    const { table } = this;
-    const keys = new Map<number, string[]>();
-    for (const slot of table.locked(() => table.expired(nowMs, enough))) {
-      const namespace = table.namespaceOf(slot);
-      if (keys.get(namespace)?.push(table.key(slot)) === undefined) keys.set(namespace, [table.key(slot)]);
-    }
-    return [...keys].map(([namespace, list]) => ["expire", table.key(namespace), [list]]);
+  /** Returns the entries of a small map. */
+  entriesOf(name: string): [key: string, value: string, revision: number][] {
+    const entries = [...this.tables.scan(this.tables.maps.get(name)?.id ?? 0)].flat();
+    return entries.map(({ key, value, revision }) => [decodeKey(key), `${value}`, revision]);
   }
 
   apply(command: Buffer, timeMs: number, limitBytes: number): CommandResult {
     const [first, ...values] = splitFields(command) ?? [];
     const head = parseHead(first, values.length);
     if (head === null) return "malformed";
+    const [name, operation, { isCache = false, lock } = {}] = head;
     this.#nowMs = timeMs;
-    this.#limitBytes = limitBytes;
-    return this.table.locked(() => {
-      const isNew = !this.#contents.namespaces.has(head[1]);
-      // A member's bookkeeping is in the namespace "", which has to exist even in a store that is full.
-      if (isNew && head[1] !== "" && this.permanentBytes > limitBytes) return "full";
-      const result = this.#run(this.#contents.namespace(head[1]), head, values);
-      this.#evict();
-      return result;
-    });
+    this.#limitBytes = this.tables.totals.limitBytes ?? limitBytes;
+    this.#createsCache = isCache;
+    const known = lock && this.#live(LOCKS_MAP, encodeKey(lock[0]));
+    if (known !== undefined && BigInt(`${known.value}`) > BigInt(lock![1])) return "lockLost";
+    const result = this.#run(name, operation, values);
+    this.#createsCache = false;
+    if (
+      lock !== undefined &&
+      result !== "full" &&
+      (`${known?.value}` !== lock[1] || hasExpired(known!, timeMs + TOKEN_MS))
+    )
+      this.#set(LOCKS_MAP, encodeKey(lock[0]), Buffer.from(lock[1]), TOKEN_MS + DAY_MS, known);
+    this.#evict(this.#limitBytes);
+    return result;
   }
 
-  /** @param only the name of a namespace, if the others are not wanted */
-  snapshot(only?: string): Iterable<Uint8Array> {
-    const { namespaces } = this.#contents;
-    return this.#contents.snapshot([...namespaces.values()].filter(({ name }) => name === (only ?? name)));
+  snapshot(): Iterable<Uint8Array> {
+    return this.tables.snapshot();
   }
 
   openSnapshot() {
-    const next = new Contents(Table.create(this.seed));
-    let isFirst = true;
-    const add = (chunk: Buffer) => {
-      if (isFirst) next.revision = Number(`${chunk}`);
-      else {
-        const [[name, isCache, entries], values] = readChunk(chunk);
-        const namespace = Object.assign(next.namespace(name), { isCache });
-        for (const [i, [key, revision, expiresAtMs]] of entries.entries())
-          next.put(namespace, 0, [key, revision, expiresAtMs ?? Number.POSITIVE_INFINITY, values[i]!]);
-      }
-      isFirst = false;
+    const { add, install } = this.tables.openSnapshot();
+    return {
+      add,
+      install: () => {
+        install();
+        this.changed(null);
+      },
     };
-    return { add, install: () => this.#install(next) };
   }
 
-  #run(namespace: Namespace, [verb, , args]: CommandHead, values: Buffer[]): CommandResult {
-    const { table } = this;
+  #run(name: string, [verb, args]: Operation, values: Buffer[]): CommandResult {
+    const { tables } = this;
+    const map = tables.maps.get(name);
     switch (verb) {
       case "open":
-        namespace.isCache = args[0] ?? namespace.isCache;
+        if (map !== undefined) tables.setCache(map, args[0] ?? map.isCache);
+        else if (this.#fits(name, 0, [])) tables.createMap(name, args[0] ?? false);
+        else return "full";
         return true;
-      case "set":
-        return this.#fits(namespace, [args[0]], values)
-          ? this.#set(namespace, args[0], values[0]!, args[1])
-          : "full";
+      case "set": {
+        const key = encodeKey(args[0]);
+        const was = this.#live(name, key);
+        if (!this.#fits(name, entryBytes(key, values[0]!), [was])) return "full";
+        return this.#set(name, key, values[0]!, args[1], was);
+      }
       case "delete":
-        return this.#delete(namespace, args[0]);
+        return this.#delete(name, args[0]);
       case "increment": {
-        const [key, by, ttl] = args;
-        const slot = this.#live(namespace, key);
-        const was = slot === 0 ? 0 : parseNumber(table.value(slot));
-        if (was === null) return "notNumber";
-        const sum = Buffer.from(VALUES.stringify(was + by));
-        if (!this.#fits(namespace, [key], [sum])) return "full";
-        this.#set(namespace, key, sum, slot === 0 ? ttl : "keep");
-        return was + by;
+        const [key, by, ttl] = [encodeKey(args[0]), args[1], args[2]];
+        const was = this.#live(name, key);
+        const number = was === undefined ? 0 : parseNumber(was.value);
+        if (number === null) return "notNumber";
+        const sum = Buffer.from(VALUES.stringify(number + by));
+        if (!this.#fits(name, entryBytes(key, sum), [was])) return "full";
+        this.#set(name, key, sum, was === undefined ? ttl : "keep", was);
+        return number + by;
       }
       case "touch": {
-        const slot = this.#live(namespace, args[0]);
-        if (slot !== 0) this.#contents.touch(namespace, slot, this.#expiryOf(args[1], slot));
-        return slot !== 0;
+        const was = this.#live(name, encodeKey(args[0]));
+        if (was !== undefined) tables.put(map!, { ...was, expiresAtMs: this.#expiryOf(args[1], was) }, was);
+        return was !== undefined;
       }
+      case "update":
+        return this.#update(name, args, values);
       case "clear":
-        return table.slotsOf(namespace.slot).reduce((count, slot) => {
-          const key = table.key(slot);
-          return count + Number(key.startsWith(args[0]) && this.#remove(namespace, slot, key, "delete"));
-        }, 0);
-      case "expire":
-        for (const key of args[0]) this.#live(namespace, key);
-        return true;
-      case "update": {
-        const [expected, deleted, keys, ttl, isExempt] = args;
-        let at = 0;
-        for (const [key, revision] of expected) {
-          const slot = this.#live(namespace, key);
-          if (
-            revision === null
-              ? slot === 0 || !values[at++]!.equals(table.value(slot))
-              : revision !== table.revision(slot)
-          )
-            return false;
-        }
-        if (!isExempt && !this.#fits(namespace, keys, values.slice(at), deleted)) return "full";
-        for (const key of deleted) this.#delete(namespace, key);
-        for (const key of keys) this.#set(namespace, key, values[at++]!, ttl);
-        return true;
+        return map === undefined ? [0, null] : this.#clear(map, encodeKey(args[0]), args[1]);
+      case "drop":
+        if (map === undefined) return true;
+        this.#clear(map, encodeKey(""), null);
+        if (map.count === 0) tables.deleteMap(map);
+        return map.count === 0;
+      case "expire": {
+        const byId = new Map([...tables.maps.values()].map((each) => [each.id, each]));
+        for (const entry of slice(() => tables.find("expires <= ? ORDER BY expires, id", this.#nowMs)))
+          this.#remove(byId.get(entry.mapId)!, entry, "expire");
+        return this.#nowMs;
       }
+      case "evict":
+        this.#evict(tables.bytes - args[0]);
+        return true;
+      case "limit":
+        tables.totals.limitBytes = this.#limitBytes = args[0];
+        return true;
     }
   }
 
-  /** Returns the slot of a key, or 0. An entry that has expired is removed first. */
-  #live(namespace: Namespace, key: string): number {
-    const slot = this.table.find(namespace.slot, key);
-    if (this.table.expiresAtMs(slot) > this.#nowMs) return slot;
-    this.#remove(namespace, slot, key, "expire");
-    return 0;
+  #update(
+    name: string,
+    [expected, deleted, keys, ttl]: v.InferOutput<typeof ARGUMENTS.update>,
+    values: Buffer[],
+  ) {
+    const live = (key: string) => this.#live(name, encodeKey(key));
+    let at = 0;
+    for (const [key, revision] of expected) {
+      const entry = live(key);
+      if (revision === null ? !entry?.value.equals(values[at++]!) : revision !== (entry?.revision ?? 0))
+        return false;
+    }
+    const added = keys.reduce((bytes, key, i) => bytes + entryBytes(encodeKey(key), values[at + i]!), 0);
+    if (keys.length > 0 && !this.#fits(name, added, mapLazily(new Set([...keys, ...deleted]), live)))
+      return "full";
+    for (const key of deleted) this.#delete(name, key);
+    for (const key of keys) this.#set(name, encodeKey(key), values[at++]!, ttl, live(key));
+    return true;
+  }
+
+  /** Keys that were set after the first slice stay, so that a `clear` ends while others write. */
+  #clear(map: MapRow, prefix: Buffer, resume: ClearResult[1]): ClearResult {
+    const revision = resume?.[1] ?? this.tables.totals.revision;
+    let from = resume === null ? prefix : encodeKey(resume[0]);
+    const next = () => {
+      const entry = this.tables.find("map = ? AND key >= ? ORDER BY key", map.id, from);
+      return entry !== undefined && hasPrefix(entry.key, prefix) ? entry : undefined;
+    };
+    let count = 0;
+    for (const entry of slice(next)) {
+      if (entry.revision <= revision) count += Number(this.#remove(map, entry, "delete"));
+      from = keyAfter(entry.key);
+    }
+    const rest = next();
+    return [count, rest === undefined ? null : [decodeKey(rest.key), revision]];
+  }
+
+  /** Returns the entry of a key. One that has expired is removed instead. */
+  #live(name: string, key: Buffer): Entry | undefined {
+    const map = this.tables.maps.get(name);
+    const entry = map && this.tables.find("map = ? AND key = ?", map.id, key);
+    if (entry === undefined || !hasExpired(entry, this.#nowMs)) return entry;
+    this.#remove(map!, entry, "expire");
+    return undefined;
   }
 
   /** Whether a write stays within the limit, once all caches are empty, or does not make the state grow. */
-  #fits(
-    namespace: Namespace,
-    keys: readonly string[],
-    values: readonly Buffer[],
-    deleted: readonly string[] = [],
-  ) {
-    const added = keys.reduce((bytes, key, i) => bytes + entryBytes(key, values[i]!.length), 0);
-    if (this.bytes + added <= this.#limitBytes) return true;
+  #fits(name: string, bytes: number, replaced: Iterable<Entry | undefined>): boolean {
+    const { tables } = this;
+    const map = tables.maps.get(name);
+    const added = bytes + (map === undefined ? mapBytes(name) : 0);
+    if (name === NODE_MAP || tables.bytes + added <= this.#limitBytes) return true;
     let freed = 0;
-    for (const key of new Set([...keys, ...deleted]))
-      freed += this.#contents.bytesAt(this.table.find(namespace.slot, key), key);
+    for (const entry of replaced) freed += entry === undefined ? 0 : entryBytes(entry.key, entry.value);
     return (
-      added <= freed || this.permanentBytes + added - (namespace.isCache ? 0 : freed) <= this.#limitBytes
+      added <= freed ||
+      tables.bytes - this.cacheBytes + added - (map?.isCache ? 0 : freed) <= this.#limitBytes
     );
   }
 
-  /** Takes the least recently written entries from the largest cache. */
-  #evict(): void {
-    const caches = this.bytes > this.#limitBytes ? this.#contents.caches : [];
-    while (this.bytes > this.#limitBytes && caches.some(({ bytes }) => bytes > 0)) {
-      const largest = caches.reduce((one, other) => (other.bytes > one.bytes ? other : one));
-      const slot = this.table.first(largest.slot);
-      this.#remove(largest, slot, this.table.key(slot), "evict");
-    }
+  /** Takes the least recently written entries from the largest cache. What one slice leaves, later commands take. */
+  #evict(targetBytes: number): void {
+    const { tables } = this;
+    if (tables.bytes <= targetBytes) return;
+    const caches = [...tables.maps.values()].filter(({ isCache }) => isCache);
+    let largest: MapRow | undefined;
+    const next = () => {
+      largest = caches.reduce((one, other) => (other.bytes > one!.bytes ? other : one), caches[0]);
+      return largest && tables.bytes > targetBytes
+        ? tables.find("map = ? ORDER BY id", largest.id)
+        : undefined;
+    };
+    for (const entry of slice(next, EVICTED_BYTES)) this.#remove(largest!, entry, "evict");
   }
 
-  #set(namespace: Namespace, key: string, value: Buffer, ttl: Ttl): number {
-    const slot = this.#live(namespace, key);
-    const revision = ++this.#contents.revision;
-    this.#report(namespace.name, () => {
-      const was = slot === 0 ? undefined : `${this.table.value(slot)}`;
-      return { type: "set", key, value: `${value}`, revision, was };
-    });
-    this.#contents.put(namespace, slot, [key, revision, this.#expiryOf(ttl, slot), value]);
+  #set(name: string, key: Buffer, value: Buffer, ttl: Ttl, was: Entry | undefined): number {
+    const { tables } = this;
+    const map = tables.maps.get(name) ?? tables.createMap(name, this.#createsCache);
+    const revision = ++tables.totals.revision;
+    tables.put(map, { key, revision, expiresAtMs: this.#expiryOf(ttl, was), value }, was);
+    this.changed({ type: "set", map: name, key, value, revision, was: was?.value });
     return revision;
   }
 
-  #delete(namespace: Namespace, key: string): boolean {
-    const slot = this.table.find(namespace.slot, key);
-    return slot !== 0 && this.#remove(namespace, slot, key, "delete");
+  #delete(name: string, key: string): boolean {
+    const entry = this.#live(name, encodeKey(key));
+    return entry !== undefined && this.#remove(this.tables.maps.get(name)!, entry, "delete");
   }
 
   /** @returns whether the entry had not expired */
-  #remove(namespace: Namespace, slot: number, key: string, type: "delete" | "expire" | "evict"): boolean {
-    const isLive = this.table.expiresAtMs(slot) > this.#nowMs;
-    this.#report(namespace.name, () => ({
-      type: isLive ? type : "expire",
-      key,
-      was: `${this.table.value(slot)}`,
-    }));
-    this.#contents.remove(namespace, slot, key);
+  #remove(map: MapRow, entry: Entry, type: "delete" | "expire" | "evict"): boolean {
+    const isLive = !hasExpired(entry, this.#nowMs);
+    this.tables.remove(map, entry);
+    this.changed({ type: isLive ? type : "expire", map: map.name, key: entry.key, was: entry.value });
     return isLive;
   }
 
-  #expiryOf(ttl: Ttl, slot: number): number {
-    return ttl === "keep" ? this.table.expiresAtMs(slot) : this.#nowMs + (ttl ?? Number.POSITIVE_INFINITY);
+  #expiryOf(ttl: Ttl, was: Entry | undefined): number | null {
+    return ttl === "keep" ? (was?.expiresAtMs ?? null) : ttl === null ? null : this.#nowMs + ttl;
   }
+}
 
-  #report(name: string, change: () => MapChange<string>): void {
-    for (const observer of this.observers) if (observer.isWatched(name)) observer.changed(name, change());
-  }
+/** Enough to make room for the largest write twice. */
+const EVICTED_BYTES = 8 * SLICE_BYTES;
 
-  /** Replaces the contents, and reports the differences in the namespaces that are watched. */
-  #install(next: Contents): void {
-    const before = this.#contents;
-    this.#contents = next;
-    for (const name of new Set([...before.namespaces.keys(), ...next.namespaces.keys()])) {
-      if (![...this.observers].some((observer) => observer.isWatched(name))) continue;
-      // Slot 0 is no namespace: it counts no slots, and -1 has no keys.
-      const [old, now] = [before, next].map(({ table, namespaces }) => {
-        const slot = namespaces.get(name)?.slot;
-        return { table, slots: table.slotsOf(slot ?? 0), find: (key: string) => table.find(slot ?? -1, key) };
-      });
-      for (const slot of old!.slots) {
-        const key = old!.table.key(slot);
-        if (now!.find(key) === 0)
-          this.#report(name, () => ({ type: "delete", key, was: `${old!.table.value(slot)}` }));
-      }
-      for (const slot of now!.slots) {
-        const [key, revision] = [next.table.key(slot), next.table.revision(slot)];
-        const oldSlot = old!.find(key);
-        if (old!.table.revision(oldSlot) === revision) continue;
-        const was = oldSlot === 0 ? undefined : `${old!.table.value(oldSlot)}`;
-        this.#report(name, () => ({ type: "set", key, value: `${next.table.value(slot)}`, revision, was }));
-      }
-    }
+/** Yields what `next` returns, up to the size of one step. */
+function* slice(next: () => Entry | undefined, maxBytes = SLICE_BYTES): Generator<Entry, void, undefined> {
+  for (let count = 0, bytes = 0; count < SLICE_ENTRIES && bytes < maxBytes; count++) {
+    const entry = next();
+    if (entry === undefined) return;
+    bytes += entry.key.length + entry.value.length;
+    yield entry;
   }
+}
+
+function* mapLazily<Item, Result>(items: Iterable<Item>, convert: (item: Item) => Result): Generator<Result> {
+  for (const item of items) yield convert(item);
 }
 
 /** Returns null unless the head is valid, and has as many values as it needs. */
 function parseHead(field: Buffer | undefined, valueCount: number): CommandHead | null {
   try {
     const head = JSON.parse(`${field}`) as CommandHead;
-    const [verb, name, args] = head;
-    if (typeof name !== "string" || !Object.hasOwn(ARGUMENTS, verb) || !v.is(ARGUMENTS[verb], args))
-      return null;
+    const [name, [verb, args], context] = head;
+    if (typeof name !== "string" || name === LOCKS_MAP || !v.is(CONTEXT, context)) return null;
+    if (!Object.hasOwn(ARGUMENTS, verb) || !v.is(ARGUMENTS[verb], args)) return null;
+    const [, operation] = head;
     const needed =
-      head[0] === "update"
-        ? head[2][0].filter(([, revision]) => revision === null).length + head[2][2].length
+      operation[0] === "update"
+        ? operation[1][0].filter(([, revision]) => revision === null).length + operation[1][2].length
         : Number(verb === "set");
     return needed === valueCount ? head : null;
   } catch {

@@ -5,8 +5,11 @@ import type { SimulatedDisk } from "@corosync/replica/internal/engine";
 import {
   type Application,
   type CommandHead,
+  Database,
   joinFields,
+  LogStorage,
   type Mode,
+  openSqlite,
   Replica,
   type ReplicaHost,
   StoreState,
@@ -21,8 +24,6 @@ import type { SeededRandom } from "../runtime/seeded-random.ts";
 
 /** Small enough that returning members sometimes need the whole state, and not just the entries they missed. */
 const KEPT_BYTES = 20_000;
-/** Small enough that a snapshot is written now and then. */
-const SLACK_BYTES = 20_000;
 const RETURN_MS = 300;
 
 /** The name of the one map in the store. */
@@ -30,16 +31,18 @@ export const MAP = "map";
 
 /** A store's state, with the ids of all writes in their order. */
 class OrderedState implements Application {
-  readonly store = new StoreState(1);
-  order: number[] = [];
+  readonly store: StoreState;
+  order: number[];
 
-  get bytes(): number {
-    return this.store.bytes + 5 * this.order.length;
+  constructor(readonly database: Database) {
+    this.store = new StoreState(database);
+    database.define("CREATE TABLE IF NOT EXISTS store.writes (id INTEGER)");
+    this.order = database.connection.all<[number]>("SELECT id FROM writes ORDER BY rowid").flat();
   }
 
   apply(write: Buffer, timeMs: number, limitBytes: number): unknown {
     const [id, command] = splitFields(write)!;
-    this.order.push(Number(`${id}`));
+    this.#append(Number(`${id}`));
     return this.store.apply(command!, timeMs, limitBytes);
   }
 
@@ -52,12 +55,19 @@ class OrderedState implements Application {
   openSnapshot() {
     const chunks: Buffer[] = [];
     const install = () => {
-      this.order = JSON.parse(`${chunks.pop()}`);
+      this.order = [];
+      this.database.write("DELETE FROM writes");
+      for (const id of JSON.parse(`${chunks.pop()}`)) this.#append(id);
       const snapshot = this.store.openSnapshot();
       for (const chunk of chunks) snapshot.add(chunk);
       snapshot.install();
     };
     return { add: (chunk: Buffer) => void chunks.push(chunk), install };
+  }
+
+  #append(id: number): void {
+    this.order.push(id);
+    this.database.write("INSERT INTO writes VALUES (?)", id);
   }
 }
 
@@ -87,8 +97,8 @@ export class ReplicaProcess implements ReplicaHost, ReplicaView {
   #early: Uint8Array[] = [];
   #connection: ClientConnection | null = null;
   #group: CpgGroup | null = null;
-  readonly #writer: ReturnType<SimulatedDisk["attach"]> | null;
-  readonly #state = new OrderedState();
+  readonly #storage: LogStorage | Database;
+  readonly #state: OrderedState;
   readonly #reads: { readonly round: number; readonly done: () => void }[] = [];
 
   constructor(
@@ -100,6 +110,9 @@ export class ReplicaProcess implements ReplicaHost, ReplicaView {
   ) {
     const { mode, nodeIds } = context;
     this.majorityMs = node.nowMs();
+    const directory = disk?.open((work) => context.later(this, work));
+    const database = new Database(directory?.connection ?? openSqlite(null));
+    this.#state = new OrderedState(database);
     this.replica = new Replica(this.#state, { nodeId: node.nodeId, pid }, this, {
       mode,
       nodes: nodeIds,
@@ -109,12 +122,15 @@ export class ReplicaProcess implements ReplicaHost, ReplicaView {
     });
     this.replica.recovers = mode === "memory";
     const host = {
-      later: (work: () => void) => context.later(this, work),
+      owner: "a simulation",
       nowMs: () => node.nowMs(),
-      written: () => this.#take(() => undefined),
+      synced: () => this.#take(() => undefined),
       failed: (error: unknown) => context.failed(error),
     };
-    this.#writer = disk?.attach(this.replica.persistence!, host, SLACK_BYTES) ?? null;
+    this.#storage = directory
+      ? new LogStorage(directory, database, this.replica.persistence!, host)
+      : database;
+    database.commit();
   }
 
   get gone(): boolean {
@@ -131,10 +147,7 @@ export class ReplicaProcess implements ReplicaHost, ReplicaView {
 
   /** The serialized values of the map. */
   get values(): ReadonlyMap<string, string> {
-    const { table } = this.#state.store;
-    return new Map(
-      Array.from(table.slotsOf(table.find(0, MAP)), (slot) => [table.key(slot), `${table.value(slot)}`]),
-    );
+    return new Map(this.#state.store.entriesOf(MAP).map(([key, value]) => [key, value]));
   }
 
   async join(): Promise<void> {
@@ -181,7 +194,7 @@ export class ReplicaProcess implements ReplicaHost, ReplicaView {
   tick(): void {
     if (this.#steppedMs !== null) this.#steppedMs += TICK_MS;
     this.#take(() => this.replica.tick());
-    this.replica.flush(true);
+    this.#take(() => this.replica.flush(true));
     if (this.isClosing && this.replica.hasLeft) this.kill();
   }
 
@@ -235,7 +248,11 @@ export class ReplicaProcess implements ReplicaHost, ReplicaView {
 
   #flush(): void {
     this.replica.flush();
-    this.#writer?.write();
+    if (this.gone) return;
+    const { tables } = this.#state.store;
+    tables.deleteObsolete();
+    tables.save();
+    this.#storage.commit();
     while (this.#reads.length > 0 && this.#reads[0]!.round <= this.replica.servedRead)
       this.#check(this.#reads.shift()!.done);
   }

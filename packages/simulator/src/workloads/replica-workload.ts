@@ -199,7 +199,7 @@ export class ReplicaWorkload implements Workload, ReplicaContext {
     const expect: [string, number | null][] =
       expected === undefined ? [] : [[key, expected === null ? 0 : null]];
     const values = [...(expected == null ? [] : [expected]), id].map(textOf);
-    process.propose(id, ["update", MAP, [expect, [], [key], null, false]], values, (result) =>
+    process.propose(id, [MAP, ["update", [expect, [], [key], null]]], values, (result) =>
       this.checker.ended(id, result, this.#nowMs, process, this.nodeIds.length),
     );
   }

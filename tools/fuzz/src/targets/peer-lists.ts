@@ -3,7 +3,7 @@ import { requestHeader } from "@corosync/service";
 import { TestNode } from "@corosync/service/testing";
 import type { SeededRandom } from "@corosync/simulator/seeded-random";
 import type { Member } from "@corosync/totem";
-import { embedded, StoreState } from "../internals.ts";
+import { embedded } from "../internals.ts";
 import { decodeSteps, encodeSteps, mutateSteps, packetStep, StepKind, step } from "../steps.ts";
 import { check, type Target } from "../target.ts";
 
@@ -18,8 +18,6 @@ const THREE = NAMES.slice(0, 3);
 const LONGEST = Array.from({ length: embedded.PEERS_MAX }, (_, at) => `${"w".repeat(100)}-${10 + at}:5405`);
 const IDS = PEERS.map(({ nodeId }) => nodeId);
 const TERM = { epoch: 1, number: 1, current: IDS.slice(0, 3), previous: [] };
-/** It stays empty, because nothing is committed. */
-const STATE = new StoreState(1);
 const RING = 8;
 const PACKET_BYTES = 1200;
 
@@ -145,13 +143,10 @@ const statusTarget: Target = {
   run: (input) => {
     const voters = { current: TERM.current.map((nodeId) => [nodeId, `${nodeId}`]), previous: null };
     const lastTerm = (input[0] ?? 0) % 2 === 0 ? null : { epoch: 1, term: 1, voters };
-    const replica = { lastTerm, isOpen: lastTerm !== null, members: [] };
+    const state = { lastTerm, isOpen: lastTerm !== null, members: [], records: [] };
     const ignore = () => undefined;
-    STATE.observers.clear();
     const store = {
-      state: STATE,
-      replica,
-      listeners: new Set(),
+      state,
       setNodeList: ignore,
       propose: ignore,
     } as unknown as Store;

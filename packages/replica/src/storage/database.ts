@@ -1,0 +1,75 @@
+import { crc32 } from "node:zlib";
+import type { Connection, SqlValue } from "./sqlite.ts";
+
+export const PAGE_BYTES = 4096;
+
+/** Data that has failed a check. */
+export class DamageError extends Error {
+  constructor(what: string) {
+    super(
+      `the database is damaged: ${what}. Move the directory away, and the member will fetch the state from the others`,
+    );
+  }
+}
+
+/** The checksum of a row: its numbers as text, and its blobs. SQLite itself does not notice most damage to values. */
+export function checksumOf(numbers: string, ...blobs: Uint8Array[]): number {
+  // Node 20 returns 0 for an empty buffer, whatever the initial value is.
+  return blobs.reduce(
+    (checksum, blob) => (blob.length === 0 ? checksum : crc32(blob, checksum)),
+    crc32(numbers),
+  );
+}
+
+/** The connection that writes. All changes up to the next `commit` are one transaction. */
+export class Database {
+  hasChanges = false;
+
+  constructor(readonly connection: Connection) {}
+
+  /** Creates the tables of a new database. */
+  define(schema: string): void {
+    this.#begin();
+    this.connection.exec(`
+      CREATE TABLE IF NOT EXISTS store.records (name BLOB PRIMARY KEY, json BLOB, checksum INTEGER) WITHOUT ROWID;
+      ${schema}`);
+  }
+
+  write(sql: string, ...parameters: SqlValue[]): void {
+    this.#begin();
+    this.connection.run(sql, ...parameters);
+  }
+
+  /** Returns a value that exists only once, such as the member's promise. @throws DamageError */
+  record<Value>(name: string): Value | undefined {
+    const key = Buffer.from(name);
+    const row = this.connection.get<[Buffer, number]>(
+      "SELECT json, checksum FROM records WHERE name = ?",
+      key,
+    );
+    if (row !== undefined && row[1] !== checksumOf(name, row[0]))
+      throw new DamageError(`the record "${name}" has a wrong checksum`);
+    return row && JSON.parse(`${row[0]}`);
+  }
+
+  setRecord(name: string, value: unknown): void {
+    const json = Buffer.from(JSON.stringify(value));
+    this.write("REPLACE INTO records VALUES (?, ?, ?)", Buffer.from(name), json, checksumOf(name, json));
+  }
+
+  /** Makes the changes visible to readers. It does not wait until they are durable. */
+  commit(): void {
+    if (this.hasChanges) this.connection.exec("COMMIT");
+    this.hasChanges = false;
+  }
+
+  rollBack(): void {
+    if (this.hasChanges) this.connection.rollBack();
+    this.hasChanges = false;
+  }
+
+  #begin(): void {
+    if (!this.hasChanges) this.connection.exec("BEGIN");
+    this.hasChanges = true;
+  }
+}
