@@ -1,12 +1,8 @@
 #!/usr/bin/env node
 import { Command } from "@commander-js/extra-typings";
 import { runProgram } from "@corosync/lab";
-import { adaptersCommand } from "./commands/adapters.ts";
 import { cClientsCommand } from "./commands/c-clients.ts";
 import { faultsCommand } from "./commands/faults.ts";
-import { joinCommand } from "./commands/join.ts";
-import { replicaCommand } from "./commands/replica.ts";
-import { restartsCommand } from "./commands/restarts.ts";
 import { ringCommand } from "./commands/ring.ts";
 import { serviceCommand } from "./commands/service.ts";
 import { startupCommand } from "./commands/startup.ts";
@@ -21,9 +17,5 @@ const program = new Command("npm run bench --")
   .addCommand(ringCommand)
   .addCommand(cClientsCommand)
   .addCommand(storeCommand)
-  .addCommand(startupCommand)
-  .addCommand(restartsCommand)
-  .addCommand(adaptersCommand)
-  .addCommand(replicaCommand)
-  .addCommand(joinCommand);
+  .addCommand(startupCommand);
 await runProgram(program);

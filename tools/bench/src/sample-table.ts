@@ -15,21 +15,27 @@ export function median(values: readonly number[]): number {
 
 /**
  * Builds table cells of medians, with minimum and maximum in brackets. Rows and columns appear in the order in which
- * they were first measured. Extra columns give the ratio of each column to the last.
+ * they were first measured. Extra columns give the ratio of each column to the last, or of the first to each.
  */
-export function sampleCells(title: string, samples: readonly Sample[]): string[][] {
+export function sampleCells(
+  title: string,
+  samples: readonly Sample[],
+  common: "first" | "last" = "last",
+): string[][] {
   const rows = [...new Set(samples.map(({ row }) => row))];
   const columns = [...new Set(samples.map(({ column }) => column))];
-  const last = columns.at(-1)!;
-  const compared = columns.slice(0, -1);
+  const pairs =
+    common === "last"
+      ? columns.slice(0, -1).map((column) => [column, columns.at(-1)!] as const)
+      : columns.slice(1).map((column) => [columns[0]!, column] as const);
   const valuesOf = (row: string, column: string) =>
     samples.filter((sample) => sample.row === row && sample.column === column).map(({ value }) => value);
   return [
-    [title, ...columns, ...compared.map((column) => `${column} : ${last}`)],
+    [title, ...columns, ...pairs.map((pair) => pair.join(" : "))],
     ...rows.map((row) => [
       row,
       ...columns.map((column) => summary(valuesOf(row, column))),
-      ...compared.map((column) => ratio(valuesOf(row, column), valuesOf(row, last))),
+      ...pairs.map(([one, other]) => ratio(valuesOf(row, one), valuesOf(row, other))),
     ]),
   ];
 }

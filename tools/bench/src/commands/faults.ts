@@ -74,7 +74,7 @@ async function measureRing(
 }
 
 /** @returns the milliseconds in which a store completes no write, after the fault has hit its leader */
-export async function measureStore(fault: FaultCase, name: keyof typeof STORES): Promise<number> {
+async function measureStore(fault: FaultCase, name: keyof typeof STORES): Promise<number> {
   await using lab = await createLab();
   const servers = await STORES[name].start(lab);
   const write = (number: number) =>

@@ -1,52 +1,196 @@
-import { setTimeout as delay } from "node:timers/promises";
-import { createLab, integer, type LabProcess } from "@corosync/lab";
-import { benchCommand } from "../bench-command.ts";
-import { processorMs } from "../processor-time.ts";
-import { formatTable, summary } from "../sample-table.ts";
-import { startInstance } from "../service/open-instance.ts";
+import { randomBytes } from "node:crypto";
+import { mkdirSync, readFileSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { setTimeout as pause } from "node:timers/promises";
+import { createLab, integer, type Lab, LabProcess, list, oneOf } from "@corosync/lab";
+import { benchCommand, inTurns, secondsOption } from "../bench-command.ts";
+import { isInstalled, startEtcdServers } from "../peer-servers.ts";
+import { formatTable, type Sample, sampleCells } from "../sample-table.ts";
+import { MemoryCgroup } from "../store/memory-cgroup.ts";
+import type { CallerCommands } from "../store/store-caller.ts";
 
-const IDLE_MS = 8000;
+const ROOT = resolve(import.meta.dirname, "../../../..");
+const CALLER = join(ROOT, "tools/bench/dist/store/store-caller.js");
+const SECRET = randomBytes(32).toString("hex");
+const LIMIT = { timeoutMs: 900_000 };
+const ETCD = "etcd (JSON over HTTP)";
+const PARTS = ["calls", "delete", "memory", "container"] as const;
+const CONTAINER_MB = 256;
+/** How long background work, such as a compaction or a garbage collection, gets to show. */
+const SETTLE_MS = 5000;
 
-async function ask(instance: LabProcess, line: string): Promise<number> {
-  return Number((await instance.ask(line, /^done /, { timeoutMs: 600_000 })).slice("done ".length));
+async function ask<Name extends keyof CallerCommands>(
+  caller: LabProcess,
+  name: Name,
+  ...args: Parameters<CallerCommands[Name]>
+): Promise<number> {
+  return Number((await caller.ask([name, ...args].join(" "), /^done /, LIMIT)).slice("done ".length));
+}
+
+async function allReady(callers: LabProcess[]): Promise<LabProcess[]> {
+  await Promise.all(callers.map((caller) => caller.waitForLog(/^ready/, LIMIT)));
+  return callers;
+}
+
+function instanceCommand(
+  checkout: string,
+  stateDirectory: string,
+  peers: string[],
+  at: number,
+  maxStoreBytes?: number,
+): string[] {
+  mkdirSync(stateDirectory, { recursive: true });
+  const options = { self: peers[at], peers, secret: SECRET, stateDirectory, maxStoreBytes };
+  return [process.execPath, CALLER, checkout, JSON.stringify(options)];
+}
+
+/** Starts a caller on each host. @param source a checkout, or "etcd" */
+async function start(lab: Lab, source: string, maxStoreBytes?: number): Promise<LabProcess[]> {
+  if (source === "etcd") await startEtcdServers(lab);
+  const peers = lab.hosts.map(({ address }) => address);
+  const commandOf = (at: number, directory: string) =>
+    source === "etcd"
+      ? [process.execPath, CALLER, source]
+      : instanceCommand(source, join(directory, "state"), peers, at, maxStoreBytes);
+  return await allReady(lab.hosts.map((host, at) => host.spawn(commandOf(at, host.directory), source)));
+}
+
+/** Another checkout keeps its default limit, because the highest that it takes is not known. */
+const limitFor = (source: string, megabytes: number) =>
+  source === ROOT ? (2 * megabytes + 100) * 1e6 : undefined;
+
+async function fillAll(caller: LabProcess, count: number, bytes: number): Promise<void> {
+  if ((await ask(caller, "fill", count, bytes)) < count)
+    throw new Error(`${caller.title} refused a value: ${caller.errors.lines.at(-1)}`);
+}
+
+/** Each host takes a turn, because it matters whether a caller is beside etcd's leader. */
+async function measureCalls(source: string, column: string, seconds: number): Promise<Sample[]> {
+  await using lab = await createLab();
+  const callers = await start(lab, source, limitFor(source, 100));
+  const rows: Record<string, (caller: LabProcess) => Promise<number>> = {
+    "ms of one write": (caller) => ask(caller, "writeMs", seconds),
+    "ms of one read": (caller) => ask(caller, "readMs", seconds),
+    "writes a second, 64 writers": (caller) => ask(caller, "writeRate", 64, 64, seconds),
+    "reads a second, 64 readers": (caller) => ask(caller, "readRate", 64, seconds),
+    "values of 100 kB a second, 64 writers": (caller) => ask(caller, "writeRate", 64, 100_000, seconds),
+  };
+  // V8 compiles the programs meanwhile.
+  await Promise.all(callers.map((caller) => ask(caller, "writeRate", 16, 64, 3 * seconds)));
+  const samples: Sample[] = [];
+  for (const [row, measure] of Object.entries(rows))
+    for (const caller of callers) samples.push({ row, column, value: await measure(caller) });
+  return samples;
+}
+
+async function measureDelete(source: string, column: string, megabytes: number): Promise<Sample[]> {
+  await using lab = await createLab();
+  const [deleter, writer] = await start(lab, source, limitFor(source, megabytes));
+  await fillAll(deleter!, megabytes * 100, 10_000);
+  await pause(SETTLE_MS);
+  await ask(writer!, "startProbe");
+  await ask(deleter!, "deleteTwoThirds");
+  await pause(SETTLE_MS);
+  const row = `ms of the longest write while two thirds of ${megabytes} MB are deleted`;
+  return [{ row, column, value: await ask(writer!, "stopProbe") }];
+}
+
+async function measureMemory(source: string, column: string, sessions: number): Promise<Sample[]> {
+  await using lab = await createLab();
+  const callers = await start(lab, source, limitFor(source, Math.ceil(sessions / 2000)));
+  const anonymousMegabytes = async () => {
+    await pause(SETTLE_MS);
+    const statuses = callers.map(({ pid }) => readFileSync(`/proc/${pid}/status`, "utf8"));
+    return statuses.map((status) => Number(/^RssAnon:\s*(\d+)/m.exec(status)![1]) / 1024);
+  };
+  const samples = (row: string, values: number[]) => values.map((value) => ({ row, column, value }));
+  const before = await anonymousMegabytes();
+  await fillAll(callers[0]!, sessions, 150);
+  const after = await anonymousMegabytes();
+  return [
+    ...samples("MB of anonymous memory, no sessions", before),
+    ...samples(`the same just after ${sessions} sessions were written`, after),
+    ...samples(
+      "with sessions : with none",
+      after.map((value, at) => value / before[at]!),
+    ),
+  ];
+}
+
+/** The instances are on loopback, because those in a lab's hosts would not see their memory limit. */
+async function measureContainer(source: string, column: string, megabytes: number): Promise<Sample[]> {
+  await using lab = await createLab();
+  const peers = lab.numbers.map((number) => `127.0.0.${number}:45605`);
+  const groups = peers.map(
+    (_, at) => new MemoryCgroup(`corosync-bench-${process.pid}-${at}`, CONTAINER_MB * 1e6),
+  );
+  const launch = (at: number) => {
+    const command = instanceCommand(
+      source,
+      join(lab.host(at + 1).directory, "state"),
+      peers,
+      at,
+      limitFor(source, megabytes),
+    );
+    return new LabProcess(groups[at]!.enter(command), { title: source });
+  };
+  const callers = peers.map((_, at) => launch(at));
+  try {
+    await allReady(callers);
+    const added = await ask(callers[0]!, "fill", megabytes * 100, 10_000);
+    await callers[2]!.kill();
+    const startMs = performance.now();
+    callers[2] = launch(2);
+    await allReady(callers);
+    const restartMs = performance.now() - startMs;
+    // Values that were under way may have been added after one that was refused.
+    const served = await ask(callers[2], "readFilled", Math.min(megabytes * 100, 2 * added));
+    const ended = callers.find(({ running }) => !running);
+    if (ended !== undefined) throw new Error(`an instance has ended: ${JSON.stringify(ended.exit)}`);
+    return [
+      {
+        row: `MB of ${megabytes} that are written and read back, in ${CONTAINER_MB} MB of memory`,
+        column,
+        value: served / 100,
+      },
+      { row: "seconds to restart an instance with them", column, value: restartMs / 1000 },
+    ];
+  } finally {
+    await Promise.all(callers.map((caller) => caller.kill()));
+    for (const group of groups) group[Symbol.dispose]();
+  }
 }
 
 export const storeCommand = benchCommand(
   "store",
-  "idle cost, memory and pauses of three instances with a large store",
-  {
-    rounds: 1,
-  },
+  "a map on three embedded instances, compared with etcd through its JSON gateway, and with another checkout",
+  { rounds: 1 },
 )
-  .option("--sessions <count>", "entries of 150 bytes", integer(500, 3_000_000), 1_000_000)
-  .action(async ({ sessions, markdown }) => {
-    await using lab = await createLab();
-    const start = () =>
-      Promise.all(lab.hosts.map((host) => startInstance(lab, host, "store-filler", `${sessions}`)));
-    let instances = await start();
-    const all = (line: string) => Promise.all(instances.map((instance) => ask(instance, line)));
-    const rows = [["", "median (range) of the instances"]];
-    const add = (title: string, values: number[]) => rows.push([title, summary(values)]);
-    const idle = async () => {
-      await delay(3000);
-      const before = instances.map((instance) => processorMs([instance]));
-      await delay(IDLE_MS);
-      return instances.map((instance, at) => (100 * (processorMs([instance]) - before[at]!)) / IDLE_MS);
-    };
-    await all("quiet");
-    add("idle, % of a processor", await idle());
-    await all("hold");
-    add("the same with 100 maps and 1,000 locks", await idle());
-    await all("watch").then(() => all("pause"));
-    add("sessions saved a second, by one", [await ask(instances[0]!, "fill")]);
-    add("longest pause meanwhile, ms", await all("pause"));
-    add("resident memory, MB", await all("memory"));
-    await Promise.all(instances.map((instance) => instance.kill("SIGKILL")));
-    const startMs = performance.now();
-    instances = await start();
-    add("restart of all, ms", [performance.now() - startMs]);
-    add("longest pause meanwhile, ms", await all("pause"));
-    add("removal of all after they expire together, ms", [await ask(instances[0]!, "expire")]);
-    add("longest pause meanwhile, ms", await all("pause"));
-    console.log(formatTable(rows, markdown));
+  .addOption(secondsOption(1, 20))
+  .option("--beside <checkout>", "also measure this built checkout, with its default limit")
+  .option("--parts <parts>", "what to measure", list(oneOf(...PARTS)), [...PARTS])
+  .option(
+    "--delete-mb <sizes>",
+    "data before the delete; etcd and the other checkout get only the first",
+    list(integer(1, 10_000)),
+    [100, 1000],
+  )
+  .option("--sessions <count>", "entries of 150 bytes", integer(1000, 10_000_000), 1_000_000)
+  .option("--container-mb <size>", "data to write to instances with little memory", integer(1, 100_000), 2000)
+  .action(async ({ rounds, seconds, beside, parts, deleteMb, sessions, containerMb, markdown }) => {
+    const sources = new Map([["ours", ROOT]]);
+    if (beside !== undefined) sources.set("other checkout", resolve(beside));
+    if (isInstalled("etcd")) sources.set(ETCD, "etcd");
+    const samples: Sample[] = [];
+    for (const part of parts)
+      for (const [column, source] of inTurns(rounds, [...sources])) {
+        if (part === "calls") samples.push(...(await measureCalls(source, column, seconds)));
+        else if (part === "delete")
+          for (const megabytes of source === ROOT ? deleteMb : deleteMb.slice(0, 1))
+            samples.push(...(await measureDelete(source, column, megabytes)));
+        else if (source === "etcd") continue;
+        else if (part === "memory") samples.push(...(await measureMemory(source, column, sessions)));
+        else samples.push(...(await measureContainer(source, column, containerMb)));
+      }
+    console.log(formatTable(sampleCells("", samples, "first"), markdown));
   });

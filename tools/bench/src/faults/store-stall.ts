@@ -3,9 +3,9 @@
  * for one write before the next, so the stall is that of the servers and not the client's request timeout.
  */
 import { once } from "node:events";
-import { EtcdStore } from "../replica/etcd-store.ts";
-import { openNatsStore } from "../replica/nats-store.ts";
 import { median } from "../sample-table.ts";
+import { EtcdStore } from "../store/etcd-store.ts";
+import { openNatsStore } from "../store/nats-store.ts";
 
 const store = process.argv[2] === "etcd" ? new EtcdStore() : await openNatsStore();
 await store.set("stall", "0");

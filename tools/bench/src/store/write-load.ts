@@ -1,0 +1,77 @@
+import { randomBytes } from "node:crypto";
+import { setTimeout as pause } from "node:timers/promises";
+import { median } from "../sample-table.ts";
+
+/** A store of values by key on three nodes. */
+export interface SharedStore {
+  /** Resolves when the store promises to keep the value. */
+  set(key: string, value: string): Promise<unknown>;
+  /** Returns the latest acknowledged value. */
+  read(key: string): Promise<unknown>;
+  clear(options: { readonly prefix: string }): Promise<unknown>;
+}
+
+const KEY_COUNT = 1000;
+const STEADY_MS = 20;
+/** A fill has about this much under way. */
+const FILL_BYTES = 2_000_000;
+
+const textOf = (bytes: number) => randomBytes(bytes / 2).toString("hex");
+const times = (count: number, each: () => Promise<void>) => Promise.all(Array.from({ length: count }, each));
+/** Two thirds of the keys of a fill begin with "old". */
+const filledKey = (i: number) => `${i % 3 === 0 ? "new" : "old"}:${i}`;
+
+/** Each caller goes on as soon as its last call is answered. @returns the calls a second */
+export async function callRate(
+  store: SharedStore,
+  call: "set" | "read",
+  callers: number,
+  bytes: number,
+  seconds: number,
+): Promise<number> {
+  const value = textOf(bytes);
+  const startMs = performance.now();
+  let count = 0;
+  await times(callers, async () => {
+    while (performance.now() < startMs + seconds * 1000)
+      await store[call](`key${count++ % KEY_COUNT}`, value);
+  });
+  return (count * 1000) / (performance.now() - startMs);
+}
+
+/** Makes one small call after the other, with pauses. @returns how long they took, in milliseconds */
+export async function callSteadily(store: SharedStore, call: "set" | "read", until: AbortSignal) {
+  const value = textOf(64);
+  const tookMs: number[] = [];
+  while (!until.aborted) {
+    const startMs = performance.now();
+    await store[call](`key${tookMs.length % KEY_COUNT}`, value);
+    tookMs.push(performance.now() - startMs);
+    await pause(STEADY_MS);
+  }
+  return { medianMs: median(tookMs), longestMs: Math.max(...tookMs) };
+}
+
+/** Adds values until there are `count` or one is refused, whose reason it prints. @returns how many were added */
+export async function fill(store: SharedStore, count: number, bytes: number): Promise<number> {
+  const value = textOf(bytes);
+  let [next, added, end] = [0, 0, count];
+  await times(Math.min(500, Math.ceil(FILL_BYTES / bytes)), async () => {
+    try {
+      for (; next < end; added++) await store.set(filledKey(next++), value);
+    } catch (error) {
+      if (end > 0) console.error(`${error}`);
+      end = 0;
+    }
+  });
+  return added;
+}
+
+/** Reads the values of a fill. @returns how many are there */
+export async function readFilled(store: SharedStore, count: number): Promise<number> {
+  let [next, found] = [0, 0];
+  await times(64, async () => {
+    while (next < count) if ((await store.read(filledKey(next++))) !== undefined) found++;
+  });
+  return found;
+}
