@@ -1,0 +1,309 @@
+/** Compares the public maps of three nodes with plain ones, through random writes, restarts and snapshots. */
+import { setTimeout as delay } from "node:timers/promises";
+import { ChangesLostError, type MapChange, type ReplicatedMap, replicatedMap } from "@corosync/replica";
+import fc from "fast-check";
+import { expect, it, vi } from "vitest";
+import type { EmbeddedCluster } from "../src/index.ts";
+import { openTestCluster } from "../src/testing.ts";
+import { Instances } from "./instances.ts";
+
+/** One name begins with the other, as some keys do. */
+const NAMES = ["a", "ab"] as const;
+const KEYS = ["", "a", "ab", "a\0", "a%", "b", "é", "\ud800", "😀", "\uffff"];
+const PREFIXES = ["", "a", "a%", "b", "\ud83d", "\uffff"];
+/** More than an iteration reads at once, and more than `clear` deletes at once. */
+const MANY_KEYS = Array.from({ length: 1100 }, (_, i) => `b${i}`);
+const HOUR_MS = 3_600_000;
+/** An entry with this time to live is gone by the next step. */
+const BRIEF_MS = 1;
+const STORE = { maxStoreBytes: 4 * 2 ** 20 };
+const NODES = [0, 1, 2];
+
+type Change = Omit<MapChange<number>, "revision"> & { readonly value?: number };
+type Ttl = number | null;
+
+/** What a map should hold, and the changes that have led to it. */
+class Model {
+  readonly entries = new Map<string, { value: number; ttlMs: Ttl }>();
+  readonly changes: Change[] = [];
+
+  get(key: string): number | undefined {
+    return this.entries.get(key)?.value;
+  }
+
+  keys(prefix: string): string[] {
+    return [...this.entries.keys()].filter((key) => key.startsWith(prefix)).sort();
+  }
+
+  set(key: string, value: number, ttlMs = this.entries.get(key)?.ttlMs ?? null): void {
+    this.changes.push({ type: "set", key, value, was: this.get(key) });
+    this.entries.set(key, { value, ttlMs });
+    this.touch(key, ttlMs);
+  }
+
+  touch(key: string, ttlMs: Ttl): boolean {
+    if (ttlMs === BRIEF_MS) return this.delete(key, "expire");
+    return this.entries.has(key) && Boolean(this.entries.set(key, { value: this.get(key)!, ttlMs }));
+  }
+
+  delete(key: string, type: "delete" | "expire" = "delete"): boolean {
+    if (this.entries.has(key)) this.changes.push({ type, key, was: this.get(key) });
+    return this.entries.delete(key);
+  }
+}
+
+/** Each makes one write to a map and to its model, and compares the results. */
+const WRITES = {
+  set: async (map, model, { key, value, ttlMs }) => {
+    const before = map.getEntry(key)?.revision ?? 0;
+    expect(await map.set(key, value, ttlMs === undefined ? {} : { ttlMs })).toBeGreaterThan(before);
+    model.set(key, value, ttlMs ?? null);
+  },
+  delete: async (map, model, { key }) => expect(await map.delete(key)).toBe(model.delete(key)),
+  touch: async (map, model, { key, ttlMs = null }) =>
+    expect(await map.touch(key, ttlMs)).toBe(model.touch(key, ttlMs)),
+  increment: async (map, model, { key, value, ttlMs = null }) => {
+    const was = model.get(key);
+    expect(await map.increment(key, value, { ttlMs })).toBe((was ?? 0) + value);
+    model.set(key, (was ?? 0) + value, was === undefined ? ttlMs : undefined);
+  },
+  compareAndSet: async (map, model, { key, value, isMet }) => {
+    const wrong = value === 0 && model.entries.has(key) ? undefined : -1;
+    expect(await map.compareAndSet(key, isMet ? model.get(key) : wrong, value)).toBe(isMet);
+    if (isMet) model.set(key, value);
+  },
+  update: async (map, model, { key, other, value, ttlMs, isMet }) => {
+    await map.sync();
+    const expectRevision = { [other]: (map.getEntry(other)?.revision ?? 0) + (isMet ? 0 : 1) };
+    const update = {
+      expectRevision,
+      delete: [other],
+      set: { [key]: value },
+      ...(ttlMs !== undefined && { ttlMs }),
+    };
+    expect(await map.update(update)).toBe(isMet);
+    if (!isMet) return;
+    model.delete(other);
+    model.set(key, value, ttlMs);
+  },
+  setMany: async (map, model, { value }) => {
+    await map.update({ set: Object.fromEntries(MANY_KEYS.map((key) => [key, value])) });
+    for (const key of MANY_KEYS) model.set(key, value);
+  },
+  clear: async (map, model, { prefix }) =>
+    expect(await map.clear({ prefix })).toBe(model.keys(prefix).filter((key) => model.delete(key)).length),
+} satisfies Record<string, (map: ReplicatedMap<number>, model: Model, step: Step) => Promise<void>>;
+
+interface Step {
+  readonly call: string;
+  readonly node: number;
+  readonly map: number;
+  readonly key: string;
+  readonly other: string;
+  readonly prefix: string;
+  readonly value: number;
+  readonly ttlMs: Ttl | undefined;
+  readonly isMet: boolean;
+}
+
+const STEP: fc.Arbitrary<Step> = fc.record({
+  call: fc.constantFrom("set", "set", "set", "increment", ...Object.keys(WRITES)),
+  node: fc.constantFrom(...NODES),
+  map: fc.nat(NAMES.length - 1),
+  key: fc.constantFrom(...KEYS),
+  other: fc.constantFrom(...KEYS),
+  prefix: fc.constantFrom(...PREFIXES),
+  value: fc.nat(3),
+  ttlMs: fc.constantFrom(undefined, null, BRIEF_MS, HOUR_MS, 2 * HOUR_MS),
+  isMet: fc.boolean(),
+});
+
+/** Collects the changes of a map from a moment at which it equals its model. */
+class Watcher {
+  readonly #seen: Change[] = [];
+  readonly #from: number;
+  error: unknown = null;
+
+  constructor(
+    map: ReplicatedMap<number>,
+    readonly model: Model,
+    readonly prefix: string,
+  ) {
+    this.#from = model.changes.length;
+    const collect = async () => {
+      for await (const change of map.changes({ prefix })) this.#seen.push(change);
+    };
+    collect().catch((error) => {
+      this.error = error;
+    });
+  }
+
+  /** Waits for all changes, unless the watcher fails. An expiry may come after later changes to other keys. */
+  async check(): Promise<void> {
+    const expected = this.model.changes.slice(this.#from).filter(({ key }) => key.startsWith(this.prefix));
+    const lines = (changes: Change[]) =>
+      changes.map(({ type, key, value, was }) => `${type} ${key} ${value} ${was}`);
+    const byKey = (changes: Change[]) =>
+      lines(changes.toSorted((a, b) => Number(a.key > b.key) - Number(a.key < b.key)));
+    const sets = (changes: Change[]) => lines(changes.filter(({ type }) => type === "set"));
+    await vi.waitUntil(() => this.error !== null || this.#seen.length >= expected.length, {
+      timeout: 10_000,
+      interval: 10,
+    });
+    if (this.error === null)
+      expect([byKey(this.#seen), sets(this.#seen)]).toEqual([byKey(expected), sets(expected)]);
+  }
+}
+
+function expectEqual(map: ReplicatedMap<number>, model: Model, prefix: string): void {
+  expect(map.size).toBe(model.entries.size);
+  expect([...map.keys(prefix)]).toEqual(model.keys(prefix));
+  expect([...map.entries(prefix)]).toEqual(model.keys(prefix).map((key) => [key, model.get(key)]));
+  const hoursOf = (ms: Ttl | undefined, fromMs: number) =>
+    typeof ms === "number" ? Math.round((ms - fromMs) / HOUR_MS) : ms;
+  const { timeMs } = map.replicated;
+  expect(
+    KEYS.map((key) => [key, map.has(key), map.get(key), hoursOf(map.getEntry(key)?.expiresAtMs, timeMs)]),
+  ).toEqual(
+    KEYS.map((key) => [
+      key,
+      model.entries.has(key),
+      model.get(key),
+      hoursOf(model.entries.get(key)?.ttlMs, 0),
+    ]),
+  );
+}
+
+/** The maps of all nodes, each with a watcher, and their models. */
+class Comparison {
+  readonly #models = NAMES.map(() => new Model());
+  readonly #maps: ReplicatedMap<number>[][] = [];
+  readonly #watchers: Watcher[][] = [];
+
+  constructor(readonly nodes: readonly EmbeddedCluster[]) {}
+
+  /** Opens the maps of nodes that have started, or watches them anew. */
+  async open(numbers: readonly number[]): Promise<void> {
+    await Promise.all(
+      numbers.map(async (node) => {
+        this.#maps[node] = await Promise.all(
+          NAMES.map((name) => replicatedMap<number>(this.nodes[node]!, name, STORE)),
+        );
+      }),
+    );
+    // A write removes what has expired, whose late report the new watchers would not expect.
+    for (const [at, model] of this.#models.entries())
+      for (const key of KEYS) if (!model.entries.has(key)) await this.#maps[numbers[0]!]![at]!.delete(key);
+    for (const node of numbers) {
+      await this.#maps[node]![0]!.sync();
+      this.#watchers[node] = this.#maps[node]!.map(
+        (map, at) => new Watcher(map, this.#models[at]!, PREFIXES[node % 2]!),
+      );
+    }
+  }
+
+  /** @param away a node that cannot write */
+  async run(steps: readonly Step[], away?: number): Promise<void> {
+    const present = NODES.filter((node) => node !== away);
+    for (const step of steps) {
+      const [map, reader] = [0, 1].map(
+        (offset) => this.#maps[present[(step.node + offset) % present.length]!]![step.map]!,
+      );
+      const model = this.#models[step.map]!;
+      await WRITES[step.call as keyof typeof WRITES](map!, model, step);
+      if (step.ttlMs === BRIEF_MS) await delay(5 * BRIEF_MS);
+      expect(await reader!.read(step.key)).toBe(model.get(step.key));
+      expectEqual(reader!, model, step.prefix);
+    }
+  }
+
+  /** Writes more than the log keeps, so that a node which is away needs a snapshot. */
+  async outrunLog(node: number): Promise<void> {
+    await using filler = await replicatedMap(this.nodes[node]!, "filler");
+    for (let i = 0; i < 15; i++) await filler.set("key", "x".repeat(300_000));
+  }
+
+  /** Compares all nodes. @returns the errors of each node's watchers */
+  async check(): Promise<unknown[][]> {
+    for (const node of NODES)
+      for (const [at, map] of this.#maps[node]!.entries()) {
+        await map.sync();
+        for (const prefix of PREFIXES) expectEqual(map, this.#models[at]!, prefix);
+        await this.#watchers[node]![at]!.check();
+      }
+    return this.#watchers.map((watchers) => watchers.flatMap(({ error }) => error ?? []));
+  }
+
+  async expectComplete(): Promise<void> {
+    expect(await this.check()).toEqual([[], [], []]);
+  }
+}
+
+/** A run takes seconds, so it is not shrunk. A failure prints its seed, which SEED repeats. */
+function forRandomSteps(run: (next: () => Step[]) => Promise<void>): Promise<void> {
+  const phases = fc.array(fc.array(STEP, { minLength: 60, maxLength: 60 }), { minLength: 4, maxLength: 4 });
+  const { SEED } = process.env;
+  return fc.assert(
+    fc.asyncProperty(fc.noBias(phases), (lists) => {
+      const remaining = lists.values();
+      return run(() => remaining.next().value!);
+    }),
+    { numRuns: 1, endOnFailure: true, ...(SEED !== undefined && { seed: Number(SEED) }) },
+  );
+}
+
+it(
+  "equals its model after a partition, a snapshot and a crash of all nodes",
+  () =>
+    forRandomSteps(async (next) => {
+      await using instances = new Instances(0);
+      await using cluster = await openTestCluster(3, { stateDirectory: instances.directory });
+      const comparison = new Comparison(cluster.nodes);
+      await comparison.open(NODES);
+      await comparison.run(next());
+      await comparison.expectComplete();
+
+      await cluster.cut(cluster.nodes[2]!);
+      await comparison.run(next(), 2);
+      await comparison.outrunLog(0);
+      await cluster.heal();
+      expect(await comparison.check()).toEqual([[], [], NAMES.map(() => expect.any(ChangesLostError))]);
+      await comparison.open([2]);
+      await comparison.run(next());
+      await comparison.expectComplete();
+
+      await Promise.all(cluster.nodes.map((node) => cluster.kill(node)));
+      for (const node of [...cluster.nodes]) await cluster.restart(node);
+      await comparison.open(NODES);
+      await comparison.run(next());
+      await comparison.expectComplete();
+    }),
+  120_000,
+);
+
+it(
+  "equals its model on instances with peers, after restarts of one and of all",
+  () =>
+    forRandomSteps(async (next) => {
+      await using instances = new Instances(3);
+      await instances.startAll(STORE);
+      const comparison = new Comparison(instances.nodes);
+      await comparison.open(NODES);
+      await comparison.run(next());
+
+      await instances.nodes[0]!.close();
+      await comparison.run(next(), 0);
+      await comparison.outrunLog(1);
+      await instances.start(0, STORE);
+      await comparison.open([0]);
+      await comparison.run(next());
+      await comparison.expectComplete();
+
+      await Promise.all(instances.nodes.map((node) => node.close()));
+      await instances.startAll(STORE);
+      await comparison.open(NODES);
+      await comparison.run(next());
+      await comparison.expectComplete();
+    }),
+  120_000,
+);
