@@ -4,6 +4,7 @@ import { CsError } from "@corosync/ipc";
 import { connectPort, startThread } from "@corosync/ipc/internal";
 import { startStoreThread } from "@corosync/replica/internal";
 import { abortable } from "@corosync/service";
+import { checkOptions, SIGNAL } from "@corosync/service/internal";
 import type { Logger } from "@corosync/totem";
 import { connectNode, type EmbeddedCluster } from "./embedded-cluster.ts";
 import { notLoaded } from "./load-services.ts";
@@ -101,6 +102,7 @@ export async function connectThread(
         return exited;
       },
       setPeers: async (texts, limit = {}) => {
+        checkOptions(limit, { signal: SIGNAL });
         const peers = parsePeers(texts);
         requireSelf(options.self, peers);
         limit.signal?.throwIfAborted();

@@ -1,7 +1,16 @@
 import { resolve } from "node:path";
 import { checkSecrets } from "@corosync/crypto/internal";
 import { storeDirectory, storeSettings } from "@corosync/replica/internal";
+import {
+  BOOLEAN,
+  CHECKED_LATER,
+  checkOptions,
+  type OptionSchemas,
+  SIGNAL,
+  STRING,
+} from "@corosync/service/internal";
 import type { Logger, TotemSettings } from "@corosync/totem";
+import * as v from "valibot";
 import { connectNode, type EmbeddedCluster } from "./embedded-cluster.ts";
 import { checkServices, type ServiceModule, type ServiceOption } from "./load-services.ts";
 import { connectThread } from "./node-thread.ts";
@@ -63,6 +72,38 @@ export interface OpenClusterOptions extends NodeOptions {
   readonly signal?: AbortSignal;
 }
 
+const OF_ANY_NODE = {
+  services: CHECKED_LATER,
+  settings: CHECKED_LATER,
+  logger: v.message(v.object({ child: v.function() }), "a pino logger"),
+  socketDirectory: STRING,
+  signal: SIGNAL,
+};
+
+const WITH_PEERS: OptionSchemas<PeerOptions> = {
+  self: CHECKED_LATER,
+  peers: CHECKED_LATER,
+  secret: CHECKED_LATER,
+  insecure: BOOLEAN,
+  stateDirectory: STRING,
+  maxStoreBytes: CHECKED_LATER,
+  tcpPort: CHECKED_LATER,
+  leaseMs: CHECKED_LATER,
+  waitForPortMs: CHECKED_LATER,
+  ...OF_ANY_NODE,
+};
+
+const WITH_MEMBERS: OptionSchemas<OpenClusterOptions> = {
+  nodeId: v.number("a number"),
+  members: v.message(
+    v.array(v.object({ nodeId: v.number(), addresses: v.array(v.nullable(v.string())) })),
+    "a list of { nodeId, addresses }",
+  ),
+  transport: v.function("a transport, such as udpu()"),
+  ringIdDirectory: STRING,
+  ...OF_ANY_NODE,
+};
+
 /**
  * Makes this program a node of a cluster, without a daemon. Resolves when the node is in a ring, perhaps alone. `close`
  * leaves the cluster. The argument is one of:
@@ -77,6 +118,7 @@ export interface OpenClusterOptions extends NodeOptions {
 export async function openCluster(
   options?: PeerOptions | OpenClusterOptions | Required<Pick<NodeOptions, "services">>,
 ): Promise<EmbeddedCluster> {
+  checkOptions(options, "members" in Object(options) ? WITH_MEMBERS : WITH_PEERS);
   if (options === undefined || Object.keys(options).join() === "services")
     return await openAlone(options?.services ?? []);
   return "members" in options ? await openInThisThread(options) : await openPeer(options as PeerOptions);

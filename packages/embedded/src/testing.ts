@@ -3,6 +3,7 @@ import { resolve } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import type { ClusterNode } from "@corosync/executive/internal";
 import { service as lockService } from "@corosync/lock";
+import { CHECKED_LATER, checkOptions, type OptionSchemas, STRING } from "@corosync/service/internal";
 import { createMemoryNetwork, type Member, type TotemSettings } from "@corosync/totem";
 import { connectNode, type EmbeddedCluster } from "./embedded-cluster.ts";
 import type { ServiceOption } from "./load-services.ts";
@@ -25,6 +26,8 @@ export interface TestClusterOptions {
    */
   readonly stateDirectory?: string;
 }
+
+const OPTIONS: OptionSchemas<TestClusterOptions> = { settings: CHECKED_LATER, stateDirectory: STRING };
 
 /** A node of a test cluster. Pass it to your code in place of the result of `openCluster`. */
 export interface TestNode extends EmbeddedCluster {
@@ -231,7 +234,7 @@ async function kill({ incarnation }: Host): Promise<void> {
  * network in memory. They use no sockets and no files, but real timers.
  * @param nodeCount from 1 to 32
  * @returns the cluster, when all nodes are in one ring
- * @throws RangeError for an invalid count or setting
+ * @throws RangeError for an invalid count or setting; TypeError for an invalid option
  */
 export async function openTestCluster(
   nodeCount: number,
@@ -239,6 +242,7 @@ export async function openTestCluster(
 ): Promise<TestCluster> {
   if (!Number.isInteger(nodeCount) || nodeCount < 1 || nodeCount > NODES_MAX)
     throw new RangeError(`nodeCount must be an integer from 1 to ${NODES_MAX}, but is ${nodeCount}`);
+  checkOptions(options, OPTIONS);
   const cluster = new MemoryCluster(nodeCount, options);
   try {
     await cluster.open();

@@ -239,16 +239,15 @@ class Comparison {
   }
 }
 
-/** A run takes seconds, so it is not shrunk. A failure prints its seed, which SEED repeats. */
+/** A run takes seconds, so it is not shrunk. */
 function forRandomSteps(run: (next: () => Step[]) => Promise<void>): Promise<void> {
   const phases = fc.array(fc.array(STEP, { minLength: 60, maxLength: 60 }), { minLength: 4, maxLength: 4 });
-  const { SEED } = process.env;
   return fc.assert(
     fc.asyncProperty(fc.noBias(phases), (lists) => {
       const remaining = lists.values();
       return run(() => remaining.next().value!);
     }),
-    { numRuns: 1, endOnFailure: true, ...(SEED !== undefined && { seed: Number(SEED) }) },
+    { numRuns: 1, endOnFailure: true },
   );
 }
 

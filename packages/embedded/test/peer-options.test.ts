@@ -9,6 +9,7 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { openCluster, type PeerOptions } from "../src/index.ts";
 import { parsePeer } from "../src/peer-list.ts";
 import { openStateDirectory } from "../src/state-directory.ts";
+import { openTestCluster } from "../src/testing.ts";
 
 const GOOD = { self: "a", peers: ["a", "b"], secret: "s".repeat(32), stateDirectory: "/var/lib/web" };
 
@@ -28,7 +29,7 @@ it("gives each spelling of a peer one name, and an id that stays the same in all
   expect(parsePeer("127.0.9.1:5999", "peers").nodeId).toBe(553227472);
 });
 
-it.for<[Partial<Record<keyof PeerOptions, unknown>>, RegExp]>([
+it.for<[Record<string, unknown>, RegExp]>([
   [{ self: undefined }, /^self: undefined is not a host name/],
   [{ self: "c" }, /^peers: the list \(a:5405, b:5405\) does not contain self \(c:5405\)/],
   [{ peers: "a,b" }, /^peers: must be an array/],
@@ -42,8 +43,22 @@ it.for<[Partial<Record<keyof PeerOptions, unknown>>, RegExp]>([
   [{ secret: "hunter2" }, /^secret: has 7 characters, but needs at least 32.*openssl rand -hex 32/],
   [{ insecure: true }, /^insecure: cannot be combined with secret/],
   [{ stateDirectory: undefined }, /^stateDirectory: is missing/],
+  [
+    { stateDir: "/var/lib/web" },
+    /^"stateDir" is not an option; the options are self, peers, .*stateDirectory/,
+  ],
+  [{ secret: undefined, insecure: "false" }, /^insecure must be true or false, but is "false"/],
+  [{ logger: { info: 1 } }, /^logger must be a pino logger/],
+  [{ members: [] }, /^"self" is not an option; the options are nodeId, members/],
 ])("refuses %j", async ([change, message]) => {
   await expect(openCluster({ ...GOOD, ...change } as PeerOptions)).rejects.toThrow(message);
+});
+
+it("refuses an unknown option of a test cluster, and a ring setting that is unknown or no number", async () => {
+  const open = (options: object) => openTestCluster(1, options);
+  await expect(open({ storage: true })).rejects.toThrow('"storage" is not an option');
+  await expect(open({ settings: { token: 1000 } })).rejects.toThrow('unknown setting "token"');
+  await expect(open({ settings: { joinMs: "50" } })).rejects.toThrow("joinMs must be an integer");
 });
 
 it("encrypts packets so that only the same secret opens them, whatever line end it has", () => {

@@ -1,6 +1,7 @@
 import type { ByteSpan } from "@corosync/codec";
 import type { ClientConnection, ServiceConnector } from "@corosync/service";
 import { abortable, ask, CsError, SharedConnection, whenAborted } from "@corosync/service";
+import { checkArgument, checkOptions, NOT_NEGATIVE, SIGNAL, STRING } from "@corosync/service/internal";
 import { type Clock, SYSTEM_CLOCK } from "./clock.ts";
 import { EVENT, REQUEST, STATUS_ANSWER } from "./protocol.ts";
 
@@ -71,7 +72,7 @@ export class Locks {
    * Waits for a lock. Locks are granted in the order of the requests.
    * @throws CsError CS_ERR_TIMEOUT after `waitMs`, CS_ERR_INVALID_PARAM if the name is empty or over 255 bytes,
    *   CS_ERR_NO_RESOURCES if the node has too many requests, CS_ERR_BUSY if the ring has too many, CS_ERR_INTERRUPT if
-   *   the lock is lost as soon as it is granted; the signal's reason when it aborts
+   *   the lock is lost as soon as it is granted; the signal's reason when it aborts; TypeError for an invalid argument
    */
   acquire(name: string, options: AcquireOptions = {}): Promise<Lock> {
     return this.#request(name, true, options);
@@ -87,13 +88,18 @@ export class Locks {
 
   /** Returns the node and the token of the holder, or null, and how many requests wait. */
   async status(name: string, signal?: AbortSignal) {
+    checkArgument("name", name, STRING);
+    if (signal !== undefined) checkArgument("signal", signal, SIGNAL);
     const request = REQUEST.status.encode({ name });
     const answer = await ask(await this.#connection.get(signal), request, `status of lock ${name}`, signal);
     const { nodeId, token, waiting } = STATUS_ANSWER.decode(answer);
     return { holder: token === 0n ? null : { nodeId, token }, waiting };
   }
 
-  async #request(name: string, waits: boolean, { signal, waitMs = Infinity }: AcquireOptions): Promise<Lock> {
+  async #request(name: string, waits: boolean, options: AcquireOptions): Promise<Lock> {
+    checkArgument("name", name, STRING);
+    checkOptions(options, { waitMs: NOT_NEGATIVE, signal: SIGNAL });
+    const { signal, waitMs = Infinity } = options;
     signal?.throwIfAborted();
     const loss = new AbortController();
     const expire = () => loss.abort(new CsError("CS_ERR_TIMEOUT", `lock ${name}`));

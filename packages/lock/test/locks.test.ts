@@ -1,4 +1,4 @@
-import { service } from "@corosync/lock";
+import { leader, service } from "@corosync/lock";
 import type { ServiceConnector } from "@corosync/service";
 import { TestConnector } from "@corosync/service/testing";
 import { beforeEach, describe, expect, it, vi } from "vitest";
@@ -28,6 +28,22 @@ describe("Locks", () => {
     await lock.release();
     expect(await locks.status("a")).toEqual({ holder: null, waiting: 0 });
     expect(lock.signal.aborted).toBe(false);
+  });
+
+  it("refuses a list of names, a duration in place of the options, and an unknown option", async () => {
+    const locks = await connect();
+    const names = ["a", "b"] as never;
+    const program = { connected: true, service: () => locks };
+    for (const call of [
+      locks.acquire(names),
+      locks.tryAcquire(names),
+      locks.status(names),
+      leader(program, names),
+    ])
+      await expect(call).rejects.toThrow(new TypeError('name must be a string, but is ["a", "b"]'));
+    await expect(locks.acquire("a", 5000 as never)).rejects.toThrow("options must be an object");
+    await expect(leader(program, "a", { ttl: 1 } as never)).rejects.toThrow('"ttl" is not an option');
+    await expect(locks.acquire("a", { waitMs: "1" as never })).rejects.toThrow("waitMs must be a number");
   });
 
   it("waits for others, of this program and of others, and is released with its scope", async () => {
