@@ -1,7 +1,9 @@
 import type { Cluster } from "@corosync/client";
 import type { ReplicatedMap } from "@corosync/replica";
+import { BOOLEAN, checkOptions, type OptionSchemas } from "@corosync/service/internal";
 import session, { type SessionData } from "express-session";
-import { type Store, StoreMap, type StoreOptions } from "./store-map.ts";
+import * as v from "valibot";
+import { STORE_OPTIONS, type Store, StoreMap, type StoreOptions } from "./store-map.ts";
 
 const DAY_MS = 24 * 60 * 60 * 1000;
 /** The `Expires` attribute of a cookie has whole seconds. */
@@ -11,7 +13,15 @@ const COOKIE_RESOLUTION_MS = 1000;
 export interface SessionStoreOptions extends StoreOptions {
   /** How long a session whose cookie has no `maxAge` is kept after its last request, in milliseconds. Default one day. */
   readonly ttlMs?: number;
+  /** Whether a session expires by its last save, however often it is used. This saves a write in each request. */
+  readonly disableTouch?: boolean;
 }
+
+const OPTIONS: OptionSchemas<SessionStoreOptions> = {
+  ...STORE_OPTIONS,
+  ttlMs: v.message(v.pipe(v.number(), v.finite(), v.gtValue(0)), "a positive number"),
+  disableTouch: BOOLEAN,
+};
 
 /** Receives the error of a request, or null and its result. */
 export type Callback<Result> = (error: unknown, result?: Result) => void;
@@ -21,23 +31,22 @@ export class SessionStore extends session.Store implements Store {
   /** Sessions as JSON, which is what express-session expects a store to keep of them. */
   readonly #map: StoreMap<string>;
   readonly #ttlMs: number;
+  readonly #touches: boolean;
 
   /** The same as `sessionStore`, for code that cannot await. */
   constructor(cluster: Cluster, options: SessionStoreOptions = {}) {
     super();
-    const { ttlMs = DAY_MS } = options;
-    if (!(Number.isFinite(ttlMs) && ttlMs > 0))
-      throw new TypeError(`ttlMs must be a positive number, but is ${ttlMs}`);
-    this.#ttlMs = ttlMs;
+    checkOptions(options, OPTIONS);
+    this.#ttlMs = options.ttlMs ?? DAY_MS;
+    this.#touches = !options.disableTouch;
     this.#map = new StoreMap(cluster, "express-session", options);
   }
 
   /** Reads a session. The result is null if it does not exist or has expired. */
   override get(id: string, callback: Callback<SessionData | null>): void {
-    report(
-      this.#map.read((map) => sessionIn(map, id)),
-      callback,
-    );
+    // Unlike `sync` and `get`, `read` never misses a session that a touch under way then keeps.
+    const reading = this.#map.request(async (map, limit) => sessionOf(map, id, await map.read(id, limit)));
+    report(reading, callback);
   }
 
   /** Saves a session until its cookie expires. */
@@ -49,12 +58,15 @@ export class SessionStore extends session.Store implements Store {
     report(save(), callback);
   }
 
-  /** Keeps a session until its cookie expires. It does not change the data, nor bring back a destroyed session. */
+  /**
+   * Keeps a session until its cookie expires, unless `disableTouch` is set. It does not change the data, nor bring back a
+   * destroyed session.
+   */
   override touch(id: string, data: SessionData, callback?: Callback<void>): void {
-    report(
-      this.#map.request(async (map, limit) => void (await map.touch(id, this.#ttlOf(data), limit))),
-      callback,
-    );
+    const touch = async () => {
+      if (this.#touches) await this.#map.request((map, limit) => map.touch(id, this.#ttlOf(data), limit));
+    };
+    report(touch(), callback);
   }
 
   /** Deletes a session. */
@@ -68,7 +80,7 @@ export class SessionStore extends session.Store implements Store {
   /** Reads all sessions, by their ids. */
   override all(callback: Callback<Record<string, SessionData>>): void {
     const reading = this.#map.read((map) =>
-      Object.fromEntries([...map.keys()].map((id) => [id, sessionIn(map, id)]).filter(([, data]) => data)),
+      Object.fromEntries(Array.from(map, ([id, text]) => [id, sessionOf(map, id, text)!])),
     );
     report(reading, callback);
   }
@@ -111,11 +123,11 @@ export class SessionStore extends session.Store implements Store {
  * The date in a stored cookie is that of the last save, by the clock of the instance that made it. After a touch or on
  * another clock it may be in the past, and saving the session again would end it. So it is set from the entry's expiry.
  */
-function sessionIn(map: ReplicatedMap<string>, id: string): SessionData | null {
-  const entry = map.getEntry(id);
-  if (entry === undefined) return null;
-  const data = JSON.parse(entry.value);
-  if (!data.cookie?.expires) return data;
+function sessionOf(map: ReplicatedMap<string>, id: string, text: string | undefined): SessionData | null {
+  if (text === undefined) return null;
+  const data = JSON.parse(text);
+  const entry = data.cookie?.expires ? map.getEntry(id) : undefined;
+  if (entry === undefined) return data;
   const expiresMs = Date.now() + entry.expiresAtMs! - map.replicated.timeMs;
   if (Math.abs(expiresMs - Date.parse(data.cookie.expires)) > COOKIE_RESOLUTION_MS)
     data.cookie.expires = new Date(expiresMs).toISOString();

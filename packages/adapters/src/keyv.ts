@@ -1,6 +1,7 @@
 import { EventEmitter } from "node:events";
 import type { Cluster } from "@corosync/client";
-import { type Store, StoreMap, type StoreOptions } from "./store-map.ts";
+import { checkOptions } from "@corosync/service/internal";
+import { STORE_OPTIONS, type Store, StoreMap, type StoreOptions } from "./store-map.ts";
 
 /** An entry of `KeyvStore.setMany`. */
 export interface KeyvEntry {
@@ -27,7 +28,8 @@ export class KeyvStore extends EventEmitter implements Store {
   /** The same as `keyvStore`, for code that cannot await. */
   constructor(cluster: Cluster, options: StoreOptions = {}) {
     super();
-    this.#map = new StoreMap(cluster, "keyv", { evict: true, ...options });
+    checkOptions(options, STORE_OPTIONS);
+    this.#map = new StoreMap(cluster, "keyv", { ...options, evict: options.evict ?? true });
   }
 
   /** Returns a key's value, or undefined. */
@@ -87,10 +89,10 @@ export class KeyvStore extends EventEmitter implements Store {
     await this.#map.request((map, limit) => map.clear({ ...limit, prefix }));
   }
 
-  /** Iterates over the keys and values of this namespace, as they are at one moment. */
+  /** Iterates over the keys and values of this namespace, in the order of the keys. */
   async *iterator<Value>(): AsyncGenerator<[string, Value], void, undefined> {
     const prefix = this.#prefix;
-    for (const [key, value] of await this.#map.read((map) => [...map.entries(prefix)]))
+    for (const [key, value] of await this.#map.read((map) => map.entries(prefix)))
       yield [key.slice(prefix.length), value as Value];
   }
 

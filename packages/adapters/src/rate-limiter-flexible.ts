@@ -1,16 +1,34 @@
-import { type Cluster, CsError } from "@corosync/client";
-import type { ReplicatedMap } from "@corosync/replica";
+import type { Cluster } from "@corosync/client";
+import { NotAppliedError, type ReplicatedMap } from "@corosync/replica";
+import { BOOLEAN, checkOptions, NOT_NEGATIVE, type OptionSchemas, STRING } from "@corosync/service/internal";
 import limiters, {
   type IRateLimiterStoreOptions,
   type RateLimiterRes,
   type RateLimiterStoreAbstract,
 } from "rate-limiter-flexible";
-import { type Store, StoreMap, type StoreOptions } from "./store-map.ts";
+import * as v from "valibot";
+import { STORE_OPTIONS, type Store, StoreMap, type StoreOptions } from "./store-map.ts";
 
 /** The options of rate-limiter-flexible's own stores, such as `points` and `duration`, and those of all stores here. */
 export interface RateLimiterOptions
   extends StoreOptions,
-    Omit<IRateLimiterStoreOptions, "storeClient" | "storeType" | "dbName" | "tableName" | "tableCreated"> {}
+    Omit<
+      IRateLimiterStoreOptions,
+      "storeClient" | "storeType" | "dbName" | "tableName" | "tableCreated" | "blockOnConsumed"
+    > {}
+
+const OPTIONS: OptionSchemas<RateLimiterOptions> = {
+  ...STORE_OPTIONS,
+  keyPrefix: STRING,
+  points: v.number("a number"),
+  duration: NOT_NEGATIVE,
+  execEvenly: BOOLEAN,
+  execEvenlyMinDelayMs: NOT_NEGATIVE,
+  blockDuration: NOT_NEGATIVE,
+  inMemoryBlockOnConsumed: NOT_NEGATIVE,
+  inMemoryBlockDuration: NOT_NEGATIVE,
+  insuranceLimiter: v.message(v.object({ consume: v.function() }), "a rate limiter"),
+};
 
 /** A limiter of rate-limiter-flexible whose counters all instances share. */
 export type RateLimiter = RateLimiterStoreAbstract & Store;
@@ -30,12 +48,10 @@ class ClusterRateLimiter extends StoreLimiter implements Store {
   readonly #isInsured: boolean;
 
   constructor(cluster: Cluster, options: RateLimiterOptions) {
+    checkOptions(options, OPTIONS);
     super({ ...options, storeClient: cluster });
-    // Counters are short-lived. Losing some is better than refusing every request until someone steps in.
-    // Recovery concerns a whole store, so they have one of their own when they are in memory.
-    const isInMemory = (options.storage ?? cluster.stateDirectory ?? false) === false;
-    const defaults = isInMemory ? { store: "rate-limits", recover: true } : {};
-    this.#map = new StoreMap(cluster, "rate-limiter-flexible", { ...defaults, ...options });
+    // Any visitor can add counters, which must not take the room of sessions.
+    this.#map = new StoreMap(cluster, "rate-limiter-flexible", { ...options, evict: options.evict ?? true });
     this.#isInsured = options.insuranceLimiter !== undefined;
   }
 
@@ -85,7 +101,7 @@ class ClusterRateLimiter extends StoreLimiter implements Store {
   /** During a long outage the insurance limiter answers at once, instead of after `waitMs` for every request. */
   #available(): StoreMap<number> {
     if (this.#isInsured && this.#map.isUnavailable)
-      throw new CsError("CS_ERR_TRY_AGAIN", "rate limiter", { advice: "There is no majority." });
+      throw new NotAppliedError("rate limiter", "There is no majority.");
     return this.#map;
   }
 }
@@ -108,8 +124,8 @@ function counterOf(map: ReplicatedMap<number>, key: string): Counter | null {
 }
 
 /**
- * Opens a limiter that counts exactly across all instances. It does not wait for them. Unlike the other stores, one
- * that is in memory recovers by itself when a majority of the copies is lost.
+ * Opens a limiter that counts exactly across all instances. It does not wait for them. When the store is full, the
+ * counters that were changed longest ago are evicted, unless `evict` is false.
  * @throws TypeError, or the Error of rate-limiter-flexible, for an invalid option
  */
 export async function rateLimiter(cluster: Cluster, options: RateLimiterOptions): Promise<RateLimiter> {

@@ -6,25 +6,36 @@
 import { type Cluster, CsError } from "@corosync/client";
 import {
   type MapOptions as AllOptions,
+  ClosedError,
+  NotAppliedError,
   type ReplicatedMap,
   replicatedMap,
   type WaitOptions,
 } from "@corosync/replica";
-import { checkWaitMs, WAIT_MS } from "./wait-ms.ts";
+import { MAP_OPTIONS } from "@corosync/replica/internal";
+import { type OptionSchemas, STRING } from "@corosync/service/internal";
+import { WAIT_MS, WAIT_MS_SCHEMA } from "./wait-ms.ts";
 
 /** The options that all stores have. All but `name` and `waitMs` are those of `replicatedMap`. */
-export interface StoreOptions extends Omit<AllOptions, keyof WaitOptions> {
+export interface StoreOptions extends Omit<AllOptions, keyof WaitOptions | "create"> {
   /** Stores of one kind share their data if they have the same name, in any instance. Default "default". */
   readonly name?: string;
   /** How long a request may wait for a majority before it fails, in milliseconds. Default 5000. */
   readonly waitMs?: number;
 }
 
+const { signal: _signal, waitMs: _waitMs, create: _create, ...PASSED_ON } = MAP_OPTIONS;
+export const STORE_OPTIONS: OptionSchemas<StoreOptions> = {
+  name: STRING,
+  waitMs: WAIT_MS_SCHEMA,
+  ...PASSED_ON,
+};
+
 /** What all stores have beside the methods that their framework calls. */
 export interface Store {
   /**
    * Resolves when the store has its data and a majority answers. Requests wait for that by themselves.
-   * @throws CsError CS_ERR_TRY_AGAIN when `waitMs` is over; the error with which the store has stopped
+   * @throws NotAppliedError when `waitMs` is over; ClosedError when the store has stopped
    */
   ready(): Promise<void>;
   /** Closes this store; its data stays with the other instances and on disk. Closing the cluster does the same. */
@@ -138,23 +149,14 @@ export class StoreMap<Value> implements Store {
 
   /**
    * @param kind keeps the maps of different frameworks apart
-   * @throws TypeError for an invalid `waitMs`, or if the map is open with other options
+   * @param options have been checked
+   * @throws TypeError if the map is open with other options
    */
   constructor(cluster: Cluster, kind: string, options: StoreOptions) {
-    const { store, storage, nodes, learner, recover, tcpPort, maxStoreBytes, evict } = options;
     // JSON drops what is undefined, and the fixed order makes the text comparable.
-    const mapOptions = JSON.stringify({
-      store,
-      storage,
-      nodes,
-      learner,
-      recover,
-      tcpPort,
-      maxStoreBytes,
-      evict,
-    });
+    const mapOptions = JSON.stringify(options, Object.keys(PASSED_ON));
     const name = `${kind}:${options.name ?? "default"}`;
-    this.#waitMs = checkWaitMs(options.waitMs ?? WAIT_MS);
+    this.#waitMs = options.waitMs ?? WAIT_MS;
     const byName = members.get(cluster) ?? new Map<string, SharedMember>();
     members.set(cluster, byName);
     let member = byName.get(name);
@@ -190,7 +192,7 @@ export class StoreMap<Value> implements Store {
     if (member.error !== null) throw member.error;
     if (member.map === null) {
       const advice = `Timed out after waitMs: the store is not open yet. It must be opened on a majority of the nodes.`;
-      throw new CsError("CS_ERR_TRY_AGAIN", member.name, { advice });
+      throw new NotAppliedError(member.name, advice);
     }
     return await send(member.map as ReplicatedMap<Value>, { waitMs });
   }
@@ -227,6 +229,6 @@ export class StoreMap<Value> implements Store {
   }
 }
 
-function closedError(name: string): CsError {
-  return new CsError("CS_ERR_BAD_HANDLE", `${name} was closed`);
+function closedError(name: string): ClosedError {
+  return new ClosedError(new CsError("CS_ERR_BAD_HANDLE", `${name} was closed`));
 }

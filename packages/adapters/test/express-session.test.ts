@@ -109,6 +109,15 @@ describe.concurrent("sessionStore", () => {
     ]);
   });
 
+  it("keeps the expiry of the last save with disableTouch", async ({ expect }) => {
+    await using cluster = await openTestCluster(1);
+    const store = promised(await sessionStore(cluster.nodes[0]!, { disableTouch: true }));
+    await store.set("a", sessionOf("ada", 60_000));
+    await store.touch("a", sessionOf("ada", 3_600_000));
+    const { cookie } = (await store.get("a"))!;
+    expect(new Date(cookie.expires!).getTime() - Date.now()).toBeLessThan(70_000);
+  });
+
   it("returns the expiry of the last touch, so that saving the session again does not end it", async ({
     expect,
   }) => {

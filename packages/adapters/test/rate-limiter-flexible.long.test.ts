@@ -97,28 +97,32 @@ describe.concurrent("rateLimiter", () => {
     });
   });
 
-  it("keeps its counters when one instance is killed, and recovers when two were", async ({ expect }) => {
+  it("keeps its counters when one instance is killed, and with recover when two were", async ({ expect }) => {
     await using cluster = await openTestCluster(3);
-    const [one, two] = await open(cluster, { waitMs: 20_000 });
+    const [one, two] = await open(cluster, { waitMs: 20_000, recover: true });
     await two.consume("ada");
     await cluster.kill(cluster.nodes[1]!);
-    await expect(two.consume("ada")).rejects.toMatchObject({ code: "CS_ERR_LIBRARY" });
+    await expect(two.consume("ada")).rejects.toMatchObject({ code: "CS_ERR_BAD_HANDLE" });
     expect((await one.consume("ada")).consumedPoints).toBe(2);
     await cluster.kill(cluster.nodes[2]!);
     for (const node of cluster.nodes.slice(1)) await cluster.restart(node);
-    const [, restarted] = await open(cluster, { waitMs: 20_000 });
+    const [, restarted] = await open(cluster, { waitMs: 20_000, recover: true });
     expect((await restarted.consume("ada")).consumedPoints).toBe(3);
   });
 
-  it("counts with the others again after they have started anew without it", async ({ expect }) => {
+  it("with recover, counts with the others again after they have started anew without it", async ({
+    expect,
+  }) => {
     await using cluster = await openTestCluster(3);
-    const [one] = await open(cluster);
+    const [one] = await open(cluster, { recover: true });
     await one.consume("old");
     await cluster.cut(cluster.nodes[0]!);
     const others = cluster.nodes.slice(1);
     await Promise.all(others.map((node) => cluster.kill(node)));
     const [two, three] = await Promise.all(
-      others.map(async (node) => rateLimiter(await cluster.restart(node), TEN_A_MINUTE)),
+      others.map(async (node) =>
+        rateLimiter(await cluster.restart(node), { ...TEN_A_MINUTE, recover: true }),
+      ),
     );
     await two!.consume("new");
     await cluster.heal();

@@ -8,6 +8,7 @@ import { promisify } from "node:util";
 import { connect } from "@corosync/client";
 import { openTestCluster } from "@corosync/embedded/testing";
 import { LabProcess } from "@corosync/lab-process";
+import { ClosedError, NotAppliedError, StoreFullError } from "@corosync/replica";
 import { Server } from "socket.io";
 import { describe, it, type TestContext, vi } from "vitest";
 import { sessionStore } from "../src/express-session.ts";
@@ -35,9 +36,9 @@ describe.concurrent("opening and closing", () => {
       await keyvStore(one),
       await rateLimiter(one, LIMIT),
     ];
-    await expect((await keyvStore(one, { waitMs: 50 })).set("early", 1)).rejects.toThrow(
-      /keyv:default: CS_ERR_TRY_AGAIN.*must be opened on a majority of the nodes/,
-    );
+    const early = (await keyvStore(one, { waitMs: 50 })).set("early", 1);
+    await expect(early).rejects.toThrow(NotAppliedError);
+    await expect(early).rejects.toThrow(/keyv:default.*must be opened on a majority of the nodes/);
     expect(await one.health()).toMatchObject({ live: true, ready: false });
     const waiting = Promise.all([
       promised(sessions).set("a", sessionOf("ada")),
@@ -69,7 +70,7 @@ describe.concurrent("opening and closing", () => {
       .rejects.toThrow("Pass the same options, or another name");
     await first.set("key", 1);
     await Promise.all([first.close(), first.disconnect()]);
-    await context.expect(first.get("key")).rejects.toMatchObject({ code: "CS_ERR_BAD_HANDLE" });
+    await context.expect(first.get("key")).rejects.toThrow(ClosedError);
     context.expect(await second.get("key")).toBe(1);
     const closing = second.close();
     context.expect(await (await keyvStore(node)).get("key")).toBe(1);
@@ -80,8 +81,9 @@ describe.concurrent("opening and closing", () => {
     await using cluster = await openTestCluster(1);
     const node = cluster.nodes[0]!;
     const storage = temporaryDirectory(context);
-    await (await sessionStore(node, { storage })).ready();
-    const store = await keyvStore(node, { store: "other", storage });
+    await using other = await openTestCluster(1);
+    await (await sessionStore(other.nodes[0]!, { storage })).ready();
+    const store = await keyvStore(node, { storage });
     await context.expect(store.get("key")).rejects.toMatchObject({ code: "CS_ERR_BUSY" });
     const timeoutMs = 20_000;
     context
@@ -108,10 +110,28 @@ describe.concurrent("opening and closing", () => {
     const cache = await keyvStore(node, { maxStoreBytes: 2 ** 20 });
     for (let i = 0; i < 30; i++) await cache.set(`${i}`, value);
     await promised(await sessionStore(node)).set("a", sessionOf(value));
-    expect([await cache.has("21"), await cache.has("22")]).toEqual([false, true]);
+    expect([await cache.has("19"), await cache.has("25")]).toEqual([false, true]);
     const kept = await keyvStore(node, { name: "kept", evict: false });
-    const filling = Promise.all(Array.from({ length: 10 }, (_, i) => kept.set(`${i}`, value)));
-    await expect(filling).rejects.toMatchObject({ code: "CS_ERR_NO_SPACE" });
+    const filling = Promise.all(Array.from({ length: 11 }, (_, i) => kept.set(`${i}`, value)));
+    await expect(filling).rejects.toThrow(StoreFullError);
+  });
+
+  it("the counters of a rate limiter give way to sessions", async ({ expect }) => {
+    await using cluster = await openTestCluster(1);
+    const node = cluster.nodes[0]!;
+    const limiter = await rateLimiter(node, { ...LIMIT, maxStoreBytes: 2 ** 20 });
+    for (let i = 0; i < 100; i++) await limiter.consume(`${i}`.padEnd(20_000));
+    await promised(await sessionStore(node)).set("a", sessionOf("x".repeat(100_000)));
+    expect(await limiter.get("0".padEnd(20_000))).toBeNull();
+    expect(await limiter.get("99".padEnd(20_000))).toMatchObject({ consumedPoints: 1 });
+  });
+
+  it("unknown options are refused at once", async ({ expect }) => {
+    await using cluster = await openTestCluster(1);
+    for (const open of [keyvStore, sessionStore, rateLimiter, socketIoAdapter])
+      await expect(open(cluster.nodes[0]!, { prefix: "app:" } as never)).rejects.toThrow(
+        '"prefix" is not an option',
+      );
   });
 
   it("invalid options are named", async ({ expect }) => {
@@ -122,7 +142,11 @@ describe.concurrent("opening and closing", () => {
       "ttlMs must be a positive number",
     );
     await expect(socketIoAdapter(node, { maxQueuedBytes: 0 })).rejects.toThrow(
-      "maxQueuedBytes must be positive",
+      "maxQueuedBytes must be a positive number",
+    );
+    await expect(keyvStore(node, { storage: true as never })).rejects.toThrow("storage must be");
+    await expect(rateLimiter(node, { ...LIMIT, blockDuration: "1" as never })).rejects.toThrow(
+      "blockDuration must be",
     );
   });
 });
@@ -180,7 +204,7 @@ describe.concurrent("programs", () => {
     const open = async (cluster: typeof one) => ({
       sessions: promised(await sessionStore(cluster, { waitMs, store: "programs" })),
       cache: await keyvStore(cluster, { waitMs, store: "programs" }),
-      limiter: await rateLimiter(cluster, { ...LIMIT, waitMs }),
+      limiter: await rateLimiter(cluster, { ...LIMIT, waitMs, store: "programs" }),
       io: new Server({ adapter: await socketIoAdapter(cluster) }),
     });
     const [writer, reader] = [await open(one), await open(two)];

@@ -1,6 +1,7 @@
 import type { Cluster } from "@corosync/client";
+import { checkOptions, type OptionSchemas, POSITIVE, STRING } from "@corosync/service/internal";
 import { Adapter, type BroadcastOptions, type Room, type Session } from "socket.io-adapter";
-import { checkWaitMs, WAIT_MS } from "../wait-ms.ts";
+import { WAIT_MS, WAIT_MS_SCHEMA } from "../wait-ms.ts";
 import type { Command, Response, Selection } from "./messages.ts";
 import { ServerGroup } from "./server-group.ts";
 
@@ -20,6 +21,13 @@ export interface SocketIoAdapterOptions {
   /** How much of the recent events and sessions each server keeps for connection state recovery. Default 16 MiB. */
   readonly maxHistoryBytes?: number;
 }
+
+const OPTIONS: OptionSchemas<SocketIoAdapterOptions> = {
+  name: STRING,
+  waitMs: WAIT_MS_SCHEMA,
+  maxQueuedBytes: POSITIVE,
+  maxHistoryBytes: POSITIVE,
+};
 
 /** The argument of `io.adapter`, for one server. */
 export type SocketIoAdapter = typeof Adapter & {
@@ -257,16 +265,15 @@ function detailsOf({ id, handshake, rooms, data }: SocketDetails): SocketDetails
  */
 export async function socketIoAdapter(
   cluster: Cluster,
-  {
+  options: SocketIoAdapterOptions = {},
+): Promise<SocketIoAdapter> {
+  checkOptions(options, OPTIONS);
+  const {
     name = "default",
     waitMs = WAIT_MS,
     maxQueuedBytes = MAX_QUEUED_BYTES,
     maxHistoryBytes = MAX_HISTORY_BYTES,
-  }: SocketIoAdapterOptions = {},
-): Promise<SocketIoAdapter> {
-  checkWaitMs(waitMs);
-  for (const [option, bytes] of Object.entries({ maxQueuedBytes, maxHistoryBytes }))
-    if (!(bytes > 0)) throw new TypeError(`${option} must be positive, but is ${bytes}`);
+  } = options;
   const group = new ServerGroup(cluster, `socket.io:${name}`, maxQueuedBytes, maxHistoryBytes);
   await group.joined;
   return class extends NamespaceAdapter {

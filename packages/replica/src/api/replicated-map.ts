@@ -87,7 +87,7 @@ const WRITE_OPTIONS: OptionSchemas<WriteOptions> = {
   ),
 };
 const SET_OPTIONS: OptionSchemas<SetOptions> = { ...WRITE_OPTIONS, ttlMs: TTL };
-const MAP_OPTIONS: OptionSchemas<MapOptions> = {
+export const MAP_OPTIONS: OptionSchemas<MapOptions> = {
   ...STORE_OPTIONS,
   ...WAIT_OPTIONS,
   evict: BOOLEAN,

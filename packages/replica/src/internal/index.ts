@@ -1,4 +1,5 @@
-// For the program's thread of an embedded node. Any release may change these.
+// For the program's thread of an embedded node, and for the adapters. Any release may change these.
+export { MAP_OPTIONS } from "../api/replicated-map.ts";
 export {
   STORE_HOST,
   type StoreHost,
