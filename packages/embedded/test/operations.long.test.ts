@@ -52,13 +52,20 @@ it("does what each command on the page about operations says", { timeout: 120_00
   expect(await run("look")).toBe("paid\n42\t'paid'\n");
   await run("dump");
   expect(await orders.read("42")).toBe("paid");
+  expect(await run("limit")).toBe("0.0 MiB of 512.0 MiB\n");
+  await stop();
   await run("backup");
-  await orders.set("43", "after the backup");
+  await start();
+  await (await replicatedMap(clusters[1]!, "orders")).set("43", "after the backup");
   await stop();
   emptyDirectories();
   await run("restore");
   await start();
   expect(await run("recover")).toBe("42\t'paid'\n");
   await (await replicatedMap(clusters[1]!, "orders")).set("43", "again");
+
+  const tool = "COROSYNC_SOCKET_DIR=/run/web npx corosync-map orders";
+  blocks.set("drop", `${tool} drop; ${tool} list 2>&1 || true; ${tool} get 42 2>&1 || echo $?`);
+  expect(await run("drop")).toMatch(/^(corosync-map: .*CS_ERR_NOT_EXIST.*\n){2}2\n$/);
   expect([...blocks.keys()]).toEqual([]);
 });

@@ -6,6 +6,7 @@ import { inspect } from "node:util";
 import { connect } from "@corosync/client";
 import { Argument, Command } from "commander";
 import { type ReplicatedMap, replicatedMap } from "./api/replicated-map.ts";
+import { inMib } from "./store/store-limits.ts";
 
 const HELP = `
 Commands:
@@ -16,7 +17,10 @@ Commands:
   watch [PREFIX]   prints changes until it is interrupted
   dump             writes all entries to standard output
   restore          sets the entries of a dump from standard input
+  drop             deletes the map and all its entries
+  limit [MIB]      prints how full the map's store is, or changes its limit for the whole cluster
 
+Only set and restore create a map.
 COROSYNC_SOCKET_DIR names the directory with the daemon's sockets, if it is not the usual one.`;
 
 interface MapCommand {
@@ -48,7 +52,7 @@ const COMMANDS: Readonly<Record<string, MapCommand>> = {
     counts: [0, 1],
     run: async (map, [prefix]) => {
       await map.sync();
-      for (const [key, value] of [...map.entries(prefix)]) await print(`${key}\t${show(value)}`);
+      for (const [key, value] of map.entries(prefix)) await print(`${key}\t${show(value)}`);
     },
   },
   get: {
@@ -78,6 +82,17 @@ const COMMANDS: Readonly<Record<string, MapCommand>> = {
     },
   },
   restore: { counts: [0, 0], run: (map) => map.restore(createInterface({ input: process.stdin })) },
+  drop: { counts: [0, 0], run: (map) => map.drop() },
+  limit: {
+    counts: [0, 1],
+    run: async ({ replicated }, [text]) => {
+      if (text === undefined)
+        return await print(`${inMib(replicated.usage.bytes)} of ${inMib(replicated.usage.limitBytes)}`);
+      if (!/^[1-9]\d*$/.test(text))
+        throw new TypeError(`the limit must be a whole number of MiB, but is "${text}"`);
+      await replicated.setLimit(Number(text) * 2 ** 20);
+    },
+  },
 };
 
 async function main(): Promise<number> {
@@ -109,12 +124,11 @@ async function main(): Promise<number> {
   await using cluster = Object.assign(await connect(), { connectOptions: null });
   const map = await replicatedMap(cluster, name, {
     learner: true,
+    create: verb === "set" || verb === "restore",
     store: values.store,
     recover: values.recover,
     waitMs: Number(values.wait),
   });
-  if (map.replicated.created && verb !== "set" && verb !== "restore")
-    console.error(`corosync-map: the store had no map "${name}"`);
   return (await command.run(map, args, values)) === false ? 1 : 0;
 }
 
