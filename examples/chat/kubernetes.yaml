@@ -54,6 +54,8 @@ spec:
                 fieldRef: { fieldPath: metadata.name }
             - { name: SELF, value: "$(POD_NAME).chat-peers" }
             - { name: PEERS, value: "chat-0.chat-peers,chat-1.chat-peers,chat-2.chat-peers" }
+            # The volume below must have a little more than twice this. It counts only when the store is created.
+            - { name: STORE_MIB, value: "256" }
           envFrom:
             - secretRef: { name: chat }
           # The pod's own name may take as long to resolve as the cluster's DNS caches a negative answer.

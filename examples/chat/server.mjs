@@ -9,14 +9,14 @@ import { rateLimiter } from "@corosync/adapters/rate-limiter-flexible";
 import { socketIoAdapter } from "@corosync/adapters/socket.io";
 import { openCluster } from "@corosync/embedded";
 import { leader } from "@corosync/lock";
-import { replicatedMap } from "@corosync/replica";
+import { ChangesLostError, replicatedMap } from "@corosync/replica";
 import { Cron } from "croner";
 import express from "express";
 import session from "express-session";
 import { Registry } from "prom-client";
 import { Server } from "socket.io";
 
-const { SELF, PEERS, CLUSTER_SECRET, COOKIE_SECRET, STATE_DIRECTORY } = process.env;
+const { SELF, PEERS, CLUSTER_SECRET, COOKIE_SECRET, STATE_DIRECTORY, STORE_MIB = "256" } = process.env;
 const { PORT = "8080", ADDRESS = "0.0.0.0", NIGHTLY = "0 3 * * *" } = process.env;
 const DAY_MS = 24 * 3600 * 1000;
 /** Without a majority a request fails after this time, instead of waiting for one. */
@@ -27,6 +27,7 @@ const cluster = await openCluster({
   peers: PEERS?.split(","),
   secret: CLUSTER_SECRET?.split(","), // "new,old" while it is changed
   stateDirectory: STATE_DIRECTORY,
+  maxStoreBytes: STORE_MIB * 2 ** 20, // of a new store; each volume needs a little more than twice that
 });
 
 // The probes are answered from the start, because opening the maps waits for a majority of the instances.
@@ -134,8 +135,16 @@ const post = (id, name, text) =>
 
 /** An instance that is cut off for a moment would miss a broadcast, but it catches up on the changes of the map. */
 async function showMessages() {
-  for await (const change of messages.changes())
-    if (change.type === "set") io.local.emit("message", change.value);
+  for (;;) {
+    try {
+      for await (const change of messages.changes())
+        if (change.type === "set") io.local.emit("message", change.value);
+    } catch (error) {
+      if (!(error instanceof ChangesLostError)) throw error;
+      // This instance was away for too long. Its clients connect again, and ask for the history.
+      for (const socket of io.sockets.sockets.values()) socket.conn.close();
+    }
+  }
 }
 showMessages().catch((error) => {
   if (!stopping.signal.aborted) throw error;

@@ -11,7 +11,9 @@ const map = await replicatedMap(cluster, "store and queue");
 const answers = {
   "GET store": (path, _, limit) => map.read(path, limit),
   "PUT store": (path, value, limit) => map.set(path, value, limit),
-  "POST jobs": (_, job, limit) => map.set(`/jobs/${crypto.randomUUID()}`, job, limit),
+  // Keys are listed in sorted order, so each job gets the next number, with a fixed length.
+  "POST jobs": async (_, job, limit) =>
+    map.set(`/jobs/${`${await map.increment("jobs", 1, limit)}`.padStart(16, "0")}`, job, limit),
   "DELETE jobs": async (_path, _body, limit) => {
     await map.sync(limit);
     // Take the oldest job. If another program took it first, try the next one.

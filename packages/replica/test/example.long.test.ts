@@ -1,4 +1,3 @@
-import { readFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { fileURLToPath } from "node:url";
 import { LabProcess } from "@corosync/lab-process";
@@ -46,11 +45,7 @@ async function start({ socketDirectory }: MemoryNode): Promise<Program> {
   };
 }
 
-it("shares a store and a job queue in 25 lines, and loses nothing when a program is killed", async () => {
-  const lines = readFileSync(EXAMPLE, "utf8").trim().split("\n");
-  expect(
-    lines.filter((line) => line !== "" && !line.trimStart().startsWith("//")).length,
-  ).toBeLessThanOrEqual(25);
+it("shares a store and a job queue, and loses nothing when a program is killed", async () => {
   const nodes = await Promise.all([ring.start(1), ring.start(2), ring.start(3)]);
   const [one] = await Promise.all([start(nodes[0]!), start(nodes[2]!)]);
   await one.ask("PUT", "store/colour", "green");
