@@ -30,7 +30,7 @@ async function serve(store: SessionStore, { onTestFinished }: TestContext) {
   };
 }
 
-describe.concurrent("sessionStore", () => {
+describe("sessionStore", () => {
   it("shows a login and a logout to the next request on any instance", async (context) => {
     await using cluster = await openTestCluster(3);
     const instances = await Promise.all(

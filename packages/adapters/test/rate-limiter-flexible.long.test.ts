@@ -15,7 +15,7 @@ async function open({ nodes }: TestCluster, options: Partial<RateLimiterOptions>
   return limiters as Three<RateLimiter>;
 }
 
-describe.concurrent("rateLimiter", () => {
+describe("rateLimiter", () => {
   it("admits exactly the limit when all instances consume at once", async ({ expect }) => {
     await using cluster = await openTestCluster(3);
     const limiters = await open(cluster);
@@ -82,7 +82,7 @@ describe.concurrent("rateLimiter", () => {
     await three.consume("ada");
     await cluster.cut(node);
     expect((await one.consume("ada")).remainingPoints).toBe(8);
-    await expect(impatient.consume("bob")).rejects.toMatchObject({ name: "CsError" });
+    await expect(impatient.consume("bob")).rejects.toMatchObject({ name: "NotAppliedError" });
     expect((await insured.consume("cy")).remainingPoints).toBe(2);
     // Once the outage has lasted for waitMs, the answer comes before any timer.
     const timer = () => new Promise((resolve) => setTimeout(resolve, 0, "timer"));

@@ -25,7 +25,7 @@ function temporaryDirectory({ onTestFinished }: TestContext, parent = tmpdir()):
   return directory;
 }
 
-describe.concurrent("opening and closing", () => {
+describe("opening and closing", () => {
   it("an instance opens its stores alone, and they work once another has opened them in any order", async ({
     expect,
   }) => {
@@ -151,7 +151,7 @@ describe.concurrent("opening and closing", () => {
   });
 });
 
-describe.concurrent("sessions", () => {
+describe("sessions", () => {
   it("survive in memory when the instances are killed or restarted one at a time", async ({ expect }) => {
     await using cluster = await openTestCluster(3);
     const stores = await Promise.all(cluster.nodes.map((node) => sessionStore(node)));
@@ -178,7 +178,7 @@ describe.concurrent("sessions", () => {
   });
 });
 
-describe.concurrent("programs", () => {
+describe("programs", () => {
   it("use all adapters through connect(), also after the node was killed and has restarted", async (context) => {
     const { expect } = context;
     const stateDirectory = temporaryDirectory(context);

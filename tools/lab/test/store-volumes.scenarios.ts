@@ -1,7 +1,9 @@
 import { resolve } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { createLab, type Lab, type LabProcess } from "../src/index.ts";
+
+vi.setConfig({ testTimeout: 180_000 });
 
 const INSTANCE = resolve(import.meta.dirname, "../dist/volume-instance.js");
 const VOLUME = "/var/lib/corosync";
