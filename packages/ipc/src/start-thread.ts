@@ -25,6 +25,6 @@ export function startThread(
   // By default a worker inherits the program's flags and NODE_OPTIONS, and so runs its loaders and agents again.
   if (file) return new Worker(file, { workerData, transferList, execArgv: [], env: {} });
   throw new Error(
-    `This program is bundled, and the module of the thread of ${packageName} is missing: ${bundled}. Bundle it as a second entry point, as in "esbuild app.js ${bundledName}=${packageName}/thread --bundle --platform=node --outdir=dist", and deploy both files. In Next.js, add the @corosync packages to serverExternalPackages.`,
+    `This program is bundled, and the module of the thread of ${packageName} is missing: ${bundled}. Bundle it as a further entry point, as in "esbuild app.js ${bundledName}=${packageName}/thread --bundle --platform=node --outdir=dist", and deploy its file too. In Next.js, add the @corosync packages to serverExternalPackages.`,
   );
 }

@@ -26,6 +26,7 @@ const run = promisify(execFile);
 const ROOT = join(import.meta.dirname, "../../../..");
 const DOCUMENT = readFileSync(join(ROOT, "docs/deployment.md"), "utf8");
 const PROGRAMS = ["bun@1.5.0", "deno@2.9.6", "esbuild@0.28.2", "pm2@7.0.4"];
+const NPM_OPTIONS = ["--prefer-offline", "--ignore-scripts", "--no-audit", "--no-fund"];
 const READY = { live: true, ready: true, reasons: [] };
 const PATIENTLY = { timeout: 200_000, interval: 50 };
 
@@ -46,8 +47,9 @@ const env = {
 const children: LabProcess[] = [];
 
 beforeAll(async () => {
-  const options = ["--prefer-offline", "--ignore-scripts", "--no-audit", "--no-fund"];
-  await run("npm", ["install", "--prefix", join(installed, ".."), ...options, ...PROGRAMS], { cwd: folder });
+  await run("npm", ["install", "--prefix", join(installed, ".."), ...NPM_OPTIONS, ...PROGRAMS], {
+    cwd: folder,
+  });
 }, 300_000);
 afterEach(() => Promise.all(children.splice(0).map((child) => child.kill())));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -65,7 +67,7 @@ function startInstance(command: readonly string[], self: string, peers: readonly
 }
 
 describe("a program that esbuild has bundled", () => {
-  /** Runs the document's command. The bundle is in a folder from which no node_modules can be found. */
+  /** Runs the document's commands. The bundle is in a folder from which no other node_modules can be found. */
   async function bundle(name: string, edit: (command: string) => string): Promise<string[]> {
     const command = edit(/^esbuild (.*)$/m.exec(DOCUMENT)![1]!);
     const args = command.split(" ").map((word) => {
@@ -73,6 +75,8 @@ describe("a program that esbuild has bundled", () => {
       return word === "--outdir=dist" ? `--outdir=${join(folder, name)}` : word;
     });
     await run(binary("@esbuild", "bin/esbuild"), args, { cwd: import.meta.dirname });
+    const libsql = /^npm install --prefix dist (\S+)$/m.exec(DOCUMENT)![1]!;
+    await run("npm", ["install", "--prefix", join(folder, name), ...NPM_OPTIONS, libsql], { cwd: folder });
     return [process.execPath, join(folder, name, name === "esm" ? "app.mjs" : "app.js")];
   }
 
@@ -97,7 +101,7 @@ describe("a program that esbuild has bundled", () => {
     const peers = await freePeers(1);
     const program = await bundle("alone", (command) => command.replace(/corosync-thread=\S+ /, ""));
     await expect(startInstance(program, peers[0]!, peers).call("health")).rejects.toThrow(
-      `Bundle it as a second entry point, as in "${/^esbuild .*$/m.exec(DOCUMENT)![0]}"`,
+      /Bundle it as .* entry point, as in "esbuild app.js corosync-thread=@corosync\/embedded\/thread /,
     );
   });
 });
