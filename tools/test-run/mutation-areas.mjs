@@ -18,7 +18,7 @@ export const AREAS = {
     tests: ["packages/replica/test/protocol/*.test.ts", "packages/replica/src/protocol/*.test.ts"],
   },
   storage: {
-    files: ["packages/replica/src/storage/{log-file,log-writer}.ts"],
+    files: ["packages/replica/src/storage/log-storage.ts"],
     tests: ["packages/replica/test/storage/*.test.ts"],
   },
   "failure-detector": {

@@ -3,7 +3,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { checkSecrets, secretEnvelope } from "@corosync/crypto/internal";
 import { leader } from "@corosync/lock";
-import { storeDirectory, storeSettings } from "@corosync/replica/internal";
+import { startStoreThread, storeDirectory, storeSettings } from "@corosync/replica/internal";
+import { StoreLink } from "@corosync/replica/internal/link";
 import { CsError } from "@corosync/service";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { openCluster, type PeerOptions } from "../src/index.ts";
@@ -76,11 +77,8 @@ it("encrypts packets so that only the same secret opens them, whatever line end 
 describe("the state directory", () => {
   let path: string;
   const open = async (self = "a:1", at = path) => {
-    const settings = storeSettings({}, storeDirectory(at, "default"));
-    const store = await openStateDirectory(at, parsePeer(self, "self"), settings, {
-      warn: ignore,
-      emptied: ignore,
-    });
+    const store = new StoreLink(startStoreThread().ring, storeSettings({}, storeDirectory(at)), ignore);
+    await openStateDirectory(at, parsePeer(self, "self"), store, ignore);
     return () => {
       store.stop(new CsError("CS_ERR_BAD_HANDLE", "test"));
       return store.released;
@@ -106,14 +104,14 @@ describe("the state directory", () => {
     const close = await open();
     await expect(open()).rejects.toThrow("is in use by another instance");
     await close();
-    const log = join(path, "store-default", "log");
+    const log = join(path, "store-default", "store.db");
     const before = readFileSync(log);
     await expect(open("b:1")).rejects.toThrow(
       `stateDirectory: ${path} cannot be used: it belongs to the store "default" of a:1, not to the store "default" of b:1.`,
     );
     expect(readFileSync(log)).toEqual(before);
-    writeFileSync(log, "{");
-    await expect(open()).rejects.toThrow(/^stateDirectory: .* is damaged at byte 0. Move the directory away/);
-    expect(readFileSync(log, "utf8")).toBe("{");
+    writeFileSync(log, "some text");
+    await expect(open()).rejects.toThrow(/^stateDirectory: .* is damaged: .* Move the directory away/);
+    expect(readFileSync(log, "utf8")).toBe("some text");
   });
 });

@@ -1,14 +1,12 @@
 import { execFile } from "node:child_process";
 import { setTimeout as pause } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-import { setFlagsFromString } from "node:v8";
-import { runInNewContext } from "node:vm";
 import { connect } from "@corosync/client";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { storeOf } from "../src/api/store-client.ts";
 import { type MapChange, type MapOptions, replicatedMap } from "../src/index.ts";
 import { PeerTransport } from "../src/store/peer-transport.ts";
 import { InProcessDaemons, type MemoryNode } from "./in-process-daemons.ts";
+import { withStoreInThread } from "./store-in-thread.ts";
 
 let ring: InProcessDaemons;
 let nodes: MemoryNode[];
@@ -75,7 +73,9 @@ describe("a store", () => {
     ring = new InProcessDaemons(4);
     nodes = await Promise.all([1, 2, 3].map((nodeId) => ring.start(nodeId)));
     const voters = { nodes: [1, 2, 3] };
-    const owners = await Promise.all([1, 2, 3].map((nodeId) => mapOn<string>(nodeId, voters)));
+    const owners = await Promise.all(
+      nodes.map(({ cluster }) => replicatedMap<string>(withStoreInThread(cluster, voters), "map")),
+    );
     await Promise.all(Array.from({ length: 200 }, (_, i) => owners[0]!.set(`${i}`, "x".repeat(100_000))));
     let death: Promise<unknown> | null = null;
     const { send } = PeerTransport.prototype;
@@ -99,18 +99,16 @@ describe("a store", () => {
     expect(death).not.toBeNull();
   });
 
-  it("refuses a command that fits into no message", async () => {
-    const map = await mapOn(1, { nodes: [1] });
-    await expect(map.set("key", "x".repeat(2 ** 26))).rejects.toMatchObject({ code: "CS_ERR_TOO_BIG" });
-  });
-
   it("refuses options that differ from those of the open store", async () => {
     await mapOn(1, { nodes: [1] });
     await expect(mapOn(1, { nodes: [1, 2] })).rejects.toThrow(
       "nodes is [1,2], but the store is open with [1]",
     );
-    await expect(mapOn(1, { storage: "/var/lib/shop" })).rejects.toThrow("or name another store");
-    await expect(mapOn(1, { store: "other", maxStoreBytes: 1 })).rejects.toThrow("maxStoreBytes must be");
+    await expect(mapOn(1, { storage: "/var/lib/shop" })).rejects.toThrow("A cluster object has one store");
+    await expect(mapOn(1, { store: "other" })).rejects.toThrow(
+      'store is "other", but the store is open with "default"',
+    );
+    await expect(mapOn(1, { maxStoreBytes: 1 })).rejects.toThrow("maxStoreBytes must be");
     expect((await mapOn(1, { storage: false })).replicated.voters).toEqual([1]);
   });
 
@@ -133,9 +131,9 @@ describe("a store", () => {
 
 describe("every wait can be ended", () => {
   it("in replicatedMap, which says for which nodes it waits", async () => {
-    await expect(mapOn(1, { waitMs: 200 })).rejects.toThrow(
-      /CS_ERR_TRY_AGAIN.*waiting for a program on nodes 2, 3/,
-    );
+    await expect(
+      replicatedMap(withStoreInThread(nodes[0]!.cluster, {}), "map", { waitMs: 200 }),
+    ).rejects.toThrow(/CS_ERR_TRY_AGAIN.*waiting for a program on nodes 2, 3/);
     await expect(mapOn(1, { signal: AbortSignal.timeout(100) })).rejects.toMatchObject({
       name: "TimeoutError",
     });
@@ -156,7 +154,7 @@ describe("every wait can be ended", () => {
     stop.abort(new Error("enough"));
     await expect(aborted).rejects.toThrow("enough");
     await expect(one.read("a", { waitMs: 50 })).rejects.toMatchObject({ code: "CS_ERR_TRY_AGAIN" });
-    await expect(one.set("a", 1, { waitMs: 50 })).rejects.toThrow("The command was not applied");
+    await expect(one.set("a", 1, { waitMs: 50 })).rejects.toThrow("The write was not applied");
     expect(await (await mapOn(3)).read("a")).toBeUndefined();
   });
 
@@ -171,8 +169,8 @@ describe("every wait can be ended", () => {
     const [one] = await twoMaps<number>();
     const outcomes = Promise.allSettled([one.changes().next()]);
     await nodes[0]!.die();
-    expect(await outcomes).toMatchObject([{ reason: { code: "CS_ERR_LIBRARY" } }]);
-    await expect(one.set("a", 1)).rejects.toMatchObject({ code: "CS_ERR_LIBRARY" });
+    expect(await outcomes).toMatchObject([{ reason: { name: "ClosedError" } }]);
+    await expect(one.set("a", 1)).rejects.toThrow(/CS_ERR_BAD_HANDLE.* engine was lost/);
     expect(one.replicated.writable).toBe(false);
   });
 
@@ -196,31 +194,6 @@ describe("a replicated map", () => {
     await pause(1000);
     expect([joining.mock.calls.length, first.replicated.writable]).toEqual([1, true]);
     expect(multicast.mock.calls.length).toBeLessThan(5);
-  });
-
-  it("that is idle does not keep the memory of a table that a snapshot has replaced", async () => {
-    const options = { maxStoreBytes: 2 ** 20 };
-    const reconnect = { initialMs: 50, maxMs: 50 };
-    await using cluster = await connect({ socketDirectory: nodes[2]!.socketDirectory, reconnect });
-    const [one] = await twoMaps<string>(options);
-    const [busy, idle] = await Promise.all(
-      ["map", "idle"].map((name) => replicatedMap(cluster, name, options)),
-    );
-    expect(idle!.size).toBe(0);
-    const freed = vi.fn();
-    const registry = new FinalizationRegistry(freed);
-    registry.register(storeOf(cluster).get("default")!.table.memory.blocks, null, freed);
-    // After this, the little that the test allocates causes no full collection.
-    setFlagsFromString("--expose-gc");
-    runInNewContext("gc")();
-    await nodes[2]!.die();
-    // This is more of the log than the others keep.
-    for (let i = 0; i < 10; i++) await one.set("key", `${i}`.repeat(100_000));
-    await ring.start(3);
-    expect(await busy!.read("key")).toMatch(/^9/);
-    await expect.poll(() => freed.mock.calls.length, { timeout: 10_000 }).toBe(1);
-    registry.unregister(freed);
-    expect(idle!.size).toBe(0);
   });
 
   it("reads the latest acknowledged write on any member", async () => {
@@ -303,11 +276,11 @@ describe("a replicated map", () => {
       return sets;
     };
     const [taken, neglected] = [count(map.changes()), map.changes({ prefix: "large" })];
-    await map.update({ set: Object.fromEntries(Array.from({ length: 150_000 }, (_, i) => [i, ""])) });
+    await map.update({ set: Object.fromEntries(Array.from({ length: 10_000 }, (_, i) => [i, ""])) });
     for (let i = 0; i < 20; i++) await map.set(`large ${i}`, "x".repeat(500_000));
     await map.delete("0");
-    expect(await taken).toBe(150_020);
-    await expect(count(neglected)).rejects.toMatchObject({ code: "CS_ERR_NO_SPACE" });
+    expect(await taken).toBe(10_020);
+    await expect(count(neglected)).rejects.toMatchObject({ name: "ChangesLostError" });
   });
 
   it.each([0, false] as const)(

@@ -394,11 +394,12 @@ describe("a read", () => {
     await begin(3, [1, 2, 3], "disk");
     await writes(on(1));
     for (const each of group.nodes) each.syncMs = HOUR_MS;
-    const before = group.nodes.map(({ disk }) => disk.usedBytes);
+    const lastIndexes = () => group.programs.map(({ replica }) => replica.persistence!.copy.log.lastIndex);
+    const before = lastIndexes();
     for (const program of group.programs) group.read(program);
     await group.run(300);
     expect(group.reads).toBe(3);
-    expect(group.nodes.map(({ disk }) => disk.usedBytes)).toEqual(before);
+    expect(lastIndexes()).toEqual(before);
   });
 
   it("is not served by a member that has not noticed that the others have gone on", async () => {
@@ -464,26 +465,6 @@ describe("a disk", () => {
     const program = group.start(node(1));
     await group.run(90_000, () => program.replica.isReady);
     expect(program.replica.isReady).toBe(true);
-  });
-
-  it("that is full keeps its member from counting, but not the others, and catches up when it has room", async () => {
-    group = new SimulatedGroup(3, 1, "disk");
-    for (const each of group.nodes) group.start(each, { keptBytes: 1000 });
-    await writes(on(1));
-    const { disk } = node(3);
-    disk.capacityBytes = disk.usedBytes + 10;
-    for (let i = 0; i < 60; i++) {
-      group.propose(on(1));
-      await group.run(100);
-    }
-    expect([group.acknowledged.size, on(3).writer!.isFull]).toEqual([61, true]);
-    form([1, 3], [2]);
-    expect(await writes(on(1))).toBe(false);
-    disk.capacityBytes = Number.POSITIVE_INFINITY;
-    await group.run(4000);
-    expect([await writes(on(1)), on(3).writer!.isFull]).toEqual([true, false]);
-    group.cutPower(node(3));
-    expect(group.start(node(3)).application.items).toHaveLength(63);
   });
 });
 

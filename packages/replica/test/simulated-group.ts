@@ -4,22 +4,19 @@ import type { ConfigurationChange } from "@corosync/totem/internal";
 import type { ReplicaEvent } from "../src/index.ts";
 import {
   type Application,
+  Database,
+  LogStorage,
   type Mode,
   Replica,
   type ReplicaHost,
   type ReplicaOptions,
   TICK_MS,
 } from "../src/internal/engine.ts";
-import type { LogWriter } from "../src/storage/log-writer.ts";
 import { SimulatedDisk } from "../src/storage/simulated-disk.ts";
 
 /** A list to which commands add their numbers. */
 class List implements Application {
   items: number[] = [];
-
-  get bytes(): number {
-    return 5 * this.items.length;
-  }
 
   apply(command: Buffer): number {
     return this.items.push(Number(`${command}`));
@@ -41,8 +38,6 @@ class List implements Application {
 
 /** A ring goes on for at most this long after one of its engines has died. */
 const TOKEN_MS = 1000;
-/** Small enough that a snapshot is written now and then. */
-const SLACK_BYTES = 16_000;
 
 interface Message {
   readonly from: Program;
@@ -57,7 +52,8 @@ export interface Program {
   /** The reads that wait, each with the number of writes that it must see. */
   reads: { readonly round: number; readonly least: number }[];
   readonly events: Pick<ReplicaEvent, "type">[];
-  writer: LogWriter | null;
+  /** Writes to its disk, if it has one. */
+  commit: (() => void) | null;
   isMember: boolean;
   isClosing: boolean;
   error: CsError | null;
@@ -215,24 +211,35 @@ export class SimulatedGroup {
       ...options,
     });
     const state = { isMember: false, isClosing: false, error: null, compared: 0, list: [], reads: [] };
-    const program: Program = { node, pid, replica, application, events: [], writer: null, ...state };
-    const diskHost = {
-      later: (work: () => void) => void this.#writes.push({ work, dueMs: this.nowMs + node.syncMs }),
-      nowMs: () => this.nowMs,
-      written: () => this.flush(program),
-      failed: host.failed,
-    };
-    program.writer = replica.persistence && node.disk.attach(replica.persistence, diskHost, SLACK_BYTES);
+    const program: Program = { node, pid, replica, application, events: [], commit: null, ...state };
+    if (replica.persistence !== null) {
+      const directory = node.disk.open((work) =>
+        this.#writes.push({ work, dueMs: this.nowMs + node.syncMs }),
+      );
+      const database = new Database(directory.connection);
+      const storage = new LogStorage(directory, database, replica.persistence, {
+        owner: "a simulation",
+        nowMs: () => this.nowMs,
+        synced: () => this.flush(program),
+        failed: (error) => host.failed(error as CsError),
+      });
+      application.items = database.record("items") ?? [];
+      database.commit();
+      program.commit = () => {
+        if (replica.persistence!.hasChanges) database.setRecord("items", application.items);
+        storage.commit();
+      };
+    }
     node.programs.push(program);
     node.queue.push({ from: program, event: "joins" });
     return program;
   }
 
   flush(program: Program, all = false): void {
-    const { replica, writer, reads, application } = program;
+    const { replica, reads, application } = program;
     if (!program.node.programs.includes(program)) return;
     replica.flush(all);
-    writer?.write();
+    if (program.error === null) program.commit?.();
     while (reads.length > 0 && reads[0]!.round <= replica.servedRead) {
       const { least } = reads.shift()!;
       this.reads++;
@@ -251,7 +258,7 @@ export class SimulatedGroup {
     const { node } = program;
     node.programs = node.programs.filter((other) => other !== program);
     program.isMember = false;
-    if (program.writer !== null) node.disk.killProgram();
+    if (program.commit !== null) node.disk.killProgram();
     node.queue.push({ from: program, event: "leaves" });
   }
 

@@ -14,9 +14,12 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { type Cluster, connect } from "@corosync/client";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
-import { replicatedMap } from "../src/index.ts";
-import { LogFile } from "../src/storage/log-file.ts";
+import { type ReplicatedMap, replicatedMap } from "../src/index.ts";
+import { StoreDirectory } from "../src/storage/directory.ts";
+import { Store } from "../src/store/store.ts";
+import { Outbox } from "../src/store/store-messages.ts";
 import { InProcessDaemons, type MemoryNode } from "./in-process-daemons.ts";
+import { withStoreInThread } from "./store-in-thread.ts";
 
 let ring: InProcessDaemons;
 let folder: string;
@@ -36,14 +39,22 @@ const storageOf = (nodeId: number) => join(folder, `${nodeId}`);
 const open = (nodeId: number, options = {}) =>
   replicatedMap<number>(nodes[nodeId - 1]!.cluster, "orders", { storage: storageOf(nodeId), ...options });
 
+const openInThread = <Value = number>(nodeId: number, options = {}) =>
+  replicatedMap<Value>(
+    withStoreInThread(nodes[nodeId - 1]!.cluster, { storage: storageOf(nodeId), ...options }),
+    "orders",
+  );
+
 it("restores all writes after a full shutdown, as soon as a majority is up", async () => {
   const maps = await Promise.all([open(1), open(2), open(3)]);
   await Promise.all(maps.map((map, i) => map.set(`key ${i}`, i)));
   await using other = await connect({ socketDirectory: nodes[2]!.socketDirectory });
   await expect(replicatedMap(other, "orders")).rejects.toThrow("The store is kept with storage");
   await Promise.all(maps.map((map) => map.close()));
-  await expect(open(1, { waitMs: 300 })).rejects.toThrow("there is no majority; waiting for nodes 2, 3");
-  const [one] = await Promise.all([open(1), open(3)]);
+  const alone = open(1);
+  const reasons = async () => (await nodes[0]!.cluster.health()).reasons.join();
+  await expect.poll(reasons, { timeout: 20_000 }).toContain("there is no majority; waiting for nodes 2, 3");
+  const [one] = await Promise.all([alone, open(3)]);
   expect(Object.fromEntries(one)).toEqual({ "key 0": 0, "key 1": 1, "key 2": 2 });
   expect([one.replicated.id, one.replicated.created]).toEqual([maps[0].replicated.id, false]);
 });
@@ -63,34 +74,25 @@ it("stops a member whose directory is gone, says so, and lets it start again", a
   expect((await health()).live).toBe(true);
 });
 
-it("keeps all states in one directory under the cluster's, and another store in another", async () => {
+it("keeps all maps in one directory under the cluster's", async () => {
   const cluster: Cluster = { ...nodes[0]!.cluster, stateDirectory: folder };
   const alone = { nodes: [1] };
   const maps = [await replicatedMap(cluster, "a", alone), await replicatedMap(cluster, "b")];
-  await using _other = await replicatedMap(cluster, "a", { ...alone, store: "../Orders" });
-  await using _memory = await replicatedMap(cluster, "a", { ...alone, store: "memory", storage: false });
-  expect(readdirSync(folder).sort()).toEqual(["store-%2e%2e%2f%4frders", "store-default"]);
+  expect(readdirSync(folder)).toEqual(["store-default"]);
   await maps[1]!.set("key", 1);
   for (const map of maps) await map.close();
   await using again = await replicatedMap(cluster, "b", alone);
-  expect([again.get("key"), _other.get("key")]).toEqual([1, undefined]);
+  expect(again.get("key")).toBe(1);
 });
 
-it("opens a directory whose log is far longer than what a member keeps in memory", async () => {
+it("reuses the room of old values and of old entries of the log", async () => {
   const options = { storage: storageOf(1), nodes: [1], maxStoreBytes: 2 ** 20 };
   const map = await replicatedMap(nodes[0]!.cluster, "m", options);
   for (let i = 0; i < 70; i++) await map.set(`${i % 5}`, `${i}`.padEnd(100_000));
   await map.close();
-  expect(statSync(join(storageOf(1), "log")).size).toBeGreaterThan(6 * 2 ** 20);
+  expect(statSync(join(storageOf(1), "store.db")).size).toBeLessThan(1.5 * 2 ** 20);
   await using again = await replicatedMap<string>(nodes[0]!.cluster, "m", options);
   expect(again.get("4")!.trim()).toBe("69");
-});
-
-it("takes little more disk for a string of JSON than its length", async () => {
-  await using map = await replicatedMap(nodes[0]!.cluster, "m", { storage: storageOf(1), nodes: [1] });
-  const json = JSON.stringify(Array.from({ length: 10_000 }, () => ({ a: "b" })));
-  await map.set("key", json);
-  expect(statSync(join(storageOf(1), "log")).size).toBeLessThan(1.1 * json.length);
 });
 
 it("takes the writes of a member whose directory was restored from a backup", async () => {
@@ -119,25 +121,26 @@ it("forms no majority from a lagging member and one whose files were overwritten
   await Promise.all([maps[0].close(), three.close()]);
   for (const [path, bytes] of backup) writeFileSync(path, bytes);
   const reopened = [open(2), open(3)];
-  await expect(replicatedMap(nodes[0]!.cluster, "orders", { learner: true, waitMs: 500 })).rejects.toThrow(
-    "there is no majority",
-  );
+  const reasons = async () => (await nodes[1]!.cluster.health()).reasons.join();
+  await expect.poll(reasons, { timeout: 20_000 }).toContain("there is no majority; waiting for nodes 1, 3");
   for (const map of await Promise.all([open(1), ...reopened])) expect(await map.read("key")).toBe(2);
 });
 
 it("ends the wait of close while the disk hangs", async () => {
-  const [one] = await Promise.all([open(1), open(2), open(3)]);
-  const append = LogFile.prototype.append;
+  const [one] = await Promise.all([openInThread(1), openInThread(2), openInThread(3)]);
+  const { sync } = StoreDirectory.prototype;
   let resume!: () => void;
   const resumed = new Promise<void>((resolve) => {
     resume = resolve;
   });
-  const hanging = vi.spyOn(LogFile.prototype, "append").mockImplementation(function (this: LogFile, record) {
-    return resumed.then(() => append.call(this, record));
+  const hanging = vi.spyOn(StoreDirectory.prototype, "sync").mockImplementation(function (
+    this: StoreDirectory,
+  ) {
+    return resumed.then(() => sync.call(this));
   });
-  await expect(one.set("key", 1, { waitMs: 100 })).rejects.toMatchObject({ code: "CS_ERR_LIBRARY" });
+  await expect(one.set("key", 1, { waitMs: 100 })).rejects.toMatchObject({ name: "OutcomeUnknownError" });
   const unlimited = one.close();
-  await one.close({ waitMs: 0 });
+  await one.close({ waitMs: 1 });
   await expect(open(1)).rejects.toMatchObject({ code: "CS_ERR_BUSY" });
   hanging.mockRestore();
   resume();
@@ -145,25 +148,80 @@ it("ends the wait of close while the disk hangs", async () => {
   await open(1);
 });
 
-/** A program that writes until a write fails, prints the reason, and then reads what another has written. */
+it("keeps a member whose disk refuses a write from counting, and gives its watcher every change when there is room", async () => {
+  const warning = vi.spyOn(process, "emitWarning").mockReturnValue();
+  const starting = vi.spyOn(Store.prototype, "start");
+  const [one, two, three] = await Promise.all([open(1), open(2), openInThread<string>(3)]);
+  await three.set("before", "kept");
+  const { id } = three.replicated;
+  const changes = three.changes();
+  const { connection } = (starting.mock.contexts[0] as Store).directory;
+  const hasRoom = vi.spyOn(StoreDirectory.prototype, "hasRoom").mockReturnValue(false);
+  connection.exec("PRAGMA store.max_page_count = 1");
+  const keys = Array.from({ length: 500 }, (_, i) => `key ${i}`);
+  await Promise.all(keys.map((key, i) => one.set(key, i)));
+  await expect.poll(() => three.replicated.readOnlyReason?.code).toBe("diskFull");
+  await expect(three.set("refused", "")).rejects.toMatchObject({ name: "StoreFullError" });
+  expect([three.get("before"), warning.mock.calls[0]![0]]).toEqual([
+    "kept",
+    expect.stringContaining("until there is room"),
+  ]);
+  await two.close();
+  const [writing, reading] = [one.set("after", 1), three.read("key 499")];
+  await expect.poll(() => one.replicated.writable, { timeout: 5000 }).toBe(false);
+  connection.exec("PRAGMA store.max_page_count = 1000000");
+  hasRoom.mockRestore();
+  expect([await reading, await writing, three.replicated.id]).toEqual([499, 502, id]);
+  const seen: string[] = [];
+  for await (const { key } of changes) if (seen.push(key) === 501) break;
+  expect(seen).toEqual([...keys, "after"]);
+});
+
+it("drops a member from the group that takes none of its messages, and lets it catch up", async () => {
+  const [one, , three] = await Promise.all([open(1), open(2), openInThread<string>(3)]);
+  const { receive } = Store.prototype;
+  const held: (() => void)[] = [];
+  const hanging = vi.spyOn(Store.prototype, "receive").mockImplementation(function (this: Store, ...event) {
+    held.push(() => receive.apply(this, event));
+  });
+  // A thread that hangs does not say what it has taken, either.
+  const { post } = Outbox.prototype;
+  const silent = vi.spyOn(Outbox.prototype, "post").mockImplementation(function (
+    this: Outbox<unknown>,
+    message,
+  ) {
+    if ((message as unknown[])[0] === "taken") held.push(() => post.call(this, message));
+    else post.call(this, message);
+  });
+  const large = one as ReplicatedMap<unknown>;
+  for (let i = 0; i < 10; i++) await large.set("large", `${i}`.repeat(4_000_000));
+  await expect.poll(() => one.replicated.members.length).toBe(2);
+  hanging.mockRestore();
+  silent.mockRestore();
+  for (const deliver of held) deliver();
+  expect((await three.read("large"))![0]).toBe("9");
+});
+
+/** A program that writes until a write fails, prints the reason, and then reads its own copy. */
 const WRITES_ON = `
   import { connect } from "@corosync/client";
   import { replicatedMap } from "@corosync/replica";
   const cluster = await connect({ socketDirectory: process.argv[1] });
   const map = await replicatedMap(cluster, "orders", { storage: process.argv[2] });
-  for (let i = 0; ; i++) await map.set("key " + i, i).catch(async ({ message }) => {
-    console.log(message, await map.delete("key 0"), await map.read("key 1"));
+  for (let i = 0; ; i++) await map.set("key " + i, i).catch(({ name, message }) => {
+    if (name === "OutcomeUnknownError") return;
+    console.log(message, map.get("key 1"));
     process.exit();
   });
 `;
 
-it("refuses the writes of a member whose disk is full, but not its deletes and reads, while the others continue", async () => {
+it("refuses the writes of a member whose files may not grow, while the others continue", async () => {
   const args = [WRITES_ON, nodes[2]!.socketDirectory, storageOf(3)];
   const node = [process.execPath, "--input-type=module", "-e", ...args];
   const [one] = await Promise.all([open(1), open(2)]);
-  const limited = ["-c", 'ulimit -f 40; exec "$@"', "sh", ...node];
+  const limited = ["-c", 'ulimit -f 2000; exec "$@"', "sh", ...node];
   const { stdout } = await promisify(execFile)("/bin/sh", limited, { cwd: import.meta.dirname });
-  expect(stdout).toMatch(/CS_ERR_NO_SPACE.* the disk of the store "default" is full.* true 1\n$/);
+  expect(stdout).toMatch(/CS_ERR_NO_SPACE.* the disk of the store "default" is full.* 1\n$/);
   await one.set("after", 1);
   expect(one.size).toBeGreaterThan(10);
 });

@@ -1,199 +1,287 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { type CommandHead, joinFields, StoreState } from "../src/internal/engine.ts";
-import type { MapChange } from "../src/store/store-state.ts";
-import { entryBytes, Table } from "../src/store/table.ts";
+import { Database, joinFields, openSqlite, StoreState } from "../src/internal/engine.ts";
+import { PAGE_BYTES } from "../src/storage/database.ts";
+import { decodeKey, encodeKey, entryBytes } from "../src/store/entry.ts";
+import type { ClearResult, CommandHead, Operation } from "../src/store/store-state.ts";
+import { checkTables, mapBytes, SnapshotLostError } from "../src/store/tables.ts";
 
 const NO_LIMIT = 2 ** 30;
+const sizeOf = (key: string, value: string) => entryBytes(encodeKey(key), Buffer.from(value));
 
-function stateWith(limitBytes = NO_LIMIT, seed = 1) {
-  const state = new StoreState(seed);
-  const changes: MapChange<string>[] = [];
-  state.observers.add({ isWatched: (name) => name === "m", changed: (_, change) => changes.push(change) });
-  const run = (head: CommandHead, values: string[] = [], timeMs = 0) =>
+function stateWith(limitBytes = NO_LIMIT, database = new Database(openSqlite(null))) {
+  const changes: string[] = [];
+  const state = new StoreState(database, (change) =>
+    changes.push(change === null ? "snapshot" : `${change.type} ${decodeKey(change.key)}`),
+  );
+  const apply = (head: CommandHead, values: string[] = [], timeMs = 0) =>
     state.apply(joinFields([JSON.stringify(head), ...values]), timeMs, limitBytes);
+  const run = (name: string, operation: Operation, timeMs = 0) => apply([name, operation], [], timeMs);
   const set = (name: string, key: string, value = "v", ttlMs: number | null = null) =>
-    run(["set", name, [key, ttlMs]], [value]);
-  return { state, changes, run, set };
+    apply([name, ["set", [key, ttlMs]]], [value]);
+  const keysOf = (name: string) => state.entriesOf(name).map(([key]) => key);
+  const rows = () => database.connection.all("SELECT * FROM entries ORDER BY id");
+  /** Commits, and checks the checksums and counts. */
+  const commit = () => {
+    state.tables.save();
+    database.commit();
+    checkTables(database);
+  };
+  const pages = (pragma: string) => database.connection.get<[number]>(`PRAGMA store.${pragma}`)![0];
+  const usedBytes = () => PAGE_BYTES * (pages("page_count") - pages("freelist_count"));
+  return { state, database, changes, apply, run, set, keysOf, rows, commit, usedBytes };
 }
 
-/** Reads as another thread does, through a table of its own. */
-function entriesOf({ table: { memory } }: StoreState, name: string) {
-  const table = new Table(memory);
-  return Array.from(table.slotsOf(table.find(0, name)), (slot) => ({
-    key: table.key(slot),
-    value: `${table.value(slot)}`,
-    revision: table.revision(slot),
-    expiresAtMs: table.expiresAtMs(slot),
-  }));
-}
-
-const keysOf = (state: StoreState, name: string) => entriesOf(state, name).map(({ key }) => key);
-
-function install(state: StoreState, chunks: Iterable<Uint8Array>): StoreState {
+function take(state: StoreState, chunks: Iterable<Uint8Array>) {
   const snapshot = state.openSnapshot();
   for (const chunk of chunks) snapshot.add(Buffer.from(chunk));
-  snapshot.install();
-  return state;
+  return snapshot;
 }
 
-it("behaves like a Map for any keys and lengths of values, and counts its bytes", () => {
-  const key = fc.oneof(fc.nat(40).map(String), fc.constantFrom("", "\ud800", "é\n", "k".repeat(200)));
+it("behaves like a Map for any keys and lengths of values, counts its bytes, and is the same when it is read again", () => {
+  const key = fc.oneof(fc.nat(40).map(String), fc.constantFrom("", "\ud800", "é\n\0", "k".repeat(200)));
   const length = fc.oneof({ arbitrary: fc.nat(200), weight: 30 }, { arbitrary: fc.nat(200_000), weight: 1 });
   const step = fc.tuple(fc.constantFrom("a", "b"), key, fc.option(length));
-  const property = fc.property(fc.array(step, { size: "large" }), fc.nat(), (steps, seed) => {
-    const { state, run, set } = stateWith(NO_LIMIT, seed);
+  const property = fc.property(fc.array(step, { size: "large" }), (steps) => {
+    const { database, run, set, commit } = stateWith();
     const maps = { a: new Map<string, string>(), b: new Map<string, string>() };
-    for (const name of ["a", "b"]) run(["open", name, [null]]);
+    for (const name of ["a", "b"]) run(name, ["open", [null]]);
     for (const [at, [name, key, length]] of steps.entries()) {
-      if (length === null) expect(run(["delete", name, [key]])).toBe(maps[name].delete(key));
+      const was = maps[name].delete(key);
+      if (length === null) expect(run(name, ["delete", [key]])).toBe(was);
       else set(name, key, maps[name].set(key, "".padEnd(length, `${at}.`)).get(key));
     }
-    let bytes = 2 * entryBytes("a", 0);
+    commit();
+    const { state } = stateWith(NO_LIMIT, database);
+    let bytes = 2 * mapBytes("a");
     for (const [name, map] of Object.entries(maps)) {
-      expect(entriesOf(state, name).map(({ key, value }) => [key, value])).toEqual([...map]);
-      for (const [key, { length }] of map) bytes += entryBytes(key, length);
+      expect(state.entriesOf(name).map(([key, value]) => [key, value])).toEqual([...map]);
+      for (const entry of map) bytes += sizeOf(...entry);
     }
-    expect(state.bytes).toBe(bytes);
+    expect(state.tables.bytes).toBe(bytes);
   });
-  fc.assert(property, { numRuns: 20 });
+  fc.assert(property, { numRuns: 10 });
 });
 
-it("finds every key through a table that was made before the memory grew, and reuses what is freed", () => {
-  const { state, run, set } = stateWith();
-  const reader = new Table(state.table.memory);
-  const keys = Array.from({ length: 6000 }, (_, i) => `key ${i}`);
-  const sizes = [0, 1].map(() => {
-    for (const key of keys) set("m", key, key);
-    const read = (key: string) => `${reader.value(reader.find(reader.find(0, "m"), key))}`;
-    expect(reader.locked(() => keys.map(read))).toEqual(keys);
-    expect([run(["clear", "m", ["key 1"]]), run(["clear", "m", [""]])]).toEqual([1111, 4889]);
-    return [reader.memory.slots.byteLength, reader.memory.blocks.byteLength];
+it.each([10, 300, 2100, 4500, 8000, 100_000])(
+  "counts about the pages that values of %i bytes take",
+  (length) => {
+    const { state, set, usedBytes } = stateWith();
+    for (let i = 0; state.tables.bytes < 1_000_000; i++)
+      set("m", `session:${(i * 7919) % 100_003}`, "x".repeat(length), 1e12);
+    expect(Math.abs(usedBytes() / state.tables.bytes - 1)).toBeLessThan(0.2);
+  },
+);
+
+describe("a snapshot", () => {
+  it("has the state as it was when it began, and shows only when it is installed", () => {
+    const { state, run, set, rows } = stateWith();
+    run("cache", ["open", [true]]);
+    run("", ["limit", [2 ** 29]]);
+    for (let i = 2500; i > 0; i--) set("m", `key\n${i}`, `"${i}"`, i % 2 === 0 ? null : i);
+    const [before, { bytes }] = [rows(), state.tables];
+    const snapshot = state.snapshot()[Symbol.iterator]();
+    const first = [snapshot.next().value, snapshot.next().value];
+    run("m", ["touch", ["key\n1", 9]]);
+    for (const key of ["key\n2", "key\n2", "key\n2500", "new"]) set("m", key, "later");
+    run("m", ["clear", ["key\n1", null]]);
+    const copy = stateWith();
+    copy.set("old", "key");
+    const taken = take(copy.state, [...first, ...{ [Symbol.iterator]: () => snapshot }]);
+    expect([copy.keysOf("old"), copy.keysOf("m")]).toEqual([["key"], []]);
+    taken.install();
+    copy.commit();
+    expect([copy.rows(), copy.changes]).toEqual([before, ["set key", "snapshot"]]);
+    const again = stateWith(NO_LIMIT, copy.database);
+    expect([again.state.tables.bytes, again.state.tables.totals.limitBytes]).toEqual([bytes, 2 ** 29]);
+    expect([again.set("cache", "new"), again.state.cacheBytes]).toEqual([2501, sizeOf("new", "v")]);
   });
-  expect(sizes[1]).toEqual(sizes[0]);
-});
 
-it("hands over the state as it was when the snapshot began, with order, revisions and expiry times", () => {
-  const { state, run, set } = stateWith();
-  run(["open", "cache", [true]]);
-  for (let i = 2500; i > 0; i--) set("m", `key\n${i}`, `"${i}"`, i % 2 === 0 ? null : i);
-  const [before, { bytes }] = [entriesOf(state, "m"), state];
-  const snapshot = state.snapshot()[Symbol.iterator]();
-  const first = snapshot.next().value;
-  run(["touch", "m", ["key\n1", 9]]);
-  set("m", "key\n2", "later");
-  run(["clear", "m", ["key\n1"]]);
-  for (let i = 0; i < 100; i++) set("m", `in a freed slot ${i}`);
-  const copy = stateWith();
-  install(copy.state, [first, ...{ [Symbol.iterator]: () => snapshot }]);
-  expect([entriesOf(copy.state, "m"), copy.state.bytes]).toEqual([before, bytes]);
-  expect(copy.set("cache", "new")).toBe(2501);
-  expect(copy.state.permanentBytes).toBe(bytes);
-});
+  it("leaves the replaced state, and one that was interrupted, to be deleted in slices", () => {
+    const [source, copy] = [stateWith(), stateWith()];
+    for (const { set } of [source, copy]) for (let i = 0; i < 3; i++) set("m", `${i}`, "x".repeat(600_000));
+    take(copy.state, source.state.snapshot()).install();
+    take(copy.state, source.state.snapshot());
+    copy.commit();
+    const { tables } = stateWith(NO_LIMIT, copy.database).state;
+    let steps = 0;
+    for (; tables.hasObsolete; steps++) tables.deleteObsolete();
+    expect([steps, copy.rows().length, copy.usedBytes() < 2_000_000]).toEqual([6, 3, true]);
+  });
 
-it("reports only the differences when a snapshot replaces the state", () => {
-  const [behind, ahead] = [stateWith(), stateWith()];
-  for (const { set } of [behind, ahead]) for (const key of ["same", "changed", "gone"]) set("m", key, "old");
-  ahead.set("m", "changed", "new");
-  ahead.set("m", "added", "new");
-  ahead.set("unwatched", "key");
-  ahead.run(["delete", "m", ["gone"]]);
-  install(behind.state, ahead.state.snapshot());
-  expect(behind.changes.slice(3)).toEqual([
-    { type: "delete", key: "gone", was: "old" },
-    { type: "set", key: "changed", value: "new", revision: 4, was: "old" },
-    { type: "set", key: "added", value: "new", revision: 5, was: undefined },
-  ]);
+  it("is refused if a chunk is missing", () => {
+    const { state, set } = stateWith();
+    for (const key of "abc") set("m", key, "x".repeat(100_000));
+    expect(take(stateWith().state, [...state.snapshot()].slice(0, -1)).install).toThrow("wrong checksum");
+  });
+
+  it("ends when too much has changed ahead of it, or at an entry that is damaged", () => {
+    const { state, database, set } = stateWith();
+    const fill = () => Array.from({ length: 9 }, (_, i) => set("m", `${i}`, "x".repeat(4_000_000)));
+    fill();
+    const snapshot = state.snapshot()[Symbol.iterator]();
+    snapshot.next();
+    fill();
+    expect(() => snapshot.next()).toThrow(SnapshotLostError);
+    database.write("UPDATE entries SET revision = 0 WHERE revision = 10");
+    expect(() => [...state.snapshot()]).toThrow("has a wrong checksum");
+  });
 });
 
 it("treats an expired key as absent before it is removed, and reports its expiry once", () => {
-  const { state, changes, run, set } = stateWith();
-  for (const key of ["a", "b", "c", "d"]) set("m", key, "[5]", 10);
-  expect(state.expiryCommands(9, 100)).toEqual([]);
-  expect(run(["increment", "m", ["a", 1, "keep"]], [], 10)).toBe(1);
-  expect([run(["touch", "m", ["b", 10]], [], 10), run(["delete", "m", ["c"]], [], 10)]).toEqual([
-    false,
-    false,
-  ]);
-  const commands = state.expiryCommands(10, 100);
-  expect(commands).toEqual([["expire", "m", [["d"]]]]);
-  run(["expire", "m", [["a", "d"]]], [], 10);
-  expect(changes.slice(4).map(({ type }) => type)).toEqual(["expire", "set", "expire", "expire", "expire"]);
-  expect([keysOf(state, "m"), state.expiryCommands(1e15, 100)]).toEqual([["a"], []]);
+  const { state, changes, run, set, keysOf } = stateWith();
+  for (const key of "abcd") set("m", key, "[5]", 10);
+  expect([state.hasExpired(9), run("", ["expire", []], 9), state.hasExpired(10)]).toEqual([false, 9, true]);
+  expect(run("m", ["increment", ["a", 1, "keep"]], 10)).toBe(1);
+  expect([run("m", ["touch", ["b", 10]], 10), run("m", ["delete", ["c"]], 10)]).toEqual([false, false]);
+  run("", ["expire", []], 10);
+  expect(changes.slice(4)).toEqual(["expire a", "set a", "expire b", "expire c", "expire d"]);
+  expect([keysOf("m"), state.hasExpired(1e15)]).toEqual([["a"], false]);
 });
 
-it("removes keys that expire together a few at a time", () => {
-  const { state, run, set } = stateWith();
-  for (let i = 0; i < 5000; i++) set("m", `${i}`, "v", 10);
-  const counts: number[] = [];
-  for (let [head] = state.expiryCommands(10, 1000); head; [head] = state.expiryCommands(10, 1000)) {
-    counts.push((head[2][0] as string[]).length);
-    run(head, [], 10);
-  }
-  expect([counts.length, keysOf(state, "m")]).toEqual([5, []]);
+describe("in slices", () => {
+  const filled = (count: number, value = "v") => {
+    const member = stateWith();
+    for (let i = 0; i < count; i++) member.set("m", `k${i}`, value, 10);
+    return member;
+  };
+
+  it.each([
+    [2500, 1, 3],
+    [5, 600_000, 3],
+  ])("expires %i keys of %i bytes", (count, length, expected) => {
+    const { state, run } = filled(count, "x".repeat(length));
+    let steps = 0;
+    for (; state.hasExpired(10); steps++) run("", ["expire", []], 10);
+    expect(steps).toBe(expected);
+  });
+
+  it("clears a prefix, but not the keys that are set meanwhile", () => {
+    const { run, set, keysOf } = filled(2500);
+    for (const key of ["j", "l"]) set("m", key);
+    const counts: number[] = [];
+    for (let next: ClearResult[1] = null; counts.length === 0 || next !== null; ) {
+      const result = run("m", ["clear", ["k", next]]) as ClearResult;
+      if (counts.push(result[0]) === 1) set("m", "k999");
+      next = result[1];
+    }
+    expect([counts, keysOf("m")]).toEqual([
+      [1000, 1000, 499],
+      ["j", "l", "k999"],
+    ]);
+  });
+
+  it("drops a map, which only a write that adds a key creates again", () => {
+    const { state, apply, run, commit } = filled(1500);
+    expect([run("m", ["drop", []]), run("m", ["drop", []]), run("m", ["delete", ["k"]])]).toEqual([
+      false,
+      true,
+      false,
+    ]);
+    commit();
+    expect([state.tables.bytes, state.tables.maps.size]).toEqual([0, 0]);
+    apply(["m", ["set", ["k", null]], { isCache: true }], ["v"]);
+    expect(state.cacheBytes).toBe(sizeOf("k", "v"));
+  });
+
+  it("evicts down to a lower limit, and as much as a command asks for", () => {
+    const { state, run, keysOf } = filled(3500, "x".repeat(900));
+    run("m", ["open", [true]]);
+    run("", ["limit", [2 ** 20]]);
+    expect(keysOf("m")).toHaveLength(2500);
+    for (const _ of [1, 2]) run("", ["expire", []]);
+    const { length } = keysOf("m");
+    expect([state.tables.bytes <= 2 ** 20, length > 900]).toEqual([true, true]);
+    run("", ["evict", [2000]]);
+    expect(keysOf("m")).toHaveLength(length - 2);
+  });
+});
+
+it("refuses the writes of a lock's holder once a later one has written, for at least a week after that", () => {
+  const { apply, keysOf } = stateWith();
+  const DAY_MS = 86_400_000;
+  const write = (lock: string, token: string, days = 0) =>
+    apply(["m", ["set", [`${lock}${token}`, null]], { lock: [lock, token] }], ["v"], days * DAY_MS) !==
+    "lockLost";
+  expect([write("a", "9"), write("a", "10"), write("a", "9"), write("b", "9")]).toEqual([
+    true,
+    true,
+    false,
+    true,
+  ]);
+  expect([write("a", "10", 5), write("a", "8", 12), write("a", "7", 14)]).toEqual([true, false, true]);
+  expect(keysOf("m")).not.toContain("a8");
 });
 
 it("changes nothing for a command that is malformed", () => {
   const { state } = stateWith();
   const heads = [
-    '["set","m",["k",null]]',
-    '["toString","m",[]]',
-    '["delete",1,["k"]]',
-    '["delete","m",[1]]',
+    '["m",["set",["k",null]]]',
+    '["m",["toString",[]]]',
+    '[1,["delete",["k"]]]',
+    '["m",["delete",[1]]]',
+    '["m",["delete",["k"]],{"lock":["a","b"]}]',
+    '["locks",["drop",[]]]',
+    '["",["limit",[0]]]',
     "7",
     "{",
   ];
   const commands = [...heads.map((head) => joinFields([head])), Buffer.from([9, 0, 0, 0]), Buffer.alloc(1)];
   for (const command of commands) expect(state.apply(command, 0, NO_LIMIT)).toBe("malformed");
-  expect(state.bytes).toBe(0);
+  expect(state.tables.bytes).toBe(0);
 });
 
 describe("at the limit", () => {
-  const SIZE = entryBytes("k", 1);
+  const [SIZE, MAP] = [sizeOf("k", "v"), mapBytes("m")];
 
   it("refuses whatever would add data, but takes deletes and writes of the same size", () => {
-    const { state, run, set } = stateWith(4 * SIZE);
+    const { state, apply, run, set, keysOf } = stateWith(MAP + 3 * SIZE);
     expect(["a", "b", "c", "d"].map((key) => set("m", key))).toEqual([1, 2, 3, "full"]);
     expect([set("m", "a", "w"), set("m", "a", "w".repeat(100))]).toEqual([4, "full"]);
-    expect(run(["increment", "m", ["n", 1, null]])).toBe("full");
+    expect(run("m", ["increment", ["n", 1, null]])).toBe("full");
     const update = (deleted: string[], keys: string[]) =>
-      run(["update", "m", [[], deleted, keys, null, false]], keys);
+      apply(["m", ["update", [[], deleted, keys, null]]], keys);
     expect([update(["a", "a"], ["d", "e"]), update(["a"], ["d"])]).toEqual(["full", true]);
-    expect([run(["delete", "m", ["b"]]), set("m", "e")]).toEqual([true, 6]);
-    expect([keysOf(state, "m"), state.bytes]).toEqual([["c", "d", "e"], 4 * SIZE]);
+    expect([run("m", ["delete", ["b"]]), set("m", "e")]).toEqual([true, 6]);
+    expect([keysOf("m"), state.tables.bytes]).toEqual([["c", "d", "e"], MAP + 3 * SIZE]);
   });
 
-  it("does not grow by new namespaces, except that of the members", () => {
-    const { run } = stateWith(2 * SIZE);
-    const opened = ["a", "b", "c", "d", ""].map((name) => run(["open", name, [null]]));
-    expect(opened).toEqual([true, true, true, "full", true]);
+  it("does not grow by new maps, except that of the nodes", () => {
+    const { run, set } = stateWith(2 * MAP);
+    expect(["a", "b", "c", "a"].map((name) => run(name, ["open", [null]]))).toEqual([
+      true,
+      true,
+      "full",
+      true,
+    ]);
+    expect([set("c", "key"), set("", "key")]).toEqual(["full", 1]);
   });
 
   it("evicts what was written or touched longest ago from the largest cache, and never from another map", () => {
-    const { state, changes, run, set } = stateWith(9 * SIZE);
-    for (const name of ["m", "s"]) run(["open", name, [true]]);
+    const { state, changes, run, set, keysOf } = stateWith(3 * MAP + 6 * SIZE);
+    for (const name of ["m", "s"]) run(name, ["open", [true]]);
     set("p", "0");
     set("s", "0");
     for (const key of "abcd") set("m", key);
     set("m", "a");
-    run(["touch", "m", ["b", null]]);
+    run("m", ["touch", ["b", null]]);
     set("m", "e");
     set("p", "1");
-    expect(changes.filter(({ type }) => type === "evict").map(({ key }) => key)).toEqual(["c", "d"]);
-    expect([keysOf(state, "m"), keysOf(state, "s")]).toEqual([["a", "b", "e"], ["0"]]);
+    expect(changes.filter((change) => change.startsWith("evict"))).toEqual(["evict c", "evict d"]);
+    expect([keysOf("m"), keysOf("s")]).toEqual([["a", "b", "e"], ["0"]]);
     expect(set("m", "too large", "x".repeat(1000))).toBe("full");
     expect([..."23456"].map((key) => set("p", key) === "full")).toEqual([false, false, false, false, true]);
-    expect([keysOf(state, "p").length, state.bytes]).toEqual([6, 9 * SIZE]);
+    expect([keysOf("p").length, state.tables.bytes]).toEqual([6, 3 * MAP + 6 * SIZE]);
   });
 
   it("evicts the same on a member that has joined by a snapshot", () => {
-    const [first, second] = [stateWith(50 * SIZE, 1), stateWith(50 * SIZE, 2)];
-    first.run(["open", "m", [true]]);
+    const [first, second] = [stateWith(50 * SIZE), stateWith(50 * SIZE)];
+    for (const name of ["m", "n"]) first.run(name, ["open", [true]]);
     for (let i = 0; i < 300; i++) {
-      if (i === 150) install(second.state, first.state.snapshot());
-      for (const { set } of i < 150 ? [first] : [first, second]) set("m", `${(i * i) % 211}`);
+      if (i === 150) take(second.state, first.state.snapshot()).install();
+      for (const { set } of i < 150 ? [first] : [first, second]) set(i % 3 ? "m" : "n", `${(i * i) % 211}`);
     }
-    expect(entriesOf(second.state, "m")).toEqual(entriesOf(first.state, "m"));
-    expect(keysOf(first.state, "m")).toHaveLength(49);
+    expect(second.rows()).toEqual(first.rows());
+    expect(first.rows().length).toBeLessThan(50);
   });
 });

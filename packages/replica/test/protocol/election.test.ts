@@ -140,13 +140,18 @@ describe("the new term", () => {
     expect([number(2), number(8)]).toEqual([5, 9]);
   });
 
-  it("keeps epoch, mode and voters, and has the smallest limit of all but the learners", () => {
-    const learner = (id: string, limitBytes: number) => holder(id, "t", term(1), { mode: null, limitBytes });
-    const others = [holder("b", "t"), learner("y", 1)];
-    expect(planOf([holder("a", "t"), report("c", { limitBytes: 500 }), ...others]).entry).toEqual(
-      term(2, { id: 1001, limitBytes: 500 }),
-    );
-    expect(planOf([learner("a", 20), ...others]).entry.limitBytes).toBe(20);
+  it("keeps epoch, mode, voters and the limit, whatever limit a member asks for", () => {
+    const reports = [holder("a", "t"), holder("b", "t"), report("c", { limitBytes: 500 })];
+    expect(planOf(reports).entry).toEqual(term(2, { id: 1001 }));
+  });
+
+  it("of a new state has the smallest limit of all but the learners", () => {
+    const reports = [
+      report("a"),
+      report("b", { limitBytes: 500 }),
+      report("y", { mode: null, limitBytes: 1 }),
+    ];
+    expect(planOf(reports).entry.limitBytes).toBe(500);
   });
 
   it.each([

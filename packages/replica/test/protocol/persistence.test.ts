@@ -1,130 +1,126 @@
 import { describe, expect, it } from "vitest";
-import { splitFields } from "../../src/protocol/fields.ts";
 import { Persistence } from "../../src/protocol/persistence.ts";
-import { copyOf, term, VIOLATION, write } from "./samples.ts";
+import { copyOf, term, write } from "./samples.ts";
 
 /** A member whose disk has a term and two writes, of which the first is applied. */
 function begin() {
-  const copy = copyOf([term(1), write(1), write(2)], 2, 0);
+  const copy = copyOf([term(1), write(1), write(2, { timeMs: 9 })], 2, 0);
   const hardState = { id: "a", promised: 1, clockOffsetMs: -5 };
   const persistence = new Persistence(copy, hardState);
-  expect([persistence.needsSnapshot, persistence.hasChanges]).toEqual([true, true]);
-  const frames = Array.from(persistence.takeSnapshot(), (chunk) => ({
-    isRecord: false,
-    payload: Buffer.from(chunk),
-  }));
-  const save = () => {
-    frames.push({ isRecord: true, payload: Buffer.from(persistence.takeRecord()) });
-    persistence.written();
-    expect(persistence.hasChanges).toBe(false);
+  const sync = () => {
+    persistence.beginSync();
+    persistence.synced();
   };
-  const restart = (isCopy = false) => {
-    const next = new Persistence(copyOf([], 0, 600), { id: "new", promised: 0, clockOffsetMs: 0 });
-    next.load(frames, () => isCopy);
+  persistence.takeRecord();
+  sync();
+  const needs = () => [persistence.hasChanges, persistence.needsSync];
+  expect(needs()).toEqual([false, false]);
+  const restart = (isRolledBack = false) => {
+    const next = new Persistence(copyOf(), { id: "new", promised: 0, clockOffsetMs: 0 });
+    const { head } = persistence.takeRecord();
+    next.load({ head, prefix: copy.log.prefix(0), entries: copy.log.entriesAfter(0) }, isRolledBack);
     return next;
   };
-  save();
-  return { copy, log: copy.log, hardState, persistence, frames, save, restart };
+  return { copy, log: copy.log, hardState, persistence, sync, needs, restart };
 }
 
 describe("a restart", () => {
   it("keeps the id, the promise and the clock", () => {
-    const { hardState, save, restart } = begin();
-    hardState.promised = 4;
-    save();
-    expect(restart().hardState).toEqual({ id: "a", promised: 4, clockOffsetMs: -5 });
+    expect(begin().restart().hardState).toEqual({ id: "a", promised: 1, clockOffsetMs: -5 });
   });
 
-  it("keeps the log with its truncations, applies what is committed, and pins the rest", () => {
-    const { log, save, restart } = begin();
-    log.truncate(2);
+  it("keeps the log and what was applied of it, and pins the rest", () => {
+    const { copy, log, restart } = begin();
     for (const sequence of [3, 4, 5]) log.append(write(sequence));
     log.commitTo(3);
-    log.certainTo(4);
-    save();
-    const { copy } = restart();
-    copy.log.truncateUncertain();
-    expect(copy).toMatchObject({ appliedIndex: 3, application: { items: ["1", "3"] } });
-    expect(copy.log).toMatchObject({ startIndex: 3, certainIndex: 4, durableIndex: 5, writtenIndex: 5 });
-    expect(copy.log.entriesAfter(3)).toEqual([write(4), write(5)]);
+    copy.applyCommitted(Number.POSITIVE_INFINITY);
+    log.commitTo(4);
+    log.certainTo(5);
+    const next = restart().copy;
+    next.log.truncateUncertain();
+    expect(next).toMatchObject({ appliedIndex: 3, timeMs: 9, lastWrite: log.positionOf(3) });
+    expect(next.log).toMatchObject({ commitIndex: 4, certainIndex: 5, lastIndex: 6, writtenIndex: 6 });
   });
 
-  it("replays each record on top of the earlier ones", () => {
-    const { log, save, restart } = begin();
-    log.commitTo(3);
-    save();
-    save();
-    expect(restart().copy).toMatchObject({ generation: 1, application: { items: ["1", "2"] } });
-  });
-
-  it("is followed by a record, since the last one may not have been synced", () => {
-    const { hardState, save, restart } = begin();
-    expect(restart().durablePromised).toBe(0);
-    hardState.promised = 0;
-    save();
-    expect(restart()).toMatchObject({ hasChanges: true, needsSnapshot: false });
+  it("counts nothing as durable before a record and a sync, since the last may not have been synced", () => {
+    const next = begin().restart();
+    expect([next.durablePromised, next.copy.log.durableIndex, next.hasChanges]).toEqual([0, 0, true]);
   });
 
   it("from a backup keeps the log, but not the id", () => {
-    const persistence = begin().restart(true);
-    expect(persistence.needsSnapshot).toBe(true);
-    persistence.notWritten();
-    expect([persistence.hardState.id, persistence.copy.log.lastIndex]).toEqual(["new", 3]);
-    expect(persistence.needsSnapshot).toBe(true);
-  });
-
-  it("takes nothing from a snapshot without a record", () => {
-    const { frames, restart } = begin();
-    frames.pop();
-    expect(restart()).toMatchObject({ hardState: { id: "new" }, copy: { appliedIndex: 0 } });
+    const { hardState, copy } = begin().restart(true);
+    expect([hardState.id, copy.log.lastIndex]).toEqual(["new", 3]);
   });
 });
 
-it("counts as durable what the record had when it was taken, less what was truncated since", () => {
+it("saves the id of a member that has nothing else", () => {
+  const persistence = new Persistence(copyOf(), { id: "a", promised: 0, clockOffsetMs: 0 });
+  expect([persistence.hasChanges, persistence.needsSync]).toEqual([true, false]);
+  expect([persistence.takeRecord().prefix, persistence.needsSync]).toEqual([
+    { index: 0, digest: 0, terms: [] },
+    true,
+  ]);
+});
+
+it("counts as durable what was written when the sync began, less what was truncated since", () => {
   const { log, hardState, persistence } = begin();
   hardState.promised = 2;
-  expect(persistence.hasChanges).toBe(true);
   for (const sequence of [3, 4]) log.append(write(sequence));
-  expect(splitFields(Buffer.from(persistence.takeRecord()))).toHaveLength(3);
+  expect(persistence.takeRecord()).toMatchObject({ prefix: null, from: 3, entries: [write(3), write(4)] });
+  persistence.beginSync();
   expect([persistence.durablePromised, log.durableIndex]).toEqual([1, 3]);
   hardState.promised = 3;
   log.truncate(4);
   log.append(write(5));
-  persistence.written();
-  expect([persistence.durablePromised, log.durableIndex]).toEqual([2, 4]);
+  expect(persistence.takeRecord()).toMatchObject({ from: 4, entries: [write(5)], head: { lastIndex: 5 } });
+  persistence.synced();
+  expect([persistence.durablePromised, log.durableIndex, persistence.needsSync]).toEqual([2, 4, true]);
 });
 
-it("writes new entries at once, and the commit index only on request", () => {
-  const { log, persistence, save } = begin();
+it.each<[string, (member: ReturnType<typeof begin>) => void]>([
+  ["an entry", ({ log }) => log.append(write(3))],
+  ["a promise", ({ hardState }) => hardState.promised++],
+])("writes and syncs %s at once", (_, change) => {
+  const member = begin();
+  change(member);
+  expect(member.needs()).toEqual([true, false]);
+  member.persistence.takeRecord();
+  expect(member.needs()).toEqual([false, true]);
+});
+
+it("writes the applied index at once, but syncs it and the commit index only on request", () => {
+  const { copy, log, persistence, needs, sync } = begin();
   persistence.requestCommitIndex();
   log.commitTo(3);
-  expect(persistence.hasChanges).toBe(false);
+  expect(needs()).toEqual([false, false]);
+  copy.applyCommitted(Number.POSITIVE_INFINITY);
+  expect(needs()).toEqual([true, false]);
+  expect([persistence.takeRecord().head.appliedIndex, needs()]).toEqual([3, [false, false]]);
   persistence.requestCommitIndex();
-  expect(persistence.hasChanges).toBe(true);
-  save();
-  log.append(write(3));
-  expect(persistence.hasChanges).toBe(true);
+  expect(needs()).toEqual([true, false]);
+  persistence.takeRecord();
+  persistence.takeRecord();
+  expect(needs()).toEqual([false, true]);
+  sync();
+  persistence.requestCommitIndex();
+  expect(needs()).toEqual([false, false]);
 });
 
-it("writes again what the disk has refused", () => {
-  const { copy, log, hardState, persistence } = begin();
-  hardState.promised = 2;
-  persistence.takeRecord();
-  persistence.notWritten();
-  expect([persistence.hasChanges, persistence.needsSnapshot]).toEqual([true, false]);
+it("leaves out the entries that the log has dropped before they were written", () => {
+  const { copy, log, persistence } = begin();
+  for (const sequence of [3, 4]) log.append(write(sequence));
+  log.commitTo(4);
+  copy.applyCommitted(Number.POSITIVE_INFINITY);
+  log.compact(4, false);
+  expect(persistence.takeRecord()).toMatchObject({ prefix: log.prefix(4), from: 4, entries: [write(4)] });
+});
+
+it("writes the prefix of a snapshot, even at the same index, and forgets a sync of the log that it replaced", () => {
+  const { copy, log, persistence } = begin();
+  persistence.beginSync();
   copy.generation++;
   expect(persistence.hasChanges).toBe(true);
-  Array.from(persistence.takeSnapshot());
-  persistence.notWritten();
-  expect([persistence.needsSnapshot, log.writtenIndex]).toEqual([true, 3]);
-});
-
-it("needs a snapshot once the log has dropped entries that the disk lacks", () => {
-  const { log, persistence } = begin();
-  log.append(write(3));
-  log.commitTo(4);
-  log.compact(3, false);
-  expect(persistence.needsSnapshot).toBe(false);
-  log.compact(4, false);
-  expect(() => persistence.takeRecord()).toThrow(VIOLATION);
+  log.restore({ index: 0, digest: 7, terms: [] });
+  persistence.synced();
+  expect([persistence.takeRecord().prefix?.digest, log.durableIndex]).toEqual([7, 0]);
 });

@@ -17,7 +17,6 @@ describe("a new member", () => {
       epoch: 0,
       voters: [],
       members: [],
-      sessions: [],
       persistence: null,
     });
     expect(member.replica).toMatchObject({
@@ -44,7 +43,7 @@ describe("a new member", () => {
     const members = group.members.map(({ replica }) => replica.id);
     const sessions = group.members.map(({ replica }) => replica.session);
     expect(a.replica).toMatchObject({ isOpen: true, isReady: true, hasLeft: false, readOnlyReason: null });
-    expect(a.replica).toMatchObject({ epoch: termId, voters: [1, 2, 3], members, sessions });
+    expect(a.replica).toMatchObject({ epoch: termId, voters: [1, 2, 3], members });
     expect([termOf(a), holdersOf(a), new Set(sessions).size]).toEqual([1, members, 3]);
   });
 
@@ -172,13 +171,14 @@ describe("a status", () => {
   it("calls a term established that is committed, also after a restart", () => {
     const { group, a } = threeMembers("disk");
     const { persistence } = a.replica;
-    const frames = [...persistence!.takeSnapshot()].map((chunk) => ({
-      isRecord: false,
-      payload: Buffer.from(chunk),
-    }));
-    frames.push({ isRecord: true, payload: Buffer.from(persistence!.takeRecord()) });
+    const { log } = persistence!.copy;
+    const saved = {
+      head: persistence!.takeRecord().head,
+      prefix: log.prefix(0),
+      entries: log.entriesAfter(0),
+    };
     const restarted = new Member(group, 1, 9, {});
-    restarted.replica.persistence!.load(frames, () => false);
+    restarted.replica.persistence!.load(saved, false);
     group.remove(a);
     group.join(restarted);
     group.run();

@@ -1,4 +1,4 @@
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { joinFields } from "../../src/protocol/fields.ts";
 import { ENDS, type Message } from "../../src/protocol/messages.ts";
 import { Member, SteppedGroup, threeMembers } from "./stepped-group.ts";
@@ -107,8 +107,7 @@ describe("a command", () => {
     };
     a.hasSlowDisk = false;
     a.sent = [];
-    a.replica.persistence!.takeRecord();
-    a.replica.persistence!.written();
+    a.sync();
     expect([a.replica.flush(), a.sent, a.replica.hasBacklog]).toEqual([false, [], false]);
     expect([a.errors[0]!.message, a.reason]).toEqual([
       expect.stringMatching(/replica.*continue: a text/),
@@ -304,15 +303,14 @@ describe("a full disk", () => {
 });
 
 describe("the log in memory", () => {
-  it("keeps entries for a slow disk, up to six times its limit", () => {
-    const { a, write } = threeMembers("disk", { keptBytes: 600 });
+  it("drops applied entries beyond its limit, which can be changed, even if the disk is slow", () => {
+    const { a, write } = threeMembers("disk");
     a.hasSlowDisk = true;
     write(..."abcd");
-    a.replica.persistence!.takeRecord();
-    write(..."efghijklm");
-    expect(logOf(a).startIndex).toBe(1);
-    write("n");
-    expect([logOf(a).startIndex, a.replica.persistence!.needsSnapshot]).toEqual([14, true]);
+    expect(logOf(a).startIndex).toBe(0);
+    a.replica.setKeptBytes(600);
+    write("e");
+    expect(logOf(a).startIndex).toBe(5);
   });
 
   it("keeps entries for a member that catches up", () => {
@@ -327,10 +325,11 @@ describe("the log in memory", () => {
   });
 
   it("has its commit index written at a tick", () => {
-    const { a, write } = threeMembers("disk");
-    write("x");
+    const { a } = threeMembers("disk");
+    const { persistence } = a.replica;
+    const requesting = vi.spyOn(persistence!, "requestCommitIndex");
     a.replica.tick();
-    expect(a.replica.persistence!.hasChanges).toBe(true);
+    expect(requesting).toHaveBeenCalledOnce();
   });
 });
 

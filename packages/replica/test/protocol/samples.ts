@@ -73,7 +73,6 @@ export function proposal(command: string, isWrite = true) {
 /** The commands so far. Its snapshot has a chunk for each, after one that makes sure that there is a chunk. */
 export class Texts implements Application {
   items: string[] = [];
-  bytes = 0;
 
   apply(command: Buffer, timeMs: number, limitBytes: number): unknown {
     this.items.push(`${command}`);

@@ -82,13 +82,18 @@ export class Member {
     this.replica.message(nodeId, pid, encodeMessage(message));
   }
 
+  sync(): void {
+    const { persistence } = this.replica;
+    persistence!.takeRecord();
+    persistence!.beginSync();
+    persistence!.synced();
+  }
+
   flush(): void {
     const { persistence } = this.replica;
     this.replica.flush(true);
     if (this.hasSlowDisk || !persistence?.hasChanges) return;
-    if (persistence.needsSnapshot) Array.from(persistence.takeSnapshot());
-    persistence.takeRecord();
-    persistence.written();
+    this.sync();
     this.replica.flush(true);
   }
 }
