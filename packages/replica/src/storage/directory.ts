@@ -3,7 +3,6 @@ import { mkdir, open, realpath, rename, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { promisify } from "node:util";
 import { lockDirectory, syncDirectory } from "@corosync/ipc/internal";
 import { CsError } from "@corosync/service";
 import { PAGE_BYTES } from "./database.ts";
@@ -127,8 +126,11 @@ export class StoreDirectory implements Directory {
   async sync(): Promise<void> {
     const isFirst = this.#wal === null;
     this.#wal ??= fs.openSync(join(this.path, WAL), "r+");
+    const wal = this.#wal;
     // A transaction is either still in the write-ahead log, or in the database by a checkpoint, which has synced it.
-    await promisify(fs.fdatasync)(this.#wal);
+    await new Promise<void>((resolve, reject) =>
+      fs.fdatasync(wal, (error) => (error ? reject(error) : resolve())),
+    );
     if (isFirst) await syncDirectory(this.path);
   }
 

@@ -38,11 +38,12 @@ export interface StorageHost {
 
 /** Writes a replica to a disk. All transactions that are committed during one sync share the next. */
 export class LogStorage {
+  /** Why a sync has failed. The kernel may have dropped the data then, so no other is tried. */
+  failure: unknown = null;
   #progress: Progress = ["", 0];
   #syncing: Promise<void> | null = null;
   #stamping: Promise<void> | null = null;
   #stampedMs = Number.NEGATIVE_INFINITY;
-  #hasFailed = false;
 
   /**
    * Passes what the database holds to a replica that has not joined its group.
@@ -88,7 +89,7 @@ export class LogStorage {
       database.setRecord("member", { ...head, transaction: this.#progress[1] } satisfies MemberRecord);
     }
     database.commit();
-    if (persistence.needsSync && !this.#hasFailed) this.#syncing ??= this.#sync();
+    if (persistence.needsSync && this.failure === null) this.#syncing ??= this.#sync();
   }
 
   /** Resolves when the disk is no longer in use. */
@@ -104,7 +105,7 @@ export class LogStorage {
       await directory.sync();
       directory.checkInPlace();
     } catch (error) {
-      this.#hasFailed = true;
+      this.failure = error;
       this.#syncing = null;
       return host.failed(error);
     }

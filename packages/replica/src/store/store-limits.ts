@@ -4,6 +4,9 @@ import * as v from "valibot";
 const MIB = 2 ** 20;
 const DEFAULT_BYTES = 1024 * MIB;
 
+/** A write is in the log and in its map, and both pass through the write-ahead log. */
+export const WRITE_COPIES = 4;
+
 export const LIMIT_BYTES = v.message(
   v.pipe(v.number(), v.safeInteger(), v.minValue(MIB)),
   `an integer of at least ${MIB}`,
@@ -11,8 +14,7 @@ export const LIMIT_BYTES = v.message(
 
 export function limitsOf(limitBytes: number) {
   const maxWriteBytes = Math.min(4 * MIB, Math.floor(limitBytes / 8));
-  // A write is in the log and in its map, and both pass through the write-ahead log.
-  const reserveBytes = MIB + 4 * maxWriteBytes;
+  const reserveBytes = MIB + WRITE_COPIES * maxWriteBytes;
   return {
     limitBytes,
     maxWriteBytes,

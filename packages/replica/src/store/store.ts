@@ -12,7 +12,7 @@ import { LogStorage } from "../storage/log-storage.ts";
 import { isOutOfRoom } from "../storage/sqlite.ts";
 import type { NodeList } from "./node-list.ts";
 import { PeerTransport } from "./peer-transport.ts";
-import { defaultLimitBytes, inMib, limitsOf } from "./store-limits.ts";
+import { defaultLimitBytes, inMib, limitsOf, WRITE_COPIES } from "./store-limits.ts";
 import type { GroupEvent, StoreNode, StoreUsage } from "./store-messages.ts";
 import type { StoreSettings } from "./store-settings.ts";
 import { type CommandHead, NODE_MAP, type Operation, type StateChange, StoreState } from "./store-state.ts";
@@ -67,13 +67,16 @@ export class Store {
   readonly #database: Database;
   readonly #stopped = new AbortController();
   readonly #addresses = new Map<number, string | undefined>();
-  readonly #ownLimitBytes: number;
+  /** The limit that this member asks for if the store is created. */
+  readonly #askedLimitBytes: number;
   #member: Member;
   /** A member that has "failed" may have half a command in its transaction. One that is "waiting" has left the group. */
   #phase: "running" | "failed" | "waiting" = "running";
   #nodeList: NodeList | null = null;
   #changes: (StateChange | null)[] = [];
+  /** The sizes that follow from the cluster's limit, and the same for what this member's volume can hold of it. */
   #limits = limitsOf(0);
+  #ownLimits = limitsOf(0);
   #disk: ReturnType<StoreDirectory["measure"]>;
   #unmeasuredBytes = 0;
   #retry = { delayMs: RETRY_MS, joinedMs: Number.NEGATIVE_INFINITY };
@@ -97,7 +100,7 @@ export class Store {
   ) {
     this.#database = new Database(directory.connection);
     this.#disk = directory.measure();
-    this.#ownLimitBytes = settings.maxStoreBytes ?? defaultLimitBytes(this.#disk.volumeBytes);
+    this.#askedLimitBytes = settings.maxStoreBytes ?? defaultLimitBytes(this.#disk.volumeBytes);
     this.#member = this.#load();
     this.#followLimit();
   }
@@ -161,9 +164,10 @@ export class Store {
    * all members apply. A minority with full disks takes nothing from the others.
    */
   makeRoom(command: readonly string[]): boolean {
-    if (this.#phase === "waiting") return false;
-    if (!this.replica.lacksRoom) return this.#disk.roomBytes >= this.#limits.reserveBytes;
     const bytes = command.reduce((sum, text) => sum + Buffer.byteLength(text), 0);
+    const { roomBytes } = this.#disk;
+    if (this.#phase === "waiting" || roomBytes < WRITE_COPIES * bytes) return false;
+    if (!this.replica.lacksRoom) return roomBytes >= this.#ownLimits.reserveBytes;
     if (this.state.cacheBytes < bytes) return false;
     this.#maintain(["evict", [2 * bytes + PAGE_BYTES]], () => undefined);
     return true;
@@ -244,8 +248,8 @@ export class Store {
       mode: settings.learner ? null : directory.isTemporary ? "memory" : "disk",
       nodes: settings.nodes ?? [],
       returnMs: node.reconnectMs + JOIN_MS,
-      limitBytes: this.#ownLimitBytes,
-      keptBytes: this.#limits.keptBytes,
+      limitBytes: this.#askedLimitBytes,
+      keptBytes: this.#ownLimits.keptBytes,
     });
     const storage =
       replica.persistence &&
@@ -253,7 +257,6 @@ export class Store {
         owner: `the store "${settings.store}" of ${node.name}`,
         nowMs: () => performance.now(),
         synced: () => this.#flush(),
-        // After a sync has failed, the kernel may have dropped the data, so it must not be tried again.
         failed: (error) => this.#fail(storageError(directory.path, error)),
       });
     this.#database.commit();
@@ -290,7 +293,7 @@ export class Store {
     if (member !== this.#member || this.#phase !== "running" || this.stopped.aborted) return;
     member.replica.message(nodeId, pid, message);
     this.#unmeasuredBytes += message.length;
-    if (this.#unmeasuredBytes >= Math.min(TRANSACTION_BYTES, this.#limits.maxWriteBytes)) this.#flush();
+    if (this.#unmeasuredBytes >= Math.min(TRANSACTION_BYTES, this.#ownLimits.maxWriteBytes)) this.#flush();
     else this.flushSoon();
   }
 
@@ -328,11 +331,11 @@ export class Store {
       this.#isTickDue = false;
       if (this.#phase === "running") this.#advance();
       if (this.#phase === "failed") return;
-      if (isTick || this.#unmeasuredBytes >= Math.min(TRANSACTION_BYTES, this.#limits.maxWriteBytes)) {
+      if (isTick || this.#unmeasuredBytes >= Math.min(TRANSACTION_BYTES, this.#ownLimits.maxWriteBytes)) {
         this.#disk = this.directory.measure();
         this.#unmeasuredBytes = 0;
         // The others hear of it, and caches give way, before this member has to refuse anything.
-        replica.isDiskFull = this.#disk.roomBytes < 1.5 * this.#limits.reserveBytes;
+        replica.isDiskFull = this.#disk.roomBytes < 1.5 * this.#ownLimits.reserveBytes;
       }
       this.#followLimit();
       const changes = this.#changes;
@@ -368,17 +371,20 @@ export class Store {
 
   #followLimit(): void {
     const { replica, state, settings } = this;
-    const limitBytes = state.tables.totals.limitBytes ?? replica.lastTerm?.limitBytes ?? this.#ownLimitBytes;
+    const limitBytes =
+      state.tables.totals.limitBytes ?? replica.lastTerm?.limitBytes ?? this.#askedLimitBytes;
     if (replica.isOpen && !this.#hasComparedLimit && limitBytes !== (settings.maxStoreBytes ?? limitBytes))
       this.#warn(
-        `has a limit of ${inMib(limitBytes)}. The option maxStoreBytes, which is ${inMib(this.#ownLimitBytes)}, counts only for a new store; call setLimit to change the limit`,
+        `has a limit of ${inMib(limitBytes)}. The option maxStoreBytes, which is ${inMib(this.#askedLimitBytes)}, counts only for a new store; call setLimit to change the limit`,
       );
     this.#hasComparedLimit ||= replica.isOpen;
-    if (limitBytes === this.#limits.limitBytes) return;
+    const ownBytes = Math.min(limitBytes, Math.floor(this.#disk.volumeBytes / 2.5));
+    if (limitBytes === this.#limits.limitBytes && ownBytes === this.#ownLimits.limitBytes) return;
     this.#limits = limitsOf(limitBytes);
-    replica.setKeptBytes(this.#limits.keptBytes);
+    this.#ownLimits = limitsOf(ownBytes);
+    replica.setKeptBytes(this.#ownLimits.keptBytes);
     // The reserve has room for a write-ahead log of this length.
-    const pages = Math.ceil(this.#limits.maxWriteBytes / PAGE_BYTES);
+    const pages = Math.ceil(this.#ownLimits.maxWriteBytes / PAGE_BYTES);
     this.directory.connection.exec(`PRAGMA wal_autocheckpoint = ${pages}`);
   }
 
@@ -404,6 +410,7 @@ export class Store {
     this.group.leave();
     this.#database.rollBack();
     await old.storage!.idle();
+    if (old.storage!.failure !== null) throw old.storage!.failure;
     if (this.stopped.aborted) return;
     this.#changes = [];
     this.#isExpiring = false;
