@@ -1,4 +1,5 @@
 /** Compares the public maps of three nodes with plain ones, through random writes, restarts and snapshots. */
+import { deepStrictEqual } from "node:assert";
 import { setTimeout as delay } from "node:timers/promises";
 import { ChangesLostError, type MapChange, type ReplicatedMap, replicatedMap } from "@corosync/replica";
 import fc from "fast-check";
@@ -157,8 +158,13 @@ class Watcher {
 
 function expectEqual(map: ReplicatedMap<number>, model: Model, prefix: string): void {
   expect(map.size).toBe(model.entries.size);
-  expect([...map.keys(prefix)]).toEqual(model.keys(prefix));
-  expect([...map.entries(prefix)]).toEqual(model.keys(prefix).map((key) => [key, model.get(key)]));
+  // These take a fraction of the time of `expect`.
+  const keys = model.keys(prefix);
+  deepStrictEqual([...map.keys(prefix)], keys);
+  deepStrictEqual(
+    [...map.entries(prefix)],
+    keys.map((key) => [key, model.get(key)]),
+  );
   const hoursOf = (ms: Ttl | undefined, fromMs: number) =>
     typeof ms === "number" ? Math.round((ms - fromMs) / HOUR_MS) : ms;
   const { timeMs } = map.replicated;
@@ -212,6 +218,8 @@ class Comparison {
       const model = this.#models[step.map]!;
       await WRITES[step.call as keyof typeof WRITES](map!, model, step);
       if (step.ttlMs === BRIEF_MS) await delay(5 * BRIEF_MS);
+      // This sees an entry that has expired before the store removes it.
+      expectEqual(map!, model, step.key.slice(0, 1));
       expect(await reader!.read(step.key)).toBe(model.get(step.key));
       expectEqual(reader!, model, step.prefix);
     }
