@@ -71,8 +71,8 @@ describe.each([
     await users.set("2c", 2);
     await longer.set("c", 3);
     expect(await entriesOf(open("users"))).toEqual([
-      ["a:b", 1],
       ["2c", 2],
+      ["a:b", 1],
     ]);
     await open("users").clear();
     expect([await entriesOf(users), await entriesOf(longer)]).toEqual([[], [["c", 3]]]);

@@ -27,7 +27,11 @@ export interface TestClusterOptions {
   readonly stateDirectory?: string;
 }
 
-const OPTIONS: OptionSchemas<TestClusterOptions> = { settings: CHECKED_LATER, stateDirectory: STRING };
+const OPTIONS: OptionSchemas<TestClusterOptions> = {
+  settings: CHECKED_LATER,
+  services: CHECKED_LATER,
+  stateDirectory: STRING,
+};
 
 /** A node of a test cluster. Pass it to your code in place of the result of `openCluster`. */
 export interface TestNode extends EmbeddedCluster {
