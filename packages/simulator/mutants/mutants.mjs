@@ -356,9 +356,9 @@ export const mutants = [
   ),
   mutant(
     "replica: a record is not synced",
-    `${replica}/storage/log-file.ts`,
-    "    await file.sync();\n    this.#checkInPlace();",
-    "    this.#checkInPlace();",
+    `${replica}/storage/log-storage.ts`,
+    "await directory.sync();",
+    "await null;",
   ),
   mutant(
     "replica: a Buffer comes back as a Uint8Array",
