@@ -16,6 +16,7 @@ import { type Cluster, connect } from "@corosync/client";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { type ReplicatedMap, replicatedMap } from "../src/index.ts";
 import { StoreDirectory } from "../src/storage/directory.ts";
+import { openSqlite } from "../src/storage/sqlite.ts";
 import { Store } from "../src/store/store.ts";
 import { Outbox } from "../src/store/store-messages.ts";
 import { InProcessDaemons, type MemoryNode } from "./in-process-daemons.ts";
@@ -72,6 +73,37 @@ it("stops a member whose directory is gone, says so, and lets it start again", a
   await one.close();
   expect((await open(1)).get("key")).toBe(1);
   expect((await health()).live).toBe(true);
+});
+
+it("stops a member whose program reads a damaged entry", async () => {
+  vi.spyOn(process, "emitWarning").mockReturnValue();
+  const map = await openInThread(1, { nodes: [1] });
+  await map.set("key", 1);
+  const other = openSqlite(join(storageOf(1), "store.db"));
+  other.exec("UPDATE entries SET revision = 7");
+  other.close();
+  expect(() => map.get("key")).toThrow(/CS_ERR_FAILED_OPERATION.* has a wrong checksum/);
+  expect((await map.replicated.ended).code).toBe("CS_ERR_FAILED_OPERATION");
+  expect((await nodes[0]!.cluster.health()).live).toBe(false);
+});
+
+it("tells a watcher of a key that had expired here when its touch was applied", async () => {
+  const map = await openInThread(1, { nodes: [1] });
+  await Promise.all([map.set("late", 1, { ttlMs: 500 }), map.set("early", 2, { ttlMs: 600_000 })]);
+  const { receive } = Store.prototype;
+  const held: (() => void)[] = [];
+  const behind = vi.spyOn(Store.prototype, "receive").mockImplementation(function (this: Store, ...event) {
+    held.push(() => receive.apply(this, event));
+  });
+  const touching = Promise.all([map.touch("early", null), map.touch("late", null)]);
+  await expect.poll(() => map.has("late"), { timeout: 5000 }).toBe(false);
+  const changes = map.changes();
+  behind.mockRestore();
+  for (const deliver of held) deliver();
+  expect([await touching, (await changes.next()).value]).toMatchObject([
+    [true, true],
+    { type: "set", key: "late", value: 1 },
+  ]);
 });
 
 it("keeps all maps in one directory under the cluster's", async () => {

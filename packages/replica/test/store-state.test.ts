@@ -63,15 +63,17 @@ it("behaves like a Map for any keys and lengths of values, counts its bytes, and
   fc.assert(property, { numRuns: 10 });
 });
 
-it.each([10, 300, 2100, 4500, 8000, 100_000])(
-  "counts about the pages that values of %i bytes take",
-  (length) => {
-    const { state, set, usedBytes } = stateWith();
-    for (let i = 0; state.tables.bytes < 1_000_000; i++)
-      set("m", `session:${(i * 7919) % 100_003}`, "x".repeat(length), 1e12);
-    expect(Math.abs(usedBytes() / state.tables.bytes - 1)).toBeLessThan(0.2);
-  },
-);
+it.each([
+  ...[10, 300, 2100, 4500, 8000, 100_000].map((length) => [0, length]),
+  [200, 10],
+  [505, 10],
+  [3000, 10],
+])("counts about the pages that keys of %i characters and values of %i bytes take", (keyLength, length) => {
+  const { state, set, usedBytes } = stateWith();
+  for (let i = 0; state.tables.bytes < 1_000_000; i++)
+    set("m", `session:${(i * 7919) % 100_003}`.padEnd(keyLength), "x".repeat(length), 1e12);
+  expect(Math.abs(usedBytes() / state.tables.bytes - 1)).toBeLessThan(0.2);
+});
 
 describe("a snapshot", () => {
   it("has the state as it was when it began, and shows only when it is installed", () => {
@@ -197,20 +199,23 @@ describe("in slices", () => {
   });
 });
 
-it("refuses the writes of a lock's holder once a later one has written, for at least a week after that", () => {
-  const { apply, keysOf } = stateWith();
-  const DAY_MS = 86_400_000;
-  const write = (lock: string, token: string, days = 0) =>
-    apply(["m", ["set", [`${lock}${token}`, null]], { lock: [lock, token] }], ["v"], days * DAY_MS) !==
-    "lockLost";
+it("refuses the writes of a lock's holder once a later one has written, or when that may have been forgotten", () => {
+  const { apply, keysOf, run } = stateWith();
+  const write = (lock: string, token: string, minute = 0, heldMinute = minute) =>
+    apply(
+      ["m", ["set", ["k", null]], { lock: [lock, token, heldMinute * 60_000] }],
+      ["v"],
+      minute * 60_000,
+    ) !== "lockLost";
   expect([write("a", "9"), write("a", "10"), write("a", "9"), write("b", "9")]).toEqual([
     true,
     true,
     false,
     true,
   ]);
-  expect([write("a", "10", 5), write("a", "8", 12), write("a", "7", 14)]).toEqual([true, false, true]);
-  expect(keysOf("m")).not.toContain("a8");
+  expect([write("a", "10", 9), write("a", "9", 18, 9), write("a", "9", 30, 9)]).toEqual([true, false, false]);
+  run("", ["expire", []], 30 * 60_000);
+  expect(keysOf("locks")).toEqual([]);
 });
 
 it("changes nothing for a command that is malformed", () => {
@@ -220,7 +225,7 @@ it("changes nothing for a command that is malformed", () => {
     '["m",["toString",[]]]',
     '[1,["delete",["k"]]]',
     '["m",["delete",[1]]]',
-    '["m",["delete",["k"]],{"lock":["a","b"]}]',
+    '["m",["delete",["k"]],{"lock":["a","b",0]}]',
     '["locks",["drop",[]]]',
     '["",["limit",[0]]]',
     "7",
@@ -272,6 +277,14 @@ describe("at the limit", () => {
     expect(set("m", "too large", "x".repeat(1000))).toBe("full");
     expect([..."23456"].map((key) => set("p", key) === "full")).toEqual([false, false, false, false, true]);
     expect([keysOf("p").length, state.tables.bytes]).toEqual([6, 3 * MAP + 6 * SIZE]);
+  });
+
+  it("evicts more than a slice of small entries for one large write", () => {
+    const { state, run, set } = stateWith(300_000);
+    run("m", ["open", [true]]);
+    for (let i = 0; i < 3000; i++) set("m", `${i}`);
+    set("m", "large", "x".repeat(250_000));
+    expect(state.tables.bytes).toBeLessThanOrEqual(300_000);
   });
 
   it("evicts the same on a member that has joined by a snapshot", () => {

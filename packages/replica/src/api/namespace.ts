@@ -105,7 +105,7 @@ export class Namespace implements Replication, StoreUser {
   /** Whether a write creates the map as a cache, if it has been dropped or the store has begun anew. */
   #isCache = false;
   /** The name as the database has it. */
-  readonly key: Buffer;
+  readonly #key: Buffer;
   readonly ended = new Promise<ClosedError>((resolve) => {
     whenAborted(this.#stopped.signal, () => resolve(this.#stopped.signal.reason));
   });
@@ -116,15 +116,15 @@ export class Namespace implements Replication, StoreUser {
     options: WaitOptions,
   ) {
     this.#client = client;
-    this.key = encodeKey(name);
+    this.#key = encodeKey(name);
     this.waitMs = options.waitMs;
     client.users.add(this);
   }
 
   /** @throws ClosedError after `close` */
-  get reader(): StoreReader {
+  query<Result>(read: (reader: StoreReader, map: Buffer) => Result): Result {
     if (!this.#client.users.has(this)) throw this.#stopped.signal.reason;
-    return this.#client.reader;
+    return this.#client.query((reader) => read(reader, this.#key));
   }
 
   get timeMs(): number {
@@ -180,7 +180,7 @@ export class Namespace implements Replication, StoreUser {
       );
       await this.until(() => this.#client.status?.isReady === true, limit);
       await this.#client.read(this, limit);
-      this.created = !this.reader.hasMap(this.key);
+      this.created = !this.query((reader, map) => reader.hasMap(map));
       this.#isCache = isCache === true;
       if (this.created && !creates)
         throw new CsError("CS_ERR_NOT_EXIST", this.name, { advice: "The store has no such map." });
@@ -205,7 +205,7 @@ export class Namespace implements Replication, StoreUser {
     const { lock } = options;
     const context = {
       ...(this.#isCache && { isCache: true }),
-      ...(lock && { lock: [lock.name, `${lock.token}`] satisfies [string, string] }),
+      ...(lock && { lock: [lock.name, `${lock.token}`, this.timeMs] satisfies [string, string, number] }),
     };
     const head: CommandHead =
       this.#isCache || lock ? [this.name, operation, context] : [this.name, operation];

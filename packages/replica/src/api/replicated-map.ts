@@ -152,8 +152,7 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
 
   /** The number of entries in the local copy. */
   get size(): number {
-    const { reader, key, timeMs } = this.#namespace;
-    return reader.size(key, timeMs);
+    return this.#namespace.query((reader, map) => reader.size(map, this.replicated.timeMs));
   }
 
   /**
@@ -187,7 +186,7 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
     // A `touch` that is on its way could still prolong an entry that has expired by the clock. Once a command with a later
     // time has been applied, none can.
     for (let appliedMs = 0; ; appliedMs = await namespace.repeat(["expire", []], remaining())) {
-      const entry = namespace.reader.entry(namespace.key, key);
+      const entry = namespace.query((reader, map) => reader.entry(map, key));
       if (entry === undefined || hasExpired(entry, appliedMs)) return undefined;
       if (!hasExpired(entry, namespace.timeMs)) return parse(`${entry.value}`);
     }
@@ -204,7 +203,8 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
     const namespace = this.#namespace;
     const start = encodeKey(prefix);
     for (let from: Buffer | null = start; from !== null; ) {
-      const [rows, next] = namespace.reader.keys(namespace.key, start, from);
+      const first: Buffer = from;
+      const [rows, next] = namespace.query((reader, map) => reader.keys(map, start, first));
       const { timeMs } = namespace;
       from = next;
       for (const [, key, expiresAtMs] of rows) if (!hasExpired({ expiresAtMs }, timeMs)) yield decodeKey(key);
@@ -387,7 +387,8 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
   }
 
   /**
-   * Iterates over all changes from this call on, in the same order at every member.
+   * Iterates over all changes from this call on, in the same order at every member. A key that is touched so late that
+   * this member may have taken it for expired is reported as set again.
    * @throws ChangesLostError when more than 16 MiB of changes stay unread, or this member was so far behind that it has
    *   taken a snapshot; ClosedError
    */
@@ -441,7 +442,7 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
   #live(key: string): Entry | undefined {
     checkArgument("key", key, STRING);
     const namespace = this.#namespace;
-    const entry = namespace.reader.entry(namespace.key, key);
+    const entry = namespace.query((reader, map) => reader.entry(map, key));
     return entry === undefined || hasExpired(entry, namespace.timeMs) ? undefined : entry;
   }
 
@@ -449,7 +450,8 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
     const namespace = this.#namespace;
     const start = encodeKey(prefix);
     for (let from: Buffer | null = start; from !== null; ) {
-      const [entries, next] = namespace.reader.entries(namespace.key, start, from);
+      const first: Buffer = from;
+      const [entries, next] = namespace.query((reader, map) => reader.entries(map, start, first));
       const { timeMs } = namespace;
       from = next;
       yield* entries.filter((entry) => !hasExpired(entry, timeMs));

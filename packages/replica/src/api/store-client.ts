@@ -6,6 +6,7 @@ import { CsError, whenAborted } from "@corosync/service";
 import type { ReplicaEvent } from "../protocol/host.ts";
 import { because, describe, type ReadOnlyReason } from "../protocol/read-only-reason.ts";
 import { SharedClock } from "../protocol/shared-clock.ts";
+import { DamageError } from "../storage/database.ts";
 import { inMib } from "../store/store-limits.ts";
 import { linkStore } from "../store/store-link.ts";
 import {
@@ -156,10 +157,17 @@ export class StoreClient {
     return client;
   }
 
-  /** It outlasts the store, until the last map is closed. @throws ClosedError */
-  get reader(): StoreReader {
+  /** Reads the database, also after the store has stopped. If that fails, the member stops. @throws ClosedError */
+  query<Result>(read: (reader: StoreReader) => Result): Result {
     if (this.#reader === null) throw this.error;
-    return this.#reader;
+    try {
+      return read(this.#reader);
+    } catch (cause) {
+      const { message } = cause instanceof DamageError ? cause : new DamageError((cause as Error).message);
+      this.post(["damaged", message]);
+      const options = { advice: `${message}.`, cause };
+      throw new ClosedError(new CsError("CS_ERR_FAILED_OPERATION", `store ${this.settings.store}`, options));
+    }
   }
 
   get timeMs(): number {

@@ -62,6 +62,9 @@ export class LogStorage {
       throw refusal(directory.path, `it has format ${format}, but this program reads ${FORMAT}`);
     if (owner !== own.owner) throw refusal(directory.path, `it belongs to ${owner}, not to ${own.owner}`);
     const saved = readLog(database);
+    // A stamp is written only once the first record is durable.
+    if (saved === null && directory.read("stamp") !== null)
+      throw new DamageError("it is empty or missing, but was in use");
     if (saved === null) database.setRecord("owner", own);
     else {
       this.#progress = [saved.head.id, saved.head.transaction];

@@ -128,6 +128,8 @@ export class StoreServer implements StoreListener {
         return void this.#withdraw(request[1], replica);
       case "read":
         return void this.#reads.set(replica.read(), request[1]);
+      case "damaged":
+        return void store.fail(new Error(request[1]));
       case "reading":
         return void store.directory.unlink();
       case "dump": {
@@ -170,6 +172,12 @@ export class StoreServer implements StoreListener {
     for (const change of changes) {
       if (change === null) this.#reports.push(["change", id, "snapshot"]);
       if (change?.map !== watch.map) continue;
+      // A reader may have taken the entry for expired before the touch arrived here, so it is reported as set again.
+      if (change.type === "touch" && change.wasExpiringMs > this.store.replica.timeMs) continue;
+      if (change.type === "dropped") {
+        this.#reports.push(["change", id, "overflow"]);
+        continue;
+      }
       const drops = Atomics.load(watch.counters, UNREAD_BYTES) > UNREAD_BYTES_MAX;
       if (!drops) {
         const decoded = decodeChange(change);
@@ -218,6 +226,6 @@ export class StoreServer implements StoreListener {
 
 function decodeChange(change: StateChange): MapChange<string> {
   const [key, was] = [decodeKey(change.key), change.was?.toString()];
-  if (change.type !== "set") return { type: change.type, key, was: was! };
+  if (!("value" in change)) return { type: change.type as "delete" | "expire" | "evict", key, was: was! };
   return { type: "set", key, value: change.value.toString(), revision: change.revision, was };
 }

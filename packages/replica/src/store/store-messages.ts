@@ -139,6 +139,8 @@ export type CommandKind = "grows" | "shrinks" | "bookkeeping";
 export type Request =
   /** The program has opened the database. */
   | readonly ["reading"]
+  /** The program could not read it. */
+  | readonly ["damaged", message: string]
   | readonly ["propose", id: number, command: readonly string[], kind: CommandKind]
   | readonly ["withdraw", id: number]
   /** Stands for all reads up to this id. */

@@ -20,7 +20,15 @@ import { type MapRow, mapBytes, SLICE_BYTES, Tables } from "./tables.ts";
 /** A change to a map, before it is decoded for a watcher. */
 export type StateChange = { readonly map: string; readonly key: Buffer; readonly was: Buffer | undefined } & (
   | { readonly type: "set"; readonly value: Buffer; readonly revision: number }
-  | { readonly type: "delete" | "expire" | "evict" }
+  /** `wasExpiringMs` is the expiry time that it has replaced. */
+  | {
+      readonly type: "touch";
+      readonly value: Buffer;
+      readonly revision: number;
+      readonly wasExpiringMs: number;
+    }
+  /** "dropped" stands for changes to the map that were too large to keep. */
+  | { readonly type: "delete" | "expire" | "evict" | "dropped" }
 );
 
 const TEXT = v.string();
@@ -47,13 +55,16 @@ const ARGUMENTS = {
   // These concern the whole store.
   /** Removes a slice of the entries that have expired. Returns its time. */
   expire: v.tuple([]),
-  /** Evicts a slice of up to this many bytes, beyond what the limit requires. */
+  /** Evicts this many bytes, to make room on the disks for a write. */
   evict: v.tuple([NUMBER]),
   limit: v.tuple([LIMIT_BYTES]),
 };
-/** Whether a map that the command creates is a cache; the name and the token of a lock that it depends on. */
+/** Whether a map that the command creates is a cache; the name and the token of a lock that it depends on, and the shared time at which that was held. */
 const CONTEXT = v.optional(
-  v.object({ isCache: v.optional(v.boolean()), lock: v.optional(v.tuple([TEXT, v.pipe(TEXT, v.digits())])) }),
+  v.object({
+    isCache: v.optional(v.boolean()),
+    lock: v.optional(v.tuple([TEXT, v.pipe(TEXT, v.digits()), NUMBER])),
+  }),
 );
 type Verb = keyof typeof ARGUMENTS;
 export type Ttl = v.InferOutput<typeof TTL>;
@@ -71,9 +82,8 @@ export type CommandResult = number | boolean | ClearResult | "full" | "lockLost"
 export const NODE_MAP = "";
 /** The map that has, for each lock, the highest token with which a write was made. */
 const LOCKS_MAP = "locks";
-const DAY_MS = 24 * 3600 * 1000;
-/** A program sends no write once its lock is lost, so a token needs to be remembered only for those on their way. */
-const TOKEN_MS = 7 * DAY_MS;
+/** A write is refused this long after its lock was seen to be held, so a later token need not be remembered for longer. */
+const TOKEN_MS = 600_000;
 
 /** All members apply the same commands at the same shared times, so they also refuse and evict the same. */
 export class StoreState implements Application {
@@ -119,7 +129,9 @@ export class StoreState implements Application {
     this.#limitBytes = this.tables.totals.limitBytes ?? limitBytes;
     this.#createsCache = isCache;
     const known = lock && this.#live(LOCKS_MAP, encodeKey(lock[0]));
+    if (lock !== undefined && timeMs >= lock[2] + TOKEN_MS) return "lockLost";
     if (known !== undefined && BigInt(`${known.value}`) > BigInt(lock![1])) return "lockLost";
+    const allowedBytes = Math.max(this.tables.bytes, this.#limitBytes);
     const result = this.#run(name, operation, values);
     this.#createsCache = false;
     if (
@@ -127,8 +139,10 @@ export class StoreState implements Application {
       result !== "full" &&
       (`${known?.value}` !== lock[1] || hasExpired(known!, timeMs + TOKEN_MS))
     )
-      this.#set(LOCKS_MAP, encodeKey(lock[0]), Buffer.from(lock[1]), TOKEN_MS + DAY_MS, known);
+      this.#set(LOCKS_MAP, encodeKey(lock[0]), Buffer.from(lock[1]), 1.5 * TOKEN_MS, known);
+    // A write makes all the room that it needs, so its size bounds this step. After a lower limit, slices do the rest.
     this.#evict(this.#limitBytes);
+    this.#evictAll(allowedBytes);
     return result;
   }
 
@@ -176,8 +190,12 @@ export class StoreState implements Application {
       }
       case "touch": {
         const was = this.#live(name, encodeKey(args[0]));
-        if (was !== undefined) tables.put(map!, { ...was, expiresAtMs: this.#expiryOf(args[1], was) }, was);
-        return was !== undefined;
+        if (was === undefined) return false;
+        const { key, value, revision, expiresAtMs: wasExpiringMs } = was;
+        tables.put(map!, { ...was, expiresAtMs: this.#expiryOf(args[1], was) }, was);
+        if (wasExpiringMs !== null)
+          this.changed({ type: "touch", map: name, key, value, revision, was: value, wasExpiringMs });
+        return true;
       }
       case "update":
         return this.#update(name, args, values);
@@ -195,7 +213,7 @@ export class StoreState implements Application {
         return this.#nowMs;
       }
       case "evict":
-        this.#evict(tables.bytes - args[0]);
+        this.#evictAll(tables.bytes - args[0]);
         return true;
       case "limit":
         tables.totals.limitBytes = this.#limitBytes = args[0];
@@ -263,7 +281,7 @@ export class StoreState implements Application {
     );
   }
 
-  /** Takes the least recently written entries from the largest cache. What one slice leaves, later commands take. */
+  /** Takes the least recently written entries from the largest cache. It takes one slice at most. */
   #evict(targetBytes: number): void {
     const { tables } = this;
     if (tables.bytes <= targetBytes) return;
@@ -275,7 +293,11 @@ export class StoreState implements Application {
         ? tables.find("map = ? ORDER BY id", largest.id)
         : undefined;
     };
-    for (const entry of slice(next, EVICTED_BYTES)) this.#remove(largest!, entry, "evict");
+    for (const entry of slice(next)) this.#remove(largest!, entry, "evict");
+  }
+
+  #evictAll(targetBytes: number): void {
+    while (this.tables.bytes > targetBytes && this.cacheBytes > 0) this.#evict(targetBytes);
   }
 
   #set(name: string, key: Buffer, value: Buffer, ttl: Ttl, was: Entry | undefined): number {
@@ -305,12 +327,9 @@ export class StoreState implements Application {
   }
 }
 
-/** Enough to make room for the largest write twice. */
-const EVICTED_BYTES = 8 * SLICE_BYTES;
-
 /** Yields what `next` returns, up to the size of one step. */
-function* slice(next: () => Entry | undefined, maxBytes = SLICE_BYTES): Generator<Entry, void, undefined> {
-  for (let count = 0, bytes = 0; count < SLICE_ENTRIES && bytes < maxBytes; count++) {
+function* slice(next: () => Entry | undefined): Generator<Entry, void, undefined> {
+  for (let count = 0, bytes = 0; count < SLICE_ENTRIES && bytes < SLICE_BYTES; count++) {
     const entry = next();
     if (entry === undefined) return;
     bytes += entry.key.length + entry.value.length;

@@ -58,6 +58,8 @@ const PIDS = [2 ** 22, 2 ** 31] as const;
 const EXPIRY_MS = 400;
 /** A transaction ends, and the room on the disk is measured, after this much has arrived. */
 const TRANSACTION_BYTES = 512 * 1024;
+/** The most old values that one transaction keeps for watchers. A few small commands can delete far more. */
+const CHANGED_BYTES = 16 * 1024 * 1024;
 /** How soon a disk that has refused a write is tried again. The time doubles while the member fails again at once. */
 const [RETRY_MS, RETRY_MAX_MS] = [500, 30_000];
 
@@ -73,7 +75,9 @@ export class Store {
   /** A member that has "failed" may have half a command in its transaction. One that is "waiting" has left the group. */
   #phase: "running" | "failed" | "waiting" = "running";
   #nodeList: NodeList | null = null;
+  /** Those of the open transaction, and the size of the old values among them. */
   #changes: (StateChange | null)[] = [];
+  #changedBytes = 0;
   /** The sizes that follow from the cluster's limit, and the same for what this member's volume can hold of it. */
   #limits = limitsOf(0);
   #ownLimits = limitsOf(0);
@@ -196,7 +200,7 @@ export class Store {
     try {
       if (this.#phase !== "failed" && !this.stopped.aborted) work();
     } catch (error) {
-      this.#fail(error);
+      this.fail(error);
     }
   }
 
@@ -226,7 +230,7 @@ export class Store {
   #load(): Member {
     const { settings, node, directory } = this;
     const pid = randomInt(...PIDS);
-    const state = new StoreState(this.#database, (change) => this.#changes.push(change));
+    const state = new StoreState(this.#database, (change) => this.#collect(change));
     const multicast = (message: Uint8Array) => this.group.multicast(message);
     const transport = new PeerTransport(node.nodeId, settings.tcpPort, multicast, (text) => this.#warn(text));
     transport.ringAddress = async (nodeId) => this.#addresses.get(nodeId);
@@ -239,7 +243,7 @@ export class Store {
           this.#receive(member, sender.nodeId, sender.pid, bytes),
         ),
       notify: (event) => queueMicrotask(() => this.#notify(event)),
-      failed: (error) => this.#fail(error),
+      failed: (error) => this.fail(error),
       monotonicMs: () => performance.now(),
       wallClockMs: () => Date.now(),
       random: () => randomInt(2 ** 48 - 1),
@@ -257,11 +261,17 @@ export class Store {
         owner: `the store "${settings.store}" of ${node.name}`,
         nowMs: () => performance.now(),
         synced: () => this.#flush(),
-        failed: (error) => this.#fail(storageError(directory.path, error)),
+        failed: (error) => this.fail(storageError(directory.path, error)),
       });
     this.#database.commit();
     const member = { pid, replica, state, storage, transport };
     return member;
+  }
+
+  #collect(change: StateChange | null): void {
+    this.#changedBytes += change?.was?.length ?? 0;
+    if (change?.was === undefined || this.#changedBytes <= CHANGED_BYTES) this.#changes.push(change);
+    else this.#changes.push({ type: "dropped", map: change.map, key: change.key, was: undefined });
   }
 
   /** A snapshot that meets a damaged entry stops this member, and is not passed on. */
@@ -272,7 +282,7 @@ export class Store {
         if (this.#phase !== "running" || this.stopped.aborted) return;
       }
     } catch (error) {
-      if (!(error instanceof SnapshotLostError)) this.#fail(error);
+      if (!(error instanceof SnapshotLostError)) this.fail(error);
     }
   }
 
@@ -340,6 +350,7 @@ export class Store {
       this.#followLimit();
       const changes = this.#changes;
       this.#changes = [];
+      this.#changedBytes = 0;
       for (const listener of this.listeners) listener.committed(changes, isTick);
       if (replica.hasBacklog || (this.#phase === "running" && state.tables.hasObsolete)) this.flushSoon();
     });
@@ -388,7 +399,8 @@ export class Store {
     this.directory.connection.exec(`PRAGMA wal_autocheckpoint = ${pages}`);
   }
 
-  #fail(error: unknown): void {
+  /** Stops the member for an error of its database, or starts it again if the disk merely lacks room. */
+  fail(error: unknown): void {
     if (this.#phase === "failed") return;
     this.#phase = "failed";
     const mayReturn = this.#member.storage !== null && isOutOfRoom((error as Error).cause ?? error);

@@ -88,19 +88,17 @@ it("replaces truncated entries, and deletes those that the log has dropped", asy
 
 it.each(["sync", "checkInPlace"] as const)("counts nothing as durable once %s has failed", async (method) => {
   const { disk } = await usedDisk();
-  const failing = vi.fn();
-  const member = open(disk, () => ({ [method]: failing }));
-  const done = member.append();
-  failing.mockImplementationOnce(() => {
-    throw new Error("broken");
-  });
-  await done;
+  let isBroken = true;
+  const fail = () => {
+    if (isBroken) throw new Error("broken");
+  };
+  const member = open(disk, () =>
+    method === "sync" ? { sync: async () => fail() } : { checkInPlace: fail },
+  );
+  await member.append();
+  isBroken = false;
   await member.append(3);
-  await member.append(4);
-  expect([member.errors, member.log.durableIndex]).toEqual([
-    [new Error("broken")],
-    method === "sync" ? 3 : 0,
-  ]);
+  expect([member.errors, member.log.durableIndex]).toEqual([[new Error("broken")], 0]);
 });
 
 describe("the stamp", () => {
@@ -183,7 +181,7 @@ describe("a member keeps its log, but not its id,", () => {
   it("and keeps the new id from then on, whatever the old one had synced", async () => {
     const backup = (await usedDisk()).disk.backUp();
     await open(backup).append(3);
-    backup.cutPower(() => 1);
+    backup.cutPower((limit) => limit - 1);
     expect(
       open(
         backup,
@@ -195,6 +193,10 @@ describe("a member keeps its log, but not its id,", () => {
 
 it.each([
   ["UPDATE log SET entry = x'00' WHERE id = 2", "entry 2 of the log is missing or has a wrong checksum"],
+  [
+    "DELETE FROM records WHERE name IN (CAST('member' AS BLOB), CAST('prefix' AS BLOB))",
+    "it is empty or missing",
+  ],
   ["DELETE FROM log WHERE id = 3", "entry 3 of the log is missing"],
   ["DELETE FROM records WHERE name = CAST('member' AS BLOB)", "a record of the log is missing"],
   ["DELETE FROM records WHERE name = CAST('prefix' AS BLOB)", "a record of the log is missing"],
