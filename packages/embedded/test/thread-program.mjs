@@ -3,7 +3,6 @@
  *
  * Nodes in threads of their own, from the build as users have it. Prints what happened, as JSON.
  */
-import { once } from "node:events";
 import { mkdtempSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { openCluster } from "@corosync/embedded";
@@ -27,11 +26,15 @@ async function fails() {
   const warning = new Promise((resolve) => {
     process.once("warning", resolve);
   });
-  const started = once(process, "worker");
+  /** @type {import("node:worker_threads").Worker | undefined} The store's thread starts before the node's. */
+  let last;
+  process.on("worker", (worker) => {
+    last = worker;
+  });
   const cluster = await openCluster(options);
   const group = await cluster.cpg.join("greetings");
   // The thread throws when it reads the type of this message.
-  (await started)[0].postMessage(null);
+  last?.postMessage(null);
   const end = await group.closed;
   const later = await cluster.cpg.join("greetings").catch(summary);
   await cluster.close();

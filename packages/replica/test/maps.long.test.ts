@@ -170,7 +170,7 @@ describe("every wait can be ended", () => {
     const outcomes = Promise.allSettled([one.changes().next()]);
     await nodes[0]!.die();
     expect(await outcomes).toMatchObject([{ reason: { name: "ClosedError" } }]);
-    await expect(one.set("a", 1)).rejects.toThrow(/CS_ERR_BAD_HANDLE.* engine was lost/);
+    await expect(one.set("a", 1)).rejects.toMatchObject({ name: "ClosedError", code: "CS_ERR_BAD_HANDLE" });
     expect(one.replicated.writable).toBe(false);
   });
 
@@ -264,6 +264,18 @@ describe("a replicated map", () => {
     await pause(60);
     expect([two.get("a"), two.has("a"), two.size, [...two]]).toEqual([undefined, false, 0, []]);
     expect((await changes.next()).value).toEqual({ type: "expire", key: "a", was: 2 });
+  });
+
+  it("says of a restore that fails half-way that its outcome is unknown", async () => {
+    const map = await mapOn(1, { nodes: [1], maxStoreBytes: 2 ** 20 });
+    const [small, large] = [1, 200_000].map((length) =>
+      JSON.stringify({ key: "a", value: "'".padEnd(length) }),
+    );
+    await expect(map.restore([large!])).rejects.toMatchObject({ name: "TooLargeError" });
+    await expect(map.restore([small!, large!])).rejects.toMatchObject({
+      name: "OutcomeUnknownError",
+      cause: { name: "TooLargeError" },
+    });
   });
 
   it("delivers many changes to an active reader, and fails one that leaves a few large ones unread", async () => {

@@ -363,15 +363,26 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
   }
 
   /**
-   * Sets the entries of a dump, each with the time to live that it had left. Other keys stay. This is not atomic: after
-   * an error some entries may be set.
+   * Sets the entries of a dump, each with the time to live that it had left. Other keys stay. This is not atomic: if a
+   * write fails after others have succeeded, the error is an `OutcomeUnknownError`.
    * @returns the number of entries
    * @throws SyntaxError for a line that is not from a dump
    */
   async restore(lines: Iterable<string> | AsyncIterable<string>, options?: WriteOptions): Promise<number> {
     checkOptions(options, WRITE_OPTIONS);
     const batch: DumpEntry[] = [];
-    const send = () => Promise.all(batch.splice(0).map((entry) => this.#set(...entry, options)));
+    let hasSet = false;
+    const send = async () => {
+      const results = await Promise.allSettled(batch.splice(0).map((entry) => this.#set(...entry, options)));
+      const errors = results.flatMap((result) => (result.status === "rejected" ? [result.reason] : []));
+      hasSet ||=
+        errors.length < results.length || errors.some((error) => error instanceof OutcomeUnknownError);
+      if (errors.length === 0) return;
+      const advice = `Only some of the entries were set: ${errors[0]?.message}`;
+      throw hasSet
+        ? new OutcomeUnknownError(`restore of ${this.#name}`, advice, { cause: errors[0] })
+        : errors[0];
+    };
     let count = 0;
     let characters = 0;
     for await (const line of lines) {
