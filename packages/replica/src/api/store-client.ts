@@ -77,7 +77,7 @@ const [QUEUE_BYTES, CALL_BYTES] = [64 * 1024 * 1024, 256];
  * The most of a program's commands that are sent and not yet applied. Renewals of leases, health checks and the writes
  * of other programs wait only behind these.
  */
-const [WINDOW_BYTES, WINDOW_COMMANDS] = [2 * 1024 * 1024, 1000];
+const [WINDOW_BYTES, WINDOW_COMMANDS] = [256 * 1024, 1000];
 
 const clients = new WeakMap<Cluster, StoreClient>();
 
